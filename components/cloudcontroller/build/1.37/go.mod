@@ -157,7 +157,7 @@ replace (
 	github.com/davecgh/go-spew => github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc
 	github.com/emicklei/go-restful/v3 => github.com/emicklei/go-restful/v3 v3.13.0
 	github.com/felixge/httpsnoop => github.com/felixge/httpsnoop v1.1.0
-	github.com/fsnotify/fsnotify => github.com/fsnotify/fsnotify v1.10.1
+	github.com/fsnotify/fsnotify => github.com/fsnotify/fsnotify v1.9.0
 	github.com/fxamacker/cbor/v2 => github.com/fxamacker/cbor/v2 v2.9.4
 	github.com/go-logr/logr => github.com/go-logr/logr v1.4.4
 	github.com/go-logr/stdr => github.com/go-logr/stdr v1.2.2
