@@ -32,7 +32,7 @@ func TestRemediesNameWhatThereIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	field, name, target := regexp.MustCompile(`\bspec(\.[a-zA-Z0-9]+)+`), regexp.MustCompile(`(?:^|[^\\\w])([a-z]+[A-Z]\w+)`), regexp.MustCompile(`\bmake ([a-z-]+)$`)
-	check, page := regexp.MustCompile(`ignorePreflight: \[([a-z-]+)`), regexp.MustCompile(`\bdocs/[a-z]+\.md\b`)
+	check, page := regexp.MustCompile(`ignorePreflight: \[([a-z-]+)`), regexp.MustCompile(`\bdocs/[a-z/-]+\.md\b`)
 	foreign := []string{"storedVersions", "automountServiceAccountToken", "securityContext", "runAsUser", "runAsNonRoot", "schedulerName"} // of Kubernetes
 	said, _ := remedytest.Texts(t, ".")
 	for text := range said {

@@ -1,5 +1,5 @@
 # A cluster on AWS: three control planes and three workers over three zones, in a VPC of its own.
-# docs/aws.md says what is made, what it costs and which permissions it needs.
+# docs/providers/aws.md says what is made, what it costs and which permissions it needs.
 #
 #   export AWS_PROFILE=...                # or any other way the AWS tools take credentials from
 #   clusterctl plan examples/aws.yaml     # shows what would be made

@@ -1,6 +1,6 @@
 # A cluster whose etcd has hosts of its own, as large clusters want it: three control planes, three
 # hosts for etcd and two workers, reached over SSH. Control planes then serve the API alone, and
-# nothing else writes to etcd's disks. docs/etcd.md says what it means, and how a cluster that runs
+# nothing else writes to etcd's disks. docs/guides/high-availability.md says what it means, and how a cluster that runs
 # moves its etcd here and back.
 #
 #   clusterctl plan examples/etcd-hosts.yaml

@@ -1,5 +1,5 @@
 # A cluster on GCP: three control planes and three workers over three zones, in a network of its
-# own. docs/gcp.md says what is made, what it costs and which permissions it needs.
+# own. docs/providers/gcp.md says what is made, what it costs and which permissions it needs.
 #
 #   gcloud auth application-default login # or any other way that Google's tools take credentials from
 #   clusterctl plan examples/gcp.yaml     # shows what would be made

@@ -1,4 +1,4 @@
-# A cluster on vSphere: three control planes and two workers, cloned from a template. docs/vsphere.md
+# A cluster on vSphere: three control planes and two workers, cloned from a template. docs/providers/vsphere.md
 # says what is made, what the template must have and which permissions it needs.
 #
 #   export VSPHERE_USER=... VSPHERE_PASSWORD=...

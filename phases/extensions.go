@@ -77,7 +77,7 @@ func judgePolicies(ctx context.Context, e *engine.Env) ([]preflight.Finding, err
 	return []preflight.Finding{{Check: "network-policies", Severity: preflight.SeverityWarning,
 		Message: fmt.Sprintf("nobody enforces the cluster's %d network policies, such as %s/%s: %s lets all traffic through",
 			len(list.Items), first.Namespace, first.Name, pods.Name),
-		Remedy: "set spec.network.networkPolicies: enforce, or run a program of your own that enforces them (docs/network.md)"}}, nil
+		Remedy: "set spec.network.networkPolicies: enforce, or run a program of your own that enforces them (docs/guides/networking.md)"}}, nil
 }
 
 // judgeExternalIPs names Services that work, and that the API server would not take again.
@@ -191,7 +191,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	}
 	return []preflight.Finding{{Check: "default-accounts", Severity: preflight.SeverityWarning,
 		Message: "pods that use the API by the account default of their namespace get no token for it when they are made again; rights have " + strings.Join(used, ", "),
-		Remedy:  "give such pods an account of their own, or have them ask for the token (docs/hardening.md)"}}
+		Remedy:  "give such pods an account of their own, or have them ask for the token (docs/guides/hardening.md)"}}
 }
 
 // JudgeWebhooks names admission webhooks that nobody answers for. They stop a run that moves pods: these would not

@@ -63,7 +63,7 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 	return slices.Concat(found...)
 }
 
-// hasOwnProxy reports whether somebody has given the API server a web proxy (docs/network.md).
+// hasOwnProxy reports whether somebody has given the API server a web proxy (docs/guides/networking.md).
 func hasOwnProxy(r observe.Report) bool {
 	return slices.ContainsFunc(r.DropIns, func(d observe.DropIn) bool {
 		return slices.Contains(d.Units, "kube-apiserver.service") && slices.ContainsFunc(d.Settings, r.SetsProxy)

@@ -97,7 +97,7 @@ func (r rule) judge(hosts []Host, c Cluster) Item {
 
 // differs is what to do about most items that fail.
 func differs(s *spec.Cluster) remedy.Text {
-	return remedy.Textf("see what differs from the spec: clusterctl plan %s; what does not wants another spec (docs/hardening.md)", s.Path)
+	return remedy.Textf("see what differs from the spec: clusterctl plan %s; what does not wants another spec (docs/guides/hardening.md)", s.Path)
 }
 
 // of returns what is asked of a host; nil: nothing.

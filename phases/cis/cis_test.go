@@ -119,13 +119,13 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"4.1.6":  {Result: Fail, Evidence: "cp-1: /etc/kubernetes/kubelet.conf is of jo:root"},
 		"4.2.1":  {Result: Pass},
 		"4.2.4":  {Result: Fail, Evidence: "cp-1: the kubelet has readOnlyPort: 10255"},
-		"3.1.1":  {Result: Review, Evidence: "the spec has no issuer of logins (spec.authentication.jwt)", Remedy: "name your provider of logins there (docs/access.md)"},
+		"3.1.1":  {Result: Review, Evidence: "the spec has no issuer of logins (spec.authentication.jwt)", Remedy: "name your provider of logins there (docs/guides/access.md)"},
 		"5.1.2":  {Result: Review, Evidence: "these may: jo", Remedy: "delete bindings that nobody needs, and have roles name what they are for"},
 		"5.2.2":  {Result: Review, Evidence: "not refused in shop", Remedy: "label these namespaces: pod-security.kubernetes.io/enforce=restricted"},
 		"5.3.1":  {Result: Pass},
 	} {
 		if want.Result == Fail {
-			want.Remedy = "see what differs from the spec: clusterctl plan ../../examples/local.yaml; what does not wants another spec (docs/hardening.md)"
+			want.Remedy = "see what differs from the spec: clusterctl plan ../../examples/local.yaml; what does not wants another spec (docs/guides/hardening.md)"
 		}
 		if got := items[number]; got.Result != want.Result || got.Evidence != want.Evidence || got.Remedy != want.Remedy {
 			t.Errorf("%s: %s %q; %q, want %s %q; %q", number, got.Result, got.Evidence, got.Remedy, want.Result, want.Evidence, want.Remedy)
@@ -135,7 +135,7 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 
 // TestThePageOnHardeningHasEveryItem: its table is what the command prints.
 func TestThePageOnHardeningHasEveryItem(t *testing.T) {
-	page, err := os.ReadFile("../../docs/hardening.md")
+	page, err := os.ReadFile("../../docs/guides/hardening.md")
 	if err != nil {
 		t.Fatal(err)
 	}

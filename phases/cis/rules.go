@@ -100,7 +100,7 @@ func etcdRules() []rule {
 	}
 }
 
-const logins remedy.Text = "name your provider of logins there (docs/access.md)"
+const logins remedy.Text = "name your provider of logins there (docs/guides/access.md)"
 
 // settingRules are about how people log in, and what is written down about them.
 func settingRules() []rule {

@@ -103,7 +103,7 @@ func lone(s status.Status) []preflight.Finding {
 		return nil
 	}
 	return []preflight.Finding{{Host: s.Etcd[0].Name, Check: "etcd-members", Severity: preflight.SeverityWarning,
-		Message: "etcd has 1 member: none may fail", Remedy: "have etcd run on three hosts, and one may (docs/scaling.md)"}}
+		Message: "etcd has 1 member: none may fail", Remedy: "have etcd run on three hosts, and one may (docs/guides/scaling.md)"}}
 }
 
 // workloadTimeout is for all questions about workloads together.

@@ -203,7 +203,7 @@ func (o *Operation) exposed(v *View) ([]cluster.Refusal, error) {
 		return nil, err
 	}
 	return []cluster.Refusal{{Host: o.Spec.Path, Message: "the cluster's keys would be in the bucket " + s.S3.Bucket + " for everybody who reads it",
-		Remedy: "name who may open them in spec.state.ageRecipients (docs/gitops.md), or set spec.state.unencrypted: true"}}, nil
+		Remedy: "name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true"}}, nil
 }
 
 // checked is what preflight looks at.

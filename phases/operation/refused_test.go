@@ -169,7 +169,7 @@ func TestKeysOfANewClusterGoToABucketEncrypted(t *testing.T) {
 	if len(refused) != 1 {
 		t.Fatalf("refused %+v, error %v", refused, err)
 	}
-	saysAt(t, o, string(refused[0].Remedy), "name who may open them in spec.state.ageRecipients (docs/gitops.md), or set spec.state.unencrypted: true")
+	saysAt(t, o, string(refused[0].Remedy), "name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true")
 	v.Prepared.Fresh = false
 	if refused, err := o.exposed(&v); len(refused) > 0 || err != nil {
 		t.Errorf("a cluster whose keys are there already cannot be changed any more: %+v, error %v", refused, err)

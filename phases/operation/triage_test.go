@@ -48,7 +48,7 @@ func TestAWorkloadsAddressesAreAskedFromHosts(t *testing.T) {
 
 func TestAnEtcdOfOneMemberIsNamed(t *testing.T) {
 	found := lone(status.Status{Etcd: []status.Member{{Name: cp, Quota: 1}}})
-	if len(found) != 1 || found[0].Message != "etcd has 1 member: none may fail" || found[0].Remedy != "have etcd run on three hosts, and one may (docs/scaling.md)" {
+	if len(found) != 1 || found[0].Message != "etcd has 1 member: none may fail" || found[0].Remedy != "have etcd run on three hosts, and one may (docs/guides/scaling.md)" {
 		t.Errorf("found %+v", found)
 	}
 	if found := lone(status.Status{Etcd: make([]status.Member, 3)}); len(found) > 0 {

@@ -123,7 +123,7 @@ func TestAHostForEtcdNeedsNothingOfPods(t *testing.T) {
 	compare(t, only(t, Run(in)), found{"w1", "ports", SeverityError, []string{"port 2379 is in use", "etcd needs it"}})
 }
 
-// TestOpenPortsAreThoseOfTheTable compares with what clouds let through, which docs/network.md shows.
+// TestOpenPortsAreThoseOfTheTable compares with what clouds let through, which docs/guides/networking.md shows.
 func TestOpenPortsAreThoseOfTheTable(t *testing.T) {
 	in := good(t)
 	for m := range in.machines() {

@@ -106,7 +106,7 @@ func ports(m machine) []Finding {
 }
 
 // firewall: its rules are not read, so it is named on every host that has one, with what must be let in.
-// docs/network.md says from where.
+// docs/guides/networking.md says from where.
 func firewall(m machine) []Finding {
 	var out []Finding
 	if m.node() {
@@ -209,12 +209,12 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("have the file empty its own table only, and reload instead of restarting, as docs/network.md shows")
+	do := remedy.Text("have the file empty its own table only, and reload instead of restarting, as docs/guides/networking.md shows")
 	switch m.report.NFTFlush {
 	case "":
 		return nil
 	case observe.NFTUnit:
-		do = "do not reload it before it has an ExecReload= of its own, as docs/network.md shows"
+		do = "do not reload it before it has an ExecReload= of its own, as docs/guides/networking.md shows"
 	}
 	return warning(do, "%s says flush ruleset: a reload of nftables.service removes the rules for services and pods", m.report.NFTFlush)
 }

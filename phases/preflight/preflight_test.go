@@ -163,7 +163,7 @@ func TestEveryFindingCanBeIgnoredByItsName(t *testing.T) {
 	if !maps.Equal(made, known) {
 		t.Errorf("the code has checks %q,\nthe spec knows %q", slices.Sorted(maps.Keys(made)), slices.Sorted(maps.Keys(known)))
 	}
-	text, err := os.ReadFile("../../docs/upgrade.md")
+	text, err := os.ReadFile("../../docs/guides/upgrade.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -146,7 +146,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 
 // TestDocumentedPluginGoesWhereTheEngineLooks: the documentation has the command of the error.
 func TestDocumentedPluginGoesWhereTheEngineLooks(t *testing.T) {
-	page, err := os.ReadFile("../../docs/aws.md")
+	page, err := os.ReadFile("../../docs/providers/aws.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func TestDocumentedPluginGoesWhereTheEngineLooks(t *testing.T) {
 	missing := &engine.PluginError{Name: "aws", Version: "v" + aws.Version, Home: home, CLI: home + "/bin/pulumi"}
 	_, command, _ := strings.Cut(missing.Error(), "PULUMI_HOME=")
 	if !strings.Contains(string(page), "\nPULUMI_HOME="+command+" --file FILE\n") {
-		t.Errorf("docs/aws.md lacks: PULUMI_HOME=%s --file FILE", command)
+		t.Errorf("docs/providers/aws.md lacks: PULUMI_HOME=%s --file FILE", command)
 	}
 }
 

@@ -97,7 +97,7 @@ func begin(spec string) error {
 // pipelines gives the two YAML blocks of the page that are pipelines.
 func pipelines(t *testing.T) (github, gitlab map[string]any) {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/gitops.md")
+	text, err := os.ReadFile("../../../docs/guides/gitops.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -395,7 +395,7 @@ func TestNoPullRequestGetsAKey(t *testing.T) {
 
 // TestSpecsOfThePageAreSpecs loads the parts of specs that the page shows.
 func TestSpecsOfThePageAreSpecs(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/gitops.md")
+	text, err := os.ReadFile("../../../docs/guides/gitops.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -419,7 +419,7 @@ func TestSpecsOfThePageAreSpecs(t *testing.T) {
 // TestTimersOfThePagesHaveWhatNobodyIsThereToSay: keys and passwords come from the environment, and a unit has none of its own.
 func TestTimersOfThePagesHaveWhatNobodyIsThereToSay(t *testing.T) {
 	for _, page := range []string{"backup.md", "certificates.md"} {
-		text, err := os.ReadFile("../../../docs/" + page)
+		text, err := os.ReadFile("../../../docs/guides/" + page)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const jsonDoc = "../../../docs/json.md"
+const jsonDoc = "../../../docs/reference/json.md"
 
 func readDoc(t *testing.T) string {
 	t.Helper()
@@ -32,7 +32,7 @@ func readDoc(t *testing.T) string {
 // kinds is every kind of line.
 var kinds = []event.Kind{event.PhaseStart, event.StepStart, event.StepEnd, event.Wait, event.PhaseEnd, event.Note, event.Warning, findingKind, errorKind}
 
-// TestDocumentedLinesAreWhatIsWritten compares the example in docs/json.md with the real lines.
+// TestDocumentedLinesAreWhatIsWritten compares the example in docs/reference/json.md with the real lines.
 func TestDocumentedLinesAreWhatIsWritten(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC)
 	bind := errors.New("exit code 1: bind: address in use")
@@ -65,7 +65,7 @@ func TestDocumentedLinesAreWhatIsWritten(t *testing.T) {
 	}
 }
 
-// TestDocsNameEveryFieldAndKind keeps docs/json.md whole.
+// TestDocsNameEveryFieldAndKind keeps docs/reference/json.md whole.
 func TestDocsNameEveryFieldAndKind(t *testing.T) {
 	doc := readDoc(t)
 	var fields []string

@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestNetworkPageHasTheTable: docs/network.md says what the clouds' firewalls let through.
+// TestNetworkPageHasTheTable: docs/guides/networking.md says what the clouds' firewalls let through.
 func TestNetworkPageHasTheTable(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/network.md")
+	text, err := os.ReadFile("../../../docs/guides/networking.md")
 	if err != nil {
 		t.Fatal(err)
 	}
