@@ -11,61 +11,61 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Authentication is how people and programs log in that have none of the cluster's own certificates and tokens.
+// Authentication configures OIDC and webhook authentication.
 type Authentication struct {
-	// Issuers of tokens, such as a company's single sign-on, in the shape of Kubernetes' AuthenticationConfiguration. No user or group of theirs may begin with "system:", whatever a token says.
+	// OIDC (JWT) authenticators, in the format of Kubernetes' AuthenticationConfiguration. User and group names that start with "system:" are rejected.
 	JWT []JWT `json:"jwt,omitempty"`
-	// A service that is asked whose a token is, when nobody else knows it.
+	// TokenReview webhook that validates bearer tokens no other authenticator accepts.
 	Webhook *TokenWebhook `json:"webhook,omitempty"`
 }
 
-// JWT is an issuer of tokens, and what its tokens say of a user.
+// JWT is an OIDC authenticator.
 type JWT struct {
-	// Who issues the tokens.
+	// OIDC provider that issues the tokens.
 	Issuer Issuer `json:"issuer"`
-	// What a token must say beside being valid.
+	// Additional rules that the token's claims must satisfy.
 	ClaimValidationRules []ClaimRule `json:"claimValidationRules,omitempty"`
-	// Which claims of a token are the user's name and groups.
+	// Mapping from claims to user attributes.
 	ClaimMappings ClaimMappings `json:"claimMappings"`
-	// What must hold for the user that a token gives.
+	// Rules that the mapped user must satisfy.
 	UserValidationRules []UserRule `json:"userValidationRules,omitempty"`
 }
 
 // Issuer is an OpenID provider.
 type Issuer struct {
-	// URL of the issuer, as its tokens have it in "iss"; below it is .well-known/openid-configuration.
+	// Issuer URL. Must match the "iss" claim. Discovery uses .well-known/openid-configuration under this URL.
 	URL string `json:"url" jsonschema:"pattern=^https://[^ ?#]+$"`
-	// Where its configuration is read instead.
+	// Overrides the URL of the discovery document.
 	DiscoveryURL string `json:"discoveryURL,omitempty" jsonschema:"pattern=^https://[^ ?#]+$"`
-	// Whom tokens must be for: the ids of clients.
+	// Accepted audiences (client IDs).
 	Audiences []string `json:"audiences"`
-	// MatchAny takes a token that is for one of several audiences, as is done without it.
+	// MatchAny accepts a token for any listed audience. This is also the default behavior.
 	AudienceMatchPolicy string `json:"audienceMatchPolicy,omitempty" jsonschema:"enum=MatchAny"`
-	// PEM certificates of authorities that the issuer's server is known by. Default: those of the control planes' system.
+	// PEM CA certificates that verify the issuer. Default: the trust store of the control-plane hosts.
 	CertificateAuthority string `json:"certificateAuthority,omitempty" jsonschema:"format=multiline"`
-	// The same as a file, relative to the spec's file.
+	// File to read certificateAuthority from. Relative to the spec file.
 	CertificateAuthorityPath string `json:"certificateAuthorityPath,omitempty"`
 }
 
-// ClaimRule is one claim with its value, or an expression.
+// ClaimRule requires a claim value or a CEL expression.
 type ClaimRule struct {
-	// Name of a claim that must be there.
+	// Name of a required claim.
 	Claim string `json:"claim,omitempty"`
-	// Its value.
+	// Required value of the claim.
 	RequiredValue string `json:"requiredValue,omitempty"`
 	// Instead of a claim: a CEL expression that must be true, such as claims.exp - claims.nbf <= 86400.
 	Expression string `json:"expression,omitempty" jsonschema:"format=multiline"`
-	// What the log says when it is false.
+	// Message logged if the expression is false.
 	Message string `json:"message,omitempty"`
 }
 
-// ClaimMappings say what a token's claims mean.
+// ClaimMappings map token claims to user attributes.
 type ClaimMappings struct {
 	// The user's name.
 	Username Mapping `json:"username"`
 	// The user's groups.
 	Groups Mapping `json:"groups,omitempty"`
-	// What tells users of one name apart.
+	// The user's unique ID.
 	UID UIDMapping `json:"uid,omitempty"`
 	// Further attributes, for audit logs and webhooks.
 	Extra []ExtraMapping `json:"extra,omitempty"`
@@ -75,7 +75,7 @@ type ClaimMappings struct {
 type Mapping struct {
 	// Name of the claim, such as email.
 	Claim string `json:"claim,omitempty"`
-	// What is put before its value, such as corp:. Default: nothing.
+	// Prefix added to the claim's value, such as corp:. Default: none.
 	Prefix string `json:"prefix,omitempty"`
 	// Instead of a claim: a CEL expression, such as claims.groups.filter(g, g.startsWith('k8s-')).
 	Expression string `json:"expression,omitempty" jsonschema:"format=multiline"`
@@ -89,7 +89,7 @@ type UIDMapping struct {
 	Expression string `json:"expression,omitempty" jsonschema:"format=multiline"`
 }
 
-// ExtraMapping is an attribute beside name and groups.
+// ExtraMapping is an additional user attribute.
 type ExtraMapping struct {
 	// Name of the attribute, such as corp.example/department.
 	Key string `json:"key"`
@@ -97,51 +97,51 @@ type ExtraMapping struct {
 	ValueExpression string `json:"valueExpression" jsonschema:"format=multiline"`
 }
 
-// UserRule is what must hold for a user.
+// UserRule is a rule that an authenticated user must satisfy.
 type UserRule struct {
 	// CEL expression that must be true, such as user.username.endsWith('@corp.example').
 	Expression string `json:"expression" jsonschema:"format=multiline"`
-	// What the log says when it is false.
+	// Message logged if the expression is false.
 	Message string `json:"message,omitempty"`
 }
 
-// TokenWebhook is a service that answers TokenReviews.
+// TokenWebhook is a TokenReview webhook.
 type TokenWebhook struct {
-	// Kubeconfig file that says where it is and how the API server logs in there, with everything embedded. Relative to the spec's file.
+	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
 	ConfigPath string `json:"configPath"`
-	// How long an answer holds. Default 2m.
+	// How long responses are cached. Default 2m.
 	CacheTTL string `json:"cacheTTL,omitempty" jsonschema:"default=2m"`
 }
 
-// Authorization is who is asked for permission beside RBAC.
+// Authorization configures authorizers in addition to RBAC.
 type Authorization struct {
-	// Services that answer SubjectAccessReviews, in the order in which they are asked; RBAC comes last.
+	// SubjectAccessReview webhooks. They are called in order, before RBAC.
 	Webhooks []AccessWebhook `json:"webhooks,omitempty"`
 }
 
-// AccessWebhook is a service that allows or denies, or has no opinion.
+// AccessWebhook is an authorization webhook.
 type AccessWebhook struct {
 	// Name in metrics and logs.
 	Name string `json:"name" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=63"`
-	// Kubeconfig file that says where it is and how the API server logs in there, with everything embedded. Relative to the spec's file.
+	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
 	ConfigPath string `json:"configPath"`
-	// How long an answer may take. Default 3s.
+	// Request timeout. Default 3s.
 	Timeout string `json:"timeout,omitempty" jsonschema:"default=3s"`
-	// What it means that there is no answer: NoOpinion asks the next one, Deny denies. Default NoOpinion.
+	// Result if the webhook fails: NoOpinion continues with the next authorizer, and Deny rejects the request. Default NoOpinion.
 	FailurePolicy string `json:"failurePolicy,omitempty" jsonschema:"enum=NoOpinion,enum=Deny,default=NoOpinion"`
-	// CEL expressions that must all be true for it to be asked. Default: the user is none of the cluster's own components. It is never asked for the cluster's administrators.
+	// CEL expressions that must all be true for the webhook to be called. By default, cluster components are excluded. Cluster administrators are always excluded.
 	MatchConditions []string `json:"matchConditions,omitempty"`
 }
 
-// Access is a role of users and groups.
+// Access binds a ClusterRole to users and groups.
 type Access struct {
-	// Name of a ClusterRole: view, edit, admin, cluster-admin or one of your own.
+	// Name of a ClusterRole: view, edit, admin, cluster-admin or a custom role.
 	Role string `json:"role"`
-	// Names of users who have it.
+	// Users to bind to the role.
 	Users []string `json:"users,omitempty"`
-	// Names of groups whose members have it.
+	// Groups to bind to the role.
 	Groups []string `json:"groups,omitempty"`
-	// Namespaces that it is for; they are made where they are missing. Default: the whole cluster.
+	// Namespaces in which to grant the role. Missing namespaces are created. Default: cluster-wide.
 	Namespaces []string `json:"namespaces,omitempty"`
 }
 

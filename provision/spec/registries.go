@@ -13,45 +13,45 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Registry is where hosts get the images of one registry.
+// Registry configures image pulls for one registry.
 type Registry struct {
-	// What names of images begin with, such as docker.io or registry.corp.example:5000; "*" is all that are not named.
+	// Registry host in image names, such as docker.io or registry.corp.example:5000. "*" matches all unlisted registries.
 	Name string `json:"name"`
-	// Servers that are asked, in this order: mirrors, or the registry itself where it has an authority or a password.
+	// Servers to try, in order. List mirrors, or the registry itself if it needs a CA or credentials.
 	Servers []RegistryServer `json:"servers"`
-	// Never ask the registry itself when no server has an image.
+	// Do not fall back to the registry itself if no listed server has the image.
 	ServersOnly bool `json:"serversOnly,omitempty"`
 }
 
-// RegistryServer is one server with images.
+// RegistryServer is a registry or mirror endpoint.
 type RegistryServer struct {
-	// URL such as https://mirror.corp.example. With a path it is that of the API, such as https://harbor.corp.example/v2/dockerhub.
+	// Server URL, such as https://mirror.corp.example. A path is used as the API root, as in https://harbor.corp.example/v2/dockerhub.
 	URL string `json:"url" jsonschema:"pattern=^https?://[^ ?#@]+$"`
-	// PEM file with the authority that its certificate is from. Relative to the spec's file. Default: those of the hosts' system.
+	// PEM CA certificate that verifies the server. Relative to the spec file. Default: the host's trust store.
 	CAPath string `json:"caPath,omitempty"`
-	// Who logs in there.
+	// Credentials for the server.
 	Credentials *Credentials `json:"credentials,omitempty"`
 }
 
-// Credentials are a name, and where the password is.
+// Credentials are a user name and the source of a password.
 type Credentials struct {
 	// Name of the user.
 	Username string `json:"username"`
-	// Environment variable that holds the password whenever hosts are looked at or changed.
+	// Environment variable that holds the password. It must be set for every command that inspects or changes hosts.
 	PasswordVariable string `json:"passwordVariable,omitempty"`
-	// File that holds nothing but the password. Relative to the spec's file.
+	// File that contains only the password. Relative to the spec file.
 	PasswordPath string `json:"passwordPath,omitempty"`
 }
 
-// RuntimeClass is another way to run containers, for pods that name it in runtimeClassName.
+// RuntimeClass is an additional container runtime that pods select with runtimeClassName.
 type RuntimeClass struct {
 	// Name of the class.
 	Name string `json:"name" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=63"`
-	// Containerd's name of the shim, such as io.containerd.runsc.v1 for gVisor or io.containerd.kata.v2. The program must be on the host's PATH. Default io.containerd.runc.v2.
+	// Runtime type in containerd, such as io.containerd.runsc.v1 (gVisor) or io.containerd.kata.v2. The shim binary must be on the host's PATH. Default io.containerd.runc.v2.
 	Type string `json:"type,omitempty" jsonschema:"default=io.containerd.runc.v2"`
-	// Program that the shim of runc starts in its place, such as /usr/bin/nvidia-container-runtime.
+	// Binary to run instead of runc, such as /usr/bin/nvidia-container-runtime.
 	BinaryPath string `json:"binaryPath,omitempty" jsonschema:"pattern=^/[^ ]+$"`
-	// Labels of the nodes that have it: its pods go there.
+	// Labels of the nodes that provide this runtime. Pods of this class are scheduled only there.
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 }
 

@@ -13,13 +13,13 @@ const (
 
 // Cluster is one spec file.
 type Cluster struct {
-	// Version of this file's format, always clusterctl/v1alpha1.
+	// Version of the spec format. Always clusterctl/v1alpha1.
 	APIVersion string `json:"apiVersion" jsonschema:"enum=clusterctl/v1alpha1"`
 	// Kind of this file, always Cluster.
 	Kind string `json:"kind" jsonschema:"enum=Cluster"`
-	// What the cluster is called.
+	// Cluster metadata.
 	Metadata Metadata `json:"metadata"`
-	// What the cluster must be.
+	// Desired state of the cluster.
 	Spec Spec `json:"spec"`
 
 	// File is the path of the file that was read, Path the same as a command has it, and Hash the SHA-256 of its bytes; all
@@ -35,43 +35,43 @@ type Metadata struct {
 	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?$,maxLength=63"`
 }
 
-// Spec is what the cluster must be.
+// Spec is the desired state of the cluster.
 type Spec struct {
-	// Kubernetes' version and its components' settings.
+	// Kubernetes version and component settings.
 	Kubernetes Kubernetes `json:"kubernetes"`
-	// Where bundles come from that this machine has not built: with it nobody but one machine needs to build.
+	// OCI registry to pull the bundle from if it is not in the local cache.
 	Bundle *BundleSource `json:"bundle,omitempty"`
-	// Where the hosts come from; exactly one provider.
+	// Source of the hosts. Set exactly one provider.
 	Provider Provider `json:"provider"`
-	// The hosts that run the API server and the controllers, and etcd unless spec.etcd says otherwise.
+	// Control-plane hosts. They run the API server, the controllers and, by default, etcd.
 	ControlPlane ControlPlane `json:"controlPlane"`
-	// Pools of hosts that run pods only.
+	// Worker pools.
 	Workers []WorkerPool `json:"workers,omitempty"`
-	// Address ranges and how pods are connected.
+	// Address ranges, CNI and kube-proxy settings.
 	Network Network `json:"network,omitempty"`
-	// What comes with the cluster and runs in it as pods.
+	// Built-in add-ons, manifests and Helm charts.
 	Addons Addons `json:"addons,omitempty"`
-	// How people and programs log in beside the cluster's own certificates and tokens.
+	// OIDC and webhook authentication, in addition to client certificates and service account tokens.
 	Authentication Authentication `json:"authentication,omitempty"`
-	// Who is asked for permission beside RBAC.
+	// Authorization webhooks, in addition to RBAC.
 	Authorization Authorization `json:"authorization,omitempty"`
-	// Roles of users and groups, by RBAC.
+	// RBAC role bindings for users and groups.
 	Access []Access `json:"access,omitempty"`
-	// Mirrors, authorities and passwords of image registries.
+	// Mirrors, CAs and credentials for container image registries.
 	Registries []Registry `json:"registries,omitempty"`
-	// Other ways to run containers than runc.
+	// Additional container runtimes, exposed as RuntimeClasses.
 	RuntimeClasses []RuntimeClass `json:"runtimeClasses,omitempty"`
-	// Where etcd is, and its members' settings.
+	// Topology, settings and backups of etcd.
 	Etcd Etcd `json:"etcd,omitempty"`
 	// Keys and certificates.
 	PKI PKI `json:"pki,omitempty"`
-	// How the host is checked and prepared.
+	// Host preparation and preflight settings.
 	Host HostSettings `json:"host,omitempty"`
-	// How running hosts are restarted and moved to another version.
+	// Settings for rolling upgrades and restarts.
 	UpgradePolicy UpgradePolicy `json:"upgradePolicy,omitempty"`
-	// Where keys, certificates and the journal are kept. Default: plain files in a directory beside the spec.
+	// Storage for the cluster's keys, certificates and journal. Default: unencrypted files in a directory next to the spec.
 	State State `json:"state,omitempty"`
-	// Names of clusters whose pods or services this one must reach: their address ranges must not overlap. Checked by spec validate over several files.
+	// Names of clusters whose address ranges must not overlap with this cluster's. Checked when spec validate is given several files.
 	Peers []string `json:"peers,omitempty"`
 }
 
@@ -79,119 +79,118 @@ type Spec struct {
 type Kubernetes struct {
 	// Version as x.y.z; a leading v is allowed.
 	Version string `json:"version" jsonschema:"pattern=^v?[0-9]+[.][0-9]+[.][0-9]+(-[0-9A-Za-z.-]+)?$"`
-	// Additional arguments of kube-apiserver, without leading dashes. Arguments that the tool owns are refused.
+	// Extra kube-apiserver flags, without leading dashes. Flags that clusterctl manages are rejected.
 	APIServerArgs map[string]string `json:"apiServerArgs,omitempty"`
-	// Additional arguments of kube-controller-manager.
+	// Extra kube-controller-manager flags.
 	ControllerManagerArgs map[string]string `json:"controllerManagerArgs,omitempty"`
-	// Additional arguments of kube-scheduler.
+	// Extra kube-scheduler flags.
 	SchedulerArgs map[string]string `json:"schedulerArgs,omitempty"`
-	// Additional arguments of the kubelet.
+	// Extra kubelet flags.
 	KubeletArgs map[string]string `json:"kubeletArgs,omitempty"`
-	// Additional arguments of kube-proxy. They are written into its configuration file, beside which it ignores them.
+	// Extra kube-proxy flags. They are translated into the kube-proxy configuration file.
 	KubeProxyArgs map[string]string `json:"kubeProxyArgs,omitempty"`
 	// Pod security level enforced in namespaces that set none: privileged, baseline or restricted. Default baseline outside kube-system.
 	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted,default=baseline"`
-	// How Secrets are written to etcd: secretbox, aescbc or none. Whatever wrote them before is still read; a Secret changes when it is next written: kubectl get secrets -A -o json | kubectl replace -f - writes all of them again. Default secretbox.
+	// Provider for encrypting Secrets at rest. After a change, existing Secrets stay readable and are re-encrypted on their next write. To rewrite all of them, run: kubectl get secrets -A -o json | kubectl replace -f -. Default secretbox.
 	Encryption string `json:"encryption,omitempty" jsonschema:"enum=secretbox,enum=aescbc,enum=none,default=secretbox"`
-	// A key service that encrypts Secrets in etcd in the place of the cluster's own key.
+	// KMS v2 plugin that encrypts Secrets at rest instead of the cluster's encryption key.
 	KMS *KMS `json:"kms,omitempty"`
 }
 
-// BundleSource is a registry with bundles, and why they are trusted.
+// BundleSource is an OCI repository of bundles and the key or digest that verifies them.
 type BundleSource struct {
 	// Repository as oci://registry/name. The version of Kubernetes is the tag.
 	Registry string `json:"registry" jsonschema:"pattern=^oci://[^ ]+$"`
-	// PEM file with the public key of whom has signed them. Relative to the spec's file.
+	// PEM public key that verifies the bundle signature. Relative to the spec file.
 	KeyPath string `json:"keyPath,omitempty"`
-	// Instead of a key: what "bundle push" has printed, sha256:..., for this version of Kubernetes.
+	// Expected digest (sha256:...) as printed by "bundle push". An alternative to keyPath.
 	Digest string `json:"digest,omitempty" jsonschema:"pattern=^sha256:[0-9a-f]{64}$"`
 }
 
-// KMS is a key service whose plugin speaks Kubernetes' KMS v2. A cluster that has run without it takes it with
-// "certs rotate --encryption-key", and leaves it likewise.
+// KMS is a KMS v2 plugin. After you add or remove it on a running cluster, run "certs rotate --encryption-key".
 type KMS struct {
-	// Name of the key service. It stands beside every Secret that was written with it: another one needs another name.
+	// Name of the KMS provider. It is stored with each encrypted Secret, so a different key service needs a different name.
 	Name string `json:"name" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=63"`
-	// Unix socket of the plugin on every control plane, such as /run/kms/vault.sock. Something else must start it, before the API server.
+	// Unix socket of the plugin on each control-plane host, such as /run/kms/vault.sock. You must start the plugin before the API server.
 	SocketPath string `json:"socketPath" jsonschema:"pattern=^/[^ ]+$"`
 }
 
-// Provider says where hosts come from; exactly one field is set.
+// Provider selects the source of the hosts. Set exactly one field.
 type Provider struct {
-	// Hosts as containers with systemd and sshd on this machine (needs root).
+	// Create hosts as containers on this machine. Requires root.
 	Local *Local `json:"local,omitempty"`
-	// Hosts that exist already and are reached over SSH.
+	// Use existing hosts over SSH.
 	SSH *SSHProvider `json:"ssh,omitempty"`
-	// Hosts that are made as EC2 instances on AWS.
+	// Create EC2 instances on AWS.
 	AWS *AWS `json:"aws,omitempty"`
-	// Hosts that are made as Compute Engine instances on GCP.
+	// Create Compute Engine instances on Google Cloud.
 	GCP *GCP `json:"gcp,omitempty"`
-	// Hosts that are made as virtual machines of a vCenter.
+	// Create virtual machines on vSphere.
 	VSphere *VSphere `json:"vsphere,omitempty"`
 }
 
-// Local makes hosts on this machine.
+// Local creates hosts as containers on this machine.
 type Local struct {
-	// IPv4 range that the hosts take their addresses from. Default: a /24 of 10.89.0.0/16 chosen by the cluster's name.
+	// IPv4 range for host addresses. Default: a /24 in 10.89.0.0/16 derived from the cluster name.
 	Subnet string `json:"subnet,omitempty"`
 }
 
-// SSHProvider has what all SSH hosts share; a host may override each field.
+// SSHProvider holds the default SSH settings. Each host can override them.
 type SSHProvider struct {
 	SSHSettings `json:",inline"`
 }
 
-// SSHSettings is how a host is reached.
+// SSHSettings configures the SSH connection to a host.
 type SSHSettings struct {
-	// Login user. Default: what ~/.ssh/config says of the address, else root.
+	// SSH user. Default: from ~/.ssh/config, otherwise root.
 	User string `json:"user,omitempty"`
-	// TCP port of sshd. Default: what ~/.ssh/config says, else 22.
+	// SSH port. Default: from ~/.ssh/config, otherwise 22.
 	Port int `json:"port,omitempty" jsonschema:"minimum=1,maximum=65535"`
-	// Private key file, or the public half of a key that the agent holds. Relative to the spec's file; ~ is expanded. Default: the agent's keys, then those that ~/.ssh/config names.
+	// Private key file, or the public key of a key in the SSH agent. Relative to the spec file; ~ is expanded. Default: the agent's keys, then the keys in ~/.ssh/config.
 	KeyPath string `json:"keyPath,omitempty"`
-	// known_hosts file that host keys are checked against. Relative to the spec's file; ~ is expanded. Default ~/.ssh/known_hosts.
+	// known_hosts file that host keys are checked against. Relative to the spec file; ~ is expanded. Default ~/.ssh/known_hosts.
 	KnownHostsPath string `json:"knownHostsPath,omitempty"`
-	// Accept any host key. For throw-away hosts only. On for all hosts when set for the provider.
+	// Skip host key verification. Use only for disposable hosts. If set on the provider, applies to all hosts.
 	InsecureHostKey bool `json:"insecureHostKey,omitempty"`
-	// sudo asks for a password; it is read from the environment variable CLUSTERCTL_SUDO_PASSWORD or asked for. On for all hosts when set for the provider.
+	// Whether sudo requires a password. clusterctl reads it from CLUSTERCTL_SUDO_PASSWORD or prompts for it. If set on the provider, applies to all hosts.
 	SudoPassword bool `json:"sudoPassword,omitempty"`
-	// Host to go through. Default: ProxyJump of ~/.ssh/config.
+	// SSH jump host. Default: ProxyJump from ~/.ssh/config.
 	Bastion *Bastion `json:"bastion,omitempty"`
 }
 
-// Bastion is a host on the way.
+// Bastion is an SSH jump host.
 type Bastion struct {
 	// Host name or IP address.
 	Address string `json:"address"`
-	// Login user. Default: the host's.
+	// SSH user. Default: the target host's user.
 	User string `json:"user,omitempty"`
-	// TCP port of sshd. Default: what ~/.ssh/config says, else 22.
+	// SSH port. Default: from ~/.ssh/config, otherwise 22.
 	Port int `json:"port,omitempty" jsonschema:"minimum=1,maximum=65535"`
-	// Private or public key file. Relative to the spec's file; ~ is expanded. Default: the host's.
+	// Private or public key file. Relative to the spec file; ~ is expanded. Default: the target host's key.
 	KeyPath string `json:"keyPath,omitempty"`
 }
 
-// ControlPlane is the hosts that run the API server and the controllers, and etcd unless spec.etcd says otherwise.
+// ControlPlane describes the hosts that run the API server, the controllers and, by default, etcd.
 type ControlPlane struct {
-	// How many hosts the provider makes: 1, 3 or 5. Not with ssh.
+	// Number of control-plane hosts to create. Not valid with the ssh provider.
 	Replicas int `json:"replicas,omitempty" jsonschema:"enum=1,enum=3,enum=5"`
-	// The hosts, with ssh: 1, 3 or 5.
+	// Existing control-plane hosts (1, 3 or 5). Only for the ssh provider.
 	Hosts []Host `json:"hosts,omitempty"`
 	// Load balancer, VIP or DNS name in front of all API servers, as host or host:port (default port 6443). Optional.
 	Endpoint string `json:"endpoint,omitempty"`
-	// Additional names and addresses in the API servers' certificates.
+	// Extra DNS names and IP addresses for the API server certificates.
 	CertSANs []string `json:"certSANs,omitempty"`
-	// Let ordinary pods run on control planes. Default false, or true when there are no workers.
+	// Allow workloads on control-plane nodes. Default: true only if there are no workers.
 	Schedulable *bool `json:"schedulable,omitempty"`
 }
 
-// WorkerPool is a group of equal hosts.
+// WorkerPool is a group of workers with the same configuration.
 type WorkerPool struct {
 	// Name of the pool, part of the host names.
 	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?$,maxLength=63"`
-	// How many hosts the provider makes. Not with ssh.
+	// Number of workers to create. Not valid with the ssh provider.
 	Replicas int `json:"replicas,omitempty" jsonschema:"minimum=0"`
-	// The hosts, with ssh.
+	// Existing worker hosts. Only for the ssh provider.
 	Hosts []Host `json:"hosts,omitempty"`
 	// Node labels.
 	Labels map[string]string `json:"labels,omitempty"`
@@ -199,161 +198,156 @@ type WorkerPool struct {
 	Taints []Taint `json:"taints,omitempty"`
 }
 
-// Taint keeps pods away that do not tolerate it.
+// Taint is a Kubernetes node taint.
 type Taint struct {
 	// Taint key.
 	Key string `json:"key"`
 	// Taint value.
 	Value string `json:"value,omitempty"`
-	// NoSchedule, PreferNoSchedule or NoExecute.
+	// Taint effect.
 	Effect string `json:"effect" jsonschema:"enum=NoSchedule,enum=PreferNoSchedule,enum=NoExecute"`
 }
 
-// Host is a machine that exists already.
+// Host is an existing machine.
 type Host struct {
 	// Name of the host and of its node; lower-cased.
 	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?$,maxLength=63"`
-	// Where SSH goes: host name or IP address.
+	// Host name or IP address for SSH.
 	Address string `json:"address"`
-	// Address that the cluster's own traffic uses, when it is not the SSH address.
+	// IP address for cluster traffic, if it differs from the SSH address.
 	PrivateAddress string `json:"privateAddress,omitempty"`
-	// Labels of this node alone; they win over those of the pool.
+	// Labels for this node. They override the pool's labels.
 	Labels map[string]string `json:"labels,omitempty"`
 
 	SSHSettings `json:",inline"`
 }
 
-// Network is address ranges and how pods are connected.
+// Network configures address ranges, the CNI and kube-proxy.
 type Network struct {
 	// Range of pod addresses. Default 10.244.0.0/16.
 	PodCIDR string `json:"podCIDR,omitempty" jsonschema:"default=10.244.0.0/16"`
 	// Range of service addresses. Default 10.96.0.0/16.
 	ServiceCIDR string `json:"serviceCIDR,omitempty" jsonschema:"default=10.96.0.0/16"`
-	// Prefix length of one node's part of the pod range. Default 24 (IPv6: 64).
+	// Prefix length of each node's pod CIDR. Default 24 (IPv6: 64).
 	NodeMask int `json:"nodeMask,omitempty" jsonschema:"minimum=1,maximum=128"`
-	// How pods are connected over hosts: flannel or none (bring your own). Default flannel.
+	// Pod network plugin. Set none to install your own. Default flannel.
 	CNI string `json:"cni,omitempty" jsonschema:"enum=flannel,enum=none,default=flannel"`
-	// With cni: none the DaemonSet of the network that you bring, as namespace/name, such as kube-system/cilium: up then waits for it, and for the nodes. It may come with spec.addons.
+	// With cni: none, your CNI's DaemonSet as namespace/name, such as kube-system/cilium. If set, up waits until the DaemonSet and the nodes are ready. You can install the CNI through spec.addons.
 	DaemonSet string `json:"daemonSet,omitempty" jsonschema:"pattern=^[a-z0-9-]+/[a-z0-9.-]+$"`
-	// What NetworkPolicies do beside flannel: enforce has them block, ignore leaves them without effect, for a program of your own. Default enforce with kubeProxy: nftables, else ignore.
+	// Whether clusterctl enforces NetworkPolicies with flannel. Set ignore if you run another policy controller. Default: enforce with kubeProxy: nftables, otherwise ignore.
 	NetworkPolicies string `json:"networkPolicies,omitempty" jsonschema:"enum=enforce,enum=ignore"`
-	// How services are served: nftables, iptables, ipvs or none. Default nftables.
+	// Mode of kube-proxy. Set none to run without it. Default nftables.
 	KubeProxy string `json:"kubeProxy,omitempty" jsonschema:"enum=nftables,enum=iptables,enum=ipvs,enum=none,default=nftables"`
 	// DNS domain of the cluster. Default cluster.local.
 	ClusterDomain string `json:"clusterDomain,omitempty" jsonschema:"default=cluster.local"`
-	// Servers that cluster DNS asks for names outside the cluster. Default: the host's own.
+	// Upstream name servers for CoreDNS. Default: the host's name servers.
 	UpstreamDNS []string `json:"upstreamDNS,omitempty"`
 }
 
-// Etcd is where the cluster's data is, and the members' settings.
+// Etcd configures the topology, settings and backups of etcd.
 type Etcd struct {
-	// How many hosts the provider makes that run etcd alone: 1, 3 or 5. Not with ssh. Default: control planes run it.
+	// Number of dedicated etcd hosts to create. Not valid with the ssh provider. By default, etcd runs on the control-plane hosts.
 	Replicas int `json:"replicas,omitempty" jsonschema:"enum=1,enum=3,enum=5"`
-	// Hosts that run etcd alone, with ssh: 1, 3 or 5. They are no nodes of the cluster. Default: control planes run it.
+	// Existing dedicated etcd hosts (1, 3 or 5). Only for the ssh provider. They do not become Kubernetes nodes.
 	Hosts []Host `json:"hosts,omitempty"`
-	// An etcd that exists already and that somebody else looks after.
+	// Use an existing etcd cluster that clusterctl does not manage.
 	External *ExternalEtcd `json:"external,omitempty"`
-	// Additional arguments of etcd, without leading dashes.
+	// Extra etcd flags, without leading dashes.
 	Args map[string]string `json:"args,omitempty"`
 	// Space quota of the database, such as 8Gi. Default 8Gi.
 	Quota string `json:"quota,omitempty" jsonschema:"default=8Gi"`
-	// How often each host with a member keeps a backup of its own, or never. Default 1h. Each night one of them is restored
-	// into a throw-away etcd and read.
+	// Interval between automatic backups on each etcd host, or never. A restore test runs nightly. Default 1h.
 	BackupEvery string `json:"backupEvery,omitempty" jsonschema:"default=1h"`
-	// Where each "etcd backup" goes beside this machine.
+	// S3-compatible bucket that receives a copy of each "etcd backup".
 	BackupBucket *Bucket `json:"backupBucket,omitempty"`
 }
 
-// ExternalEtcd is an etcd that this program does not run. API servers keep the cluster's data there.
+// ExternalEtcd is an etcd cluster that clusterctl does not manage.
 type ExternalEtcd struct {
-	// Its members as https://HOST:2379. Control planes must reach all of them.
+	// Client URLs, as https://HOST:2379. Every control-plane host must be able to reach all of them.
 	Endpoints []string `json:"endpoints"`
-	// PEM file with the authority that signed the members' certificates. Relative to the spec's file.
+	// PEM CA certificate that verifies the etcd servers. Relative to the spec file.
 	CAFile string `json:"caFile"`
-	// PEM file with the certificate that API servers show. Relative to the spec's file.
+	// PEM client certificate for the API servers. Relative to the spec file.
 	CertFile string `json:"certFile"`
-	// PEM file with its private key, not encrypted. Relative to the spec's file.
+	// Unencrypted PEM private key for certFile. Relative to the spec file.
 	KeyFile string `json:"keyFile"`
-	// What all keys of this cluster begin with: several clusters may share an etcd, each with a prefix of its own. Default /clusterctl/ and the cluster's name. It cannot be changed later.
+	// Key prefix. Clusters that share an etcd need different prefixes. Immutable. Default: /clusterctl/ followed by the cluster name.
 	Prefix string `json:"prefix,omitempty" jsonschema:"pattern=^(/[A-Za-z0-9._-]+)+$"`
 }
 
-// PKI is keys and certificates.
+// PKI configures keys and certificates.
 type PKI struct {
 	// Key algorithm: ecdsa (P-256) or rsa (3072). Default ecdsa.
 	Algorithm string `json:"algorithm,omitempty" jsonschema:"enum=ecdsa,enum=rsa,default=ecdsa"`
-	// How long certificates live that are issued from now on. Default 8760h, a year.
+	// Validity period of newly issued certificates. Default 8760h (one year).
 	CertificateValidityPeriod string `json:"certificateValidityPeriod,omitempty" jsonschema:"default=8760h"`
-	// How many certificates a host has in store for each that it uses. Default 1: a cluster that nobody touches lives for
-	// 18 to 20 months. Each further one adds 6 to 8 months, until the authorities end.
+	// Number of pre-issued renewals for each certificate on a host. With one-year certificates, one renewal lets a cluster run unattended for 18 to 20 months. Each additional renewal adds 6 to 8 months, until the CAs expire. Default 1.
 	Successors int `json:"successors,omitempty" jsonschema:"minimum=1,maximum=20"`
-	// Certificate authorities of your own; the others are made.
+	// Custom CAs. clusterctl generates any CA that is not set here.
 	Authorities Authorities `json:"authorities,omitempty"`
 }
 
-// Authorities are the files of certificate authorities that somebody else made.
+// Authorities lists custom CAs.
 type Authorities struct {
-	// Signs for the API, for nodes and for people.
+	// CA for the API server, nodes and users.
 	Cluster *Authority `json:"cluster,omitempty"`
-	// Signs for etcd's members and clients.
+	// CA for etcd members and clients.
 	Etcd *Authority `json:"etcd,omitempty"`
-	// Signs for the API server towards extension API servers. It must be another one than that of the cluster.
+	// CA for the API aggregation layer. Must differ from the cluster CA.
 	FrontProxy *Authority `json:"frontProxy,omitempty"`
 }
 
-// Authority is a certificate authority in files. They are read when the cluster is founded, and when it is rotated: the
-// key is in the state after that, unless it is signed with by a command.
+// Authority is a custom CA. Its files are read at cluster creation and at CA rotation. The key is copied to the state unless signCommand is set.
 type Authority struct {
-	// PEM file with its certificate, and behind it those above it. Relative to the spec's file.
+	// PEM CA certificate, followed by its issuer chain. Relative to the spec file.
 	CertPath string `json:"certPath"`
-	// PEM file with its private key, not encrypted. Relative to the spec's file.
+	// Unencrypted PEM private key of the CA. Relative to the spec file.
 	KeyPath string `json:"keyPath,omitempty"`
-	// Instead of keyPath: a program with its arguments that signs with a key which nobody else may see, in an HSM or behind a
-	// service. It reads what is to be signed from standard input, as PKCS #11's mechanisms ECDSA and RSA-PKCS take it, and
-	// writes the signature. The key never comes to the state nor to a host.
+	// Command and arguments that sign with an external key, such as one in an HSM. An alternative to keyPath. The command reads the input of the PKCS #11 ECDSA or RSA-PKCS mechanism from stdin and writes the signature to stdout. The key is never stored in the state or on a host.
 	SignCommand []string `json:"signCommand,omitempty"`
 }
 
-// HostSettings is how hosts are checked and prepared.
+// HostSettings configures host preparation and preflight checks.
 type HostSettings struct {
 	// disable turns swap off now and at boot, allow lets the kubelet run with it. Default disable.
 	Swap string `json:"swap,omitempty" jsonschema:"enum=disable,enum=allow,default=disable"`
-	// Web proxy that images are pulled through, such as http://proxy.corp.example:3128. The cluster's own addresses and the registries' servers are reached without it. Default: that of the host's services.
+	// HTTP proxy for image pulls, such as http://proxy.corp.example:3128. Cluster addresses and the servers in spec.registries bypass it. Default: the proxy configured for the host's services.
 	ImageProxy string `json:"imageProxy,omitempty" jsonschema:"pattern=^https?://[^ /?#@]+/?$"`
 	// Names of preflight checks whose findings are warnings instead of errors.
 	IgnorePreflight []string `json:"ignorePreflight,omitempty"`
 }
 
-// UpgradePolicy is how running hosts are restarted and moved to another version.
+// UpgradePolicy configures rolling upgrades and restarts.
 type UpgradePolicy struct {
-	// How many workers are restarted at the same time, as a number or a percentage; never none, and never all of several. Default 10%.
+	// Number or percentage of workers to restart at a time. At least one worker is restarted; if there are several, at least one stays available. Default 10%.
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$,default=10%"`
-	// How long the pods of a node may take to leave it, such as 5m; one that is shutting down has its whole grace period. Default 5m.
+	// Time limit for draining a node. A terminating pod always gets its full grace period. Default 5m.
 	DrainTimeout string `json:"drainTimeout,omitempty" jsonschema:"default=5m"`
-	// What is done when pods do not leave in time: stop ends the run, skip leaves the node out, delete deletes them whatever their disruption budget says. Default stop.
+	// Action when a drain times out: stop the run, skip the node, or delete the pods regardless of PodDisruptionBudgets. Default stop.
 	StuckBudget string `json:"stuckBudget,omitempty" jsonschema:"enum=stop,enum=skip,enum=delete,default=stop"`
-	// In a new minor version the control plane first behaves as the minor version before, and etcd and all nodes stay as they are: going back is possible until this is false and up was run. Default false.
+	// Keep a minor upgrade reversible. The new control plane emulates the previous minor version, and etcd and the nodes are not upgraded. To finalize the upgrade, set this to false and run up. Default false.
 	Emulate bool `json:"emulate,omitempty"`
 }
 
-// State is where keys, certificates and the journal are kept.
+// State configures storage for the cluster's keys, certificates and journal.
 type State struct {
-	// Encrypts what is secret in the state with age, so that it can be committed: X25519 recipients (age1...) or SSH public keys (ssh-ed25519, ssh-rsa). Opening it needs one of their private keys in CLUSTERCTL_AGE_IDENTITY.
+	// Encrypt the state's secrets with age for these recipients: X25519 keys (age1...) or SSH public keys (ssh-ed25519, ssh-rsa). Decryption requires a matching private key in CLUSTERCTL_AGE_IDENTITY.
 	AgeRecipients []string `json:"ageRecipients,omitempty"`
-	// Keeps the state in an S3-compatible bucket, for several people and machines.
+	// Store the state in an S3-compatible bucket, to share it between operators and CI jobs.
 	S3 *Bucket `json:"s3,omitempty"`
-	// Lets the keys of a new cluster into the bucket as they are: whoever reads it owns the cluster.
+	// Allow a new cluster's keys to be stored in the bucket unencrypted. Read access to the bucket then gives full control of the cluster.
 	Unencrypted bool `json:"unencrypted,omitempty"`
 }
 
-// Bucket is a place in an S3-compatible bucket. Credentials come from the environment or ~/.aws, never from here.
+// Bucket is a location in an S3-compatible bucket. Credentials come from the environment or ~/.aws.
 type Bucket struct {
 	// Name of the bucket, which must exist.
 	Bucket string `json:"bucket"`
-	// What object names begin with. Default clusterctl/ and the cluster's name; for backups clusterctl-backups/ and that.
+	// Object name prefix. Default: clusterctl/NAME for state and clusterctl-backups/NAME for backups, where NAME is the cluster name.
 	Prefix string `json:"prefix,omitempty"`
-	// Server as URL; with http the connection is not encrypted. Default https://s3.amazonaws.com.
+	// URL of the S3 endpoint. An http URL disables TLS. Default https://s3.amazonaws.com.
 	Endpoint string `json:"endpoint,omitempty" jsonschema:"default=https://s3.amazonaws.com"`
-	// Region of the bucket. Default: the server tells.
+	// Region of the bucket. Default: detected from the endpoint.
 	Region string `json:"region,omitempty"`
 }
