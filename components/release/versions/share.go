@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,11 +21,16 @@ import (
 // newest that one of them asks for: what is compiled for one is in Go's cache for the next, so a first build takes a third
 // less. A raised library may ask for others, so it ends when all agree.
 func share() error {
+	var before map[string]map[string]string
 	for {
 		apart, err := disagreements(".")
 		if err != nil || len(apart) == 0 {
 			return err
 		}
+		if reflect.DeepEqual(apart, before) {
+			return fmt.Errorf("another dependency requires newer versions than Kubernetes pins: %v", apart)
+		}
+		before = apart
 		for _, dir := range slices.Sorted(maps.Keys(apart)) {
 			edit := []string{"mod", "edit"}
 			for _, library := range slices.Sorted(maps.Keys(apart[dir])) {
@@ -80,9 +86,14 @@ func follow() error {
 var replaced = regexp.MustCompile(`(?s)\nreplace \(\n.*?\n\)\n`)
 
 // disagreements gives by the directory of a go.mod which libraries it names at an older version than another one does, with
-// the newest. Libraries are what this program and Kubernetes are both made of.
+// the newest. Libraries are what this program and Kubernetes are both made of. A library that Kubernetes pins is not shared:
+// it is reported with the pinned version if Kubernetes is built with another.
 func disagreements(root string) (map[string]map[string]string, error) {
 	r, err := release.For(release.Supported()[0])
+	if err != nil {
+		return nil, err
+	}
+	pins, err := upstreamPins(r.Kubernetes)
 	if err != nil {
 		return nil, err
 	}
@@ -100,12 +111,15 @@ func disagreements(root string) (map[string]map[string]string, error) {
 			continue
 		}
 		for library, v := range libraries {
-			if ours[library] != "" && theirs[library] != "" && (newest[library] == "" || older(newest[library], v)) {
+			if pins[library] == "" && ours[library] != "" && theirs[library] != "" && (newest[library] == "" || older(newest[library], v)) {
 				newest[library] = v
 			}
 		}
 	}
-	out := map[string]map[string]string{}
+	out, err := violatedPins(root, r, pins)
+	if err != nil {
+		return nil, err
+	}
 	for dir, libraries := range modules {
 		for library, v := range libraries {
 			if newest[library] == "" || newest[library] == v {
