@@ -67,7 +67,7 @@ var layers = []struct {
 	{"provision/fanout", nil},
 	{"provision/file", nil},
 	{"provision/remedy*", nil},
-	{"components/resource", nil},
+	{"components/resource", []string{"components/release"}},
 	{"components/release", nil},
 	{"templates", nil},
 
@@ -88,7 +88,7 @@ var layers = []struct {
 
 	{"phases/plan", []string{"components/resource", "provision/inventory"}},
 	{"phases/state/bucket", []string{"phases/state"}},
-	{"phases/state", []string{"pki", "provision/event", "provision/file", "provision/inventory"}},
+	{"phases/state", []string{"components/release", "pki", "provision/event", "provision/file", "provision/inventory"}},
 	{"phases/health", []string{"provision/event", "provision/fanout"}},
 	{"phases/etcdapi", []string{"provision/fanout"}},
 	{"phases/kube", []string{"components/resource", "provision/fanout"}},

@@ -115,6 +115,7 @@ type Node struct {
 	Host      inventory.Host
 	Facts     HostFacts
 	Release   release.Release
+	Format    release.Format // selects the defaults that apply only to new clusters
 	Secrets   *pki.Secrets
 	Identity  Identity
 	EtcdStart EtcdStart // zero: the node's member founds the cluster with those of the identity
@@ -161,7 +162,7 @@ func InitialCluster(members []EtcdMember) string {
 func (n Node) Claim() resource.Claim {
 	return resource.Claim{
 		Name: n.Spec.Metadata.Name, UID: n.Secrets.ClusterUID(), CA: string(n.Secrets.Known(pki.ClusterCA)), EtcdClusterID: n.Identity.EtcdClusterID,
-		Turns: n.Secrets.Turns(),
+		Turns: n.Secrets.Turns(), Format: n.Format,
 	}
 }
 

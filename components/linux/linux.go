@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/network"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/inventory"
 )
@@ -71,11 +72,13 @@ type IdentityFile struct {
 	Host          string `json:"host"`
 	EtcdClusterID string `json:"etcdClusterID"`
 	Turns         int    `json:"keyTurns,omitempty"` // how often the cluster's keys had been rotated when the host got them
+
+	Format release.Format `json:"format,omitzero"`
 }
 
 // Identity is the identity file of a cluster's host.
 func Identity(c resource.Claim, host string) (resource.File, error) {
-	return components.JSON(host, components.IdentityPath, IdentityFile{Cluster: c.Name, UID: c.UID, Host: host, EtcdClusterID: c.EtcdClusterID, Turns: c.Turns})
+	return components.JSON(host, components.IdentityPath, IdentityFile{Cluster: c.Name, UID: c.UID, Host: host, EtcdClusterID: c.EtcdClusterID, Turns: c.Turns, Format: c.Format})
 }
 
 // Modules are the kernel modules that the spec needs.

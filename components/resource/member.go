@@ -3,6 +3,8 @@ package resource
 import (
 	"fmt"
 	"slices"
+
+	"clusterctl/components/release"
 )
 
 const (
@@ -108,6 +110,7 @@ type Claim struct {
 	CA            string // certificates of the cluster's authority, as PEM: all that it ever had
 	EtcdClusterID string // hex
 	Turns         int    // how often the cluster's keys were rotated
+	Format        release.Format
 }
 
 // Vacant is a host that has nothing of the cluster any more: no unit, file, pod, device or rule.

@@ -43,6 +43,7 @@ type Wanted struct {
 	Spec           *spec.Cluster
 	Inventory      inventory.Inventory
 	Release        release.Release
+	Format         release.Format
 	Secrets        *pki.Secrets
 	Identity       components.Identity
 	Programs       components.Programs // of the release
@@ -143,7 +144,7 @@ func (c *Cluster) Node(h inventory.Host) components.Node {
 	n := components.Node{
 		Spec: c.Spec, Inventory: c.Inventory, Host: h, Facts: facts, Release: c.Release,
 		Secrets: c.Secrets, Identity: c.Identity, Binaries: c.Programs.For(facts.Arch), EtcdStart: c.etcdStart(h), Emulated: c.Release.Emulated(),
-		Texts: c.Texts,
+		Texts: c.Texts, Format: c.Format,
 	}
 	if c.made != nil {
 		n.Written = &c.made.written

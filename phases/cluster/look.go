@@ -90,6 +90,7 @@ func Runs(c *Cluster, facts resource.Facts, unit string) bool {
 // Learn takes what was seen into the cluster: who leaves, who has no pod network yet, and which facts are none.
 func (c *Cluster) Learn(out Observed) {
 	c.spared(out.Reports)
+	c.learnFormat(out.Reports)
 	known := c.Known()
 	var strangers []inventory.Host
 	for _, m := range c.Members {

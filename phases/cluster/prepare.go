@@ -146,7 +146,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	c := &Cluster{
 		Wanted: Wanted{
 			Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: etcdIdentity(id),
-			Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts,
+			Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
 		},
 		Seen: seen,
 	}
@@ -178,6 +178,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	if p.Cluster.Begun.ID == "" {
 		id.Restore = nil
 	}
+	id.Format = p.Cluster.Format
 	id.EtcdRan = id.EtcdRan || p.Cluster.Members.Alive() > 0
 	return dir.SaveIdentity(id)
 }
@@ -242,7 +243,7 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 	now := founding(secrets.EtcdToken(), src.Inventory)
 	return state.Identity{
 		ClusterUID: secrets.ClusterUID(), Name: src.Spec.Metadata.Name, SpecPath: src.Spec.File, EtcdToken: now.EtcdToken,
-		EtcdMembers: founders(now), EtcdClusterID: now.EtcdClusterID,
+		EtcdMembers: founders(now), EtcdClusterID: now.EtcdClusterID, Format: release.NewFormat(),
 	}, nil
 }
 

@@ -244,7 +244,11 @@ func (e *OlderError) Error() string {
 func (e *OlderError) ExitCode() int { return 5 }
 
 // Older returns an *OlderError when a host of the cluster has newer keys than this state: they would be lost.
+// It also returns an error if the cluster's format is newer than this clusterctl.
 func Older(c *Cluster, reports map[string]observe.Report) error {
+	if err := c.Format.Check(); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		id := reports[name].Identity
 		if id.UID == c.Secrets.ClusterUID() && id.Turns > c.Secrets.Turns() {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/lock"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
@@ -30,6 +31,9 @@ type run struct {
 // journal. An inventory without control planes is for hosts that do not exist yet: see run.hold.
 // The context that do is given ends when the lock is lost.
 func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do func(context.Context, *run) error) error {
+	if err := cluster.CheckFormat(o.State); err != nil {
+		return err
+	}
 	r := &run{Operation: o, id: time.Now().UTC().Format("20060102T150405.000Z")}
 	unlock, err := o.State.LockLocal(ctx, o.holder())
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/components/release"
 	"clusterctl/provision/file"
 	"clusterctl/provision/inventory"
 )
@@ -27,6 +28,8 @@ type Identity struct {
 	EtcdPrefix    string   `json:"etcdPrefix,omitempty"` // of its keys in an external etcd, where it has begun to keep any
 	EtcdRan       bool     `json:"etcdRan,omitempty"`    // it had a quorum once; earlier versions did not write it down
 	Restore       *Restore `json:"restore,omitempty"`
+
+	Format release.Format `json:"format,omitzero"`
 }
 
 // Restore is a backup whose data was to take the place of etcd's, until it has on every control plane. The identity is

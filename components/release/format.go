@@ -1,0 +1,64 @@
+package release
+
+import (
+	"fmt"
+	"runtime/debug"
+
+	"clusterctl/provision/remedy"
+)
+
+// Cluster format versions. Add one when an older clusterctl would undo or misread what this one writes to hosts or to
+// the state, or when a default changes for new clusters.
+const (
+	Format1 = 1 // clusters that record no format
+	Format2 = 2
+
+	CurrentFormat = Format2
+)
+
+// Format is a cluster's format record, stored in its state and on each host. The zero value means Format1.
+type Format struct {
+	Version int    `json:"version"`        // newest format that has been applied to the cluster
+	Created int    `json:"created"`        // format at creation; it never changes
+	Tool    string `json:"tool,omitempty"` // clusterctl version that first applied Version
+}
+
+// NewFormat returns the record of a cluster that this clusterctl creates.
+func NewFormat() Format {
+	return Format{Version: CurrentFormat, Created: CurrentFormat, Tool: ToolVersion()}
+}
+
+// CreatedSince reports whether the cluster was created with the given format or a later one.
+// A new default that would affect running workloads must depend on it.
+func (f Format) CreatedSince(format int) bool { return max(f.Created, Format1) >= format }
+
+// Upgraded returns the record after this clusterctl has changed the cluster. It never lowers the version.
+func (f Format) Upgraded() Format {
+	if f.Version >= CurrentFormat {
+		return f
+	}
+	return Format{Version: CurrentFormat, Created: max(f.Created, Format1), Tool: ToolVersion()}
+}
+
+// Check returns an error if the cluster is too new for this clusterctl to change.
+func (f Format) Check() error {
+	if f.Version <= CurrentFormat {
+		return nil
+	}
+	err := fmt.Errorf("the cluster has format %d, but this clusterctl can only change clusters up to format %d", f.Version, CurrentFormat)
+	if f.Tool == "" {
+		return remedy.With(err, "use a newer clusterctl that supports format %d", f.Version)
+	}
+	return remedy.With(err, "use clusterctl version %s or later", f.Tool)
+}
+
+// toolVersion is set by the linker in packaged builds.
+var toolVersion string
+
+// ToolVersion returns the version of this clusterctl, or "" if the build did not record one.
+func ToolVersion() string {
+	if info, ok := debug.ReadBuildInfo(); ok && toolVersion == "" && info.Main.Version != "(devel)" {
+		return info.Main.Version
+	}
+	return toolVersion
+}
