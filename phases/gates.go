@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
 	"clusterctl/components/cloudcontroller"
@@ -198,7 +199,21 @@ func askNode(ctx context.Context, e *engine.Env, h inventory.Host, units ...stri
 	if err == nil {
 		err = readySince(n, starts[kubelet])
 	}
+	if err != nil && starts[kubelet].Active && renewsLease(ctx, e, h.Name, starts[kubelet]) {
+		return starts, nil
+	}
 	return starts, err
+}
+
+// renewsLease reports whether the running kubelet has renewed its Lease after it became stable. Such a kubelet corrects a
+// wrong node status within seconds, but repeats an unchanged one only every five minutes (kubernetes, pkg/kubelet,
+// tryUpdateNodeStatus). After an etcd restore, the Ready heartbeat can therefore be older than a healthy kubelet.
+func renewsLease(ctx context.Context, e *engine.Env, node string, kubelet observe.Start) bool {
+	if kubelet.For <= stable {
+		return false
+	}
+	lease, err := e.Kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, node, metav1.GetOptions{})
+	return err == nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(kubelet.At.Add(stable))
 }
 
 // stable is how long a kubelet runs that will stay: one that cannot start its managers ends within a moment.
