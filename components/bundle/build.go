@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusterctl/components/release"
+	"clusterctl/provision/file"
 
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/sync/errgroup"
@@ -161,10 +162,10 @@ func (b *builder) built(key string) (record, bool) {
 // make builds, checks, packs and stores a. The scratch directory is this
 // builder's alone (it holds the key's lock); what a killed one left is removed.
 func (b *builder) make(ctx context.Context, t *track, c release.Component, a release.Artifact, dir, scratch string) (r record, err error) {
-	if err := errors.Join(os.RemoveAll(scratch), os.MkdirAll(scratch, 0o755)); err != nil {
+	if err := errors.Join(file.RemoveTree(scratch), os.MkdirAll(scratch, 0o755)); err != nil {
 		return record{}, fmt.Errorf("make room in the bundle store: %w", err)
 	}
-	defer os.RemoveAll(scratch)
+	defer file.RemoveTree(scratch)
 	program := filepath.Join(scratch, "program")
 	t.step(StepBuild)
 	err = t.long(ctx, func(ctx context.Context) error { return b.tools.compile(ctx, dir, a, program) })

@@ -32,9 +32,10 @@ var script string
 
 // Drill is a script that proves a backup: the file $1, or the newest in the directory $1. Where $2 is given, metrics are
 // written there.
-//
+var Drill = "#!/bin/sh\n" + components.TreeScript + drill
+
 //go:embed drill.sh
-var Drill string
+var drill string
 
 // backups has a host keep a snapshot of its member from time to time, and prove the newest in some nights, without
 // anybody's doing. The hosts of etcd share the time between two backups, so that one does at a time, and the nights of

@@ -1,4 +1,3 @@
-#!/bin/sh
 # Proves a backup of etcd: a throw-away member begins with it, and what it holds is read. $1 is the file, or a directory
 # of which the newest one is taken; $2, where it is given, gets metrics for Prometheus when the proof has succeeded. It
 # uses no port and touches no other member. With $2 it is a timer that asks: a new host has no backup yet, and a host whose
@@ -8,7 +7,9 @@ LC_ALL=C; export LC_ALL
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
 umask 077
 echo 1000 >/proc/self/oom_score_adj 2>/dev/null || : # where memory is short this goes first, and not etcd
-find "${TMPDIR:-/var/tmp}" -maxdepth 1 -name 'etcd-drill.*' -mmin +1440 -exec rm -rf {} + # of one that was killed
+for old in "${TMPDIR:-/var/tmp}"/etcd-drill.??????; do # of one that was killed
+  [ ! -O "$old" ] || [ -z "$(find "$old" -maxdepth 0 -mmin +1440)" ] || remove_tree "$old" >/dev/null || :
+done
 file=$1
 none() { echo "there is no backup in $1 yet" >&2; [ "${2-}" ] || exit 1; exit 0; }
 [ -e "$1" ] || none "$@"
@@ -22,7 +23,7 @@ began=$(date +%s)
 size=$(stat -c %s "$file")
 dir=$(mktemp -d "${TMPDIR:-/var/tmp}/etcd-drill.XXXXXX")
 pid=
-end() { [ -z "$pid" ] || { kill "$pid" && wait "$pid" || :; } 2>/dev/null; rm -rf "$dir"; }
+end() { [ -z "$pid" ] || { kill "$pid" && wait "$pid" || :; } 2>/dev/null; remove_tree "$dir"; }
 trap end EXIT
 trap 'exit 1' HUP INT PIPE TERM
 free=$(df -kP "$dir" | awk 'NR == 2 { print $4 }')

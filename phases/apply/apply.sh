@@ -112,7 +112,7 @@ while IFS=$tab read -r op a b c d; do
     former) # unit digest: what was kept counts while the unit's last good start is the same
       f=$state/former/$a had=
       [ -r "$f/digest" ] && read -r had <"$f/digest"
-      [ -d "$f" ] && [ "$had" = "$b" ] || { rm -rf "$f" && mkdir -p "$f" && printf '%s\n' "$b" >"$f/digest"; } || die "set aside for $a" ;;
+      [ -d "$f" ] && [ "$had" = "$b" ] || { remove_tree "$f" && mkdir -p "$f" && printf '%s\n' "$b" >"$f/digest"; } || die "set aside for $a" ;;
     keep) # unit path name: listed first and copied as a whole, so a run that is killed in between loses nothing
       f=$state/former/$a
       if [ ! -e "$f/$c" ] && [ ! -h "$f/$c" ] && [ ! -e "$f/$c.absent" ]; then
@@ -132,7 +132,7 @@ while IFS=$tab read -r op a b c d; do
           fi || die "roll $path back" # without a copy it was never replaced
         done <"$f/paths"
       fi ;;
-    forget) rm -rf "$state/former/$a" || die "drop what was kept for $a" ;;
+    forget) remove_tree "$state/former/$a" || die "drop what was kept for $a" ;;
     record) # what is put on the host, beside what was ever put there
       [ -d "$state" ] || mkdir -p "$state"
       keep_foreign "$a" || die "copy $path, which the cluster replaces"
@@ -141,7 +141,7 @@ while IFS=$tab read -r op a b c d; do
     remove) [ -d "$a" ] && [ ! -h "$a" ] || rm -f -- "$a" || die "remove $a" ;;
     tree) # what is mounted in it is an error, and named
       if [ -d "$a" ]; then
-        find "$a/" -xdev -mindepth 1 -delete || die "remove what $a holds"
+        remove_tree "$a"/* "$a"/.[!.]* "$a"/..?* || die "remove what $a holds"
         rmdir -- "$a" 2>/dev/null
       fi ;;
     data) # path next former unit
@@ -154,8 +154,8 @@ while IFS=$tab read -r op a b c d; do
         more=$((d - had))
         [ "$more" -gt 0 ] || more=1000000000 # a clock was ahead, or nothing was said: more than were written since
         c="$c --bump-revision $more --mark-compacted"
-        rm -rf -- "$a.part" && etcdutl snapshot restore "$b" --data-dir "$a.part" $c >&2 && sync -f "$a.part" &&
-          mv -T -- "$a.part/member" "$a" && rm -rf -- "$a.part" || die "make data for etcd of $b"
+        remove_tree "$a.part" && etcdutl snapshot restore "$b" --data-dir "$a.part" $c >&2 && sync -f "$a.part" &&
+          mv -T -- "$a.part/member" "$a" && remove_tree "$a.part" || die "make data for etcd of $b"
       fi
       rm -f -- "$b" ;;
     aside) # what a unit wrote in an earlier life, under another name: nothing is deleted

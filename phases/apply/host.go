@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
@@ -25,7 +26,7 @@ var (
 	swapScript string
 	//go:embed apply.sh
 	applyScript string
-	script      = swapScript + applyScript
+	script      = components.TreeScript + swapScript + applyScript
 )
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step

@@ -20,6 +20,9 @@ import (
 //go:embed remove.sh
 var removeScript string
 
+// removeFunctions are the shell functions that removeScript calls.
+var removeFunctions = observe.TracesScript + components.TreeScript + swapScript
+
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
 var ErrOther = errors.New("the machine is a host of another cluster or has another name in this one, and nothing on it was touched")
 
@@ -52,7 +55,7 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 	if v.Purge {
 		data = "purge"
 	}
-	args := []string{"sh", "-c", observe.TracesScript + swapScript + removeScript, "remove", string(identity.Content), data}
+	args := []string{"sh", "-c", removeFunctions + removeScript, "remove", string(identity.Content), data}
 	out, err := h.Run(ctx, host.Cmd{Args: args, Stdin: owned(v.Owned), Root: true})
 	if err != nil {
 		return nil, fmt.Errorf("remove: %w", trim(err))
@@ -88,13 +91,15 @@ func owned(rs []resource.Resource) *bytes.Buffer {
 
 // removed reads what the script saw at its end.
 func removed(out string) (foreign []string, err error) {
-	var left []string
+	var left, mounted []string
 	clean := false
 	for line := range strings.Lines(out) {
 		kind, what, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
 		switch kind {
 		case "left":
 			left = append(left, what)
+		case "mounted":
+			mounted = append(mounted, what)
 		case "foreign":
 			foreign = append(foreign, what)
 		case "clean":
@@ -102,6 +107,8 @@ func removed(out string) (foreign []string, err error) {
 		}
 	}
 	switch {
+	case len(mounted) > 0:
+		err = fmt.Errorf("cannot unmount volumes, so no files were deleted; %s:\n  %s", remedy.Text("unmount them and run the same command again"), strings.Join(mounted, "\n  "))
 	case len(left) > 0:
 		err = fmt.Errorf("still there; %s:\n  %s", remedy.Text("remove it by hand and run the same command again"), strings.Join(left, "\n  "))
 	case !clean:

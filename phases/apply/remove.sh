@@ -3,7 +3,8 @@
 # "device", "table" of nftables, "chain" as the begin of iptables chains' names, "tree" as a path with all in it. May be
 # run again. Arguments: the text of the identity file; "keep" where etcd's data is renamed instead of deleted.
 # Then looks at the host: prints "left<TAB>what" for all that is still there and "foreign<TAB>path" for files of
-# others beside ours, which stay; "clean" where nothing of ours is.
+# others beside ours, which stay; "clean" where nothing of ours is. If a volume cannot be unmounted, it prints
+# "mounted<TAB>path" and stops before it deletes any file.
 LC_ALL=C; export LC_ALL
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
 umask 077
@@ -25,7 +26,33 @@ if [ -r $state/installed ]; then paths=$paths$(grep '^/' $state/installed)$nl; f
 for f in $(grep -ls '^ExecStart=/opt/clusterctl/' /etc/systemd/system/*.service); do units="$units ${f##*/}"; paths=$paths$f$nl; done
 paths=$paths$(find /usr/local/bin /opt/cni/bin -maxdepth 1 -type l -lname '/opt/clusterctl/*' 2>/dev/null)$nl
 stop() { systemctl disable --now --quiet "$1" 2>/dev/null; }
-mounts() { sed -n 's/^[^ ]* \(\/\(var\/lib\/kubelet\/\|run\/containerd\/\|run\/netns\/cni\)[^ ]*\) .*/\1/p' /proc/mounts | sort -r; }
+# A directory that is a link or a mount point may be shared with other data: only the entries that we know go.
+shared() { [ -h "$1" ] || mounts_in "$(readlink -f "$1")" | grep -qxF -- "$(readlink -f "$1")"; }
+entries() ( # directory, patterns of known entries; prints real paths
+  cd -P "$1" 2>/dev/null || exit 0
+  shared "$1" || set -- "$1" '*'
+  unset IFS
+  for e in $2; do [ ! -h "$e" ] && [ ! -e "$e" ] || printf '%s\n' "${PWD%/}/$e"; done
+)
+kubelet_data() { entries /var/lib/kubelet 'pods plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state'; }
+runtime_data() { entries /var/lib/containerd 'io.containerd.* tmpmounts'; }
+installed=$({ printf %s "$paths"; cat $state/artifacts/* 2>/dev/null; } | sed -n 's|^/opt/clusterctl/\([a-z0-9][^/ ]*\)/.*|\1|p' | sort -u)
+binaries() { entries /opt/clusterctl "$installed"; }
+# Mounts of pods and volumes, deepest first.
+mounts() (
+  set -- /run/netns/cni*
+  IFS=$nl; set -f
+  mounts_in "$@" $(set +f; kubelet_data) $(readlink -e /var/lib/kubelet/pods /var/lib/kubelet/plugins /var/lib/containerd/tmpmounts /run/containerd | sed 's|$|/|') | sort -r
+)
+# Any other mount belongs to the host's owner: it stays, and is reported.
+discard() { remove_tree "$@" 2>/dev/null | sed "s/^/foreign$tab/"; }
+# config_files runs find with an expression on /etc/kubernetes, outside of what is mounted there.
+config_files() (
+  root=$(readlink -e /etc/kubernetes) || exit 0
+  IFS=$nl; set -f
+  for m in $(mounts_in "$root/"); do set -- -samefile "$m" -prune -o "$@"; done
+  find "$root" -mindepth 1 "$@" 2>/dev/null
+)
 # Processes of pods, also where no containerd tells of them any more; one of another process namespace is 0.
 pods() { find /sys/fs/cgroup/kubepods* /sys/fs/cgroup/*/kubepods* -name cgroup.procs -exec cat {} + 2>/dev/null | grep -x '[1-9][0-9]*' | sort -u; }
 programs() { traces | sed -n 's/^process \([0-9]*\) .*/\1/p'; }
@@ -40,7 +67,12 @@ for _ in 1 2 3 4 5 6 7 8 9 10; do # what is killed takes a moment to end
   kill -9 $pids 2>/dev/null
   sleep 0.2
 done
-mounts | while read -r m; do umount "$m" 2>/dev/null || umount -l "$m"; done
+for _ in 1 2 3; do # one mount may hide another
+  mounts | while IFS= read -r m; do umount "$m" || umount -l "$m"; done 2>/dev/null
+  mounted=$(mounts)
+  [ "$mounted" ] || break
+done
+[ -z "$mounted" ] || { printf '%s\n' "$mounted" | sed "s/^/mounted$tab/"; exit 0; }
 for p in /opt/clusterctl/kubernetes/*/kube-proxy; do [ -x "$p" ] && timeout 30 "$p" --cleanup >/dev/null 2>&1; done
 for d in $devices; do ip link show "$d" >/dev/null 2>&1 && ip link delete "$d"; done
 stuck=
@@ -56,22 +88,23 @@ fi
 swap_on
 IFS=$nl; set -f
 [ -z "$paths" ] || rm -f -- $paths # files and links alone: a record that was cut off may name a directory
-set +f
-# Half of a file that was on its way here, or back.
-find /etc/kubernetes/ \( -name '.*.clusterctl-*' -o -name '*.former' \) -type f -delete 2>/dev/null
 # A kubelet deletes the logs of pods that are not its own: where one ran, all are ours.
-[ ! -d /var/lib/kubelet/pods ] || rm -rf /var/log/pods /var/log/containers
-rm -rf --one-file-system /opt/clusterctl/* /var/lib/kubelet/* /var/lib/containerd/* $trees
+[ ! -d /var/lib/kubelet/pods ] || discard /var/log/pods /var/log/containers
+discard $(set +f; binaries; kubelet_data; runtime_data)
+set +f
+discard $trees
+# Half of a file that was on its way here, or back.
+config_files \( -name '.*.clusterctl-*' -o -name '*.former' \) -type f -exec rm -f -- {} +
 rmdir /var/lib/cni/networks /var/lib/cni/results /var/lib/cni 2>/dev/null # podman and others have theirs there
 if [ "${2:-}" = keep ]; then # member and backups
   for d in /var/lib/etcd/member /var/lib/etcd/backups; do [ ! -e $d ] || mv -T $d "$d.$(date -u +%Y%m%dT%H%M%SZ)"; done
 else
-  rm -rf /var/lib/etcd/member /var/lib/etcd/backups
+  discard /var/lib/etcd/member /var/lib/etcd/backups
   for u in $state/users/*; do [ ! -e "$u" ] || userdel "${u##*/}" 2>/dev/null; done
 fi
-rm -rf $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd /var/log/kubernetes
+discard $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd /var/log/kubernetes
 # Directories that nobody else uses, deepest first; never a parent such as /opt.
-find /etc/kubernetes/ -depth -mindepth 1 -type d -empty -delete 2>/dev/null
+config_files -type d -print | sort -r | while IFS= read -r d; do rmdir -- "$d"; done 2>/dev/null
 rmdir /etc/containerd/certs.d/* /etc/containerd/certs.d 2>/dev/null
 rmdir /etc/systemd/system/etcd.service.d /etc/kubernetes /etc/cni/net.d /etc/cni /etc/containerd /opt/clusterctl /opt/cni/bin /opt/cni /var/lib/etcd /var/lib/kubelet /var/lib/containerd 2>/dev/null
 (cd /usr/libexec 2>/dev/null && rmdir -p kubernetes/kubelet-plugins/volume/exec 2>/dev/null)
@@ -82,11 +115,13 @@ left=$(
   traces
   for p in $(pods); do printf "process %s of a pod\n" "$p"; done
   mounts | sed 's/^/mount /'
-  for f in /opt/clusterctl/* /var/lib/etcd/member /var/lib/etcd/backups $paths; do { [ -e "$f" ] || [ -h "$f" ]; } && printf '%s\n' "$f"; done
+  binaries
+  for f in /var/lib/etcd/member /var/lib/etcd/backups $paths; do { [ -e "$f" ] || [ -h "$f" ]; } && printf '%s\n' "$f"; done
 )
 [ -z "$left" ] || printf '%s\n' "$left" | sed "s/^/left$tab/"
 find /etc/kubernetes/ /etc/cni/net.d/ ! -type d -printf 'foreign\t%p\n' 2>/dev/null
 [ -z "$left" ] || exit 0
+find /var/lib/kubelet/ /var/lib/containerd/ /opt/clusterctl/ -mindepth 1 -maxdepth 1 ! -name lost+found -printf 'foreign\t%p\n' 2>/dev/null
 # The host's other files decide about kernel settings again.
 PATH=$PATH:/usr/lib/systemd:/lib/systemd systemd-sysctl --prefix=net.bridge --prefix=net.ipv4.ip_forward \
   --prefix=net.ipv4.conf.all.forwarding --prefix=net.ipv6.conf.all.forwarding >/dev/null 2>&1
@@ -98,6 +133,6 @@ umask 022
 done)
 [ -z "$left" ] || { printf '%s\n' "$left"; exit 0; }
 rm -f $state/installed $state/*.new $state/*.prom
-rm -rf $state/identity.json $state/foreign # in this order: a removal that is cut off before needs both
+discard $state/identity.json $state/foreign # in this order: a removal that is cut off before needs both
 rmdir $state 2>/dev/null
 echo clean

@@ -243,7 +243,7 @@ func TestARemovalThatIsCutOffIsContinued(t *testing.T) {
 	lines := strings.SplitAfter(removeScript, "\n")
 	for i, line := range lines {
 		begun := strings.Join(lines[:i+1], "")
-		if !slices.ContainsFunc([]string{"rm", "[ -z", "done"}, func(w string) bool { return strings.HasPrefix(line, w) }) ||
+		if !slices.ContainsFunc([]string{"rm", "discard ", "[ -z", "done"}, func(w string) bool { return strings.HasPrefix(line, w) }) ||
 			exec.Command("sh", "-n", "-c", begun).Run() != nil {
 			continue
 		}
@@ -252,7 +252,7 @@ func TestARemovalThatIsCutOffIsContinued(t *testing.T) {
 			m := newMachine(t)
 			m.join(t, ours)
 			m.sh(t, "rm "+components.IdentityPath)
-			cut := host.Cmd{Args: []string{"sh", "-c", observe.TracesScript + swapScript + begun + "\nexit 0", "remove", `{"uid": "uid-1"}`, "purge"}, Stdin: owned(vacant(ours).Owned)}
+			cut := host.Cmd{Args: []string{"sh", "-c", removeFunctions + begun + "\nexit 0", "remove", `{"uid": "uid-1"}`, "purge"}, Stdin: owned(vacant(ours).Owned)}
 			if _, err := m.Run(t.Context(), cut); err != nil {
 				t.Fatal(err)
 			}

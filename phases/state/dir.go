@@ -182,12 +182,12 @@ func (d *Dir) Remove() error {
 		if isSecrets(e.Name()) || e.Name() == lockName {
 			continue
 		}
-		if err := os.RemoveAll(d.file(e.Name())); err != nil {
+		if err := file.RemoveTree(d.file(e.Name())); err != nil {
 			return fmt.Errorf("remove state: %w", err)
 		}
 	}
 	for _, path := range []string{d.file(secretsName), d.file(sealedName), d.file(lockName), d.path} {
-		if err := os.RemoveAll(path); err != nil {
+		if err := file.RemoveTree(path); err != nil {
 			return fmt.Errorf("remove state: %w", err)
 		}
 	}

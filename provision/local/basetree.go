@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"clusterctl/provision/event"
+	"clusterctl/provision/file"
 	"clusterctl/provision/remedy"
 )
 
@@ -149,7 +150,7 @@ func (r recipe) build(ctx context.Context, path string, lock *os.File, to event.
 		return err
 	}
 	for _, s := range stale {
-		if err := os.RemoveAll(s); err != nil {
+		if err := file.RemoveTree(s); err != nil {
 			return err
 		}
 	}
@@ -157,7 +158,7 @@ func (r recipe) build(ctx context.Context, path string, lock *os.File, to event.
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(tmp) // nothing is there any more after the rename
+	defer file.RemoveTree(tmp) // nothing is there any more after the rename
 	began := time.Now()
 	note(to, "", "making the base tree of local hosts with debootstrap, once")
 	if err := r.debootstrap(ctx, tmp, lock, to); err != nil {

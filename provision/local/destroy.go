@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/file"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 
@@ -161,7 +162,7 @@ func removeParents() error {
 }
 
 func removeAll(path string) error {
-	if err := os.RemoveAll(path); err != nil {
+	if err := file.RemoveTree(path); err != nil {
 		return fmt.Errorf("remove %s: %w", path, err)
 	}
 	return nil

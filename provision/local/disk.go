@@ -15,6 +15,7 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
+	"clusterctl/provision/file"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
@@ -121,19 +122,19 @@ func (d disk) mounted() (bool, error) {
 // unmount takes away everything that is mounted at or below the disk, the newest first. A mount
 // that is busy is detached: it goes when its last user does.
 func (d disk) unmount() error {
-	mounts, err := mountinfo.GetMounts(mountinfo.PrefixFilter(d.dir))
+	mounts, err := file.Mounts(d.dir)
 	if err != nil {
 		return fmt.Errorf("look for the mounts of disk %s: %w", d.dir, err)
 	}
 	slices.Reverse(mounts)
 	var errs []error
 	for _, m := range mounts {
-		err := unix.Unmount(m.Mountpoint, unix.UMOUNT_NOFOLLOW)
+		err := unix.Unmount(m, unix.UMOUNT_NOFOLLOW)
 		if errors.Is(err, unix.EBUSY) {
-			err = unix.Unmount(m.Mountpoint, unix.UMOUNT_NOFOLLOW|unix.MNT_DETACH)
+			err = unix.Unmount(m, unix.UMOUNT_NOFOLLOW|unix.MNT_DETACH)
 		}
 		if err != nil && !errors.Is(err, unix.EINVAL) { // EINVAL: went with its parent
-			errs = append(errs, fmt.Errorf("unmount %s: %w", m.Mountpoint, err))
+			errs = append(errs, fmt.Errorf("unmount %s: %w", m, err))
 		}
 	}
 	return errors.Join(errs...)
@@ -142,12 +143,12 @@ func (d disk) unmount() error {
 // remove deletes the disk. Nothing may be mounted on it any more. It is first moved to grave, so
 // that an interruption leaves no half of a disk under the host's name.
 func (d disk) remove(grave string) error {
-	mounts, err := mountinfo.GetMounts(mountinfo.PrefixFilter(d.dir))
+	mounts, err := file.Mounts(d.dir)
 	if err == nil && len(mounts) > 0 {
-		err = fmt.Errorf("%d mounts are still on it, the first is %s", len(mounts), mounts[0].Mountpoint)
+		err = fmt.Errorf("%d mounts are still on it, the first is %s", len(mounts), mounts[0])
 	}
 	if err == nil {
-		err = os.RemoveAll(grave)
+		err = file.RemoveTree(grave)
 	}
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(grave), 0o700)
@@ -159,7 +160,7 @@ func (d disk) remove(grave string) error {
 		return nil
 	}
 	if err == nil {
-		err = os.RemoveAll(grave)
+		err = file.RemoveTree(grave)
 	}
 	if err != nil {
 		return fmt.Errorf("remove the disk %s: %w", d.dir, err)

@@ -56,10 +56,10 @@ func (p *Provider) ensurePrograms(ctx context.Context, to event.Sink) (string, e
 		return path, nil
 	}
 	tmp := filepath.Join(dir, "tmp") // of an interrupted maker, or ours: the lock is held
-	if err := os.RemoveAll(tmp); err != nil {
+	if err := file.RemoveTree(tmp); err != nil {
 		return "", err
 	}
-	defer os.RemoveAll(tmp) // nothing is there any more after the rename
+	defer file.RemoveTree(tmp) // nothing is there any more after the rename
 	for _, program := range p.opts.programs {
 		if err := place(program, tmp); err != nil {
 			return "", fmt.Errorf("place %s: %w", program.Path, err)
