@@ -8,7 +8,9 @@ swap_off() {
     [ ! -e "/etc/systemd/system/$u" ] || off=disable on=enable
     ! systemctl is-active --quiet "$u" || start=start
     [ -s "$state/swap/$u" ] || printf '%s %s\n' $on "$start" >"$state/swap/$u" || die "remember $u"
-    systemctl $off --now --quiet "$u" || die "$off $u"
+    # Stop first: a masked swap unit no longer knows its device.
+    [ -z "$start" ] || systemctl stop "$u" || die "stop $u: free enough memory for the swapped pages, or set spec.host.swap: allow"
+    systemctl $off "$u" || die "$off $u"
   done
   [ ! -f /etc/fstab ] || sed -i -E 's/^([^#]*[[:space:]]swap([[:space:]].*)?)$/#clusterctl# \1/' /etc/fstab || die "take swap out of /etc/fstab"
   swapoff -a || die "switch swap off"

@@ -22,6 +22,9 @@ const (
 // setDefaults fills in what the file omitted. Plain defaults come from the types' tags, the
 // others depend on more than one field.
 func (c *Cluster) setDefaults() {
+	if c.Spec.Provider.Local != nil { // a container cannot disable the machine's swap
+		c.Spec.Host.Swap = cmp.Or(c.Spec.Host.Swap, "allow")
+	}
 	setTagDefaults(reflect.ValueOf(c).Elem())
 	n := &c.Spec.Network
 	if n.NodeMask == 0 {

@@ -131,7 +131,7 @@ func TestDefaults(t *testing.T) {
 	if k := c.Spec.Kubernetes; k.PodSecurity != "baseline" || k.Encryption != "secretbox" {
 		t.Errorf("kubernetes: %+v", k)
 	}
-	if c.Spec.Etcd.Quota != "8Gi" || c.EtcdQuota() != 8<<30 || c.Spec.PKI.Algorithm != "ecdsa" || c.Spec.Host.Swap != "disable" {
+	if c.Spec.Etcd.Quota != "8Gi" || c.EtcdQuota() != 8<<30 || c.Spec.PKI.Algorithm != "ecdsa" || c.Spec.Host.Swap != "allow" {
 		t.Errorf("etcd %+v, pki %+v, host %+v", c.Spec.Etcd, c.Spec.PKI, c.Spec.Host)
 	}
 	if *c.Spec.ControlPlane.Schedulable || c.Spec.ControlPlane.Endpoint != "" {

@@ -310,7 +310,7 @@ type Authority struct {
 
 // HostSettings configures host preparation and preflight checks.
 type HostSettings struct {
-	// disable turns swap off now and at boot, allow lets the kubelet run with it. Default disable.
+	// disable turns swap off now and at boot, allow lets the kubelet run with it. Default disable (local provider: allow).
 	Swap string `json:"swap,omitempty" jsonschema:"enum=disable,enum=allow,default=disable"`
 	// HTTP proxy for image pulls, such as http://proxy.corp.example:3128. Cluster addresses and the servers in spec.registries bypass it. Default: the proxy configured for the host's services.
 	ImageProxy string `json:"imageProxy,omitempty" jsonschema:"pattern=^https?://[^ /?#@]+/?$"`
