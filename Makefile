@@ -19,7 +19,7 @@ export GOFLAGS := -trimpath -gcflags=all=-dwarf=false$(shell git rev-parse 2>/de
 
 # What a bare Debian machine lacks: a C compiler and libseccomp for runc, debootstrap for local
 # hosts, a real sshd, sudo and csh for the tests of the transport, an HSM in software for those of authorities.
-PACKAGES := ca-certificates csh debootstrap gcc git iproute2 iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps softhsm2 sudo
+PACKAGES := ca-certificates csh debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps softhsm2 sudo
 
 # With an empty cache Go compiles for minutes: of the packages that it names, every hundredth is told of.
 COUNTED := awk 'NF == 1 && /^[^:]+$$/ { if (++n % 100 == 0) print n " packages compiled"; fflush(); next } { print } { fflush() }'

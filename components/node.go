@@ -96,6 +96,11 @@ type HostFacts struct {
 	WebProxy    bool     `json:"webProxy"`             // systemd gives one to all services
 	NoProxy     string   `json:"noProxy"`              // what that is not asked for
 	Registries  []string `json:"registries,omitempty"` // directories with settings that a spec had for registries, this one or an earlier one
+
+	MissingTools   []string `json:"missingTools,omitempty"`   // netfilter tools of which the host has no usable copy
+	LinkedTools    []string `json:"linkedTools,omitempty"`    // commands that are links to the bundle's netfilter tools
+	Firewalld      bool     `json:"firewalld,omitempty"`      // firewalld is running
+	NetworkManager bool     `json:"networkManager,omitempty"` // NetworkManager is running
 }
 
 // EvictionPercent is the free part of its images' file system below which a kubelet reports DiskPressure and takes no pods:

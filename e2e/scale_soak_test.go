@@ -9,15 +9,18 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"clusterctl/components/bundle"
+	"clusterctl/components/netfilter"
 	"clusterctl/phases"
 	wanted "clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/state"
+	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
@@ -127,6 +130,8 @@ func machines(t *testing.T, s *spec.Cluster) *local.Provider {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// These machines have their own nft and iptables, which the tests use before up and after down.
+	programs = slices.DeleteFunc(programs, func(p provision.Program) bool { return filepath.Base(p.Path) == netfilter.Artifact })
 	log := slog.New(slog.NewTextHandler(t.Output(), nil))
 	return local.New(local.Options{StateDir: filepath.Join(filepath.Dir(s.File), "state"), CacheDir: shared.cache, Runc: shared.runc, Log: log}).WithPrograms(programs)
 }

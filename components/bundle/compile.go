@@ -43,6 +43,10 @@ type library struct {
 // inputs names the tools that a's bytes depend on, and the C libraries that become a part of it. For a
 // program with C it also finds out that compiler and libraries are there.
 func (t toolchain) inputs(ctx context.Context, a release.Artifact) ([]string, []library, error) {
+	if a.Payload != nil {
+		p, err := readPayload(ctx, *a.Payload)
+		return []string{t.version, sha256Hex(p.archive), fmt.Sprint(p.packages)}, p.packages, err
+	}
 	if a.Cgo == "" {
 		return []string{t.version}, nil, nil
 	}
@@ -94,7 +98,7 @@ func (t toolchain) compile(ctx context.Context, dir string, a release.Artifact, 
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("go build %s in %s: %w\n%s", a.Package, dir, errors.Join(ctx.Err(), err), lastLines(output.String(), 20))
 	}
-	return nil
+	return appendPayload(ctx, a, out)
 }
 
 // environment is the caller's, without what would change the result. GOFLAGS

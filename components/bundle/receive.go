@@ -31,7 +31,7 @@ func (b *Bundle) Whole() bool {
 	}
 	for _, c := range r.Components {
 		for _, a := range c.Artifacts {
-			if have, ok := b.Artifact(a.Name); c.Part == "" && (!ok || have.Version != c.Version) {
+			if have, ok := b.Artifact(a.Name); c.Part == "" && !c.Optional && (!ok || have.Version != c.Version) {
 				return false
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/components"
+	"clusterctl/components/netfilter"
 	"clusterctl/components/network"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
@@ -38,13 +39,17 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		resource.Dir{Host: host, Path: components.PKIDir, Mode: 0o700, Owner: "root:root"},
 	}
 	if n.Host.Role != inventory.Etcd { // no packet of a pod passes a host that is no node
-		out = append(out, kernel(n)...)
+		out = slices.Concat(out, kernel(n), netfilter.Resources(n))
 	}
 	if n.Spec.Spec.Host.Swap == "disable" {
 		out = append(out, resource.Swap{Host: host})
 	}
 	return out, nil
 }
+
+// Candidates returns resources with the keys of all that only some hosts get. The first probe of a host includes them,
+// because their need is not known until it returns.
+func Candidates(host string) []resource.Resource { return netfilter.Candidates(host) }
 
 // kernel gives the modules and settings that pods and services need, for now and for the next boot.
 func kernel(n components.Node) []resource.Resource {

@@ -47,6 +47,7 @@ type Component struct {
 	Version   string // as upstream writes it in a Go module version: v3.7.4
 	Dir       string // directory of the nested module below the source root, with slashes
 	Part      string // empty: in every bundle; else in those that were built with the part
+	Optional  bool   // a bundle is usable without it
 	Artifacts []Artifact
 }
 
@@ -73,6 +74,7 @@ type Artifact struct {
 	Stamps  []Stamp  // strings set by the linker
 	Checks  []Check  // what the program must answer
 	Image   ImageSpec
+	Payload *Payload `json:",omitzero"`
 }
 
 // Stamp is a string variable that the linker sets (-X Symbol=Value).
@@ -137,7 +139,7 @@ func For(kubernetes string) (Release, error) {
 		}
 		return Release{}, err
 	}
-	r.Components = append(r.Components, containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"),
+	r.Components = append(r.Components, containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"), Netfilter(),
 		metricsServer(), localPath(), traefik(), conformanceTools())
 	return r, nil
 }

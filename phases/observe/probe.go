@@ -7,9 +7,11 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"clusterctl/components/linux"
 	"clusterctl/components/resource"
 	"clusterctl/provision/host"
 )
@@ -30,6 +32,9 @@ func Host(ctx context.Context, h host.Host, want []resource.Resource, report boo
 	defer cancel()
 	refused := make(chan bool, 1)
 	go func() { refused <- report && refusesForwarding(ctx, h) }() // beside the probe: it costs no time
+	if report {
+		want = withCandidates(h.Name(), want)
+	}
 	before := time.Now()
 	raw, err := probe(ctx, h, request(want, report, programs...))
 	if err != nil {
@@ -46,6 +51,15 @@ func Host(ctx context.Context, h host.Host, want []resource.Resource, report boo
 		rep.Forwarding = forwarding(ctx, h)
 	}
 	return facts, rep, nil
+}
+
+// withCandidates adds the resources that the host's report may turn out to require.
+func withCandidates(name string, want []resource.Resource) []resource.Resource {
+	wanted := make(map[resource.Key]bool, len(want))
+	for _, w := range want {
+		wanted[w.Key()] = true
+	}
+	return slices.Concat(want, slices.DeleteFunc(linux.Candidates(name), func(r resource.Resource) bool { return wanted[r.Key()] }))
 }
 
 func probe(ctx context.Context, h host.Host, request []byte) (raw, error) {

@@ -152,11 +152,22 @@ advertised() {
   done
 }
 
+# own_tool sets $tool to the host's own copy of a command, skipping the link to the bundle's.
+own_tool() {
+  rest=$PATH:
+  while [ "$rest" ]; do
+    tool=${rest%%:*}/$1 rest=${rest#*:}
+    for f in /opt/clusterctl/netfilter/*/clusterctl-netfilter; do [ "$tool" -ef "$f" ] && continue 2; done
+    [ -x "$tool" ] && return
+  done
+  return 1
+}
+
 machine() {
   section systemd; systemctl show --property=Version --property=Environment 2>/dev/null
   section arch; { read -r arch </proc/sys/kernel/arch; } 2>/dev/null && printf '%s\n' "$arch" || uname -m
   section container; [ -r /run/systemd/container ] || systemd-detect-virt --container 2>/dev/null
-  section nft; nft --version 2>/dev/null
+  section nft; own_tool nft && "$tool" --version 2>/dev/null
   section forward; forward
   section off
   for f in /sys/class/net/cni0 /sys/class/net/flannel*; do
@@ -170,7 +181,8 @@ machine() {
   section registry; grep -ls '^# Written by clusterctl' /etc/containerd/certs.d/*/hosts.toml | while IFS= read -r f; do f=${f%/*}; printf '%s\n' "${f##*/}"; done
   section disk; df -Pk "$@" 2>/dev/null
   section program
-  for p in awk chmod chown conntrack cp date dd df find grep ip ipset iptables journalctl ln mkdir modprobe mount mv nft rm sed \
+  for p in ipset iptables nft; do own_tool $p && printf '%s\n' $p; done
+  for p in awk chmod chown cp date dd df find grep ip journalctl ln mkdir modprobe mount mv rm sed \
     sha256sum stat swapoff sync systemctl tr umount useradd $programs; do
     command -v $p >/dev/null && printf '%s\n' $p
   done

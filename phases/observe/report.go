@@ -37,6 +37,7 @@ type Report struct {
 	Filesystems []string
 	NFT         string // nft's version, empty when there is none
 	Programs    []string
+	LinkedTools []string // commands that are links to the bundle's netfilter tools; NFT and Programs exclude them
 	MemoryKiB   int64
 	CPUs        int
 	DiskKiB     map[string]int64  // size of the file system, by directory
@@ -111,7 +112,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 		InotifyWatches: int(number(r.first("/proc/sys/fs/inotify/max_user_watches"))),
 		TimeSync:       r.timeSync(), Firewall: r.firewall(), Wildcards: r.sections["wildcard"], OS: r.osRelease(), Swap: r.swap, Modules: r.modules, Blocked: r.replacedModules(),
 		ResolvConf: map[string][]string{}, Foreign: r.sections["foreign"], Evidence: r.evidence(),
-		Registries: r.sections["registry"],
+		Registries: r.sections["registry"], LinkedTools: r.linkedTools(),
 	}
 	rep.Mirrors, rep.ProxyFiles, rep.Advertised = r.mirrors(), r.sections["proxy"], slices.Compact(r.sections["advertised"])
 	rep.DropIns, rep.Sysctls, rep.SysctlConf, rep.CNIConfigs = r.dropIns(), r.sysctls(), r.settings(sysctlConf), r.cniConfigs()
@@ -327,6 +328,7 @@ func (r Report) Facts() components.HostFacts {
 	return components.HostFacts{
 		Arch: goArch(r.Arch), CgroupV2: r.CgroupV2, SysResource: r.SysResource, Container: r.Container != "", ResolvConf: file,
 		WebProxy: len(r.Proxies) > 0, NoProxy: r.NoProxy, Registries: r.Registries,
+		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools,
 	}
 }
 

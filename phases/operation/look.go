@@ -225,6 +225,7 @@ func (o *Operation) checked(v *View, seen cluster.Observed) preflight.Input {
 		EtcdReplaced:  c.Begun.Former,
 		Need:          cluster.InstallSize(c),
 		Installed:     cluster.Installed(c, seen.Facts),
+		Programs:      c.Programs,
 		Archs:         slices.Sorted(maps.Keys(c.Programs)),
 	}
 }

@@ -276,9 +276,9 @@ func TestSystem(t *testing.T) {
 			w1Error("systemd", "244", "245", "upgrade the operating system")},
 		{"oldest systemd", onW1(func(r *observe.Report) { r.Systemd = 245 }), nil},
 		{"program missing", onW1(func(r *observe.Report) { r.Programs = r.Programs[:len(r.Programs)-1] }),
-			w1Error("programs", "useradd", "apt-get install coreutils findutils grep iproute2 kmod mount passwd")},
+			w1Error("programs", "useradd", "apt-get install passwd")},
 		{"kernel too old for nftables", onW1(func(r *observe.Report) { r.Kernel = "5.4.0-150-generic" }),
-			w1Error("kernel", "5.4.0-150-generic", "nftables", "5.13", "set spec.network.kubeProxy: iptables, or upgrade the kernel")},
+			w1Error("kernel", "5.4.0-150-generic", "nftables", "5.13", "set spec.network.kubeProxy: iptables, which disables NetworkPolicy enforcement")},
 		{"the same kernel with iptables", func(in *Input) {
 			in.Spec.Spec.Network.KubeProxy = "iptables"
 			onW1(func(r *observe.Report) { r.Kernel = "5.4.0-150-generic" })(in)
@@ -343,7 +343,7 @@ func TestModulesAndPrograms(t *testing.T) {
 		r.Modules = map[string]string{"ip_vs": observe.ModuleAbsent, "ip_vs_rr": "loadable"}
 	}
 	runCases(t, []checkCase{
-		{"overlay", lacks("overlay"), w1Error("overlay", "overlay", "install the full kernel's modules")},
+		{"overlay", lacks("overlay"), w1Error("overlay", "overlay", "apt-get install linux-image-amd64")},
 		{"overlay, which a baseline blocks", func(in *Input) {
 			lacks("overlay")(in)
 			onW1(func(r *observe.Report) {
@@ -357,14 +357,14 @@ func TestModulesAndPrograms(t *testing.T) {
 			w1Error("vxlan", "load it on the machine that holds the container: modprobe vxlan")},
 		{"vxlan without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; lacks("vxlan")(in) }, nil},
 		{"no nft", onW1(func(r *observe.Report) { r.NFT = "" }),
-			w1Error("nftables", "nft", "missing", "install nftables 1.0.1 or newer")},
+			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or rebuild the bundle on Debian or Ubuntu: clusterctl bundle build --kubernetes v1.37.3")},
 		{"old nft", onW1(func(r *observe.Report) { r.NFT = "1.0.0" }), w1Error("nftables", "1.0.0", "1.0.1")},
 		{"oldest nft", onW1(func(r *observe.Report) { r.NFT = "1.0.1" }), nil},
 		{"no nf_tables", lacks("nf_tables"), w1Error("nftables", "nf_tables")},
 		{"nft for policies", func(in *Input) {
 			in.Spec.Spec.Network.NetworkPolicies = "enforce"
 			network("flannel", "iptables", func(r *observe.Report) { r.NFT = "" })(in)
-		}, w1Error("nftables", "networkPolicies: enforce", "set spec.network.networkPolicies: ignore")},
+		}, w1Error("nftables", "networkPolicies: enforce", "apt-get install nftables")},
 		{"nft for policies that nobody asked for", network("flannel", "iptables", func(r *observe.Report) { r.NFT = "" }), nil},
 		{"port of a network of one's own", func(in *Input) {
 			in.Spec.Spec.Network.CNI, in.Spec.Spec.Network.DaemonSet = "none", "kube-system/cilium"
@@ -373,9 +373,9 @@ func TestModulesAndPrograms(t *testing.T) {
 		{"no nft needed", network("none", "iptables", func(r *observe.Report) { r.NFT = "" }), nil},
 		{"iptables mode", network("none", "iptables", without("iptables")), w1Error("iptables", "kubeProxy: iptables")},
 		{"flannel beside no proxy", network("flannel", "none", without("iptables")),
-			w1Error("iptables", "cni: flannel", "missing; install iptables")},
+			w1Error("iptables", "cni: flannel", "apt-get install iptables")},
 		{"flannel beside nftables", network("flannel", "nftables", without("iptables")), nil},
-		{"no ip_vs", network("flannel", "ipvs", noIPVS), w1Error("ipvs", "ip_vs", "; set spec.network.kubeProxy: nftables, or use a kernel that has it")},
+		{"no ip_vs", network("flannel", "ipvs", noIPVS), w1Error("ipvs", "ip_vs", "; set spec.network.kubeProxy: nftables, or install")},
 		{"runtimes of others", func(in *Input) {
 			in.Spec.Spec.RuntimeClasses = []spec.RuntimeClass{{Name: "gvisor", Type: "io.containerd.runsc.v1"},
 				{Name: "nvidia", Type: spec.RuncShim, BinaryPath: "/usr/bin/nvidia-container-runtime", NodeSelector: map[string]string{"gpu": "nvidia"}},
@@ -386,7 +386,7 @@ func TestModulesAndPrograms(t *testing.T) {
 			{"w2", "runtime-classes", SeverityWarning, []string{"gvisor"}}, {"w2", "runtime-classes", SeverityWarning, []string{"second cannot start: the program /usr/sbin/runc"}},
 		}},
 		{"no ipset", network("flannel", "ipvs", without("ipset")),
-			w1Error("ipvs", "needs the program ipset, and it is missing; install ipset")},
+			w1Error("ipvs", "requires ipset", "apt-get install ipset")},
 	})
 }
 

@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hashicorp/go-version"
-
 	"clusterctl/components"
 	"clusterctl/components/linux"
+	"clusterctl/components/netfilter"
 	"clusterctl/components/network"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/remedy"
@@ -133,7 +132,7 @@ func module(names ...string) func(machine) []Finding {
 			if m.report.Modules[name] != observe.ModuleAbsent {
 				continue
 			}
-			do := remedy.Text("use a kernel that has it; on cloud images install the full kernel's modules (linux-modules-extra, linux-image-amd64), then reboot")
+			do := m.installModules()
 			line, blocked := m.report.Blocked[name]
 			switch {
 			case m.container():
@@ -151,47 +150,49 @@ func module(names ...string) func(machine) []Finding {
 
 func vxlan(m machine) []Finding { return module(network.Of(m.spec().Network).Modules...)(m) }
 
-// minNFT is what knftables needs (sigs.k8s.io/knftables, README): JSON output as of 1.0.1.
-const minNFT = "1.0.1"
+// supplied reports whether the bundle's copy of a netfilter tool is, or will be, on the host.
+func (m machine) supplied(tool string) bool {
+	return netfilter.Bundled(m.in.Programs, m.report.Facts().Arch) || slices.Contains(m.report.LinkedTools, tool)
+}
+
+// missingTool is the finding for a netfilter tool that neither the host nor the bundle has.
+func missingTool(m machine, tool, user string) []Finding {
+	return failure(remedy.Textf("%s; or rebuild the bundle on Debian or Ubuntu: clusterctl bundle build --kubernetes %s", m.install(tool), m.spec().Kubernetes.Version),
+		"%s requires %s, which is missing from the host and the bundle", user, tool)
+}
 
 func nftables(m machine) []Finding {
-	user, without := "network.kubeProxy: nftables", "spec.network.kubeProxy: iptables"
-	if !components.ServicesOf(m.spec().Network).NFTables {
-		user, without = "network.networkPolicies: enforce", "spec.network.networkPolicies: ignore"
-		if net := network.Of(m.spec().Network); !net.Enforces && (m.spec().Provider.GCP == nil || !net.Brought()) {
-			return nil
-		}
+	if !slices.Contains(netfilter.Required(m.spec()), "nft") {
+		return nil
 	}
-	do := remedy.Textf("install nftables %s or newer, or set %s", minNFT, without)
 	out := module("nf_tables")(m)
-	have, err := upstream(m.report.NFT)
-	switch {
-	case m.report.NFT == "":
-		return append(failure(do, "%s needs the program nft, and it is missing", user), out...)
-	case err != nil:
-		return append(warning(do, "the version of nft cannot be read: %q", m.report.NFT), out...)
-	case have.LessThan(version.Must(version.NewVersion(minNFT))):
-		return append(failure(do, "nft %s is too old: %s needs %s or newer", m.report.NFT, user, minNFT), out...)
+	if m.supplied("nft") || !m.report.OutdatedNFT() {
+		return out
 	}
-	return out
+	user := "network.kubeProxy: nftables"
+	if !components.ServicesOf(m.spec().Network).NFTables {
+		user = "network.networkPolicies: enforce"
+	}
+	found := missingTool(m, "nft", user)
+	if m.report.NFT != "" {
+		found[0].Message = fmt.Sprintf("nft %s is too old: %s requires %s or newer", m.report.NFT, user, netfilter.MinNFT)
+	}
+	return append(found, out...)
 }
 
 // iptables: kube-proxy calls it in its modes iptables and ipvs, the pod network for masquerading unless
 // services use nftables.
 func iptables(m machine) []Finding {
 	net := m.spec().Network
-	services, user := components.ServicesOf(net), ""
 	switch {
-	case services.NFTables:
-	case services.Proxied:
-		user = "network.kubeProxy: " + net.KubeProxy
-	case network.Of(net).Brought():
-		user = "network.cni: " + net.CNI
-	}
-	if user == "" || slices.Contains(m.report.Programs, "iptables") {
+	case !slices.Contains(netfilter.Required(m.spec()), "iptables") || slices.Contains(m.report.Programs, "iptables"):
 		return nil
+	case m.supplied("iptables"): // the bundle has the nf_tables variant
+		return module("nf_tables")(m)
+	case components.ServicesOf(net).Proxied:
+		return missingTool(m, "iptables", "network.kubeProxy: "+net.KubeProxy)
 	}
-	return failure("install iptables", "%s needs the program iptables, and it is missing", user)
+	return missingTool(m, "iptables", "network.cni: "+net.CNI)
 }
 
 func ipvs(m machine) []Finding {
@@ -201,8 +202,8 @@ func ipvs(m machine) []Finding {
 		out[i].Remedy = remedy.Textf("set spec.network.kubeProxy: nftables, or %s", out[i].Remedy)
 	}
 	for _, p := range services.Programs {
-		if !slices.Contains(m.report.Programs, p) {
-			out = append(out, failure(remedy.Textf("install %s", p), "network.kubeProxy: %s needs the program %s, and it is missing", m.spec().Network.KubeProxy, p)...)
+		if !slices.Contains(m.report.Programs, p) && !m.supplied(p) {
+			out = append(out, missingTool(m, p, "network.kubeProxy: "+m.spec().Network.KubeProxy)...)
 		}
 	}
 	return out

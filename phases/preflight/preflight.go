@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
@@ -48,6 +49,7 @@ type Input struct {
 	EtcdReplaced  []string                  // likewise, of data that a backup takes the place of
 	Need          int64                     // bytes that will be installed on each host
 	Installed     map[string]int64          // by host, how many of them are there already
+	Programs      components.Programs       // the artifacts of the bundles
 	Archs         []string                  // those that there are bundles for, as Go names them; "" is for all
 }
 

@@ -66,7 +66,7 @@ func systemd(m machine) []Finding {
 // programs: what the tool's scripts and the kubelet call. Programs that only some specs need have
 // checks of their own.
 func programs(m machine) []Finding {
-	need := []string{"chmod", "chown", "date", "dd", "df", "find", "grep", "ip", "journalctl", "ln", "mkdir", "mount", "mv", "rm", "sed",
+	need := []string{"awk", "chmod", "chown", "cp", "date", "dd", "df", "find", "grep", "ip", "journalctl", "ln", "mkdir", "mount", "mv", "rm", "sed",
 		"sha256sum", "stat", "sync", "systemctl", "tr", "umount", "useradd"}
 	if !m.container() {
 		need = append(need, "modprobe")
@@ -78,7 +78,7 @@ func programs(m machine) []Finding {
 	if len(need) == 0 {
 		return nil
 	}
-	return failure("install them (on Debian: apt-get install coreutils findutils grep iproute2 kmod mount passwd sed util-linux)",
+	return failure(m.install(need...),
 		"programs are missing: %s", strings.Join(need, ", "))
 }
 
@@ -112,7 +112,8 @@ func kernelNeeds(m machine) []kernelNeed {
 	foreign := network.ForeignOf(m.spec().Network)
 	return []kernelNeed{
 		// kube-proxy, pkg/proxy/nftables: refuses older kernels.
-		{"network.kubeProxy: nftables", components.ServicesOf(m.spec().Network).NFTables, "5.13", "set spec.network.kubeProxy: iptables, or upgrade the kernel"},
+		{"network.kubeProxy: nftables", components.ServicesOf(m.spec().Network).NFTables, "5.13",
+			"upgrade the kernel, or set spec.network.kubeProxy: iptables, which disables NetworkPolicy enforcement by default"},
 		{"the pod network " + foreign.Name, foreign.Name != "", cmp.Or(foreign.Kernel, "0"), "upgrade the operating system"},
 		// kubeadm's system validator accepts 4.19 and later, and RHEL 8's 4.18.
 		{"Kubernetes", true, "4.18", "upgrade the operating system"},

@@ -20,6 +20,7 @@ import (
 	"syscall"
 	"time"
 
+	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/file"
 	"clusterctl/provision/remedy"
@@ -42,13 +43,9 @@ type recipe struct {
 // baseRecipe is the tree that hosts share: a small Debian that is never booted itself.
 func (o Options) baseRecipe() (recipe, error) {
 	r := recipe{
-		Suite: cmp.Or(o.Release, "bookworm"),
-		Packages: append([]string{
-			"ca-certificates", "conntrack", "curl", "dbus", "ethtool", "ipset", "iproute2", "iptables",
-			"iputils-ping", "kmod", "mount", "nftables", "openssh-server", "openssl", "procps", "socat",
-			"sudo", "systemd", "systemd-sysv", "util-linux", "zstd",
-		}, o.Packages...),
-		Files: map[string]string{},
+		Suite:    cmp.Or(o.Release, "bookworm"),
+		Packages: append(o.basePackages(), o.Packages...),
+		Files:    map[string]string{},
 		Links: map[string]string{
 			"/etc/systemd/system/default.target": "/usr/lib/systemd/system/multi-user.target",
 		},
@@ -76,6 +73,24 @@ func (o Options) baseRecipe() (recipe, error) {
 		return err
 	})
 	return r, err
+}
+
+// netfilterTools is the bundle's binary with nft, iptables and ipset.
+const netfilterTools = "clusterctl-netfilter"
+
+// basePackages omits the tools that stock cloud images lack, unless the hosts' bundle lacks them too.
+func (o Options) basePackages() []string {
+	if slices.ContainsFunc(o.programs, func(p provision.Program) bool { return filepath.Base(p.Path) == netfilterTools }) {
+		return []string{
+			"ca-certificates", "curl", "dbus", "iproute2", "iputils-ping", "kmod", "mount", "netbase", "openssh-server", "openssl",
+			"procps", "sudo", "systemd", "systemd-sysv", "util-linux",
+		}
+	}
+	return []string{
+		"ca-certificates", "conntrack", "curl", "dbus", "ethtool", "ipset", "iproute2", "iptables",
+		"iputils-ping", "kmod", "mount", "nftables", "openssh-server", "openssl", "procps", "socat",
+		"sudo", "systemd", "systemd-sysv", "util-linux", "zstd",
+	}
 }
 
 // maskedUnits would touch the machine's kernel or hardware, wait for a console that is not there,
@@ -112,6 +127,15 @@ func (p *Provider) basePath() (string, recipe, error) {
 	}
 	h, err := r.hash()
 	return filepath.Join(p.opts.CacheDir, "base", h), r, err
+}
+
+// previewBase returns the base tree that a plan shows. The hosts' bundle is not known yet, so either cached variant counts.
+func (p *Provider) previewBase() (string, error) {
+	path, _, err := p.basePath()
+	if err == nil && !isDir(path) {
+		path, _, err = p.WithPrograms([]provision.Program{{Path: netfilterTools}}).basePath()
+	}
+	return path, err
 }
 
 // ensureBase makes the base tree unless the cache has it, and returns its path. A tree appears
@@ -249,7 +273,7 @@ func (r recipe) debootstrap(ctx context.Context, dir string, lock *os.File, to e
 // "Validating", "Extracting", "Unpacking", "Configuring". It returns the last lines for an error.
 func reportPhases(r io.Reader, to event.Sink) []string {
 	var last []string
-	var word string
+	reported := map[string]bool{}
 	for s := bufio.NewScanner(r); s.Scan(); {
 		line := s.Text()
 		if last = append(last, line); len(last) > 5 {
@@ -257,8 +281,8 @@ func reportPhases(r io.Reader, to event.Sink) []string {
 		}
 		text, isInfo := strings.CutPrefix(line, "I: ")
 		first, _, _ := strings.Cut(text, " ")
-		if isInfo && first != word {
-			word = first
+		if isInfo && !reported[first] {
+			reported[first] = true
 			note(to, "", "debootstrap: "+text)
 		}
 	}

@@ -118,7 +118,7 @@ func (p *Provider) Removals(ctx context.Context, s *spec.Cluster) ([]provision.C
 	if err := p.checkAddresses(l); err != nil {
 		return nil, err
 	}
-	base, _, err := p.basePath()
+	base, err := p.previewBase()
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,3 @@
+module clusterctl/components/netfilter/build/1
+
+go 1.26.0
