@@ -214,6 +214,8 @@ type api struct {
 	pods    corev1.PodList // of cluster DNS
 	objects []*unstructured.Unstructured
 	guarded atomic.Bool // there is a network policy
+
+	overrides sync.Map // URL path to http.HandlerFunc
 }
 
 func newAPI(c *cluster.Cluster, wants []resource.Resource) *api {
@@ -266,12 +268,16 @@ func live(o *unstructured.Unstructured) *unstructured.Unstructured {
 var none = map[string]string{
 	"namespaces": "Namespace", "apiservices": "APIService", "networkpolicies": "NetworkPolicy", "services": "Service", "ingresses": "Ingress",
 	"persistentvolumeclaims": "PersistentVolumeClaim", "storageclasses": "StorageClass", "volumeattachments": "VolumeAttachment", "jobs": "Job", "poddisruptionbudgets": "PodDisruptionBudget",
-	"deployments": "Deployment", "statefulsets": "StatefulSet", "daemonsets": "DaemonSet",
+	"persistentvolumes": "PersistentVolume", "deployments": "Deployment", "statefulsets": "StatefulSet", "daemonsets": "DaemonSet",
 	"validatingwebhookconfigurations": "ValidatingWebhookConfiguration", "mutatingwebhookconfigurations": "MutatingWebhookConfiguration",
 }
 
 // ServeHTTP answers discovery, nodes, and reading and applying of objects.
 func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if handler, ok := a.overrides.Load(r.URL.Path); ok {
+		handler.(http.HandlerFunc)(w, r)
+		return
+	}
 	parts := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	switch {
 	case r.URL.Path == "/readyz" || r.URL.Path == "/livez" || r.URL.Path == "/healthz":

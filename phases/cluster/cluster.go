@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"clusterctl/components"
 	"clusterctl/components/addon"
@@ -84,6 +85,8 @@ type Seen struct {
 	Unfounded bool                            // etcd never started: nowhere is a member or its data
 	Unknown   []string                        // hosts out of the spec of which nobody knows whether they founded etcd's cluster
 	Begun     state.Restore                   // a restore that has not ended: some hosts may have its data; zero: there is none
+
+	RestoredAt time.Time // see state.Identity
 }
 
 // Asked is what this run was asked for beside the spec.

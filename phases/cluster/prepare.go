@@ -107,7 +107,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if err != nil {
 		return Prepared{}, err
 	}
-	seen.Begun, seen.Ran = begun, id.EtcdRan
+	seen.Begun, seen.Ran, seen.RestoredAt = begun, id.EtcdRan, id.RestoredAt
 	cloud, err := cloudObjects(src.Spec)
 	if err != nil {
 		return Prepared{}, err
@@ -204,7 +204,7 @@ func (p Prepared) Left(dir *state.Dir) error {
 	if err != nil {
 		return err
 	}
-	id.EtcdRan = true
+	id.EtcdRan, id.RestoredAt = true, time.Time{}
 	if err := errors.Join(dir.SaveIdentity(id), dir.SaveInventory(p.Cluster.Inventory)); err != nil {
 		return err
 	}

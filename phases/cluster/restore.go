@@ -69,7 +69,7 @@ func (p Prepared) Restored(dir *state.Dir) error {
 	if err != nil {
 		return err
 	}
-	id.Restore = nil
+	id.Restore, id.RestoredAt = nil, p.Cluster.Restore.Begun
 	return dir.SaveIdentity(id)
 }
 

@@ -31,12 +31,13 @@ type View struct {
 	Notes    []string
 	Path     upgrade.Path // from what runs to what the spec says
 
-	facts  resource.Facts
-	absent map[string]bool // hosts that do not run yet
-	exists bool            // all hosts run: the plan is of what they said
-	skip   map[string]bool // workers that are skipped
-	left   []error         // why
-	ailing error           // of people's own add-ons; the cluster has all else
+	facts     resource.Facts
+	absent    map[string]bool // hosts that do not run yet
+	exists    bool            // all hosts run: the plan is of what they said
+	skip      map[string]bool // workers that are skipped
+	left      []error         // why
+	discarded bool            // the host to replace has been deleted
+	ailing    error           // of people's own add-ons; the cluster has all else
 }
 
 // Look asks the provider and the hosts, and compares. It changes nothing.
@@ -112,8 +113,16 @@ func (o *Operation) ask(ctx context.Context, v *View) error {
 	if err != nil {
 		return err
 	}
+	return o.evaluate(ctx, v, e, seen)
+}
+
+// evaluate plans from an observation and runs all checks.
+func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen cluster.Observed) error {
 	if err := o.judge(v, seen); err != nil {
 		return err
+	}
+	if o.backup == nil {
+		v.Findings = append(v.Findings, phases.StaleState(ctx, e, seen.Facts, o.Remove.Allow)...)
 	}
 	o.askExternalEtcd(ctx, v, e)
 	v.Findings = append(v.Findings, o.ignored(phases.ShrunkQuota(ctx, e, v.Planned))...)

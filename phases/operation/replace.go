@@ -131,7 +131,7 @@ func lookUp(ctx context.Context, host string) []string {
 // discards reports whether a replacement deletes the host that the provider has.
 func (o *Operation) discards(v *View) bool {
 	_, ok := o.Provider.(provision.Discarder)
-	return ok && o.Replace.Host != "" && (v.absent[o.Replace.Host] || o.Replace.Force)
+	return ok && !v.discarded && o.Replace.Host != "" && (v.absent[o.Replace.Host] || o.Replace.Force)
 }
 
 // discard deletes what the provider has of a host, so that it is made again. Pods of one that is alive
@@ -142,11 +142,18 @@ func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
 	}
 	name := o.Replace.Host
 	if !v.absent[name] {
+		// The host is deleted before the regular re-check, and the prompt may have waited for a long time.
+		if err := o.ask(ctx, v); err != nil {
+			return err
+		}
+		if err := o.Remove.verdict(*v); err != nil {
+			return err
+		}
 		if err := o.evacuate(ctx, v, name, to); err != nil {
 			return err
 		}
 	}
-	v.exists = false // it has to be made again
+	v.exists, v.discarded = false, true // it has to be made again
 	return o.Provider.(provision.Discarder).Discard(ctx, o.Spec, name, to)
 }
 

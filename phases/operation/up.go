@@ -234,8 +234,7 @@ func (r *run) check(ctx context.Context, v *View, e *engine.Env, to *screen) err
 	seen, err := engine.Observe(ctx, e, nil, r.Parallel)
 	if err == nil {
 		v.absent = nil
-		err = r.judge(v, seen)
-		r.askExternalEtcd(ctx, v, e)
+		err = r.evaluate(ctx, v, e, seen)
 	}
 	if err == nil && r.PauseAfter != "" {
 		v.Planned, err = r.paused(*v)

@@ -188,6 +188,9 @@ func (e *Error) Error() string {
 // ExitCode is the process's exit code: 4 when hosts could not be reached or refused, and nothing
 // else is wrong.
 func (e *Error) ExitCode() int {
+	if slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Check == "stale-state" }) {
+		return 5
+	}
 	access := []string{nameReachable, namePrivilege}
 	for _, f := range e.Findings {
 		if f.Severity == SeverityError && !slices.Contains(access, f.Check) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"clusterctl/components/release"
 	"clusterctl/provision/file"
@@ -30,6 +31,8 @@ type Identity struct {
 	Restore       *Restore `json:"restore,omitempty"`
 
 	Format release.Format `json:"format,omitzero"`
+	// RestoredAt is when the last restore started. It is cleared when up has deleted the Nodes that the backup brought back.
+	RestoredAt time.Time `json:"restoredAt,omitzero"`
 }
 
 // Restore is a backup whose data was to take the place of etcd's, until it has on every control plane. The identity is

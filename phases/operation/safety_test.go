@@ -1,0 +1,100 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/e2e/sim"
+	"clusterctl/provision"
+	"clusterctl/provision/event"
+	"clusterctl/provision/spec"
+)
+
+// exitCode returns the exit code that the CLI derives from err.
+func exitCode(err error) int {
+	if c, ok := errors.AsType[coded](err); ok {
+		return c.ExitCode()
+	}
+	if err != nil {
+		return 1
+	}
+	return 0
+}
+
+func bindLocalVolume(hosts *sim.Cluster, node string) {
+	term := corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}
+	hosts.Serve("/api/v1/persistentvolumes", &corev1.PersistentVolumeList{Items: []corev1.PersistentVolume{{Spec: corev1.PersistentVolumeSpec{
+		ClaimRef:     &corev1.ObjectReference{Namespace: "shop", Name: "data"},
+		NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{term}}},
+	}}}})
+	hosts.Serve("/api/v1/namespaces/shop/persistentvolumeclaims/data", &corev1.PersistentVolumeClaim{})
+}
+
+// discarder is a provider that can delete a host.
+type discarder struct{ provision.Provider }
+
+func (discarder) Discard(context.Context, *spec.Cluster, string, event.Sink) error {
+	return errors.New("the host was deleted")
+}
+
+func TestVolumeBoundDuringThePromptBlocksHostDeletion(t *testing.T) {
+	for name, run := range map[string]func(*Operation) (*Result, error){
+		"up": func(o *Operation) (*Result, error) {
+			o.Spec.Spec.Workers = nil
+			return o.Up(t.Context())
+		},
+		"replace": func(o *Operation) (*Result, error) {
+			o.Provider, o.Replace = discarder{o.Provider}, Replacement{Host: worker, Force: true}
+			return o.ReplaceHost(t.Context())
+		},
+	} {
+		o, p, hosts := living(t)
+		p.answer = func(string) error { bindLocalVolume(hosts, worker); return nil }
+		_, err := run(o)
+		if err == nil || !strings.Contains(err.Error(), worker+": local-volumes: ") || len(p.asked) != 1 || len(hosts.Done()) > 0 {
+			t.Errorf("%s: error %v, prompts %q, changes %q", name, err, p.asked, hosts.Done())
+		}
+	}
+}
+
+func TestOutdatedCheckoutDoesNotRemoveANode(t *testing.T) {
+	for _, ready := range []corev1.ConditionStatus{corev1.ConditionTrue, corev1.ConditionUnknown} {
+		o, p, hosts := living(t)
+		hosts.AddNode("worker-2", ready)
+		p.answer = func(string) error { return errNo }
+		_, err := o.Up(t.Context())
+		if exitCode(err) != 5 || len(p.asked) > 0 {
+			t.Fatalf("Ready=%s: error %v, prompts %q", ready, err, p.asked)
+		}
+		saysAt(t, o, err.Error(), "update the spec and the state; to remove the host without a drain, run: clusterctl up SPEC --allow-remove worker-2")
+		o.Remove.Allow = []string{"worker-2"}
+		if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
+			t.Errorf("Ready=%s with --allow-remove: %v", ready, err)
+		}
+	}
+}
+
+func TestNodeFromABackupIsRemovedUnlessItsKubeletRuns(t *testing.T) {
+	for renewed, want := range map[time.Duration]int{-time.Second: 0, time.Second: 5} {
+		o, _, hosts := living(t)
+		id, _, err := o.State.Identity()
+		id.RestoredAt = time.Now()
+		if err := errors.Join(err, o.State.SaveIdentity(id)); err != nil {
+			t.Fatal(err)
+		}
+		hosts.AddNode("worker-2", corev1.ConditionTrue)
+		hosts.Serve("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/worker-2",
+			&coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{RenewTime: new(metav1.NewMicroTime(id.RestoredAt.Add(renewed)))}})
+		v, err := o.Look(t.Context())
+		if err != nil || exitCode(v.Verdict()) != want {
+			t.Errorf("Lease renewed %s after the restore: verdict %v, error %v", renewed, v.Verdict(), err)
+		}
+	}
+}
