@@ -52,7 +52,7 @@ func list(t *testing.T) []pkg {
 
 // below is what every package of phases may import: the parts of the tree that know of no phase.
 var below = []string{"components*", "pki", "templates", "provision", "provision/event", "provision/fanout", "provision/host",
-	"provision/inventory", "provision/spec"}
+	"provision/inventory", "provision/spec", "phases/finding"}
 
 // layers says what each part of the tree may import of the project, besides provision/remedy, and its own subtree
 // where it has the mark "self". The first line whose path fits a package counts; * ends a prefix.
@@ -86,6 +86,7 @@ var layers = []struct {
 	{"provision/local/localtest", []string{"components/bundle", "components/release"}},
 	{"provision/static", []string{"provision", "provision/event", "provision/fanout", "provision/inventory", "provision/spec", "provision/host*"}},
 
+	{"phases/finding", nil},
 	{"phases/plan", []string{"components/resource", "provision/inventory"}},
 	{"phases/state/bucket", []string{"phases/state"}},
 	{"phases/state", []string{"components/release", "pki", "provision/event", "provision/file", "provision/inventory"}},
@@ -100,12 +101,18 @@ var layers = []struct {
 	{"phases/drain", append(below, "phases/health", "phases/kube")},
 	{"phases/lock", append(below, "phases/state")},
 	{"phases/preflight", append(below, "phases/observe")},
-	{"phases/triage", append(below, "phases/drain", "phases/preflight")},
-	{"phases/upgrade", append(below, "phases/drain", "phases/preflight")},
-	{"phases/certs", append(below, "phases/cluster", "phases/preflight")},
-	{"phases", append(below, "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
-		"phases/health", "phases/kube", "phases/observe", "phases/plan", "phases/preflight", "phases/state", "phases/upgrade")},
-	{"phases/status", append(below, "phases", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe")},
+	{"phases/triage", append(below, "phases/drain")},
+	{"phases/upgrade", append(below, "phases/drain")},
+	{"phases/certs", append(below, "phases/cluster")},
+	{"phases/gate", append(below, "phases/cluster", "phases/dataplane", "phases/engine", "phases/health", "phases/kube", "phases/observe")},
+	{"phases/check", append(below, "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
+		"phases/gate", "phases/kube", "phases/observe", "phases/plan", "phases/state", "phases/triage", "phases/upgrade")},
+	{"phases/backup", append(below, "phases/cluster", "phases/engine", "phases/etcdapi", "phases/state")},
+	{"phases/defrag", append(below, "phases/engine", "phases/etcdapi", "phases/gate")},
+	{"phases/rotation", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/kube", "phases/state")},
+	{"phases/teardown", append(below, "phases/engine", "phases/health", "phases/kube")},
+	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
+	{"phases/status", append(below, "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe")},
 	{"phases/operation", append(below, "phases*")},
 	{"phases*", below},
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"clusterctl/components/etcd"
-	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
 )
@@ -21,19 +21,19 @@ import (
 // TestAMonthOfHourlyBackups: what stays is close together where it is young, and the newest of all is never deleted, nor
 // a file that is not known to be this cluster's.
 func TestAMonthOfHourlyBackups(t *testing.T) {
-	record := func(uid string, at time.Time) phases.Kept {
-		return phases.Kept{Path: fmt.Sprint(uid, at.Unix()), Record: &phases.BackupRecord{ClusterUID: uid, Taken: at}}
+	record := func(uid string, at time.Time) backup.Kept {
+		return backup.Kept{Path: fmt.Sprint(uid, at.Unix()), Record: &backup.Record{ClusterUID: uid, Taken: at}}
 	}
-	foreign := []phases.Kept{{Path: "by hand"}, record("other", noon)}
+	foreign := []backup.Kept{{Path: "by hand"}, record("other", noon)}
 	kept := slices.Clone(foreign)
 	now := noon
 	for range 24 * 40 {
 		now = now.Add(time.Hour)
 		kept = append(kept, record("us", now))
-		for _, old := range phases.Outlived(kept, "us", now, 0) {
-			kept = slices.DeleteFunc(kept, func(k phases.Kept) bool { return k.Path == old.Path })
+		for _, old := range backup.Outlived(kept, "us", now, 0) {
+			kept = slices.DeleteFunc(kept, func(k backup.Kept) bool { return k.Path == old.Path })
 		}
-		if !slices.ContainsFunc(kept, func(k phases.Kept) bool { return k.Record != nil && k.Record.Taken.Equal(now) }) {
+		if !slices.ContainsFunc(kept, func(k backup.Kept) bool { return k.Record != nil && k.Record.Taken.Equal(now) }) {
 			t.Fatal("the newest is gone")
 		}
 	}
@@ -50,17 +50,17 @@ func TestAMonthOfHourlyBackups(t *testing.T) {
 			ages["older"]++
 		}
 	}
-	if gone := phases.Outlived(kept, "us", now.Add(time.Minute), 30*24*time.Hour); len(gone) > 0 {
+	if gone := backup.Outlived(kept, "us", now.Add(time.Minute), 30*24*time.Hour); len(gone) > 0 {
 		t.Errorf("all of 30 days shall stay, and %d go", len(gone))
 	}
 	if ages["a day"] != 24 || ages["a week"] < 6 || ages["a week"] > 7 || ages["a month"] < 3 || ages["a month"] > 4 || ages["older"] != 1 || len(kept[:2]) != 2 || kept[0].Path != "by hand" {
 		t.Errorf("of 40 days there are %v", ages)
 	}
-	last := []phases.Kept{record("us", noon)}
-	if gone := phases.Outlived(last, "us", noon.AddDate(1, 0, 0), 0); len(gone) > 0 {
+	last := []backup.Kept{record("us", noon)}
+	if gone := backup.Outlived(last, "us", noon.AddDate(1, 0, 0), 0); len(gone) > 0 {
 		t.Error("the only backup goes after a year")
 	}
-	if gone := phases.Outlived(append(kept, record("us", noon.AddDate(1, 0, 0))), "us", noon.AddDate(1, 0, 0), 0); len(gone) > 0 {
+	if gone := backup.Outlived(append(kept, record("us", noon.AddDate(1, 0, 0))), "us", noon.AddDate(1, 0, 0), 0); len(gone) > 0 {
 		t.Errorf("a clock that is a year ahead costs %d backups", len(gone))
 	}
 }
@@ -82,7 +82,7 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 		return host.Result{}, err
 	}, "cat")
 	dir := state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
-	if _, err := phases.Fetch(t.Context(), s.env, dir, h, "latest"); !errors.Is(err, phases.ErrNoBackup) {
+	if _, err := backup.Fetch(t.Context(), s.env, dir, h, "latest"); !errors.Is(err, backup.ErrNoBackup) {
 		t.Errorf("before the first one: %v", err)
 	}
 	if err := os.Mkdir(there, 0o700); err != nil {
@@ -94,17 +94,17 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"latest", newest} {
-		path, err := phases.Fetch(t.Context(), s.env, dir, h, name)
+		path, err := backup.Fetch(t.Context(), s.env, dir, h, name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept, err := phases.ReadBackup(path)
+		kept, err := backup.Read(path)
 		text, _ := os.ReadFile(path)
 		if err != nil || string(text) != "/var/lib/etcd/backups/"+newest || !kept.Record.Taken.Equal(noon.Add(-time.Hour)) || len(kept.Record.Encryption) != 1 {
 			t.Errorf("%s: %q, %+v, %v", name, text, kept.Record, err)
 		}
 	}
-	if _, err := phases.Fetch(t.Context(), s.env, dir, h, "../../etc/shadow"); err == nil {
+	if _, err := backup.Fetch(t.Context(), s.env, dir, h, "../../etc/shadow"); err == nil {
 		t.Error("any file is fetched")
 	}
 }
@@ -126,9 +126,9 @@ func TestControlPlanesThinOutAsWeDo(t *testing.T) {
 		}
 	}
 	now := time.Now().UTC().Truncate(time.Second)
-	kept := []phases.Kept{{Path: "by-hand.db"}}
+	kept := []backup.Kept{{Path: "by-hand.db"}}
 	for age := 30 * time.Minute; age < 40*24*time.Hour; age += 30*time.Minute + age/20 {
-		kept = append(kept, phases.Kept{Path: now.Add(-age).Format("etcd-20060102T150405Z.db"), Record: &phases.BackupRecord{Taken: now.Add(-age)}})
+		kept = append(kept, backup.Kept{Path: now.Add(-age).Format("etcd-20060102T150405Z.db"), Record: &backup.Record{Taken: now.Add(-age)}})
 	}
 	for _, k := range kept {
 		if err := os.WriteFile(filepath.Join(dir, k.Path), nil, 0o600); err != nil {
@@ -144,10 +144,10 @@ func TestControlPlanesThinOutAsWeDo(t *testing.T) {
 		t.Fatal(err)
 	}
 	var want []string
-	newest := phases.Kept{Record: &phases.BackupRecord{Taken: now}} // that the script itself has made
-	gone := phases.Outlived(append(kept, newest), "", now, 0)
+	newest := backup.Kept{Record: &backup.Record{Taken: now}} // that the script itself has made
+	gone := backup.Outlived(append(kept, newest), "", now, 0)
 	for _, k := range kept {
-		if !slices.ContainsFunc(gone, func(g phases.Kept) bool { return g.Path == k.Path }) {
+		if !slices.ContainsFunc(gone, func(g backup.Kept) bool { return g.Path == k.Path }) {
 			want = append(want, k.Path)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"clusterctl/phases"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/check"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
 )
@@ -16,10 +16,10 @@ import (
 func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 	secrets := newSecrets(t)
 	c := clusterOf(t, sshSpec(newVersion, 1, 1, ""), secrets)
-	if got, err := phases.Ending(c, secrets, nil, noon); err != nil || len(got) > 0 {
+	if got, err := check.Ending(c, secrets, nil, noon); err != nil || len(got) > 0 {
 		t.Fatalf("at the beginning %v, %v", got, err)
 	}
-	got, err := phases.Ending(c, secrets, map[string]bool{"worker-1": true}, noon.Add(2*pki.LeafLife))
+	got, err := check.Ending(c, secrets, map[string]bool{"worker-1": true}, noon.Add(2*pki.LeafLife))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,12 +51,12 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	secrets := newSecrets(t)
 	c := clusterOf(t, sshSpec(newVersion, 1, 0, ""), secrets)
 	now := secrets.Signer(pki.EtcdCA).NotAfter().Add(-time.Hour)
-	got, err := phases.Ending(c, secrets, nil, now)
+	got, err := check.Ending(c, secrets, nil, now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	findings := upgrade.Check(newVersion, upgrade.Seen{Ending: got})
-	i := slices.IndexFunc(findings, func(f preflight.Finding) bool {
+	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})
 	if i < 0 || !strings.HasPrefix(findings[i].Message, "authority ") || findings[i].Remedy != "move what runs to a new cluster before that day" {

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
@@ -51,11 +52,11 @@ func TestNodeOfAFormerMachineGoesBeforeTheKubeletStarts(t *testing.T) {
 
 func TestNodeIsInitialisedWhenTheTaintIsGone(t *testing.T) {
 	n := &corev1.Node{Spec: corev1.NodeSpec{Taints: []corev1.Taint{{Key: "node.kubernetes.io/unschedulable", Effect: corev1.TaintEffectNoSchedule}}}}
-	if err := phases.Initialised(n); err != nil {
+	if err := gate.Initialised(n); err != nil {
 		t.Error(err)
 	}
 	n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: "node.cloudprovider.kubernetes.io/uninitialized", Value: "true", Effect: corev1.TaintEffectNoSchedule})
-	if err := phases.Initialised(n); err == nil || err.Error() != "it still has the taint node.cloudprovider.kubernetes.io/uninitialized" {
+	if err := gate.Initialised(n); err == nil || err.Error() != "it still has the taint node.cloudprovider.kubernetes.io/uninitialized" {
 		t.Errorf("error %v", err)
 	}
 }
@@ -68,7 +69,7 @@ func TestACloudControllerOfTheUsersThatDoesNothingIsTheirs(t *testing.T) {
 	}
 	text := strings.Replace(string(example), "      # cloudController:\n", "      cloudController: {manifest: ccm.yaml}\n", 1)
 	e := &engine.Env{Cluster: clusterOf(t, text, newSecrets(t))}
-	gates := phases.InitialisedGates(e, e.Cluster.Inventory.Hosts[0])
+	gates := gate.InitialisedGates(e, e.Cluster.Inventory.Hosts[0])
 	if len(gates) != 1 {
 		t.Fatalf("%d conditions", len(gates))
 	}

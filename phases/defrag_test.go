@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"clusterctl/phases"
+	"clusterctl/phases/defrag"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/pki"
 )
@@ -125,7 +125,7 @@ func TestAFullEtcdTakesWritesAgainWithoutAMember(t *testing.T) {
 				}
 				members = append(members, m)
 			}
-			_, err := phases.Defragment(t.Context(), s.env, members, s)
+			_, err := defrag.Defragment(t.Context(), s.env, members, s)
 			if !slices.Equal(etcd.log, c.done) || etcd.alarm != (c.alarm == "") || (err != nil) != (c.says != nil) {
 				t.Errorf("done %q, takes no writes %v, error %v", etcd.log, etcd.alarm, err)
 			}

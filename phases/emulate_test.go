@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/upgrade"
+	"clusterctl/provision/remedy"
 )
 
 // emulation is a cluster of the old version, and what its spec may say next.
@@ -146,7 +147,7 @@ func TestARaiseEndsTheWayBack(t *testing.T) {
 	c := seen(t, e.raise, soaked)
 	ms, behind := moments(c, planOf(t, c, phases.Up(), facts), facts)
 	for i, m := range ms {
-		if _, ok := errors.AsType[*upgrade.RefusedError](way(t, e.old, m)); !ok {
+		if _, ok := errors.AsType[*remedy.RefusedError](way(t, e.old, m)); !ok {
 			t.Errorf("after %s the way back is open", m.event)
 		}
 		if !strings.HasPrefix(m.event, "kubelet") && !strings.HasPrefix(m.event, "kube-proxy") {

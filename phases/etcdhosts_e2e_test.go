@@ -39,6 +39,8 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/observe"
 	"clusterctl/pki"
 	"clusterctl/provision/file"
@@ -130,7 +132,7 @@ func (m *etcdHosts) look(planes int) (*engine.Env, resource.Facts) {
 func (m *etcdHosts) up(planes int) error {
 	m.t.Helper()
 	env, facts := m.look(planes)
-	if err := cluster.Refused(cluster.Refusals(env.Cluster)); err != nil {
+	if err := finding.Verdict(cluster.Refusals(env.Cluster)); err != nil {
 		return err
 	}
 	phase := onlyEtcd(phases.Up())
@@ -228,7 +230,7 @@ func (m *etcdHosts) open(h inventory.Host) *etcdHost {
 		}
 	}
 	x.Handle(x.operate, "sh")
-	x.HandleStream(x.listen, "sh", "-c", phases.ListenScript)
+	x.HandleStream(x.listen, "sh", "-c", gate.ListenScript)
 	x.HandleDial(x.dial)
 	m.t.Cleanup(func() {
 		x.signal(syscall.SIGKILL)

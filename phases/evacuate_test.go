@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases"
+	"clusterctl/phases/check"
 )
 
 func TestANodeOfARemovedHostIsEvacuatedWhileThereIsAnotherWorker(t *testing.T) {
@@ -21,14 +22,14 @@ func TestANodeOfARemovedHostIsEvacuatedWhileThereIsAnotherWorker(t *testing.T) {
 		w := newWorld(t)
 		w.run(c.from)
 		cluster, _ := w.look(c.to)
-		if got := phases.Evacuated(planOf(t, cluster, phases.Up(), w.facts)); !slices.Equal(got, c.want) {
+		if got := check.Evacuated(planOf(t, cluster, phases.Up(), w.facts)); !slices.Equal(got, c.want) {
 			t.Errorf("%s: nodes %v, want %v", name, got, c.want)
 		}
 		for _, node := range c.want {
 			w.facts[resource.NoPods{Node: node}.Key()] = resource.Gone() // or its kubelet is dead
 		}
 		planned := planOf(t, cluster, phases.Up(), w.facts)
-		if nodes, emptied := phases.Evacuated(planned), phases.Emptied(planned); len(nodes) > 0 || !slices.Equal(emptied, c.want) {
+		if nodes, emptied := check.Evacuated(planned), check.Emptied(planned); len(nodes) > 0 || !slices.Equal(emptied, c.want) {
 			t.Errorf("%s, without a kubelet: drained %v, emptied %v, want %v", name, nodes, emptied, c.want)
 		}
 	}

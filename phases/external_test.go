@@ -14,6 +14,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/e2e/golden"
 	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
@@ -140,7 +141,7 @@ func TestAShareOfAnEtcdBelongsToOneCluster(t *testing.T) {
 			c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 		}
 		var got string
-		if refused := phases.JudgeShare(c, s.share); refused != nil {
+		if refused := check.JudgeShare(c, s.share); refused != nil {
 			got = string(refused.Remedy)
 		}
 		if got != s.want {
@@ -155,10 +156,10 @@ func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
 	const prefix = "/clusterctl/dev"
 	c := external(t)
 	c.Identity.EtcdPrefix = prefix
-	if refused := phases.JudgeShare(c, etcdapi.Share{}); refused == nil {
+	if refused := check.JudgeShare(c, etcdapi.Share{}); refused == nil {
 		t.Error("it begins with nothing in another etcd")
 	}
-	if refused := phases.JudgeShare(c, etcdapi.Share{Owner: c.Secrets.ClusterUID()}); refused != nil {
+	if refused := check.JudgeShare(c, etcdapi.Share{Owner: c.Secrets.ClusterUID()}); refused != nil {
 		t.Errorf("a first run that was cut off is not continued: %+v", refused)
 	}
 	c.Spec.Spec.Etcd.External.Prefix = "/other"
@@ -220,10 +221,10 @@ func TestAnExternalEtcdThatNobodyReachesIsNamedBeforeAnythingIsChanged(t *testin
 		t.Fatal(err)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		found, refused := phases.AskExternalEtcd(t.Context(), env)
-		if len(found) != 1 || len(refused) > 0 || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, "no route to etcd.example.com:2379") ||
+		found := check.AskExternalEtcd(t.Context(), env)
+		if len(found) != 1 || found[0].IsRefusal() || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, "no route to etcd.example.com:2379") ||
 			found[0].Remedy != "see that control planes reach it, and that spec.etcd.external names the files that belong to it" {
-			t.Errorf("found %+v, refused %+v", found, refused)
+			t.Errorf("found %+v", found)
 		}
 	})
 }

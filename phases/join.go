@@ -1,14 +1,10 @@
 package phases
 
 import (
-	"context"
-	"fmt"
-	"time"
-
-	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/health"
 	"clusterctl/provision/inventory"
 )
@@ -27,7 +23,7 @@ func etcdWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 		joining[h.Name] = true
 	}
 	byHost := map[string][]resource.Resource{}
-	voting := engine.Wave{Gates: etcdGates, Before: etcdBefore}
+	voting := engine.Wave{Gates: gate.EtcdMember, Before: gate.EtcdCanSpare}
 	for _, r := range all {
 		if name := r.Key().Host; joining[name] {
 			byHost[name] = append(byHost[name], r)
@@ -70,43 +66,10 @@ func join(c *cluster.Cluster, h inventory.Host, wants []resource.Resource) []eng
 		}
 		waves = append(waves,
 			engine.Wave{Resources: []resource.Resource{resource.Aside{Host: h.Name}}},
-			engine.Wave{Resources: []resource.Resource{member}, Entry: func(e *engine.Env) []health.Condition { return peersReach(e, h) }})
+			engine.Wave{Resources: []resource.Resource{member}, Entry: func(e *engine.Env) []health.Condition { return gate.PeersReachable(e, h) }})
 	}
 	return append(waves,
-		engine.Wave{Resources: wants, Gates: caughtUpGates, Rollback: rollback},
-		engine.Wave{Resources: []resource.Resource{resource.Voter{Name: h.Name, PeerURL: url}}, Entry: func(e *engine.Env) []health.Condition { return caughtUpGates(e, h) }, Rollback: rollback},
-		engine.Wave{Resources: wants, Gates: etcdGates})
-}
-
-// learnerTimeout is how long a new member may take to start and to catch up, beside the time in which the leader's database
-// reaches it: before it has all of that the list does not know it as started.
-const learnerTimeout = 2 * time.Minute
-
-// lag is how many entries of the log a learner may be behind when it is promoted; etcd itself asks
-// for a tenth at most (server/etcdserver: readyPercentThreshold).
-const lag = 500
-
-// caughtUpGates: the member has started, and knows what the leader knows.
-func caughtUpGates(e *engine.Env, h inventory.Host) []health.Condition {
-	source, _ := e.Cluster.Members.Leader()
-	timeout := learnerTimeout + etcd.Transfer(source.Bytes)
-	return []health.Condition{{Name: "etcd member caught up", Host: h.Name, Timeout: timeout, Explain: e.LastLines(h.Name, "etcd"), Check: func(ctx context.Context) error {
-		list, err := e.Etcd().List(ctx, engine.EtcdPatience)
-		if err != nil {
-			return err
-		}
-		m, ok := list.Find(h.Name, cluster.PeerURL(h))
-		leader, led := list.Leader()
-		switch {
-		case !ok:
-			return fmt.Errorf("etcd's member list does not have it")
-		case !m.Started || !m.Alive:
-			return fmt.Errorf("it has not started")
-		case !led:
-			return fmt.Errorf("etcd has no leader")
-		case m.Index+lag < leader.Index:
-			return fmt.Errorf("it knows %d of %d entries of the log", m.Index, leader.Index)
-		}
-		return nil
-	}}}
+		engine.Wave{Resources: wants, Gates: gate.CaughtUp, Rollback: rollback},
+		engine.Wave{Resources: []resource.Resource{resource.Voter{Name: h.Name, PeerURL: url}}, Entry: func(e *engine.Env) []health.Condition { return gate.CaughtUp(e, h) }, Rollback: rollback},
+		engine.Wave{Resources: wants, Gates: gate.EtcdMember})
 }

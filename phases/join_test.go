@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
@@ -113,7 +114,7 @@ func joining(t *testing.T) (*stage, *fakeEtcd) {
 	ports := &peers{open: map[string]bool{components.HostPort("192.0.2.11", components.EtcdPeerPort): true}}
 	for _, f := range s.fakes {
 		f.HandleDial(ports.dial)
-		f.HandleStream(ports.listen, "sh", "-c", phases.ListenScript)
+		f.HandleStream(ports.listen, "sh", "-c", gate.ListenScript)
 		f.Handle(hosttest.Print("etcd: listen tcp 192.0.2.12:2380: address already in use\n"), "journalctl")
 	}
 	return s, etcd
@@ -330,7 +331,7 @@ func TestAHostThatCannotListenSaysWhy(t *testing.T) {
 		fmt.Fprintln(c.Stdout, "sh: 3: systemd-socket-activate: not found")
 		_, err := io.Copy(io.Discard, c.Stdin)
 		return host.Result{}, err
-	}, "sh", "-c", phases.ListenScript)
+	}, "sh", "-c", gate.ListenScript)
 	synctest.Test(t, func(t *testing.T) {
 		if err := join(t, s, etcd); err == nil || !strings.Contains(err.Error(), "listen at 192.0.2.12:2380 on cp-2") || !strings.Contains(err.Error(), "not found") {
 			t.Errorf("error %v", err)

@@ -16,6 +16,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/host"
@@ -92,7 +93,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 			if c.seen == nil {
 				c.seen = map[string]observe.Report{"cp-1": {}}
 			}
-			found := phases.JudgeLogins(t.Context(), env, c.seen)
+			found := check.JudgeLogins(t.Context(), env, c.seen)
 			if c.want == "" && len(found) > 0 || c.want != "" && (len(found) == 0 || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, c.want)) {
 				t.Errorf("found %+v, want %q", found, c.want)
 			}

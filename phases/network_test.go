@@ -18,7 +18,9 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
@@ -43,7 +45,7 @@ func TestHostPortsWhoseRulesWereFlushedAreNamed(t *testing.T) {
 		Spec:   corev1.PodSpec{NodeName: "worker-1", Containers: []corev1.Container{{Ports: []corev1.ContainerPort{{ContainerPort: 80, HostPort: 80}, {ContainerPort: 8080}}}}},
 		Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 	for lines, want := range map[string]int{"": 0, "  addons: {ingress: traefik}\n": 1} {
-		faults, err := phases.AskNetwork(t.Context(), silent(t, lines, traefik), 2)
+		faults, err := gate.AskNetwork(t.Context(), silent(t, lines, traefik), 2)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -76,7 +78,7 @@ func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.Kube = &kube.Client{Interface: fake.NewClientset()}
-	faults, err := phases.AskNetwork(t.Context(), e, 5)
+	faults, err := gate.AskNetwork(t.Context(), e, 5)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +99,7 @@ func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
 func TestPoliciesForClusterDNSSayNothingOfNamesOutside(t *testing.T) {
 	for namespace, want := range map[string]int{"shop": 1, "kube-system": 0} {
 		policy := &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "dns"}}
-		if got := phases.JudgeNames(t.Context(), silent(t, "", policy), time.Second); len(got) != want {
+		if got := check.JudgeNames(t.Context(), silent(t, "", policy), time.Second); len(got) != want {
 			t.Errorf("a policy in %s: findings %+v", namespace, got)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
-	"clusterctl/phases"
+	"clusterctl/phases/teardown"
 )
 
 // TestOutlivingNamesWhatTheClusterMade: case 35. Who reads it has no cluster any more to ask.
@@ -20,7 +20,7 @@ func TestOutlivingNamesWhatTheClusterMade(t *testing.T) {
 		}
 	}
 	made := map[string]string{"pv.kubernetes.io/provisioned-by": "ebs.csi.aws.com"}
-	got, err := phases.Outliving(t.Context(), fake.NewClientset(
+	got, err := teardown.Outliving(t.Context(), fake.NewClientset(
 		balanced("front", corev1.LoadBalancerIngress{IP: "203.0.113.7"}), balanced("named", corev1.LoadBalancerIngress{Hostname: "a1.elb.example.com"}), balanced("waiting"),
 		volume("data", corev1.PersistentVolumeReclaimDelete, made), volume("kept", corev1.PersistentVolumeReclaimRetain, made), volume("by-hand", corev1.PersistentVolumeReclaimDelete, nil),
 	))

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/state"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -47,8 +48,8 @@ func TestAClusterBelongsToOneSpecFile(t *testing.T) {
 				write("a.yaml", c.beside)
 			}
 			err = cluster.CheckOwner(b, st)
-			if wrong, ok := errors.AsType[*cluster.SpecError](err); ok != c.refused || ok && (wrong.ExitCode() != 3 || !strings.Contains(wrong.Text, filepath.Join(dir, "a.yaml")) ||
-				!strings.Contains(wrong.Text, "change that file, or give this one another metadata.name")) {
+			if wrong, ok := errors.AsType[*remedy.RefusedError](err); ok != c.refused || ok && (wrong.ExitCode() != 3 || !strings.Contains(wrong.Error(), filepath.Join(dir, "a.yaml")) ||
+				!strings.Contains(wrong.Error(), "change that file, or give this one another metadata.name")) {
 				t.Errorf("error %v; refused: want %v", err, c.refused)
 			}
 		})
@@ -71,7 +72,7 @@ func TestAClusterKeepsItsName(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = cluster.CheckOwner(c, state.Open(c.File, "dev"))
-		if _, is := errors.AsType[*cluster.SpecError](err); is != refused || refused && !strings.HasSuffix(err.Error(),
+		if _, is := errors.AsType[*remedy.RefusedError](err); is != refused || refused && !strings.HasSuffix(err.Error(),
 			"this file's cluster is called trial-b, and dev would be a second one; "+
 				"a cluster keeps its name: set metadata.name: trial-b; a second cluster needs a file of another name") {
 			t.Errorf("%s: error %v; refused: want %v", file, err, refused)
@@ -110,7 +111,7 @@ func TestAPlaceInABucketBelongsToOneCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		err = cluster.CheckOwner(c, st)
-		if _, is := errors.AsType[*cluster.SpecError](err); is != refused || refused && !strings.HasSuffix(err.Error(),
+		if _, is := errors.AsType[*remedy.RefusedError](err); is != refused || refused && !strings.HasSuffix(err.Error(),
 			"is that of cluster prod; if it is that cluster set metadata.name: prod, else give it a spec.state.s3.prefix of its own") {
 			t.Errorf("the state of %s: error %v; refused: want %v", name, err, refused)
 		}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
@@ -124,7 +125,7 @@ func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 	const moves = "      - {name: cp-3, address: 192.0.2.13}\n"
 	text = strings.Replace(strings.Replace(text, moves, "", 1), "{name: cp-2, address: 192.0.2.12}\n", "{name: cp-4, address: 192.0.2.14}\n"+"      - {name: cp-5, address: 192.0.2.15}\n", 1) + moves
 	c, _ := nextRun(t, st, text, func(cluster.Observed) {})
-	err := cluster.Refused(cluster.Refusals(c))
+	err := finding.Verdict(cluster.Refusals(c))
 	if err == nil || !strings.Contains(err.Error(), "cp-3: it was a control plane and is a worker now; take it out of the spec, then: clusterctl up spec.yaml --allow-remove cp-3; and add it as a worker after that") {
 		t.Errorf("error %v", err)
 	}
@@ -248,7 +249,7 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 					delete(out.Facts, resource.Aside{Host: name}.Key())
 				}
 			})
-			got := cluster.Refused(cluster.Refusals(last))
+			got := finding.Verdict(cluster.Refusals(last))
 			switch {
 			case ran && (got == nil || strings.Contains(got.Error(), "\n") || !strings.Contains(got.Error(), c.says) || !strings.Contains(got.Error(), "clusterctl etcd restore spec.yaml --from latest")):
 				t.Errorf("%s: refused %v", name, got)
@@ -276,7 +277,7 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 			now = strings.Replace(now, fmt.Sprintf("address: 192.0.2.1%d}", i+1), fmt.Sprintf("address: 192.0.2.7%d}", i+1), 1)
 		}
 		judge := func(by string, c *cluster.Cluster) {
-			if got := cluster.Refused(cluster.Refusals(c)); (got != nil) != (want != "") || got != nil && !strings.HasSuffix(got.Error(), want) {
+			if got := finding.Verdict(cluster.Refusals(c)); (got != nil) != (want != "") || got != nil && !strings.HasSuffix(got.Error(), want) {
 				t.Errorf("%d moved, by %s: refused %v", moved, by, got)
 			}
 		}

@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	k8stesting "k8s.io/client-go/testing"
 
-	"clusterctl/phases"
+	"clusterctl/phases/teardown"
 	"clusterctl/provision/event"
 )
 
@@ -45,7 +45,7 @@ func using(name, claim, node string) *corev1.Pod {
 
 // released returns what Release tells people, and its error.
 func released(t *testing.T, api *fake.Clientset) (told []string, err error) {
-	err = phases.Release(t.Context(), api, event.Func(func(e event.Event) {
+	err = teardown.Release(t.Context(), api, event.Func(func(e event.Event) {
 		if e.Kind == event.Warning {
 			told = append(told, e.Text)
 		}

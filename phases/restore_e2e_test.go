@@ -22,7 +22,9 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/defrag"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/observe"
@@ -130,7 +132,7 @@ func TestAFullEtcdIsMadeSmallerAndTakesWritesAgain(t *testing.T) {
 	only := m.whole(t)[0]
 	m.alarm(t, etcdserverpb.AlarmRequest_ACTIVATE, etcdserverpb.AlarmType_NOSPACE, only.ID)
 	env, _ := m.look(3)
-	saved, err := phases.Defragment(t.Context(), env, m.health(t), event.Discard)
+	saved, err := defrag.Defragment(t.Context(), env, m.health(t), event.Discard)
 	if err != nil || len(saved) != 3 {
 		t.Fatalf("%+v: %v", saved, err)
 	}
@@ -145,12 +147,12 @@ func TestAFullEtcdIsMadeSmallerAndTakesWritesAgain(t *testing.T) {
 			t.Errorf("%+v", h)
 		}
 	}
-	saved, err = phases.Defragment(t.Context(), env, m.health(t), event.Discard)
-	if err != nil || slices.ContainsFunc(saved, func(s phases.Saved) bool { return s.Before != s.After }) {
+	saved, err = defrag.Defragment(t.Context(), env, m.health(t), event.Discard)
+	if err != nil || slices.ContainsFunc(saved, func(s defrag.Saved) bool { return s.Before != s.After }) {
 		t.Errorf("where nothing is to be won: %+v, %v", saved, err)
 	}
 	m.hosts["cp-2"].signal(syscall.SIGKILL)
-	if _, err := phases.Defragment(t.Context(), env, m.health(t), event.Discard); err == nil || !strings.Contains(err.Error(), "bring that one back first: clusterctl up ") {
+	if _, err := defrag.Defragment(t.Context(), env, m.health(t), event.Discard); err == nil || !strings.Contains(err.Error(), "bring that one back first: clusterctl up ") {
 		t.Errorf("with a dead member: %v", err)
 	}
 }
@@ -180,7 +182,7 @@ func (m *etcdHosts) backUp(t *testing.T) (*state.Dir, cluster.Backup) {
 	t.Helper()
 	dir := state.Open(filepath.Join(m.dir, "spec.yaml"), "dev")
 	env, _ := m.look(len(m.founded.EtcdMembers))
-	path, err := phases.BackUp(t.Context(), env, dir, event.Discard)
+	path, err := backup.Take(t.Context(), env, dir, event.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

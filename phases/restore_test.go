@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
@@ -75,7 +76,7 @@ func TestNothingStopsBeforeTheBackupIsProvenEverywhere(t *testing.T) {
 func TestARestoreThatWasBegunIsContinuedAndNotForgotten(t *testing.T) {
 	c, _ := restoring(t)
 	c.Restore, c.Begun = nil, state.Restore{ID: "now", From: "x.db"}
-	err := cluster.Refused(cluster.Refusals(c))
+	err := finding.Verdict(cluster.Refusals(c))
 	if err == nil || !strings.Contains(err.Error(), "continue with the same backup: clusterctl etcd restore "+c.Spec.Path+" --from x.db; "+
 		"or, where the cluster does not serve with that, take another one: clusterctl etcd restore "+c.Spec.Path+" --from latest") {
 		t.Errorf("error %v", err)
@@ -118,7 +119,7 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 			seen.Reports[name] = *other
 		}
 		p.Cluster.Learn(seen)
-		refused := cluster.Refused(cluster.Refusals(p.Cluster))
+		refused := finding.Verdict(cluster.Refusals(p.Cluster))
 		save()
 		ids[0].EtcdRan = true
 		if back := reflect.DeepEqual(ids[3], ids[0]); back != (other == nil) || back != (refused == nil) {

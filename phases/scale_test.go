@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/plan"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
@@ -480,7 +481,7 @@ func TestAddressesThatMembersHandOnAreFreeFirst(t *testing.T) {
 	shifted := w.clone()
 	shifted.run(at("12", "77"))
 	swapped, _ := w.clone().look(at("12", "11"))
-	err := cluster.Refused(cluster.Refusals(swapped))
+	err := finding.Verdict(cluster.Refusals(swapped))
 	if want := "; give cp-1 a free address for now, in the spec, too, and run: clusterctl up spec.yaml; and after that the one that it is to have"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}
@@ -545,7 +546,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefusedBeforeAnythingIsChanged(t *test
 		if len(got) != refused {
 			t.Errorf("%s\n%d refusals, want %d: %+v", text, len(got), refused, got)
 		}
-		if bad := cluster.Refused(got); bad != nil && !strings.Contains(bad.Error(), "; put it back in the spec, bring the other members back, and try again then") {
+		if bad := finding.Verdict(got); bad != nil && !strings.Contains(bad.Error(), "; put it back in the spec, bring the other members back, and try again then") {
 			t.Errorf("refused without what helps: %v", bad)
 		}
 	}
@@ -596,7 +597,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 				c.Running[k.Host][strings.TrimSuffix(k.Name, ".service")] = "v1.0.0"
 			}
 		}
-		err := cluster.Refused(cluster.Refusals(c))
+		err := finding.Verdict(cluster.Refusals(c))
 		if want := "write spec.network as it was; or end all pods for the change, on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
 			err != nil && !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", lines, err, want)

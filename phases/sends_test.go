@@ -10,10 +10,10 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
-	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/plan"
-	"clusterctl/phases/preflight"
 )
 
 // TestOnlyWhatAPlanSendsIsHeldAgainstIt: both programs are gone from the store, and one is on the hosts already.
@@ -42,12 +42,12 @@ func TestOnlyWhatAPlanSendsIsHeldAgainstIt(t *testing.T) {
 	runc := resource.Artifact{Host: "cp-1", Path: "/opt/runc", SHA256: resource.Sum([]byte("runc"))}
 	batch := plan.Batch{Hosts: []string{"cp-1"}, Steps: map[string][]plan.Step{"cp-1": {{Verb: plan.Create, Want: runc}}}}
 	planned := []engine.Planned{{Waves: []engine.PlannedWave{{Batches: []plan.Batch{batch}}}}}
-	found := phases.Unsendable(planned, b)
-	if len(found) != 1 || found[0].Severity != preflight.SeverityError || !strings.HasPrefix(found[0].Message, "runc ") ||
+	found := check.Unsendable(planned, b)
+	if len(found) != 1 || found[0].Severity != finding.SeverityError || !strings.HasPrefix(found[0].Message, "runc ") ||
 		!strings.Contains(string(found[0].Remedy), "clusterctl bundle build --kubernetes v1.37.3") {
 		t.Errorf("findings %+v, want one of runc", found)
 	}
-	if found := phases.Unsendable(nil, b); len(found) > 0 {
+	if found := check.Unsendable(nil, b); len(found) > 0 {
 		t.Errorf("a plan that sends nothing has findings %+v", found)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/fake"
 
-	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/kube"
 )
 
@@ -40,7 +40,7 @@ func TestAnAPIServerOfAHostThatLeftIsNamed(t *testing.T) {
 			&discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{c.address}}}},
 			&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "cp-9"}, Status: corev1.NodeStatus{Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: c.node}}}},
 		)}
-		found, err := phases.Strangers(t.Context(), s.env)
+		found, err := check.Strangers(t.Context(), s.env)
 		got := ""
 		if all := errors.Join(found...); all != nil {
 			got = all.Error()

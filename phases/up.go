@@ -4,9 +4,7 @@ package phases
 
 import (
 	"slices"
-	"strings"
 
-	"clusterctl/components"
 	"clusterctl/components/balancer"
 	"clusterctl/components/cloudcontroller"
 	"clusterctl/components/cni"
@@ -15,6 +13,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/health"
 	"clusterctl/provision/inventory"
 )
@@ -26,19 +25,19 @@ func Up() []engine.Phase {
 		{Name: "vacate", Doc: "removed hosts that are dead, or whose address another one takes", Waves: leaveWaves(cluster.Early)},
 		{Name: "os", Doc: "modules, kernel settings, swap and the cluster's identity", Waves: osWaves},
 		{Name: "bundle", Doc: "programs, each at its versioned path: all before the first restart, on a first up those of control planes", Waves: programWaves},
-		{Name: "etcd", Doc: "the members and their quorum", Waves: etcdWaves, Gates: quorumGates},
+		{Name: "etcd", Doc: "the members and their quorum", Waves: etcdWaves, Gates: gate.Quorum},
 		{Name: "apiserver", Doc: "API servers, one after the other when they run already; on a way back controllers before them", Waves: apiServerWaves},
 		{Name: "runtime", Doc: "the other programs, container runtime, images, balancer, while API servers start", Waves: runtimeWaves},
 		{Name: "controllers", Doc: "controller managers, schedulers and, on AWS, cloud controllers", Waves: controllerWaves},
-		{Name: "ready", Doc: "API servers serve, controllers work", Waves: none, Gates: planeGates},
+		{Name: "ready", Doc: "API servers serve, controllers work", Waves: none, Gates: gate.ControlPlane},
 		{Name: "objects", Doc: "access rules that nodes and people need", Waves: bootstrapObjects},
-		{Name: "nodes", Doc: "kubelets, service proxies and pod network", Waves: nodeWaves, Gates: nodeGates},
+		{Name: "nodes", Doc: "kubelets, service proxies and pod network", Waves: nodeWaves, Gates: gate.Nodes},
 		{Name: "renewal", Doc: "certificates that each host has in store, and the timer that puts them in place", Waves: only(cluster.Everything, renewal.Component{}.Name())},
 		{Name: "gone", Doc: "removed hosts that are unreachable: their pods move to others", Waves: leaveWaves(cluster.Gone)},
-		{Name: "addons", Doc: "what runs in the cluster as pods and comes with it", Waves: addonWaves, Gates: addonGates},
+		{Name: "addons", Doc: "what runs in the cluster as pods and comes with it", Waves: addonWaves, Gates: gate.Addons},
 		{Name: "leave", Doc: "removed hosts: drain, remove the etcd member, uninstall, delete the node", Waves: leaveWaves(cluster.Late)},
 		{Name: "obsolete", Doc: "objects that an earlier spec asked for", Waves: obsoleteWaves},
-		{Name: "verify", Doc: "everything answers", Waves: none, Gates: verifyGates},
+		{Name: "verify", Doc: "everything answers", Waves: none, Gates: gate.Verify},
 	}
 }
 
@@ -67,10 +66,10 @@ func programWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, erro
 // apiServerWaves: balancers that run know every API server before one that they know stops; on a way
 // back controllers go first, since none is ever newer than an API server.
 func apiServerWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-	servers, err := detached(steadyAPIServer, "kube-apiserver")(c, skip)
+	servers, err := detached(gate.SteadyAPIServer, "kube-apiserver")(c, skip)
 	for i := range servers {
-		servers[i].Before = apiServerBefore
-		servers[i].Entry = func(e *engine.Env) []health.Condition { return append(keyServices(e), etcdReached(e)...) }
+		servers[i].Before = gate.OtherAPIServers
+		servers[i].Entry = func(e *engine.Env) []health.Condition { return append(gate.KMSPlugins(e), gate.EtcdReachable(e)...) }
 	}
 	var before []engine.Wave
 	if err == nil && !c.Running.None() {
@@ -91,9 +90,9 @@ func apiServerWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, er
 // become healthy, else it ends, and no other may lead before its lease is over
 // (kubernetes, cmd/kube-controller-manager/app, CreateControllerContext).
 func controllerWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-	waves, err := detached(controllerGates, cluster.Controllers...)(c, skip)
+	waves, err := detached(gate.Controllers, cluster.Controllers...)(c, skip)
 	for i := range waves {
-		waves[i].Entry = func(e *engine.Env) []health.Condition { return eachPlane(e, apiServerGates) }
+		waves[i].Entry = func(e *engine.Env) []health.Condition { return gate.EachControlPlane(e, gate.APIServer) }
 	}
 	return waves, err
 }
@@ -117,11 +116,6 @@ func none(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) { return nil
 func artifacts(r resource.Resource) bool {
 	k := r.Key().Kind
 	return k == resource.KindArtifact || k == resource.KindLink
-}
-
-func secrets(r resource.Resource) bool {
-	f, ok := r.(resource.File)
-	return ok && (f.Secret || strings.HasPrefix(f.Path, components.PKIDir+"/"))
 }
 
 func backends(r resource.Resource) bool {
@@ -208,9 +202,9 @@ func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 	return []engine.Wave{
 		{Resources: before},
 		{Resources: first},
-		{Resources: kubelets, Gates: kubeletGates, Restarted: nodeBackGates},
+		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted},
 		{Resources: append(nodes, network...)},
-		{Resources: conflists, Entry: networkGates},
+		{Resources: conflists, Entry: gate.PodNetwork},
 	}, nil
 }
 

@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/phases"
+	"clusterctl/phases/check"
 )
 
 // TestEveryComponentsArgumentsAreAsked, and the feature gates of those that read them late are
 // asked of the API server, which shares their list.
 func TestEveryComponentsArgumentsAreAsked(t *testing.T) {
 	c := clusterOf(t, sshSpec(newVersion, 3, 1, "  kubernetes: {kubeletArgs: {feature-gates: 'A=true', v: '2'}}\n"), newSecrets(t))
-	vectors, err := phases.Vectors(c, map[string]string{"kubernetes": "/bundle/kubernetes", "etcd": "/bundle/etcd"})
+	vectors, err := check.Vectors(c, map[string]string{"kubernetes": "/bundle/kubernetes", "etcd": "/bundle/etcd"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestAnAPIThatTheNewServerLacksIsRefusedBeforeEtcdMoves(t *testing.T) {
 		{newVersion, "api/all=true,scheduling.k8s.io/v1alpha3/podgroups=true,v1=true,example.test/v9=true", ""},
 		{oldVersion, "scheduling.k8s.io/v1alpha2=true", ""},
 	} {
-		err := phases.UnknownAPIs(clusterOf(t, sshSpec(c.version, 1, 0, "  kubernetes: {apiServerArgs: {runtime-config: '"+c.config+"'}}\n"), secrets))
+		err := check.UnknownAPIs(clusterOf(t, sshSpec(c.version, 1, 0, "  kubernetes: {apiServerArgs: {runtime-config: '"+c.config+"'}}\n"), secrets))
 		if (err != nil) != (c.says != "") || err != nil && !strings.HasSuffix(err.Error(), c.says) {
 			t.Errorf("%s with %s: error %v", c.version, c.config, err)
 		}

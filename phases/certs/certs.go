@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"clusterctl/phases/cluster"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -34,7 +34,7 @@ type Report struct {
 	Cluster      string
 	Certificates []Certificate
 	Common       []Common
-	Findings     []preflight.Finding
+	Findings     []finding.Finding
 
 	unreachable error
 }
@@ -83,7 +83,7 @@ func (*Warning) ExitCode() int { return 2 }
 func (r Report) Verdict() error {
 	wrong := 0
 	for _, f := range r.Findings {
-		if f.Severity == preflight.SeverityError && f.Check != checkReached {
+		if f.Severity == finding.SeverityError && f.Check != checkReached {
 			wrong++
 		}
 	}
@@ -101,7 +101,7 @@ func (r Report) Verdict() error {
 // Taken is nil when no program shows another certificate than its file has.
 func (r Report) Taken() error {
 	for _, f := range r.Findings {
-		if f.Check == checkUsed && f.Severity == preflight.SeverityError {
+		if f.Check == checkUsed && f.Severity == finding.SeverityError {
 			return errors.New(f.Host + ": " + f.Message)
 		}
 	}

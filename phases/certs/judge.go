@@ -13,7 +13,7 @@ import (
 	certutil "k8s.io/client-go/util/cert"
 
 	"clusterctl/components"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )
@@ -38,8 +38,8 @@ type judge struct {
 	report  Report
 }
 
-func (j *judge) find(host, check string, severity preflight.Severity, do remedy.Text, format string, args ...any) {
-	j.report.Findings = append(j.report.Findings, preflight.Finding{
+func (j *judge) find(host, check string, severity finding.Severity, do remedy.Text, format string, args ...any) {
+	j.report.Findings = append(j.report.Findings, finding.Finding{
 		Host: host, Check: check, Severity: severity, Remedy: do, Message: fmt.Sprintf(format, args...),
 	})
 }
@@ -49,13 +49,13 @@ func (j *judge) up() remedy.Text { return remedy.Textf("clusterctl up %s", j.Clu
 
 // wrong is an error that up mends.
 func (j *judge) wrong(host, check, format string, args ...any) {
-	j.find(host, check, preflight.SeverityError, j.up(), format, args...)
+	j.find(host, check, finding.SeverityError, j.up(), format, args...)
 }
 
 func (j *judge) host(name string, places []place, a answer) {
 	if a.err != nil {
 		j.report.unreachable = a.err
-		j.find(name, checkReached, preflight.SeverityError, "", "its certificates were not seen: %v", a.err)
+		j.find(name, checkReached, finding.SeverityError, "", "its certificates were not seen: %v", a.err)
 		return
 	}
 	var silent, invalid []string
@@ -93,12 +93,12 @@ func (j *judge) host(name string, places []place, a answer) {
 		j.report.Certificates = append(j.report.Certificates, c)
 	}
 	if len(silent) > 0 {
-		j.find(name, checkUsed, preflight.SeverityWarning, j.up(),
+		j.find(name, checkUsed, finding.SeverityWarning, j.up(),
 			"nobody answers, so what is in use was not seen: %s", strings.Join(silent, ", "))
 	}
 	if len(invalid) > 0 {
 		now := j.Now.Add(a.clock).UTC().Format(time.DateTime)
-		j.find(name, checkClock, preflight.SeverityError,
+		j.find(name, checkClock, finding.SeverityError,
 			"set the clock and let a time service keep it: timedatectl set-ntp true",
 			"by its clock it is %s, and certificates are not valid: %s", now, strings.Join(invalid, ", "))
 	}
@@ -122,7 +122,7 @@ func (j *judge) file(host, path string, authority pki.Authority, f file, whole b
 		j.wrong(host, checkFile, "certificate and private key in %s do not belong together", path)
 	case !same && j.waits(f.chain[0], issued):
 		if valid(f.chain[0], j.Now) { // else its end says more
-			j.find(host, checkFile, preflight.SeverityWarning, j.up(), "%s was to be renewed by its host on %s, and was not",
+			j.find(host, checkFile, finding.SeverityWarning, j.up(), "%s was to be renewed by its host on %s, and was not",
 				path, issued.Begin().UTC().Format(time.DateOnly))
 		}
 	case !same:
@@ -159,7 +159,7 @@ func (j *judge) shown(c Certificate, of pki.Request, cert *x509.Certificate, who
 		return c.File
 	}
 	if whole { // else up puts the file right first: a program that starts now would read what is wrong, or end
-		j.find(c.Host, checkUsed, preflight.SeverityError, remedy.Textf("on the host, as root: systemctl restart %s", of.Readers[0]),
+		j.find(c.Host, checkUsed, finding.SeverityError, remedy.Textf("on the host, as root: systemctl restart %s", of.Readers[0]),
 			"%s is served at %s with another certificate than %s has", c.Name, c.UsedAt, c.Path)
 	}
 	return j.seen(c.Host, c.Name+" at "+c.UsedAt, of.CA, cert)
@@ -183,12 +183,12 @@ func (j *judge) seen(host, where string, authority pki.Authority, cert *x509.Cer
 func (j *judge) end(host, what string, do remedy.Text, end time.Time) {
 	switch left := end.Sub(j.Now); {
 	case left <= 0:
-		j.find(host, checkEnd, preflight.SeverityError, do, "%s ended on %s", what, end.UTC().Format(time.DateOnly))
+		j.find(host, checkEnd, finding.SeverityError, do, "%s ended on %s", what, end.UTC().Format(time.DateOnly))
 	case left <= j.Warn:
 		if do != "" {
 			do = remedy.Textf("to have others now: clusterctl certs rotate %s", j.Cluster.Spec.Path)
 		}
-		j.find(host, checkEnd, preflight.SeverityWarning, do, "%s ends on %s", what, end.UTC().Format(time.DateOnly))
+		j.find(host, checkEnd, finding.SeverityWarning, do, "%s ends on %s", what, end.UTC().Format(time.DateOnly))
 	}
 }
 
@@ -229,7 +229,7 @@ func (j *judge) drift(host string) {
 			j.wrong(host, checkNames, "the certificate %s lacks %s, as the spec wants it",
 				c.Name, strings.Join(lacks, ", "))
 		case len(c.Detail) == 0:
-			j.find(host, checkNames, preflight.SeverityWarning, j.up(),
+			j.find(host, checkNames, finding.SeverityWarning, j.up(),
 				"the certificate %s will be issued again: %s", c.Name, c.Reason)
 		}
 	}
@@ -260,7 +260,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		switch {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
-			j.find("", checkCommon, preflight.SeverityError, remedy.Textf("see what up would change: clusterctl plan %s", j.Cluster.Spec.Path),
+			j.find("", checkCommon, finding.SeverityError, remedy.Textf("see what up would change: clusterctl plan %s", j.Cluster.Spec.Path),
 				"%s is not what spec and state say, and the same on every host that has it", c.path)
 		default:
 			for _, name := range names {
@@ -268,7 +268,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 				if c.sha256 == "" {
 					text = "%s is missing"
 				}
-				j.find(name, checkCommon, preflight.SeverityError,
+				j.find(name, checkCommon, finding.SeverityError,
 					remedy.Textf("put the cluster's own back: clusterctl up %s", j.Cluster.Spec.Path), text, c.path)
 			}
 		}

@@ -31,7 +31,7 @@ func authorityOf(s *spec.Cluster, name pki.Authority) authority {
 
 // refuse says what is wrong with the spec's authority.
 func (a authority) refuse(s *spec.Cluster, err error) error {
-	return &SpecError{fmt.Sprintf("%s: spec.pki.authorities.%s: %v", s.Path, a.field, err)}
+	return remedy.Refuse("%s: spec.pki.authorities.%s: %v", s.Path, a.field, err)
 }
 
 // Own reads the authority that the spec names, with its key; nil where it names none.
@@ -131,6 +131,6 @@ func keepsEncryption(s *spec.Cluster, secrets *pki.Secrets) error {
 	if have.Socket != "" {
 		by = "the key service " + have.Name
 	}
-	return &SpecError{fmt.Sprintf("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("Secrets are encrypted with %s", by),
-		"to have them written again: clusterctl certs rotate %s --encryption-key", s.Path))}
+	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("Secrets are encrypted with %s", by),
+		"to have them written again: clusterctl certs rotate %s --encryption-key", s.Path))
 }

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
+	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
 )
 
@@ -24,7 +25,7 @@ func Dropped(c *Cluster) []resource.Resource {
 
 // keptNetwork: what connects pods or serves services is taken off no host whose pods use it, and another one beside it
 // would meet its ports, devices and rules. These last until the host boots.
-func (c *Cluster) keptNetwork() []Refusal {
+func (c *Cluster) keptNetwork() []finding.Finding {
 	units, configs := network.Dropped(c.Spec.Spec.Network)
 	units = slices.DeleteFunc(units, func(unit string) bool { return c.Running.Of(unit) == "" })
 	if len(units) == 0 {
@@ -34,9 +35,9 @@ func (c *Cluster) keptNetwork() []Refusal {
 	for _, file := range configs {
 		end += " && rm -f " + file
 	}
-	return []Refusal{{
-		Host:    c.Spec.Path,
-		Message: fmt.Sprintf("spec.network does without %s, and up takes no such program off a host whose pods use it", strings.Join(units, ", ")),
-		Remedy:  remedy.Textf("write spec.network as it was; or end all pods for the change, on each node: %s && reboot; then run: clusterctl up %s", end, c.Spec.Path),
-	}}
+	return []finding.Finding{finding.Refusal(
+		c.Spec.Path,
+		fmt.Sprintf("spec.network does without %s, and up takes no such program off a host whose pods use it", strings.Join(units, ", ")),
+		remedy.Textf("write spec.network as it was; or end all pods for the change, on each node: %s && reboot; then run: clusterctl up %s", end, c.Spec.Path),
+	)}
 }

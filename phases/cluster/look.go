@@ -267,4 +267,7 @@ type Observed struct {
 	Errors  map[string]error // hosts that could not be asked
 	Away    map[string]error // likewise those that leave the cluster; one that only lets nobody in from here is in Errors
 	Dead    []kube.Webhook   // admission webhooks that refuse what runs do, since nobody answers for them
+
+	APIError  error // why API objects are unknown
+	EtcdError error // why the etcd member list is unknown
 }

@@ -33,10 +33,19 @@ type Sources struct {
 	OwnAddons OwnAddons           // reads the add-ons that the spec brings; nil: nothing is installed, so nobody asks for them
 	Getenv    func(string) string // environment variables, for passwords that the spec names
 	Keep      bool                // passwords that the environment lacks stay as they are on hosts
+
+	// StoredKeys uses the keys in the state even if the spec asks for other CAs or another KMS plugin.
+	StoredKeys bool
 }
 
 // Turn changes the keys of a cluster that exists. Its result is planned by, and stored before a host sees a part of it.
 type Turn func(*pki.Secrets, Sources) error
+
+// KeyChange is what one run changes in the keys before it plans.
+type KeyChange struct {
+	Apply Turn     // nil: nothing
+	Notes []string // for the plan
+}
 
 // OwnAddons returns the add-ons that a spec brings, behind those that come with the bundle.
 type OwnAddons func(context.Context, *spec.Cluster, []addon.Addon) ([]addon.Addon, error)
@@ -70,7 +79,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 			return Prepared{}, err
 		}
 	}
-	if src.Turn == nil {
+	if src.Turn == nil && !src.StoredKeys {
 		if err := errors.Join(keepsAuthorities(src.Spec, secrets), keepsEncryption(src.Spec, secrets)); err != nil {
 			return Prepared{}, err
 		}
@@ -121,7 +130,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if src.OwnAddons != nil {
 		own, err := src.OwnAddons(ctx, src.Spec, addons)
 		if err != nil {
-			return Prepared{}, &SpecError{fmt.Sprintf("%s: spec.addons: %v", src.Spec.Path, err)}
+			return Prepared{}, remedy.Refuse("%s: spec.addons: %v", src.Spec.Path, err)
 		}
 		addons = append(addons, own...)
 	}

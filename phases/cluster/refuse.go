@@ -9,62 +9,35 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
-// Refusal is a reason not to continue, and what to do instead.
-type Refusal struct {
-	Host, Message string
-	Remedy        remedy.Text
-}
-
-// RefusedError says why nothing was changed.
-type RefusedError struct{ Refusals []Refusal }
-
-func (e *RefusedError) Error() string {
-	var lines []string
-	for _, r := range e.Refusals {
-		lines = append(lines, fmt.Sprintf("%s: %s; %s", r.Host, r.Message, r.Remedy))
-	}
-	return strings.Join(lines, "\n")
-}
-
-// ExitCode is the contract's code for what is refused.
-func (e *RefusedError) ExitCode() int { return 3 }
-
-// Refused is nil when there is nothing to refuse.
-func Refused(rs []Refusal) error {
-	if len(rs) == 0 {
-		return nil
-	}
-	return &RefusedError{rs}
-}
-
 // Refusals judges what would lose the cluster's data: a member that forgot what it agreed to, and
 // removals after which the others have no quorum.
-func Refusals(c *Cluster) []Refusal {
-	var out []Refusal
+func Refusals(c *Cluster) []finding.Finding {
+	var out []finding.Finding
 	for _, m := range c.lostData() {
 		do := remedy.Textf("replace it with: clusterctl replace %s %s", c.Spec.Path, m.Name)
 		if c.Members.MayRemove(m.ID) != nil {
 			do = c.regainQuorum()
 		}
-		out = append(out, Refusal{m.Name, "its etcd member votes, and its data is gone: it must not start with nothing", do})
+		out = append(out, finding.Refusal(m.Name, "its etcd member votes, and its data is gone: it must not start with nothing", do))
 	}
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
 	if _, circle := c.Moved(nil); len(circle) > 0 {
-		out = append(out, Refusal{circle[0].Name, "it has the former address of another member of etcd, which waits for an address itself: etcd gives none to two",
-			remedy.Textf("give %s a free address for now, in the spec, too, and run: clusterctl up %s; and after that the one that it is to have", circle[0].Name, c.Spec.Path)})
+		out = append(out, finding.Refusal(circle[0].Name, "it has the former address of another member of etcd, which waits for an address itself: etcd gives none to two",
+			remedy.Textf("give %s a free address for now, in the spec, too, and run: clusterctl up %s; and after that the one that it is to have", circle[0].Name, c.Spec.Path)))
 	}
 	out = append(out, c.unfounded()...)
 	out = append(out, c.HalfRestored()...)
 	out = append(out, c.keptNetwork()...)
 	for _, r := range c.Recast {
-		out = append(out, Refusal{r.Host, fmt.Sprintf("it was %s and is %s now", r.From, r.To), remedy.Textf(
-			"take it out of the spec, then: clusterctl up %s --allow-remove %s; and add it as %s after that", c.Spec.Path, r.Host, r.To)})
+		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("it was %s and is %s now", r.From, r.To), remedy.Textf(
+			"take it out of the spec, then: clusterctl up %s --allow-remove %s; and add it as %s after that", c.Spec.Path, r.Host, r.To)))
 	}
 	out = append(out, c.movedRanges()...)
 	if c.Replacing != "" {
@@ -75,7 +48,7 @@ func Refusals(c *Cluster) []Refusal {
 
 // scattered: a member whose host has another address now finds those that are where they were, and they answer it, so one of
 // these is enough for a quorum that can change the list. Where all have moved none finds another.
-func (c *Cluster) scattered() []Refusal {
+func (c *Cluster) scattered() []finding.Finding {
 	members := c.Inventory.Members()
 	if c.Restore != nil || c.Members.Alive() > 0 || len(members) < 2 {
 		return nil
@@ -92,24 +65,24 @@ func (c *Cluster) scattered() []Refusal {
 		}
 		moved = append(moved, h.Name+" from "+url)
 	}
-	return []Refusal{{c.Spec.Path, "all members of etcd have moved, and none finds another: " + strings.Join(moved, ", "), remedy.Textf(
-		"give one of these hosts its former address back, in the spec, too, or restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup())}}
+	return []finding.Finding{finding.Refusal(c.Spec.Path, "all members of etcd have moved, and none finds another: "+strings.Join(moved, ", "), remedy.Textf(
+		"give one of these hosts its former address back, in the spec, too, or restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup()))}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
-func (c *Cluster) unfounded() (out []Refusal) {
+func (c *Cluster) unfounded() (out []finding.Finding) {
 	if c.emptied() && len(c.elsewhere()) == 0 {
-		return []Refusal{c.lostEtcd()}
+		return []finding.Finding{c.lostEtcd()}
 	}
 	for _, name := range c.Unknown {
-		out = append(out, Refusal{name, "it was to found etcd's cluster, and is unreachable, so nobody knows whether it did",
-			"start it and see that it is reachable; as long as etcd never ran, the control planes of the spec found the cluster"})
+		out = append(out, finding.Refusal(name, "it was to found etcd's cluster, and is unreachable, so nobody knows whether it did",
+			"start it and see that it is reachable; as long as etcd never ran, the control planes of the spec found the cluster"))
 	}
 	return out
 }
 
 // lostEtcd is for a cluster that has run.
-func (c *Cluster) lostEtcd() Refusal {
+func (c *Cluster) lostEtcd() finding.Finding {
 	members := c.Inventory.Members()
 	what := "etcd's data is gone on every host of etcd"
 	if members[0].Role == inventory.ControlPlane {
@@ -118,10 +91,10 @@ func (c *Cluster) lostEtcd() Refusal {
 	if len(c.Unknown) > 0 {
 		what += fmt.Sprintf(" of the spec, and %s cannot be reached", strings.Join(c.Unknown, ", "))
 	}
-	return Refusal{members[0].Name, what + ": an empty cluster would have the hosts of this one end their pods", remedy.Textf(
+	return finding.Refusal(members[0].Name, what+": an empty cluster would have the hosts of this one end their pods", remedy.Textf(
 		"bring the data back, where it is left on a former host or as /var/lib/etcd/member.<time>, and run up; or restore a backup: "+
 			"clusterctl etcd restore %[1]s --from %[2]s; or begin again with nothing, which deletes keys and backups here, too: clusterctl down %[1]s",
-		c.Spec.Path, c.backup())}
+		c.Spec.Path, c.backup()))
 }
 
 // backup names the newest backup that is at hand. A member that does not run has made none since it stopped.
@@ -139,18 +112,18 @@ func (c *Cluster) backup() string {
 }
 
 // HalfRestored says that a restore was begun and has not ended; nil where none was, or where the run continues it.
-func (c *Cluster) HalfRestored() []Refusal {
+func (c *Cluster) HalfRestored() []finding.Finding {
 	if c.Restore != nil || c.Begun.ID == "" {
 		return nil
 	}
-	return []Refusal{{c.Spec.Path, "a backup was to take the place of etcd's data, and has not on every control plane",
+	return []finding.Finding{finding.Refusal(c.Spec.Path, "a backup was to take the place of etcd's data, and has not on every control plane",
 		remedy.Textf("continue with the same backup: clusterctl etcd restore %[1]s --from %[2]s; or, where the cluster does not serve with that, take another one: "+
-			"clusterctl etcd restore %[1]s --from %[3]s", c.Spec.Path, remedy.Word(cmp.Or(c.Begun.From, "FILE")), c.Spec.LatestBackup())}}
+			"clusterctl etcd restore %[1]s --from %[3]s", c.Spec.Path, remedy.Word(cmp.Or(c.Begun.From, "FILE")), c.Spec.LatestBackup()))}
 }
 
 // lostQuorums goes through the member list as it will be, and names the members that cannot go.
-func (c *Cluster) lostQuorums() []Refusal {
-	var out []Refusal
+func (c *Cluster) lostQuorums() []finding.Finding {
+	var out []finding.Finding
 	list := c.Members
 	for _, now := range Departures() {
 		var gone []inventory.Host
@@ -167,7 +140,7 @@ func (c *Cluster) lostQuorums() []Refusal {
 				if c.Members.Lost() {
 					do = c.regainQuorum()
 				}
-				out = append(out, Refusal{h.Name, err.Error(), do})
+				out = append(out, finding.Refusal(h.Name, err.Error(), do))
 			}
 			list = list.Without(m.ID)
 		}
@@ -182,28 +155,28 @@ func (c *Cluster) lostQuorums() []Refusal {
 
 // movedEtcd: members move to other hosts by joining and leaving. To an etcd of others and back nothing is copied, and
 // without a member that answers nothing can be.
-func (c *Cluster) movedEtcd() []Refusal {
+func (c *Cluster) movedEtcd() []finding.Finding {
 	own := len(c.Identity.EtcdMembers) > 0
 	if own && c.Inventory.ExternalEtcd {
-		return []Refusal{{c.Spec.Path, "the cluster's data is in etcd on its own hosts, and nobody copies it to spec.etcd.external", "take spec.etcd.external out again; or found another cluster with it"}}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "the cluster's data is in etcd on its own hosts, and nobody copies it to spec.etcd.external", "take spec.etcd.external out again; or found another cluster with it")}
 	}
 	if !own && !c.Inventory.ExternalEtcd {
-		return []Refusal{{c.Spec.Path, "the cluster's data is in an external etcd, and nobody copies it to hosts of the cluster", "write spec.etcd.external back; or found another cluster without it"}}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "the cluster's data is in an external etcd, and nobody copies it to hosts of the cluster", "write spec.etcd.external back; or found another cluster without it")}
 	}
-	var out []Refusal
+	var out []finding.Finding
 	if e := c.Spec.Spec.Etcd.External; e != nil {
 		if was := c.Identity.EtcdPrefix; was != "" && was != e.Prefix {
-			out = append(out, Refusal{c.Spec.Path, fmt.Sprintf("the cluster's data is below %s in the external etcd, and nobody copies it to %s", was, e.Prefix), "write spec.etcd.external.prefix as it was"})
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("the cluster's data is below %s in the external etcd, and nobody copies it to %s", was, e.Prefix), "write spec.etcd.external.prefix as it was"))
 		}
 		for _, h := range c.Inventory.ControlPlanes() {
 			if c.Running[h.Name]["etcd"] != "" {
-				out = append(out, Refusal{h.Name, "an etcd runs on it beside an external one, and would end when the host leaves the cluster", "run that etcd on a host which is not the cluster's"})
+				out = append(out, finding.Refusal(h.Name, "an etcd runs on it beside an external one, and would end when the host leaves the cluster", "run that etcd on a host which is not the cluster's"))
 			}
 		}
 	}
 	for _, name := range c.elsewhere() {
-		out = append(out, Refusal{name, "it holds etcd's data, which is to move to other hosts, and no member answers", remedy.Textf(
-			"write its role back into the spec and start etcd there: clusterctl up %s; move it after that", c.Spec.Path)})
+		out = append(out, finding.Refusal(name, "it holds etcd's data, which is to move to other hosts, and no member answers", remedy.Textf(
+			"write its role back into the spec and start etcd there: clusterctl up %s; move it after that", c.Spec.Path)))
 	}
 	return out
 }
@@ -211,20 +184,20 @@ func (c *Cluster) movedEtcd() []Refusal {
 // movedRanges: services and pods keep their addresses, and so must the ranges that these are from. Pods keep the domain, too: it is
 // in their resolv.conf and in the tokens by which API servers know them. A shorter nodeMask makes blocks that hold the ranges of
 // several nodes, and the controller manager frees a block as a whole (kubernetes, pkg/controller/nodeipam/ipam/cidrset).
-func (c *Cluster) movedRanges() []Refusal {
-	var out []Refusal
+func (c *Cluster) movedRanges() []finding.Finding {
+	var out []finding.Finding
 	for _, r := range []struct{ field, runs, wanted string }{
 		{"serviceCIDR", c.Services, c.Spec.Spec.Network.ServiceCIDR}, {"podCIDR", c.Pods, c.Spec.Spec.Network.PodCIDR},
 		{"clusterDomain", c.Domain, c.Spec.Spec.Network.ClusterDomain},
 	} {
 		if r.runs != "" && r.runs != r.wanted {
-			out = append(out, Refusal{c.Spec.Path, fmt.Sprintf("spec.network.%s is %s, and the cluster runs with %s, which cannot be changed", r.field, r.wanted, r.runs),
-				remedy.Textf("write it back: spec.network.%s: %s", r.field, r.runs)})
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s is %s, and the cluster runs with %s, which cannot be changed", r.field, r.wanted, r.runs),
+				remedy.Textf("write it back: spec.network.%s: %s", r.field, r.runs)))
 		}
 	}
 	if mask := c.Spec.Spec.Network.NodeMask; mask < c.NodeMask {
-		out = append(out, Refusal{c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, and the cluster runs with %d; with a shorter one two nodes could get the same pod addresses", mask, c.NodeMask),
-			remedy.Textf("write it back: spec.network.nodeMask: %d", c.NodeMask)})
+		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, and the cluster runs with %d; with a shorter one two nodes could get the same pod addresses", mask, c.NodeMask),
+			remedy.Textf("write it back: spec.network.nodeMask: %d", c.NodeMask)))
 	}
 	return out
 }
@@ -266,13 +239,13 @@ func (c *Cluster) regainQuorum() remedy.Text {
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.
-func replaceRefusals(c *Cluster) []Refusal {
+func replaceRefusals(c *Cluster) []finding.Finding {
 	if c.Members == nil {
-		return []Refusal{{c.Replacing, "no quorum: no etcd member tells who the others are", c.regainQuorum()}}
+		return []finding.Finding{finding.Refusal(c.Replacing, "no quorum: no etcd member tells who the others are", c.regainQuorum())}
 	}
 	m, _ := c.Members.Find(c.Replacing, "")
 	if err := c.Members.MayRemove(m.ID); err != nil {
-		return []Refusal{{c.Replacing, err.Error(), c.regainQuorum()}}
+		return []finding.Finding{finding.Refusal(c.Replacing, err.Error(), c.regainQuorum())}
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -9,14 +8,6 @@ import (
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
-
-// SpecError says that the spec cannot be followed as the cluster is.
-type SpecError struct{ Text string }
-
-func (e *SpecError) Error() string { return e.Text }
-
-// ExitCode is the contract's code for a wrong spec.
-func (e *SpecError) ExitCode() int { return 3 }
 
 // CheckOwner refuses a spec that names another cluster's place in a bucket, whose keys and hosts would be taken for its own;
 // and one whose cluster belongs to another file beside it: with two files in turn each run would take away what the other
@@ -31,15 +22,15 @@ func CheckOwner(c *spec.Cluster, dir *state.Dir) error {
 		return checkName(c, dir)
 	}
 	if c.Spec.State.S3 != nil && id.Name != c.Metadata.Name && !dir.Unpacked() {
-		return &SpecError{fmt.Sprintf("%s: the state in %v is that of cluster %s; %s", c.Path, dir, id.Name,
-			remedy.Textf("if it is that cluster set metadata.name: %s, else give it a spec.state.s3.prefix of its own", id.Name))}
+		return remedy.Refuse("%s: the state in %v is that of cluster %s; %s", c.Path, dir, id.Name,
+			remedy.Textf("if it is that cluster set metadata.name: %s, else give it a spec.state.s3.prefix of its own", id.Name))
 	}
 	owner := ownerOf(id, c)
 	if owner == c.File {
 		return nil
 	}
-	return &SpecError{fmt.Sprintf("%s: cluster %s belongs to %s, which is beside it and names the same cluster; %s", c.Path, c.Metadata.Name, owner,
-		remedy.Text("change that file, or give this one another metadata.name; if this file is to take its place, remove the other one"))}
+	return remedy.Refuse("%s: cluster %s belongs to %s, which is beside it and names the same cluster; %s", c.Path, c.Metadata.Name, owner,
+		remedy.Text("change that file, or give this one another metadata.name; if this file is to take its place, remove the other one"))
 }
 
 // checkName refuses another name for the cluster that was brought up with this file, and has its state beside it.
@@ -48,8 +39,8 @@ func checkName(c *spec.Cluster, dir *state.Dir) error {
 	for _, d := range all {
 		was, found, _ := state.Open(c.File, d.Name()).Identity()
 		if found && was.Name == d.Name() && filepath.Base(was.SpecPath) == filepath.Base(c.File) { // a copy has another name
-			return &SpecError{fmt.Sprintf("%s: this file's cluster is called %s, and %s would be a second one; %s", c.Path, d.Name(), c.Metadata.Name,
-				remedy.Textf("a cluster keeps its name: set metadata.name: %s; a second cluster needs a file of another name", d.Name()))}
+			return remedy.Refuse("%s: this file's cluster is called %s, and %s would be a second one; %s", c.Path, d.Name(), c.Metadata.Name,
+				remedy.Textf("a cluster keeps its name: set metadata.name: %s; a second cluster needs a file of another name", d.Name()))
 		}
 	}
 	return nil

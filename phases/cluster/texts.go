@@ -28,7 +28,7 @@ func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components
 			err = serves(field.String(), text)
 		}
 		if err != nil {
-			return nil, &SpecError{fmt.Sprintf("%s: %s: %v", s.Path, field, err)}
+			return nil, remedy.Refuse("%s: %s: %v", s.Path, field, err)
 		}
 		out[e] = text
 	}

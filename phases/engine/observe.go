@@ -45,7 +45,7 @@ func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) 
 	if err != nil {
 		return out, err
 	}
-	lost, err := observeEtcd(ctx, e, out)
+	lost, err := observeEtcd(ctx, e, &out)
 	if err != nil {
 		return out, err
 	}
@@ -152,7 +152,7 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 	if err == nil || !runs && !founded(e.Cluster, *out) {
 		return ctx.Err()
 	}
-	out.Errors[""] = fmt.Errorf("ask the API: %w", err)
+	out.APIError = fmt.Errorf("ask the API: %w", err)
 	for _, w := range want {
 		switch w.(type) {
 		case resource.Manifest, resource.Node, resource.Scheduling:
@@ -225,10 +225,10 @@ func Remember(ctx context.Context, e *Env, facts resource.Facts, parallel int) e
 // observeEtcd asks etcd for its members where one runs, and they stay. A list that cannot be had is brought back
 // by the phase etcd. Members that refuse each other never get as far as to run.
 // For a restore nothing counts but lost: that the members have no quorum.
-func observeEtcd(ctx context.Context, e *Env, out cluster.Observed) (lost bool, err error) {
+func observeEtcd(ctx context.Context, e *Env, out *cluster.Observed) (lost bool, err error) {
 	e.Cluster.Members, e.Cluster.Leader, e.Cluster.Expired = nil, "", false
-	runs := cluster.Runs(e.Cluster, out.Facts, "etcd.service") || moves(e.Cluster, out)
-	if e.Cluster.Inventory.ExternalEtcd || !runs && !founded(e.Cluster, out) {
+	runs := cluster.Runs(e.Cluster, out.Facts, "etcd.service") || moves(e.Cluster, *out)
+	if e.Cluster.Inventory.ExternalEtcd || !runs && !founded(e.Cluster, *out) {
 		return false, nil
 	}
 	list, err := etcdapi.Members(nil), errors.New("no member runs")
@@ -240,7 +240,7 @@ func observeEtcd(ctx context.Context, e *Env, out cluster.Observed) (lost bool, 
 	}
 	if err != nil {
 		if runs {
-			out.Errors["etcd"] = err
+			out.EtcdError = err
 		}
 		ends, cred := e.etcdEnds()
 		e.Cluster.Expired = etcdapi.Expired(ctx, ends, cred)

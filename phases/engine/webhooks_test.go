@@ -36,7 +36,7 @@ func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
 			t.Fatal(err)
 		}
 		founded := fact != resource.Gone()
-		if out.Facts[node.Key()].Unknown != founded || (out.Errors[""] != nil) != founded {
+		if out.Facts[node.Key()].Unknown != founded || (out.APIError != nil) != founded {
 			t.Errorf("data %v: fact %+v, errors %v", founded, out.Facts[node.Key()], out.Errors)
 		}
 	}
@@ -45,7 +45,7 @@ func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
 	if err := observeAPI(t.Context(), e, &out, []resource.Resource{node}, true); err != nil { // e has no client that could ask
 		t.Fatal(err)
 	}
-	if got := out.Errors[""]; got == nil || got.Error() != "ask the API: etcd has no quorum" || !out.Facts[node.Key()].Unknown {
+	if got := out.APIError; got == nil || got.Error() != "ask the API: etcd has no quorum" || !out.Facts[node.Key()].Unknown {
 		t.Errorf("without a quorum: fact %+v, errors %v", out.Facts[node.Key()], out.Errors)
 	}
 }

@@ -13,16 +13,17 @@ import (
 	"time"
 
 	"filippo.io/age"
+	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/e2e/standin/buckettest"
-	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/phases/state/bucket"
 	"clusterctl/phases/upgrade"
@@ -31,7 +32,7 @@ import (
 )
 
 // snapshot writes a file that is whole, and what stands beside it.
-func snapshot(t *testing.T, path string, about *phases.BackupRecord) {
+func snapshot(t *testing.T, path string, about *backup.Record) {
 	t.Helper()
 	data := make([]byte, 4096)
 	sum := sha256.Sum256(data)
@@ -53,25 +54,37 @@ func snapshot(t *testing.T, path string, about *phases.BackupRecord) {
 	}
 }
 
-// bare writes a snapshot with nothing beside it, whose Secret is encrypted with a key, and returns its path. What a ConfigMap
-// says of another key is none of its own.
+// bare writes a snapshot without metadata whose Secret is encrypted with a key, and returns its path. A ConfigMap in it
+// quotes a Secret with another key.
 func bare(t *testing.T, dir, key string) string {
 	t.Helper()
-	var data []byte
-	for _, kv := range []*mvccpb.KeyValue{
-		{Key: []byte("/registry/configmaps/shop/notes"), Value: []byte("k8s:enc:aescbc:v1:example: is how it begins")},
-		{Key: []byte("/registry/secrets/shop/db"), Value: []byte("k8s:enc:secretbox:v1:" + key + ":\xff\x00")},
-	} {
-		kv.CreateRevision, kv.ModRevision, kv.Version = 1<<50, 1<<50+200, 3 // as after a restore
-		text, err := proto.Marshal(kv)
-		if err != nil {
-			t.Fatal(err)
-		}
-		data = append(data, text...)
+	return database(t, filepath.Join(dir, "bare.db"), map[string]string{
+		"/registry/configmaps/shop/notes": "k8s\x00/registry/secrets/shop/x\x10\x01k8s:enc:aescbc:v1:example:",
+		"/registry/secrets/shop/db":       "k8s:enc:secretbox:v1:" + key + ":\xff\x00",
+	})
+}
+
+// database writes an etcd snapshot with the given values and returns its path.
+func database(t *testing.T, path string, values map[string]string) string {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		t.Fatal(err)
 	}
-	data = append(data, make([]byte, 4096-len(data))...)
-	sum, path := sha256.Sum256(data), filepath.Join(dir, "bare.db")
-	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(path, append(data, sum[:]...), 0o600)); err != nil {
+	db, err := bolt.Open(path, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bolt.Tx) error {
+		revisions, err := tx.CreateBucket([]byte("key"))
+		for key, value := range values {
+			data, invalid := proto.Marshal(&mvccpb.KeyValue{Key: []byte(key), Value: []byte(value)})
+			err = errors.Join(err, invalid, revisions.Put([]byte(key), data))
+		}
+		return err
+	})
+	data, unreadable := os.ReadFile(path)
+	sum := sha256.Sum256(data)
+	if err := errors.Join(err, unreadable, db.Close(), os.WriteFile(path, append(data, sum[:]...), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -79,40 +92,43 @@ func bare(t *testing.T, dir, key string) string {
 
 // TestABackupThatDoesNotFitIsRefused before anything is planned.
 func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
-	for want, spoil := range map[string]func(t *testing.T, o *Operation, path string, r phases.BackupRecord) (from string){
-		"name the file of one: --from FILE": func(*testing.T, *Operation, string, phases.BackupRecord) string { return Latest },
-		"see which there are: clusterctl etcd backups ": func(t *testing.T, _ *Operation, path string, r phases.BackupRecord) string {
+	for want, spoil := range map[string]func(t *testing.T, o *Operation, path string, r backup.Record) (from string){
+		"name the file of one: --from FILE": func(*testing.T, *Operation, string, backup.Record) string { return backup.Latest },
+		"see which there are: clusterctl etcd backups ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			snapshot(t, path, &r)
 			if err := os.Truncate(path, 4000); err != nil {
 				t.Fatal(err)
 			}
 			return path
 		},
-		"a snapshot is better; where there is none: clusterctl etcd restore ": func(t *testing.T, _ *Operation, path string, r phases.BackupRecord) string {
+		"a snapshot is better; where there is none: clusterctl etcd restore ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			snapshot(t, path, &r)
 			if err := os.Truncate(path, 4096); err != nil {
 				t.Fatal(err)
 			}
 			return path
 		},
-		"use the state that belongs to it: its keys sign and encrypt": func(t *testing.T, _ *Operation, path string, r phases.BackupRecord) string {
+		"use the state that belongs to it: its keys sign and encrypt": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.ClusterUID = "another"
 			snapshot(t, path, &r)
 			return path
 		},
-		"restore it with that one: spec.kubernetes.version: v1.99.0": func(t *testing.T, _ *Operation, path string, r phases.BackupRecord) string {
+		"restore it with that one: spec.kubernetes.version: v1.99.0": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.Kubernetes = "v1.99.0"
 			snapshot(t, path, &r)
-			return Latest
+			return backup.Latest
 		},
-		"x.db holds nothing of a Kubernetes cluster": func(t *testing.T, _ *Operation, path string, _ phases.BackupRecord) string {
+		"x.db holds nothing of a Kubernetes cluster": func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
+			return database(t, filepath.Dir(path)+"/x.db", map[string]string{"/notes": "see /registry/pods"})
+		},
+		"x.db is not a readable etcd database": func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
 			snapshot(t, filepath.Dir(path)+"/x.db", nil)
 			return filepath.Dir(path) + "/x.db"
 		},
-		`there is no encryption key "key-other"; use a copy of the state from that time, or a backup of this cluster: clusterctl etcd backups `: func(t *testing.T, _ *Operation, path string, _ phases.BackupRecord) string {
+		`there is no encryption key "key-other"; use a copy of the state from that time, or a backup of this cluster: clusterctl etcd backups `: func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
 			return bare(t, filepath.Dir(path), "key-other")
 		},
-		"use a copy of the state from that time": func(t *testing.T, _ *Operation, path string, r phases.BackupRecord) string {
+		"use a copy of the state from that time": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.Encryption = []string{"lost"}
 			snapshot(t, path, &r)
 			return path
@@ -124,7 +140,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		path := filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db")
-		from := spoil(t, o, path, phases.BackupRecord{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now()})
+		from := spoil(t, o, path, backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now()})
 		_, err = o.Restore(t.Context(), from, false)
 		if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 3 || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v", want, err)
@@ -163,7 +179,7 @@ func TestWhyAHalfRestoredEtcdGivesNoBackup(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	found, err := o.Doctor(t.Context())
-	if err != nil || found.Verdict() == nil || slices.ContainsFunc(found.Findings, func(f preflight.Finding) bool { return strings.Contains(string(f.Remedy), "clusterctl up") }) {
+	if err != nil || found.Verdict() == nil || slices.ContainsFunc(found.Findings, func(f finding.Finding) bool { return strings.Contains(string(f.Remedy), "clusterctl up") }) {
 		t.Errorf("findings %v, error %v", found.Findings, err)
 	}
 }
@@ -179,7 +195,7 @@ func TestARestoreSaysWhatIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "copy.db")
-	snapshot(t, path, &phases.BackupRecord{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now().Add(-2 * time.Hour), Encryption: []string{stored.Encryption()[0].Name}})
+	snapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now().Add(-2 * time.Hour), Encryption: []string{stored.Encryption()[0].Name}})
 	if _, err := o.Restore(t.Context(), path, false); !errors.Is(err, errNo) || len(hosts.Done()) > 0 {
 		t.Errorf("error %v, done %q", err, hosts.Done())
 	}
@@ -278,7 +294,7 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	backups := filepath.Join(t.TempDir(), "backups")
-	snapshot(t, filepath.Join(backups, "copy.db"), &phases.BackupRecord{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now()})
+	snapshot(t, filepath.Join(backups, "copy.db"), &backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now()})
 	sealed, err := o.State.Pack()
 	if err == nil {
 		err = os.WriteFile(filepath.Join(backups, "copy.db")+state.PackedSuffix, sealed, 0o600)
@@ -294,12 +310,12 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 	if _, err := o.Restore(t.Context(), filepath.Join(o.State.Path(), "backups", "copy.db"), false); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to the private key of one of spec.state.ageRecipients") {
 		t.Errorf("without the private key: %v", err)
 	}
-	if _, err := o.Prove(t.Context(), Latest); err == nil {
+	if _, err := o.Prove(t.Context(), backup.Latest); err == nil {
 		t.Error("a backup is proven without the keys that it needs")
 	}
 	p.answer = func(string) error { return errNo }
 	o.State.Sealed.Identities = identities
-	if _, err := o.Restore(t.Context(), Latest, false); !errors.Is(err, errNo) {
+	if _, err := o.Restore(t.Context(), backup.Latest, false); !errors.Is(err, errNo) {
 		t.Errorf("error %v", err)
 	}
 	if now, found, err := o.State.Secrets(); !found || err != nil || now.ClusterUID() != stored.ClusterUID() {
@@ -315,7 +331,7 @@ func TestTheLatestBackupIsTheNewestOfThisCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	backups := filepath.Join(o.State.Path(), "backups")
-	for name, about := range map[string]*phases.BackupRecord{
+	for name, about := range map[string]*backup.Record{
 		"pre-upgrade.db":           nil,
 		"moved.db":                 {ClusterUID: "another", Taken: time.Now()},
 		"etcd-20270101T120000Z.db": {ClusterUID: stored.ClusterUID(), Taken: time.Now().Add(720 * time.Hour)},
@@ -324,7 +340,7 @@ func TestTheLatestBackupIsTheNewestOfThisCluster(t *testing.T) {
 	} {
 		snapshot(t, filepath.Join(backups, name), about)
 	}
-	if path, err := o.brought(Latest); err != nil || filepath.Base(path) != "etcd-20261201T120000Z.db" {
+	if path, err := o.backups().Locate(backup.Latest); err != nil || filepath.Base(path) != "etcd-20261201T120000Z.db" {
 		t.Errorf("%s, %v", path, err)
 	}
 }
@@ -344,7 +360,7 @@ func TestABackupThatAHostDoesNotHaveIsLookedForThere(t *testing.T) {
 
 // uploads is a place for copies that notes what comes.
 type uploads struct {
-	phases.Copies
+	backup.Copies
 	names []string
 }
 
@@ -396,11 +412,11 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 	now := time.Now().UTC()
 	for _, age := range []time.Duration{40 * 24 * time.Hour, 35 * 24 * time.Hour, 10 * 24 * time.Hour, time.Minute} {
 		path := filepath.Join(o.State.Path(), "backups", now.Add(-age).Format("etcd-20060102T150405Z.db"))
-		snapshot(t, path, &phases.BackupRecord{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: now.Add(-age)})
+		snapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: now.Add(-age)})
 		if err := os.WriteFile(path+state.PackedSuffix, []byte(age.String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := phases.CopyTo(store, path); err != nil {
+		if _, err := backup.CopyTo(store, path); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -423,16 +439,16 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 		t.Errorf("what is left: %+v, %v", all, err)
 	}
 	newer := filepath.Join(t.TempDir(), now.Format("etcd-20060102T150405Z.db"))
-	snapshot(t, newer, &phases.BackupRecord{Cluster: "other", ClusterUID: "another", Taken: now})
-	if _, err := phases.CopyTo(store, newer); err != nil {
+	snapshot(t, newer, &backup.Record{Cluster: "other", ClusterUID: "another", Taken: now})
+	if _, err := backup.CopyTo(store, newer); err != nil {
 		t.Fatal(err)
 	}
 	o.State = state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
-	path, err := o.brought("s3://latest")
+	path, err := o.backups().Locate("s3://latest")
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept, err := phases.ReadBackup(path)
+	kept, err := backup.Read(path)
 	if err != nil || kept.Record == nil || kept.Record.Cluster != "dev" || kept.Size != 4096+32 {
 		t.Errorf("%+v, %v", kept, err)
 	}
@@ -442,7 +458,7 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 }
 
 // refusing is a bucket whose credentials have ended.
-type refusing struct{ phases.Copies }
+type refusing struct{ backup.Copies }
 
 func (refusing) Upload(string, string) error   { return errNo }
 func (refusing) List(string) ([]string, error) { return nil, errNo }
@@ -459,12 +475,12 @@ func TestABucketThatRefusesDoesNotFillThisMachine(t *testing.T) {
 	for _, days := range []int{40, 35, 10, 0} {
 		taken := time.Now().UTC().AddDate(0, 0, -days)
 		path = filepath.Join(o.State.Path(), "backups", taken.Format("etcd-20060102T150405Z.db"))
-		snapshot(t, path, &phases.BackupRecord{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: taken})
+		snapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: taken})
 	}
-	if _, err := o.kept(path, new(time.Duration)); !errors.Is(err, errNo) {
+	if _, err := o.backups().Keep(path, new(time.Duration)); !errors.Is(err, errNo) {
 		t.Errorf("error %v", err)
 	}
-	if all, err := phases.Backups(o.State); err != nil || len(all) != 3 || all[0].Path != path {
+	if all, err := backup.List(o.State); err != nil || len(all) != 3 || all[0].Path != path {
 		t.Errorf("what is left: %+v, %v", all, err)
 	}
 }
@@ -487,15 +503,12 @@ func TestAKeyServiceThatABackupDoesNotNeedIsNotAskedAgain(t *testing.T) {
 	if err := o.State.SaveSecrets(stored); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(t.TempDir(), "etcd.db")
 	for text, want := range map[string]pki.Stage{"k8s:enc:secretbox:v1:key:": pki.Idle, "k8s:enc:kms:v2:vault:": pki.Switched} {
-		if err := os.WriteFile(path, []byte(strings.Repeat("x", 1<<20-5)+text+"y"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		turn, err := o.readable(phases.Kept{Path: path, Record: &phases.BackupRecord{ClusterUID: stored.ClusterUID(), Encryption: []string{"vault"}}})
+		path := database(t, filepath.Join(t.TempDir(), "etcd.db"), map[string]string{"/registry/secrets/shop/db": text + "y"})
+		turn, err := o.backups().Keys(backup.Kept{Path: path, Record: &backup.Record{ClusterUID: stored.ClusterUID(), Encryption: []string{"vault"}}})
 		keys := stored.Clone()
 		if err == nil {
-			err = turn.change(keys, cluster.Sources{})
+			err = turn.Apply(keys, cluster.Sources{})
 		}
 		if err != nil || keys.Stage(pki.EncryptionKeys) != want {
 			t.Errorf("%s: %q, %v", text, keys.Stage(pki.EncryptionKeys), err)
@@ -520,11 +533,11 @@ func TestABackupOfWhichNothingIsSaidIsReadWithAFormerKey(t *testing.T) {
 	if err := o.State.SaveSecrets(stored); err != nil {
 		t.Fatal(err)
 	}
-	turn, err := o.readable(phases.Kept{Path: bare(t, t.TempDir(), former)})
-	if err != nil || turn.change == nil {
+	turn, err := o.backups().Keys(backup.Kept{Path: bare(t, t.TempDir(), former)})
+	if err != nil || turn.Apply == nil {
 		t.Fatalf("nothing changes: %v", err)
 	}
-	if err := turn.change(stored, cluster.Sources{}); err != nil || len(stored.Encryption()) != 2 || stored.Encryption()[1].Name != former {
+	if err := turn.Apply(stored, cluster.Sources{}); err != nil || len(stored.Encryption()) != 2 || stored.Encryption()[1].Name != former {
 		t.Errorf("API servers have %d keys, %v", len(stored.Encryption()), err)
 	}
 }

@@ -15,7 +15,6 @@ func (o *Operation) CIS(ctx context.Context) (out []cis.Item, err error) {
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
-	o.Unbuilt = true
 	err = o.withCluster(ctx, func(e *engine.Env) error {
 		hosts := make([]cis.Host, len(e.Cluster.Inventory.Hosts))
 		err := fanout.Each(ctx, o.Parallel, e.Cluster.Inventory.Hosts, func(i int, h inventory.Host) error {

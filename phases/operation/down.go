@@ -11,9 +11,11 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/lock"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/teardown"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
@@ -27,7 +29,6 @@ var ErrNothingLeft = errors.New("nothing is left of the cluster")
 
 // Down removes the cluster, its data and its state. It returns ErrNothingLeft where there was none.
 func (o *Operation) Down(ctx context.Context) error {
-	o.Unbuilt = true
 	changes, err := o.removals(ctx)
 	if err != nil {
 		return err
@@ -45,7 +46,7 @@ func (o *Operation) Down(ctx context.Context) error {
 		return ErrNothingLeft
 	}
 	held := "keys, certificates, kubeconfig"
-	if backups, err := phases.Backups(o.State); err != nil {
+	if backups, err := backup.List(o.State); err != nil {
 		return err
 	} else if len(backups) > 0 {
 		held += fmt.Sprintf(", backups of etcd (%d)", len(backups))
@@ -62,7 +63,7 @@ func (o *Operation) Down(ctx context.Context) error {
 	if err := o.Person.ConfirmName(ctx, "This cannot be undone.", name); err != nil {
 		return err
 	}
-	return o.exclusively(ctx, inventory.Inventory{}, func(ctx context.Context, r *run) error {
+	return o.exclusively(ctx, inventory.Inventory{}, func(ctx context.Context, r *lockedRun) error {
 		there, err := r.remaining(ctx)
 		if err != nil {
 			return err
@@ -107,7 +108,7 @@ func (o *Operation) remaining(ctx context.Context) (inventory.Inventory, error) 
 }
 
 // down is the part of the command that changes things.
-func (r *run) down(ctx context.Context) error {
+func (r *lockedRun) down(ctx context.Context) error {
 	to := r.screen()
 	defer to.close()
 	remove := r.destroy
@@ -146,7 +147,7 @@ func (o *Operation) removals(ctx context.Context) ([]provision.Change, error) {
 
 // vacate takes the cluster off hosts that stay. It returns nil when every host was seen to have nothing of it any more;
 // else the error names those where that is not so, and those that were seen to be clean.
-func (r *run) vacate(ctx context.Context, to event.Sink) error {
+func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 	return r.withCluster(ctx, func(e *engine.Env) error {
 		e.Cluster.Ends = true
 		gone, err := r.forgotten(ctx, e, to)
@@ -189,7 +190,7 @@ func (r *run) vacate(ctx context.Context, to event.Sink) error {
 
 // forgotten returns the hosts that the cluster ends without: those that were named and cannot be reached, and those
 // that an earlier run has emptied, which may be another cluster's by now.
-func (r *run) forgotten(ctx context.Context, e *engine.Env, to event.Sink) (map[string]bool, error) {
+func (r *lockedRun) forgotten(ctx context.Context, e *engine.Env, to event.Sink) (map[string]bool, error) {
 	left, known, err := r.State.Inventory()
 	if err != nil {
 		return nil, err
@@ -203,7 +204,7 @@ func (r *run) forgotten(ctx context.Context, e *engine.Env, to event.Sink) (map[
 	for _, name := range r.Remove.Forget {
 		h, err := e.Hosts.Get(name)
 		if err != nil {
-			return nil, refuse("--forget %s: %v", name, err)
+			return nil, remedy.Refuse("--forget %s: %v", name, err)
 		}
 		if _, err = observe.Whose(ctx, h); err == nil {
 			continue // it answers, so it is emptied like the others
@@ -219,7 +220,7 @@ func (r *run) forgotten(ctx context.Context, e *engine.Env, to event.Sink) (map[
 }
 
 // destroy has the provider delete the hosts that it made.
-func (r *run) destroy(ctx context.Context, to event.Sink) (err error) {
+func (r *lockedRun) destroy(ctx context.Context, to event.Sink) (err error) {
 	began := time.Now()
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "hosts", Text: "removed with all data"})
 	defer func() {
@@ -233,25 +234,6 @@ func (r *run) destroy(ctx context.Context, to event.Sink) (err error) {
 	return r.Provider.Destroy(ctx, r.Spec, to)
 }
 
-// withCluster does something with the cluster as the provider knows it. Without keys it does nothing: they are stored
-// before the first host sees a part of them, so nothing of ours is anywhere.
-func (o *Operation) withCluster(ctx context.Context, do func(*engine.Env) error) error {
-	inv, err := o.Provider.Inventory(ctx, o.Spec)
-	if err != nil {
-		return err
-	}
-	p, err := o.Prepare(ctx, inv)
-	if err != nil || p.Fresh {
-		return err
-	}
-	e, pool, err := o.Env(p.Cluster)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	return do(e)
-}
-
 // release has the cluster delete what it made in the cloud. A cluster that does not answer cannot; the
 // provider then looks for it, and refuses to continue where there is any.
 func (o *Operation) release(ctx context.Context, e *engine.Env, to event.Sink) error {
@@ -261,7 +243,7 @@ func (o *Operation) release(ctx context.Context, e *engine.Env, to event.Sink) e
 		o.tellMade(to)
 		return nil
 	}
-	return phases.Release(ctx, e.Kube, to)
+	return teardown.Release(ctx, e.Kube, to)
 }
 
 // tellMade names what may stay in the cloud, as the last up saw it.

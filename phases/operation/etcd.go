@@ -10,10 +10,13 @@ import (
 	"time"
 
 	"clusterctl/components"
-	"clusterctl/phases"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/check"
+	"clusterctl/phases/defrag"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/gate"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/remedy"
 )
@@ -22,16 +25,14 @@ import (
 type Etcd struct {
 	Quorum   string // in words
 	Members  []etcdapi.Health
-	Findings []preflight.Finding
+	Findings []finding.Finding
 }
 
 // Verdict is nil when there are no findings but warnings, else a *status.Problem.
 func (e Etcd) Verdict() error { return Checkup{Findings: e.Findings}.Verdict() }
 
 const (
-	slowSync   = 0.010 // seconds; etcd, "Hardware recommendations"
 	nearQuota  = 0.8
-	restless   = 3 // changes of the leader since a member's start
 	memberWait = 20 * time.Second
 )
 
@@ -40,7 +41,6 @@ func (o *Operation) Etcd(ctx context.Context) (out Etcd, err error) {
 	if _, err := o.keys(); err != nil {
 		return out, err
 	}
-	o.Unbuilt = true
 	err = o.withCluster(ctx, func(e *engine.Env) error {
 		out, err = o.members(ctx, e)
 		if err == nil {
@@ -53,14 +53,13 @@ func (o *Operation) Etcd(ctx context.Context) (out Etcd, err error) {
 
 // Defragment makes the databases of etcd's members as small as their data. A member answers nobody meanwhile, so that of
 // a single one is asked for.
-func (o *Operation) Defragment(ctx context.Context) (saved []phases.Saved, err error) {
+func (o *Operation) Defragment(ctx context.Context) (saved []defrag.Saved, err error) {
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
 	if err := o.ownsEtcd(); err != nil {
 		return nil, err
 	}
-	o.Unbuilt = true
 	inv, err := o.Provider.Inventory(ctx, o.Spec)
 	if err != nil {
 		return nil, err
@@ -70,7 +69,7 @@ func (o *Operation) Defragment(ctx context.Context) (saved []phases.Saved, err e
 			return nil, err
 		}
 	}
-	err = o.exclusively(ctx, inv, func(ctx context.Context, r *run) error {
+	err = o.exclusively(ctx, inv, func(ctx context.Context, r *lockedRun) error {
 		to := r.screen()
 		defer to.close()
 		return r.withCluster(ctx, func(e *engine.Env) error {
@@ -78,7 +77,7 @@ func (o *Operation) Defragment(ctx context.Context) (saved []phases.Saved, err e
 			if err != nil {
 				return err
 			}
-			saved, err = phases.Defragment(ctx, e, seen.Members, to)
+			saved, err = defrag.Defragment(ctx, e, seen.Members, to)
 			return err
 		})
 	})
@@ -99,7 +98,7 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 	}
 	out.Quorum = quorum(list)
 	if list.Lost() {
-		out.Findings = append(out.Findings, preflight.Finding{Check: "etcd-members", Severity: preflight.SeverityError, Message: "the quorum is lost", Remedy: o.revive()})
+		out.Findings = append(out.Findings, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError, Message: "the quorum is lost", Remedy: o.revive()})
 	}
 	names := e.EtcdNames()
 	out.Members = make([]etcdapi.Health, len(names))
@@ -128,8 +127,8 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 // revive is what helps when etcd does not work.
 func (o *Operation) revive() remedy.Text {
 	from := o.Spec.LatestBackup("HOST")
-	if kept, err := phases.Backups(o.State); err == nil && len(kept) > 0 && from != Latest {
-		from = Latest + " or " + from
+	if kept, err := backup.List(o.State); err == nil && len(kept) > 0 && from != backup.Latest {
+		from = backup.Latest + " or " + from
 	}
 	return remedy.Textf("have what stands still started: clusterctl up %[1]s; when its data is lost: clusterctl etcd restore %[1]s --from %[2]s", o.Spec.Path, from)
 }
@@ -165,58 +164,25 @@ func quorum(l etcdapi.Members) string {
 }
 
 // judgeMember judges what one member said; spec is the path of the spec.
-func judgeMember(spec string, m etcdapi.Health, err error) []preflight.Finding {
-	var out []preflight.Finding
-	note := func(check string, severity preflight.Severity, do remedy.Text, format string, args ...any) {
-		out = append(out, preflight.Finding{Host: m.Name, Check: check, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: do})
+func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
+	var out []finding.Finding
+	note := func(check string, severity finding.Severity, do remedy.Text, format string, args ...any) {
+		out = append(out, finding.Finding{Host: m.Name, Check: check, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: do})
 	}
 	if err != nil {
-		note("etcd-members", preflight.SeverityError, remedy.Textf("see why: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name), "its member does not answer: %v", err)
+		note("etcd-members", finding.SeverityError, remedy.Textf("see why: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name), "its member does not answer: %v", err)
 		return out
 	}
 	for _, alarm := range m.Alarms {
-		note("etcd-space", preflight.SeverityError, phases.FreeEtcd(spec), "%s", alarm)
+		note("etcd-space", finding.SeverityError, gate.FreeEtcd(spec), "%s", alarm)
 	}
 	if len(m.UnreachedPeers) > 0 {
-		note("etcd-members", preflight.SeverityError, "see that port 2380 is open between the hosts that run etcd", "it has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
+		note("etcd-members", finding.SeverityError, "see that port 2380 is open between the hosts that run etcd", "it has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
 	}
 	if used := float64(m.Bytes) / math.Max(float64(m.Quota), 1); used > nearQuota {
-		note("etcd-space", preflight.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "its database uses %.0f %% of the quota; at 100 %% nothing can be written", used*100)
+		note("etcd-space", finding.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "its database uses %.0f %% of the quota; at 100 %% nothing can be written", used*100)
 	}
-	return append(out, judgePace(m)...)
-}
-
-// judgePace warns of a member that is too slow for the others, or they for it.
-func judgePace(m etcdapi.Health) (out []preflight.Finding) {
-	if m.SyncSeconds > slowSync {
-		out = append(out, preflight.Finding{Host: m.Name, Check: "etcd-members", Severity: preflight.SeverityWarning,
-			Message: fmt.Sprintf("1 of 100 writes of etcd's log takes more than %.0f ms; 10 are good", m.SyncSeconds*1000),
-			Remedy:  "give etcd a faster disk, or one of its own"})
-	}
-	if m.LeaderChanges > restless {
-		out = append(out, preflight.Finding{Host: m.Name, Check: "etcd-members", Severity: preflight.SeverityWarning,
-			Message: fmt.Sprintf("its etcd member saw the leader change %d times since it started: slow disks or links make members miss each other", m.LeaderChanges)})
-	}
-	return out
-}
-
-// slowEtcd warns of members that are slow. It asks them for nothing that a status or the way to an upgrade asks for.
-func (o *Operation) slowEtcd(ctx context.Context, e *engine.Env) []preflight.Finding {
-	if e.Cluster.Inventory.ExternalEtcd {
-		return nil // nobody can ask for its metrics
-	}
-	names := e.EtcdNames()
-	found := make([][]preflight.Finding, len(names))
-	_ = fanout.Each(ctx, o.Parallel, names, func(i int, name string) error {
-		ctx, cancel := context.WithTimeout(ctx, memberWait)
-		defer cancel()
-		if h, err := e.Hosts.Get(name); err == nil {
-			m, _ := etcdapi.ReadPace(ctx, name, h.Dial, metricsAddress) // one that does not answer is known by then
-			found[i] = judgePace(m)
-		}
-		return nil
-	})
-	return slices.Concat(found...)
+	return append(out, check.EtcdLatency(m)...)
 }
 
 // digest is what a member holds at a revision.
@@ -244,11 +210,11 @@ func digests(ctx context.Context, e *engine.Env, members []etcdapi.Health) []dig
 
 // judgeDigests finds a member that holds other data than another one with the same history. Those whose histories begin
 // elsewhere cannot be compared, and are left to etcd's own checks.
-func judgeDigests(spec string, seen []digest) []preflight.Finding {
+func judgeDigests(spec string, seen []digest) []finding.Finding {
 	for i, a := range seen {
 		for _, b := range seen[:i] {
 			if a.from == b.from && a.hash != b.hash {
-				return []preflight.Finding{{Host: a.member, Check: "etcd-members", Severity: preflight.SeverityError,
+				return []finding.Finding{{Host: a.member, Check: "etcd-members", Severity: finding.SeverityError,
 					Message: fmt.Sprintf("its member holds other data than that on %s", b.member),
 					Remedy:  remedy.Textf("replace the one that differs from the others: clusterctl replace %s HOST --force", spec)}}
 			}
@@ -265,4 +231,22 @@ func hashOf(ctx context.Context, e *engine.Env, name string, revision int64) (ha
 		return 0, 0, err
 	}
 	return etcdapi.Hash(ctx, dial, cred, revision)
+}
+
+// claimExternalEtcd writes down in an external etcd whose the keys below the cluster's prefix are, before there are any, and in
+// the cluster's identity that they are there.
+func claimExternalEtcd(ctx context.Context, e *engine.Env) error {
+	external := e.Cluster.Spec.Spec.Etcd.External
+	if external == nil {
+		return nil
+	}
+	dial, cred, err := e.EtcdOn(e.EtcdNames()[0])
+	if err == nil {
+		err = etcdapi.ClaimShare(ctx, dial, cred, external.Prefix, e.Cluster.Secrets.ClusterUID())
+	}
+	if err != nil {
+		return fmt.Errorf("claim %s in the external etcd: %w", external.Prefix, err)
+	}
+	e.Cluster.Identity.EtcdPrefix = external.Prefix
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/phases/backup"
 	"clusterctl/provision/spec"
 )
 
@@ -12,8 +13,8 @@ func TestAnExternalEtcdIsAskedAndNotWorkedOn(t *testing.T) {
 	o, _, _ := living(t)
 	o.Spec.Spec.Etcd.External = &spec.ExternalEtcd{Endpoints: []string{"https://etcd.example.com:2379"}, CAFile: "ca.pem", CertFile: "c.pem", KeyFile: "k.pem", Prefix: "/dev"}
 	for name, do := range map[string]func() error{
-		"restore": func() error { _, err := o.Restore(t.Context(), Latest, false); return err },
-		"prove":   func() error { _, err := o.Prove(t.Context(), Latest); return err },
+		"restore": func() error { _, err := o.Restore(t.Context(), backup.Latest, false); return err },
+		"prove":   func() error { _, err := o.Prove(t.Context(), backup.Latest); return err },
 		"defrag":  func() error { _, err := o.Defragment(t.Context()); return err },
 	} {
 		if err := do(); err == nil || !strings.HasSuffix(err.Error(), "; have it done by who looks after it, on its own hosts with etcdctl and etcdutl") {

@@ -17,7 +17,7 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/e2e/sim"
 	"clusterctl/phases/cluster"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshhost"
@@ -35,7 +35,7 @@ type person struct {
 	mu     sync.Mutex
 	plans  []Plan
 	asked  []string
-	found  []preflight.Finding
+	found  []finding.Finding
 	events []event.Event
 }
 
@@ -43,7 +43,7 @@ var errNo = errors.New("no")
 
 func (p *person) ShowPlan(plan Plan) error { p.plans = append(p.plans, plan); return nil }
 
-func (p *person) ShowFindings(found []preflight.Finding) error {
+func (p *person) ShowFindings(found []finding.Finding) error {
 	p.found = append(p.found, found...)
 	return nil
 }

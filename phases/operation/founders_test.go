@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"clusterctl/e2e/standin/buckettest"
+	"clusterctl/phases/check"
 	"clusterctl/phases/state"
 	"clusterctl/phases/state/bucket"
 	"clusterctl/provision"
@@ -60,8 +61,10 @@ func TestTheSecondFounderMakesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := &machines{}
-		o.Provider, o.Unbuilt, o.State.Shared = m, true, store
-		v, err := o.Look(t.Context())
+		o.Provider, o.State.Shared = m, store
+		run := o.upRun()
+		run.Bundle = false
+		v, err := o.look(t.Context(), run, check.Plan)
 		if err != nil {
 			t.Fatal(err)
 		}

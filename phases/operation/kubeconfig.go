@@ -77,9 +77,9 @@ func (o *Operation) LoginKubeconfig(ctx context.Context, issuer string, scopes [
 	}
 	switch {
 	case len(known) == 0:
-		return nil, refuse("%s has no issuer; %s", o.Spec.Path, remedy.Text("set spec.authentication.jwt"))
+		return nil, remedy.Refuse("%s has no issuer; %s", o.Spec.Path, remedy.Text("set spec.authentication.jwt"))
 	case chosen == nil, issuer == "" && len(known) > 1:
-		return nil, refuse("name the issuer: %s", remedy.Textf("--issuer %s", strings.Join(known, ", or ")))
+		return nil, remedy.Refuse("name the issuer: %s", remedy.Textf("--issuer %s", strings.Join(known, ", or ")))
 	}
 	secrets, servers, err := o.reached(ctx)
 	if err != nil {

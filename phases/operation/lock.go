@@ -18,8 +18,8 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// run is an operation that changes the cluster, from the moment when nobody else may.
-type run struct {
+// lockedRun is an operation that changes the cluster, from the moment when nobody else may.
+type lockedRun struct {
 	*Operation
 	id      string
 	journal *state.Journal
@@ -28,13 +28,13 @@ type run struct {
 
 // exclusively does the work of a command that changes the cluster: under the lock of this machine
 // and, on the control planes of inv, that of the cluster, with its beginning and end in the
-// journal. An inventory without control planes is for hosts that do not exist yet: see run.hold.
+// journal. An inventory without control planes is for hosts that do not exist yet: see lockedRun.hold.
 // The context that do is given ends when the lock is lost.
-func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do func(context.Context, *run) error) error {
+func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do func(context.Context, *lockedRun) error) error {
 	if err := cluster.CheckFormat(o.State); err != nil {
 		return err
 	}
-	r := &run{Operation: o, id: time.Now().UTC().Format("20060102T150405.000Z")}
+	r := &lockedRun{Operation: o, id: time.Now().UTC().Format("20060102T150405.000Z")}
 	unlock, err := o.State.LockLocal(ctx, o.holder())
 	if err != nil {
 		return err
@@ -52,7 +52,7 @@ func (o *Operation) holder() state.Holder {
 
 // hold does work under the cluster's lock: the one that runs on other machines meet. It refuses where one of
 // them has changed the state since this run planned by it. An error that is owed to the lock's loss says so.
-func (r *run) hold(ctx context.Context, inv inventory.Inventory, options lock.Options, do func(context.Context) error) error {
+func (r *lockedRun) hold(ctx context.Context, inv inventory.Inventory, options lock.Options, do func(context.Context) error) error {
 	work := func(ctx context.Context) error {
 		if err := r.State.Unchanged(); err != nil {
 			return err
@@ -82,7 +82,7 @@ func (r *run) hold(ctx context.Context, inv inventory.Inventory, options lock.Op
 }
 
 // blame gives the loss of the cluster's lock as the cause of err, where that is so.
-func (r *run) blame(ctx context.Context, err error) error {
+func (r *lockedRun) blame(ctx context.Context, err error) error {
 	if err != nil && r.held != nil {
 		r.held.Confirm(ctx)
 	}
@@ -135,7 +135,7 @@ func Planes(pool *host.Pool, inv inventory.Inventory) ([]host.Host, error) {
 }
 
 // journalled writes the beginning and the end of do in the journal.
-func (r *run) journalled(ctx context.Context, do func(context.Context, *run) error) (err error) {
+func (r *lockedRun) journalled(ctx context.Context, do func(context.Context, *lockedRun) error) (err error) {
 	if r.journal, err = r.State.Journal(); err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func ended(ctx context.Context, err error) string {
 }
 
 // record writes a step in the journal.
-func (r *run) record(phase, host, step, result string) {
+func (r *lockedRun) record(phase, host, step, result string) {
 	entry := state.Entry{Time: time.Now(), Run: r.id, Command: r.Command, Phase: phase, Host: host, Step: step, Result: result}
 	// A journal that cannot be written does not stop a run: it decides nothing.
 	if err := r.journal.Step(entry); err != nil {
@@ -178,7 +178,7 @@ type screen struct {
 	stop   func()
 }
 
-func (r *run) screen() *screen {
+func (r *lockedRun) screen() *screen {
 	s := &screen{person: r.Person}
 	s.to, s.stop = r.Person.Progress()
 	return s

@@ -7,10 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/components/resource"
-	"clusterctl/phases"
+	"clusterctl/components/release"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/upgrade"
@@ -25,13 +26,14 @@ type View struct {
 	Prepared cluster.Prepared
 	Provider []provision.Change
 	Planned  []engine.Planned
-	Findings []preflight.Finding
-	Refusals []cluster.Refusal
+	Findings []finding.Finding
+	Refusals []finding.Finding
 	Reports  map[string]observe.Report // by host
 	Notes    []string
 	Path     upgrade.Path // from what runs to what the spec says
 
-	facts     resource.Facts
+	run       Run
+	observed  cluster.Observed
 	absent    map[string]bool // hosts that do not run yet
 	exists    bool            // all hosts run: the plan is of what they said
 	skip      map[string]bool // workers that are skipped
@@ -42,6 +44,14 @@ type View struct {
 
 // Look asks the provider and the hosts, and compares. It changes nothing.
 func (o *Operation) Look(ctx context.Context) (View, error) {
+	return o.look(ctx, o.upRun(), check.Plan)
+}
+
+// checks selects and runs rows of the table of cluster checks.
+type checks func(context.Context, check.Operation, check.Input) ([]finding.Finding, error)
+
+// look plans a run.
+func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error) {
 	changes, err := o.Provider.Preview(ctx, o.Spec)
 	if err != nil {
 		return View{}, err
@@ -50,15 +60,15 @@ func (o *Operation) Look(ctx context.Context) (View, error) {
 	if err != nil {
 		return View{}, err
 	}
-	v := View{Provider: changes, absent: absent(changes)}
+	v := View{run: run, Provider: changes, absent: absent(changes)}
 	v.exists = len(v.absent) == 0
-	if v.Prepared, err = o.Prepare(ctx, inv); err != nil {
+	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
 		return View{}, err
 	}
 	if !v.exists {
 		v.Notes = append(v.Notes, "hosts that do not run yet are taken for empty machines: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}
-	if err := o.ask(ctx, &v); err != nil {
+	if err := o.ask(ctx, &v, with); err != nil {
 		return v, err
 	}
 	if v.cutOff() {
@@ -87,13 +97,13 @@ func (v *View) cutOff() bool {
 	mends := slices.ContainsFunc(v.Provider, func(c provision.Change) bool {
 		return c.Kind != "host" && slices.Contains([]provision.Verb{provision.Create, provision.Update, provision.Replace}, c.Verb)
 	})
-	away := slices.DeleteFunc(slices.Clone(v.Findings), func(f preflight.Finding) bool { return f.Check != "reachable" })
+	away := slices.DeleteFunc(slices.Clone(v.Findings), func(f finding.Finding) bool { return f.Check != "reachable" })
 	if !mends || !v.exists || len(away) < len(v.Prepared.Cluster.Inventory.Hosts) {
 		return false
 	}
 	for i, f := range v.Findings {
 		if f.Check == "reachable" {
-			v.Findings[i].Severity = preflight.SeverityWarning
+			v.Findings[i].Severity = finding.SeverityWarning
 		}
 	}
 	v.exists, v.Planned, v.left = false, nil, nil
@@ -102,8 +112,8 @@ func (v *View) cutOff() bool {
 }
 
 // ask observes the hosts, checks them and plans.
-func (o *Operation) ask(ctx context.Context, v *View) error {
-	e, pool, err := o.Env(v.Prepared.Cluster)
+func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
+	e, pool, err := o.Env(v.run, v.Prepared.Cluster)
 	if err != nil {
 		return err
 	}
@@ -113,54 +123,58 @@ func (o *Operation) ask(ctx context.Context, v *View) error {
 	if err != nil {
 		return err
 	}
-	return o.evaluate(ctx, v, e, seen)
+	return o.evaluate(ctx, v, e, seen, with)
 }
 
-// evaluate plans from an observation and runs all checks.
-func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen cluster.Observed) error {
+// evaluate plans from an observation and runs the host checks and the cluster checks.
+func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen cluster.Observed, with checks) error {
 	if err := o.judge(v, seen); err != nil {
 		return err
 	}
-	if o.backup == nil {
-		v.Findings = append(v.Findings, phases.StaleState(ctx, e, seen.Facts, o.Remove.Allow)...)
+	found, err := with(ctx, v.run.Operation, o.checkInput(v, e))
+	v.Refusals = nil
+	for _, f := range found {
+		if f.IsRefusal() {
+			v.Refusals = append(v.Refusals, f)
+		} else {
+			v.Findings = append(v.Findings, f)
+		}
 	}
-	o.askExternalEtcd(ctx, v, e)
-	v.Findings = append(v.Findings, o.ignored(phases.ShrunkQuota(ctx, e, v.Planned))...)
-	if seen.Errors[""] == nil && o.backup == nil { // up follows a restore, and judges what the API has then
-		v.Findings = append(v.Findings, o.ignored(slices.Concat(phases.TurnedPolicies(ctx, e, v.facts), phases.NewlyTokenless(ctx, e, v.facts),
-			phases.Irreplaceable(ctx, e, v.Planned)))...)
-	}
-	if v.startsAPI() { // which asks them from then on
-		v.Findings = append(v.Findings, phases.JudgeLogins(ctx, e, v.Reports)...)
-	}
-	if err := o.judgeDrains(ctx, v, e); err != nil {
-		return err
-	}
-	return o.judgeUpgrade(ctx, v, e)
+	return err
 }
 
-// askExternalEtcd adds what stands in the way of API servers with an etcd that others run.
-func (o *Operation) askExternalEtcd(ctx context.Context, v *View, e *engine.Env) {
-	found, refused := phases.AskExternalEtcd(ctx, e)
-	v.Findings, v.Refusals = append(v.Findings, o.ignored(found)...), append(v.Refusals, refused...)
+// checkInput is what the cluster checks read.
+func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
+	in := check.Input{
+		Env: e, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
+		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
+		Fresh: v.Prepared.Fresh, Changes: v.Changes(), SkippedHosts: v.skip, AllowRemove: v.run.AllowRemove, Replaced: o.Replace.Host,
+	}
+	if o.discards(v) {
+		in.Discarded = o.Replace.Host
+	}
+	if v.absent[o.Replace.Host] {
+		in.Dead = o.Replace.Host
+	}
+	return in
 }
 
 // judge turns what was seen into findings and a plan.
 func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	c := v.Prepared.Cluster
-	v.facts, v.Reports = seen.Facts, seen.Reports
+	v.observed, v.Reports = seen, seen.Reports
 	if err := cluster.Older(c, seen.Reports); err != nil {
 		return err
 	}
-	if err := seen.Errors[""]; err != nil {
+	if err := seen.APIError; err != nil {
 		v.Notes = []string{fmt.Sprintf("API objects and nodes could not be compared; up applies them all, which changes none that is as it should be: %v", err)}
 	}
 	v.Findings = preflight.Run(o.checked(v, seen))
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {
 		return err
 	}
-	v.Notes = append(v.Notes, o.turn.notes...)
-	if under := c.Secrets.Unfinished(); len(under) > 0 && o.turn.change == nil {
+	v.Notes = append(v.Notes, v.run.KeyChange.Notes...)
+	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil {
 		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of %v is not finished; %s", under, remedy.Textf("see how it is continued: clusterctl status %s", o.Spec.Path)))
 	}
 	for _, name := range c.Foreign {
@@ -173,15 +187,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	if !v.Prepared.Fresh {
 		v.skipLost(seen.Errors)
 	}
-	exposed, err := o.exposed(v)
-	if err != nil {
-		return err
-	}
-	unread, err := unread(c)
-	if err != nil {
-		return err
-	}
-	v.Refusals = slices.Concat(o.outdated(v), cluster.Refusals(c), barred(c, seen), exposed, unread)
+	o.Replace.keepOthers(v)
 	v.noteLeavers(seen)
 	v.noteKept()
 	for _, h := range c.Inventory.Hosts {
@@ -189,30 +195,15 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 			v.skip[h.Name], c.Untouched[h.Name] = true, true
 		}
 	}
-	if v.Planned, err = engine.Plan(c, o.runbook(), seen.Facts, v.skip); err != nil {
+	if v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), seen.Facts, v.skip); err != nil {
 		return err
 	}
-	v.Findings = append(v.Findings, phases.Unsendable(v.Planned, o.bundles...)...)
 	for _, name := range cluster.Undrained(c) {
 		if !v.skip[name] {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s is not drained before its kubelet restarts: no other worker is reachable, Ready and schedulable", name))
 		}
 	}
-	v.Findings = append(v.Findings, o.ignored(phases.JudgeWebhooks(c, seen.Dead, v.Planned))...)
 	return nil
-}
-
-// exposed refuses to put keys that nobody can read yet where everybody can who may read the bucket.
-func (o *Operation) exposed(v *View) ([]cluster.Refusal, error) {
-	s := o.Spec.Spec.State
-	if s.S3 == nil || len(s.AgeRecipients) > 0 || s.Unencrypted {
-		return nil, nil
-	}
-	if encrypted, err := o.State.Encrypted(); err != nil || !encrypted && !v.Prepared.Fresh {
-		return nil, err
-	}
-	return []cluster.Refusal{{Host: o.Spec.Path, Message: "the cluster's keys would be in the bucket " + s.S3.Bucket + " for everybody who reads it",
-		Remedy: "name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true"}}, nil
 }
 
 // checked is what preflight looks at.
@@ -239,11 +230,6 @@ func (o *Operation) checked(v *View, seen cluster.Observed) preflight.Input {
 	}
 }
 
-// ignored turns the findings that the spec ignores into warnings.
-func (o *Operation) ignored(found []preflight.Finding) []preflight.Finding {
-	return preflight.Ignore(found, o.Spec.Spec.Host.IgnorePreflight)
-}
-
 // running is the inventory of the hosts that can be asked.
 func running(inv inventory.Inventory, absent map[string]bool) inventory.Inventory {
 	out := inv
@@ -258,24 +244,22 @@ func (v *View) skipLost(errs map[string]error) {
 	for i, f := range v.Findings {
 		h, _ := v.Prepared.Cluster.Inventory.Get(f.Host)
 		if f.Check == "reachable" && h.Role == inventory.Worker && errs[h.Name] != nil {
-			v.Findings[i].Severity = preflight.SeverityWarning
+			v.Findings[i].Severity = finding.SeverityWarning
 			v.skip[h.Name] = true
 			v.left = append(v.left, fmt.Errorf("%s was skipped: %w", h.Name, errs[h.Name]))
 		}
 	}
 }
 
-// startsAPI reports whether up would start an API server.
-func (v View) startsAPI() bool {
-	for s := range engine.Each(v.Planned) {
-		if s.Key.Name == "kube-apiserver.service" {
-			return true
-		}
-	}
-	return false
-}
-
 // Changes reports whether up would change anything.
 func (v View) Changes() bool {
 	return engine.Steps(v.Planned) > 0 || slices.ContainsFunc(v.Provider, func(c provision.Change) bool { return c.Verb != provision.Keep })
+}
+
+// way asks whether the cluster may go from what runs to what the spec says.
+func (o *Operation) way(c *cluster.Cluster) upgrade.Request {
+	r := o.Policy
+	r.Spec, r.Emulate = o.Spec.Path, o.Spec.Spec.UpgradePolicy.Emulate
+	r.Running, r.Emulating, r.To, r.Supported = c.Running, c.Emulating, c.Release, release.Supported()
+	return r
 }

@@ -12,7 +12,8 @@ import (
 	"clusterctl/e2e/sim"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/rotation"
 	"clusterctl/phases/status"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -23,16 +24,16 @@ import (
 // TestMissingBastionDoesNotKeepUpFromMakingIt: hosts that nobody reaches are dead, unless what leads to
 // them is to be made or mended.
 func TestMissingBastionDoesNotKeepUpFromMakingIt(t *testing.T) {
-	away := func(hosts ...string) (out []preflight.Finding) {
+	away := func(hosts ...string) (out []finding.Finding) {
 		for _, h := range hosts {
-			out = append(out, preflight.Finding{Host: h, Check: "reachable", Severity: preflight.SeverityError})
+			out = append(out, finding.Finding{Host: h, Check: "reachable", Severity: finding.SeverityError})
 		}
 		return out
 	}
 	bastion := provision.Change{Verb: provision.Create, Kind: "machine", Name: "dev-bastion"}
 	cases := map[string]struct {
 		change   provision.Change
-		findings []preflight.Finding
+		findings []finding.Finding
 		want     bool
 	}{
 		"the bastion is gone":          {bastion, away("cp-1", "w-1"), true},
@@ -49,7 +50,7 @@ func TestMissingBastionDoesNotKeepUpFromMakingIt(t *testing.T) {
 			if got := v.cutOff(); got != c.want || v.exists == c.want {
 				t.Errorf("continues: %v, hosts are taken for asked: %v", got, v.exists)
 			}
-			if err := preflight.Verdict(v.Findings); (err == nil) != (c.want || len(c.findings) == 0) {
+			if err := finding.Verdict(v.Findings); (err == nil) != (c.want || len(c.findings) == 0) {
 				t.Errorf("verdict: %v", err)
 			}
 		})
@@ -64,7 +65,7 @@ func TestHostsGetProgramsForTheirProcessor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if i := slices.IndexFunc(v.Findings, func(f preflight.Finding) bool { return f.Host == worker && f.Check == "architecture" }); i < 0 || !strings.Contains(string(v.Findings[i].Remedy), "--arch arm64") {
+	if i := slices.IndexFunc(v.Findings, func(f finding.Finding) bool { return f.Host == worker && f.Check == "architecture" }); i < 0 || !strings.Contains(string(v.Findings[i].Remedy), "--arch arm64") {
 		t.Errorf("findings without a bundle for it: %v", v.Findings)
 	}
 	built, err := sim.WriteBundle(bundles(o.Spec.Path), o.Spec.Spec.Kubernetes.Version, "arm64")
@@ -88,7 +89,7 @@ func TestHostsGetProgramsForTheirProcessor(t *testing.T) {
 			}
 		}
 	}
-	if sent == 0 || slices.ContainsFunc(v.Findings, func(f preflight.Finding) bool { return f.Check == "architecture" }) {
+	if sent == 0 || slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "architecture" }) {
 		t.Errorf("%d programs are sent, findings %v", sent, v.Findings)
 	}
 }
@@ -101,8 +102,7 @@ func TestAnOlderStateDoesNotOverruleNewerKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	elsewhere, _ := open(t, o.Spec.Path)
-	elsewhere.turn = turns(pki.EncryptionKeys)[pki.Idle]
-	p, err := elsewhere.Prepare(t.Context(), inv)
+	p, err := elsewhere.Prepare(t.Context(), o.rotationRun(rotation.Changes(pki.EncryptionKeys)[pki.Idle], true), inv)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestALoginProviderThatDoesNotAnswerIsNamedByThePlan(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if named := slices.ContainsFunc(v.Findings, func(f preflight.Finding) bool { return f.Check == "logins" && strings.Contains(f.Message, issuer) }); named != want {
+		if named := slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "logins" && strings.Contains(f.Message, issuer) }); named != want {
 			t.Errorf("issuer %q: findings %v", issuer, v.Findings)
 		}
 	}
@@ -148,8 +148,8 @@ func TestAQuotaThatEtcdHasReachedIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		found := slices.DeleteFunc(v.Findings, func(f preflight.Finding) bool {
-			return f.Check != "etcd-space" || f.Severity != preflight.SeverityError ||
+		found := slices.DeleteFunc(v.Findings, func(f finding.Finding) bool {
+			return f.Check != "etcd-space" || f.Severity != finding.SeverityError ||
 				!strings.Contains(string(f.Remedy), "set a quota above that, or free unused space first: clusterctl etcd defrag ")
 		})
 		if len(found) != want || !v.Changes() {

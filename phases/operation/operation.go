@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"reflect"
 	"runtime"
-	"slices"
 	"time"
 
 	"clusterctl/components"
@@ -19,9 +18,10 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
 	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
@@ -38,7 +38,7 @@ type Person interface {
 	// ShowPlan shows what is about to be done.
 	ShowPlan(Plan) error
 	// ShowFindings shows what checks found; there may be none.
-	ShowFindings([]preflight.Finding) error
+	ShowFindings([]finding.Finding) error
 	// Confirm returns nil when the answer to question is yes.
 	Confirm(ctx context.Context, question string) error
 	// ConfirmName is Confirm for what cannot be undone: the answer is the cluster's name.
@@ -60,7 +60,7 @@ type Operation struct {
 	Bundle    func(kubernetes, arch string) (*bundle.Bundle, error) // opens the bundle of a version and architecture
 	Preload   func([]provision.Program) provision.Provider          // nil: new hosts hold no programs from the start
 	Endpoint  func() string                                         // of the load balancer that the provider made; nil: it makes none
-	Copies    phases.Copies                                         // where backups go beside this machine; nil: nowhere
+	Copies    backup.Copies                                         // where backups go beside this machine; nil: nowhere
 	Getenv    func(string) string                                   // environment variables, for passwords that the spec names
 	OwnAddons OwnAddons                                             // nil: the spec brings no add-ons
 	Person    Person
@@ -72,10 +72,7 @@ type Operation struct {
 
 	Request
 
-	turn    turn             // of a rotation
-	backup  *cluster.Backup  // takes the place of etcd's data; nil: none
 	bundles []*bundle.Bundle // that were opened
-	looks   bool             // hosts are looked at, and not changed
 	looked  *openHosts       // from a look on, until they are used again or the operation is over
 }
 
@@ -87,7 +84,6 @@ type Request struct {
 	Untouched  func(inventory.Host) bool // workers that stay as they are; nil: none
 	Instead    string                    // version in the spec file, where another one was asked for
 	Policy     upgrade.Request           // what is allowed beside the version
-	Unbuilt    bool                      // nothing is installed, so the bundle may be missing or incomplete
 	Replace    Replacement
 	Remove     Removal
 }
@@ -104,28 +100,6 @@ func (o *Operation) Close() {
 		_ = o.looked.pool.Close() // nothing more is asked of them
 		o.looked = nil
 	}
-}
-
-// runbook is what is planned and done: all phases, or the one that was asked for.
-func (o *Operation) runbook() []engine.Phase {
-	all := o.whole()
-	if o.Only == "" {
-		return all
-	}
-	for _, p := range all {
-		if p.Name == o.Only {
-			return []engine.Phase{p}
-		}
-	}
-	return nil
-}
-
-// whole is all phases of what is done.
-func (o *Operation) whole() []engine.Phase {
-	if o.backup != nil {
-		return phases.Restore()
-	}
-	return phases.Up()
 }
 
 // OpenBundle returns a bundle of the spec's version: which architecture the hosts have is seen later, but for local ones.
@@ -169,20 +143,20 @@ func (o *Operation) binaries(kubernetes, arch string) (map[string]components.Bin
 }
 
 // Prepare makes the cluster value for an inventory, in memory.
-func (o *Operation) Prepare(ctx context.Context, inv inventory.Inventory) (cluster.Prepared, error) {
+func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventory) (cluster.Prepared, error) {
 	var b *bundle.Bundle
-	if !o.Unbuilt { // else it may lack what the release has by now
+	if run.Bundle { // else it may lack what the release has by now
 		var err error
 		if b, err = o.OpenBundle(); err != nil {
 			return cluster.Prepared{}, err
 		}
 	}
 	o.balance()
-	src := cluster.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: o.turn.change, Backup: o.backup, Getenv: o.Getenv,
-		Keep: o.looks || o.turn.change != nil || !slices.Contains([]string{"", "runtime", "nodes"}, o.Only)}
-	if o.OwnAddons != nil && !o.Unbuilt && o.backup == nil && slices.Contains([]string{"", "addons", "obsolete"}, o.Only) {
+	src := cluster.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: run.KeyChange.Apply, Backup: run.Backup, Getenv: o.Getenv,
+		Keep: run.KeepPasswords, StoredKeys: !run.Bundle}
+	if o.OwnAddons != nil && run.Addons {
 		src.OwnAddons = func(ctx context.Context, c *spec.Cluster, before []addon.Addon) ([]addon.Addon, error) {
-			return o.OwnAddons(ctx, c, before, o.looks) // charts may need passwords and a registry, which nothing else should
+			return o.OwnAddons(ctx, c, before, run.KeepChartSecrets) // charts may need passwords and a registry, which nothing else should
 		}
 	}
 	p, err := cluster.Prepare(ctx, src)
@@ -214,27 +188,17 @@ func (o *Operation) preload(c *cluster.Cluster) error {
 
 // Env returns the hands for a prepared cluster, with the connections of a look where there was one at the same hosts.
 // The pool must be closed.
-func (o *Operation) Env(c *cluster.Cluster) (*engine.Env, *host.Pool, error) {
+func (o *Operation) Env(run Run, c *cluster.Cluster) (*engine.Env, *host.Pool, error) {
 	pool := host.NewPool(c.Known(), o.Login)
 	if o.looked != nil && reflect.DeepEqual(o.looked.inv, c.Known()) {
 		pool, o.looked = o.looked.pool, nil
 	}
-	e, err := engine.NewEnv(c, pool, o.whole())
+	e, err := engine.NewEnv(c, pool, run.Runbook)
 	if err == nil {
 		e.Bundle = o.binaries
 	}
 	return e, pool, err
 }
-
-// RefusedError says that something is not done as it was asked for, and what to say instead.
-type RefusedError struct{ Text string }
-
-func (e *RefusedError) Error() string { return e.Text }
-
-// ExitCode is the contract's code for a wrong command line or spec.
-func (e *RefusedError) ExitCode() int { return 3 }
-
-func refuse(format string, args ...any) error { return &RefusedError{fmt.Sprintf(format, args...)} }
 
 // NoStateError says that there is no cluster of the spec to work on.
 type NoStateError struct{ Cluster, State, Spec string }
@@ -256,4 +220,30 @@ func (o *Operation) keys() (*pki.Secrets, error) {
 // NoState says that the spec's cluster has no state.
 func (o *Operation) NoState() error {
 	return &NoStateError{o.Spec.Metadata.Name, o.State.String(), o.Spec.Path}
+}
+
+// warn prints a warning outside of a run.
+func (o *Operation) warn(format string, args ...any) {
+	to, stop := o.Person.Progress()
+	defer stop()
+	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "certificates", Text: fmt.Sprintf(format, args...)})
+}
+
+// withCluster does something with the cluster as the provider knows it. Without keys it does nothing: they are stored
+// before the first host sees a part of them, so nothing of ours is anywhere.
+func (o *Operation) withCluster(ctx context.Context, do func(*engine.Env) error) error {
+	inv, err := o.Provider.Inventory(ctx, o.Spec)
+	if err != nil {
+		return err
+	}
+	p, err := o.Prepare(ctx, Inspection(), inv)
+	if err != nil || p.Fresh {
+		return err
+	}
+	e, pool, err := o.Env(Inspection(), p.Cluster)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	return do(e)
 }

@@ -10,9 +10,10 @@ import (
 
 	"clusterctl/components/bundle"
 	"clusterctl/e2e/sim"
+	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/lock"
-	"clusterctl/phases/preflight"
 	"clusterctl/phases/state"
 	"clusterctl/phases/upgrade"
 	"clusterctl/provision/host"
@@ -186,7 +187,7 @@ func TestARunThatMadeItsHostsEndsWithItsError(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cause := errors.New("disk full")
-	err = o.exclusively(ctx, inventory.Inventory{}, func(ctx context.Context, r *run) error {
+	err = o.exclusively(ctx, inventory.Inventory{}, func(ctx context.Context, r *lockedRun) error {
 		return r.hold(ctx, inv, lock.Options{}, func(context.Context) error { return cause })
 	})
 	if !errors.Is(err, cause) || ctx.Err() != nil {
@@ -233,7 +234,7 @@ func TestUnreachableControlPlaneStopsTheRunAndAWorkerDoesNot(t *testing.T) {
 		if (r != nil) != (name == worker) || r != nil && (r.Hosts != 2 || r.Skipped != 1) {
 			t.Errorf("%s is away: result %+v", name, r)
 		}
-		if !slices.ContainsFunc(p.found, func(f preflight.Finding) bool { return f.Host == name && f.Check == "reachable" }) {
+		if !slices.ContainsFunc(p.found, func(f finding.Finding) bool { return f.Host == name && f.Check == "reachable" }) {
 			t.Errorf("%s is away: findings %v", name, p.found)
 		}
 	}
@@ -294,7 +295,7 @@ func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 		t.Errorf("up: %v", err)
 	}
 	found, err := o.Doctor(t.Context())
-	if err != nil || !slices.ContainsFunc(found.Findings, func(f preflight.Finding) bool {
+	if err != nil || !slices.ContainsFunc(found.Findings, func(f finding.Finding) bool {
 		return f.Host == cp && strings.Contains(f.Message, "alarm:NOSPACE") && string(f.Remedy) == free
 	}) {
 		t.Errorf("doctor: %v, %v", found.Findings, err)
@@ -308,7 +309,7 @@ func TestDoctorNamesWhatIsNotAsTheSpecSays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	i := slices.IndexFunc(found.Findings, func(f preflight.Finding) bool { return f.Check == "drift" })
+	i := slices.IndexFunc(found.Findings, func(f finding.Finding) bool { return f.Check == "drift" })
 	if i < 0 || found.Findings[i].Host != worker || !strings.Contains(found.Findings[i].Message, forwarding) || found.Verdict() == nil ||
 		!strings.HasSuffix(string(found.Findings[i].Remedy), "; do it: clusterctl up "+o.Spec.Path) {
 		t.Errorf("findings %v, verdict %v", found.Findings, found.Verdict())
@@ -325,19 +326,20 @@ func TestASlowDiskOfEtcdIsNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := View{Path: upgrade.Path{Stops: []string{"v1.37.3"}}}
-	o.Unbuilt, o.bundles = true, nil
+	v := seen.View
+	v.Path, o.bundles = upgrade.Path{Stops: []string{"v1.37.3"}}, nil
 	o.Bundle = func(string, string) (*bundle.Bundle, error) { return nil, &bundle.NotBuiltError{} } // so no program is asked
 	err = o.withCluster(t.Context(), func(e *engine.Env) error {
-		v.Prepared.Cluster = e.Cluster
-		return o.judgeUpgrade(t.Context(), &v, e)
+		e.Cluster = v.Prepared.Cluster
+		v.Findings, err = check.Plan(t.Context(), check.Up, o.checkInput(&v, e))
+		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for command, found := range map[string][]preflight.Finding{"doctor": seen.Findings, "upgrade": v.Findings} {
-		slow := slices.DeleteFunc(slices.Clone(found), func(f preflight.Finding) bool { return f.Remedy != "give etcd a faster disk, or one of its own" })
-		if len(slow) != 1 || slow[0].Host != cp || slow[0].Severity != preflight.SeverityWarning {
+	for command, found := range map[string][]finding.Finding{"doctor": seen.Findings, "upgrade": v.Findings} {
+		slow := slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return f.Remedy != "give etcd a faster disk, or one of its own" })
+		if len(slow) != 1 || slow[0].Host != cp || slow[0].Severity != finding.SeverityWarning {
 			t.Errorf("%s: findings %v", command, found)
 		}
 	}

@@ -3,14 +3,15 @@ package operation
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/plan"
-	"clusterctl/phases/preflight"
 	"clusterctl/provision"
+	"clusterctl/provision/remedy"
 )
 
 // Plan is what a person is shown: what the provider changes, and the steps of each phase on each host.
@@ -109,7 +110,7 @@ func (v View) Unsure() error {
 
 // Verdict is nil when nothing that was found stands in the way.
 func (v View) Verdict() error {
-	return errors.Join(cluster.Refused(v.Refusals), preflight.Verdict(v.Findings))
+	return finding.Verdict(slices.Concat(v.Refusals, v.Findings))
 }
 
 // paused cuts the plan where the run shall end.
@@ -120,7 +121,7 @@ func (o *Operation) paused(v View) ([]engine.Planned, error) {
 		for _, p := range v.Planned {
 			names = append(names, p.Phase.Name)
 		}
-		return nil, refuse("--pause-after %s: neither a host nor a phase; the phases are %s", o.PauseAfter, strings.Join(names, ", "))
+		return nil, remedy.Refuse("--pause-after %s: neither a host nor a phase; the phases are %s", o.PauseAfter, strings.Join(names, ", "))
 	}
 	return cut, nil
 }

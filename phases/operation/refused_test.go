@@ -10,12 +10,11 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
-	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
@@ -82,8 +81,8 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err := (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err != nil {
 		t.Error(err)
 	}
-	v := View{Prepared: cluster.Prepared{Cluster: c}, Refusals: []cluster.Refusal{{Host: "dev-cp-1", Message: "etcd's data is gone"}}}
-	if err := (Removal{}).verdict(v); err == nil || strings.Contains(err.Error(), "--allow-remove") {
+	v := View{Prepared: cluster.Prepared{Cluster: c}, Refusals: []finding.Finding{finding.Refusal("dev-cp-1", "etcd's data is gone", "")}}
+	if err := v.permitted(); err == nil || strings.Contains(err.Error(), "--allow-remove") {
 		t.Errorf("it may leave by name, though that is refused: %v", err)
 	}
 	c.Inventory.Hosts = []inventory.Host{{Name: "dev-new-1"}} // at the same address
@@ -101,16 +100,6 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 		t.Fatalf("notes %q", v.Notes)
 	}
 	saysAt(t, o, v.Notes[0], "; to delete it: clusterctl up SPEC --purge")
-}
-
-func TestMachinesThatTheSpecWantsOtherwiseAreReplacedOneByOne(t *testing.T) {
-	o := about(t, "aws")
-	v := View{Provider: []provision.Change{{Verb: provision.Replace, Kind: "host", Name: "dev-cp-1", Detail: "instance type"}}}
-	refused := o.outdated(&v)
-	if len(refused) != 1 {
-		t.Fatalf("refused %+v", refused)
-	}
-	saysAt(t, o, string(refused[0].Remedy), "put it back, or replace the hosts, one after the other: clusterctl replace SPEC dev-cp-1 --force")
 }
 
 func TestAHostWithTwoEntriesInEtcdsListIsNotReplaced(t *testing.T) {
@@ -150,32 +139,13 @@ func TestDoctorSaysWhatHelpsWhereAProgramDoesNotRun(t *testing.T) {
 	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Inventory: inventory.Inventory{Hosts: hosts}}}}}
 	var seen status.Status
 	for _, h := range hosts {
-		seen.Problems = append(seen.Problems, status.Fault{Host: h.Name, Text: h.Name + ": kubelet does not run"})
+		seen.Problems = append(seen.Problems, finding.Finding{Host: h.Name, Message: h.Name + ": kubelet does not run"})
 	}
-	found := o.problems(v, seen, []preflight.Finding{{Host: "b"}})
+	found := o.problems(v, seen, []finding.Finding{{Host: "b"}})
 	for i, want := range []string{
 		"see the last lines there: clusterctl ssh SPEC a --root -- journalctl -n 50",
 		"bring back what does not run: clusterctl up SPEC",
 	} {
 		saysAt(t, o, string(found[i].Remedy), want)
-	}
-}
-
-func TestKeysOfANewClusterGoToABucketEncrypted(t *testing.T) {
-	o := about(t, "local")
-	o.Spec.Spec.State.S3 = &spec.Bucket{Bucket: "states"}
-	v := View{Prepared: cluster.Prepared{Fresh: true}}
-	refused, err := o.exposed(&v)
-	if len(refused) != 1 {
-		t.Fatalf("refused %+v, error %v", refused, err)
-	}
-	saysAt(t, o, string(refused[0].Remedy), "name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true")
-	v.Prepared.Fresh = false
-	if refused, err := o.exposed(&v); len(refused) > 0 || err != nil {
-		t.Errorf("a cluster whose keys are there already cannot be changed any more: %+v, error %v", refused, err)
-	}
-	v.Prepared.Fresh, o.Spec.Spec.State.Unencrypted = true, true
-	if refused, err := o.exposed(&v); len(refused) > 0 || err != nil {
-		t.Errorf("it was allowed: %+v, error %v", refused, err)
 	}
 }

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"clusterctl/components"
-	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
@@ -36,14 +36,16 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
-	v, err := o.Look(ctx)
+	run := o.upRun()
+	run.Question = fmt.Sprintf("Replace %s in cluster %q?", o.Replace.Host, o.Spec.Metadata.Name)
+	v, err := o.look(ctx, run, check.Plan)
 	if err != nil {
 		return nil, err
 	}
 	name := o.Replace.Host
 	h, ok := v.Prepared.Cluster.Inventory.Get(name)
 	if !ok {
-		return nil, refuse("%s names no host %q; it has %s", o.Spec.Path, name, strings.Join(v.Prepared.Cluster.Inventory.Names(), ", "))
+		return nil, remedy.Refuse("%s names no host %q; it has %s", o.Spec.Path, name, strings.Join(v.Prepared.Cluster.Inventory.Names(), ", "))
 	}
 	if err := o.giveUp(ctx, &v, name); err != nil {
 		return nil, err
@@ -55,7 +57,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		v.Notes = append(v.Notes, cluster.ReplaceArithmetic(c, name))
 	}
 	if o.alive(v, name) {
-		return nil, refuse("%s is alive and as it should be: nothing is replaced", name)
+		return nil, remedy.Refuse("%s is alive and as it should be: nothing is replaced", name)
 	}
 	return o.CarryOut(ctx, v)
 }
@@ -84,7 +86,7 @@ func (o *Operation) alive(v View, name string) bool {
 // giveUp takes an unreachable host for one that is to be made: its provider can make another.
 func (o *Operation) giveUp(ctx context.Context, v *View, name string) error {
 	_, can := o.Provider.(provision.Discarder)
-	dead := slices.ContainsFunc(v.Findings, func(f preflight.Finding) bool { return f.Check == "reachable" && f.Host == name })
+	dead := slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name })
 	if !can || v.absent[name] || !dead && !o.Replace.Force {
 		return nil
 	}
@@ -98,25 +100,17 @@ func (o *Operation) giveUp(ctx context.Context, v *View, name string) error {
 	}
 	v.absent[name], v.exists = true, false
 	o.Close() // it was opened for a host that is gone
-	return o.ask(ctx, v)
+	return o.ask(ctx, v, check.Plan)
 }
 
-// outdated refuses hosts whose machine is not the one that the spec asks for now: each has to be
-// replaced, one after the other. While one is, the others stay as they are, and the plan says so.
-func (o *Operation) outdated(v *View) []cluster.Refusal {
-	var out []cluster.Refusal
+// keepOthers leaves other outdated machines as they are while one host is replaced, and says so in the plan.
+func (r Replacement) keepOthers(v *View) {
 	for i, c := range v.Provider {
-		switch {
-		case c.Kind != "host" || c.Verb != provision.Replace || c.Name == o.Replace.Host:
-		case o.Replace.Host != "":
+		if r.Host != "" && c.Kind == "host" && c.Verb == provision.Replace && c.Name != r.Host {
 			v.Provider[i].Verb = provision.Keep
 			v.Notes = append(v.Notes, fmt.Sprintf("%s stays as it is until it is replaced too: the spec changes its %s", c.Name, c.Detail))
-		default:
-			out = append(out, cluster.Refusal{Host: c.Name, Message: "the spec changes what its machine was made with: " + c.Detail,
-				Remedy: remedy.Textf("put it back, or replace the hosts, one after the other: clusterctl replace %s %s --force", o.Spec.Path, c.Name)})
 		}
 	}
-	return out
 }
 
 // lookUp returns the addresses of a name; none where it is not known.
@@ -143,10 +137,10 @@ func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
 	name := o.Replace.Host
 	if !v.absent[name] {
 		// The host is deleted before the regular re-check, and the prompt may have waited for a long time.
-		if err := o.ask(ctx, v); err != nil {
+		if err := o.ask(ctx, v, check.Blocking); err != nil {
 			return err
 		}
-		if err := o.Remove.verdict(*v); err != nil {
+		if err := v.permitted(); err != nil {
 			return err
 		}
 		if err := o.evacuate(ctx, v, name, to); err != nil {
@@ -159,13 +153,13 @@ func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
 
 // evacuate drains a node whose host is deleted in this run.
 func (o *Operation) evacuate(ctx context.Context, v *View, name string, to event.Sink) error {
-	e, pool, err := o.Env(v.Prepared.Cluster)
+	e, pool, err := o.Env(v.run, v.Prepared.Cluster)
 	if err != nil {
 		return err
 	}
 	defer pool.Close()
 	e.Skip = v.skip
-	drained, err := phases.RunsPods(ctx, e, name)
+	drained, err := check.RunsPods(ctx, e, name)
 	if err != nil || !drained {
 		return err
 	}

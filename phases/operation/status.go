@@ -26,12 +26,11 @@ func (o *Operation) Status(ctx context.Context) (status.Status, error) {
 			return status.Status{}, err
 		}
 	}
-	o.Unbuilt = true
-	p, err := o.Prepare(ctx, inv)
+	p, err := o.Prepare(ctx, Inspection(), inv)
 	if err != nil {
 		return status.Status{}, err
 	}
-	e, pool, err := o.Env(p.Cluster)
+	e, pool, err := o.Env(Inspection(), p.Cluster)
 	if err != nil {
 		return status.Status{}, err
 	}

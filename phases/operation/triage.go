@@ -17,7 +17,6 @@ func (o *Operation) Triage(ctx context.Context, t triage.Target) (out triage.Rep
 	if _, err := o.keys(); err != nil {
 		return out, err
 	}
-	o.Unbuilt = true
 	err = o.withCluster(ctx, func(e *engine.Env) error {
 		pods := e.Cluster.Network()
 		out, err = triage.Walk{

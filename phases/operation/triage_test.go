@@ -7,7 +7,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/status"
 	"clusterctl/phases/triage"
 	"clusterctl/provision/spec"
 )
@@ -43,16 +42,6 @@ func TestAWorkloadsAddressesAreAskedFromHosts(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
-	}
-}
-
-func TestAnEtcdOfOneMemberIsNamed(t *testing.T) {
-	found := lone(status.Status{Etcd: []status.Member{{Name: cp, Quota: 1}}})
-	if len(found) != 1 || found[0].Message != "etcd has 1 member: none may fail" || found[0].Remedy != "have etcd run on three hosts, and one may (docs/guides/scaling.md)" {
-		t.Errorf("found %+v", found)
-	}
-	if found := lone(status.Status{Etcd: make([]status.Member, 3)}); len(found) > 0 {
-		t.Errorf("found %+v", found)
 	}
 }
 

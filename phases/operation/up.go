@@ -8,10 +8,13 @@ import (
 	"time"
 
 	"clusterctl/components"
-	"clusterctl/phases"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/lock"
+	"clusterctl/phases/teardown"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
@@ -31,8 +34,11 @@ type Result struct {
 
 // Up makes the cluster what the spec says: look, ask, lock, hosts, look again, apply. There is a result also where
 // the run continued without some hosts, which is the error then.
-func (o *Operation) Up(ctx context.Context) (*Result, error) {
-	v, err := o.Look(ctx)
+func (o *Operation) Up(ctx context.Context) (*Result, error) { return o.Reconcile(ctx, o.upRun()) }
+
+// Reconcile plans a run, asks for confirmation and applies it.
+func (o *Operation) Reconcile(ctx context.Context, run Run) (*Result, error) {
+	v, err := o.look(ctx, run, check.Plan)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +48,7 @@ func (o *Operation) Up(ctx context.Context) (*Result, error) {
 // CarryOut shows what was planned, asks, and does it.
 func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err error) {
 	if o.Only != "" && len(v.Path.Stops) > 0 {
-		return nil, refuse("--phase %s: the cluster moves to another version, and its order keeps it safe; %s", o.Only,
+		return nil, remedy.Refuse("--phase %s: the cluster moves to another version, and its order keeps it safe; %s", o.Only,
 			remedy.Textf("do all phases, or those up to this one: clusterctl upgrade %s --pause-after %s", o.Spec.Path, o.Only))
 	}
 	if o.PauseAfter != "" {
@@ -58,11 +64,11 @@ func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err e
 			return nil, err
 		}
 	}
-	if err := errors.Join(o.Person.ShowFindings(v.Findings), o.Remove.verdict(v)); err != nil {
+	if err := errors.Join(o.Person.ShowFindings(v.Findings), v.permitted()); err != nil {
 		return nil, err
 	}
 	if v.Changes() {
-		if err := o.Person.Confirm(ctx, o.question()); err != nil {
+		if err := o.confirm(ctx, v.run, v.run.Question); err != nil {
 			return nil, err
 		}
 	}
@@ -70,27 +76,16 @@ func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err e
 	if v.exists && v.Changes() && o.Replace.Host == "" {
 		there = v.Prepared.Cluster.Inventory // locked before anything is made or stored
 	}
-	err = o.exclusively(ctx, there, func(ctx context.Context, r *run) (err error) {
+	err = o.exclusively(ctx, there, func(ctx context.Context, r *lockedRun) (err error) {
 		result, err = r.up(ctx, v)
 		return err
 	})
 	return result, err
 }
 
-// question asks whether to continue.
-func (o *Operation) question() string {
-	if o.backup != nil {
-		return fmt.Sprintf("Replace the data of cluster %q by that of the backup?", o.Spec.Metadata.Name)
-	}
-	if o.Replace.Host != "" {
-		return fmt.Sprintf("Replace %s in cluster %q?", o.Replace.Host, o.Spec.Metadata.Name)
-	}
-	return fmt.Sprintf("Make these changes to cluster %q?", o.Spec.Metadata.Name)
-}
-
 // up is the part of the command that changes things. What was looked at before the lock was taken
 // may be old: only when there is nothing to change are the hosts not asked a second time.
-func (r *run) up(ctx context.Context, v View) (result *Result, err error) {
+func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) {
 	to := r.screen()
 	defer to.close()
 	if err := errors.Join(r.State.Accept(), v.Prepared.Found(r.State)); err != nil {
@@ -108,10 +103,15 @@ func (r *run) up(ctx context.Context, v View) (result *Result, err error) {
 		if err := v.Prepared.Save(r.State); err != nil {
 			return err
 		}
-		if err := r.apply(ctx, &v, to); err != nil {
+		e, pool, err := r.Env(v.run, v.Prepared.Cluster)
+		if err != nil {
 			return err
 		}
-		if result, err = r.finish(v); err != nil {
+		defer pool.Close()
+		if err := r.apply(ctx, &v, e, to); err != nil {
+			return err
+		}
+		if result, err = v.run.complete(r, ctx, &v, e, to); err != nil {
 			return err
 		}
 		return errors.Join(append(v.left, v.ailing)...)
@@ -137,7 +137,7 @@ func (o *Operation) ensureHosts(ctx context.Context, v *View, to event.Sink) err
 		return fmt.Errorf("phase hosts: %w", err)
 	}
 	before := v.Prepared
-	if v.Prepared, err = o.Prepare(ctx, inv); err != nil {
+	if v.Prepared, err = o.Prepare(ctx, v.run, inv); err != nil {
 		return err
 	}
 	v.Prepared.Fresh = before.Fresh // it still is, though the keys are stored
@@ -146,17 +146,12 @@ func (o *Operation) ensureHosts(ctx context.Context, v *View, to event.Sink) err
 }
 
 // apply observes under the lock and carries the plan out.
-func (r *run) apply(ctx context.Context, v *View, to *screen) error {
-	e, pool, err := r.Env(v.Prepared.Cluster)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
+func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	if v.Changes() || !v.exists {
 		if err := r.check(ctx, v, e, to); err != nil {
 			return err
 		}
-		if err := phases.ClaimExternalEtcd(ctx, e); err != nil {
+		if err := claimExternalEtcd(ctx, e); err != nil {
 			return err
 		}
 		if err := v.Prepared.Save(r.State); err != nil { // who founds the cluster is known now, or where its data is
@@ -164,10 +159,10 @@ func (r *run) apply(ctx context.Context, v *View, to *screen) error {
 		}
 	}
 	e.Skip = v.skip
-	if err := engine.Remember(ctx, e, v.facts, r.Parallel); err != nil {
+	if err := engine.Remember(ctx, e, v.observed.Facts, r.Parallel); err != nil {
 		return err
 	}
-	if len(v.Path.Stops) > 0 && engine.Steps(v.Planned) > 0 && r.backup == nil {
+	if len(v.Path.Stops) > 0 && engine.Steps(v.Planned) > 0 {
 		err := r.saveEtcd(ctx, e, to)
 		if err != nil && !e.Cluster.Inventory.ExternalEtcd {
 			return err
@@ -176,19 +171,28 @@ func (r *run) apply(ctx context.Context, v *View, to *screen) error {
 			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: fmt.Sprintf("the external etcd was not saved: %v", err)})
 		}
 	}
-	err = engine.Apply(ctx, e, v.Planned, r.Parallel, to, r.record)
+	err := engine.Apply(ctx, e, v.Planned, r.Parallel, to, r.record)
 	if left, ok := err.(*engine.LeftError); ok { // the others have all that they need
 		v.left, err = append(v.left, left), nil
 	}
-	if err == nil && r.backup != nil {
-		return v.Prepared.Restored(r.State)
+	return err
+}
+
+// completeUp ends a run that applied the spec.
+func (r *lockedRun) completeUp(ctx context.Context, v *View, e *engine.Env, to event.Sink) (*Result, error) {
+	if r.Only == "" {
+		if err := r.settle(ctx, v, e, to); err != nil {
+			return nil, err
+		}
 	}
-	if err != nil || r.Only != "" {
+	return r.finish(*v)
+}
+
+// settle prints the final warnings, deletes the machines of removed hosts, and waits for changed add-ons.
+func (r *lockedRun) settle(ctx context.Context, v *View, e *engine.Env, to event.Sink) error {
+	found, err := check.AfterRun(ctx, r.checkInput(v, e))
+	if err != nil {
 		return err
-	}
-	found := append(phases.JudgeAddons(ctx, e), phases.JudgeRoles(ctx, e)...)
-	if v.Changes() { // an up that changes nothing is over in a second, and doctor asks, too
-		found = slices.Concat(found, phases.JudgeNames(ctx, e, time.Second), phases.JudgeLogins(ctx, e, v.Reports))
 	}
 	for _, f := range found {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "verify", Text: fmt.Sprintf("%s; %s", f.Message, f.Remedy)})
@@ -199,8 +203,8 @@ func (r *run) apply(ctx context.Context, v *View, to *screen) error {
 	if err := errors.Join(r.prune(ctx, v, to), r.noteMade(ctx, e)); err != nil {
 		return err
 	}
-	if r.turn.change == nil {
-		v.ailing = phases.Settle(ctx, e, to)
+	if v.run.KeyChange.Apply == nil {
+		v.ailing = gate.Settle(ctx, e, to)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -208,7 +212,7 @@ func (r *run) apply(ctx context.Context, v *View, to *screen) error {
 	if len(v.left) > 0 || len(v.skip) > 0 {
 		return nil
 	}
-	if err := extensionsTrust(ctx, e, to); err != nil {
+	if err := gate.ExtensionsTrust(ctx, e, to); err != nil {
 		return err
 	}
 	return v.Prepared.FinishRotations(r.State)
@@ -219,7 +223,7 @@ func (o *Operation) noteMade(ctx context.Context, e *engine.Env) error {
 	if o.Spec.Spec.Provider.Cloud() == nil {
 		return nil
 	}
-	made, err := phases.Outliving(ctx, e.Kube)
+	made, err := teardown.Outliving(ctx, e.Kube)
 	if err != nil {
 		return err
 	}
@@ -228,19 +232,19 @@ func (o *Operation) noteMade(ctx context.Context, e *engine.Env) error {
 
 // check asks all hosts under the lock, judges them and plans again. A plan that goes beyond the one that was
 // confirmed is shown, and asked for again.
-func (r *run) check(ctx context.Context, v *View, e *engine.Env, to *screen) error {
+func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	began, confirmed := time.Now(), *v
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "preflight", Text: "every check on every host"})
 	seen, err := engine.Observe(ctx, e, nil, r.Parallel)
 	if err == nil {
 		v.absent = nil
-		err = r.evaluate(ctx, v, e, seen)
+		err = r.evaluate(ctx, v, e, seen, check.Blocking)
 	}
 	if err == nil && r.PauseAfter != "" {
 		v.Planned, err = r.paused(*v)
 	}
 	if err == nil {
-		err = r.Remove.verdict(*v)
+		err = v.permitted()
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "preflight", Took: time.Since(began), Err: err})
 	if err != nil {
@@ -260,18 +264,18 @@ func (r *run) check(ctx context.Context, v *View, e *engine.Env, to *screen) err
 		if err := r.Person.ShowPlan(v.Plan()); err != nil {
 			return err
 		}
-		return r.Person.Confirm(ctx, fmt.Sprintf("Continue with this plan for cluster %q?", r.Spec.Metadata.Name))
+		return r.confirm(ctx, v.run, fmt.Sprintf("Continue with this plan for cluster %q?", r.Spec.Metadata.Name))
 	})
 }
 
 // saveEtcd keeps a snapshot of etcd, here and where the spec says: the disk of a pipeline's machine may go with the job.
 // A place that takes no copy keeps nobody from an upgrade.
 func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) error {
-	path, err := phases.BackUp(ctx, e, o.State, to)
+	path, err := backup.Take(ctx, e, o.State, to)
 	if err != nil {
 		return err
 	}
-	if _, err := o.kept(path, nil); err != nil {
+	if _, err := o.backups().Keep(path, nil); err != nil {
 		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot is on this machine alone, in " + path, Err: err})
 	}
 	return nil
@@ -281,7 +285,7 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 func (o *Operation) finish(v View) (*Result, error) {
 	c := v.Prepared.Cluster
 	out := &Result{Hosts: len(c.Inventory.Hosts), Skipped: v.skipped(), Former: c.Release.FormerVersion(), LoadBalancer: o.loadBalancer(), Inside: inside(c)}
-	if o.Only != "" || o.PauseAfter != "" || o.backup != nil {
+	if o.Only != "" || o.PauseAfter != "" {
 		return out, nil
 	}
 	leaf, ok := c.Secrets.Leaf("", pki.Admin)

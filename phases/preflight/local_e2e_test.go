@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshhost"
@@ -57,7 +58,7 @@ func TestLocalHostsAreFit(t *testing.T) {
 	for _, f := range findings {
 		t.Log(f)
 	}
-	if err := Verdict(findings); err != nil {
+	if err := finding.Verdict(findings); err != nil {
 		t.Error(err)
 	}
 }

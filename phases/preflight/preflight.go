@@ -8,33 +8,27 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
+// Finding is a result of a host check.
+type Finding = finding.Finding
+
 // Severity says whether a finding stops the run.
-type Severity string
+type Severity = finding.Severity
 
 // An error stops the run before anything is changed; a warning is shown.
 const (
-	SeverityError   Severity = "error"
-	SeverityWarning Severity = "warning"
+	SeverityError   = finding.SeverityError
+	SeverityWarning = finding.SeverityWarning
 )
-
-// Finding is one thing that a check found.
-type Finding struct {
-	Host     string // empty: the cluster as a whole
-	Check    string // the check's name
-	Severity Severity
-	Message  string      // what is wrong, one line, without the host's name
-	Remedy   remedy.Text // what to do next
-}
 
 // Input is all that checks may look at.
 type Input struct {
@@ -73,7 +67,7 @@ func Run(in Input) []Finding {
 			out = append(out, f)
 		}
 	}
-	out = Ignore(withoutConsequences(out), in.Spec.Spec.Host.IgnorePreflight)
+	out = finding.Ignore(withoutConsequences(out), in.Spec.Spec.Host.IgnorePreflight)
 	place := map[string]int{}
 	for i, h := range in.Inventory.Hosts {
 		place[h.Name] = i + 1
@@ -153,71 +147,6 @@ func Checks() []Check {
 		{"resolver", perNode(resolver)},
 		{"inotify", inotify},
 	}
-}
-
-// Ignore turns the findings of checks that spec.host.ignorePreflight names into warnings.
-func Ignore(findings []Finding, names []string) []Finding {
-	for i, f := range findings {
-		if slices.Contains(names, f.Check) {
-			findings[i].Severity = SeverityWarning
-		}
-	}
-	return findings
-}
-
-// Exit codes of the command contract.
-const (
-	exitFailed      = 1
-	exitUnreachable = 4
-)
-
-// Error says that hosts are not fit. Nothing was changed.
-type Error struct{ Findings []Finding }
-
-// Error has one line for each finding that stops the run.
-func (e *Error) Error() string {
-	var lines []string
-	for _, f := range e.Findings {
-		if f.Severity == SeverityError {
-			lines = append(lines, f.String())
-		}
-	}
-	return strings.Join(lines, "\n")
-}
-
-// ExitCode is the process's exit code: 4 when hosts could not be reached or refused, and nothing
-// else is wrong.
-func (e *Error) ExitCode() int {
-	if slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Check == "stale-state" }) {
-		return 5
-	}
-	access := []string{nameReachable, namePrivilege}
-	for _, f := range e.Findings {
-		if f.Severity == SeverityError && !slices.Contains(access, f.Check) {
-			return exitFailed
-		}
-	}
-	return exitUnreachable
-}
-
-// String is the finding as one line.
-func (f Finding) String() string {
-	line := f.Check + ": " + f.Message
-	if f.Host != "" {
-		line = f.Host + ": " + line
-	}
-	if f.Remedy != "" {
-		line += "; " + string(f.Remedy)
-	}
-	return strings.Join(strings.Fields(line), " ")
-}
-
-// Verdict is an *Error when any finding is of severity error, otherwise nil.
-func Verdict(findings []Finding) error {
-	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity == SeverityError }) {
-		return &Error{Findings: findings}
-	}
-	return nil
 }
 
 // machine is one host that answered, with the input that it is part of.

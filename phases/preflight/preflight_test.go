@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"clusterctl/components/linux"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -108,7 +109,7 @@ func TestFitHostsHaveNoFindings(t *testing.T) {
 	if got := Run(in); len(got) != 0 {
 		t.Errorf("findings of fit hosts that are ours already = %v", got)
 	}
-	if err := Verdict(nil); err != nil {
+	if err := finding.Verdict(nil); err != nil {
 		t.Errorf("Verdict(nil) = %v", err)
 	}
 }
@@ -135,7 +136,7 @@ func TestNamedCheckIsDemotedToWarning(t *testing.T) {
 		t.Errorf("findings = %v, want systemd as error and memory as warning", findings)
 	}
 	in.Spec.Spec.Host.IgnorePreflight = []string{"memory", "systemd"}
-	if err := Verdict(Run(in)); err != nil {
+	if err := finding.Verdict(Run(in)); err != nil {
 		t.Errorf("verdict with all findings demoted = %v", err)
 	}
 }
@@ -220,7 +221,7 @@ func TestEmptyReportsAreJudged(t *testing.T) {
 	for name := range maps.Clone(in.Reports) {
 		in.Reports[name] = observe.Report{}
 	}
-	if err := Verdict(Run(in)); err == nil {
+	if err := finding.Verdict(Run(in)); err == nil {
 		t.Error("hosts that told nothing pass")
 	}
 	in.Inventory.Hosts = nil

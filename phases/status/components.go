@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
 )
 
 // Component is a program of ours that runs on a host.
@@ -18,7 +19,7 @@ type Component struct {
 
 // readComponents compares what runs with what is wanted, which depends on what runs everywhere: a
 // control plane may emulate the version that the cluster comes from.
-func (s *Status) readComponents(c *cluster.Cluster, note func(Fault)) {
+func (s *Status) readComponents(c *cluster.Cluster, note func(finding.Finding)) {
 	c.Running, c.Emulating = cluster.Versions{}, cluster.Versions{}
 	for _, h := range s.Hosts {
 		c.Running[h.Name], c.Emulating[h.Name] = running(h.answer)

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
 	"clusterctl/provision/spec"
 )
 
@@ -34,7 +35,7 @@ func TestAnEmulatingControlPlaneWantsTheFormerReleaseBesideIt(t *testing.T) {
 	s := Status{Hosts: []Host{{Name: "cp-1", answer: "disk /opt/clusterctl/kubernetes/v1.36.8/\ndisk /opt/clusterctl/kubernetes/v1.37.3/\ndisk /opt/clusterctl/etcd/v3.6.17/\n" +
 		"running etcd /opt/clusterctl/etcd/v3.6.17/etcd\nrunning kube-apiserver /opt/clusterctl/kubernetes/v1.37.3/kubernetes\nemulating kube-apiserver 1.36\n" +
 		"running kubelet /opt/clusterctl/kubernetes/v1.36.8/kubernetes\n"}}}
-	s.readComponents(c, func(f Fault) { t.Error(f) })
+	s.readComponents(c, func(f finding.Finding) { t.Error(f) })
 	const both = "v1.36.8, v1.37.3"
 	want := []Component{{"etcd", "v3.6.17", "v3.6.17", "v3.6.17"}, {"kube-apiserver", both, "v1.37.3 as v1.36", "v1.37.3 as v1.36"}, {"kubelet", both, "v1.36.8", "v1.36.8"}}
 	if got := s.Hosts[0].Components; !slices.Equal(got, want) || s.Former != "v1.36.8" {

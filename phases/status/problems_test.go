@@ -15,14 +15,15 @@ import (
 	"clusterctl/components/etcd"
 	"clusterctl/components/network"
 	"clusterctl/components/renewal"
+	"clusterctl/phases/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
 
-func lines(faults []Fault) []string {
+func lines(faults []finding.Finding) []string {
 	var out []string
 	for _, f := range faults {
-		out = append(out, f.String())
+		out = append(out, f.Text())
 	}
 	return out
 }
@@ -95,8 +96,8 @@ func TestTheLastProvenBackupIsKnown(t *testing.T) {
 	} {
 		at := now.AddDate(0, 0, -days)
 		s := Status{At: now, Hosts: []Host{answer("cp-1", at.Add(-time.Hour)), answer("cp-2", at), {Name: "w-1"}}}
-		var told []Fault
-		s.readProofs("dev.yaml", func(f Fault) { told = append(told, f) })
+		var told []finding.Finding
+		s.readProofs("dev.yaml", func(f finding.Finding) { told = append(told, f) })
 		if want := (Proof{"cp-2", at, 41 * time.Second, 12345}); s.Proven != want {
 			t.Errorf("%+v, want %+v", s.Proven, want)
 		}

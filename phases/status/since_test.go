@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
@@ -58,8 +59,8 @@ func TestWhatFailsSaysSinceWhen(t *testing.T) {
 	}}}}
 	h := Host{Name: "w-1", Reachable: "yes"}
 	h.Node, h.since = readiness(node)
-	var told []Fault
-	(&Status{Hosts: []Host{h}, Etcd: []Member{{Leader: true}}}).judge(true, func(f Fault) { told = append(told, f) })
+	var told []finding.Finding
+	(&Status{Hosts: []Host{h}, Etcd: []Member{{Leader: true}}}).judge(true, func(f finding.Finding) { told = append(told, f) })
 	if !slices.Equal(lines(told), []string{"node w-1 is NotReady since 2026-12-17 21:05:00 UTC"}) {
 		t.Errorf("the node: %q", told)
 	}
@@ -107,8 +108,8 @@ func TestASilentKubeletIsNoReadyNode(t *testing.T) {
 		{Name: "w-2", Reachable: "yes", Node: "Ready", answer: "now 1800000400\n"}, // five minutes ahead
 	}}
 	s.readLeases([]coordinationv1.Lease{lease("cp-1", 1800000095), lease("w-1", 1800000000), lease("w-2", 1800000395), lease("other", 0)})
-	var told []Fault
-	s.judge(true, func(f Fault) { told = append(told, f) })
+	var told []finding.Finding
+	s.judge(true, func(f finding.Finding) { told = append(told, f) })
 	if want := []string{"node w-1 is silent since 2027-01-15 08:00:00 UTC, whatever the API says"}; !slices.Equal(lines(told), want) {
 		t.Errorf("%q, want %q", lines(told), want)
 	}
@@ -143,9 +144,9 @@ func TestANodeThatRunsOutOfSomethingIsNamed(t *testing.T) {
 		{Type: corev1.NodeMemoryPressure, Status: corev1.ConditionUnknown}, {Type: corev1.NodePIDPressure, Status: corev1.ConditionFalse},
 		{Type: corev1.NodeDiskPressure, Status: corev1.ConditionTrue}, {Type: corev1.NodeReady, Status: corev1.ConditionTrue},
 	}}})}
-	var told []Fault
+	var told []finding.Finding
 	s := &Status{Hosts: []Host{{Name: "w-1"}}}
-	s.readNodes(t.Context(), e, func(f Fault) { told = append(told, f) })
+	s.readNodes(t.Context(), e, func(f finding.Finding) { told = append(told, f) })
 	want := []string{"w-1: its node has DiskPressure: it may take no new pods, and evicts others; " +
 		"see what uses it up, and make room: clusterctl ssh " + e.Cluster.Spec.Path + " w-1 -- 'df -h; df -i'"}
 	if !slices.Equal(lines(told), want) || s.Hosts[0].Node != "Ready" {
@@ -159,9 +160,9 @@ func TestAHostIsAskedOnceHowItIs(t *testing.T) {
 	e := env(t, h)
 	h.Handle(hosttest.Print("running kubelet /opt/clusterctl/kubernetes/v1.37.3/kubernetes\nId=kubelet.service\nActiveState=active\nNRestarts=5\n\n"+
 		"invocation:kubelet.service=1796158221.5\nnow=1796158223.5\n"), "sh")
-	var told []Fault
-	got, err := readHost(t.Context(), e, e.Cluster.Secrets, e.Cluster.Inventory.Hosts[0], func(f Fault) { told = append(told, f) })
-	if err != nil || got.Running != "v1.37.3" || len(told) != 1 || !strings.Contains(told[0].Text, "kubelet is in a crash loop") {
+	var told []finding.Finding
+	got, err := readHost(t.Context(), e, e.Cluster.Secrets, e.Cluster.Inventory.Hosts[0], func(f finding.Finding) { told = append(told, f) })
+	if err != nil || got.Running != "v1.37.3" || len(told) != 1 || !strings.Contains(told[0].Message, "kubelet is in a crash loop") {
 		t.Errorf("%+v, %q, %v", got, told, err)
 	}
 	if n := len(h.Commands()); n != 1 {

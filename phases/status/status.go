@@ -21,10 +21,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
-	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/observe"
 	"clusterctl/pki"
@@ -51,7 +53,7 @@ type Status struct {
 	Hosts         []Host
 	Etcd          []Member
 	API           []Server
-	Problems      []Fault
+	Problems      []finding.Finding
 
 	unreachable error
 }
@@ -64,23 +66,9 @@ type Proof struct {
 	Keys int
 }
 
-// Fault is one thing that is not as it should be.
-type Fault struct {
-	Host   string // empty: the cluster as a whole
-	Text   string // names the host, where there is one
-	Remedy remedy.Text
-}
-
-func faultf(host, format string, args ...any) Fault {
-	return Fault{Host: host, Text: fmt.Sprintf(format, args...)}
-}
-
-// String is the fault as one line.
-func (f Fault) String() string {
-	if f.Remedy == "" {
-		return f.Text
-	}
-	return f.Text + "; " + string(f.Remedy)
+// faultf returns a problem. Its message names the host, if there is one.
+func faultf(host, format string, args ...any) finding.Finding {
+	return finding.Finding{Host: host, Message: fmt.Sprintf(format, args...)}
 }
 
 // Host is one host and its node.
@@ -151,15 +139,16 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	planes, members := c.Inventory.ControlPlanes(), e.EtcdNames()
 	s.Etcd, s.API = make([]Member, len(members)), make([]Server, len(planes))
 	var mu sync.Mutex
-	note := func(f Fault) {
+	note := func(f finding.Finding) {
 		mu.Lock()
 		defer mu.Unlock()
+		f.Check, f.Severity = finding.Status, finding.SeverityError
 		s.Problems = append(s.Problems, f)
 	}
 	err := fanout.Each(ctx, parallel, c.Inventory.Hosts, func(i int, h inventory.Host) error {
 		var err error
 		if s.Hosts[i], err = readHost(ctx, e, stored, h, note); err != nil {
-			note(faultf(h.Name, "%s cannot be reached: %v", h.Name, err))
+			note(finding.Finding{Host: h.Name, Code: finding.Reachable, Message: fmt.Sprintf("%s cannot be reached: %v", h.Name, err)})
 			mu.Lock()
 			s.unreachable = err
 			mu.Unlock()
@@ -193,7 +182,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	s.readNetwork(ctx, e, parallel, note)
 	readStrangers(ctx, e, note)
 	s.judge(!c.Inventory.ExternalEtcd, note)
-	slices.SortFunc(s.Problems, func(a, b Fault) int { return cmp.Compare(a.Text, b.Text) })
+	slices.SortFunc(s.Problems, func(a, b finding.Finding) int { return cmp.Compare(a.Message, b.Message) })
 	return s, nil
 }
 
@@ -208,7 +197,7 @@ func (s Status) away() map[string]bool {
 	return out
 }
 
-func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h inventory.Host, note func(Fault)) (Host, error) {
+func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h inventory.Host, note func(finding.Finding)) (Host, error) {
 	out := Host{Name: h.Name, Role: string(h.Role), Address: h.Address.String(), Reachable: "yes", Node: "-", Network: "-", OnDisk: "-", Running: "-"}
 	out.CertName, out.CertEnd = stored.NearestEnd(h.Name)
 	handle, err := e.Hosts.Get(h.Name)
@@ -255,7 +244,7 @@ const (
 )
 
 // unsteady reads the script's answer: which units end and are restarted all the time, whatever they do at this moment.
-func unsteady(spec, host, answer string) []Fault {
+func unsteady(spec, host, answer string) []finding.Finding {
 	restarts, periods := map[string]int{}, map[string]map[int64]bool{}
 	for line := range strings.Lines(answer) {
 		var unit string
@@ -269,10 +258,10 @@ func unsteady(spec, host, answer string) []Fault {
 		restarts[unit]++
 		periods[unit][at/period] = true
 	}
-	var out []Fault
+	var out []finding.Finding
 	for _, unit := range slices.Sorted(maps.Keys(restarts)) {
 		if len(periods[unit]) > mostPeriods {
-			out = append(out, Fault{Host: host, Text: fmt.Sprintf("%s: %s does not stay: systemd restarted it %d times in the last hour", host, unit, restarts[unit]),
+			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s does not stay: systemd restarted it %d times in the last hour", host, unit, restarts[unit]),
 				Remedy: journal(spec, host, unit)})
 		}
 	}
@@ -297,11 +286,11 @@ func (h *Host) readRenewal() {
 }
 
 // failed reads the script's answer: which work that timers begin did not succeed last.
-func failed(spec, host, answer string) []Fault {
-	var out []Fault
+func failed(spec, host, answer string) []finding.Finding {
+	var out []finding.Finding
 	for line := range strings.Lines(answer) {
 		if unit, ok := strings.CutPrefix(strings.TrimSpace(line), "failed "); ok {
-			out = append(out, Fault{Host: host, Text: fmt.Sprintf("%s: %s has failed", host, unit), Remedy: journal(spec, host, unit)})
+			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s has failed", host, unit), Remedy: journal(spec, host, unit)})
 		}
 	}
 	return out
@@ -309,14 +298,14 @@ func failed(spec, host, answer string) []Fault {
 
 // readProofs finds the last backup of etcd that was proven, and hosts where none was for long; spec is the path
 // of the spec.
-func (s *Status) readProofs(spec string, note func(Fault)) {
+func (s *Status) readProofs(spec string, note func(finding.Finding)) {
 	for _, h := range s.Hosts {
 		p := proofOf(h)
 		if p.At.After(s.Proven.At) {
 			s.Proven = p
 		}
 		if !p.At.IsZero() && s.At.Sub(p.At) > longProven {
-			note(Fault{Host: p.Host, Text: fmt.Sprintf("%s: no backup of etcd was proven since %s", p.Host, p.At.UTC().Format(time.DateOnly)),
+			note(finding.Finding{Host: p.Host, Message: fmt.Sprintf("%s: no backup of etcd was proven since %s", p.Host, p.At.UTC().Format(time.DateOnly)),
 				Remedy: remedy.Textf("see why: clusterctl etcd restore %s --from %s:latest --verify-only", spec, p.Host)})
 		}
 	}
@@ -370,7 +359,7 @@ func list(versions []string) string {
 	return strings.Join(versions, ", ")
 }
 
-func readMember(ctx context.Context, e *engine.Env, name string, unreachable error, note func(Fault)) Member {
+func readMember(ctx context.Context, e *engine.Env, name string, unreachable error, note func(finding.Finding)) Member {
 	out := Member{Name: name, Quota: e.Cluster.Spec.EtcdQuota(), Version: "-"}
 	if e.Cluster.Inventory.ExternalEtcd {
 		out.Quota = 0
@@ -389,7 +378,7 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 	for _, a := range out.Alarms {
 		f := faultf(name, "etcd member %s: %s", name, strings.TrimSpace(a))
 		if out.Quota > 0 {
-			f.Remedy = phases.FreeEtcd(e.Cluster.Spec.Path)
+			f.Remedy = gate.FreeEtcd(e.Cluster.Spec.Path)
 		}
 		note(f)
 	}
@@ -407,7 +396,7 @@ func fill(m Member, st etcdapi.Status) Member {
 	return m
 }
 
-func readServer(ctx context.Context, e *engine.Env, name string, unreachable error, note func(Fault)) Server {
+func readServer(ctx context.Context, e *engine.Env, name string, unreachable error, note func(finding.Finding)) Server {
 	if unreachable != nil {
 		return Server{Host: name, Readyz: "host cannot be reached"}
 	}
@@ -427,7 +416,7 @@ func readServer(ctx context.Context, e *engine.Env, name string, unreachable err
 // unknown is the state of a node while the API does not answer.
 const unknown = "unknown"
 
-func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(Fault)) {
+func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding.Finding)) {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
@@ -464,7 +453,7 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(Fault))
 		note(faultf("", "list webhooks: %v", err))
 	}
 	for _, w := range dead {
-		note(Fault{Text: engine.Refuses(w), Remedy: engine.Revive(e.Cluster, w)})
+		note(finding.Finding{Code: "webhooks", Message: engine.Refuses(w), Remedy: engine.Revive(e.Cluster, w)})
 	}
 }
 
@@ -498,8 +487,8 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 }
 
 // readNetwork asks from every host for what its pods need; what does not answer there is a problem each.
-func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, note func(Fault)) {
-	faults, err := phases.AskNetwork(ctx, e, parallel)
+func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
+	faults, err := gate.AskNetwork(ctx, e, parallel)
 	if err != nil {
 		note(faultf("", "nobody knows whether the cluster's network works: %v", err))
 		return
@@ -519,18 +508,18 @@ func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, n
 }
 
 // advised is a fault that tells of err, with what helps apart from its text.
-func advised(f Fault, err error) Fault {
+func advised(f finding.Finding, err error) finding.Finding {
 	if advice, ok := errors.AsType[*remedy.Error](err); ok {
-		f.Text, f.Remedy = strings.TrimSuffix(f.Text, "; "+string(advice.Remedy)), advice.Remedy
+		f.Message, f.Remedy = strings.TrimSuffix(f.Message, "; "+string(advice.Remedy)), advice.Remedy
 	}
 	return f
 }
 
 // readStrangers finds API servers on hosts that have left. Where the API does not answer, that is said already.
-func readStrangers(ctx context.Context, e *engine.Env, note func(Fault)) {
+func readStrangers(ctx context.Context, e *engine.Env, note func(finding.Finding)) {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
-	found, _ := phases.Strangers(ctx, e)
+	found, _ := check.Strangers(ctx, e)
 	for _, err := range found {
 		note(advised(faultf("", "%v", err), err))
 	}
@@ -562,11 +551,11 @@ var consumers = map[corev1.NodeConditionType]string{
 }
 
 // shortages returns what a node runs out of; spec is the path of the spec.
-func shortages(spec string, n corev1.Node) []Fault {
-	var out []Fault
+func shortages(spec string, n corev1.Node) []finding.Finding {
+	var out []finding.Finding
 	for _, c := range n.Status.Conditions {
 		if command := consumers[c.Type]; command != "" && c.Status == corev1.ConditionTrue {
-			out = append(out, Fault{Host: n.Name, Text: fmt.Sprintf("%s: its node has %s: it may take no new pods, and evicts others", n.Name, c.Type),
+			out = append(out, finding.Finding{Host: n.Name, Message: fmt.Sprintf("%s: its node has %s: it may take no new pods, and evicts others", n.Name, c.Type),
 				Remedy: remedy.Textf("see what uses it up, and make room: clusterctl ssh %s %s -- '%s'", spec, n.Name, command)})
 		}
 	}
@@ -574,7 +563,7 @@ func shortages(spec string, n corev1.Node) []Fault {
 }
 
 // judge names what is not as the spec says. Of an external etcd the leader may be none of the endpoints.
-func (s *Status) judge(ownEtcd bool, note func(Fault)) {
+func (s *Status) judge(ownEtcd bool, note func(finding.Finding)) {
 	leaders := 0
 	for _, m := range s.Etcd {
 		if m.Leader {

@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/phases/drain"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/remedy"
 )
@@ -19,7 +19,7 @@ import (
 // Survey warns of what people run that does not work, or will not outlive a drain or a full node: one finding for all
 // objects with the same fault. spec is the path of the cluster's spec, for commands; as many nodes as parallel says are
 // asked about at the same time.
-func Survey(ctx context.Context, api kubernetes.Interface, spec string, parallel int) ([]preflight.Finding, error) {
+func Survey(ctx context.Context, api kubernetes.Interface, spec string, parallel int) ([]finding.Finding, error) {
 	all, err := Read(ctx, api, metav1.NamespaceAll)
 	if err != nil {
 		return nil, err
@@ -69,17 +69,17 @@ func stuckPods(ctx context.Context, api kubernetes.Interface, nodes []corev1.Nod
 }
 
 // warning is one finding about objects that have the same fault; none where there are no names.
-func warning(check string, names []string, do remedy.Text, noun, what string) []preflight.Finding {
+func warning(check string, names []string, do remedy.Text, noun, what string) []finding.Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return []preflight.Finding{{
-		Check: check, Severity: preflight.SeverityWarning, Remedy: do,
+	return []finding.Finding{{
+		Check: check, Severity: finding.SeverityWarning, Remedy: do,
 		Message: fmt.Sprintf("%s %s: %s", count(len(names), noun), what, firstOf(names)),
 	}}
 }
 
-func judgeStuck(spec string, stuck []drain.Pod) []preflight.Finding {
+func judgeStuck(spec string, stuck []drain.Pod) []finding.Finding {
 	var names []string
 	for _, p := range stuck {
 		names = append(names, fmt.Sprintf("%s/%s (%s)", p.Namespace, p.Name, p.Why))
@@ -98,7 +98,7 @@ func seeWhy(spec, kind, namespace, name string) remedy.Text {
 const lasting = time.Minute
 
 // refused names the workloads whose missing pods the API does not take. Those that still end may be what a quota counts.
-func (o Objects) refused(spec string) []preflight.Finding {
+func (o Objects) refused(spec string) []finding.Finding {
 	lacking := slices.DeleteFunc(slices.Clone(o.Workloads), func(w Workload) bool {
 		return w.Refused == "" || time.Since(w.RefusedSince) < lasting || len(o.podsOf(w)) >= int(w.Wanted) ||
 			slices.ContainsFunc(o.selected(w), func(p corev1.Pod) bool { return p.DeletionTimestamp != nil })
@@ -111,7 +111,7 @@ func (o Objects) refused(spec string) []preflight.Finding {
 }
 
 // paused names the deployments that have no pods because they are.
-func (o Objects) paused(spec string) []preflight.Finding {
+func (o Objects) paused(spec string) []finding.Finding {
 	idle := slices.DeleteFunc(slices.Clone(o.Workloads), func(w Workload) bool {
 		return !w.Paused || w.Wanted == 0 || w.Refused != "" || len(o.selected(w)) > 0
 	})
@@ -122,12 +122,12 @@ func (o Objects) paused(spec string) []preflight.Finding {
 }
 
 // waiting names the pods that do not run, and will not by themselves, and those that do not get ready.
-func (o Objects) waiting(spec string) []preflight.Finding {
+func (o Objects) waiting(spec string) []finding.Finding {
 	return append(o.podsThat(spec, obstructed, "that cannot run"), o.podsThat(spec, unready, "not ready for long")...)
 }
 
 // podsThat names pods with what is wrong with each, in a few words.
-func (o Objects) podsThat(spec string, wrong func(corev1.Pod) string, what string) []preflight.Finding {
+func (o Objects) podsThat(spec string, wrong func(corev1.Pod) string, what string) []finding.Finding {
 	var names []string
 	var first corev1.Pod
 	for _, p := range o.Pods {
@@ -185,7 +185,7 @@ func obstructed(p corev1.Pod) string {
 	return ""
 }
 
-func (o Objects) withoutSecond(spec string) []preflight.Finding {
+func (o Objects) withoutSecond(spec string) []finding.Finding {
 	single := slices.DeleteFunc(slices.Clone(o.Workloads), func(w Workload) bool {
 		return w.Wanted != 1 || len(o.podsOf(w)) == 0 || w.Kind != "deployment" && w.Kind != "statefulset"
 	})
@@ -199,7 +199,7 @@ func (o Objects) withoutSecond(spec string) []preflight.Finding {
 		"workload", "with one pod, gone while a drain moves it")
 }
 
-func (o Objects) withoutMemory(spec string) []preflight.Finding {
+func (o Objects) withoutMemory(spec string) []finding.Finding {
 	greedy := slices.DeleteFunc(slices.Clone(o.Workloads), o.asksForMemory)
 	if len(greedy) == 0 {
 		return nil
@@ -226,7 +226,7 @@ func (o Objects) asksForMemory(w Workload) bool {
 	})
 }
 
-func (o Objects) withoutPods(spec string) []preflight.Finding {
+func (o Objects) withoutPods(spec string) []finding.Finding {
 	var names []string
 	for _, s := range o.Services {
 		if len(s.Spec.Selector) > 0 && !o.hasPods(s) {
@@ -238,7 +238,7 @@ func (o Objects) withoutPods(spec string) []preflight.Finding {
 		"Service", "whose selector matches no pod")
 }
 
-func (o Objects) withoutClass(spec string) []preflight.Finding {
+func (o Objects) withoutClass(spec string) []finding.Finding {
 	var names []string
 	for _, c := range o.Claims {
 		byHand := c.Spec.StorageClassName != nil && *c.Spec.StorageClassName == ""

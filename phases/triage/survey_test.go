@@ -16,7 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/utils/ptr"
 
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 )
 
 // TestWhatIsWrongWithManyWorkloadsIsAFewLines, and none is about those that are not people's.
@@ -34,7 +34,7 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []preflight.Finding{
+	want := []finding.Finding{
 		{Check: "storage",
 			Message: "100 volume claims for which nothing makes a volume: shop/w00 (the cluster has no StorageClass), ",
 			Remedy:  "have volumes made: set spec.addons.storage, and run clusterctl up dev.yaml"},
@@ -50,8 +50,8 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 			Message: "100 workloads without a memory request, which may fill a node beyond its memory: shop/w00, ",
 			Remedy:  "ask for what it uses: clusterctl kubectl dev.yaml -- set resources deployment/w00 -n shop --requests=memory=128Mi"},
 	}
-	if !slices.EqualFunc(got, want, func(a, b preflight.Finding) bool {
-		return a.Check == b.Check && a.Severity == preflight.SeverityWarning && strings.HasPrefix(a.Message,
+	if !slices.EqualFunc(got, want, func(a, b finding.Finding) bool {
+		return a.Check == b.Check && a.Severity == finding.SeverityWarning && strings.HasPrefix(a.Message,
 			b.Message) && a.Remedy == b.Remedy
 	}) {
 		t.Errorf("got %+v", got)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 )
 
 // Soak is how long an upgrade may take with all that people wait for in it: no certificate may end
@@ -22,15 +22,15 @@ type Certificate struct {
 	LeftOut   bool // this run leaves its host as it is
 }
 
-func (c Certificate) finding() preflight.Finding {
-	f := preflight.Finding{Host: c.Host, Check: "certificates", Severity: preflight.SeverityWarning,
+func (c Certificate) finding() finding.Finding {
+	f := finding.Finding{Host: c.Host, Check: "certificates", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("certificate %s (%s) ends %s",
 			c.Name, strings.Join(c.Files, ", "), c.End.UTC().Format("2006-01-02 15:04 MST"))}
 	switch {
 	default:
 		f.Message += ", and this run renews it"
 	case c.Authority:
-		f.Severity = preflight.SeverityError
+		f.Severity = finding.SeverityError
 		f.Message = "authority " + strings.TrimPrefix(f.Message, "certificate ") + ", and with it all that it signed; nothing renews it"
 		f.Remedy = "move what runs to a new cluster before that day"
 	case c.LeftOut:

@@ -7,7 +7,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/drain"
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
 )
 
@@ -38,7 +38,7 @@ type API struct {
 }
 
 // Check judges what stands in the way of an upgrade to a version of Kubernetes.
-func Check(to string, s Seen) []preflight.Finding {
+func Check(to string, s Seen) []finding.Finding {
 	out := s.members()
 	for _, c := range s.Ending {
 		out = append(out, c.finding())
@@ -50,7 +50,7 @@ func Check(to string, s Seen) []preflight.Finding {
 		}
 	}
 	for _, b := range s.Budgets {
-		f := preflight.Finding{Check: "budgets", Severity: preflight.SeverityWarning,
+		f := finding.Finding{Check: "budgets", Severity: finding.SeverityWarning,
 			Message: fmt.Sprintf("disruption budget %s/%s lets no pod go now: it %s", b.Namespace, b.Name, b.Why),
 			Remedy:  "wait until its pods are healthy"}
 		if b.Never {
@@ -60,40 +60,40 @@ func Check(to string, s Seen) []preflight.Finding {
 		out = append(out, f)
 	}
 	if s.Silent != nil {
-		out = append(out, preflight.Finding{Check: "api", Severity: preflight.SeverityWarning,
+		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
 			Message: fmt.Sprintf("the API does not answer, so deprecated APIs, stored versions and disruption budgets were not looked at: %v", s.Silent)})
 	}
 	return out
 }
 
 // members: an upgrade restarts each member, so the others must be well; and it writes.
-func (s Seen) members() []preflight.Finding {
-	var out []preflight.Finding
+func (s Seen) members() []finding.Finding {
+	var out []finding.Finding
 	well := 0
 	for _, m := range s.Members {
 		switch {
 		case m.Err != nil:
-			out = append(out, preflight.Finding{Host: m.Host, Check: "etcd-members", Severity: preflight.SeverityWarning, Message: fmt.Sprintf("etcd member is unhealthy: %v", m.Err)})
+			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-members", Severity: finding.SeverityWarning, Message: fmt.Sprintf("etcd member is unhealthy: %v", m.Err)})
 			continue
 		case len(m.Alarms) > 0:
-			out = append(out, preflight.Finding{Host: m.Host, Check: "etcd-space", Severity: preflight.SeverityError,
+			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("etcd has an alarm: %v; it takes no writes", m.Alarms), Remedy: remedy.Textf("drop its history and free the space: clusterctl etcd defrag %s", s.Spec)})
 		case m.Size > s.Quota*8/10:
-			out = append(out, preflight.Finding{Host: m.Host, Check: "etcd-space", Severity: preflight.SeverityWarning,
+			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityWarning,
 				Message: fmt.Sprintf("etcd's database has %d of %d MiB", m.Size>>20, s.Quota>>20), Remedy: remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", s.Spec)})
 		}
 		well++
 	}
 	if len(s.Members) > 0 && well <= len(s.Members)/2 {
-		out = append(out, preflight.Finding{Check: "etcd-members", Severity: preflight.SeverityError,
+		out = append(out, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError,
 			Message: fmt.Sprintf("%d of %d etcd members are healthy: no quorum, so no backup can be taken", well, len(s.Members)),
 			Remedy:  "bring them back with the version that they ran"})
 	}
 	return out
 }
 
-func (s Seen) deprecated(to string) []preflight.Finding {
-	var out []preflight.Finding
+func (s Seen) deprecated(to string) []finding.Finding {
+	var out []finding.Finding
 	for _, a := range s.APIs {
 		if a.Removed == "" {
 			continue // Kubernetes itself asks for such, and there is no end in sight
@@ -102,10 +102,10 @@ func (s Seen) deprecated(to string) []preflight.Finding {
 		if a.Group != "" {
 			name += "." + a.Group
 		}
-		f := preflight.Finding{Check: "deprecated-apis", Severity: preflight.SeverityWarning,
+		f := finding.Finding{Check: "deprecated-apis", Severity: finding.SeverityWarning,
 			Message: fmt.Sprintf("somebody asks for %s, which ends with %s", name, a.Removed), Remedy: "move its callers to a newer version of the API"}
 		if gone(a.Removed, to) {
-			f.Severity = preflight.SeverityError
+			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("somebody asks for %s, which %s does not have any more", name, to)
 			f.Remedy = remedy.Textf("%s; when that is done and the API servers still remember, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}

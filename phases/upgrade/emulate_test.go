@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/upgrade"
+	"clusterctl/provision/remedy"
 )
 
 var emulators = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
@@ -83,7 +84,7 @@ func TestWaysOfAControlPlaneThatEmulates(t *testing.T) {
 	} {
 		got, err := upgrade.Find(c.r)
 		if c.refused != "" {
-			if refused, ok := errors.AsType[*upgrade.RefusedError](err); !ok || !strings.Contains(refused.Error(), c.refused) {
+			if refused, ok := errors.AsType[*remedy.RefusedError](err); !ok || !strings.Contains(refused.Error(), c.refused) {
 				t.Errorf("%s: error %v, want %q", name, err, c.refused)
 			}
 		} else if err != nil || !slices.Equal(got.Stops, c.stops) {

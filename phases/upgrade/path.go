@@ -50,14 +50,6 @@ type Change struct {
 	To        string
 }
 
-// RefusedError says that the way is not open. Nothing was changed.
-type RefusedError struct{ Reasons []string }
-
-func (e *RefusedError) Error() string { return strings.Join(e.Reasons, "\n") }
-
-// ExitCode is the contract's code for a spec that cannot be followed.
-func (e *RefusedError) ExitCode() int { return 3 }
-
 // plane are the components that move one minor version at a time; node those that may be older
 // than the API servers (Kubernetes, "Version Skew Policy").
 var (
@@ -113,7 +105,7 @@ func Find(r Request) (Path, error) {
 	reasons = append(reasons, r.etcd(of(all, "etcd"), stops)...)
 	reasons = append(reasons, r.runtime(of(all, "containerd"))...)
 	if len(reasons) > 0 {
-		return Path{}, &RefusedError{Reasons: reasons}
+		return Path{}, &remedy.RefusedError{Reasons: reasons}
 	}
 	return Path{Stops: stops, Changes: changes}, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/upgrade"
+	"clusterctl/provision/remedy"
 )
 
 // of is a release with an etcd version.
@@ -96,7 +97,7 @@ func TestWaysThatAreClosed(t *testing.T) {
 	} {
 		c.r.Spec = "f"
 		_, err := upgrade.Find(c.r)
-		refused, ok := errors.AsType[*upgrade.RefusedError](err)
+		refused, ok := errors.AsType[*remedy.RefusedError](err)
 		if !ok || refused.ExitCode() != 3 || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: error %v, want %q", name, err, c.want)
 		}
@@ -106,7 +107,7 @@ func TestWaysThatAreClosed(t *testing.T) {
 func TestAllReasonsComeAtOnce(t *testing.T) {
 	running := with(live("v1.33.4", "v3.5.2"), "w-1", "kubelet", "v1.30.2")
 	_, err := upgrade.Find(upgrade.Request{Running: running, To: of("v1.34.0-rc.1", "v3.6.40")})
-	refused, ok := errors.AsType[*upgrade.RefusedError](err)
+	refused, ok := errors.AsType[*remedy.RefusedError](err)
 	if !ok || len(refused.Reasons) != 3 {
 		t.Errorf("error %v, want three reasons", err)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/preflight"
+	"clusterctl/phases/finding"
 )
 
 // CustomAPI is a CustomResourceDefinition.
@@ -16,9 +16,9 @@ type CustomAPI struct {
 
 // finding names the versions in which objects may be stored and which nobody can ask for any more;
 // false when there are none. The API servers still read them, so an upgrade may continue.
-func (a CustomAPI) finding() (preflight.Finding, bool) {
+func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
-	return preflight.Finding{Check: "stored-versions", Severity: preflight.SeverityWarning,
+	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("objects of %s may be stored as %s, which it does not serve", a.Name, strings.Join(gone, ", ")),
 		Remedy:  "write each of them once and take the version out of its status.storedVersions, before the version is taken out of the definition"}, len(gone) > 0
 }

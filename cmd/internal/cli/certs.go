@@ -6,13 +6,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/common/model"
+	"github.com/spf13/cobra"
+
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/certs"
 	"clusterctl/phases/operation"
+	"clusterctl/phases/rotation"
 	"clusterctl/pki"
-
-	"github.com/prometheus/common/model"
-	"github.com/spf13/cobra"
 )
 
 func newCertsCommand(o *clusterOptions) *cobra.Command {
@@ -46,7 +47,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl certs rotate cluster.yaml --service-account-key --drop-former    # tokens of the former key end",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r := operation.Rotation{DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
+			r := rotation.Request{DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
 			if slices.Contains(of, "all") {
 				of = slices.Sorted(maps.Keys(authorities))
 			}
@@ -156,7 +157,7 @@ func newCertsRecoverCommand(o *clusterOptions) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
 				s.Request = operation.Request{Command: "certs recover"}
-				return s.told(s.Rotate(cmd.Context(), operation.Rotation{}))
+				return s.told(s.Rotate(cmd.Context(), rotation.Request{}))
 			})
 		},
 	}

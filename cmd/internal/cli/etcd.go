@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"clusterctl/cmd/internal/view"
-	"clusterctl/phases"
-	"clusterctl/phases/operation"
-
 	"github.com/prometheus/common/model"
 	"github.com/spf13/cobra"
+
+	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/operation"
 )
 
 func newEtcdCommand(o *clusterOptions) *cobra.Command {
@@ -173,7 +173,7 @@ func listBackups(o *clusterOptions, use string) *cobra.Command {
 	return cmd
 }
 
-func (s *session) showBackups(kept []phases.Kept) error {
+func (s *session) showBackups(kept []backup.Kept) error {
 	out := view.Backups{Cluster: s.Spec.Metadata.Name}
 	for _, k := range kept {
 		shown := view.Backup{Path: shorten(k.Path), Bytes: k.Size}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"clusterctl/phases/engine"
+	"clusterctl/phases/operation"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 )
@@ -69,12 +70,11 @@ func (s *session) reach(ctx context.Context) (*engine.Env, *host.Pool, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	s.Unbuilt = true
-	p, err := s.Prepare(ctx, inv)
+	p, err := s.Prepare(ctx, operation.Inspection(), inv)
 	if err != nil {
 		return nil, nil, err
 	}
-	return s.Env(p.Cluster)
+	return s.Env(operation.Inspection(), p.Cluster)
 }
 
 // kubectlError is why kubectl ended, with its exit code where it has one.

@@ -18,8 +18,8 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/operation"
-	"clusterctl/phases/preflight"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/cloud"
@@ -201,7 +201,7 @@ func (o *clusterOptions) ShowPlan(p operation.Plan) error {
 }
 
 // ShowFindings writes findings to standard error.
-func (o *clusterOptions) ShowFindings(found []preflight.Finding) error {
+func (o *clusterOptions) ShowFindings(found []finding.Finding) error {
 	if len(found) == 0 {
 		return nil
 	}
@@ -227,7 +227,7 @@ func (o *clusterOptions) Progress() (event.Sink, func()) {
 	return view.Progress(o.streams.Err, view.IsTerminal(o.streams.Err), o.format)
 }
 
-func shownFindings(findings []preflight.Finding) []view.Finding {
+func shownFindings(findings []finding.Finding) []view.Finding {
 	out := make([]view.Finding, len(findings))
 	for i, f := range findings {
 		out[i] = view.Finding{Host: f.Host, Check: f.Check, Severity: string(f.Severity), Message: f.Message, Remedy: f.Remedy}

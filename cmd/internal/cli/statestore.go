@@ -9,16 +9,16 @@ import (
 	"os"
 	"strings"
 
+	"filippo.io/age"
+	"filippo.io/age/agessh"
+	"golang.org/x/crypto/ssh"
+
 	"clusterctl/cmd/internal/view"
-	"clusterctl/phases"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/state"
 	"clusterctl/phases/state/bucket"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
-
-	"filippo.io/age"
-	"filippo.io/age/agessh"
-	"golang.org/x/crypto/ssh"
 )
 
 // ageVariable holds a private key that opens encrypted secrets, or the name of a file with some.
@@ -48,7 +48,7 @@ func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state
 }
 
 // openCopies opens where backups go beside this machine; nil: nowhere. Nobody is asked yet.
-func (o *clusterOptions) openCopies(c *spec.Cluster) (phases.Copies, error) {
+func (o *clusterOptions) openCopies(c *spec.Cluster) (backup.Copies, error) {
 	if c.Spec.Etcd.BackupBucket == nil {
 		return nil, nil
 	}

@@ -46,7 +46,7 @@ func shownStatus(s status.Status) view.Status {
 		out.ProvenRestore = &view.ProvenRestore{Host: s.Proven.Host, At: s.Proven.At.UTC(), Seconds: int(s.Proven.Took.Seconds()), Keys: s.Proven.Keys}
 	}
 	for _, f := range s.Problems {
-		out.Problems = append(out.Problems, f.String())
+		out.Problems = append(out.Problems, f.Text())
 	}
 	for _, h := range s.Hosts {
 		out.Hosts = append(out.Hosts, shownHost(h))

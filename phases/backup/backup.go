@@ -1,0 +1,219 @@
+// Package backup takes, copies, prunes and verifies etcd snapshots.
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"clusterctl/components/etcd"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/state"
+	"clusterctl/pki"
+	"clusterctl/provision/event"
+	"clusterctl/provision/host"
+)
+
+// backupTimeout is for a database as large as the largest quota on a slow link.
+const backupTimeout = 30 * time.Minute
+
+// Record is what stands beside a backup: what it is, and which keys are needed to read it.
+type Record struct {
+	etcdapi.Snapshot
+	Cluster    string            `json:"cluster"`
+	ClusterUID string            `json:"clusterUID"`
+	Taken      time.Time         `json:"taken"`
+	Kubernetes string            `json:"kubernetes"`     // version of the API servers that wrote it, where they ran
+	Encryption []string          `json:"encryptionKeys"` // names of the keys that Secrets may be encrypted with
+	Keys       []pki.Fingerprint `json:"keys"`           // authorities and service-account keys that were trusted
+	Turns      int               `json:"turns"`          // of the state at that time, see pki.Secrets.Turns
+}
+
+// Take keeps a snapshot of etcd in the state directory and returns its path. It takes the first member that can give
+// one; the leader is asked last, since it has the most to do.
+func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (path string, err error) {
+	began := time.Now()
+	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "backup", Text: "etcd's data, held to its digest on the way"})
+	defer func() {
+		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "backup", Text: path, Took: time.Since(began), Err: err})
+	}()
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+	defer cancel()
+	var errs []error
+	for _, name := range followersFirst(ctx, e) {
+		path, err := backUp(ctx, e, dir, name, began.UTC())
+		if err == nil {
+			return path, nil
+		}
+		errs = append(errs, engine.At(name, err))
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return "", fmt.Errorf("back up etcd: %w", errors.Join(errs...))
+}
+
+// Quietest returns the host whose member has least to do.
+func Quietest(ctx context.Context, e *engine.Env) (host.Host, error) {
+	members := followersFirst(ctx, e)
+	if len(members) == 0 {
+		return nil, errors.New("no host of etcd can be reached")
+	}
+	return e.Hosts.Get(members[0])
+}
+
+// Objects is etcdapi.Objects of the first member that answers; nil where none does.
+func Objects(ctx context.Context, e *engine.Env) map[string]sets.Set[string] {
+	for _, name := range followersFirst(ctx, e) {
+		dial, cred, err := e.EtcdOn(name)
+		if err != nil {
+			continue
+		}
+		asked, cancel := context.WithTimeout(ctx, engine.EtcdPatience)
+		all, err := etcdapi.Objects(asked, dial, cred)
+		if cancel(); err == nil {
+			return all
+		}
+	}
+	return nil
+}
+
+// followersFirst returns the members' names.
+func followersFirst(ctx context.Context, e *engine.Env) []string {
+	members := e.EtcdNames()
+	list, err := e.Etcd().List(ctx, engine.EtcdPatience)
+	if leader, ok := list.Leader(); err == nil && ok {
+		if i := slices.Index(members, leader.Name); i >= 0 {
+			members = append(slices.Delete(members, i, i+1), leader.Name)
+		}
+	}
+	return members
+}
+
+// served is the version of the API servers; empty where none answers.
+func served(ctx context.Context, e *engine.Env) string {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	v, err := e.Kube.Discovery().ServerVersionWithContext(ctx)
+	if err != nil {
+		return ""
+	}
+	return v.GitVersion
+}
+
+func backUp(ctx context.Context, e *engine.Env, dir *state.Dir, name string, now time.Time) (string, error) {
+	if _, err := e.EtcdMember(ctx, name); err != nil {
+		return "", err
+	}
+	dial, cred, err := e.EtcdOn(name)
+	if err != nil {
+		return "", err
+	}
+	b, err := dir.NewBackup("etcd-" + now.Format("20060102T150405Z") + ".db")
+	if err != nil {
+		return "", err
+	}
+	snap, err := etcdapi.Save(ctx, name, dial, cred, b)
+	if err != nil {
+		return "", errors.Join(err, b.Cleanup())
+	}
+	c := e.Cluster
+	record := Record{Snapshot: snap, Cluster: c.Spec.Metadata.Name, ClusterUID: c.Secrets.ClusterUID(), Taken: now,
+		Kubernetes: served(ctx, e), Turns: c.Secrets.Turns()}
+	for _, k := range c.Secrets.Encryption() {
+		record.Encryption = append(record.Encryption, k.Name)
+	}
+	for _, f := range c.Secrets.Fingerprints() {
+		if f.Host == "" && slices.Contains(pki.Materials(), pki.Material(f.Name)) {
+			record.Keys = append(record.Keys, f)
+		}
+	}
+	return b.Commit(record)
+}
+
+// Kept is a backup that a file holds.
+type Kept struct {
+	Path   string
+	Size   int64   // bytes
+	Record *Record // nil: nothing stands beside it, as with one that etcdctl wrote
+}
+
+// List returns those of the state directory, the newest first.
+func List(dir *state.Dir) ([]Kept, error) {
+	files, err := dir.Backups()
+	var out []Kept
+	for _, path := range files {
+		k, err := Read(path)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, k)
+	}
+	return out, err
+}
+
+// Read returns what is known of a backup, without reading its data.
+func Read(path string) (Kept, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return Kept{}, fmt.Errorf("backup: %w", err)
+	}
+	out := Kept{Path: path, Size: info.Size()}
+	about, err := os.ReadFile(path + ".json")
+	if errors.Is(err, fs.ErrNotExist) {
+		return out, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(about, &out.Record)
+	}
+	if err != nil {
+		return out, fmt.Errorf("what is said of backup %s: %w", path, err)
+	}
+	return out, nil
+}
+
+// hostBackup is how hosts of etcd name their backups.
+const hostBackup = "etcd-20060102T150405Z.db"
+
+// ErrNoBackup says that a host has kept none so far.
+var ErrNoBackup = errors.New("there is no backup on this host yet")
+
+// Fetch keeps a backup of a host's own in the state directory, and returns its path. latest is the newest, or ErrNoBackup.
+func Fetch(ctx context.Context, e *engine.Env, dir *state.Dir, h host.Host, name string) (string, error) {
+	if name == "latest" {
+		out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", `[ ! -e "$1" ] || ls "$1"`, "backups", etcd.BackupDir}, Root: true})
+		if err != nil {
+			return "", err
+		}
+		for _, there := range strings.Fields(string(out.Stdout)) { // sorted, and with it by time
+			if _, err := time.Parse(hostBackup, there); err == nil {
+				name = there
+			}
+		}
+		if name == "latest" {
+			return "", ErrNoBackup
+		}
+	}
+	taken, err := time.Parse(hostBackup, name)
+	if err != nil {
+		return "", fmt.Errorf("%s has no backup %q", h.Name(), name)
+	}
+	b, err := dir.NewBackup(strings.TrimSuffix(name, ".db") + "-" + h.Name() + ".db")
+	if err != nil {
+		return "", err
+	}
+	if _, err := h.Run(ctx, host.Cmd{Args: []string{"cat", etcd.BackupDir + "/" + name}, Stdout: b, Root: true}); err != nil {
+		return "", errors.Join(err, b.Cleanup())
+	}
+	s := e.Cluster.Secrets
+	return b.Commit(Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: s.ClusterUID(), Taken: taken, Encryption: s.EncryptionNames(), Turns: s.Turns()})
+}

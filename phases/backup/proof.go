@@ -1,0 +1,47 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/components/etcd"
+	"clusterctl/provision/host"
+)
+
+// Proof is what a throw-away etcd held that began with a backup.
+type Proof struct {
+	Host          string
+	Revision      int64
+	Keys, Secrets int
+	Took          time.Duration
+}
+
+// receive has $2 bytes from standard input proven by the script $1, and leaves no file behind. It takes none where the
+// member beside it may need the space.
+const receive = `find /var/tmp -maxdepth 1 -name 'etcd-backup.*' -mmin +1440 -exec rm -f {} +
+[ "$(df -kP /var/tmp | awk 'NR == 2 { print $4 }')" -gt $(($2 / 256)) ] || { echo "too little space in /var/tmp" >&2; exit 1; }
+f=$(mktemp /var/tmp/etcd-XXXXXX) && trap 'rm -f "$f"' EXIT && trap 'exit 1' HUP INT PIPE TERM && cat >"$f" && sh -c "$1" etcd-drill "$f"`
+
+// Prove restores a backup on a control plane beside its member, reads it, and leaves nothing behind: content of size bytes,
+// or what the host has at path, where a directory stands for the newest in it.
+func Prove(ctx context.Context, h host.Host, path string, content io.Reader, size int64) (Proof, error) {
+	args := []string{"sh", "-c", etcd.Drill, "etcd-drill", path}
+	if content != nil {
+		args = []string{"sh", "-c", receive, "etcd-drill", etcd.Drill, strconv.FormatInt(size, 10)}
+	}
+	out, err := h.Run(ctx, host.Cmd{Args: args, Stdin: content, Root: true})
+	if err != nil {
+		return Proof{}, err
+	}
+	p := Proof{Host: h.Name()}
+	said, seconds := strings.TrimSpace(string(out.Stdout)), 0
+	if _, err := fmt.Sscanf(said[strings.LastIndex(said, ": ")+1:], " revision %d, %d keys, %d Secrets, restored in %d s", &p.Revision, &p.Keys, &p.Secrets, &seconds); err != nil {
+		return Proof{}, fmt.Errorf("%s said %q of the backup: %w", h.Name(), said, err)
+	}
+	p.Took = time.Duration(seconds) * time.Second
+	return p, nil
+}

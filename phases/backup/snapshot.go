@@ -1,0 +1,64 @@
+package backup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	bolt "go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+// contents summarizes an etcd database.
+type contents struct {
+	kubernetes bool             // it contains Kubernetes objects
+	keys       sets.Set[string] // names of the encryption keys that any stored revision uses
+}
+
+// scan reads every revision in the "key" bucket of a snapshot or a member's database.
+func scan(path string) (out contents, err error) {
+	// bbolt panics on a damaged page, and its memory map faults on a truncated file.
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("damaged page: %v", cause)
+		}
+	}()
+	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err != nil {
+		return out, err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	out.keys = sets.New[string]()
+	err = db.View(func(tx *bolt.Tx) error {
+		revisions := tx.Bucket([]byte("key"))
+		if revisions == nil {
+			return nil
+		}
+		return revisions.ForEach(func(_, value []byte) error { return out.add(value) })
+	})
+	return out, err
+}
+
+// add records one revision. An encrypted value starts with "k8s:enc:PROVIDER:VERSION:KEY:" (k8s.io/apiserver,
+// pkg/server/options/encryptionconfig).
+func (c *contents) add(revision []byte) error {
+	var kv mvccpb.KeyValue
+	if err := proto.Unmarshal(revision, &kv); err != nil {
+		return err
+	}
+	if !bytes.HasPrefix(kv.Key, []byte("/registry/")) {
+		return nil
+	}
+	c.kubernetes = true
+	if rest, encrypted := bytes.CutPrefix(kv.Value, []byte("k8s:enc:")); encrypted {
+		if fields := bytes.SplitN(rest, []byte(":"), 4); len(fields) == 4 {
+			c.keys.Insert(string(fields[2]))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-version"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/etcdapi"
+	"clusterctl/pki"
+	"clusterctl/provision/remedy"
+)
+
+// Verify reads the whole file once: what a host gets is what was seen to be whole.
+func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
+	open := func() (io.ReadCloser, error) { return os.Open(k.Path) }
+	f, err := open()
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, sha, err := etcdapi.Verify(f)
+	if errors.Is(err, etcdapi.ErrBare) {
+		if bare {
+			return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now(), Bare: true}, nil
+		}
+		return nil, remedy.Refuse("%s is no snapshot of etcd: %v; %s", k.Path, err, remedy.Textf(
+			"a snapshot is better; where there is none: clusterctl etcd restore %s --from %s --database", s.Spec.Path, remedy.Word(k.Path)))
+	}
+	if err != nil {
+		return nil, remedy.With(remedy.Refuse("%s is no snapshot of etcd: %v", k.Path, err), "see which there are: clusterctl etcd backups %s", s.Spec.Path)
+	}
+	return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now()}, nil
+}
+
+// Keys refuses a backup that this cluster's keys do not fit, and returns what has its API servers read it. What was
+// written by etcdctl says nothing of its cluster.
+func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
+	stored, _, err := s.State.Secrets()
+	if err != nil {
+		return cluster.KeyChange{}, err
+	}
+	note := fmt.Sprintf("nothing stands beside %s: whether this cluster's keys can read its Secrets is seen when it serves", k.Path)
+	if r := k.Record; r != nil {
+		note = fmt.Sprintf("the backup is of cluster %s, %s, %s ago: what was written since is lost",
+			r.Cluster, r.Taken.Format("2006-01-02 15:04:05 MST"), time.Since(r.Taken).Round(time.Second))
+		err = s.fits(k.Path, r, stored)
+	}
+	if err != nil {
+		return cluster.KeyChange{}, err
+	}
+	names, err := encryptedWith(k, stored)
+	if err != nil {
+		return cluster.KeyChange{}, err
+	}
+	recall := func(keys *pki.Secrets, _ cluster.Sources) error {
+		for _, name := range names {
+			if err := keys.Recall(name); err != nil {
+				return remedy.Refuse("Secrets in %s cannot be read: %v; %s", k.Path, err, remedy.Textf(
+					"use a copy of the state from that time, or a backup of this cluster: clusterctl etcd backups %s", s.Spec.Path))
+			}
+		}
+		return nil
+	}
+	if err := recall(stored, cluster.Sources{}); err != nil {
+		return cluster.KeyChange{}, err
+	}
+	return cluster.KeyChange{Apply: recall, Notes: []string{note}}, nil
+}
+
+// fits refuses a backup of another cluster, and one of a newer Kubernetes.
+func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
+	if r.ClusterUID != stored.ClusterUID() {
+		return remedy.Refuse("%s is of cluster %s (uid %s), and the keys here are those of uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
+			remedy.Text("use the state that belongs to it: its keys sign and encrypt what the backup holds"))
+	}
+	wrote, unknown := version.NewSemver(r.Kubernetes)
+	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {
+		return remedy.Refuse("%s was written by Kubernetes %s, and %s may not read it; %s", path, r.Kubernetes,
+			s.Spec.Spec.Kubernetes.Version, remedy.Textf("restore it with that one: spec.kubernetes.version: %s", r.Kubernetes))
+	}
+	return nil
+}
+
+// encryptedWith returns the names of the keys that Secrets in a backup may be encrypted with. A previous KMS plugin is
+// included only if the data uses it, because an API server does not become ready without its plugins.
+func encryptedWith(k Kept, stored *pki.Secrets) ([]string, error) {
+	if k.Record != nil && !slices.ContainsFunc(k.Record.Encryption, stored.Served) {
+		return k.Record.Encryption, nil
+	}
+	data, err := scan(k.Path)
+	switch {
+	case err != nil:
+		return nil, remedy.Refuse("%s is not a readable etcd database: %v", k.Path, err)
+	case !data.kubernetes:
+		return nil, remedy.Refuse("%s holds nothing of a Kubernetes cluster", k.Path)
+	case k.Record == nil:
+		return sets.List(data.keys), nil
+	}
+	return slices.DeleteFunc(slices.Clone(k.Record.Encryption), func(name string) bool { return stored.Served(name) && !data.keys.Has(name) }), nil
+}

@@ -1,0 +1,150 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/scheme"
+
+	"clusterctl/components"
+	"clusterctl/components/bundle"
+	"clusterctl/components/etcd"
+	"clusterctl/components/kubernetes"
+	"clusterctl/components/release"
+	"clusterctl/components/resource"
+	"clusterctl/phases/arguments"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/provision/remedy"
+)
+
+// BundleCheck is the check of what a plan sends. The spec cannot make it a warning: hosts compare digests too.
+const BundleCheck = "bundle"
+
+// Unsendable returns a finding for each program and image that the plan sends and that is not in a bundle as it
+// was built, or is for another machine: known before the first host is changed.
+func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.Finding {
+	sent := map[string]bool{}
+	for s := range engine.Each(planned) {
+		if a, ok := s.Want.(resource.Artifact); ok {
+			sent[a.SHA256] = true
+		}
+	}
+	var out []finding.Finding
+	for _, b := range bundles {
+		for _, a := range b.Artifacts() {
+			if !sent[a.SHA256] {
+				continue
+			}
+			if err := b.Check(a); err != nil {
+				out = append(out, finding.Finding{
+					Check:    BundleCheck,
+					Severity: finding.SeverityError,
+					Message:  err.Error(),
+					Remedy:   remedy.Textf("build it again: %s", b.BuildCommand()),
+				})
+			}
+		}
+	}
+	return out
+}
+
+// Vectors are the arguments that components are going to be started with, for the programs of
+// the bundle that stand at paths on this machine, by artifact. Those of one host stand for all:
+// only addresses differ.
+func Vectors(c *cluster.Cluster, paths map[string]string) ([]arguments.Vector, error) {
+	n := c.Node(c.Inventory.ControlPlanes()[0])
+	member, err := etcd.Args(n)
+	if err != nil {
+		return nil, err
+	}
+	k, version := c.Spec.Spec.Kubernetes, c.Release.Kubernetes
+	program := paths["kubernetes"]
+	const field = "spec.kubernetes."
+	out := []arguments.Vector{
+		{Component: "etcd", Program: paths["etcd"], Version: c.Release.Version("etcd"), Args: member, Own: own(c.Spec.Spec.Etcd.Args), Field: "spec.etcd.args"},
+		{Component: "kube-apiserver", Program: program, Version: version, Args: kubernetes.APIServerArgs(n), Own: own(k.APIServerArgs), Field: field + "apiServerArgs"},
+		{Component: "kube-controller-manager", Program: program, Version: version, Args: kubernetes.ControllerManagerArgs(n), Own: own(k.ControllerManagerArgs), Field: field + "controllerManagerArgs"},
+		{Component: "kube-scheduler", Program: program, Version: version, Args: kubernetes.SchedulerArgs(n), Own: own(k.SchedulerArgs), Field: field + "schedulerArgs"},
+		{Component: "kubelet", Program: program, Version: version, Args: kubernetes.KubeletArgs(n), Own: own(k.KubeletArgs), Field: field + "kubeletArgs"},
+		{Component: "kube-proxy", Program: program, Version: version, Args: own(k.KubeProxyArgs), Own: own(k.KubeProxyArgs), Field: field + "kubeProxyArgs"},
+	}
+	out = slices.DeleteFunc(out, func(v arguments.Vector) bool { return c.Release.Of(v.Component).Kubernetes != version }) // it stays as it is
+	return append(out, gates(out)...), nil
+}
+
+// UnknownAPIs returns an *arguments.UnknownError where the spec switches versions of APIs that the new API server does not
+// have: it says so only when it starts, and etcd, which never goes back, is upgraded before. Only the newest release is
+// judged: its APIs are those that this program knows.
+func UnknownAPIs(c *cluster.Cluster) error {
+	if c.Release.Kubernetes != release.Supported()[0] {
+		return nil
+	}
+	var reasons []string
+	for one := range strings.SplitSeq(c.Spec.Spec.Kubernetes.APIServerArgs["runtime-config"], ",") {
+		name, _, _ := strings.Cut(strings.TrimSpace(one), "=")
+		parts := strings.Split(name, "/")
+		if len(parts) < 2 {
+			continue
+		}
+		api := schema.GroupVersion{Group: parts[0], Version: parts[1]}
+		if scheme.Scheme.IsGroupRegistered(api.Group) && !scheme.Scheme.IsVersionRegistered(api) { // as k8s.io/apiserver, pkg/server/resourceconfig
+			reasons = append(reasons, fmt.Sprintf("spec.kubernetes.apiServerArgs: kube-apiserver %s does not take --runtime-config=%s: it does not have %s",
+				c.Release.Kubernetes, one, api))
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return &arguments.UnknownError{Reasons: reasons}
+}
+
+// own is arguments of the spec as they stand on a command line.
+func own(args map[string]string) []string { return components.Flags(map[string]string{}, args) }
+
+// gates: kubelet and kube-proxy read their feature gates only when they really start. All of
+// Kubernetes' gates are in one list of the one program, so its API server is asked for theirs.
+func gates(vectors []arguments.Vector) []arguments.Vector {
+	var out []arguments.Vector
+	for _, v := range vectors {
+		if v.Component != "kubelet" && v.Component != "kube-proxy" {
+			continue
+		}
+		v.Component, v.Args = "kube-apiserver", slices.DeleteFunc(slices.Clone(v.Own), func(a string) bool { return !strings.HasPrefix(a, "--feature-gates=") })
+		v.Own = v.Args
+		if len(v.Args) > 0 {
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// tryArguments has the new binaries parse the planned arguments. They run on this machine, so they must be built for it.
+func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
+	if err := UnknownAPIs(in.Cluster); err != nil {
+		return nil, err
+	}
+	b, err := in.OpenBundle(in.Cluster.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
+	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || runtime.GOOS != "linux" {
+		return []finding.Finding{{Check: BundleCheck, Severity: finding.SeverityWarning,
+			Message: "the component arguments were not checked against the new version: no bundle runs on " + runtime.GOOS + "/" + runtime.GOARCH}}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	paths := map[string]string{}
+	for _, a := range b.Artifacts() {
+		paths[a.Name] = b.Path(a)
+	}
+	vectors, err := Vectors(in.Cluster, paths)
+	if err != nil {
+		return nil, err
+	}
+	return nil, arguments.Check(ctx, vectors)
+}

@@ -1,0 +1,110 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/drain"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/kube"
+	"clusterctl/provision/inventory"
+)
+
+// Evacuated are the nodes that a plan drains for good.
+func Evacuated(planned []engine.Planned) []string {
+	var out []string
+	for s := range engine.Each(planned) {
+		if r, ok := s.Want.(resource.NoPods); ok {
+			out = append(out, r.Node)
+		}
+	}
+	return out
+}
+
+// Emptied are the hosts that a plan takes everything off, whether their pods can move before or not.
+func Emptied(planned []engine.Planned) []string {
+	var out []string
+	for s := range engine.Each(planned) {
+		if r, ok := s.Want.(resource.Vacant); ok {
+			out = append(out, r.Host)
+		}
+	}
+	return out
+}
+
+// ForeseeStuck names the pods that would keep the nodes from being drained for good, before anything
+// is changed. They stop the run, where the spec does not say that such pods are deleted.
+func ForeseeStuck(ctx context.Context, e *engine.Env, nodes []string) []finding.Finding {
+	if len(nodes) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	defer cancel()
+	return foreseeStuck(ctx, e.Kube, e.EvacuationPolicy(), nodes)
+}
+
+func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Policy, nodes []string) []finding.Finding {
+	var out []finding.Finding
+	budgets, err := drain.Budgets(ctx, api)
+	for _, node := range nodes {
+		var pods []drain.Pod
+		if err == nil {
+			pods, err = drain.Foresee(ctx, api, node, budgets)
+		}
+		for _, p := range pods {
+			f := finding.Finding{Host: node, Check: "budgets", Severity: finding.SeverityError,
+				Message: fmt.Sprintf("pod %s/%s would never leave: %s", p.Namespace, p.Name, p.Why),
+				Remedy:  "give the budget room or the pod another owner, move or delete the pod, or set spec.upgradePolicy.stuckBudget: delete"}
+			if policy == drain.Delete {
+				f.Severity, f.Remedy = finding.SeverityWarning, ""
+				f.Message += "; spec.upgradePolicy.stuckBudget has it deleted when the drain's time is over"
+			}
+			out = append(out, f)
+		}
+	}
+	if err != nil {
+		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
+			Message: fmt.Sprintf("nobody knows whether pods can leave %v: %v", nodes, err)})
+	}
+	return out
+}
+
+// RunsPods tells whether a node works and its pods have another to go to: then it is drained before it
+// is taken away.
+func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
+	if !slices.ContainsFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return h.Name != name && !e.Skip[h.Name] }) {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	defer cancel()
+	n, err := e.Kube.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
+	switch {
+	case apierrors.IsNotFound(err):
+		return false, nil
+	case err != nil:
+		return false, fmt.Errorf("ask for node %s: %w", name, err)
+	}
+	return kube.NodeReady(n) == nil, nil
+}
+
+// budgets reports pods that would block the drain of a node that is removed or recreated.
+func budgets(ctx context.Context, in Input) ([]finding.Finding, error) {
+	nodes := Evacuated(in.Planned)
+	if in.Discarded != "" && in.Discarded != in.Dead {
+		drained, err := RunsPods(ctx, in.Env, in.Discarded)
+		if err != nil {
+			return nil, err
+		}
+		if drained {
+			nodes = append(nodes, in.Discarded)
+		}
+	}
+	return ForeseeStuck(ctx, in.Env, nodes), nil
+}

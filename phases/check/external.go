@@ -1,0 +1,86 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"sync"
+
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// AskExternalEtcd has every control plane ask every member of the spec's external etcd, as its API server will. What is
+// below the cluster's prefix must be its own, and a cluster that runs must find something there.
+func AskExternalEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
+	external := e.Cluster.Spec.Spec.Etcd.External
+	if external == nil {
+		return nil
+	}
+	planes := e.Cluster.Planes(e.Skip)
+	var mu sync.Mutex
+	var found []finding.Finding
+	var shares []etcdapi.Share
+	_ = fanout.Each(ctx, len(planes), planes, func(_ int, h inventory.Host) error {
+		for _, address := range external.Endpoints {
+			var share etcdapi.Share
+			dial, cred, err := externalFrom(e, h, address)
+			if err == nil {
+				share, err = etcdapi.ReadShare(ctx, dial, cred, external.Prefix)
+			}
+			mu.Lock()
+			if err != nil {
+				found = append(found, finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityError,
+					Message: fmt.Sprintf("the external etcd at %s does not answer it: %v", address, err),
+					Remedy:  "see that control planes reach it, and that spec.etcd.external names the files that belong to it"})
+			} else {
+				shares = append(shares, share)
+			}
+			mu.Unlock()
+		}
+		return nil
+	})
+	for _, s := range shares {
+		if refused := JudgeShare(e.Cluster, s); refused != nil {
+			return append(found, *refused)
+		}
+	}
+	return found
+}
+
+// JudgeShare refuses to work with the data of another cluster, and to have one that runs begin with nothing.
+func JudgeShare(c *cluster.Cluster, s etcdapi.Share) *finding.Finding {
+	prefix, uid := c.Spec.Spec.Etcd.External.Prefix, c.Secrets.ClusterUID()
+	switch {
+	case s.Owner != uid && (s.Owner != "" || s.Keys > 0):
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd has %d keys of another cluster below %s", s.Keys, prefix),
+			remedy.Textf("choose another spec.etcd.external.prefix; or, where nobody needs them, delete them there: etcdctl del --prefix %s/", prefix)))
+	case s.Around != "":
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("another cluster has all that the external etcd keeps below %s, so also %s", s.Around, prefix),
+			"choose another spec.etcd.external.prefix that is below none of another cluster"))
+	case s.Keys == 0 && (c.Running.Of("kubelet") != "" || c.Identity.EtcdPrefix != "" && s.Owner == ""):
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf(
+			"the external etcd has nothing below %s, and the cluster has run: an empty one would have its hosts end their pods", prefix),
+			"write endpoints and prefix of spec.etcd.external as they were, or bring the data back there"))
+	}
+	return nil
+}
+
+// externalFrom is the way from a host to a member of an external etcd.
+func externalFrom(e *engine.Env, h inventory.Host, address string) (etcdapi.Dial, etcdapi.Credentials, error) {
+	u, err := url.Parse(address)
+	if err != nil {
+		return nil, etcdapi.Credentials{}, err
+	}
+	handle, err := e.Hosts.Get(h.Name)
+	if err != nil {
+		return nil, etcdapi.Credentials{}, err
+	}
+	_, cred, err := e.EtcdOn(u.Host)
+	return engine.Through(handle, u.Host), cred, err
+}

@@ -1,0 +1,36 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
+	"clusterctl/provision"
+	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
+)
+
+// barred refuses to take a host for dead that leaves and only lacks a login for us: it would run on with the cluster's keys.
+func barred(c *cluster.Cluster, seen cluster.Observed) (out []finding.Finding) {
+	for _, l := range c.Leaving {
+		if away, ok := errors.AsType[*host.UnreachableError](seen.Errors[l.Host.Name]); ok {
+			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("it leaves, and cannot be emptied: %s: %v", away.Addr, away.Err),
+				remedy.Textf("%s; or, to have it removed as one that is dead, switch it off; then run up again", away.Remedy)))
+		}
+	}
+	return out
+}
+
+// outdatedMachines refuses a spec change that needs a new machine. Each such host must be replaced explicitly.
+func outdatedMachines(_ context.Context, in Input) []finding.Finding {
+	var out []finding.Finding
+	for _, c := range in.Provider {
+		if c.Kind == "host" && c.Verb == provision.Replace && c.Name != in.Replaced {
+			out = append(out, finding.Refusal(c.Name, "the spec changes what its machine was made with: "+c.Detail,
+				remedy.Textf("put it back, or replace the hosts, one after the other: clusterctl replace %s %s --force", in.Cluster.Spec.Path, c.Name)))
+		}
+	}
+	return out
+}

@@ -1,0 +1,35 @@
+package check
+
+import (
+	"context"
+	"time"
+
+	"clusterctl/phases/dataplane"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/gate"
+	"clusterctl/provision/remedy"
+)
+
+// JudgeNames warns when cluster DNS gets no answer about names outside of the cluster within a time: an air gap may want
+// it so.
+func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []finding.Finding {
+	c := e.Cluster.Spec
+	hosts := e.Cluster.Nodes(e.Skip)
+	if !gate.ManagesNetwork(e) || len(hosts) == 0 {
+		return nil
+	}
+	h, err := e.Hosts.Get(hosts[0].Name)
+	if err == nil {
+		err = dataplane.AskOutside(ctx, h, c.DNSAddress(), within)
+	}
+	if err == nil {
+		return nil
+	}
+	if guarded, _ := gate.DNSGuarded(ctx, e); guarded {
+		return nil
+	}
+	return []finding.Finding{{Check: "outside-names", Severity: finding.SeverityWarning,
+		Message: "pods cannot look up names outside of the cluster: " + err.Error(),
+		Remedy:  remedy.Textf("name servers that answer in spec.network.upstreamDNS, and run clusterctl up %s", c.Path)}}
+}

@@ -1,0 +1,95 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/pod-security-admission/api"
+	"k8s.io/pod-security-admission/policy"
+
+	"clusterctl/components/kubernetes"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/plan"
+	"clusterctl/provision/remedy"
+)
+
+// Irreplaceable names pods that the API would refuse when they are made again, since they do not comply with the level of Pod
+// Security of namespaces that have none of their own: where the plan changes that level, and where it drains nodes, which
+// would end them for good.
+func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned) []finding.Finding {
+	moves, changes := movesPods(planned), false
+	for s := range engine.Each(planned) {
+		changes = changes || s.Verb == plan.Update && s.Key.Name == kubernetes.AdmissionPath
+	}
+	judge, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
+	if !moves && !changes || err != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	defer cancel()
+	pods, err := remadePods(ctx, e)
+	if err != nil {
+		return nil // others tell that the API does not answer
+	}
+	refused := func(p corev1.Pod, level api.Level) string {
+		at := api.LevelVersion{Level: level, Version: api.LatestVersion()}
+		result := policy.AggregateCheckResults(judge.EvaluatePod(at, &p.ObjectMeta, &p.Spec))
+		return result.ForbiddenDetail()
+	}
+	wanted, complies := api.Level(e.Cluster.Spec.Spec.Kubernetes.PodSecurity), api.LevelBaseline
+	first, ends, namespaces := "", false, []string(nil)
+	for _, p := range pods {
+		why := refused(p, wanted)
+		if why == "" {
+			continue
+		}
+		if first == "" {
+			first = fmt.Sprintf("%s/%s: %s", p.Namespace, p.Name, why)
+		}
+		if refused(p, complies) != "" {
+			complies = api.LevelPrivileged
+		}
+		ends = ends || moves && metav1.GetControllerOf(&p).Kind != "DaemonSet"
+		namespaces = append(namespaces, p.Namespace)
+	}
+	if first == "" {
+		return nil
+	}
+	slices.Sort(namespaces)
+	found := finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
+		Message: fmt.Sprintf("with spec.kubernetes.podSecurity: %s the API refuses %d pods when they are made again, such as %s", wanted, len(namespaces), first),
+		Remedy: remedy.Textf("set what it names, or give their namespaces a level of their own: clusterctl kubectl %s -- label namespace %s %s=%s",
+			e.Cluster.Spec.Path, strings.Join(slices.Compact(namespaces), " "), api.EnforceLevelLabel, complies)}
+	if ends {
+		found.Severity = finding.SeverityError
+		found.Message += "; this run drains nodes, which ends them"
+	}
+	return []finding.Finding{found}
+}
+
+// remadePods are those that a controller makes again when they end, in namespaces that go by the API servers' level.
+func remadePods(ctx context.Context, e *engine.Env) ([]corev1.Pod, error) {
+	namespaces, err := e.Kube.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	own := map[string]bool{metav1.NamespaceSystem: true}
+	for _, n := range namespaces.Items {
+		if _, said := n.Labels[api.EnforceLevelLabel]; said {
+			own[n.Name] = true
+		}
+	}
+	pods, err := e.Kube.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool {
+		owner := metav1.GetControllerOf(&p)
+		return own[p.Namespace] || owner == nil || owner.Kind == "Node" || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+	}), nil
+}

@@ -1,0 +1,56 @@
+package check
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"clusterctl/phases/state"
+	"clusterctl/provision"
+	"clusterctl/provision/spec"
+)
+
+func TestMachinesThatTheSpecWantsOtherwiseAreReplacedOneByOne(t *testing.T) {
+	in := Input{Env: withPolicy(spec.Network{}), State: state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")}
+	in.Provider = []provision.Change{{Verb: provision.Replace, Kind: "host", Name: "dev-cp-1", Detail: "instance type"}}
+	refused := outdatedMachines(t.Context(), in)
+	if len(refused) != 1 {
+		t.Fatalf("refused %+v", refused)
+	}
+	if got := refused[0].Remedy; got != "put it back, or replace the hosts, one after the other: clusterctl replace dev.yaml dev-cp-1 --force" {
+		t.Errorf("remedy %q", got)
+	}
+}
+
+func TestKeysOfANewClusterGoToABucketEncrypted(t *testing.T) {
+	in := Input{Env: withPolicy(spec.Network{}), State: state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")}
+	in.Cluster.Spec.Spec.State.S3 = &spec.Bucket{Bucket: "states"}
+	in.Fresh = true
+	refused, err := exposed(t.Context(), in)
+	if len(refused) != 1 {
+		t.Fatalf("refused %+v, error %v", refused, err)
+	}
+	if got := refused[0].Remedy; got != "name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true" {
+		t.Errorf("remedy %q", got)
+	}
+	in.Fresh = false
+	if refused, err := exposed(t.Context(), in); len(refused) > 0 || err != nil {
+		t.Errorf("a cluster whose keys are there already cannot be changed any more: %+v, error %v", refused, err)
+	}
+	in.Fresh, in.Cluster.Spec.Spec.State.Unencrypted = true, true
+	if refused, err := exposed(t.Context(), in); len(refused) > 0 || err != nil {
+		t.Errorf("it was allowed: %+v, error %v", refused, err)
+	}
+}
+
+func TestAnEtcdOfOneMemberIsNamed(t *testing.T) {
+	e := withPolicy(spec.Network{})
+	found := singleMember(t.Context(), e)
+	if len(found) != 1 || found[0].Message != "etcd has 1 member: none may fail" || found[0].Remedy != "have etcd run on three hosts, and one may (docs/guides/scaling.md)" {
+		t.Errorf("found %+v", found)
+	}
+	e.Cluster.Inventory.Hosts = slices.Repeat(e.Cluster.Inventory.Hosts, 3)
+	if found := singleMember(t.Context(), e); len(found) > 0 {
+		t.Errorf("found %+v", found)
+	}
+}

@@ -1,0 +1,20 @@
+package check
+
+import (
+	"context"
+
+	"clusterctl/phases/finding"
+)
+
+// exposed refuses to put keys that nobody can read yet where everybody can who may read the bucket.
+func exposed(_ context.Context, in Input) ([]finding.Finding, error) {
+	s := in.Cluster.Spec.Spec.State
+	if s.S3 == nil || len(s.AgeRecipients) > 0 || s.Unencrypted {
+		return nil, nil
+	}
+	if encrypted, err := in.State.Encrypted(); err != nil || !encrypted && !in.Fresh {
+		return nil, err
+	}
+	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, "the cluster's keys would be in the bucket "+s.S3.Bucket+" for everybody who reads it",
+		"name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true")}, nil
+}

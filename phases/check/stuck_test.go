@@ -1,0 +1,112 @@
+package check
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/fake"
+	ktest "k8s.io/client-go/testing"
+	"k8s.io/utils/ptr"
+
+	"clusterctl/phases/drain"
+	"clusterctl/phases/finding"
+)
+
+// stuckObjects are a pod on worker-1 and the budget that never lets it go.
+func stuckObjects() []runtime.Object {
+	labels := map[string]string{"app": "db"}
+	return []runtime.Object{
+		&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0", Labels: labels,
+			OwnerReferences: []metav1.OwnerReference{{Kind: "StatefulSet", Controller: ptr.To(true)}}}, Spec: corev1.PodSpec{NodeName: "worker-1"}},
+		&policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"},
+			Spec:   policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
+			Status: policyv1.PodDisruptionBudgetStatus{DesiredHealthy: 1, CurrentHealthy: 1, ExpectedPods: 1}},
+	}
+}
+
+func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
+	for policy, want := range map[drain.Policy]struct {
+		severity finding.Severity
+		says     string
+	}{
+		drain.Stop:   {finding.SeverityError, "; give the budget room or the pod another owner, move or delete the pod, or set spec.upgradePolicy.stuckBudget: delete"},
+		drain.Delete: {finding.SeverityWarning, "; spec.upgradePolicy.stuckBudget has it deleted"},
+	} {
+		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
+		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {
+			t.Fatalf("%s: findings %v", policy, found)
+		}
+		for _, part := range []string{"pod shop/db-0", "disruption budget shop/db", "needs 1 healthy pods of 1", want.says} {
+			if text := found[0].String(); !strings.Contains(text, part) {
+				t.Errorf("%s: %q says nothing of %q", policy, text, part)
+			}
+		}
+	}
+}
+
+func TestAnAPIThatDoesNotAnswerIsAWarning(t *testing.T) {
+	api := fake.NewClientset()
+	api.PrependReactor("list", "poddisruptionbudgets", func(ktest.Action) (bool, runtime.Object, error) {
+		return true, nil, context.DeadlineExceeded
+	})
+	found := foreseeStuck(t.Context(), api, drain.Stop, []string{"worker-1"})
+	if len(found) != 1 || found[0].Severity != finding.SeverityWarning || found[0].Check != "api" || !strings.Contains(found[0].Message, "worker-1") {
+		t.Errorf("findings %v", found)
+	}
+}
+
+// TestDataThatWouldGoWithAHostIsNamedBeforehand: that of volumes which no other host can use, until somebody gives their claim up.
+func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
+	on := func(key string, values ...string) corev1.NodeSelectorTerm {
+		return corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: key, Operator: corev1.NodeSelectorOpIn, Values: values}}}
+	}
+	for name, c := range map[string]struct {
+		terms []corev1.NodeSelectorTerm
+		edit  func(*corev1.PersistentVolumeClaim)
+		lost  bool
+		dead  string
+	}{
+		"a directory":         {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, nil, true, ""},
+		"a dead host's":       {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, nil, true, "worker-1"},
+		"a driver's own disk": {[]corev1.NodeSelectorTerm{on("topology.topolvm.io/node", "worker-1")}, nil, true, ""},
+		"another host's":      {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-2")}, nil, false, ""},
+		"copied to another":   {[]corev1.NodeSelectorTerm{on("linbit.com/hostname", "worker-1"), on("linbit.com/hostname", "worker-2")}, nil, false, ""},
+		"a zone's":            {[]corev1.NodeSelectorTerm{on("topology.kubernetes.io/zone", "a")}, nil, false, ""},
+		"anywhere":            {nil, nil, false, ""},
+		"given up": {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, func(c *corev1.PersistentVolumeClaim) {
+			c.DeletionTimestamp = new(metav1.Now())
+		}, false, ""},
+		"a pod's scratch space": {[]corev1.NodeSelectorTerm{on("kubernetes.io/hostname", "worker-1")}, func(c *corev1.PersistentVolumeClaim) {
+			c.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: "db-0", Controller: new(true)}}
+		}, false, ""},
+	} {
+		claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "data-db-0"}}
+		if c.edit != nil {
+			c.edit(claim)
+		}
+		found, err := foreseeLost(t.Context(), fake.NewClientset(claim,
+			&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pvc-1"}, Spec: corev1.PersistentVolumeSpec{
+				ClaimRef:     &corev1.ObjectReference{Namespace: "shop", Name: claim.Name},
+				NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: c.terms}}}},
+			&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db-0"}, Spec: corev1.PodSpec{Volumes: []corev1.Volume{{VolumeSource: corev1.VolumeSource{
+				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name}}}}}},
+		), "dev.yaml", []string{"worker-3", "worker-1"}, c.dead)
+		if err != nil || len(found) > 0 != c.lost {
+			t.Errorf("%s: findings %v, error %v", name, found, err)
+		}
+		const end = "clusterctl kubectl dev.yaml -- delete pvc data-db-0 -n shop --wait=false"
+		advice, severity := "save it elsewhere, and have the claim go with its pod: "+end+"; or allow the loss: spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
+		if c.dead != "" {
+			advice, severity = "where its disk still works, bring the machine back instead; else delete the claim, then its pod, and both are created again: "+end, finding.SeverityWarning
+		}
+		want := "worker-1: local-volumes: the data of claim shop/data-db-0 is on this host alone, and would go with it; pods that use it: db-0; " + advice
+		if c.lost && (len(found) != 1 || found[0].String() != want || found[0].Severity != severity) {
+			t.Errorf("%s: found %v, want %s", name, found, want)
+		}
+	}
+}

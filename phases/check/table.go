@@ -1,0 +1,121 @@
+package check
+
+import (
+	"context"
+
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+)
+
+// Checks returns the cluster checks in the order in which their findings are shown.
+func Checks() []Check {
+	return []Check{
+		{Code: "stale-state", Blocks: reconcile,
+			Doc: "Every cluster member is in the spec or the state.",
+			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
+				return StaleState(ctx, in.Env, in.Observed.Facts, in.AllowRemove)
+			})},
+		{Code: "machine-changes", Blocks: always,
+			Doc: "No spec change needs a new machine for an existing host.",
+			Run: plain(outdatedMachines)},
+		{Code: "topology", Blocks: always,
+			Doc: "The change keeps etcd's data and quorum, the host roles and the network ranges.",
+			Run: plain(func(_ context.Context, in Input) []finding.Finding { return cluster.Refusals(in.Cluster) })},
+		{Code: "removed-host-login", Blocks: always,
+			Doc: "Hosts to remove accept the SSH login or are powered off.",
+			Run: plain(func(_ context.Context, in Input) []finding.Finding { return barred(in.Cluster, in.Observed) })},
+		{Code: "state-encryption", Blocks: always,
+			Doc: "Keys are encrypted before they are stored in a bucket.",
+			Run: exposed},
+		{Code: "expressions", Blocks: always,
+			Doc: "Authentication and authorization expressions compile.",
+			Run: func(_ context.Context, in Input) ([]finding.Finding, error) { return Expressions(in.Cluster) }},
+		{Code: "bundle", Blocks: always,
+			Doc: "The artifacts to install match the bundle manifest.",
+			Run: plain(func(_ context.Context, in Input) []finding.Finding { return Unsendable(in.Planned, in.Bundles...) })},
+		{Code: "webhooks", Blocks: reconcile, Unhealthy: true,
+			Doc: "Admission webhooks that fail closed have a ready endpoint.",
+			Run: plain(func(_ context.Context, in Input) []finding.Finding {
+				return JudgeWebhooks(in.Cluster, in.Observed.Dead, in.Planned)
+			})},
+		{Code: "external-etcd", Blocks: reconcile,
+			Doc: "The external etcd is reachable and the key prefix belongs to this cluster.",
+			Run: onEnv(AskExternalEtcd)},
+		{Code: "etcd-quota", Blocks: always, Needs: etcdMayRespond,
+			Doc: "A new etcd quota is larger than the database.",
+			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return ShrunkQuota(ctx, in.Env, in.Planned) })},
+		{Code: "network-policies", Blocks: reconcile, Needs: apiResponds,
+			Doc: "NetworkPolicy enforcement changes only if the spec says so.",
+			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
+				return TurnedPolicies(ctx, in.Env, in.Observed.Facts)
+			})},
+		{Code: "default-accounts", InPlan: changes, Needs: apiResponds,
+			Doc: "No role binding depends on the token of a default ServiceAccount.",
+			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
+				return NewlyTokenless(ctx, in.Env, in.Observed.Facts)
+			})},
+		{Code: "pod-security", Blocks: reconcile, Needs: apiResponds,
+			Doc: "Pod Security admits the pods that the run evicts.",
+			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return Irreplaceable(ctx, in.Env, in.Planned) })},
+		{Code: "budgets", Blocks: reconcile,
+			Doc: "PodDisruptionBudgets allow the drain of each host to remove.",
+			Run: budgets},
+		{Code: "local-volumes", Blocks: reconcile,
+			Doc: "No bound PersistentVolume exists only on a host to remove.",
+			Run: plain(localVolumes)},
+		{Code: "upgrade-arguments", Blocks: reconcile, Needs: upgrades,
+			Doc: "The new binaries accept the component arguments.",
+			Run: tryArguments},
+		{Code: "upgrade-readiness", Blocks: reconcile, Needs: upgrades,
+			Doc: "etcd, certificates, deprecated APIs and stored versions allow the upgrade.",
+			Run: upgradeReadiness},
+		{Code: "etcd-latency", InPlan: upgrades, Needs: etcdHasQuorum,
+			Doc: "etcd has low disk latency and a stable leader.",
+			Run: onEnv(slowEtcd)},
+		{Code: "etcd-redundancy",
+			Doc: "etcd has more than one member.",
+			Run: onEnv(singleMember)},
+		{Code: "extensions", Needs: apiResponds,
+			Doc: "APIServices respond, NetworkPolicies are enforced, and no external IPs or orphaned VolumeAttachments exist.",
+			Run: onEnv(JudgeExtensions)},
+		{Code: "addons", AfterRun: anyRun, Needs: apiResponds, Unhealthy: true,
+			Doc: "The workloads of the spec's add-ons are available.",
+			Run: onEnv(JudgeAddons)},
+		{Code: "access", AfterRun: anyRun, Needs: apiResponds,
+			Doc: "The roles in spec.access exist.",
+			Run: onEnv(JudgeRoles)},
+		{Code: "outside-names", AfterRun: changes, Needs: apiResponds,
+			Doc: "Cluster DNS resolves external names.",
+			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return JudgeNames(ctx, in.Env, in.dnsTimeout) })},
+		{Code: "logins", InPlan: startsAPI, AfterRun: changes,
+			Doc: "The API servers can reach the OIDC issuers and the authentication and authorization webhooks.",
+			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
+				return JudgeLogins(ctx, in.Env, in.Observed.Reports)
+			})},
+		{Code: "workloads", Needs: apiResponds,
+			Doc: "Workloads run and can tolerate a node drain.",
+			Run: plain(workloads)},
+	}
+}
+
+func anyRun(Input) bool            { return true }
+func changes(in Input) bool        { return in.Changes }
+func apiResponds(in Input) bool    { return in.Observed.APIError == nil }
+func etcdMayRespond(in Input) bool { return in.Observed.EtcdError == nil }
+func etcdHasQuorum(in Input) bool  { return in.Cluster.Members.Alive() > 0 }
+
+// upgrades is false for a damaged bundle, whose binaries must not be run.
+func upgrades(in Input) bool {
+	return len(in.Path.Stops) > 0 && len(Unsendable(in.Planned, in.Bundles...)) == 0
+}
+
+// plain adapts a check that returns no error.
+func plain(check func(context.Context, Input) []finding.Finding) Func {
+	return func(ctx context.Context, in Input) ([]finding.Finding, error) { return check(ctx, in), nil }
+}
+
+// onEnv adapts a check that needs only the cluster.
+func onEnv(check func(context.Context, *engine.Env) []finding.Finding) Func {
+	return func(ctx context.Context, in Input) ([]finding.Finding, error) { return check(ctx, in.Env), nil }
+}

@@ -1,0 +1,108 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/kube"
+	"clusterctl/provision/remedy"
+)
+
+// ForeseeLost names the claims whose data would go with hosts, before anything is changed: a local volume can be used nowhere
+// else. They stop the run until somebody has given them up, but for those of a host that is dead: nobody can save them.
+func ForeseeLost(ctx context.Context, e *engine.Env, hosts []string, dead string) []finding.Finding {
+	if len(hosts) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	defer cancel()
+	out, err := foreseeLost(ctx, e.Kube, e.Cluster.Spec.Path, hosts, dead)
+	if err != nil {
+		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
+			Message: fmt.Sprintf("nobody knows whether data would go with %v: %v", hosts, err)})
+	}
+	return out
+}
+
+func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hosts []string, dead string) (out []finding.Finding, err error) {
+	volumes, err := api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list the volumes: %w", err)
+	}
+	for _, v := range volumes.Items {
+		i := slices.IndexFunc(hosts, func(host string) bool { return onlyOn(v, host) })
+		if i < 0 || v.Spec.ClaimRef == nil {
+			continue
+		}
+		claim := *v.Spec.ClaimRef
+		kept, pods, err := isKept(ctx, api, claim)
+		if err != nil {
+			return out, err
+		}
+		if !kept {
+			continue
+		}
+		end := remedy.Textf("clusterctl kubectl %s -- delete pvc %s -n %s --wait=false", path, claim.Name, claim.Namespace)
+		f := finding.Finding{Host: hosts[i], Check: "local-volumes", Severity: finding.SeverityError,
+			Message: fmt.Sprintf("the data of claim %s/%s is on this host alone, and would go with it; pods that use it: %s",
+				claim.Namespace, claim.Name, cmp.Or(strings.Join(pods, ", "), "none")),
+			Remedy: remedy.Textf("save it elsewhere, and have the claim go with its pod: %s; or allow the loss: spec.host.ignorePreflight: [local-volumes]", end)}
+		if f.Host == dead {
+			f.Severity = finding.SeverityWarning
+			f.Remedy = remedy.Textf("where its disk still works, bring the machine back instead; else delete the claim, then its pod, and both are created again: %s", end)
+		}
+		out = append(out, f)
+	}
+	return out, nil
+}
+
+// isKept reports whether a claim outlives its pods, and which these are: nobody has deleted it, and none of them owns it
+// (Kubernetes, "Ephemeral Volumes").
+func isKept(ctx context.Context, api kubernetes.Interface, claim corev1.ObjectReference) (kept bool, pods []string, err error) {
+	c, err := api.CoreV1().PersistentVolumeClaims(claim.Namespace).Get(ctx, claim.Name, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return false, nil, nil
+	}
+	if err != nil {
+		return false, nil, fmt.Errorf("ask for claim %s/%s: %w", claim.Namespace, claim.Name, err)
+	}
+	users, err := kube.ClaimUsers(ctx, api, claim)
+	for _, p := range users {
+		pods = append(pods, p.Name)
+	}
+	owner := metav1.GetControllerOf(c)
+	return c.DeletionTimestamp == nil && (owner == nil || owner.Kind != "Pod"), pods, err
+}
+
+// onlyOn reports whether a volume can be used on a node and on no other. Each driver of local disks has a label of its own for
+// nodes, and their names in it.
+func onlyOn(v corev1.PersistentVolume, node string) bool {
+	if v.Spec.NodeAffinity == nil || v.Spec.NodeAffinity.Required == nil {
+		return false
+	}
+	terms := v.Spec.NodeAffinity.Required.NodeSelectorTerms // one of them must fit
+	return len(terms) > 0 && !slices.ContainsFunc(terms, func(t corev1.NodeSelectorTerm) bool {
+		return !slices.ContainsFunc(t.MatchExpressions, func(r corev1.NodeSelectorRequirement) bool {
+			return r.Operator == corev1.NodeSelectorOpIn && slices.Equal(r.Values, []string{node})
+		})
+	})
+}
+
+// localVolumes reports data that would be deleted with a host that is removed or recreated.
+func localVolumes(ctx context.Context, in Input) []finding.Finding {
+	hosts := slices.Concat(Evacuated(in.Planned), Emptied(in.Planned))
+	if in.Discarded != "" {
+		hosts = append(hosts, in.Discarded)
+	}
+	return ForeseeLost(ctx, in.Env, hosts, in.Dead)
+}

@@ -1,0 +1,137 @@
+// Package defrag defragments the etcd members one at a time.
+package defrag
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/phases/engine"
+	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/gate"
+	"clusterctl/provision/event"
+	"clusterctl/provision/remedy"
+)
+
+const (
+	// wasted is the part of a database that must be unused to make a member's pause worth it.
+	wasted = 0.3
+	// defragTimeout is for a database as large as the largest quota on a slow disk.
+	defragTimeout = 10 * time.Minute
+)
+
+// Saved is what a member's database had and has.
+type Saved struct {
+	Member        string
+	Before, After int64 // bytes; equal where nothing was to be won
+}
+
+// Defragment makes etcd's databases as small as their data, one member after the other, the leader last and as a
+// follower. A member answers nobody meanwhile, so all others must be healthy, unless etcd is full: see free.
+func Defragment(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event.Sink) ([]Saved, error) {
+	if slices.ContainsFunc(members, isFull) {
+		return free(ctx, e, members, to)
+	}
+	if i := slices.IndexFunc(members, isDead); i >= 0 {
+		return nil, remedy.With(fmt.Errorf("%s: its etcd member does not answer, and another would not either while it works", members[i].Name),
+			"bring that one back first: clusterctl up %s", e.Cluster.Spec.Path)
+	}
+	var out []Saved
+	for _, m := range slices.SortedStableFunc(slices.Values(members), leaderLast) {
+		s := Saved{m.Name, m.Bytes, m.Bytes}
+		if float64(m.BytesInUse) < (1-wasted)*float64(m.Bytes) {
+			after, err := defragment(ctx, e, m, to)
+			if err != nil {
+				return out, remedy.With(err, "run the same command again to continue")
+			}
+			s.After = after
+		}
+		out = append(out, s)
+	}
+	return out, nil
+}
+
+func isDead(m etcdapi.Health) bool { return m.Role == etcdapi.Unreachable }
+
+// isFull reports whether a member says that etcd takes no writes for want of space. One without a leader cannot know.
+func isFull(m etcdapi.Health) bool {
+	return m.Role != etcdapi.Leaderless && slices.ContainsFunc(m.Alarms, gate.LacksSpace)
+}
+
+// free drops the history of a full etcd, makes its databases smaller and has it take writes again. Until then nobody can
+// write, so members that are dead or fail keep the others from nothing, and the error names them. Where one is dead the
+// quorum may need all others: it holds, since a member votes while it works on its database (etcd,
+// server/etcdserver/raft.go).
+func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event.Sink) ([]Saved, error) {
+	var failed []error
+	skip := map[string]bool{}
+	for _, m := range members {
+		if isDead(m) {
+			skip[m.Name] = true
+			failed = append(failed, fmt.Errorf("%s: its etcd member does not answer", m.Name))
+		}
+	}
+	e.Skip = skip
+	members = slices.DeleteFunc(slices.Clone(members), isDead)
+	if err := onMember(ctx, e, members[0].Name, etcdapi.Compact); err != nil {
+		return nil, err
+	}
+	var out []Saved
+	for _, m := range slices.SortedStableFunc(slices.Values(members), leaderLast) {
+		after, err := defragment(ctx, e, m, to)
+		if err != nil {
+			failed = append(failed, err)
+			continue
+		}
+		out = append(out, Saved{m.Name, m.Bytes, after})
+	}
+	if len(out) == 0 {
+		return nil, remedy.With(errors.Join(failed...), "run the same command again to continue")
+	}
+	if err := onMember(ctx, e, out[0].Member, etcdapi.Disarm); err != nil || len(failed) == 0 {
+		return out, err
+	}
+	return out, remedy.With(fmt.Errorf("etcd takes writes again, but not all of its databases are smaller: %w", errors.Join(failed...)),
+		"replace a member that is dead: clusterctl replace %s HOST; then run the same command again, or etcd may soon be full again", e.Cluster.Spec.Path)
+}
+
+// onMember has a member do something that takes as long as its database is large.
+func onMember(ctx context.Context, e *engine.Env, name string, do func(context.Context, etcdapi.Dial, etcdapi.Credentials) error) error {
+	ctx, cancel := context.WithTimeout(ctx, defragTimeout)
+	defer cancel()
+	dial, cred, err := e.EtcdOn(name)
+	if err == nil {
+		err = do(ctx, dial, cred)
+	}
+	return engine.At(name, err)
+}
+
+func leaderLast(a, b etcdapi.Health) int {
+	last := func(m etcdapi.Health) int {
+		if m.Role == etcdapi.Leader {
+			return 1
+		}
+		return 0
+	}
+	return last(a) - last(b)
+}
+
+// defragment returns the size of the member's database in bytes after it.
+func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.Sink) (size int64, err error) {
+	began, text := time.Now(), fmt.Sprintf("%d of %d MB are unused", (m.Bytes-m.BytesInUse)>>20, m.Bytes>>20)
+	to.Emit(event.Event{Time: began, Kind: event.StepStart, Phase: "defrag", Host: m.Name, Text: text})
+	defer func() {
+		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: "defrag", Host: m.Name, Text: text, Took: time.Since(began), Err: err})
+	}()
+	plane, _ := e.Cluster.Inventory.Get(m.Name)
+	if err := gate.EtcdCanSpare(e, plane)[0].Check(ctx); err != nil { // the others are healthy, and one of them leads
+		return 0, engine.At(m.Name, err)
+	}
+	if err := onMember(ctx, e, m.Name, etcdapi.Defragment); err != nil {
+		return 0, err
+	}
+	st, err := e.EtcdMember(ctx, m.Name)
+	return st.DBSize, engine.At(m.Name, err)
+}

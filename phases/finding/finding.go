@@ -1,0 +1,79 @@
+// Package finding defines the result of a check, and the error and exit code that a list of results leads to.
+package finding
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"clusterctl/provision/remedy"
+)
+
+// Severity says whether a finding blocks an operation.
+type Severity string
+
+// An error blocks an operation before it changes anything. A warning is only shown.
+const (
+	SeverityError   Severity = "error"
+	SeverityWarning Severity = "warning"
+)
+
+// Check names that affect the exit code or that other packages act on.
+const (
+	Reachable  = "reachable"
+	Privilege  = "privilege"
+	Refused    = "refused" // The spec cannot be applied to this cluster.
+	StaleState = "stale-state"
+	Status     = "status" // A problem that the status command reports.
+)
+
+// Finding is one problem that a check found. Check and Code are stable across releases. Message and Remedy are not.
+type Finding struct {
+	Host     string // empty for the whole cluster
+	Check    string // the name that output shows and spec.host.ignorePreflight accepts
+	Code     string // identifies the source among findings with the same Check; empty: the same as Check
+	Severity Severity
+	Message  string
+	Remedy   remedy.Text
+}
+
+// Refusal returns a finding that the spec cannot ignore. The subject is a host or the path of the spec.
+func Refusal(subject, message string, do remedy.Text) Finding {
+	return Finding{Host: subject, Check: Refused, Severity: SeverityError, Message: message, Remedy: do}
+}
+
+// StableCode returns the most specific identifier of the finding.
+func (f Finding) StableCode() string { return cmp.Or(f.Code, f.Check) }
+
+// Blocks reports whether the finding is an error.
+func (f Finding) Blocks() bool { return f.Severity == SeverityError }
+
+// IsRefusal reports whether the finding blocks an operation as a refusal.
+func (f Finding) IsRefusal() bool { return f.Check == Refused && f.Blocks() }
+
+// Text returns the message followed by the remedy.
+func (f Finding) Text() string {
+	if f.Remedy == "" {
+		return f.Message
+	}
+	return f.Message + "; " + string(f.Remedy)
+}
+
+// String returns the finding as one line.
+func (f Finding) String() string {
+	line := f.Check + ": " + f.Text()
+	if f.Host != "" {
+		line = f.Host + ": " + line
+	}
+	return strings.Join(strings.Fields(line), " ")
+}
+
+// Ignore turns the findings of the named checks into warnings, in place.
+func Ignore(findings []Finding, checks []string) []Finding {
+	for i, f := range findings {
+		if slices.Contains(checks, f.Check) {
+			findings[i].Severity = SeverityWarning
+		}
+	}
+	return findings
+}

@@ -1,0 +1,103 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"clusterctl/components/etcd"
+	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/health"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// learnerTimeout is how long a new member may take to start and to catch up, beside the time in which the leader's database
+// reaches it: before it has all of that the list does not know it as started.
+const learnerTimeout = 2 * time.Minute
+
+// lag is how many entries of the log a learner may be behind when it is promoted; etcd itself asks
+// for a tenth at most (server/etcdserver: readyPercentThreshold).
+const lag = 500
+
+// CaughtUp: the member has started, and knows what the leader knows.
+func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
+	source, _ := e.Cluster.Members.Leader()
+	timeout := learnerTimeout + etcd.Transfer(source.Bytes)
+	return []health.Condition{{Name: "etcd member caught up", Host: h.Name, Timeout: timeout, Explain: e.LastLines(h.Name, "etcd"), Check: func(ctx context.Context) error {
+		list, err := e.Etcd().List(ctx, engine.EtcdPatience)
+		if err != nil {
+			return err
+		}
+		m, ok := list.Find(h.Name, cluster.PeerURL(h))
+		leader, led := list.Leader()
+		switch {
+		case !ok:
+			return fmt.Errorf("etcd's member list does not have it")
+		case !m.Started || !m.Alive:
+			return fmt.Errorf("it has not started")
+		case !led:
+			return fmt.Errorf("etcd has no leader")
+		case m.Index+lag < leader.Index:
+			return fmt.Errorf("it knows %d of %d entries of the log", m.Index, leader.Index)
+		}
+		return nil
+	}}}
+}
+
+// QuorumWithout: without the member the others have quorum, and each of them answers.
+func QuorumWithout(e *engine.Env, leaves resource.NoMember) health.Condition {
+	return health.Condition{Name: "etcd has quorum without " + leaves.Name, Timeout: 30 * time.Second, Check: func(ctx context.Context) error {
+		list, err := e.Etcd().List(ctx, engine.EtcdPatience)
+		if err != nil {
+			return err
+		}
+		m, ok := list.Find(leaves.Name, leaves.PeerURL)
+		if !ok {
+			return nil
+		}
+		if err := list.MayRemove(m.ID); err != nil {
+			return err
+		}
+		for _, o := range list.Without(m.ID).Voters() {
+			if !o.Alive && m.Alive {
+				return fmt.Errorf("etcd member %s does not answer: removing one that does would leave no room for another loss", o.Title())
+			}
+		}
+		return nil
+	}}
+}
+
+// EtcdReachable: API servers reach each member of an etcd that does not run beside them, before one is restarted for it.
+func EtcdReachable(e *engine.Env) []health.Condition {
+	var out []health.Condition
+	for _, h := range e.Cluster.Planes(e.Skip) {
+		if e.Cluster.Inventory.RunsEtcd(h) {
+			continue
+		}
+		out = append(out, health.Condition{Name: "API server reaches etcd", Host: h.Name, Timeout: peersTimeout, Check: func(ctx context.Context) error {
+			var errs []error
+			for _, address := range etcd.Endpoints(e.Cluster.Node(h)) {
+				u, err := url.Parse(address)
+				if err == nil {
+					err = Reach(ctx, e, h.Name, u.Host)
+				}
+				errs = append(errs, err)
+			}
+			return errors.Join(errs...)
+		}})
+	}
+	return out
+}
+
+func LacksSpace(alarm string) bool { return strings.Contains(alarm, "NOSPACE") }
+
+// FreeEtcd is what helps with an alarm of etcd; spec is the path of the spec.
+func FreeEtcd(spec string) remedy.Text {
+	return remedy.Textf("when it is full, free the space: clusterctl etcd defrag %s", spec)
+}

@@ -1,0 +1,353 @@
+// Package gate defines the health conditions that must hold between the waves and phases of a runbook.
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/components"
+	"clusterctl/components/cloudcontroller"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
+	"clusterctl/phases/observe"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+const (
+	nodeTimeout  = 3 * time.Minute
+	addonTimeout = 3 * time.Minute
+	alarmTimeout = 3 * time.Second // until a member knows that an alarm is over
+)
+
+// EtcdMember: the member answers, knows a leader, and belongs to the cluster that was decided.
+func EtcdMember(e *engine.Env, h inventory.Host) []health.Condition {
+	return []health.Condition{{Name: "etcd member healthy", Host: h.Name, Timeout: engine.UnitTimeout, Explain: e.LastLines(h.Name, "etcd"), Check: func(ctx context.Context) error {
+		st, err := e.EtcdMember(ctx, h.Name)
+		if err != nil {
+			return err
+		}
+		if id := fmt.Sprintf("%x", st.ClusterID); id != e.Cluster.Identity.EtcdClusterID {
+			return fmt.Errorf("member belongs to etcd cluster %s, this cluster is %s", id, e.Cluster.Identity.EtcdClusterID)
+		}
+		return nil
+	}}}
+}
+
+func Quorum(e *engine.Env) []health.Condition {
+	var out []health.Condition
+	for _, h := range e.Cluster.EtcdHosts(e.Skip) {
+		out = append(out, EtcdMember(e, h)...)
+	}
+	return out
+}
+
+// writeGates: etcd takes writes. One that is full answers all other questions, and each member knows the alarms of all. A
+// member that does not answer has a gate of its own.
+func writeGates(e *engine.Env) []health.Condition {
+	members := e.Cluster.EtcdHosts(e.Skip)
+	if len(members) == 0 {
+		return nil
+	}
+	return []health.Condition{{Name: "etcd takes writes", Timeout: alarmTimeout, Check: func(ctx context.Context) error {
+		st, err := e.EtcdMember(ctx, members[0].Name)
+		if err == nil && slices.ContainsFunc(st.Errors, LacksSpace) {
+			return remedy.With(errors.New("it has no space left (alarm NOSPACE)"), "%s", FreeEtcd(e.Cluster.Spec.Path))
+		}
+		return nil
+	}}}
+}
+
+func APIServer(e *engine.Env, h inventory.Host) []health.Condition {
+	return []health.Condition{e.HTTPS(h.Name, "kube-apiserver", "ready", components.APIServerPort, "/readyz")}
+}
+
+// ControlPlane: every API server serves and every controller works.
+func ControlPlane(e *engine.Env) []health.Condition {
+	return append(EachControlPlane(e, APIServer), EachControlPlane(e, Controllers)...)
+}
+
+// Controllers: a scheduler is ready when it has seen all that it schedules by, also while another one leads; its
+// /healthz knows nothing of that.
+func Controllers(e *engine.Env, h inventory.Host) []health.Condition {
+	out := []health.Condition{
+		e.HTTPS(h.Name, "kube-controller-manager", "healthy", components.ControllerManagerPort, "/healthz"),
+		e.HTTPS(h.Name, "kube-scheduler", "ready", components.SchedulerPort, "/readyz"),
+	}
+	if e.Cluster.Spec.Spec.Provider.OwnCloudController() {
+		out = append(out, e.HTTPS(h.Name, cloudcontroller.AWSName, "healthy", components.CloudControllerPort, "/healthz"))
+	}
+	return out
+}
+
+// Kubelet: the kubelet answers, has registered its node at the host's address, and the
+// controllers gave the node its part of the pod range. The address is waited for because kube-proxy
+// ends itself, to start again, when its node's changes: what is judged later is judged after that.
+func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
+	registered := health.Condition{Name: "node registered", Host: h.Name, Timeout: nodeTimeout, Check: func(ctx context.Context) error {
+		n, err := e.Node(ctx, h.Name)
+		switch {
+		case err != nil:
+			return err
+		case !isAt(n, h.Address):
+			return fmt.Errorf("node does not say address %s yet", h.Address)
+		case n.Spec.PodCIDR == "":
+			return errors.New("node has no pod range yet")
+		}
+		return nil
+	}}
+	return []health.Condition{e.HTTP(h.Name, "kubelet", "healthy", components.KubeletHealthPort, "/healthz"), registered}
+}
+
+func isAt(n *corev1.Node, address netip.Addr) bool {
+	return slices.ContainsFunc(n.Status.Addresses, func(a corev1.NodeAddress) bool {
+		got, err := netip.ParseAddr(a.Address)
+		return a.Type == corev1.NodeInternalIP && err == nil && got == address
+	})
+}
+
+// PodNetwork: the pod network is set up on every host.
+func PodNetwork(e *engine.Env) []health.Condition {
+	var out []health.Condition
+	for _, h := range e.Cluster.Nodes(e.Skip) {
+		for _, p := range e.Cluster.Network().Programs {
+			out = append(out, e.HTTP(h.Name, p.Name(), "ready", p.HealthPort, "/readyz"))
+		}
+	}
+	return out
+}
+
+func Nodes(e *engine.Env) []health.Condition { return hostGates(e, nodeReadyGates) }
+
+// hostGates: what runs on every node is healthy, and so is the node, by gates of its own.
+func hostGates(e *engine.Env, node func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
+	out := PodNetwork(e)
+	for _, h := range e.Cluster.Nodes(e.Skip) {
+		out = slices.Concat(out, proxyGates(e, h), node(e, h), InitialisedGates(e, h))
+	}
+	return out
+}
+
+// proxyGates: the host's service proxy works, where services are proxied.
+func proxyGates(e *engine.Env, h inventory.Host) []health.Condition {
+	if !components.ServicesOf(e.Cluster.Spec.Spec.Network).Proxied {
+		return nil
+	}
+	return []health.Condition{e.HTTP(h.Name, "kube-proxy", "healthy", components.KubeProxyHealthPort, "/livez")}
+}
+
+// nodeReadyGates: the node is Ready. Without a network of ours that is the user's to bring about.
+func nodeReadyGates(e *engine.Env, h inventory.Host) []health.Condition {
+	if !e.Cluster.Network().Brought() {
+		return nil
+	}
+	return []health.Condition{nodeReadyGate(e, h)}
+}
+
+func nodeReadyGate(e *engine.Env, h inventory.Host) health.Condition {
+	return health.Condition{
+		Name: "node Ready", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, cluster.Units(e.Cluster, h)),
+		Explain: e.LastLines(h.Name, "kubelet"),
+		Check: func(ctx context.Context) error {
+			_, err := askNode(ctx, e, h, kubelet)
+			return err
+		},
+	}
+}
+
+// steadyGates: the node is Ready, and no unit of ours on the host is in a crash loop. Such a unit answers between two
+// crashes, so its own health endpoint proves nothing. One question to the host tells both.
+func steadyGates(e *engine.Env, h inventory.Host) []health.Condition {
+	units := cluster.Units(e.Cluster, h)
+	return []health.Condition{{
+		Name: "node Ready, units run steadily", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, units),
+		Check: func(ctx context.Context) error {
+			starts, err := askNode(ctx, e, h, units...)
+			return errors.Join(err, engine.Restless(starts))
+		},
+	}}
+}
+
+const kubelet = "kubelet.service"
+
+// askNode asks a host how units run, the kubelet among them. Its error says why the node is not Ready, where we bring
+// that about.
+func askNode(ctx context.Context, e *engine.Env, h inventory.Host, units ...string) (map[string]observe.Start, error) {
+	handle, err := e.Hosts.Get(h.Name)
+	if err != nil {
+		return nil, err
+	}
+	if !e.Cluster.Network().Brought() {
+		return observe.Starts(ctx, handle, units...)
+	}
+	n, err := e.Node(ctx, h.Name)
+	if err == nil {
+		err = kube.NodeReady(n)
+	}
+	if err != nil {
+		return nil, err
+	}
+	starts, err := observe.Starts(ctx, handle, units...)
+	if err == nil {
+		err = readySince(n, starts[kubelet])
+	}
+	if err != nil && starts[kubelet].Active && renewsLease(ctx, e, h.Name, starts[kubelet]) {
+		return starts, nil
+	}
+	return starts, err
+}
+
+// renewsLease reports whether the running kubelet has renewed its Lease after it became stable. Such a kubelet corrects a
+// wrong node status within seconds, but repeats an unchanged one only every five minutes (kubernetes, pkg/kubelet,
+// tryUpdateNodeStatus). After an etcd restore, the Ready heartbeat can therefore be older than a healthy kubelet.
+func renewsLease(ctx context.Context, e *engine.Env, node string, kubelet observe.Start) bool {
+	if kubelet.For <= stable {
+		return false
+	}
+	lease, err := e.Kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, node, metav1.GetOptions{})
+	return err == nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(kubelet.At.Add(stable))
+}
+
+// stable is how long a kubelet runs that will stay: one that cannot start its managers ends within a moment.
+const stable = 5 * time.Second
+
+// readySince: the kubelet that runs now has said that the node is Ready. What the one before it said stays in the
+// API when the next one crashes. Kubelets write the time by their host's clock, in whole seconds
+// (kubernetes, pkg/kubelet/nodestatus, ReadyCondition).
+func readySince(n *corev1.Node, kubelet observe.Start) error {
+	if !kubelet.Active {
+		return errors.New("the kubelet does not run")
+	}
+	i := slices.IndexFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
+	began, said := kubelet.At.Truncate(time.Second), n.Status.Conditions[i].LastHeartbeatTime.Time
+	if said.After(began) || said.Equal(began) && kubelet.For > stable {
+		return nil
+	}
+	return fmt.Errorf("the kubelet was started at %s and has not said since that the node is Ready", began.UTC().Format(time.TimeOnly))
+}
+
+// NodeRestarted: a node on which something was restarted is Ready again, and its service proxy works. Where a run was
+// cut off before the pod network had its configuration the node never was Ready, and what makes it so comes later.
+func NodeRestarted(e *engine.Env, h inventory.Host) []health.Condition {
+	if e.Cluster.Offline[h.Name] {
+		return proxyGates(e, h)
+	}
+	return append(proxyGates(e, h), nodeReadyGates(e, h)...)
+}
+
+// Verify asks everything once more at the end.
+func Verify(e *engine.Env) []health.Condition {
+	out := append(append(Quorum(e), ControlPlane(e)...), hostGates(e, steadyGates)...)
+	out = append(append(out, writeGates(e)...), pathGate(e)...)
+	return append(out, bundledGates(e)...)
+}
+
+func EachControlPlane(e *engine.Env, gates func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
+	var out []health.Condition
+	for _, h := range e.Cluster.Planes(e.Skip) {
+		out = append(out, gates(e, h)...)
+	}
+	return out
+}
+
+// steady is how long an API server that was restarted must stay ready before the next goes: longer
+// than the balancers of hosts take to see it. That of a cloud sees it while the next one, which stops, serves still.
+const steady = 2 * time.Second
+
+// EtcdCanSpare: the other members answer, know a leader and hold the right data, and one of them leads. Only a member
+// that does not answer itself, or has no leader, is restarted without asking for the others: nothing is lost by it.
+//
+// Every member reports every alarm, so none says that this one is unhealthy. NOSPACE stops writes and no restart
+// makes it worse: a larger quota even needs one. While the data of another member is corrupt, the good copies stay up.
+func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
+	return []health.Condition{{Name: "etcd can spare this member", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
+		own, err := e.EtcdMember(ctx, h.Name)
+		if err != nil {
+			return ctx.Err()
+		}
+		corrupt, err := e.Etcd().Corrupt(ctx)
+		if err != nil {
+			return err
+		}
+		next := uint64(0)
+		for _, o := range e.Cluster.Standing(e.Skip) {
+			other := o.Name
+			if other == h.Name {
+				continue
+			}
+			st, err := e.EtcdMember(ctx, other)
+			switch {
+			case err != nil:
+				return fmt.Errorf("member %s: %w", other, err)
+			case slices.Contains(corrupt, st.MemberID):
+				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT): until it is replaced no good copy is stopped", other)
+			}
+			next = st.MemberID
+		}
+		if !own.Leader || next == 0 {
+			return nil
+		}
+		return e.Etcd().Lead(ctx, next)
+	}}}
+}
+
+// KMSPlugins: an API server does not serve without the key services that have written Secrets, or will.
+func KMSPlugins(e *engine.Env) []health.Condition {
+	var out []health.Condition
+	for _, k := range e.Cluster.Secrets.Encryption() {
+		if k.Socket == "" {
+			continue
+		}
+		for _, h := range e.Cluster.Planes(e.Skip) {
+			out = append(out, health.Condition{Name: "key service " + k.Name + " listens", Host: h.Name, Timeout: socketTimeout, Check: func(ctx context.Context) error {
+				handle, err := e.Hosts.Get(h.Name)
+				if err == nil {
+					_, err = handle.Run(ctx, host.Cmd{Args: []string{"test", "-S", k.Socket}, Root: true})
+				}
+				if _, absent := errors.AsType[*host.ExitError](err); absent {
+					return remedy.With(fmt.Errorf("there is no socket %s", k.Socket), "start its plugin there, or correct spec.kubernetes.kms")
+				}
+				return err
+			}})
+		}
+	}
+	return out
+}
+
+// socketTimeout is for a plugin that is just being started.
+const socketTimeout = 15 * time.Second
+
+// OtherAPIServers: the API servers of the other control planes serve, unless this one does not
+// either.
+func OtherAPIServers(e *engine.Env, h inventory.Host) []health.Condition {
+	return []health.Condition{{Name: "the other API servers ready", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
+		if e.Serving(ctx, h.Name) != nil {
+			return ctx.Err()
+		}
+		for _, other := range e.Others(h.Name) {
+			if err := e.Serving(ctx, other); err != nil {
+				return fmt.Errorf("%s: %w", other, err)
+			}
+		}
+		return nil
+	}}}
+}
+
+// SteadyAPIServer is apiServerGates for one that was restarted.
+func SteadyAPIServer(e *engine.Env, h inventory.Host) []health.Condition {
+	out := APIServer(e, h)
+	for i := range out {
+		out[i].Steady = steady
+	}
+	return out
+}

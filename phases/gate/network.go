@@ -1,0 +1,271 @@
+package gate
+
+import (
+	"bufio"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/components"
+	"clusterctl/components/coredns"
+	"clusterctl/phases/dataplane"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/health"
+	"clusterctl/pki"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// networkTimeout is how long service rules and names may take to follow the last change.
+const networkTimeout = time.Minute
+
+// pathGate: the network that people's pods use works from every host. Programs that say that they are healthy prove
+// nothing about it: rules may have been flushed, and the way between two hosts may be closed.
+func pathGate(e *engine.Env) []health.Condition {
+	return []health.Condition{{Name: "API, services, names and pods answer from every host", Timeout: networkTimeout, Every: time.Second / 2, Check: func(ctx context.Context) error {
+		faults, err := AskNetwork(ctx, e, len(e.Cluster.Inventory.Hosts))
+		if err != nil {
+			return err
+		}
+		var errs []error
+		for _, h := range e.Cluster.Nodes(e.Skip) {
+			if err := errors.Join(faults[h.Name]...); err != nil && !e.SkipHost(h.Name, err) {
+				errs = append(errs, engine.At(h.Name, err))
+			}
+		}
+		return errors.Join(errs...)
+	}}}
+}
+
+// AskNetwork asks from every host that is reached, parallel at a time, for what its pods need, and for traefik at the
+// host's own ports; and from control planes for the kubelets. It returns by host an error for each thing that does not answer.
+func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]error, error) {
+	hosts := slices.DeleteFunc(e.Cluster.Nodes(e.Skip), func(h inventory.Host) bool { return e.Skipped(h.Name) })
+	target, err := networkTarget(ctx, e, hosts)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := entrances(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	faults := make([][]error, len(hosts))
+	err = fanout.Each(ctx, parallel, hosts, func(i int, h inventory.Host) error {
+		handle, err := e.Hosts.Get(h.Name)
+		if err != nil {
+			return err
+		}
+		own := target
+		own.Pods = slices.DeleteFunc(slices.Clone(target.Pods), func(p dataplane.Pod) bool {
+			return p.Name == podNetwork && p.Host != hosts[(i+1)%len(hosts)].Name // a ring: each host asks the next
+		})
+		own.Kubelets = kubeletsFor(h, hosts)
+		faults[i] = dataplane.Ask(ctx, handle, own)
+		for _, port := range entries[h.Name] {
+			to := netip.AddrPortFrom(h.Address, port)
+			if err := dataplane.Connect(ctx, handle, to); err != nil {
+				faults[i] = append(faults[i], remedy.With(fmt.Errorf("traefik at %s: %w", to, err),
+					"recreate its pods, with which the rules for host ports are written: clusterctl kubectl %s -- rollout restart -n kube-system daemonset/traefik", e.Cluster.Spec.Path))
+			}
+		}
+		return nil
+	})
+	out := map[string][]error{}
+	for i, h := range hosts {
+		out[h.Name] = faults[i]
+	}
+	return out, err
+}
+
+// kubeletsFor are those that a control plane connects to: each of the hosts' is asked by one.
+func kubeletsFor(asks inventory.Host, hosts []inventory.Host) (out []dataplane.Pod) {
+	planes := slices.DeleteFunc(slices.Clone(hosts), func(h inventory.Host) bool { return h.Role != inventory.ControlPlane })
+	for i, h := range hosts {
+		if len(planes) > 0 && planes[(i+1)%len(planes)].Name == asks.Name {
+			out = append(out, dataplane.Pod{Name: "the kubelet", Host: h.Name, Address: netip.AddrPortFrom(h.Address, components.KubeletPort)})
+		}
+	}
+	return out
+}
+
+// entrances returns by host the ports at which it passes requests on to a traefik pod that is ready. Rules for host ports are
+// written once, when a pod is made: nobody brings them back that were flushed.
+func entrances(ctx context.Context, e *engine.Env) (map[string][]uint16, error) {
+	if e.Cluster.Spec.Spec.Addons.Ingress != "traefik" || !e.Cluster.Network().Brought() {
+		return nil, nil
+	}
+	pods, err := e.Kube.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "app=traefik"})
+	if err != nil {
+		return nil, err
+	}
+	out := map[string][]uint16{}
+	for _, p := range pods.Items {
+		for _, port := range p.Spec.Containers[0].Ports {
+			if port.HostPort > 0 && serves(p) {
+				out[p.Spec.NodeName] = append(out[p.Spec.NodeName], uint16(port.HostPort))
+			}
+		}
+	}
+	return out, nil
+}
+
+// serves reports whether a pod is ready, and is to stay.
+func serves(p corev1.Pod) bool {
+	return podTrouble(p) == "" && p.DeletionTimestamp == nil && p.Status.Phase == corev1.PodRunning
+}
+
+// podNetwork is a host's own address in the pod network, where its kubelet listens like everywhere.
+const podNetwork = "the pod network"
+
+// ManagesNetwork reports whether the cluster brings both its pod network and what serves service addresses.
+func ManagesNetwork(e *engine.Env) bool {
+	return e.Cluster.Network().Brought() && components.ServicesOf(e.Cluster.Spec.Spec.Network).Proxied
+}
+
+// DNSGuarded reports whether NetworkPolicies may keep hosts away from cluster DNS, and let pods in.
+func DNSGuarded(ctx context.Context, e *engine.Env) (bool, error) {
+	if !e.Cluster.Network().Enforces {
+		return false, nil
+	}
+	policies, err := e.Kube.NetworkingV1().NetworkPolicies(coredns.Namespace).List(ctx, metav1.ListOptions{})
+	return err == nil && len(policies.Items) > 0, err
+}
+
+// networkTarget is what must answer. A network that the user brings is the user's to look after.
+func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (dataplane.Target, error) {
+	c := e.Cluster.Spec
+	t := dataplane.Target{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Domain: c.Spec.Network.ClusterDomain}
+	if !ManagesNetwork(e) {
+		return t, nil
+	}
+	t.Service, t.DNS = c.APIServiceAddress(), c.DNSAddress()
+	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return t, err
+	}
+	pods, err := e.Kube.CoreV1().Pods(coredns.Namespace).List(ctx, metav1.ListOptions{LabelSelector: coredns.Selector})
+	if err != nil {
+		return t, err
+	}
+	guarded, err := DNSGuarded(ctx, e)
+	if err != nil {
+		return t, err
+	}
+	if guarded {
+		t.DNS, pods.Items = netip.Addr{}, nil
+	}
+	asked := func(name string) bool {
+		return slices.ContainsFunc(hosts, func(h inventory.Host) bool { return h.Name == name })
+	}
+	for _, n := range nodes.Items {
+		if r, err := netip.ParsePrefix(n.Spec.PodCIDR); err == nil && asked(n.Name) {
+			t.Pods = append(t.Pods, dataplane.Pod{Name: podNetwork, Host: n.Name, Address: netip.AddrPortFrom(r.Addr(), components.KubeletPort), TLS: true})
+		}
+	}
+	for _, p := range pods.Items {
+		addr, err := netip.ParseAddr(p.Status.PodIP)
+		if err == nil && serves(p) && asked(p.Spec.NodeName) {
+			t.Pods = append(t.Pods, dataplane.Pod{Name: "pod " + p.Name, Host: p.Spec.NodeName, Address: netip.AddrPortFrom(addr, 53)})
+		}
+	}
+	return t, nil
+}
+
+//go:embed listen.sh
+var ListenScript string
+
+// peersTimeout is for hosts to find a way to each other.
+const peersTimeout = 20 * time.Second
+
+// PeersReachable: the host that joins reaches the peer port of every member, and every member reaches
+// the host. Nothing listens on its peer port yet, and what a firewall rejects looks just like that;
+// so it listens for as long as the others ask.
+func PeersReachable(e *engine.Env, h inventory.Host) []health.Condition {
+	members := slices.DeleteFunc(e.Cluster.Standing(e.Skip), func(m inventory.Host) bool { return m.Name == h.Name })
+	own := peerAddress(h)
+	return []health.Condition{{Name: "etcd peers reach each other", Host: h.Name, Timeout: peersTimeout, Check: func(ctx context.Context) error {
+		return listening(ctx, e, h.Name, own, func(ctx context.Context) error {
+			return fanout.Each(ctx, len(members), members, func(_ int, m inventory.Host) error {
+				return errors.Join(Reach(ctx, e, h.Name, peerAddress(m)), Reach(ctx, e, m.Name, own))
+			})
+		})
+	}}}
+}
+
+func peerAddress(h inventory.Host) string {
+	return components.HostPort(h.Address.String(), components.EtcdPeerPort)
+}
+
+// listening does what do does while a host accepts connections at an address. The session's input ends
+// the listener, also when this process or the connection dies.
+func listening(ctx context.Context, e *engine.Env, name, addr string, do func(context.Context) error) error {
+	h, err := e.Hosts.Get(name)
+	if err != nil {
+		return err
+	}
+	in, end := io.Pipe()
+	out, said := io.Pipe()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		_, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", ListenScript, "listen", addr}, Stdin: in, Stdout: said, Root: true})
+		_ = in.Close()   // the other side stops
+		_ = said.Close() // the same
+		return err
+	})
+	g.Go(func() error {
+		defer end.Close()
+		lines := bufio.NewReader(out)
+		line, _ := lines.ReadString('\n') // an end without a word says as much
+		if !strings.HasPrefix(line, "Listening on ") {
+			return fmt.Errorf("listen at %s on %s with systemd-socket-activate: %s", addr, name, strings.TrimSpace(line))
+		}
+		g.Go(func() error {
+			_, _ = io.Copy(io.Discard, lines) // who connected
+			return nil
+		})
+		return do(ctx)
+	})
+	return g.Wait()
+}
+
+// Reach connects from a host to an address of another.
+func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
+	h, err := e.Hosts.Get(from)
+	if err != nil {
+		return err
+	}
+	conn, err := within(ctx, func(ctx context.Context) (net.Conn, error) { return h.Dial(ctx, "tcp", addr) })
+	if err == nil {
+		return conn.Close()
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		// Our own link to the host may be what is silent.
+		if _, err := within(ctx, func(ctx context.Context) (host.Result, error) { return h.Run(ctx, host.Cmd{Args: []string{"true"}}) }); err != nil {
+			return fmt.Errorf("ask %s for a connection to %s: %s itself does not answer: %w", from, addr, from, err)
+		}
+		err = fmt.Errorf("no answer within %s: a firewall drops it", reachPatience)
+	}
+	return remedy.With(fmt.Errorf("%s is not reached from %s: %w", addr, from, err), "open TCP port %s between them", addr[strings.LastIndex(addr, ":")+1:])
+}
+
+// reachPatience is more than a connection between two control planes takes.
+const reachPatience = 5 * time.Second
+
+func within[T any](ctx context.Context, do func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, reachPatience)
+	defer cancel()
+	return do(ctx)
+}

@@ -1,0 +1,90 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"path/filepath"
+	"time"
+
+	"clusterctl/phases/certs"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/health"
+	"clusterctl/provision/host"
+)
+
+// Certificates looks at every certificate of the cluster; those that end within warn are warnings. It needs the state
+// and SSH alone: no bundle, no API and no cloud.
+func (o *Operation) Certificates(ctx context.Context, warn time.Duration) (certs.Report, error) {
+	look, end, err := o.inspector(ctx, warn)
+	if err != nil {
+		return certs.Report{}, err
+	}
+	defer end()
+	return look(ctx)
+}
+
+// inspector returns what looks at every certificate, as often as it is called over the same connections, and what ends them.
+func (o *Operation) inspector(ctx context.Context, warn time.Duration) (look func(context.Context) (certs.Report, error), end func() error, err error) {
+	stored, found, err := o.State.Secrets()
+	if err != nil {
+		return nil, nil, err
+	}
+	inv, known, err := o.lastHosts(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !found || !known {
+		return nil, nil, o.NoState()
+	}
+	// At the beginning of time no certificate is due for renewal and no authority has ended: what is issued then is what
+	// the spec wants otherwise.
+	p, err := cluster.Prepare(ctx, cluster.Sources{
+		Spec: o.Spec, Inventory: inv, State: o.State, Now: time.Unix(0, 0), Rand: o.Rand,
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	pool := host.NewPool(inv, o.Login)
+	in := certs.Input{
+		Cluster:    p.Cluster,
+		Stored:     stored,
+		Wanted:     p.Issued,
+		Hosts:      pool,
+		Kubeconfig: filepath.Join(o.State.Path(), "admin.kubeconfig"),
+		Warn:       warn,
+		Parallel:   o.Parallel,
+	}
+	return func(ctx context.Context) (certs.Report, error) {
+		in.Now = time.Now()
+		return certs.Check(ctx, in)
+	}, pool.Close, nil
+}
+
+// takenTimeout is how long programs may take to show a new certificate: Kubernetes' look at least once a minute.
+const takenTimeout = 90 * time.Second
+
+// taken waits until every program shows the certificate that its file has, and judges all certificates.
+func (o *Operation) taken(ctx context.Context) error {
+	look, end, err := o.inspector(ctx, 0)
+	if err != nil {
+		return err
+	}
+	defer end()
+	to, stop := o.Person.Progress()
+	defer stop()
+	var report certs.Report
+	var failed error
+	late := health.Wait(ctx, []health.Condition{{
+		Name: "every program shows its new certificate", Timeout: takenTimeout, Every: time.Second,
+		Check: func(ctx context.Context) error {
+			if report, failed = look(ctx); failed != nil {
+				return nil
+			}
+			return report.Taken()
+		},
+	}}, "certificates", to)
+	if failed != nil {
+		return failed
+	}
+	return cmp.Or(report.Verdict(), late)
+}

@@ -1,0 +1,101 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"clusterctl/phases"
+	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/provision/event"
+	"clusterctl/provision/inventory"
+)
+
+// Run describes one pass over a cluster. Commands differ in the Run values that they build; a restore and a rotation use several.
+type Run struct {
+	Operation   check.Operation // selects the checks that block the run
+	Runbook     []engine.Phase
+	KeyChange   cluster.KeyChange
+	Backup      *cluster.Backup // replaces etcd's data; nil: none
+	AllowRemove []string        // hosts that may be removed although they need explicit consent
+
+	Question  string // the confirmation prompt
+	Confirmed bool   // the user confirmed an earlier run of the same command
+
+	Bundle           bool // the run compares hosts with a bundle; without one, it uses the stored keys as they are
+	Addons           bool // the run reads the manifests and charts of the spec
+	KeepPasswords    bool // registry passwords that are missing from the environment stay unchanged on hosts
+	KeepChartSecrets bool // charts whose secret values are missing from the environment count as unchanged
+
+	// complete runs after the runbook, still under the lock.
+	complete func(*lockedRun, context.Context, *View, *engine.Env, event.Sink) (*Result, error)
+}
+
+// Inspection returns the Run of a command that installs nothing.
+func Inspection() Run { return Run{Runbook: phases.Up()} }
+
+// upRun applies the spec.
+func (o *Operation) upRun() Run {
+	return Run{
+		Operation: check.Up, Runbook: phases.Up(), AllowRemove: o.Remove.Allow,
+		Question: fmt.Sprintf("Make these changes to cluster %q?", o.Spec.Metadata.Name),
+		Bundle:   true, Addons: o.includes("addons", "obsolete"), KeepPasswords: !o.includes("runtime", "nodes"),
+		complete: (*lockedRun).completeUp,
+	}
+}
+
+// rotationRun applies one stage of a rotation.
+func (o *Operation) rotationRun(change cluster.KeyChange, confirmed bool) Run {
+	run := o.upRun()
+	run.Operation, run.KeyChange, run.Confirmed, run.KeepPasswords = check.Rotate, change, confirmed, true
+	return run
+}
+
+// restoreRun replaces etcd's data. The key change lets the API servers decrypt the Secrets in the backup.
+func (o *Operation) restoreRun(from *cluster.Backup, keys cluster.KeyChange) Run {
+	return Run{
+		Operation: check.Restore, Runbook: phases.Restore(), KeyChange: keys, Backup: from,
+		Question: fmt.Sprintf("Replace the data of cluster %q by that of the backup?", o.Spec.Metadata.Name),
+		Bundle:   true, KeepPasswords: true,
+		complete: (*lockedRun).completeRestore,
+	}
+}
+
+// afterRestoreRun applies the spec to restored data. Hosts to remove need no consent, because they are no longer etcd members.
+func (o *Operation) afterRestoreRun(removed []cluster.Leaver) Run {
+	run := o.upRun()
+	run.Operation, run.Confirmed = check.AfterRestore, true
+	for _, l := range removed {
+		if l.Host.Role != inventory.Worker {
+			run.AllowRemove = append(run.AllowRemove, l.Host.Name)
+		}
+	}
+	return run
+}
+
+// doctorRun plans like up, but needs no secrets from the environment.
+func (o *Operation) doctorRun() Run {
+	run := o.upRun()
+	run.KeepPasswords, run.KeepChartSecrets = true, true
+	return run
+}
+
+// includes reports whether the request covers any of the named phases.
+func (r Request) includes(names ...string) bool {
+	return r.Only == "" || slices.Contains(names, r.Only)
+}
+
+// requested returns the phases of a runbook that the request covers.
+func (r Request) requested(runbook []engine.Phase) []engine.Phase {
+	return slices.DeleteFunc(slices.Clone(runbook), func(p engine.Phase) bool { return !r.includes(p.Name) })
+}
+
+// confirm prompts unless the user has already confirmed the command.
+func (o *Operation) confirm(ctx context.Context, run Run, question string) error {
+	if run.Confirmed {
+		return nil
+	}
+	return o.Person.Confirm(ctx, question)
+}

@@ -1,0 +1,120 @@
+package rotation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"clusterctl/phases/engine"
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
+	"clusterctl/pki"
+	"clusterctl/provision/remedy"
+)
+
+const (
+	publishTimeout = 2 * time.Minute  // for controllers to tell every namespace of a new authority
+	podsTimeout    = 15 * time.Minute // for workloads to replace their pods
+)
+
+// podsTrust refuses where pods would not trust the cluster's new authority, before anything is begun. Where nobody can tell it is
+// found out later.
+func (o *Rotator) podsTrust(ctx context.Context) error {
+	var left []kube.Workload
+	_ = o.Inspect(ctx, func(e *engine.Env) (err error) {
+		left, err = e.Kube.Distrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), time.Time{})
+		return err
+	})
+	if len(left) > 0 {
+		return distrust(o.Spec.Path, left)
+	}
+	return nil
+}
+
+// renewPods sees that every pod has begun with the new authority of the cluster, before an API server shows a certificate
+// of it: programs may read it only when they start. Where the former key of tokens ends at once, they have tokens of the
+// new one, too.
+func (o *Rotator) renewPods(ctx context.Context, r Request) error {
+	return o.Inspect(ctx, func(e *engine.Env) error {
+		to, stop := o.Progress()
+		defer stop()
+		var since time.Time
+		if r.AtOnce {
+			since = e.Cluster.Secrets.TokensSince()
+		}
+		var left []kube.Workload
+		look := func(ctx context.Context) (err error) {
+			left, err = e.Kube.Distrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), since)
+			return err
+		}
+		published := health.Condition{Name: "pods are given the new authority", Timeout: publishTimeout, Every: time.Second, Check: look, GiveUp: o.overtaken}
+		if err := health.Wait(ctx, []health.Condition{published}, "pods", to); err != nil || len(left) == 0 {
+			return err
+		}
+		if !r.RestartPods {
+			return distrust(o.Spec.Path, left)
+		}
+		if err := restartPods(ctx, e.Kube, left); err != nil {
+			return err
+		}
+		begun := health.Condition{Name: "pods have begun with the new authority", Timeout: podsTimeout, Every: time.Second, GiveUp: o.overtaken}
+		begun.Check = func(ctx context.Context) error {
+			if err := look(ctx); err != nil || len(left) == 0 {
+				return err
+			}
+			return unreplaced(o.Spec.Path, left)
+		}
+		return health.Wait(ctx, []health.Condition{begun}, "pods", to)
+	})
+}
+
+func unreplaced(spec string, left []kube.Workload) error {
+	first := left[0]
+	return remedy.With(fmt.Errorf("pods are there still of %s", listed(left)), "where none takes their place, see why: clusterctl doctor %s --for %s/%s/%s",
+		spec, strings.ToLower(first.Kind), first.Namespace, first.Name)
+}
+
+// overtaken ends the wait for pods where another run has changed the rotation: between two runs of up nobody holds the lock.
+func (o *Rotator) overtaken(context.Context) error {
+	stage, err := o.stage(pki.Material(pki.ClusterCA))
+	if err != nil || stage == pki.Introduced {
+		return nil // a state that cannot be read for a moment is no reason
+	}
+	return remedy.With(errors.New("another run has continued the rotation since, or taken it back"), "see how far it is: clusterctl status %s", o.Spec.Path)
+}
+
+func distrust(spec string, left []kube.Workload) error {
+	return remedy.Refuse("pods may not trust the new authority, since they read it when they start: %s; %s", listed(left), remedy.Textf(
+		"restart them and run the same command again, or have it done: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
+}
+
+func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) error {
+	var alone []kube.Workload
+	for _, w := range all {
+		restarts, err := api.RestartPods(ctx, w, time.Now())
+		if err != nil {
+			return err
+		}
+		if !restarts {
+			alone = append(alone, w)
+		}
+	}
+	if len(alone) == 0 {
+		return nil
+	}
+	return remedy.Refuse("nobody replaces the pods of %s; %s", listed(alone), remedy.Text("wait for their end or delete them, and run the same command again"))
+}
+
+func listed(all []kube.Workload) string {
+	const most = 20
+	var names []string
+	for _, w := range all[:min(most, len(all))] {
+		names = append(names, w.String())
+	}
+	if len(all) > most {
+		names = append(names, fmt.Sprintf("and %d more", len(all)-most))
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,396 @@
+// Package rotation moves CAs and keys through the stages of a rotation. Each stage is one run of up.
+package rotation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/components"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/health"
+	"clusterctl/phases/state"
+	"clusterctl/pki"
+	"clusterctl/provision/event"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+)
+
+// Rotator rotates the keys of one cluster during one command.
+type Rotator struct {
+	Spec  *spec.Cluster
+	State *state.Dir
+	// Up applies a key change to all hosts. It prompts unless confirmed is true.
+	Up func(ctx context.Context, change cluster.KeyChange, confirmed bool) error
+	// Inspect connects to the cluster with the stored keys.
+	Inspect  func(context.Context, func(*engine.Env) error) error
+	Progress func() (to event.Sink, stop func())
+
+	confirmed bool // the user confirmed an earlier stage
+}
+
+// Request says what to rotate.
+type Request struct {
+	Materials []pki.Material // one after the other; none: what is due is renewed
+	// Only names certificates and hosts, and Within is how soon a certificate ends: of the leaves those are replaced for
+	// which both hold. Empty and zero: all.
+	Only   []string
+	Within time.Duration
+	// DropFormer also ends the trust in what people may still use: tokens that the former service-account key signed,
+	// and certificates for people of the former authority of the cluster.
+	DropFormer bool
+	// RestartPods replaces pods that may not trust a new authority of the cluster, as their workloads' strategies say.
+	RestartPods bool
+	// Back undoes a rotation that was begun instead.
+	Back bool
+	// AtOnce does not wait for people to have kubeconfigs that trust a new authority of the cluster, nor for tokens to end.
+	AtOnce bool
+}
+
+// Managed leaves out the authority of an etcd that is somebody else's; asked for alone it is refused.
+func (o *Rotator) Managed(materials []pki.Material) ([]pki.Material, error) {
+	const authority = pki.Material(pki.EtcdCA)
+	if o.Spec.Spec.Etcd.External == nil || !slices.Contains(materials, authority) {
+		return materials, nil
+	}
+	if len(materials) == 1 {
+		return nil, remedy.Refuse("etcd is external, and its authority is not the cluster's; %s", remedy.Textf(
+			"write new files where spec.etcd.external names them, and run clusterctl up %s", o.Spec.Path))
+	}
+	return slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return m == authority }), nil
+}
+
+// UsedByOthers reports whether somebody has what a key signed whom no run reaches.
+func UsedByOthers(m pki.Material) bool {
+	return m == pki.ServiceAccountKeys || m == pki.Material(pki.ClusterCA)
+}
+
+// course is the rotation of one material in one command.
+type course struct {
+	material pki.Material
+	stage    pki.Stage                   // what the last run has brought
+	turn     cluster.KeyChange           // what the next run changes
+	drop     bool                        // also the trust in what people may still use
+	tells    bool                        // people must have new kubeconfigs before it goes on
+	waits    bool                        // for the new key of tokens to sign: pods are replaced on the way, and their tokens must outlive the former one
+	then     func(context.Context) error // set where one run is all: what follows it
+}
+
+// Advance brings materials through their stages together, each stage with one run of up: what restarts for one restarts for
+// all.
+func (o *Rotator) Advance(ctx context.Context, r Request) error {
+	var open []*course
+	for _, m := range r.Materials {
+		c, err := o.course(ctx, m, r)
+		if err != nil {
+			return err
+		}
+		open = append(open, c)
+	}
+	for len(open) > 0 {
+		if err := o.Up(ctx, together(open), o.confirmed); err != nil {
+			return err
+		}
+		o.confirmed = true
+		var more []*course
+		for _, c := range open {
+			goes, err := o.proceed(ctx, c, r)
+			if err != nil {
+				return err
+			}
+			if goes {
+				more = append(more, c)
+			}
+		}
+		open = more
+	}
+	return nil
+}
+
+// course begins or continues the rotation of m, or refuses it.
+func (o *Rotator) course(ctx context.Context, m pki.Material, r Request) (*course, error) {
+	stored, _, err := o.State.Secrets()
+	if err != nil {
+		return nil, err
+	}
+	stage := stored.Stage(m)
+	c := &course{material: m, drop: r.DropFormer && UsedByOthers(m)}
+	if c.drop && stage != pki.Switched {
+		if stage != pki.Introduced {
+			c.then = func(context.Context) error { o.warnAlone(m); return nil }
+			return c, nil
+		}
+		c.drop = false // the former one signs still: what it has signed is young
+	}
+	if c.drop && !r.AtOnce && m == pki.ServiceAccountKeys {
+		if err := o.tokensEnded(time.Now()); err != nil {
+			return nil, err
+		}
+		if err := o.Inspect(ctx, func(e *engine.Env) error { return tokensKept(ctx, e.Kube, stored, o.Spec.Path) }); err != nil {
+			return nil, err
+		}
+	}
+	if m == pki.EncryptionKeys && stage == pki.Idle {
+		served, err := o.keyServed()
+		if err != nil {
+			return nil, err
+		}
+		if served {
+			c.then = o.rewriteServed
+			return c, nil
+		}
+	}
+	if m == pki.Material(pki.ClusterCA) && (stage == pki.Idle || stage == pki.Introduced) {
+		c.tells = !r.AtOnce && !stored.Announced()
+		c.waits = r.AtOnce && slices.Contains(r.Materials, pki.ServiceAccountKeys)
+		if c.waits {
+			return c, nil
+		}
+		if !c.tells && !r.RestartPods {
+			if err := o.podsTrust(ctx); err != nil {
+				return nil, err
+			}
+		}
+	}
+	c.turn = Changes(m)[stage]
+	if stage != pki.Idle && !(c.drop && stage == pki.Switched) {
+		c.turn = cluster.KeyChange{Notes: []string{fmt.Sprintf("%s: the rotation that was begun is continued", m)}} // hosts may lack what the last stage brought
+	}
+	if m == pki.Leaves {
+		c.turn.Apply = r.leaves // what was begun may have been fewer
+	}
+	return c, nil
+}
+
+// proceed does what lies between two runs of up, and reports whether there is another one for the material.
+func (o *Rotator) proceed(ctx context.Context, c *course, r Request) (bool, error) {
+	if c.then != nil {
+		return false, c.then(ctx)
+	}
+	stage, err := o.stage(c.material)
+	c.stage = stage
+	if c.waits && err == nil {
+		var tokens pki.Stage
+		tokens, err = o.stage(pki.ServiceAccountKeys)
+		if c.waits = tokens == pki.Introduced; c.waits || err != nil || stage == pki.Idle {
+			if !c.waits {
+				c.turn = Changes(c.material)[stage]
+			}
+			return true, err
+		}
+	}
+	switch {
+	case err != nil, stage == pki.Idle:
+		return false, err
+	case stage == pki.Switched && UsedByOthers(c.material) && !c.drop:
+		if c.material == pki.Material(pki.ClusterCA) {
+			err = o.passed(ctx, "clients use certificates of the new authority", components.ClientsLook)
+		}
+		if err == nil && !r.AtOnce {
+			err = o.leftToDrop(c.material)
+		}
+		return false, err
+	case stage == pki.Introduced && c.material == pki.Material(pki.ClusterCA):
+		if c.tells {
+			return false, o.tellPeople()
+		}
+		err = o.renewPods(ctx, r)
+	case stage == pki.Switched && c.material == pki.EncryptionKeys:
+		err = o.rewriteSecrets(ctx)
+	}
+	c.turn = Changes(c.material)[stage]
+	return true, err
+}
+
+// leftToDrop says how the trust in the former generation ends.
+func (o *Rotator) leftToDrop(m pki.Material) error {
+	if m == pki.Material(pki.ClusterCA) {
+		o.warn("the former authority of the cluster is trusted still; %s", remedy.Textf(
+			"when nobody uses an old kubeconfig any more: clusterctl certs rotate %s --ca cluster --drop-former", o.Spec.Path))
+		return nil
+	}
+	s, _, err := o.State.Secrets()
+	if err == nil {
+		o.warn("tokens of the former service-account key are accepted still; %s", remedy.Textf("from %s on: clusterctl certs rotate %s --service-account-key --drop-former",
+			s.TokensSince().Add(tokenLife).Format("2006-01-02 15:04:05"), o.Spec.Path))
+	}
+	return err
+}
+
+// Rollback takes the rotation of one material back, a stage with each run of up. Each begins when all hosts have what the one
+// before it says, so the first run changes nothing where they do.
+func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
+	for first := true; ; first = false {
+		s, _, err := o.State.Secrets()
+		if err != nil {
+			return err
+		}
+		stage := s.Stage(m)
+		if m == pki.Material(pki.ClusterCA) && s.Announced() {
+			stage = pki.Switched // the new one signs for people
+		}
+		switch {
+		case stage == pki.Dropped && first: // the last run of the way back was cut off, or that of the rotation
+			if !s.TakenBack(m) {
+				return remedy.Refuse("the former %s is trusted no more, so the rotation cannot be undone; %s", m, remedy.Textf("to finish it: clusterctl up %s", o.Spec.Path))
+			}
+			if err = o.Up(ctx, cluster.KeyChange{}, o.confirmed); err == nil {
+				o.warnAlone(m)
+			}
+			return err
+		case stage == pki.Dropped || stage == pki.Idle && !first:
+			return nil
+		case stage == pki.Idle:
+			return remedy.Refuse("no rotation of %s is under way that could be undone; %s", m, remedy.Text("to replace the key that signs now, rotate it"))
+		case stage == pki.Introduced && m == pki.EncryptionKeys && !first:
+			if err := o.rewriteSecrets(ctx); err != nil {
+				return err
+			}
+		}
+		var change cluster.KeyChange
+		if !first {
+			change = cluster.KeyChange{Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
+				pki.Switched: "%s: the former one signs again, and the new one is trusted still", pki.Introduced: "%s: the new one is not trusted any more",
+			}[stage], m)}}
+		}
+		if err := o.Up(ctx, change, o.confirmed); err != nil {
+			return err
+		}
+		if !first {
+			o.confirmed = true
+		}
+		if !first && stage == pki.Switched && UsedByOthers(m) {
+			o.warn("the former %s signs again; %s", m, remedy.Text("when what the new one has signed is replaced, run the same command again: nobody trusts it after that"))
+			return nil
+		}
+	}
+}
+
+// leaves begins the rotation of those that were asked for.
+func (r Request) leaves(s *pki.Secrets, in cluster.Sources) error {
+	found := map[string]bool{}
+	s.Renew(func(l pki.Leaf) bool {
+		found[l.Host], found[l.Name] = true, true
+		asked := len(r.Only) == 0 || slices.Contains(r.Only, l.Host) || slices.Contains(r.Only, l.Name)
+		return asked && (r.Within == 0 || l.NotAfter().Sub(in.Now) <= r.Within)
+	})
+	for _, name := range r.Only {
+		if !found[name] || name == "" {
+			return remedy.Refuse("no certificate and no host is called %q; %s", name, remedy.Textf("see all: clusterctl certs check %s", in.Spec.Path))
+		}
+	}
+	return nil
+}
+
+// tellPeople says what they must have before API servers show certificates of a new authority, and notes that they know.
+func (o *Rotator) tellPeople() error {
+	o.warn("every host trusts the cluster's new authority, and kubeconfigs do from now on; %s", remedy.Textf(
+		"when all who use the cluster have new ones (clusterctl kubeconfig %[1]s --user NAME): clusterctl certs rotate %[1]s --ca cluster", o.Spec.Path))
+	s, _, err := o.State.Secrets()
+	if err != nil {
+		return err
+	}
+	s.Announce()
+	return o.State.SaveSecrets(s)
+}
+
+// warn tells people what they must know behind a rotation.
+func (o *Rotator) warn(format string, args ...any) {
+	to, stop := o.Progress()
+	defer stop()
+	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "certificates", Text: fmt.Sprintf(format, args...)})
+}
+
+// stage is how far the rotation of m is, as the state says.
+func (o *Rotator) stage(m pki.Material) (pki.Stage, error) {
+	s, _, err := o.State.Secrets()
+	if err != nil {
+		return "", err
+	}
+	return s.Stage(m), nil
+}
+
+// warnAlone is for a material of which no former generation is trusted: a run ended what was begun, and dropped nothing.
+func (o *Rotator) warnAlone(m pki.Material) { o.warn("%s: only the one that signs is trusted", m) }
+
+// passed waits for what nobody can see from outside, and what is so after a time at the latest.
+func (o *Rotator) passed(ctx context.Context, what string, long time.Duration) error {
+	to, stop := o.Progress()
+	defer stop()
+	began := time.Now()
+	return health.Wait(ctx, []health.Condition{{Name: what, Timeout: long + time.Minute, Every: time.Second, Check: func(context.Context) error {
+		if left := long - time.Since(began); left > 0 {
+			return fmt.Errorf("so in %s at the latest", left.Round(time.Second))
+		}
+		return nil
+	}}}, "certificates", to)
+}
+
+// together is the turns of several materials as one. Who is ahead waits for the others: what was begun in one run ends in
+// one, and a rotation that was cut off has none of it that would begin again.
+func together(open []*course) cluster.KeyChange {
+	var all cluster.KeyChange
+	behind := slices.ContainsFunc(open, func(c *course) bool { return c.stage == pki.Introduced })
+	for _, c := range open {
+		if behind && c.stage == pki.Switched {
+			continue
+		}
+		all.Notes = append(all.Notes, c.turn.Notes...)
+		if before, change := all.Apply, c.turn.Apply; before == nil {
+			all.Apply = change
+		} else if change != nil {
+			all.Apply = func(s *pki.Secrets, in cluster.Sources) error {
+				if err := before(s, in); err != nil {
+					return err
+				}
+				return change(s, in)
+			}
+		}
+	}
+	return all
+}
+
+// Changes are the changes that lead on from each stage. What is at the last one is finished by any run of up that reaches
+// all hosts.
+func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
+	return map[pki.Stage]cluster.KeyChange{
+		pki.Idle: {
+			Apply: func(s *pki.Secrets, in cluster.Sources) error {
+				if err := introduce(s, m, in); err != nil || !s.Ended(m, in.Now) && !s.Vouched(m) {
+					return err
+				}
+				return s.Promote(m, in.Now) // the former one can sign nothing, or vouches for it
+			},
+			Notes: []string{fmt.Sprintf("%s: new ones are issued; keys are used when every host accepts them", m)},
+		},
+		pki.Introduced: {
+			Apply: func(s *pki.Secrets, in cluster.Sources) error { return s.Promote(m, in.Now) },
+			Notes: []string{fmt.Sprintf("%s: the new one signs from now on, and the former one is trusted still", m)},
+		},
+		pki.Switched: {
+			Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Drop(m) },
+			Notes: []string{fmt.Sprintf("%s: the former one is not trusted any more", m)},
+		},
+	}
+}
+
+// introduce makes the next generation of m, or reads it where the spec names one.
+func introduce(s *pki.Secrets, m pki.Material, in cluster.Sources) error {
+	own, err := cluster.Own(in.Spec, pki.Authority(m), in.Now)
+	if err != nil {
+		return err
+	}
+	if own != nil {
+		if err = s.IntroduceCA(*own); err == nil {
+			return nil
+		}
+		return remedy.With(err, "write the files of the new one into the spec, or take spec.pki.authorities out to have one made")
+	}
+	if k := cluster.KMS(in.Spec); k != nil && m == pki.EncryptionKeys {
+		s.IntroduceKMS(*k)
+		return nil
+	}
+	return s.Introduce(m, pki.Algorithm(in.Spec.Spec.PKI.Algorithm), in.Now, in.Rand)
+}
