@@ -1,7 +1,7 @@
 # A role for whoever runs clusterctl on GCP:
 #   gcloud iam roles create clusterctl --project PROJECT --file docs/gcp-role.yaml
 title: clusterctl
-description: Makes, changes and deletes Kubernetes clusters
+description: Creates, updates and deletes Kubernetes clusters
 stage: GA
 includedPermissions:
 - compute.addresses.create
@@ -9,6 +9,7 @@ includedPermissions:
 - compute.addresses.delete
 - compute.addresses.deleteInternal
 - compute.addresses.get
+- compute.addresses.setLabels
 - compute.addresses.use
 - compute.addresses.useInternal
 - compute.diskTypes.get

@@ -52,6 +52,7 @@ func VSphereFields() Fields {
 			"numCpus": number, "numCoresPerSocket": number, "memory": number, "guestId": text, "firmware": text, "scsiType": text,
 			"enableDiskUuid": yes, "annotation": text, "tags": list(text), "customAttributes": texts, "extraConfig": texts,
 			"waitForGuestNetTimeout": number, "waitForGuestIpTimeout": number, "waitForGuestNetRoutable": yes, "poweronTimeout": number,
+			"cdroms":            list(object(map[string]Field{"clientDevice": yes})),
 			"clone":             object(map[string]Field{"templateUuid": text, "linkedClone": yes, "timeout": number}),
 			"networkInterfaces": list(object(map[string]Field{"networkId": text, "adapterType": text, "macAddress": text, "useStaticMac": yes})),
 			"disks": list(object(map[string]Field{

@@ -40,15 +40,16 @@ func (v *validator) checkAWS() {
 	v.checkBackend(path.Child("backend"), a.Backend)
 	v.checkAWSCloudController(path.Child("cloudController"), a.CloudController)
 	for name, machine := range map[string]AWSEtcdMachine{"controlPlane": a.ControlPlane, "etcd": a.Etcd} {
-		if iops := path.Child(name, "etcdDisk", "iops"); machine.EtcdDisk.IOPS > 16000 && v.isSet(iops) {
-			v.add(iops, fmt.Sprintf("gp3 disks have at most 16000, got %d", machine.EtcdDisk.IOPS), "")
-		}
+		v.checkAWSDisk(path.Child(name, "rootDisk"), machine.RootDisk)
+		v.checkAWSDisk(path.Child(name, "etcdDisk"), machine.EtcdDisk)
 	}
+	v.checkAWSDisk(path.Child("workers", "rootDisk"), a.Workers.RootDisk)
 	pools := v.distinct()
 	for i, p := range a.Pools {
 		name := path.Child("pools").Index(i).Child("name")
 		pools.add(p.Name, name, "the pool %s")
 		v.checkPoolExists(name, p.Name)
+		v.checkAWSDisk(path.Child("pools").Index(i).Child("rootDisk"), p.RootDisk)
 	}
 }
 

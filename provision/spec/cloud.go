@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -47,6 +48,10 @@ type CloudDisk struct {
 	IOPS int `json:"iops,omitempty" jsonschema:"minimum=100,maximum=160000"`
 	// Throughput in MiB/s that is paid for. Default: what the cloud gives.
 	ThroughputMiB int `json:"throughputMiB,omitempty" jsonschema:"minimum=1,maximum=2000"`
+	// Disk type. AWS: gp3 (default), gp2, io1 or io2. GCP: pd-balanced, pd-ssd, pd-standard or hyperdisk-balanced; the default depends on the machine series.
+	Type string `json:"type,omitempty"`
+	// Customer-managed encryption key. AWS: a key ARN. GCP: projects/P/locations/L/keyRings/R/cryptoKeys/K. Default: a key that the cloud manages.
+	KMSKey string `json:"kmsKey,omitempty"`
 }
 
 // AWS makes hosts as EC2 instances.
@@ -289,4 +294,11 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 
 func cloudControllerOwned() []OwnedArg {
 	return owned("cloud-provider", "cluster-name", "kubeconfig", "leader-elect", "master", "bind-address", "use-service-account-credentials")
+}
+
+// checkCloudID checks the format of an optional identifier of a cloud resource.
+func (v *validator) checkCloudID(path *field.Path, text, pattern, what string) {
+	if v.isSet(path) && !regexp.MustCompile("^(?:"+pattern+")$").MatchString(text) {
+		v.add(path, fmt.Sprintf("must be %s, got %q", what, text), "")
+	}
 }

@@ -171,11 +171,17 @@ func (v *validator) checkGCP() {
 	v.checkLabelsOfGCP(path.Child("tags"), g.Tags)
 	v.checkBackend(path.Child("backend"), g.Backend)
 	v.checkCloudController(path.Child("cloudController"), g.CloudController)
+	for name, m := range map[string]GCPEtcdMachine{"controlPlane": g.ControlPlane, "etcd": g.Etcd} {
+		v.checkGCPDisk(path.Child(name), "rootDisk", m.MachineType, m.RootDiskType(), m.RootDisk)
+		v.checkGCPDisk(path.Child(name), "etcdDisk", m.MachineType, m.EtcdDiskType(), m.EtcdDisk)
+	}
+	v.checkGCPDisk(path.Child("workers"), "rootDisk", g.Workers.MachineType, g.Workers.RootDiskType(), g.Workers.RootDisk)
 	pools := v.distinct()
 	for i, p := range g.Pools {
 		name := path.Child("pools").Index(i).Child("name")
 		pools.add(p.Name, name, "the pool %s")
 		v.checkPoolExists(name, p.Name)
+		v.checkGCPDisk(path.Child("pools").Index(i), "rootDisk", p.MachineType, p.RootDiskType(), p.RootDisk)
 	}
 }
 

@@ -130,7 +130,11 @@ func (v *validator) checkVSphere() {
 	}
 	path := at("provider", "vsphere")
 	v.checkCloudName("vSphere", maxVSphereName, "the rule "+v.c.Metadata.Name+"-control-planes has at most 63")
-	v.checkHostField(path.Child("server"), s.Server)
+	server := s.Server
+	if host, _, err := splitPort(server); err == nil {
+		server = host
+	}
+	v.checkHostField(path.Child("server"), server)
 	if s.Cluster == "" && s.ResourcePool == "" {
 		v.add(path, "need cluster or resourcePool", "name where the machines run")
 	}
@@ -146,11 +150,16 @@ func (v *validator) checkVSphere() {
 	if len(s.Tags) > 0 {
 		v.add(path.Child("tags"), "vSphere has no free tags", "remove it")
 	}
+	for _, name := range []string{"controlPlane", "etcd", "workers"} {
+		v.checkVSphereDisk(path.Child(name, "rootDisk"))
+		v.checkVSphereDisk(path.Child(name, "etcdDisk"))
+	}
 	pools := v.distinct()
 	for i, p := range s.Pools {
 		name := path.Child("pools").Index(i).Child("name")
 		pools.add(p.Name, name, "the pool %s")
 		v.checkPoolExists(name, p.Name)
+		v.checkVSphereDisk(path.Child("pools").Index(i).Child("rootDisk"))
 	}
 }
 

@@ -77,3 +77,19 @@ func input(f reflect.Value) pulumi.Input {
 	}
 	return inputs(f)
 }
+
+// OptionalInt omits a zero, so that the cloud's default applies.
+func OptionalInt(n int) pulumi.IntInput {
+	if n == 0 {
+		return nil
+	}
+	return pulumi.Int(n)
+}
+
+// OptionalString omits an empty string, so that the cloud's default applies.
+func OptionalString(s string) pulumi.StringInput {
+	if s == "" {
+		return nil
+	}
+	return pulumi.String(s)
+}

@@ -292,3 +292,21 @@ func TestLeftoversAreWhatNobodyWouldDelete(t *testing.T) {
 		t.Errorf("left are %v, want %v", got, want)
 	}
 }
+
+func TestControlPlanesCannotClaimExistingResources(t *testing.T) {
+	retags := false
+	for _, s := range controlPlanePolicy("dev", "eu-central-1").Statement {
+		for _, action := range s.Action {
+			service, verb, _ := strings.Cut(action, ":")
+			equals := s.Condition["StringEquals"]
+			owned := equals["aws:ResourceTag/kubernetes.io/cluster/dev"] == "owned"
+			if (verb == "CreateTags" || verb == "AddTags") && !owned && equals[service+":CreateAction"] == "" {
+				t.Errorf("%s allows %s on resources of others", s.Sid, action)
+			}
+			retags = retags || verb == "AddTags" && owned && len(equals) == 1
+		}
+	}
+	if !retags {
+		t.Error("the cloud controller cannot add tags to its own load balancers")
+	}
+}

@@ -126,25 +126,21 @@ func imdsv2() *metadataOptions {
 }
 
 func (b *builder) rootDisk(d spec.CloudDisk, name string) *disk {
-	out := &disk{VolumeType: pulumi.String("gp3"), VolumeSize: pulumi.Int(d.SizeGiB), Encrypted: pulumi.Bool(true), Tags: b.tags(name)}
-	out.Iops, out.Throughput = optional(d.IOPS), optional(d.ThroughputMiB)
+	out := &disk{VolumeType: pulumi.String(d.AWSType()), VolumeSize: ask.OptionalInt(d.SizeGiB), Encrypted: pulumi.Bool(true), KmsKeyId: ask.OptionalString(d.KMSKey), Tags: b.tags(name)}
+	// A disk can inherit settings that its own type does not have.
+	if d.AWSType() != "gp2" {
+		out.Iops = ask.OptionalInt(d.IOPS)
+	}
+	if d.AWSType() == "gp3" {
+		out.Throughput = ask.OptionalInt(d.ThroughputMiB)
+	}
 	return out
 }
 
 func (b *builder) etcdDisk(name string, d spec.CloudDisk) disk {
-	out := disk{
-		DeviceName: pulumi.String(etcdDevice), VolumeType: pulumi.String("gp3"), VolumeSize: pulumi.Int(d.SizeGiB), Encrypted: pulumi.Bool(true), Tags: b.tags(name + "-etcd"),
-	}
-	out.Iops, out.Throughput = optional(d.IOPS), optional(d.ThroughputMiB)
+	out := *b.rootDisk(d, name+"-etcd")
+	out.DeviceName = pulumi.String(etcdDevice)
 	return out
-}
-
-// optional leaves a zero to the cloud.
-func optional(n int) pulumi.IntInput {
-	if n == 0 {
-		return nil
-	}
-	return pulumi.Int(n)
 }
 
 // bastion is the only machine with a public address, where the spec wants one.

@@ -179,8 +179,13 @@ func (b *builder) securityGroups() error {
 			continue
 		}
 		name := b.long(part)
+		tags := b.plainTags(name)
+		if peer == layout.ControlPlanes || peer == layout.Workers {
+			// The cloud controller removes the rules of a deleted Service only from groups with its tag.
+			tags = b.tags(name)
+		}
 		g, err := b.Make(securityGroupType, name, securityGroupArgs{
-			Name: pulumi.String(name), Description: pulumi.String("clusterctl: " + string(peer) + " of " + b.name), VpcId: b.vpc, Tags: b.plainTags(name),
+			Name: pulumi.String(name), Description: pulumi.String("clusterctl: " + string(peer) + " of " + b.name), VpcId: b.vpc, Tags: tags,
 		})
 		if err != nil {
 			return err

@@ -43,8 +43,8 @@ func assumedByInstances() document {
 func controlPlanePolicy(cluster, region string) document {
 	owned := map[string]map[string]string{"StringEquals": {"aws:ResourceTag/" + ownedTag(cluster): "owned"}}
 	made := map[string]map[string]string{"StringEquals": {"aws:RequestTag/" + ownedTag(cluster): "owned"}}
-	ours := map[string]map[string]string{"StringEquals": {"aws:ResourceTag/" + clusterTag: cluster}}
-	return document{Statement: []statement{
+	ec2 := "arn:" + partition(region) + ":ec2:*:*:"
+	return document{Statement: append(tagOnCreate(cluster), []statement{
 		{Sid: "Look", Effect: "Allow", Resource: "*", Action: []string{
 			"ec2:DescribeAvailabilityZones", "ec2:DescribeInstances", "ec2:DescribeInstanceTopology", "ec2:DescribeInstanceTypes", "ec2:DescribeRegions",
 			"ec2:DescribeRouteTables", "ec2:DescribeSecurityGroups", "ec2:DescribeSnapshots", "ec2:DescribeSubnets", "ec2:DescribeTags",
@@ -54,21 +54,37 @@ func controlPlanePolicy(cluster, region string) document {
 			"elasticloadbalancing:DescribeTargetHealth",
 		}},
 		{Sid: "MakeTagged", Effect: "Allow", Resource: "*", Condition: made, Action: []string{
-			"ec2:CreateSecurityGroup", "ec2:CreateSnapshot", "ec2:CreateVolume",
-			"elasticloadbalancing:CreateLoadBalancer", "elasticloadbalancing:CreateTargetGroup",
+			"ec2:CreateSecurityGroup", "elasticloadbalancing:CreateLoadBalancer", "elasticloadbalancing:CreateTargetGroup",
 		}},
+		{Sid: "CreateVolumes", Effect: "Allow", Resource: ec2 + "volume/*", Condition: made, Action: []string{"ec2:CreateVolume"}},
+		{Sid: "CreateSnapshots", Effect: "Allow", Resource: ec2 + "snapshot/*", Condition: made, Action: []string{"ec2:CreateSnapshot"}},
 		// A group is made in a network, which a request does not tag.
-		{Sid: "InNetworks", Effect: "Allow", Resource: "arn:" + partition(region) + ":ec2:*:*:vpc/*", Action: []string{"ec2:CreateSecurityGroup"}},
-		{Sid: "TagWhatIsMade", Effect: "Allow", Resource: "*", Condition: made, Action: []string{"ec2:CreateTags", "elasticloadbalancing:AddTags"}},
-		// Load balancers reach node ports of hosts, whose groups are the tool's own.
-		{Sid: "OpenHosts", Effect: "Allow", Resource: "*", Condition: ours, Action: []string{"ec2:AuthorizeSecurityGroupIngress", "ec2:RevokeSecurityGroupIngress"}},
+		{Sid: "InNetworks", Effect: "Allow", Resource: ec2 + "vpc/*", Action: []string{"ec2:CreateSecurityGroup"}},
+		{Sid: "TagOwned", Effect: "Allow", Resource: "*", Condition: owned, Action: []string{"ec2:CreateTags", "elasticloadbalancing:AddTags"}},
 		// A snapshot is made of a volume and a volume of a snapshot: neither carries the request's tags.
 		{Sid: "CopyOwned", Effect: "Allow", Resource: "*", Condition: owned, Action: []string{"ec2:CreateSnapshot", "ec2:CreateVolume"}},
 		{Sid: "ChangeOwned", Effect: "Allow", Resource: "*", Condition: owned, Action: append([]string{
 			"ec2:AttachVolume", "ec2:AuthorizeSecurityGroupIngress", "ec2:DeleteSecurityGroup", "ec2:DeleteSnapshot", "ec2:DeleteVolume",
 			"ec2:DetachVolume", "ec2:ModifyVolume", "ec2:RevokeSecurityGroupIngress",
 		}, changesOfBalancers()...)},
-	}}
+	}...)}
+}
+
+// tagOnCreate allows the ownership tag only in the request that creates a resource. Without the CreateAction
+// condition, the role could tag any resource in the account as owned and then modify it.
+func tagOnCreate(cluster string) []statement {
+	var out []statement
+	allow := func(service, action string, creates ...string) {
+		for _, create := range creates {
+			out = append(out, statement{
+				Sid: "TagOn" + create, Effect: "Allow", Resource: "*", Action: []string{service + ":" + action},
+				Condition: map[string]map[string]string{"StringEquals": {service + ":CreateAction": create, "aws:RequestTag/" + ownedTag(cluster): "owned"}},
+			})
+		}
+	}
+	allow("ec2", "CreateTags", "CreateSecurityGroup", "CreateSnapshot", "CreateVolume")
+	allow("elasticloadbalancing", "AddTags", "CreateListener", "CreateLoadBalancer", "CreateTargetGroup")
+	return out
 }
 
 // changesOfBalancers are those of load balancers of both kinds, classic and network.

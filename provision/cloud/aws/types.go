@@ -125,6 +125,7 @@ type (
 		Iops       pulumi.IntInput    `pulumi:"iops"`
 		Throughput pulumi.IntInput    `pulumi:"throughput"`
 		Tags       pulumi.StringMap   `pulumi:"tags"`
+		KmsKeyId   pulumi.StringInput `pulumi:"kmsKeyId"`
 	}
 	loadBalancerArgs struct {
 		Name                         pulumi.StringInput `pulumi:"name"`

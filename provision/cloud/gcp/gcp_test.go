@@ -45,7 +45,7 @@ func TestEveryInputIsOneThatTheProviderHas(t *testing.T) {
 	}
 	for _, c := range []layout.Cluster{
 		load(t, "", ""), load(t, "# internalAPI: true", "internalAPI: true"), load(t, "ssh: bastion", "ssh: public"),
-		controllers(t), load(t, "etcdDisk: {sizeGiB: 20}", "etcdDisk: {sizeGiB: 20, iops: 3000, throughputMiB: 200}"),
+		controllers(t), hyperdisks(t),
 	} {
 		for _, a := range run(t, c).Asked() {
 			if !strings.HasPrefix(a.Type, "gcp:") {
@@ -117,6 +117,30 @@ func TestExistingNetworkIsOnlyUsed(t *testing.T) {
 		if slices.Contains([]string{networkType, subnetworkType, routerType, routerNatType}, a.Type) {
 			t.Errorf("asks for %s %s", a.Type, a.Name)
 		}
+		if a.Type == instanceGroupType && a.Inputs["network"] != nil {
+			t.Errorf("%s: network %v is not a URL", a.Name, a.Inputs["network"])
+		}
+	}
+}
+
+func hyperdisks(t *testing.T) layout.Cluster {
+	t.Helper()
+	c := load(t, "controlPlane:\n        machineType: n2-", "controlPlane:\n        machineType: n4-")
+	cp := &c.Spec.Spec.Provider.GCP.ControlPlane
+	cp.EtcdDisk.IOPS, cp.EtcdDisk.ThroughputMiB, cp.EtcdDisk.KMSKey = 3000, 200, "projects/p/locations/l/keyRings/r/cryptoKeys/k"
+	cp.RootDisk = cp.EtcdDisk
+	return c
+}
+
+func TestDiskTypeFollowsTheMachineSeries(t *testing.T) {
+	r := run(t, hyperdisks(t))
+	for host, want := range map[string]string{"gcp-cp-1": "hyperdisk-balanced", "gcp-default-1": "pd-balanced"} {
+		if boot := r.Find(t, MachineType, host).Inputs["bootDisk"].(map[string]any)["initializeParams"].(map[string]any); boot["type"] != want {
+			t.Errorf("%s boots from %v, want %s", host, boot, want)
+		}
+	}
+	if disk := r.Find(t, DiskType, "gcp-cp-1-etcd").Inputs; disk["type"] != "hyperdisk-balanced" || disk["provisionedThroughput"] != 200.0 {
+		t.Errorf("etcd disk: %v", disk)
 	}
 }
 

@@ -65,7 +65,7 @@ func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, e
 		args.Tags = pulumi.StringArray{pulumi.String(b.name)}
 	}
 	if m.MayHoldEtcd() {
-		disk, err := b.etcdDisk(m.Name, zone, size.EtcdDisk, pulumi.Parent(around))
+		disk, err := b.etcdDisk(m.Name, zone, size, pulumi.Parent(around))
 		if err != nil {
 			return nil, err
 		}
@@ -93,10 +93,12 @@ func secretly() pulumi.ResourceOption { return pulumi.AdditionalSecretOutputs([]
 // instance is what all machines have in common: Shielded VM, login by our key alone, no rights at
 // Google beyond those of the service account.
 func (b *builder) instance(name, zone string, size spec.GCPMachine, image string, account pulumi.StringInput) instanceArgs {
+	iops, throughput := performance(size.RootDiskType(), size.RootDisk)
 	return instanceArgs{
 		Name: pulumi.String(name), Zone: pulumi.String(zone), MachineType: pulumi.String(size.MachineType), Labels: b.labels(),
-		BootDisk: &bootDisk{AutoDelete: pulumi.Bool(true), InitializeParams: &initializeParams{
-			Image: pulumi.String(image), Size: pulumi.Int(size.RootDisk.SizeGiB), Type: pulumi.String("pd-balanced"),
+		BootDisk: &bootDisk{AutoDelete: pulumi.Bool(true), KmsKeySelfLink: ask.OptionalString(size.RootDisk.KMSKey), InitializeParams: &initializeParams{
+			Image: pulumi.String(image), Size: ask.OptionalInt(size.RootDisk.SizeGiB), Type: pulumi.String(size.RootDiskType()),
+			ProvisionedIops: iops, ProvisionedThroughput: throughput,
 		}},
 		ServiceAccount:         &serviceAccount{Email: account, Scopes: pulumi.StringArray{pulumi.String("cloud-platform")}},
 		ShieldedInstanceConfig: &shielded{EnableSecureBoot: pulumi.Bool(true), EnableVtpm: pulumi.Bool(true), EnableIntegrityMonitoring: pulumi.Bool(true)},
@@ -106,17 +108,23 @@ func (b *builder) instance(name, zone string, size spec.GCPMachine, image string
 	}
 }
 
-// etcdDisk has operations of its own where the spec pays for them.
-func (b *builder) etcdDisk(host, zone string, d spec.CloudDisk, opts ...pulumi.ResourceOption) (*ask.Made, error) {
-	name := host + "-etcd"
-	args := diskArgs{Name: pulumi.String(name), Zone: pulumi.String(zone), Type: pulumi.String("pd-ssd"), Size: pulumi.Int(d.SizeGiB), Labels: b.labels()}
-	if d.IOPS > 0 {
-		args.Type, args.ProvisionedIops = pulumi.String("hyperdisk-balanced"), pulumi.Int(d.IOPS)
-		if d.ThroughputMiB > 0 {
-			args.ProvisionedThroughput = pulumi.Int(d.ThroughputMiB)
-		}
+// etcdDisk creates the dedicated etcd disk of a host.
+func (b *builder) etcdDisk(host, zone string, size spec.GCPEtcdMachine, opts ...pulumi.ResourceOption) (*ask.Made, error) {
+	name, d := host+"-etcd", size.EtcdDisk
+	args := diskArgs{Name: pulumi.String(name), Zone: pulumi.String(zone), Type: pulumi.String(size.EtcdDiskType()), Size: pulumi.Int(d.SizeGiB), Labels: b.labels()}
+	args.ProvisionedIops, args.ProvisionedThroughput = performance(size.EtcdDiskType(), d)
+	if d.KMSKey != "" {
+		args.DiskEncryptionKey = &encryptionKey{KmsKeySelfLink: pulumi.String(d.KMSKey)}
 	}
 	return b.Make(DiskType, name, args, opts...)
+}
+
+// performance returns the provisioned performance of a disk. Only Hyperdisk has these settings.
+func performance(diskType string, d spec.CloudDisk) (iops, throughput pulumi.IntInput) {
+	if diskType != spec.Hyperdisk {
+		return nil, nil
+	}
+	return ask.OptionalInt(d.IOPS), ask.OptionalInt(d.ThroughputMiB)
 }
 
 // address is a public address that stays.
@@ -170,9 +178,11 @@ func (b *builder) balancer() error {
 			continue
 		}
 		part := b.long("cp-" + zone)
-		group, err := b.Make(instanceGroupType, part, instanceGroupArgs{
-			Name: pulumi.String(part), Zone: pulumi.String(zone), Network: b.network, Instances: pulumi.StringArray(b.controlPlanes[zone]),
-		})
+		args := instanceGroupArgs{Name: pulumi.String(part), Zone: pulumi.String(zone), Instances: pulumi.StringArray(b.controlPlanes[zone])}
+		if b.g.Network.Name == "" { // the field must be a URL; without it, the group uses the network of its instances
+			args.Network = b.network
+		}
+		group, err := b.Make(instanceGroupType, part, args)
 		if err != nil {
 			return err
 		}

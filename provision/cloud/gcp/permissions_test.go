@@ -43,7 +43,7 @@ func TestRoleFileIsWhatTheProgramNeeds(t *testing.T) {
 		accountMemberType:  {"iam.serviceAccounts.getIamPolicy", "iam.serviceAccounts.setIamPolicy"},
 		roleType:           {"iam.roles.create", "iam.roles.delete", "iam.roles.get", "iam.roles.undelete", "iam.roles.update"},
 		memberType:         {"resourcemanager.projects.get", "resourcemanager.projects.getIamPolicy", "resourcemanager.projects.setIamPolicy"},
-		addressType:        compute("addresses", "create", "createInternal", "delete", "deleteInternal", "get", "use", "useInternal"),
+		addressType:        compute("addresses", "create", "createInternal", "delete", "deleteInternal", "get", "setLabels", "use", "useInternal"),
 		healthCheckType:    with(compute("regionHealthChecks", "create", "delete", "get", "update", "useReadOnly"), compute("healthChecks", "create", "delete", "get", "update", "useReadOnly")...),
 		instanceGroupType:  with(compute("instanceGroups", "create", "delete", "get", "list", "update", "use"), "compute.instances.use"),
 		backendServiceType: compute("regionBackendServices", "create", "delete", "get", "update", "use"),

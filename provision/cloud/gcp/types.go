@@ -117,6 +117,9 @@ type (
 		Subnetwork          pulumi.StringInput `pulumi:"subnetwork"`
 		Labels              pulumi.StringMap   `pulumi:"labels"`
 	}
+	encryptionKey struct {
+		KmsKeySelfLink pulumi.StringInput `pulumi:"kmsKeySelfLink"`
+	}
 	diskArgs struct {
 		Name                  pulumi.StringInput `pulumi:"name"`
 		Zone                  pulumi.StringInput `pulumi:"zone"`
@@ -125,6 +128,7 @@ type (
 		ProvisionedIops       pulumi.IntInput    `pulumi:"provisionedIops"`
 		ProvisionedThroughput pulumi.IntInput    `pulumi:"provisionedThroughput"`
 		Labels                pulumi.StringMap   `pulumi:"labels"`
+		DiskEncryptionKey     *encryptionKey     `pulumi:"diskEncryptionKey"`
 	}
 )
 
@@ -144,13 +148,16 @@ type (
 		DeletionProtection     pulumi.BoolInput   `pulumi:"deletionProtection"`
 	}
 	bootDisk struct {
-		AutoDelete       pulumi.BoolInput  `pulumi:"autoDelete"`
-		InitializeParams *initializeParams `pulumi:"initializeParams"`
+		AutoDelete       pulumi.BoolInput   `pulumi:"autoDelete"`
+		InitializeParams *initializeParams  `pulumi:"initializeParams"`
+		KmsKeySelfLink   pulumi.StringInput `pulumi:"kmsKeySelfLink"`
 	}
 	initializeParams struct {
-		Image pulumi.StringInput `pulumi:"image"`
-		Size  pulumi.IntInput    `pulumi:"size"`
-		Type  pulumi.StringInput `pulumi:"type"`
+		Image                 pulumi.StringInput `pulumi:"image"`
+		Size                  pulumi.IntInput    `pulumi:"size"`
+		Type                  pulumi.StringInput `pulumi:"type"`
+		ProvisionedIops       pulumi.IntInput    `pulumi:"provisionedIops"`
+		ProvisionedThroughput pulumi.IntInput    `pulumi:"provisionedThroughput"`
 	}
 	attachedDisk struct {
 		Source     pulumi.StringInput `pulumi:"source"`

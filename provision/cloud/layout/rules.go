@@ -42,8 +42,8 @@ func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 		tcp(ControlPlanes, EtcdHosts, 2380, "etcd members to each other"),
 		tcp(EtcdHosts, ControlPlanes, 2380, "etcd members to each other"),
 		tcp(EtcdHosts, EtcdHosts, 2380, "etcd members to each other"),
-		tcp(ControlPlanes, ControlPlanes, 6443, "each host's balancer to all API servers"),
-		tcp(Workers, ControlPlanes, 6443, "each host's balancer to all API servers"),
+		tcp(ControlPlanes, ControlPlanes, 6443, "node-local load balancer to API servers"),
+		tcp(Workers, ControlPlanes, 6443, "node-local load balancer to API servers"),
 		tcp(ControlPlanes, ControlPlanes, 10250, "API servers to kubelets"),
 		tcp(ControlPlanes, Workers, 10250, "API servers to kubelets"),
 	}

@@ -33,16 +33,22 @@ type (
 		Clone                  *clone             `pulumi:"clone"`
 		ExtraConfig            pulumi.StringMap   `pulumi:"extraConfig"`
 		WaitForGuestNetTimeout pulumi.IntInput    `pulumi:"waitForGuestNetTimeout"`
+		Cdroms                 []cdrom            `pulumi:"cdroms"`
 	}
 	networkInterface struct {
-		NetworkId   pulumi.StringInput `pulumi:"networkId"`
-		AdapterType pulumi.StringInput `pulumi:"adapterType"`
+		NetworkId    pulumi.StringInput `pulumi:"networkId"`
+		AdapterType  pulumi.StringInput `pulumi:"adapterType"`
+		UseStaticMac pulumi.BoolInput   `pulumi:"useStaticMac"`
+		MacAddress   pulumi.StringInput `pulumi:"macAddress"`
 	}
 	disk struct {
 		Label           pulumi.StringInput `pulumi:"label"`
 		Size            pulumi.IntInput    `pulumi:"size"` // GB
 		UnitNumber      pulumi.IntInput    `pulumi:"unitNumber"`
 		ThinProvisioned pulumi.BoolInput   `pulumi:"thinProvisioned"`
+	}
+	cdrom struct {
+		ClientDevice pulumi.BoolInput `pulumi:"clientDevice"`
 	}
 	clone struct {
 		TemplateUuid pulumi.StringInput `pulumi:"templateUuid"`

@@ -5,9 +5,11 @@ package vsphere
 
 import (
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"net/netip"
 	"path"
 	"slices"
@@ -50,6 +52,7 @@ type template struct {
 	Firmware              string   `pulumi:"firmware"`
 	ScsiType              string   `pulumi:"scsiType"`
 	NetworkInterfaceTypes []string `pulumi:"networkInterfaceTypes"`
+	VappTransports        []string `pulumi:"vappTransports"`
 }
 
 // Program gives the program for a cluster whose spec names vSphere.
@@ -250,7 +253,7 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	args := virtualMachineArgs{
 		Name: pulumi.String(m.Name), Folder: b.folder, ResourcePoolId: pulumi.String(b.pool), NumCpus: pulumi.Int(size.CPUs), Memory: pulumi.Int(size.MemoryGiB * 1024),
 		GuestId: pulumi.String(b.template.GuestId), EnableDiskUuid: pulumi.Bool(true), Annotation: pulumi.String(fmt.Sprintf("clusterctl: %s of %s at %s", m.Role, b.name, m.Address)),
-		NetworkInterfaces: []networkInterface{{NetworkId: pulumi.String(b.network), AdapterType: pulumi.String(b.adapter())}},
+		NetworkInterfaces: []networkInterface{{NetworkId: pulumi.String(b.network), AdapterType: pulumi.String(b.adapter()), UseStaticMac: pulumi.Bool(true), MacAddress: pulumi.String(b.macAddress(m))}},
 		Disks:             []disk{{Label: pulumi.String("disk0"), Size: pulumi.Int(size.RootDisk.SizeGiB), UnitNumber: pulumi.Int(0), ThinProvisioned: pulumi.Bool(true)}},
 		ExtraConfig:       extra, WaitForGuestNetTimeout: pulumi.Int(10),
 	}
@@ -261,6 +264,9 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 		args.DatastoreId = pulumi.String(b.datastore)
 	} else {
 		args.DatastoreClusterId = pulumi.String(b.datastore)
+	}
+	if slices.Equal(b.template.VappTransports, []string{"iso"}) { // the provider refuses to clone it without this device
+		args.Cdroms = []cdrom{{ClientDevice: pulumi.Bool(true)}}
 	}
 	if b.template.Firmware != "" {
 		args.Firmware = pulumi.String(b.template.Firmware)
@@ -274,7 +280,16 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	return b.Make(MachineType, m.Name, args,
 		pulumi.Parent(around), pulumi.Protect(m.MayHoldEtcd() && !b.c.Unprotected), pulumi.DeleteBeforeReplace(true),
 		pulumi.AdditionalSecretOutputs([]string{"extraConfig"}), // it has the nonce
-		pulumi.IgnoreChanges([]string{"extraConfig", "guestId", "firmware", "scsiType", "networkInterfaces[0].adapterType"}))
+		pulumi.IgnoreChanges([]string{"extraConfig", "guestId", "firmware", "scsiType", "cdroms",
+			"networkInterfaces[0].adapterType", "networkInterfaces[0].useStaticMac", "networkInterfaces[0].macAddress"}))
+}
+
+// macAddress derives a MAC address from the IP address, within VMware's range for static addresses. A MAC address is the
+// only way to select an interface that all of cloud-init's network renderers support.
+func (b *builder) macAddress(m layout.Machine) string {
+	ip := m.Address.As4()
+	n := crc32.ChecksumIEEE([]byte(b.v.Network)) + binary.BigEndian.Uint32(ip[:])
+	return fmt.Sprintf("00:50:56:%02x:%02x:%02x", byte(n>>16)&0x3f, byte(n>>8), byte(n))
 }
 
 func (b *builder) adapter() string {
@@ -291,19 +306,16 @@ func (b *builder) guestinfo(m layout.Machine) (pulumi.StringMap, error) {
 	if err != nil {
 		return nil, fmt.Errorf("spec.provider.vsphere.addresses.subnet: %w", err)
 	}
-	type route struct {
-		To  string `json:"to"`
-		Via string `json:"via"`
-	}
 	type card struct {
 		Match       map[string]string   `json:"match"`
+		Name        string              `json:"set-name"`
 		Addresses   []string            `json:"addresses"`
-		Routes      []route             `json:"routes"`
+		Gateway     string              `json:"gateway4"` // for a route, the ifupdown renderer calls net-tools, which few images have
 		Nameservers map[string][]string `json:"nameservers,omitempty"`
 	}
 	nic := card{
-		Match: map[string]string{"name": "e*"}, Addresses: []string{netip.PrefixFrom(m.Address, subnet.Bits()).String()},
-		Routes: []route{{"0.0.0.0/0", b.v.Addresses.Gateway}},
+		Match: map[string]string{"macaddress": b.macAddress(m)}, Name: "nic0", Addresses: []string{netip.PrefixFrom(m.Address, subnet.Bits()).String()},
+		Gateway: b.v.Addresses.Gateway,
 	}
 	if servers := b.v.Addresses.Nameservers; len(servers) > 0 {
 		nic.Nameservers = map[string][]string{"addresses": slices.Clone(servers)}

@@ -172,3 +172,14 @@ func TestMachineThatWasTakenOverIsNoClone(t *testing.T) {
 		}
 	}
 }
+
+func TestISOTransportGetsACDROM(t *testing.T) {
+	r := cloudtest.Run(t, Program(load(t, "", "")), func(token string, args map[string]any) map[string]any {
+		out := vcenter(token, args)
+		out["vappTransports"] = []any{"iso"}
+		return out
+	})
+	if drives, _ := r.Find(t, MachineType, "vsphere-cp-1").Inputs["cdroms"].([]any); len(drives) != 1 {
+		t.Errorf("CD-ROM drives: %v", drives)
+	}
+}
