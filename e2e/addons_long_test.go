@@ -61,8 +61,8 @@ func TestAddons(t *testing.T) {
 func auditorFindsNothing(t *testing.T, c *cluster) {
 	c.cli(t, "doctor", c.spec, "--cis").exits(t, 0)
 	c.sh(t, addonWorker, "chmod 644 /etc/kubernetes/kubelet.conf")
-	c.cli(t, "doctor", c.spec, "--cis").exits(t, 1).says(t, addonWorker+": /etc/kubernetes/kubelet.conf has the mode 0644",
-		"see what differs from the spec: clusterctl plan "+c.spec)
+	c.cli(t, "doctor", c.spec, "--cis").exits(t, 1).says(t, addonWorker+": /etc/kubernetes/kubelet.conf has mode 0644",
+		"check for drift: clusterctl plan "+c.spec)
 	c.sh(t, addonWorker, "chmod 600 /etc/kubernetes/kubelet.conf")
 }
 

@@ -48,7 +48,7 @@ func backupIsRestored(t *testing.T, c *cluster) {
 	if timers := c.sh(t, planes[0], "systemctl is-active etcd-backup.timer etcd-drill.timer && systemctl start etcd-backup.service && systemctl start etcd-drill.service"); timers != "active\nactive" {
 		t.Errorf("timers are %s", timers)
 	}
-	c.cli(t, "status", c.spec).exits(t, 0).says(t, "Last proven restore of etcd: ")
+	c.cli(t, "status", c.spec).exits(t, 0).says(t, "Last successful etcd restore test: ")
 	c.cli(t, "etcd", "restore", c.spec, "--from", "latest", "--verify-only").exits(t, 0).says(t, "The backup can be restored: revision ")
 	if left := c.sh(t, planes[0], "ls /var/tmp | grep etcd- || :"); left != "" {
 		t.Errorf("a proof leaves %s", left)

@@ -263,7 +263,7 @@ func replaceControlPlane(t *testing.T, d *datacenter, c *cluster) {
 	if err := os.WriteFile(filepath.Join(d.world.Dir, "go"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	first.wait(t).exits(t, 0).says(t, "2 of 3 voting members answer, 2 are needed")
+	first.wait(t).exits(t, 0).says(t, "2 of 3 voting members are reachable, 2 required")
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 	c.heals(t)
 }

@@ -20,7 +20,7 @@ import (
 func otherMachinesAreLockedOut(t *testing.T, c *cluster) {
 	other := c.checkout(t)
 	other.cli(t, "plan", other.spec, "--detailed-exitcode").exits(t, 0).says(t, "No changes")
-	other.cli(t, "unlock", other.spec).exits(t, 0).says(t, "Nobody holds the lock")
+	other.cli(t, "unlock", other.spec).exits(t, 0).says(t, "No lock is held")
 	change := func() {
 		c.raise(t, "event-ttl: ")
 		other.raise(t, "event-ttl: ")
@@ -43,7 +43,7 @@ func otherMachinesAreLockedOut(t *testing.T, c *cluster) {
 	second := command{args: []string{"up", c.spec, "--yes"}}.start(t)
 	second.prints(t, time.Minute, "apiserver: started")
 	other.cli(t, "unlock", other.spec, "--yes", "-o", "json").exits(t, 0).says(t, `"where": "host e2e-cp-3"`)
-	second.wait(t).exits(t, 1).says(t, "lock was lost", "released there")
+	second.wait(t).exits(t, 1).says(t, "lock was lost", "released on the host")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 	c.well(t)
 }

@@ -157,7 +157,7 @@ func aYearOff(t *testing.T, c *cluster) {
 // twoYearsOff: what was in store has ended, too, and neither etcd nor the API comes up.
 func twoYearsOff(t *testing.T, c *cluster) {
 	c.wasOff(t, 2*pki.LeafLife)
-	c.cli(t, "certs", "check", c.spec).exits(t, 1).says(t, "ended on")
+	c.cli(t, "certs", "check", c.spec).exits(t, 1).says(t, "expired on")
 	c.cli(t, "certs", "recover", c.spec, "--yes").exits(t, 0)
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 }

@@ -66,7 +66,7 @@ func TestScale(t *testing.T) {
 
 	p.reinstall(t, name(2))
 	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "clusterctl replace "+c.spec+" "+name(2))
-	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 0).says(t, "2 of 3 voting members answer, 2 are needed")
+	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 0).says(t, "2 of 3 voting members are reachable, 2 required")
 	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 3).says(t, "is alive")
 	client.mark("another one replaced")
 

@@ -1,7 +1,6 @@
-# A cluster whose etcd has hosts of its own, as large clusters want it: three control planes, three
-# hosts for etcd and two workers, reached over SSH. Control planes then serve the API alone, and
-# nothing else writes to etcd's disks. docs/guides/high-availability.md says what it means, and how a cluster that runs
-# moves its etcd here and back.
+# A cluster with dedicated etcd hosts, which isolate etcd's disk I/O: three control-plane hosts,
+# three etcd hosts and two workers, reached over SSH. To migrate a running cluster,
+# see docs/guides/high-availability.md.
 #
 #   clusterctl plan examples/etcd-hosts.yaml
 #   clusterctl up examples/etcd-hosts.yaml
@@ -26,7 +25,7 @@ spec:
         address: 192.0.2.13
 
   etcd:
-    # One, three or five. With provider local write a number instead: replicas: 3.
+    # One, three or five. With other providers, set a count instead: replicas: 3.
     hosts:
       - name: etcd-1
         address: 192.0.2.31

@@ -1,5 +1,5 @@
-# A cluster that survives the loss of one control plane: three control planes and two workers on
-# this machine. Use it to try changes, losses and repair before doing them for real.
+# A highly available cluster on this machine: three control-plane hosts and two workers.
+# Use it to rehearse upgrades, failures and recovery.
 #
 #   clusterctl up examples/local-ha.yaml
 apiVersion: clusterctl/v1alpha1
@@ -14,13 +14,13 @@ spec:
     local: {}
 
   controlPlane:
-    # Three etcd members bear the loss of one; five bear two.
+    # Three etcd members tolerate one failure; five tolerate two.
     replicas: 3
 
   workers:
     - name: default
       replicas: 2
-      # Labels are on every node of the pool.
+      # Labels apply to every node in the pool.
       labels:
         example.com/pool: default
 

@@ -2,8 +2,8 @@
 #
 #   clusterctl up examples/local.yaml
 #
-# Hosts are containers with systemd and sshd; making them needs root. Everything that is not
-# written here has a default: clusterctl spec schema describes all fields.
+# Hosts are containers with systemd and sshd; creating them requires root.
+# Omitted fields use their defaults; clusterctl spec schema describes all fields.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:

@@ -1,8 +1,8 @@
-# A cluster on hosts that exist already: three control planes and two workers, reached over SSH.
-# Any Linux with systemd will do. The addresses are of a range for documentation (RFC 5737):
-# replace them by your own.
+# A cluster on existing hosts: three control planes and two workers, reached over SSH.
+# See docs/start/ssh.md for the requirements.
+# Replace the example addresses with your own.
 #
-#   clusterctl plan examples/ssh.yaml     # shows what would be done
+#   clusterctl plan examples/ssh.yaml     # previews the changes
 #   clusterctl up examples/ssh.yaml
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
@@ -14,10 +14,10 @@ spec:
     version: v1.37.3
 
   provider:
-    # What all hosts share. A host below may set any of these for itself. What neither does is
-    # taken from ~/.ssh/config, where an address below may be the name of a Host section.
+    # Default SSH settings, which each host can override. Omitted settings come from
+    # ~/.ssh/config. An address can be a Host alias from that file.
     ssh:
-      # A user that is not root needs sudo; without sudoPassword, sudo must not ask for a password.
+      # A non-root user needs passwordless sudo, unless sudoPassword is set.
       user: ops
       # Without keyPath the keys of the SSH agent are offered.
       keyPath: ~/.ssh/id_ed25519
@@ -27,13 +27,13 @@ spec:
       #   user: jump
 
   controlPlane:
-    # An address in front of all API servers, for people and programs outside: a load balancer, a
-    # virtual IP or a DNS name. Hosts of the cluster balance over the API servers by themselves.
+    # A load balancer, virtual IP or DNS name for external API clients.
+    # Nodes do not need it: they fail over between API servers automatically.
     # endpoint: k8s.example.com:6443
     hosts:
       - name: cp-1
         address: 192.0.2.11
-        # The address for the cluster's own traffic, when SSH goes to another one:
+        # The address for cluster traffic, if it differs from the SSH address:
         # privateAddress: 10.0.0.11
       - name: cp-2
         address: 192.0.2.12

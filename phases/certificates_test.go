@@ -29,12 +29,12 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 	}
 	end := func(host, name string) string { // of the one in store
 		l, _ := secrets.Leaf(host, name)
-		return " ends " + l.Next()[0].NotAfter().Format("2006-01-02 15:04 MST")
+		return " expires " + l.Next()[0].NotAfter().Format("2006-01-02 15:04 MST")
 	}
 	for _, want := range []string{
 		"warning cp-1: certificates: certificate apiserver (/etc/kubernetes/pki/apiserver.pem)" + end("cp-1", pki.APIServer) + ", and this run renews it",
 		"warning cp-1: certificates: certificate scheduler (/etc/kubernetes/pki/scheduler-client.pem)" + end("cp-1", pki.Scheduler) + ", and this run renews it",
-		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + ", and this run leaves its host out; run up before spec.kubernetes.version is changed, which renews it",
+		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + ", and this run skips its host; renew it by running up before you change spec.kubernetes.version",
 		"warning cp-1: certificates: certificate kube-proxy (/etc/kubernetes/pki/kube-proxy-client.pem)" + end("cp-1", pki.KubeProxy) + ", and this run renews it",
 	} {
 		if !slices.Contains(lines, want) {
@@ -59,7 +59,7 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})
-	if i < 0 || !strings.HasPrefix(findings[i].Message, "authority ") || findings[i].Remedy != "move what runs to a new cluster before that day" {
+	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA before that date with certs rotate --ca" {
 		t.Errorf("findings %v", findings)
 	}
 }

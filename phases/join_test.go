@@ -378,7 +378,7 @@ func TestOneAddressWithTwoEntriesIsNamed(t *testing.T) {
 	resolve := func(name string) []string {
 		return map[string][]string{"b.example.test": {"192.0.2.11"}}[name]
 	}
-	if err := list.Twice(resolve); err == nil || !strings.Contains(err.Error(), "one address, two entries") {
+	if err := list.Twice(resolve); err == nil || !strings.Contains(err.Error(), "duplicate address") {
 		t.Errorf("error %v", err)
 	}
 	if err := list.Twice(func(string) []string { return nil }); err != nil {

@@ -88,7 +88,7 @@ func TestAnAuthorityWhoseKeyNobodySees(t *testing.T) {
 				t.Errorf("a command that fails: %v", err)
 			}
 			s.Spec.PKI.Authorities.Cluster = nil
-			if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.Contains(err.Error(), "nothing was named that signs with it") {
+			if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.Contains(err.Error(), "no signCommand is configured") {
 				t.Errorf("without the command: %v", err)
 			}
 		})

@@ -41,7 +41,7 @@ func (a Algorithm) generate(rand io.Reader) (crypto.Signer, error) {
 	case RSA:
 		return rsa.GenerateKey(rand, rsaBits)
 	}
-	return nil, remedy.With(fmt.Errorf("key algorithm %q is not known", a), "use %s or %s", ECDSA, RSA)
+	return nil, remedy.With(fmt.Errorf("unknown key algorithm %q", a), "use %s or %s", ECDSA, RSA)
 }
 
 // algorithmOf tells how a public key was made; empty when it is neither.
@@ -78,7 +78,7 @@ func encodeKey(key crypto.Signer) (Secret, error) {
 func decodeKey(s Secret) (crypto.Signer, error) {
 	block, _ := pem.Decode(s.Reveal())
 	if block == nil || block.Type != "PRIVATE KEY" {
-		return nil, errors.New("private key is not PEM of PKCS#8")
+		return nil, errors.New("private key is not in PKCS#8 PEM format")
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {

@@ -72,7 +72,7 @@ func (c CA) MarshalJSON() ([]byte, error) { return []byte(`"` + hidden + `"`), n
 func newCA(name Authority, alg Algorithm, now time.Time, rand io.Reader) (CA, error) {
 	key, err := alg.generate(rand)
 	if err != nil {
-		return CA{}, fmt.Errorf("make key of %s: %w", name, err)
+		return CA{}, fmt.Errorf("generate key for %s: %w", name, err)
 	}
 	serial, err := newSerial(rand)
 	if err != nil {
@@ -117,7 +117,7 @@ func readCA(name Authority, certPEM []byte, keyPEM Secret) (CA, error) {
 		return CA{}, fmt.Errorf("%s: %w", name, err)
 	}
 	if !cert.IsCA {
-		return CA{}, fmt.Errorf("%s: certificate is not that of an authority", name)
+		return CA{}, fmt.Errorf("%s: not a CA certificate", name)
 	}
 	if ca := (CA{Name: name, CertPEM: certPEM, KeyPEM: keyPEM, cert: cert}); keyPEM.Empty() || ca.Remote() {
 		return ca, nil
@@ -132,7 +132,7 @@ func readCA(name Authority, certPEM []byte, keyPEM Secret) (CA, error) {
 	return CA{Name: name, CertPEM: certPEM, KeyPEM: keyPEM, cert: cert, key: key}, nil
 }
 
-var errForeignKey = errors.New("private key belongs to another certificate")
+var errForeignKey = errors.New("private key does not match the certificate")
 
 // vouched gives the next generation with a certificate for it that c signs, which goes with those that next signs: who
 // trusts c alone accepts them, so nobody need trust both. Etcd and API servers read whom they trust only when they start,
@@ -151,7 +151,7 @@ func (c CA) vouched(next CA, now time.Time, rand io.Reader) (CA, error) {
 	template.MaxPathLen, template.MaxPathLenZero, template.SignatureAlgorithm = 0, true, 0
 	der, err := x509.CreateCertificate(rand, &template, c.cert, next.cert.PublicKey, c.key)
 	if err != nil {
-		return next, fmt.Errorf("sign the new %s with the former: %w", next.Name, err)
+		return next, fmt.Errorf("cross-sign the new %s with the previous CA: %w", next.Name, err)
 	}
 	next.voucher = encodeCert(der)
 	return next, nil

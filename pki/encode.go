@@ -101,7 +101,7 @@ func (g *generations[T]) restore(of Material, in storedSecrets, read func(stored
 		case stored.Is == "next" && g.next == nil:
 			g.next = []T{v}
 		default:
-			return fmt.Errorf("%s has a generation too many, or of an unknown kind", of)
+			return fmt.Errorf("%s has a duplicate or unknown key generation", of)
 		}
 	}
 	g.ending, g.back = slices.Contains(in.Ending, of), slices.Contains(in.TakenBack, of)
@@ -167,8 +167,8 @@ func (s *Secrets) Encode() ([]byte, error) {
 type NewerError struct{ Format int }
 
 func (e *NewerError) Error() string {
-	return fmt.Sprintf("a newer clusterctl wrote it (format %d, this one reads up to %d); %s", e.Format, formatRotated,
-		remedy.Text("use that one, or a later one"))
+	return fmt.Sprintf("written by a newer clusterctl (format %d, this version supports up to %d); %s", e.Format, formatRotated,
+		remedy.Text("upgrade to that version or later"))
 }
 
 // Decode reads what Encode wrote and refuses anything that is damaged or incomplete, and with a *NewerError what a
@@ -199,9 +199,9 @@ func withoutValue(err error) error {
 	}
 	var syntax *json.SyntaxError
 	if errors.As(err, &syntax) {
-		return fmt.Errorf("not JSON from byte %d on", syntax.Offset)
+		return fmt.Errorf("invalid JSON at byte %d", syntax.Offset)
 	}
-	return errors.New("not the JSON of secrets")
+	return errors.New("unexpected JSON structure")
 }
 
 func (in storedSecrets) secrets() (*Secrets, error) {
@@ -210,7 +210,7 @@ func (in storedSecrets) secrets() (*Secrets, error) {
 	}
 	for _, g := range in.Others {
 		if !slices.Contains(Materials(), g.Of) || g.Of == Leaves {
-			return nil, errors.New("a generation of unknown keys")
+			return nil, errors.New("key generation of an unknown type")
 		}
 	}
 	s := &Secrets{uid: in.ClusterUID, etcdToken: in.EtcdToken, turns: in.Turns, tokensSince: in.TokensSince, announced: in.Announced, renewal: renewal(slices.Contains(in.Ending, Leaves))}

@@ -85,14 +85,14 @@ func (s *Secrets) checkAll(reqs []Request, now time.Time) error {
 			continue
 		}
 		if seen[leafKey{r.Host, r.Name}] {
-			errs = append(errs, fmt.Errorf("%s is asked for twice", r.title()))
+			errs = append(errs, fmt.Errorf("%s is requested twice", r.title()))
 		}
 		seen[leafKey{r.Host, r.Name}] = true
 		used[r.CA] = true
 	}
 	for _, name := range Authorities() {
 		if end := s.Signer(name).NotAfter(); used[name] && !now.Before(end) {
-			errs = append(errs, fmt.Errorf("certificate authority %s ended on %s: it can sign nothing more, rotate it first", name, end.Format(time.DateOnly)))
+			errs = append(errs, fmt.Errorf("CA %s expired on %s and must be rotated before it can sign certificates", name, end.Format(time.DateOnly)))
 		}
 	}
 	return errors.Join(errs...)
@@ -126,7 +126,7 @@ func (s *Secrets) changeFor(r Request, now time.Time) *Change {
 func differences(r Request, l Leaf, ca CA) (reasons, detail []string) {
 	cert := l.cert
 	if !ca.signed(cert) {
-		reasons = append(reasons, "not signed by the present "+string(ca.Name))
+		reasons = append(reasons, "not signed by the current "+string(ca.Name))
 	}
 	if cert.Subject.CommonName != r.CommonName {
 		reasons = append(reasons, "common name")
@@ -279,7 +279,7 @@ func (s *Secrets) issueAll(reqs []Request, begin func(i int) time.Time, rand io.
 	for i := range reqs {
 		serial, err := newSerial(rand)
 		if err != nil {
-			return nil, fmt.Errorf("number certificates: %w", err)
+			return nil, fmt.Errorf("generate serial numbers: %w", err)
 		}
 		serials[i] = serial
 	}
@@ -323,7 +323,7 @@ func (s *Secrets) Sign(r Request, life time.Duration, now time.Time, rand io.Rea
 	}
 	serial, err := newSerial(rand)
 	if err != nil {
-		return Leaf{}, fmt.Errorf("number certificate: %w", err)
+		return Leaf{}, fmt.Errorf("generate serial number: %w", err)
 	}
 	ca := s.Signer(r.CA)
 	if next := s.authorities[r.CA].next; len(next) > 0 && (ca.key == nil || ca.Name == ClusterCA && s.Announced()) {
@@ -347,7 +347,7 @@ func (s *Secrets) Prune(reqs []Request) []Change {
 	for _, key := range s.sortedKeys() {
 		if !asked[key] {
 			delete(s.leaves, key)
-			changes = append(changes, Change{Host: key.host, Name: key.name, Action: Drop, Reason: "no longer asked for"})
+			changes = append(changes, Change{Host: key.host, Name: key.name, Action: Drop, Reason: "no longer required"})
 		}
 	}
 	return changes

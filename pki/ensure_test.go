@@ -71,7 +71,7 @@ func checkProfile(t *testing.T, l Leaf, ca CA, alg Algorithm) {
 }
 
 func TestAnAlgorithmThatIsNotKnownIsRefused(t *testing.T) {
-	if _, err := New(Options{Cluster: "dev", Algorithm: "ed25519"}, noon, rand.Reader); err == nil || !strings.HasSuffix(err.Error(), `"ed25519" is not known; use ecdsa or rsa`) {
+	if _, err := New(Options{Cluster: "dev", Algorithm: "ed25519"}, noon, rand.Reader); err == nil || !strings.HasSuffix(err.Error(), `unknown key algorithm "ed25519"; use ecdsa or rsa`) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -153,7 +153,7 @@ func TestChangedRequestIsReissuedWithReason(t *testing.T) {
 		{"organization", func(r *Request) { r.Organization = nil }},
 		{"usage", func(r *Request) { r.Usage = Both }},
 		{"key rsa, was ecdsa", func(r *Request) { r.Algorithm = RSA }},
-		{"not signed by the present etcd-ca", func(r *Request) { r.CA = EtcdCA }},
+		{"not signed by the current etcd-ca", func(r *Request) { r.CA = EtcdCA }},
 		{"SAN +1 -1", func(r *Request) { r.IPs = []netip.Addr{netip.MustParseAddr("192.0.2.77")} }},
 		{"common name, SAN +1", func(r *Request) { r.CommonName = "z"; r.DNSNames = []string{"a", "b"} }},
 	} {
@@ -208,7 +208,7 @@ func TestLeafNeverOutlivesItsAuthority(t *testing.T) {
 	if got := mustEnsure(t, s, r, end.Add(-24*time.Hour)); len(got) != 0 {
 		t.Errorf("renewed although it would not live longer: %v", got)
 	}
-	if _, err := s.Ensure(r, end, rand.Reader); err == nil || !strings.Contains(err.Error(), "certificate authority ca ended on 2036-12-01") {
+	if _, err := s.Ensure(r, end, rand.Reader); err == nil || !strings.Contains(err.Error(), "CA ca expired on 2036-12-01") {
 		t.Errorf("after the authority's end: %v", err)
 	}
 }
@@ -222,7 +222,7 @@ func TestBadRequestsAreRefusedTogetherAndNothingChanges(t *testing.T) {
 		{Host: "w1", Name: "y", CA: "other", Usage: Client, CommonName: "x"},
 		{Host: "w1", Name: "z", CA: ClusterCA, Usage: "any", CommonName: "x"},
 	}, noon, rand.Reader)
-	for _, want := range []string{"x certificate of w1 is asked for twice", `no certificate authority "other"`, `usage "any"`} {
+	for _, want := range []string{"x certificate of w1 is requested twice", `no certificate authority "other"`, `usage "any"`} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %q", err, want)
 		}
@@ -264,7 +264,7 @@ func TestPruneDropsWhatNobodyAsksForAndSaysSo(t *testing.T) {
 		t.Errorf("Ensure dropped: %v", got)
 	}
 	got := s.Prune(reqs)
-	if len(got) != 2 || got[0].String() != "drop kubelet certificate of w2: no longer asked for" {
+	if len(got) != 2 || got[0].String() != "drop kubelet certificate of w2: no longer required" {
 		t.Errorf("Prune: %v", got)
 	}
 	if _, ok := s.Leaf("w2", Kubelet); ok {

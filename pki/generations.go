@@ -118,7 +118,7 @@ func (s *Secrets) rotated(m Material) (rotated, error) {
 	if g, ok := s.authorities[Authority(m)]; ok {
 		return g, nil
 	}
-	return nil, fmt.Errorf("there is no key material %q", m)
+	return nil, fmt.Errorf("unknown key material %q", m)
 }
 
 // Stage says how far the rotation of m is; Idle also for what does not exist.
@@ -287,7 +287,7 @@ func (s *Secrets) Drop(m Material) error {
 	case Idle:
 		return notRotated(m)
 	case Introduced:
-		return fmt.Errorf("drop the former %s: it still signs", m)
+		return fmt.Errorf("drop the previous %s: it is still the signing key", m)
 	case Dropped:
 		return nil
 	}
@@ -299,7 +299,7 @@ func (s *Secrets) Drop(m Material) error {
 	default:
 		g := s.authorities[Authority(m)]
 		if left := s.issuedBy(g.previous, g.current); len(left) > 0 {
-			return fmt.Errorf("drop the former %s: it signed %s", m, firstOf(left))
+			return fmt.Errorf("drop the previous %s: it signed %s", m, firstOf(left))
 		}
 		g.drop(keyless(g.previous)...)
 	}
@@ -328,7 +328,7 @@ func (s *Secrets) Back(m Material) error {
 	case stage == Idle || m == Leaves:
 		return notRotated(m)
 	case stage == Dropped:
-		return fmt.Errorf("the former %s is trusted no more", m)
+		return fmt.Errorf("the previous %s is no longer trusted", m)
 	case m == Material(ClusterCA) && s.announced:
 		s.announced = false
 		if stage == Switched {
@@ -362,11 +362,11 @@ func (s *Secrets) Finish(m Material) error {
 		return err
 	}
 	if stage := r.stage(); stage != Idle && stage != Dropped {
-		return fmt.Errorf("finish the rotation of %s: the former generation is still trusted", m)
+		return fmt.Errorf("finish the rotation of %s: the previous generation is still trusted", m)
 	}
 	if m == Leaves {
 		if left := s.titles(func(l Leaf) bool { return l.renew }); len(left) > 0 {
-			return fmt.Errorf("finish the rotation of %s: not issued again: %s", m, firstOf(left))
+			return fmt.Errorf("finish the rotation of %s: not yet reissued: %s", m, firstOf(left))
 		}
 	}
 	r.finish()
@@ -399,7 +399,7 @@ func (s *Secrets) Recall(name string) error {
 	return nil
 }
 
-func notRotated(m Material) error { return fmt.Errorf("no rotation of %s was begun", m) }
+func notRotated(m Material) error { return fmt.Errorf("no rotation of %s is in progress", m) }
 
 // issuedBy gives the certificates of the table that one of the authorities signed, and not also the one that stays.
 func (s *Secrets) issuedBy(authorities []CA, stays CA) []string {

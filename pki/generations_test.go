@@ -284,12 +284,12 @@ func TestWhatIsStillNeededIsNotDropped(t *testing.T) {
 	}
 	const ca = Material(ClusterCA)
 	for _, m := range Materials() {
-		refused(s.Drop(m), "no rotation of "+string(m)+" was begun")
-		refused(s.Promote(m, time.Now()), "no rotation of "+string(m)+" was begun")
+		refused(s.Drop(m), "no rotation of "+string(m)+" is in progress")
+		refused(s.Promote(m, time.Now()), "no rotation of "+string(m)+" is in progress")
 	}
-	refused(s.Introduce("other", "", noon, rand.Reader), `no key material "other"`)
+	refused(s.Introduce("other", "", noon, rand.Reader), `unknown key material "other"`)
 	mustRun(t, s, steps(t, ca, reqs, noon)[:1])
-	refused(s.Drop(ca), "drop the former ca: it still signs")
+	refused(s.Drop(ca), "drop the previous ca: it is still the signing key")
 	refused(s.Finish(ca), "still trusted")
 	mustRun(t, s, steps(t, ca, reqs, noon)[:3])
 	refused(s.Drop(ca), "it signed admin certificate, clusterctl certificate, apiserver certificate of cp1, and 9 more")
@@ -300,7 +300,7 @@ func TestWhatIsStillNeededIsNotDropped(t *testing.T) {
 		t.Error(err)
 	}
 	mustRun(t, s, steps(t, Leaves, reqs, noon)[:1])
-	refused(s.Finish(Leaves), "not issued again: ")
+	refused(s.Finish(Leaves), "not yet reissued: ")
 }
 
 // TestADroppedAuthorityIsKnownAndSignsNothingMore: a host that was off for long is recognised by it, and its key is
@@ -350,7 +350,7 @@ func TestSecretsOfAnEarlierProgramStayAsTheyAre(t *testing.T) {
 
 func TestANewerFormIsRefusedAsSuch(t *testing.T) {
 	_, err := Decode([]byte(`{"format": 3}`))
-	if want := "a newer clusterctl wrote it (format 3, this one reads up to 2); use that one, or a later one"; err == nil || err.Error() != want {
+	if want := "written by a newer clusterctl (format 3, this version supports up to 2); upgrade to that version or later"; err == nil || err.Error() != want {
 		t.Errorf("got %v", err)
 	}
 }

@@ -92,12 +92,12 @@ func leafEnd(ca CA, life time.Duration, now time.Time) time.Time {
 // issue signs one leaf with a new key.
 func issue(r Request, ca CA, serial *big.Int, life time.Duration, now time.Time, rand io.Reader) (Leaf, error) {
 	if ca.key == nil {
-		return Leaf{}, &RemoteError{ca.Name, errors.New("its private key is remote, and nothing was named that signs with it")}
+		return Leaf{}, &RemoteError{ca.Name, errors.New("the private key is external, but no signCommand is configured")}
 	}
 	alg := r.Algorithm.orDefault()
 	key, err := alg.generate(rand)
 	if err != nil {
-		return Leaf{}, fmt.Errorf("make key: %w", err)
+		return Leaf{}, fmt.Errorf("generate key: %w", err)
 	}
 	id, err := keyID(key.Public())
 	if err != nil {

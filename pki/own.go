@@ -32,7 +32,7 @@ func OwnCA(name Authority, certPEM, keyPEM []byte, now time.Time) (CA, error) {
 		return CA{}, err
 	}
 	if !samePublic(cert.PublicKey, key.Public()) {
-		return CA{}, remedy.With(errForeignKey, "the authority's own certificate comes first in its file, those above it follow")
+		return CA{}, remedy.With(errForeignKey, "put the CA certificate first in the file, followed by its issuer chain")
 	}
 	stored, err := encodeKey(key)
 	if err != nil {
@@ -96,23 +96,23 @@ func maySign(c *x509.Certificate, now time.Time) error {
 	key, isRSA := c.PublicKey.(*rsa.PublicKey)
 	switch {
 	case !c.BasicConstraintsValid || !c.IsCA:
-		return errors.New("the certificate is not that of an authority (CA:FALSE)")
+		return errors.New("not a CA certificate (CA:FALSE)")
 	case c.KeyUsage != 0 && c.KeyUsage&x509.KeyUsageCertSign == 0:
-		return errors.New("its key usage does not allow to sign certificates")
+		return errors.New("the CA's key usage does not allow certificate signing")
 	case !usage(x509.ExtKeyUsageServerAuth) || !usage(x509.ExtKeyUsageClientAuth):
-		return errors.New("its extended key usage does not allow certificates of both servers and clients")
+		return errors.New("the CA's extended key usage must allow both server and client authentication")
 	case now.After(c.NotAfter):
-		return fmt.Errorf("it ended on %s", c.NotAfter.Format(time.DateOnly))
+		return fmt.Errorf("the CA expired on %s", c.NotAfter.Format(time.DateOnly))
 	case c.NotAfter.Sub(now) < leastCALife:
-		return fmt.Errorf("it ends on %s, and with it all certificates", c.NotAfter.Format(time.DateOnly))
+		return fmt.Errorf("the CA expires on %s, and so would all its certificates", c.NotAfter.Format(time.DateOnly))
 	case now.Before(c.NotBefore):
-		return fmt.Errorf("it is not valid before %s", c.NotBefore.Format(time.DateOnly))
+		return fmt.Errorf("the CA is not valid before %s", c.NotBefore.Format(time.DateOnly))
 	case algorithmOf(c.PublicKey) == "":
-		return errors.New("its key is neither ECDSA nor RSA, which all programs understand")
+		return errors.New("the CA key must be ECDSA or RSA")
 	case isRSA && key.N.BitLen() < leastBits:
-		return fmt.Errorf("its RSA key has %d bits, and %d are the least", key.N.BitLen(), leastBits)
+		return fmt.Errorf("the CA's RSA key has %d bits; the minimum is %d", key.N.BitLen(), leastBits)
 	case !allowsLocalhost(c):
-		return errors.New("its name constraints do not allow certificates for localhost and 127.0.0.1, which all servers have")
+		return errors.New("the CA's name constraints must allow localhost and 127.0.0.1, which all server certificates include")
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func ownKey(data []byte) (crypto.Signer, error) {
 				}
 			}
 		}
-		return nil, fmt.Errorf("the private key is damaged, or of a kind that is not known: %s", block.Type)
+		return nil, fmt.Errorf("the private key is corrupt or has an unsupported type: %s", block.Type)
 	}
 	return nil, errors.New("there is no private key in the file")
 }
@@ -169,7 +169,7 @@ func (c CA) Is(certPEM []byte) bool {
 func (c CA) Apart(others ...CA) error {
 	for _, o := range others {
 		if samePublic(c.cert.PublicKey, o.cert.PublicKey) {
-			return remedy.With(fmt.Errorf("%s has the same key as %s, and would let in whom that one does", c.Name, o.Name), "name another authority")
+			return remedy.With(fmt.Errorf("%s has the same key as %s and would accept that CA's clients", c.Name, o.Name), "use a separate CA")
 		}
 	}
 	return nil
@@ -182,7 +182,7 @@ func (s *Secrets) IntroduceCA(ca CA) error {
 		return nil
 	}
 	if g.current.cert.Equal(ca.cert) {
-		return fmt.Errorf("%s is the one that signs already", ca.Name)
+		return fmt.Errorf("%s is already the signing CA", ca.Name)
 	}
 	for _, name := range Authorities() {
 		if name != ca.Name {

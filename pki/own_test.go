@@ -112,13 +112,13 @@ func TestOwnAuthority(t *testing.T) {
 		}, key: encoded(t, "PRIVATE KEY", ec), want: "name constraints"},
 		"no key":        {key: rootPEM, want: "no private key"},
 		"nothing":       {key: []byte("x"), want: "no private key"},
-		"another's key": {key: encoded(t, "PRIVATE KEY", big2048), want: "the authority's own certificate comes first in its file"},
+		"another's key": {key: encoded(t, "PRIVATE KEY", big2048), want: "put the CA certificate first in the file"},
 		"no authority":  {change: func(o *own) { o.template.IsCA = false }, key: encoded(t, "PRIVATE KEY", ec), want: "CA:FALSE"},
 		"may not sign":  {change: func(o *own) { o.template.KeyUsage = x509.KeyUsageDigitalSignature }, key: encoded(t, "PRIVATE KEY", ec), want: "key usage"},
 		"for servers alone": {change: func(o *own) { o.template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }, key: encoded(t, "PRIVATE KEY", ec),
-			want: "both servers and clients"},
-		"ended":     {change: func(o *own) { o.template.NotAfter = now.Add(-time.Hour) }, key: encoded(t, "PRIVATE KEY", ec), want: "ended on 2026-12-01"},
-		"ends soon": {change: func(o *own) { o.template.NotAfter = now.AddDate(0, 0, 29) }, key: encoded(t, "PRIVATE KEY", ec), want: "ends on 2026-12-30, and with it all certificates"},
+			want: "both server and client authentication"},
+		"ended":     {change: func(o *own) { o.template.NotAfter = now.Add(-time.Hour) }, key: encoded(t, "PRIVATE KEY", ec), want: "expired on 2026-12-01"},
+		"ends soon": {change: func(o *own) { o.template.NotAfter = now.AddDate(0, 0, 29) }, key: encoded(t, "PRIVATE KEY", ec), want: "expires on 2026-12-30, and so would all its certificates"},
 		"too weak":  {change: func(o *own) { o.key = small }, key: encoded(t, "PRIVATE KEY", small), want: "1024 bits"},
 	} {
 		o := plain()
@@ -225,7 +225,7 @@ func TestACompanysAuthority(t *testing.T) {
 
 	shared := company(t, "here", keys[1], root, 2)
 	shared.Name = EtcdCA
-	if err := here.IntroduceCA(shared); err == nil || !strings.Contains(err.Error(), "etcd-ca has the same key as ca, and would let in whom that one does; name another authority") {
+	if err := here.IntroduceCA(shared); err == nil || !strings.Contains(err.Error(), "etcd-ca has the same key as ca and would accept that CA's clients; use a separate CA") {
 		t.Errorf("one authority for two: %v", err)
 	}
 	const m = Material(ClusterCA)

@@ -77,7 +77,7 @@ func (r Request) check() error {
 	case !slices.Contains(Authorities(), r.CA):
 		return fmt.Errorf("%s: no certificate authority %q", r.title(), r.CA)
 	case r.Usage.extKeyUsages() == nil:
-		return fmt.Errorf("%s: usage %q is none of %s, %s, %s", r.title(), r.Usage, Server, Client, Both)
+		return fmt.Errorf("%s: usage %q is not one of %s, %s, %s", r.title(), r.Usage, Server, Client, Both)
 	case r.CommonName == "":
 		return fmt.Errorf("%s: common name is empty", r.title())
 	}

@@ -34,7 +34,7 @@ func TestWhatHostsRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
 	r.pass(250 * day)
 	r.wantFindings(0)
 	r.machine["cp-2"].write(t, apiserverPath, former)
-	if _, got := r.check(); len(got) != 1 || !strings.HasPrefix(got[0], "warning cp-2 file: /etc/kubernetes/pki/apiserver.pem was to be renewed by its host on ") {
+	if _, got := r.check(); len(got) != 1 || !strings.HasPrefix(got[0], "warning cp-2 file: /etc/kubernetes/pki/apiserver.pem was due for automatic renewal on ") {
 		t.Errorf("got %v", got)
 	}
 }
@@ -43,7 +43,7 @@ func TestWhatHostsRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
 func TestAHostWithoutTheNextCertificatesIsNamed(t *testing.T) {
 	r := newRig(t, time.Now())
 	r.machine["cp-2"].write(t, renewal.StorePath, r.machine["cp-1"].read(t, renewal.StorePath))
-	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json has not the certificates that follow those in use")
+	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json is missing the pre-issued certificate renewals")
 }
 
 // TestARenewedCertificateThatNoProgramTookIsNamed: the file is new, and the API server still serves the old one.
@@ -65,7 +65,7 @@ func TestARenewedCertificateThatNoProgramTookIsNamed(t *testing.T) {
 	r.bringUp()
 	r.machine["cp-2"].write(t, "/old", old)
 	r.machine["cp-2"].shows["127.0.0.1:6443"] = "/old"
-	report := r.wantFindings(1, "error cp-2 in-use: apiserver is served at 127.0.0.1:6443 with another certificate than /etc/kubernetes/pki/apiserver.pem has")
+	report := r.wantFindings(1, "error cp-2 in-use: apiserver is served at 127.0.0.1:6443 with a certificate that differs from /etc/kubernetes/pki/apiserver.pem")
 	if do := string(report.Findings[0].Remedy); do != "on the host, as root: systemctl restart kube-apiserver" {
 		t.Errorf("what helps: %s", do)
 	}
@@ -85,7 +85,7 @@ func TestNamesThatTheSpecWantsAndNoCertificateHasAreNamed(t *testing.T) {
 	r.wants(strings.Replace(text, "controlPlane:\n", "controlPlane:\n    certSANs: [api2.example.test, 203.0.113.50]\n", 1))
 	var want []string
 	for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
-		want = append(want, "error "+name+" names: the certificate apiserver lacks 203.0.113.50, api2.example.test, as the spec wants it")
+		want = append(want, "error "+name+" names: the certificate apiserver lacks 203.0.113.50, api2.example.test, which the spec requires")
 	}
 	if do := string(r.wantFindings(1, want...).Findings[0].Remedy); do != "clusterctl up "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
@@ -104,13 +104,13 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	report := r.wantFindings(1,
-		"error cp-3 keys: /etc/kubernetes/pki/sa.key is another one than on the other hosts",
-		"error cp-3 keys: /etc/kubernetes/pki/sa.pub is another one than on the other hosts",
-		"error cp-3 keys: /etc/kubernetes/encryption.yaml is another one than on the other hosts",
+		"error cp-3 keys: /etc/kubernetes/pki/sa.key differs from the copy on the other hosts",
+		"error cp-3 keys: /etc/kubernetes/pki/sa.pub differs from the copy on the other hosts",
+		"error cp-3 keys: /etc/kubernetes/encryption.yaml differs from the copy on the other hosts",
 		"error w-1 keys: /etc/kubernetes/pki/ca.crt is missing",
 	)
 	for _, f := range report.Findings {
-		if f.Remedy != remedy.Text("put the cluster's own back: clusterctl up "+r.in.Cluster.Spec.Path) {
+		if f.Remedy != remedy.Text("restore the correct file: clusterctl up "+r.in.Cluster.Spec.Path) {
 			t.Errorf("what helps against %s: %s", f.Message, f.Remedy)
 		}
 	}
@@ -121,7 +121,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 	}
 	r = newRig(t, time.Now())
 	r.wants(strings.Replace(text, "{version: v1.37.3}", "{version: v1.37.3, encryption: aescbc}", 1))
-	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml is not what spec and state say, and the same on every host that has it")
+	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml is identical on all hosts but does not match the spec and state")
 	if do := string(report.Findings[0].Remedy); do != "see what up would change: clusterctl plan "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}
@@ -138,9 +138,9 @@ func TestEverythingEndedWhileTheClusterWasOff(t *testing.T) {
 	ended, silent := 0, 0
 	for _, line := range got {
 		switch {
-		case strings.HasPrefix(line, "error ") && strings.Contains(line, " end: the certificate of /") && strings.Contains(line, " ended on "):
+		case strings.HasPrefix(line, "error ") && strings.Contains(line, " end: the certificate of /") && strings.Contains(line, " expired on "):
 			ended++
-		case strings.HasPrefix(line, "warning ") && strings.Contains(line, "nobody answers, so what is in use was not seen: "):
+		case strings.HasPrefix(line, "warning ") && strings.Contains(line, "cannot check the certificates served by unreachable endpoints: "):
 			silent++
 		default:
 			t.Errorf("unexpected: %s", line)
@@ -160,8 +160,8 @@ func TestCertificatesThatEndSoonAreWarnings(t *testing.T) {
 	r.wantFindings(0)
 	r.in.Warn = 21 * day
 	report, got := r.check()
-	if codeOf(report.Verdict()) != 2 || len(got) != 1 || !strings.HasPrefix(got[0], "warning  end: the certificate of "+r.in.Kubeconfig+" ends on ") ||
-		string(report.Findings[0].Remedy) != "to have others now: clusterctl certs rotate "+r.in.Cluster.Spec.Path {
+	if codeOf(report.Verdict()) != 2 || len(got) != 1 || !strings.HasPrefix(got[0], "warning  end: the certificate of "+r.in.Kubeconfig+" expires on ") ||
+		string(report.Findings[0].Remedy) != "to renew now: clusterctl certs rotate "+r.in.Cluster.Spec.Path {
 		t.Errorf("exit code %d: %v, %v", codeOf(report.Verdict()), got, report.Findings)
 	}
 }
@@ -171,7 +171,7 @@ func TestAChainEndsWithItsAuthority(t *testing.T) {
 	r := newRig(t, time.Now())
 	signer := r.stored.Signer(pki.ClusterCA)
 	r.machine["w-1"].write(t, clientPath, outliving(t, signer))
-	report := r.wantFindings(1, "error w-1 file: "+clientPath+" has another certificate than the cluster issued last")
+	report := r.wantFindings(1, "error w-1 file: "+clientPath+" does not contain the most recently issued certificate")
 	found := false
 	for _, c := range report.Certificates {
 		if c.Host == "w-1" && c.Name == pki.Kubelet {
@@ -183,7 +183,7 @@ func TestAChainEndsWithItsAuthority(t *testing.T) {
 	}
 	other := newRig(t, time.Now())
 	r.machine["w-1"].write(t, clientPath, other.machine["w-1"].read(t, clientPath))
-	r.wantFindings(1, "error w-1 file: "+clientPath+" has another certificate than the cluster issued last",
+	r.wantFindings(1, "error w-1 file: "+clientPath+" does not contain the most recently issued certificate",
 		"error w-1 signer: the certificate of "+clientPath+" was not signed by the cluster's ca")
 }
 
@@ -213,9 +213,9 @@ func TestDamagedFilesAreNamed(t *testing.T) {
 	clear(m.shows)
 	_, got := r.check()
 	for _, want := range []string{
-		"error cp-1 file: certificate and private key in /etc/kubernetes/pki/scheduler.pem do not belong together",
-		"error cp-1 file: /etc/kubernetes/pki/controller-manager.pem has no certificate that can be read",
-		"error cp-1 file: /etc/kubernetes/pki/kubelet-client.pem has another certificate than the cluster issued last",
+		"error cp-1 file: certificate and private key in /etc/kubernetes/pki/scheduler.pem do not match",
+		"error cp-1 file: /etc/kubernetes/pki/controller-manager.pem contains no readable certificate",
+		"error cp-1 file: /etc/kubernetes/pki/kubelet-client.pem does not contain the most recently issued certificate",
 	} {
 		if !strings.Contains(strings.Join(got, "\n"), want) {
 			t.Errorf("not said: %s\n%s", want, strings.Join(got, "\n"))
@@ -229,7 +229,7 @@ func TestAClockThatIsWrongMakesCertificatesInvalid(t *testing.T) {
 	r.wantFindings(0)
 	r.machine["cp-2"].offset = time.Date(2012, 1, 1, 12, 30, 0, 0, time.UTC).Sub(time.Now())
 	_, got := r.check()
-	if len(got) != 1 || !strings.HasPrefix(got[0], "error cp-2 clock: by its clock it is 2012-01-01 12:") || !strings.Contains(got[0], "apiserver, ") {
+	if len(got) != 1 || !strings.HasPrefix(got[0], "error cp-2 clock: the host's clock reads 2012-01-01 12:") || !strings.Contains(got[0], "apiserver, ") {
 		t.Errorf("got %v", got)
 	}
 }
@@ -238,7 +238,7 @@ func TestAClockThatIsWrongMakesCertificatesInvalid(t *testing.T) {
 func TestAHostThatIsUnreachableKeepsNobodyFromTheOthers(t *testing.T) {
 	r := newRig(t, time.Now())
 	r.machine["cp-3"].SetDown(errors.New("no route to host"))
-	r.wantFindings(4, "error cp-3 unreachable: its certificates were not seen: cp-3 (fake): no route to host")
+	r.wantFindings(4, "error cp-3 unreachable: cannot read the host's certificates: cp-3 (fake): no route to host")
 	r.machine["cp-1"].write(t, apiserverPath, nil)
 	if report, _ := r.check(); codeOf(report.Verdict()) != 1 {
 		t.Errorf("exit code %d where something is wrong beside it", codeOf(report.Verdict()))
@@ -256,7 +256,7 @@ func TestTheAdministratorsKubeconfigIsChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.wantFindings(1,
-		"error  file: "+r.in.Kubeconfig+" has another certificate than the cluster issued last",
-		"error  signer: "+r.in.Kubeconfig+" trusts other authorities than the cluster has",
+		"error  file: "+r.in.Kubeconfig+" does not contain the most recently issued certificate",
+		"error  signer: "+r.in.Kubeconfig+" trusts CAs that differ from the cluster's",
 		"error  signer: the certificate of "+r.in.Kubeconfig+" was not signed by the cluster's ca")
 }

@@ -55,14 +55,14 @@ func (j *judge) wrong(host, check, format string, args ...any) {
 func (j *judge) host(name string, places []place, a answer) {
 	if a.err != nil {
 		j.report.unreachable = a.err
-		j.find(name, checkReached, finding.SeverityError, "", "its certificates were not seen: %v", a.err)
+		j.find(name, checkReached, finding.SeverityError, "", "cannot read the host's certificates: %v", a.err)
 		return
 	}
 	var silent, invalid []string
 	for _, p := range places {
 		f, there := a.files[p.path]
 		if p.own && f.sha256 != p.sha256 {
-			j.wrong(name, checkStore, "%s has not the certificates that follow those in use", p.path)
+			j.wrong(name, checkStore, "%s is missing the pre-issued certificate renewals", p.path)
 		}
 		if p.leaf.Name == "" {
 			j.authorities(name, p, f)
@@ -94,13 +94,13 @@ func (j *judge) host(name string, places []place, a answer) {
 	}
 	if len(silent) > 0 {
 		j.find(name, checkUsed, finding.SeverityWarning, j.up(),
-			"nobody answers, so what is in use was not seen: %s", strings.Join(silent, ", "))
+			"cannot check the certificates served by unreachable endpoints: %s", strings.Join(silent, ", "))
 	}
 	if len(invalid) > 0 {
 		now := j.Now.Add(a.clock).UTC().Format(time.DateTime)
 		j.find(name, checkClock, finding.SeverityError,
-			"set the clock and let a time service keep it: timedatectl set-ntp true",
-			"by its clock it is %s, and certificates are not valid: %s", now, strings.Join(invalid, ", "))
+			"enable time synchronization: timedatectl set-ntp true",
+			"the host's clock reads %s, when these certificates are not valid: %s", now, strings.Join(invalid, ", "))
 	}
 	j.drift(name)
 }
@@ -113,23 +113,23 @@ func valid(c *x509.Certificate, at time.Time) bool {
 // can be read.
 func (j *judge) file(host, path string, authority pki.Authority, f file, whole bool, issued pki.Leaf) *Seen {
 	if f.err != nil || len(f.chain) == 0 {
-		j.wrong(host, checkFile, "%s has no certificate that can be read", path)
+		j.wrong(host, checkFile, "%s contains no readable certificate", path)
 		return nil
 	}
 	same, known := serial(f.chain[0]) == issued.Serial(), slices.Contains(keyDigests(issued), f.key)
 	switch {
 	case !whole && same != known:
-		j.wrong(host, checkFile, "certificate and private key in %s do not belong together", path)
+		j.wrong(host, checkFile, "certificate and private key in %s do not match", path)
 	case !same && j.waits(f.chain[0], issued):
 		if valid(f.chain[0], j.Now) { // else its end says more
-			j.find(host, checkFile, finding.SeverityWarning, j.up(), "%s was to be renewed by its host on %s, and was not",
+			j.find(host, checkFile, finding.SeverityWarning, j.up(), "%s was due for automatic renewal on %s but was not renewed",
 				path, issued.Begin().UTC().Format(time.DateOnly))
 		}
 	case !same:
-		j.wrong(host, checkFile, "%s has another certificate than the cluster issued last", path)
+		j.wrong(host, checkFile, "%s does not contain the most recently issued certificate", path)
 	}
 	if f.trusts != nil && !slices.EqualFunc(f.trusts, j.trusted(pki.ClusterCA), (*x509.Certificate).Equal) {
-		j.wrong(host, checkSigner, "%s trusts other authorities than the cluster has", path)
+		j.wrong(host, checkSigner, "%s trusts CAs that differ from the cluster's", path)
 	}
 	return j.seen(host, path, authority, f.chain[0])
 }
@@ -160,7 +160,7 @@ func (j *judge) shown(c Certificate, of pki.Request, cert *x509.Certificate, who
 	}
 	if whole { // else up puts the file right first: a program that starts now would read what is wrong, or end
 		j.find(c.Host, checkUsed, finding.SeverityError, remedy.Textf("on the host, as root: systemctl restart %s", of.Readers[0]),
-			"%s is served at %s with another certificate than %s has", c.Name, c.UsedAt, c.Path)
+			"%s is served at %s with a certificate that differs from %s", c.Name, c.UsedAt, c.Path)
 	}
 	return j.seen(c.Host, c.Name+" at "+c.UsedAt, of.CA, cert)
 }
@@ -183,12 +183,12 @@ func (j *judge) seen(host, where string, authority pki.Authority, cert *x509.Cer
 func (j *judge) end(host, what string, do remedy.Text, end time.Time) {
 	switch left := end.Sub(j.Now); {
 	case left <= 0:
-		j.find(host, checkEnd, finding.SeverityError, do, "%s ended on %s", what, end.UTC().Format(time.DateOnly))
+		j.find(host, checkEnd, finding.SeverityError, do, "%s expired on %s", what, end.UTC().Format(time.DateOnly))
 	case left <= j.Warn:
 		if do != "" {
-			do = remedy.Textf("to have others now: clusterctl certs rotate %s", j.Cluster.Spec.Path)
+			do = remedy.Textf("to renew now: clusterctl certs rotate %s", j.Cluster.Spec.Path)
 		}
-		j.find(host, checkEnd, finding.SeverityWarning, do, "%s ends on %s", what, end.UTC().Format(time.DateOnly))
+		j.find(host, checkEnd, finding.SeverityWarning, do, "%s expires on %s", what, end.UTC().Format(time.DateOnly))
 	}
 }
 
@@ -208,7 +208,7 @@ func (j *judge) authorities(host string, p place, f file) {
 		j.report.Certificates = append(j.report.Certificates, Certificate{
 			Host: host, Name: name, Path: p.path, File: &Seen{Serial: serial(ca), End: ca.NotAfter},
 		})
-		j.end(host, "authority "+name+" in "+p.path, "", ca.NotAfter)
+		j.end(host, "CA "+name+" in "+p.path, "", ca.NotAfter)
 	}
 }
 
@@ -226,11 +226,11 @@ func (j *judge) drift(host string) {
 		}
 		switch {
 		case len(lacks) > 0:
-			j.wrong(host, checkNames, "the certificate %s lacks %s, as the spec wants it",
+			j.wrong(host, checkNames, "the certificate %s lacks %s, which the spec requires",
 				c.Name, strings.Join(lacks, ", "))
 		case len(c.Detail) == 0:
 			j.find(host, checkNames, finding.SeverityWarning, j.up(),
-				"the certificate %s will be issued again: %s", c.Name, c.Reason)
+				"the certificate %s will be reissued: %s", c.Name, c.Reason)
 		}
 	}
 }
@@ -261,15 +261,15 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
 			j.find("", checkCommon, finding.SeverityError, remedy.Textf("see what up would change: clusterctl plan %s", j.Cluster.Spec.Path),
-				"%s is not what spec and state say, and the same on every host that has it", c.path)
+				"%s is identical on all hosts but does not match the spec and state", c.path)
 		default:
 			for _, name := range names {
-				text := "%s is another one than on the other hosts"
+				text := "%s differs from the copy on the other hosts"
 				if c.sha256 == "" {
 					text = "%s is missing"
 				}
 				j.find(name, checkCommon, finding.SeverityError,
-					remedy.Textf("put the cluster's own back: clusterctl up %s", j.Cluster.Spec.Path), text, c.path)
+					remedy.Textf("restore the correct file: clusterctl up %s", j.Cluster.Spec.Path), text, c.path)
 			}
 		}
 	}

@@ -165,7 +165,7 @@ func readFiles(ctx context.Context, h host.Host, places []place) (map[string]fil
 		Args: []string{"sh", "-c", script, "certificates"}, Stdin: strings.NewReader(paths.String()), Root: true,
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = &host.UnreachableError{Host: h.Name(), Err: fmt.Errorf("no answer within %s", filesTimeout)}
+		err = &host.UnreachableError{Host: h.Name(), Err: fmt.Errorf("no response within %s", filesTimeout)}
 	}
 	if err != nil {
 		return nil, 0, err
@@ -173,7 +173,7 @@ func readFiles(ctx context.Context, h host.Host, places []place) (map[string]fil
 	middle := before.Add(time.Since(before) / 2)
 	files, clock := parse(string(out.Stdout))
 	if clock.IsZero() {
-		return nil, 0, fmt.Errorf("%s: certificates: the answer was cut short", h.Name())
+		return nil, 0, fmt.Errorf("%s: certificates: the response was truncated", h.Name())
 	}
 	return files, clock.Sub(middle), nil
 }

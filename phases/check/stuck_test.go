@@ -41,7 +41,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {
 			t.Fatalf("%s: findings %v", policy, found)
 		}
-		for _, part := range []string{"pod shop/db-0", "disruption budget shop/db", "needs 1 healthy pods of 1", want.says} {
+		for _, part := range []string{"pod shop/db-0", "PodDisruptionBudget shop/db", "needs 1 healthy pods of 1", want.says} {
 			if text := found[0].String(); !strings.Contains(text, part) {
 				t.Errorf("%s: %q says nothing of %q", policy, text, part)
 			}

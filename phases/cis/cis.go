@@ -89,15 +89,15 @@ func (r rule) judge(hosts []Host, c Cluster) Item {
 		}
 	}
 	if wrong == "" && len(silent) > 0 {
-		item.Result, item.Evidence = Review, "no answer from "+strings.Join(silent, ", ")
-		item.Remedy = remedy.Textf("see what is wrong there: clusterctl doctor %s", c.Spec.Path)
+		item.Result, item.Evidence = Review, "no response from "+strings.Join(silent, ", ")
+		item.Remedy = remedy.Textf("diagnose the hosts: clusterctl doctor %s", c.Spec.Path)
 	}
 	return item
 }
 
 // differs is what to do about most items that fail.
 func differs(s *spec.Cluster) remedy.Text {
-	return remedy.Textf("see what differs from the spec: clusterctl plan %s; what does not wants another spec (docs/guides/hardening.md)", s.Path)
+	return remedy.Textf("check for drift: clusterctl plan %s; if there is none, change the spec (docs/guides/hardening.md)", s.Path)
 }
 
 // of returns what is asked of a host; nil: nothing.

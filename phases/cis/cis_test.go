@@ -79,17 +79,17 @@ func TestWhatPeopleDoIsTheirsToJudge(t *testing.T) {
 	c.pods = []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "default"}, Spec: corev1.PodSpec{
 		Containers: []corev1.Container{{Env: []corev1.EnvVar{{Name: "PASSWORD", ValueFrom: key}}}}, Volumes: []corev1.Volume{{Name: "kube-api-access-x"}}}}}
 	want := map[string]string{
-		"4.2.1": "see what is wrong there: clusterctl doctor ../../examples/local.yaml",
-		"5.1.5": "have pods that ask the API use accounts of their own, and switch the token of these off",
-		"5.1.6": "switch the token off in pods that do not ask the API",
-		"5.3.1": "see whether your network enforces them; beside flannel write spec.network.networkPolicies: enforce",
-		"5.3.2": "write one for each that blocks what nobody needs",
-		"5.4.1": "have these pods read them from a volume",
-		"5.4.2": "if your company keeps passwords in a store, install an operator that reads them from there",
-		"5.5.1": "install an admission webhook that checks signatures, as one of spec.addons",
-		"5.6.1": "make a namespace for each team",
-		"5.6.3": "write a security context into their templates",
-		"5.6.4": "run them in a namespace of their own",
+		"4.2.1": "diagnose the hosts: clusterctl doctor ../../examples/local.yaml",
+		"5.1.5": "use dedicated service accounts for pods that call the API, and disable token automounting for the default ones",
+		"5.1.6": "set automountServiceAccountToken: false in pods that do not call the API",
+		"5.3.1": "check that your CNI enforces them; with flannel, set spec.network.networkPolicies: enforce",
+		"5.3.2": "add a NetworkPolicy that denies unneeded traffic to each namespace",
+		"5.4.1": "mount the Secrets as volumes in these pods",
+		"5.4.2": "if you use an external secret store, install an operator that reads from it",
+		"5.5.1": "install a signature-verifying admission webhook through spec.addons",
+		"5.6.1": "create a namespace for each team",
+		"5.6.3": "add a securityContext to the pod templates",
+		"5.6.4": "move the pods to a dedicated namespace",
 	}
 	for _, i := range Judge(hosts, c) {
 		if i.Number == "5.1.7" && (i.Result != Fail || i.Remedy != "delete these bindings") {
@@ -108,24 +108,24 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 	}
 	for number, want := range map[string]Item{
 		"1.1.1":  {Result: Pass},
-		"1.1.7":  {Result: Fail, Evidence: "cp-1: /etc/systemd/system/etcd.service has the mode 0644"},
-		"1.1.21": {Result: Fail, Evidence: "cp-1: /etc/kubernetes/pki/server.pem has the mode 0640"},
+		"1.1.7":  {Result: Fail, Evidence: "cp-1: /etc/systemd/system/etcd.service has mode 0644"},
+		"1.1.21": {Result: Fail, Evidence: "cp-1: /etc/kubernetes/pki/server.pem has mode 0640"},
 		"1.2.1":  {Result: Fail, Evidence: "cp-1: anonymous requests reach every path"},
 		"1.2.7":  {Result: Pass},
-		"1.2.11": {Result: None, Evidence: "the cluster's own images come with the bundle and are in no registry"},
+		"1.2.11": {Result: None, Evidence: "system images come from the bundle and cannot be pulled"},
 		"1.2.17": {Result: Fail, Evidence: "cp-1: kube-apiserver has --audit-log-maxage=7, less than 30"},
-		"1.2.28": {Result: Fail, Evidence: `cp-1: Secrets are written by "identity"`},
-		"1.2.29": {Result: Fail, Evidence: `cp-1: kube-apiserver takes "TLS_RSA_WITH_AES_128_CBC_SHA"`},
-		"4.1.6":  {Result: Fail, Evidence: "cp-1: /etc/kubernetes/kubelet.conf is of jo:root"},
+		"1.2.28": {Result: Fail, Evidence: `cp-1: Secrets use the encryption provider "identity"`},
+		"1.2.29": {Result: Fail, Evidence: `cp-1: kube-apiserver accepts "TLS_RSA_WITH_AES_128_CBC_SHA"`},
+		"4.1.6":  {Result: Fail, Evidence: "cp-1: /etc/kubernetes/kubelet.conf is owned by jo:root"},
 		"4.2.1":  {Result: Pass},
 		"4.2.4":  {Result: Fail, Evidence: "cp-1: the kubelet has readOnlyPort: 10255"},
-		"3.1.1":  {Result: Review, Evidence: "the spec has no issuer of logins (spec.authentication.jwt)", Remedy: "name your provider of logins there (docs/guides/access.md)"},
-		"5.1.2":  {Result: Review, Evidence: "these may: jo", Remedy: "delete bindings that nobody needs, and have roles name what they are for"},
-		"5.2.2":  {Result: Review, Evidence: "not refused in shop", Remedy: "label these namespaces: pod-security.kubernetes.io/enforce=restricted"},
+		"3.1.1":  {Result: Review, Evidence: "no OIDC issuer is configured (spec.authentication.jwt)", Remedy: "configure your OIDC provider (docs/guides/access.md)"},
+		"5.1.2":  {Result: Review, Evidence: "granted to: jo", Remedy: "delete unused bindings and restrict roles to specific resources"},
+		"5.2.2":  {Result: Review, Evidence: "not rejected in shop", Remedy: "label these namespaces: pod-security.kubernetes.io/enforce=restricted"},
 		"5.3.1":  {Result: Pass},
 	} {
 		if want.Result == Fail {
-			want.Remedy = "see what differs from the spec: clusterctl plan ../../examples/local.yaml; what does not wants another spec (docs/guides/hardening.md)"
+			want.Remedy = "check for drift: clusterctl plan ../../examples/local.yaml; if there is none, change the spec (docs/guides/hardening.md)"
 		}
 		if got := items[number]; got.Result != want.Result || got.Evidence != want.Evidence || got.Remedy != want.Remedy {
 			t.Errorf("%s: %s %q; %q, want %s %q; %q", number, got.Result, got.Evidence, got.Remedy, want.Result, want.Evidence, want.Remedy)

@@ -21,7 +21,7 @@ func closed(most fs.FileMode, patterns ...string) func(Host) string {
 	return func(h Host) string {
 		for _, f := range h.matching(patterns) {
 			if f.mode&^most != 0 {
-				return fmt.Sprintf("%s has the mode %04o", f.path, f.mode)
+				return fmt.Sprintf("%s has mode %04o", f.path, f.mode)
 			}
 		}
 		return ""
@@ -32,7 +32,7 @@ func owned(by string, patterns ...string) func(Host) string {
 	return func(h Host) string {
 		for _, f := range h.matching(patterns) {
 			if f.owner != by {
-				return f.path + " is of " + f.owner
+				return f.path + " is owned by " + f.owner
 			}
 		}
 		return ""
@@ -118,7 +118,7 @@ func atLeast(unit, flag string, least int) func(Host) string {
 func kubelet(good func(any) bool, fields ...string) func(Host) string {
 	return func(h Host) string {
 		if flag := overruling()[fields[len(fields)-1]]; h.flags["kubelet"][flag] != "" {
-			return fmt.Sprintf("the kubelet has --%s=%s instead of its file's setting", flag, h.flags["kubelet"][flag])
+			return fmt.Sprintf("the kubelet flag --%s=%s overrides the configuration file", flag, h.flags["kubelet"][flag])
 		}
 		var value any = h.kubelet
 		for _, f := range fields {
@@ -174,7 +174,7 @@ func strongServer(h Host) string {
 	suites := strings.Split(h.flags["kube-apiserver"]["tls-cipher-suites"], ",")
 	for _, s := range suites {
 		if !slices.Contains(components.CipherSuites(), s) {
-			return fmt.Sprintf("kube-apiserver takes %q", s)
+			return fmt.Sprintf("kube-apiserver accepts %q", s)
 		}
 	}
 	return ""
@@ -184,7 +184,7 @@ func encrypts(h Host) string {
 	if slices.Contains([]string{"aescbc", "kms", "secretbox"}, h.encryption) {
 		return ""
 	}
-	return fmt.Sprintf("Secrets are written by %q", h.encryption)
+	return fmt.Sprintf("Secrets use the encryption provider %q", h.encryption)
 }
 
 func proxyNear(h Host) string {

@@ -114,7 +114,7 @@ func whoMay(verbs []string, group string, resources ...string) func(Cluster) str
 				}
 			}
 		}
-		return some("these may:", out)
+		return some("granted to:", out)
 	}
 }
 
@@ -149,7 +149,7 @@ func some(before string, list []string) string {
 
 func hasIssuer(c Cluster) string {
 	if len(c.Spec.Spec.Authentication.JWT)+len(c.users()) == 0 {
-		return "the spec has no issuer of logins (spec.authentication.jwt)"
+		return "no OIDC issuer is configured (spec.authentication.jwt)"
 	}
 	return ""
 }
@@ -197,7 +197,7 @@ func defaultAccounts(c Cluster) string {
 			out = append(out, a.Namespace)
 		}
 	}
-	return some("pods without an account of their own get a token in", out)
+	return some("the default service account token is automounted in", out)
 }
 
 // peoples are pods that are not the cluster's own.
@@ -227,14 +227,14 @@ func secretsInEnvironment(c Cluster) string {
 }
 
 func withoutContext(c Cluster) string {
-	return some("pods that say nothing about their rights:", c.peoples(func(p corev1.Pod) bool {
+	return some("pods without a securityContext:", c.peoples(func(p corev1.Pod) bool {
 		empty := p.Spec.SecurityContext == nil || reflect.ValueOf(*p.Spec.SecurityContext).IsZero()
 		return empty && slices.ContainsFunc(p.Spec.Containers, func(c corev1.Container) bool { return c.SecurityContext == nil })
 	}))
 }
 
 func inDefault(c Cluster) string {
-	return some("pods there:", c.peoples(func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceDefault }))
+	return some("pods in the namespace:", c.peoples(func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceDefault }))
 }
 
 // enforces wants a pod security level of every namespace but the cluster's own.
@@ -251,18 +251,18 @@ func enforces(least string) func(Cluster) string {
 				out = append(out, n.Name)
 			}
 		}
-		return some("not refused in", out)
+		return some("not rejected in", out)
 	}
 }
 
 func enforcedPolicies(c Cluster) string {
 	switch {
 	case c.Foreign:
-		return "only you know whether your pod network does it"
+		return "depends on your CNI"
 	case c.Enforced:
 		return ""
 	}
-	return "NetworkPolicies block nothing (spec.network.networkPolicies)"
+	return "NetworkPolicies are not enforced (spec.network.networkPolicies)"
 }
 
 func openNamespaces(c Cluster) string {
@@ -273,12 +273,12 @@ func openNamespaces(c Cluster) string {
 			out = append(out, n.Name)
 		}
 	}
-	return some("without one:", out)
+	return some("missing in:", out)
 }
 
 // What to do about several items.
 const (
-	rights remedy.Text = "delete bindings that nobody needs, and have roles name what they are for"
+	rights remedy.Text = "delete unused bindings and restrict roles to specific resources"
 	levels remedy.Text = "label these namespaces: pod-security.kubernetes.io/enforce=restricted"
 )
 
@@ -287,42 +287,42 @@ func policyRules() []rule {
 	const authorization, certificates, admission = "rbac.authorization.k8s.io", "certificates.k8s.io", "admissionregistration.k8s.io"
 	create, change := []string{"create"}, []string{"create", "update", "patch"}
 	return []rule{
-		{number: "5.1.1", text: "few may do everything", cluster: administrators, judged: rights},
-		{number: "5.1.2", text: "few read Secrets", cluster: whoMay([]string{"get", "list", "watch"}, "", "secrets"), judged: rights},
-		{number: "5.1.3", text: "roles name what they allow", cluster: wildcards, judged: rights},
-		{number: "5.1.4", text: "few make pods", cluster: whoMay(create, "", "pods"), judged: rights},
-		{number: "5.1.5", text: "accounts that nobody asked for have no token", cluster: defaultAccounts, judged: "have pods that ask the API use accounts of their own, and switch the token of these off"},
-		{number: "5.1.6", text: "pods have tokens only where they need them", cluster: tokens, judged: "switch the token off in pods that do not ask the API"},
-		{number: "5.1.7", text: "nobody is in system:masters", cluster: masters, mend: "delete these bindings"},
-		{number: "5.1.8", text: "nobody gives rights that they lack", cluster: whoMay([]string{"bind", "escalate"}, authorization, "clusterroles", "roles"), judged: rights},
-		{number: "5.1.9", text: "few make volumes", cluster: whoMay(create, "", "persistentvolumes"), judged: rights},
-		{number: "5.1.10", text: "few reach kubelets through the API", cluster: whoMay([]string{"get", "create"}, "", "nodes/proxy"), judged: rights},
-		{number: "5.1.11", text: "few approve certificates", cluster: whoMay(change, certificates, "certificatesigningrequests/approval"), judged: rights},
-		{number: "5.1.12", text: "few change webhooks", cluster: whoMay(change, admission, "validatingwebhookconfigurations", "mutatingwebhookconfigurations"), judged: rights},
-		{number: "5.1.13", text: "few make tokens", cluster: whoMay(create, "", "serviceaccounts/token"), judged: rights},
-		{number: "5.1.14", text: "who watches kubelets may only do that", cluster: whoMay(create, "", "nodes/proxy"), judged: rights},
-		{number: "5.2.1", text: "something refuses dangerous pods", cluster: enforces("baseline"), judged: levels},
-		{number: "5.2.2", text: "containers with all rights are refused", cluster: enforces("baseline"), judged: levels},
-		{number: "5.2.3", text: "pods that see the host's processes are refused", cluster: enforces("baseline"), judged: levels},
-		{number: "5.2.4", text: "pods that share the host's memory are refused", cluster: enforces("baseline"), judged: levels},
-		{number: "5.2.5", text: "pods in the host's network are refused", cluster: enforces("baseline"), judged: levels},
-		{number: "5.2.6", text: "programs that can get more rights are refused", cluster: enforces("restricted"), judged: levels},
-		{number: "5.2.7", text: "containers of root are refused", cluster: enforces("restricted"), judged: levels},
-		{number: "5.2.8", text: "containers that forge packets are refused", cluster: enforces("restricted"), judged: levels},
-		{number: "5.2.9", text: "containers with capabilities are refused", cluster: enforces("restricted"), judged: levels},
-		{number: "5.2.10", text: "Windows containers that are the host are refused", none: "there are no Windows nodes"},
-		{number: "5.2.11", text: "volumes of the host's directories are refused", cluster: enforces("baseline"), judged: levels},
-		{number: "5.2.12", text: "ports of the host are refused", cluster: enforces("baseline"), judged: levels},
-		{number: "5.2.13", text: "containers that see all of /proc are refused", cluster: enforces("baseline"), judged: levels},
-		{number: "5.3.1", text: "NetworkPolicies are enforced", cluster: enforcedPolicies, judged: "see whether your network enforces them; beside flannel write spec.network.networkPolicies: enforce"},
-		{number: "5.3.2", text: "every namespace has some", cluster: openNamespaces, judged: "write one for each that blocks what nobody needs"},
-		{number: "5.4.1", text: "Secrets come as files", cluster: secretsInEnvironment, judged: "have these pods read them from a volume"},
-		{number: "5.4.2", text: "Secrets may be kept elsewhere", cluster: func(Cluster) string { return "only you know" }, judged: "if your company keeps passwords in a store, install an operator that reads them from there"},
-		{number: "5.5.1", text: "only images of known origin run", cluster: func(Cluster) string { return "nothing of the cluster's own checks images of pods" }, judged: "install an admission webhook that checks signatures, as one of spec.addons"},
-		{number: "5.6.1", text: "namespaces keep teams apart", cluster: func(Cluster) string { return "only you know" }, judged: "make a namespace for each team"},
-		{number: "5.6.2", text: "pods are kept from rare system calls", none: "kubelets do it for all: 4.2.14"},
-		{number: "5.6.3", text: "pods say which rights they need", cluster: withoutContext, judged: "write a security context into their templates"},
-		{number: "5.6.4", text: "nothing runs in the namespace default", cluster: inDefault, judged: "run them in a namespace of their own"},
+		{number: "5.1.1", text: "cluster-admin bindings are limited", cluster: administrators, judged: rights},
+		{number: "5.1.2", text: "access to Secrets is limited", cluster: whoMay([]string{"get", "list", "watch"}, "", "secrets"), judged: rights},
+		{number: "5.1.3", text: "roles do not use wildcards", cluster: wildcards, judged: rights},
+		{number: "5.1.4", text: "permission to create pods is limited", cluster: whoMay(create, "", "pods"), judged: rights},
+		{number: "5.1.5", text: "default service accounts do not automount tokens", cluster: defaultAccounts, judged: "use dedicated service accounts for pods that call the API, and disable token automounting for the default ones"},
+		{number: "5.1.6", text: "service account tokens are mounted only when needed", cluster: tokens, judged: "set automountServiceAccountToken: false in pods that do not call the API"},
+		{number: "5.1.7", text: "the system:masters group is not used", cluster: masters, mend: "delete these bindings"},
+		{number: "5.1.8", text: "bind and escalate permissions are limited", cluster: whoMay([]string{"bind", "escalate"}, authorization, "clusterroles", "roles"), judged: rights},
+		{number: "5.1.9", text: "permission to create PersistentVolumes is limited", cluster: whoMay(create, "", "persistentvolumes"), judged: rights},
+		{number: "5.1.10", text: "access to nodes/proxy is limited", cluster: whoMay([]string{"get", "create"}, "", "nodes/proxy"), judged: rights},
+		{number: "5.1.11", text: "permission to approve CSRs is limited", cluster: whoMay(change, certificates, "certificatesigningrequests/approval"), judged: rights},
+		{number: "5.1.12", text: "permission to change webhook configurations is limited", cluster: whoMay(change, admission, "validatingwebhookconfigurations", "mutatingwebhookconfigurations"), judged: rights},
+		{number: "5.1.13", text: "permission to create service account tokens is limited", cluster: whoMay(create, "", "serviceaccounts/token"), judged: rights},
+		{number: "5.1.14", text: "kubelet monitoring uses least privilege", cluster: whoMay(create, "", "nodes/proxy"), judged: rights},
+		{number: "5.2.1", text: "a pod admission policy is active", cluster: enforces("baseline"), judged: levels},
+		{number: "5.2.2", text: "privileged containers are rejected", cluster: enforces("baseline"), judged: levels},
+		{number: "5.2.3", text: "hostPID pods are rejected", cluster: enforces("baseline"), judged: levels},
+		{number: "5.2.4", text: "hostIPC pods are rejected", cluster: enforces("baseline"), judged: levels},
+		{number: "5.2.5", text: "hostNetwork pods are rejected", cluster: enforces("baseline"), judged: levels},
+		{number: "5.2.6", text: "containers with allowPrivilegeEscalation are rejected", cluster: enforces("restricted"), judged: levels},
+		{number: "5.2.7", text: "root containers are rejected", cluster: enforces("restricted"), judged: levels},
+		{number: "5.2.8", text: "containers with NET_RAW are rejected", cluster: enforces("restricted"), judged: levels},
+		{number: "5.2.9", text: "containers with capabilities are rejected", cluster: enforces("restricted"), judged: levels},
+		{number: "5.2.10", text: "Windows HostProcess containers are rejected", none: "there are no Windows nodes"},
+		{number: "5.2.11", text: "hostPath volumes are rejected", cluster: enforces("baseline"), judged: levels},
+		{number: "5.2.12", text: "host ports are rejected", cluster: enforces("baseline"), judged: levels},
+		{number: "5.2.13", text: "containers with an unmasked /proc are rejected", cluster: enforces("baseline"), judged: levels},
+		{number: "5.3.1", text: "NetworkPolicies are enforced", cluster: enforcedPolicies, judged: "check that your CNI enforces them; with flannel, set spec.network.networkPolicies: enforce"},
+		{number: "5.3.2", text: "every namespace has a NetworkPolicy", cluster: openNamespaces, judged: "add a NetworkPolicy that denies unneeded traffic to each namespace"},
+		{number: "5.4.1", text: "Secrets are mounted as files", cluster: secretsInEnvironment, judged: "mount the Secrets as volumes in these pods"},
+		{number: "5.4.2", text: "external secret storage is considered", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "if you use an external secret store, install an operator that reads from it"},
+		{number: "5.5.1", text: "image provenance is verified", cluster: func(Cluster) string { return "clusterctl does not verify workload images" }, judged: "install a signature-verifying admission webhook through spec.addons"},
+		{number: "5.6.1", text: "namespaces separate teams", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "create a namespace for each team"},
+		{number: "5.6.2", text: "the default seccomp profile is applied", none: "enabled for all pods by the kubelet (4.2.14)"},
+		{number: "5.6.3", text: "pods set a securityContext", cluster: withoutContext, judged: "add a securityContext to the pod templates"},
+		{number: "5.6.4", text: "the default namespace is not used", cluster: inDefault, judged: "move the pods to a dedicated namespace"},
 	}
 }
 
@@ -335,5 +335,5 @@ func masters(c Cluster) string {
 			}
 		}
 	}
-	return some("bindings of it:", out)
+	return some("group bindings:", out)
 }

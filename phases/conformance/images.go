@@ -137,7 +137,7 @@ func (s server) stop() error {
 	}
 	_ = s.input.Close() // never fails
 	if err := <-s.ended; err != nil {
-		return fmt.Errorf("%s served no images to the end: %w", s.host.Name(), err)
+		return fmt.Errorf("%s stopped serving test images early: %w", s.host.Name(), err)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ func (r Results) Verdict() error {
 func (r Run) ReadResults() (Results, error) {
 	text, err := os.ReadFile(r.report())
 	if err != nil {
-		return Results{}, remedy.With(fmt.Errorf("the suite has not come to its end: %w", err), "see its last lines: tail %s", r.log())
+		return Results{}, remedy.With(fmt.Errorf("the test suite did not finish: %w", err), "check the end of the log: tail %s", r.log())
 	}
 	var file struct {
 		Suites []struct {

@@ -74,7 +74,7 @@ In [It] at: service.go:100</failure>
 
 func TestResultsNameWhatFailedWithTheReason(t *testing.T) {
 	run := Run{Results: t.TempDir()}
-	if _, err := run.ReadResults(); err == nil || !strings.Contains(err.Error(), "see its last lines: tail "+run.log()) {
+	if _, err := run.ReadResults(); err == nil || !strings.Contains(err.Error(), "check the end of the log: tail "+run.log()) {
 		t.Errorf("without a report: error %v", err)
 	}
 	if err := os.WriteFile(run.report(), []byte(report), 0o600); err != nil {

@@ -171,13 +171,13 @@ func stays(p corev1.Pod) bool {
 	return static || ended || owner != nil && owner.Kind == "DaemonSet"
 }
 
-const unowned = "has no controller that would make it again elsewhere"
+const unowned = "has no controller to recreate it"
 
 // evict asks for one pod and says why it is still there; empty when it is gone.
 func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why string, err error) {
 	switch {
 	case p.DeletionTimestamp != nil:
-		return "is ending", nil
+		return "is terminating", nil
 	case metav1.GetControllerOf(&p) == nil:
 		return unowned, nil
 	}
@@ -187,7 +187,7 @@ func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why str
 	})
 	switch {
 	case err == nil:
-		return "is ending", nil
+		return "is terminating", nil
 	case kube.Deleted(err) == nil:
 		return "", nil
 	case apierrors.IsTooManyRequests(err), apierrors.IsInternalError(err), // a budget, or several

@@ -56,11 +56,11 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error)
 		}
 	}
 	if len(over) > 1 {
-		return fmt.Sprintf("disruption budgets %s/%s and %s both count it, and evictions take one at most", over[0].Namespace, over[0].Name, over[1].Name), nil
+		return fmt.Sprintf("PodDisruptionBudgets %s/%s and %s both select it, but eviction supports only one", over[0].Namespace, over[0].Name, over[1].Name), nil
 	}
 	for _, b := range Tight(over) {
 		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
-			return fmt.Sprintf("disruption budget %s/%s never lets it go: it %s", b.Namespace, b.Name, b.Why), nil
+			return fmt.Sprintf("PodDisruptionBudget %s/%s never allows its eviction: it %s", b.Namespace, b.Name, b.Why), nil
 		}
 	}
 	return "", nil

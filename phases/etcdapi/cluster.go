@@ -78,7 +78,7 @@ func (c *Cluster) List(ctx context.Context, patience time.Duration) (Members, er
 func (c *Cluster) Agreed(ctx context.Context, patience time.Duration) (Members, error) {
 	list, agreed, err := c.look(ctx, patience)
 	if err == nil && !agreed {
-		err = &QuorumError{"no quorum of etcd's members tells the member list: " + list.Arithmetic()}
+		err = &QuorumError{"cannot read the etcd member list without quorum: " + list.Arithmetic()}
 	}
 	if err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (c *Cluster) look(ctx context.Context, patience time.Duration) (list Member
 		}
 	}
 	if best.list == nil {
-		return nil, false, fmt.Errorf("ask etcd for its members: %w", errors.Join(append(errs, over)...))
+		return nil, false, fmt.Errorf("list etcd members: %w", errors.Join(append(errs, over)...))
 	}
 	return entries(best, answers), best.agreed, nil
 }
@@ -198,7 +198,7 @@ func (c *Cluster) change(ctx context.Context, what string, made func(Members) bo
 		}
 		list, err := c.Agreed(ctx, readTimeout)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("whether it was done is unknown: %w", err))
+			errs = append(errs, fmt.Errorf("the outcome is unknown: %w", err))
 			break
 		}
 		if made(list) {
@@ -214,7 +214,7 @@ func (c *Cluster) change(ctx context.Context, what string, made func(Members) bo
 
 // ErrDisconnected says that etcd changes no list yet: a voter is not connected to the others, or for less
 // than five seconds (etcd, server/etcdserver: HealthInterval).
-var ErrDisconnected = errors.New("a voting member is not connected to the others, or was not long enough")
+var ErrDisconnected = errors.New("a voting member is disconnected or reconnected too recently")
 
 func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
@@ -229,7 +229,7 @@ func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
 		return err
 	}
 	if st.IsLearner || st.Leader == 0 {
-		return errors.New("this member cannot change the list: it is a learner, or has no leader")
+		return errors.New("this member cannot change the membership: it is a learner or has no leader")
 	}
 	return do(ctx, client)
 }
@@ -295,7 +295,7 @@ func (c *Cluster) Update(ctx context.Context, id uint64, peerURL string) error {
 
 // Lead transfers leadership to a member, unless it leads. Only the leader itself can.
 func (c *Cluster) Lead(ctx context.Context, to uint64) error {
-	what, leads := fmt.Sprintf("make etcd member %x the leader", to), func(m Entry) bool { return m.ID == to && m.Leader }
+	what, leads := fmt.Sprintf("transfer leadership to etcd member %x", to), func(m Entry) bool { return m.ID == to && m.Leader }
 	return c.change(ctx, what, has(leads), func(ctx context.Context, client *clientv3.Client) error {
 		_, err := client.MoveLeader(ctx, to)
 		return err
@@ -325,5 +325,5 @@ func (c *Cluster) Corrupt(ctx context.Context) ([]uint64, error) {
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", end.Name, err))
 	}
-	return nil, fmt.Errorf("ask etcd for alarms: %w", errors.Join(errs...))
+	return nil, fmt.Errorf("list etcd alarms: %w", errors.Join(errs...))
 }

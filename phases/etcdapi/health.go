@@ -71,7 +71,7 @@ func ReadHealth(ctx context.Context, name string, dial Dial, cred Credentials, m
 	}
 	seen, err := readMetrics(ctx, dial, metrics)
 	if err != nil {
-		return out, fmt.Errorf("read its metrics: %w", err)
+		return out, fmt.Errorf("read metrics: %w", err)
 	}
 	out.setPace(seen)
 	out.UnreachedPeers = list.Without(st.Header.MemberId).unreached(seen["etcd_network_active_peers"])
@@ -108,7 +108,7 @@ func readMetrics(ctx context.Context, dial Dial, address string) (map[string]*dt
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
 		_, _ = io.Copy(io.Discard, res.Body)
-		return nil, fmt.Errorf("%s answers %s", address, res.Status)
+		return nil, fmt.Errorf("%s returned %s", address, res.Status)
 	}
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	return parser.TextToMetricFamilies(res.Body)

@@ -70,7 +70,7 @@ func ClaimShare(ctx context.Context, dial Dial, cred Credentials, prefix, uid st
 		return err
 	}
 	if kvs := res.Responses[0].GetResponseRange().Kvs; len(kvs) != 1 || string(kvs[0].Value) != uid {
-		return fmt.Errorf("another cluster has just begun to keep its data below %s", prefix)
+		return fmt.Errorf("another cluster has just claimed the prefix %s", prefix)
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func greet(ctx context.Context, dial Dial, cred Credentials) error {
 		err = around.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no answer within %s", readTimeout)
+		return fmt.Errorf("no response within %s", readTimeout)
 	}
 	if err != nil {
 		return err

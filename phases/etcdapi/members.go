@@ -94,7 +94,7 @@ func (l Members) Without(id uint64) Members {
 
 // Arithmetic tells how many members there are and how many are needed.
 func (l Members) Arithmetic() string {
-	return fmt.Sprintf("%d of %d voting members answer, %d are needed", l.Alive(), len(l.Voters()), l.Quorum())
+	return fmt.Sprintf("%d of %d voting members are reachable, %d required", l.Alive(), len(l.Voters()), l.Quorum())
 }
 
 // QuorumError says that a change of the list would leave the cluster without a quorum.
@@ -113,17 +113,17 @@ func (l Members) MayRemove(id uint64) error {
 		return nil
 	}
 	if l.Alive() < l.Quorum() {
-		return &QuorumError{fmt.Sprintf("no quorum: %s; a member list cannot be changed without one", l.Arithmetic())}
+		return &QuorumError{fmt.Sprintf("no quorum: %s; membership changes require quorum", l.Arithmetic())}
 	}
 	if !l[i].Voter {
 		return nil
 	}
 	rest := l.Without(id)
 	if len(rest.Voters()) == 0 {
-		return &QuorumError{fmt.Sprintf("%s is the last voting etcd member: the cluster's data would be lost with it", l[i].Title())}
+		return &QuorumError{fmt.Sprintf("%s is the last voting etcd member: removing it would destroy the cluster's data", l[i].Title())}
 	}
 	if rest.Alive() < rest.Quorum() {
-		return &QuorumError{fmt.Sprintf("removing etcd member %s would lose the quorum: of the others %s", l[i].Title(), rest.Arithmetic())}
+		return &QuorumError{fmt.Sprintf("removing etcd member %s would lose the quorum: without it, %s", l[i].Title(), rest.Arithmetic())}
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (l Members) Twice(resolve func(name string) []string) error {
 		for _, a := range append(resolve(u.Hostname()), u.Hostname()) {
 			key := strings.ToLower(a) + ":" + u.Port()
 			if other, ok := owner[key]; ok && other.ID != m.ID {
-				return &QuorumError{fmt.Sprintf("one address, two entries: etcd members %s and %s are both %s", other.Title(), m.Title(), key)}
+				return &QuorumError{fmt.Sprintf("duplicate address: etcd members %s and %s both use %s", other.Title(), m.Title(), key)}
 			}
 			owner[key] = m
 		}

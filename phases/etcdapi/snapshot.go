@@ -64,7 +64,7 @@ func Verify(r io.Reader) (size int64, sha string, err error) {
 }
 
 // ErrBare says that a file has the size of a database without a digest: nothing proves it to be whole.
-var ErrBare = errors.New("it has no digest at its end: it was cut off there, or is a copy of a member's own database")
+var ErrBare = errors.New("the snapshot has no checksum: it is truncated or is a copy of a member's database file")
 
 // page is what a database's size is a multiple of at least (bbolt's pages are larger).
 const page = 512
@@ -93,13 +93,13 @@ func (t *trailing) Write(p []byte) (int, error) {
 func (t *trailing) check(n int64) error {
 	switch {
 	case n <= sha256.Size:
-		return errors.New("it is empty")
+		return errors.New("the snapshot is empty")
 	case n%page == 0:
 		return ErrBare
 	case n%page != sha256.Size:
-		return fmt.Errorf("it is cut off: %d bytes", n)
+		return fmt.Errorf("the snapshot is truncated at %d bytes", n)
 	case !bytes.Equal(t.last, t.hash.Sum(nil)):
-		return errors.New("its digest differs: bytes were changed on the way")
+		return errors.New("the snapshot is corrupt: checksum mismatch")
 	}
 	return nil
 }

@@ -25,8 +25,8 @@ func TestOnlyAWholeSnapshotIsOne(t *testing.T) {
 	}{
 		"good":           {snapshot(4096), ""},
 		"cut off":        {snapshot(4096)[:2500], "cut off: 2500 bytes"},
-		"cut at a page":  {snapshot(4096)[:2048+32], "digest differs"},
-		"flipped byte":   {flipped, "digest differs"},
+		"cut at a page":  {snapshot(4096)[:2048+32], "checksum mismatch"},
+		"flipped byte":   {flipped, "checksum mismatch"},
 		"empty":          {nil, "empty"},
 		"without digest": {snapshot(4096)[:4096], "no digest"},
 	} {

@@ -37,7 +37,7 @@ func Compact(ctx context.Context, dial Dial, cred Credentials) error {
 		_, err = c.Compact(ctx, st.Header.Revision, clientv3.WithCompactPhysical())
 	}
 	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) { // else an API server was first
-		return fmt.Errorf("drop etcd's history: %w", err)
+		return fmt.Errorf("compact etcd: %w", err)
 	}
 	return nil
 }
@@ -51,14 +51,14 @@ func Disarm(ctx context.Context, dial Dial, cred Credentials) error {
 	defer c.Close()
 	list, err := c.AlarmList(ctx)
 	if err != nil {
-		return fmt.Errorf("ask etcd for alarms: %w", err)
+		return fmt.Errorf("list etcd alarms: %w", err)
 	}
 	for _, a := range list.Alarms {
 		if a.Alarm != etcdserverpb.AlarmType_NOSPACE {
 			continue
 		}
 		if _, err := c.AlarmDisarm(ctx, (*clientv3.AlarmMember)(a)); err != nil {
-			return fmt.Errorf("end etcd's alarm for space: %w", err)
+			return fmt.Errorf("clear the etcd NOSPACE alarm: %w", err)
 		}
 	}
 	return nil

@@ -76,7 +76,7 @@ func takeNext(ctx context.Context, h host.Host, who string, o Options) (*hold, e
 			return one, err
 		}
 		if !told {
-			o.Notice(h.Name(), fmt.Sprintf("holds the cluster's lock for process %d, whose link to it was cut: that is given up within %s", locked.Holder.PID, o.Lease))
+			o.Notice(h.Name(), fmt.Sprintf("still holds the cluster lock for disconnected process %d; the lock expires within %s", locked.Holder.PID, o.Lease))
 		}
 		select {
 		case <-ctx.Done():
@@ -99,7 +99,7 @@ func (h *hold) refused() error {
 	case ok:
 		return fmt.Errorf("lock %s: exit code %d: %s", h.host, exit.Code, exit.Said())
 	case h.err == nil:
-		return fmt.Errorf("lock %s: the session ended without a word", h.host)
+		return fmt.Errorf("lock %s: the session closed without output", h.host)
 	}
 	return h.err
 }
@@ -114,7 +114,7 @@ func (h *hold) watch(o Options, lost func(error)) {
 			silence.Reset(o.Silence)
 		case <-silence.C:
 			h.kill()
-			lost(fmt.Errorf("%s: no answer for %v", h.host, o.Silence))
+			lost(fmt.Errorf("%s: no response for %v", h.host, o.Silence))
 			return
 		case <-h.over:
 			h.end()
@@ -132,7 +132,7 @@ func (h *hold) gone() error {
 	return h.err
 }
 
-var errTaken = errors.New("it was released there")
+var errTaken = errors.New("the lock was released on the host")
 
 // answers has the host answer again; it is false when the lock there is lost instead.
 func (h *hold) answers(ctx context.Context) bool {

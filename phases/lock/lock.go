@@ -77,11 +77,11 @@ type LostError struct{ Err error }
 // Error says what became of the lock, and what to do next.
 func (e *LostError) Error() string {
 	if errors.Is(e.Err, errTaken) {
-		return fmt.Sprintf("the cluster's lock was lost and nothing more is changed: %v; %s", e.Err,
-			remedy.Text("see who holds it now: clusterctl unlock SPEC; and run the same command again to continue"))
+		return fmt.Sprintf("the cluster's lock was lost, so the run stopped: %v; %s", e.Err,
+			remedy.Text("check who holds the lock: clusterctl unlock SPEC; then run the same command again to continue"))
 	}
-	return fmt.Sprintf("this machine has lost its link to the control planes, and nothing more is changed from here: %v; %s", e.Err,
-		remedy.Text("the cluster does not need this machine to run: when the link is back, run the same command again to continue"))
+	return fmt.Sprintf("the connection to the control plane was lost, so the run stopped: %v; %s", e.Err,
+		remedy.Text("the cluster keeps running; when the connection is restored, run the same command again to continue"))
 }
 
 // ExitCode is what the program ends with, whatever else went wrong over a link that is gone.
@@ -120,7 +120,7 @@ func Take(ctx context.Context, hosts []host.Host, who state.Holder, o Options) (
 	}
 	if len(held.holds) < o.Need {
 		held.Release()
-		return nil, nil, fmt.Errorf("lock the cluster: %d of %d control planes answer and %d are needed: %w",
+		return nil, nil, fmt.Errorf("lock the cluster: %d of %d control-plane hosts are reachable, %d required: %w",
 			len(held.holds), len(hosts), o.Need, errors.Join(away...))
 	}
 	held.alive = len(held.holds)

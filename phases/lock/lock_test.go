@@ -113,7 +113,7 @@ func refused(t *testing.T, by state.Holder, o Options, hosts ...host.Host) {
 		t.Fatalf("error %v, want one that names %v", err, by)
 	}
 	if text := err.Error(); !strings.Contains(text, by.User) || !strings.Contains(text, by.Command) && !strings.Contains(text, "up ") ||
-		!strings.HasSuffix(text, "; wait for it to end, or release the lock: clusterctl unlock SPEC") {
+		!strings.HasSuffix(text, "; wait for that run to finish, or release the lock: clusterctl unlock SPEC") {
 		t.Errorf("the error does not say who, what for and what helps: %v", err)
 	}
 }
@@ -240,8 +240,8 @@ func TestWhatFailsOverASilentLinkIsOwedToIt(t *testing.T) {
 	t.Cleanup(p.server.Thaw)
 	held.Confirm(ctx)
 	err, ok := errors.AsType[*LostError](Blame(ctx, cause))
-	if !ok || err.ExitCode() != 4 || !strings.HasPrefix(err.Error(), "this machine has lost its link") ||
-		!strings.HasSuffix(err.Error(), "; the cluster does not need this machine to run: when the link is back, run the same command again to continue") {
+	if !ok || err.ExitCode() != 4 || !strings.HasPrefix(err.Error(), "the connection to the control plane was lost") ||
+		!strings.HasSuffix(err.Error(), "; the cluster keeps running; when the connection is restored, run the same command again to continue") {
 		t.Errorf("error %v", Blame(ctx, cause))
 	}
 }
@@ -293,7 +293,7 @@ func TestMajorityOfControlPlanesIsEnough(t *testing.T) {
 	lost(t, ctx)
 	held.Release()
 	_, _, err := Take(t.Context(), hosts, kim, o)
-	if _, ok := errors.AsType[*host.UnreachableError](err); !ok || !strings.Contains(err.Error(), "1 of 3 control planes answer and 2 are needed") {
+	if _, ok := errors.AsType[*host.UnreachableError](err); !ok || !strings.Contains(err.Error(), "1 of 3 control-plane hosts are reachable, 2 are needed") {
 		t.Errorf("a minority is enough: %v", err)
 	}
 }
@@ -367,7 +367,7 @@ func TestBreakTakesTheLockFromItsOwner(t *testing.T) {
 	if err := Break(t.Context(), h, owner, p.options()); err != nil {
 		t.Fatal(err)
 	}
-	if err := lost(t, ctx); !strings.HasSuffix(err.Error(), "it was released there; see who holds it now: clusterctl unlock SPEC; and run the same command again to continue") {
+	if err := lost(t, ctx); !strings.HasSuffix(err.Error(), "the lock was released on the host; check who holds the lock: clusterctl unlock SPEC; then run the same command again to continue") {
 		t.Errorf("the owner is told %v", err)
 	}
 	take(t, kim, p.options(), h)

@@ -124,7 +124,7 @@ func TestLockedClusterIsTold(t *testing.T) {
 			release, by := lockedBy(t, other, here)
 			_, err := o.Up(t.Context())
 			release()
-			do := map[bool]string{true: "or end that process: the lock goes with it", false: "or release the lock: clusterctl unlock SPEC"}[here]
+			do := map[bool]string{true: "or stop its process to release the lock", false: "or release the lock: clusterctl unlock SPEC"}[here]
 			if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), by) || !strings.HasSuffix(err.Error(), do) {
 				t.Errorf("%s: error %v, want one with code 5 that names %s", name, err, by)
 			}

@@ -32,7 +32,7 @@ func (d *Dir) NewBackup(name string) (*Backup, error) {
 	}
 	dir := d.file(backupsName)
 	if err := os.Mkdir(dir, dirMode); err != nil && !errors.Is(err, os.ErrExist) {
-		return nil, fmt.Errorf("make the directory of backups: %w", err)
+		return nil, fmt.Errorf("create the backup directory: %w", err)
 	}
 	if err := d.tighten(dir, dirMode); err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (b *Backup) Commit(about any) (string, error) {
 		err = b.Pending.Commit()
 	}
 	if err != nil {
-		return "", fmt.Errorf("keep backup %s: %w", path, errors.Join(err, b.Cleanup()))
+		return "", fmt.Errorf("save backup %s: %w", path, errors.Join(err, b.Cleanup()))
 	}
 	return path, nil
 }

@@ -160,7 +160,7 @@ func TestLooserModesAreTightenedAndReported(t *testing.T) {
 	if _, err := d.WriteKubeconfig("admin", []byte("y")); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{" had mode 0755 and was open to others, now 0700", "/admin.kubeconfig had mode 0644 and was open to others, now 0600"}; !reflect.DeepEqual(heard, want) {
+	if want := []string{" had insecure mode 0755, changed to 0700", "/admin.kubeconfig had insecure mode 0644, changed to 0600"}; !reflect.DeepEqual(heard, want) {
 		t.Errorf("heard %q", heard)
 	}
 	if err := d.Tighten(); err != nil {
@@ -196,7 +196,7 @@ func TestSecretsRoundTripAndDamageIsNeverNone(t *testing.T) {
 	if err := os.WriteFile(d.file("secrets"), []byte(`{"format": 9}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, ok, err := reopen(d).Secrets(); ok || err == nil || strings.Contains(err.Error(), "damaged") || !strings.Contains(err.Error(), "a newer clusterctl wrote it") {
+	if _, ok, err := reopen(d).Secrets(); ok || err == nil || strings.Contains(err.Error(), "damaged") || !strings.Contains(err.Error(), "written by a newer clusterctl") {
 		t.Errorf("of a later program: %v %v", ok, err)
 	}
 }
@@ -319,7 +319,7 @@ func TestWhatAnotherRunWroteIsNeitherReadNorReplaced(t *testing.T) {
 			was, err := os.ReadFile(first.file(name))
 			check(t, err)
 			for what, err := range map[string]error{"look": late.Unchanged(), "read": read(late), "write": save(late, "late")} {
-				if changed, ok := errors.AsType[*ChangedError](err); !ok || changed.File != first.file(name) || !strings.HasSuffix(err.Error(), "; run the same command again, for a new plan") {
+				if changed, ok := errors.AsType[*ChangedError](err); !ok || changed.File != first.file(name) || !strings.HasSuffix(err.Error(), "; run the same command again to create a new plan") {
 					t.Errorf("%s, founded %v: %s: error %v", name, founded, what, err)
 				}
 			}

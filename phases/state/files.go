@@ -134,7 +134,7 @@ func (d *Dir) readJSON(name string, v any) (bool, error) {
 	err = dec.Decode(v)
 	if err == nil {
 		if _, more := dec.Token(); more != io.EOF {
-			err = errors.New("there is more after the end")
+			err = errors.New("unexpected trailing data")
 		}
 	}
 	if err != nil {
@@ -149,8 +149,8 @@ type ChangedError struct {
 }
 
 func (e *ChangedError) Error() string {
-	return fmt.Sprintf("%s was changed by another run after this one had planned by it, and stays as it is; %s", e.File,
-		remedy.Text("run the same command again, for a new plan"))
+	return fmt.Sprintf("%s was changed by another run after this plan was made, and was not overwritten; %s", e.File,
+		remedy.Text("run the same command again to create a new plan"))
 }
 
 // ExitCode is what the program ends with: the same as for a lock that another run holds.

@@ -25,7 +25,7 @@ type Holder struct {
 
 func (h Holder) String() string {
 	if h.PID == 0 {
-		return "a run that has only just begun"
+		return "a run that has just started"
 	}
 	return fmt.Sprintf("%s@%s (process %d) since %s, running %q", h.User, h.Machine, h.PID, h.Since.Format(time.RFC3339), h.Command)
 }
@@ -50,9 +50,9 @@ func (e *LockedError) Error() string {
 
 func (e *LockedError) remedy() remedy.Text {
 	if e.OnHost {
-		return "wait for it to end, or release the lock: clusterctl unlock SPEC"
+		return "wait for that run to finish, or release the lock: clusterctl unlock SPEC"
 	}
-	return "wait for it to end, or end that process: the lock goes with it"
+	return "wait for that run to finish, or stop its process to release the lock"
 }
 
 // ExitCode is what the program ends with.

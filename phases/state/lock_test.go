@@ -56,7 +56,7 @@ func TestLockNamesItsHolderAndDiesWithIt(t *testing.T) {
 	if !errors.As(err, &locked) || locked.Holder.PID != cmd.Process.Pid || locked.ExitCode() != 5 {
 		t.Fatalf("second run: %v", err)
 	}
-	if want := `jane@laptop (process`; !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), `running "up dev.yaml"; wait for it to end, or end that process: the lock goes with it`) {
+	if want := `jane@laptop (process`; !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), `running "up dev.yaml"; wait for that run to finish, or stop its process to release the lock`) {
 		t.Errorf("%v does not name the holder and what helps", err)
 	}
 
@@ -126,7 +126,7 @@ func TestLockGivesUpWhenCancelled(t *testing.T) {
 
 func TestLockErrorBeforeTheHolderHasWritten(t *testing.T) {
 	err := &LockedError{Path: "/x/lock"}
-	if want := "/x/lock is locked by a run that has only just begun"; !strings.Contains(err.Error(), want) {
+	if want := "/x/lock is locked by a run that has just started"; !strings.Contains(err.Error(), want) {
 		t.Errorf("%v", err)
 	}
 }

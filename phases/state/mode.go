@@ -45,7 +45,7 @@ func (d *Dir) Loose() ([]LooseMode, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("look at modes in the state directory: %w", err)
+		return nil, fmt.Errorf("check permissions in the state directory: %w", err)
 	}
 	return out, nil
 }
@@ -68,7 +68,7 @@ func (d *Dir) Tighten() error {
 	}
 	for _, l := range list {
 		if err := d.tighten(l.Path, l.Want); err != nil {
-			return fmt.Errorf("tighten the state directory: %w", err)
+			return fmt.Errorf("restrict permissions of the state directory: %w", err)
 		}
 	}
 	return nil
@@ -90,6 +90,6 @@ func (d *Dir) tighten(path string, want fs.FileMode) error {
 	if err := os.Chmod(path, want); err != nil {
 		return err
 	}
-	d.Events.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Text: fmt.Sprintf("%s had mode %04o and was open to others, now %04o", path, l.Have, want)})
+	d.Events.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Text: fmt.Sprintf("%s had insecure mode %04o, changed to %04o", path, l.Have, want)})
 	return nil
 }

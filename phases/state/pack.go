@@ -113,7 +113,7 @@ func (d *Dir) Unpack(sealed []byte) error {
 	for name, data := range all.SSH {
 		path := filepath.Join(d.file(sshName), name)
 		if !filepath.IsLocal(name) {
-			return fmt.Errorf("unpack the state: %q leads out of it", name)
+			return fmt.Errorf("unpack the state: %q is outside the state directory", name)
 		}
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), dirMode), file.Write(path, data, fileMode)); err != nil {
 			return fmt.Errorf("unpack the state: %w", err)

@@ -86,7 +86,7 @@ func TestEncryptedSecretsAreReadWithTheKeyOnly(t *testing.T) {
 		d := reopen(d)
 		d.Sealed.Identities = ids
 		_, found, err := d.Secrets()
-		if found || err == nil || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), "; set CLUSTERCTL_AGE_IDENTITY to the private key, or its file, of one of\n") || !strings.Contains(err.Error(), mine.Recipient().String()) {
+		if found || err == nil || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), "; set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n") || !strings.Contains(err.Error(), mine.Recipient().String()) {
 			t.Errorf("%s: found %v, error %v", name, found, err)
 		}
 		if err := d.SaveSecrets(newSecrets(t)); err == nil {

@@ -78,7 +78,7 @@ func (d *Dir) notMoved() error {
 	if !slices.ContainsFunc(here, isSecrets) {
 		return nil
 	}
-	return remedy.With(fmt.Errorf("the cluster's keys are in %s, and the spec says that they are in %v", d.path, d),
+	return remedy.With(fmt.Errorf("the cluster's keys are in %s, but the spec stores the state in %v", d.path, d),
 		"copy these files from the directory to the bucket: %s", strings.Join(here, ", "))
 }
 
@@ -112,7 +112,7 @@ func (d *Dir) cannotOpen(err error) error {
 	}
 	if _, locked := errors.AsType[*SealedError](err); locked {
 		readers, _, _ := d.read(readersName) // only for the message
-		return remedy.With(fmt.Errorf("open %s: %w", d.where(sealedName), err), "set CLUSTERCTL_AGE_IDENTITY to the private key, or its file, of one of\n%s", bytes.TrimSpace(readers))
+		return remedy.With(fmt.Errorf("open %s: %w", d.where(sealedName), err), "set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers))
 	}
 	return damaged(d.where(sealedName), err)
 }
@@ -243,7 +243,7 @@ func (s Sealed) seal(data []byte) ([]byte, error) {
 // open decrypts what seal gave.
 func (s Sealed) open(data []byte) ([]byte, error) {
 	if s.Identities == nil {
-		return nil, &SealedError{errors.New("it is encrypted and there is no private key")}
+		return nil, &SealedError{errors.New("the state is encrypted, and no private key was provided")}
 	}
 	ids, err := s.Identities()
 	if _, told := errors.AsType[*remedy.Error](err); told {
@@ -254,7 +254,7 @@ func (s Sealed) open(data []byte) ([]byte, error) {
 	}
 	r, err := age.Decrypt(armor.NewReader(bytes.NewReader(data)), ids...)
 	if _, none := errors.AsType[*age.NoIdentityMatchError](err); none {
-		return nil, &SealedError{errors.New("none of the private keys is one that it is encrypted for")}
+		return nil, &SealedError{errors.New("none of the private keys matches a recipient")}
 	}
 	var out []byte
 	if err == nil {

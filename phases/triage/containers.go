@@ -48,7 +48,7 @@ func nodeReady(n corev1.Node) bool {
 
 func (p *path) containers(ctx context.Context, pod corev1.Pod) error {
 	if st := pod.Status; st.Phase == corev1.PodFailed && st.Reason != "" { // Evicted and the like: no container's doing
-		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s was ended: %s: %s", pod.Name, st.Reason, st.Message)
+		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s was terminated: %s: %s", pod.Name, st.Reason, st.Message)
 	}
 	for _, s := range pod.Status.InitContainerStatuses {
 		if err := p.container(ctx, pod, s); err != nil {
@@ -56,7 +56,7 @@ func (p *path) containers(ctx context.Context, pod corev1.Pod) error {
 		}
 		if s.State.Running != nil && !sidecar(pod, s.Name) {
 			return faultf(itself, p.logs(pod, s.Name, ""),
-				"pod %s: init container %s runs since %s, and the others wait until it ends",
+				"pod %s: init container %s has been running since %s and blocks the other containers",
 				pod.Name, s.Name, p.ago(s.State.Running.StartedAt.Time))
 		}
 	}
@@ -100,7 +100,7 @@ func (p *path) container(ctx context.Context, pod corev1.Pod, s corev1.Container
 	case s.LastTerminationState.Terminated != nil:
 		return p.crashed(ctx, pod, s)
 	default:
-		return faultf(itself, p.describe("pod/"+pod.Name), "pod %s: container %s does not run: %s: %s", pod.Name,
+		return faultf(itself, p.describe("pod/"+pod.Name), "pod %s: container %s is not running: %s: %s", pod.Name,
 			s.Name,
 			w.Reason, w.Message)
 	}
@@ -122,7 +122,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 	if ended == nil {
 		ended, previous = s.LastTerminationState.Terminated, true
 	}
-	text := fmt.Sprintf("pod %s: container %s has ended %s, last with exit code %d (%s)", pod.Name, s.Name,
+	text := fmt.Sprintf("pod %s: container %s has exited %s, last with exit code %d (%s)", pod.Name, s.Name,
 		times(s.RestartCount+1), ended.ExitCode, ended.Reason)
 	if s.State.Running != nil {
 		text = fmt.Sprintf("pod %s: container %s was restarted %s, last after exit code %d (%s)", pod.Name, s.Name,
@@ -142,7 +142,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 		text += LastLines + log
 	}
 	if lacksToken(pod, s.Name, text) {
-		return faultf(itself, remedy.Textf("have it get a token for the API, by automountServiceAccountToken: true in the spec of its pods: clusterctl kubectl %s -- %s",
+		return faultf(itself, remedy.Textf("set automountServiceAccountToken: true in the pod template: clusterctl kubectl %s -- %s",
 			p.Spec, p.edit(pod)), "%s", text)
 	}
 	return faultf(itself, p.afterCrash(pod, s.Name, ended, previous), "%s", text)
@@ -167,7 +167,7 @@ func (p *path) afterCrash(pod corev1.Pod, name string, end *corev1.ContainerStat
 	case starved && more != "":
 		return more
 	case end.Reason == "StartError":
-		return remedy.Textf("correct its command or its image: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod))
+		return remedy.Textf("correct the container's command or image: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod))
 	case previous:
 		return p.logs(pod, name, " --previous")
 	}
@@ -189,12 +189,12 @@ func (p *path) moreMemory(pod corev1.Pod, name string) remedy.Text {
 	}
 	limit := pod.Spec.Containers[i].Resources.Limits.Memory().DeepCopy()
 	limit.Add(limit)
-	return remedy.Textf("give it more memory: clusterctl kubectl %s -- set resources %s -n %s -c %s --limits=memory=%s",
+	return remedy.Textf("raise the memory limit: clusterctl kubectl %s -- set resources %s -n %s -c %s --limits=memory=%s",
 		p.Spec, p.makers[0].ref(), p.Namespace, name, limit.String())
 }
 
 func (p *path) logs(pod corev1.Pod, container, which string) remedy.Text {
-	return remedy.Textf("see its whole log: clusterctl kubectl %s -- logs -n %s %s -c %s%s",
+	return remedy.Textf("read the full log: clusterctl kubectl %s -- logs -n %s %s -c %s%s",
 		p.Spec, pod.Namespace, pod.Name, container, which)
 }
 
@@ -219,26 +219,26 @@ func (p *path) notPulled(pod corev1.Pod, s corev1.ContainerStatus) error {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(why, part) })
 	}
 	by, node := registry, pod.Spec.NodeName
-	do := remedy.Textf("have the host pull it: clusterctl ssh %s %s --root -- crictl pull %s", p.Spec, node, s.Image)
+	do := remedy.Textf("try pulling the image on the host: clusterctl ssh %s %s --root -- crictl pull %s", p.Spec, node, s.Image)
 	switch {
 	case says("dial tcp: lookup "):
-		do = remedy.Textf("see whether the host finds the registry: clusterctl ssh %s %s -- getent hosts %s", p.Spec,
+		do = remedy.Textf("check that the host can resolve the registry: clusterctl ssh %s %s -- getent hosts %s", p.Spec,
 			node, server)
 	case says("no space left on device"):
 		by = engine
-		do = remedy.Textf("see what uses up the space of its host, and make room: clusterctl ssh %s %s -- 'df -h; df -i'", p.Spec, node)
+		do = remedy.Textf("check disk usage on the host and free up space: clusterctl ssh %s %s -- 'df -h; df -i'", p.Spec, node)
 	case says("429 Too Many Requests", "toomanyrequests"):
-		do = remedy.Textf("name a mirror in spec.registries, or who logs in there, and run clusterctl up %s", p.Spec)
+		do = remedy.Textf("add a mirror or credentials to spec.registries, and run clusterctl up %s", p.Spec)
 	case says("x509: certificate signed by unknown authority"):
-		do = remedy.Textf("name the authority of its certificate as caPath in spec.registries, and run clusterctl up %s", p.Spec)
+		do = remedy.Textf("set caPath in spec.registries to the registry's CA, and run clusterctl up %s", p.Spec)
 	case says("unauthorized", "authorization failed", "403 Forbidden", "401 Unauthorized"):
-		do = remedy.Textf("correct its name, or name a pull secret; see which there are: clusterctl kubectl %s -- get secrets -n %s",
+		do = remedy.Textf("correct the image name or add a pull secret; list the Secrets: clusterctl kubectl %s -- get secrets -n %s",
 			p.Spec, pod.Namespace)
 	case says("not found", "manifest unknown"), s.State.Waiting.Reason == "InvalidImageName":
 		do = remedy.Textf("correct the name of the image: clusterctl kubectl %s -- set image %s -n %s %s=IMAGE",
 			p.Spec, p.template(pod), pod.Namespace, s.Name)
 	}
-	return faultf(by, do, "pod %s: container %s has no image: %s", pod.Name, s.Name,
+	return faultf(by, do, "pod %s: container %s cannot pull its image: %s", pod.Name, s.Name,
 		cmp.Or(why, s.State.Waiting.Reason))
 }
 
@@ -275,13 +275,13 @@ func (p *path) unconfigured(pod corev1.Pod, why string) error {
 	says := func(part string) bool { return strings.Contains(strings.ToLower(why), part) }
 	switch m := missingKey.FindStringSubmatch(why); {
 	case asRoot.MatchString(why):
-		do = remedy.Textf("set runAsUser in its securityContext to the number of a user other than root, or runAsNonRoot to false: clusterctl kubectl %s -- %s",
+		do = remedy.Textf("in the securityContext, set runAsUser to a non-root UID or runAsNonRoot to false: clusterctl kubectl %s -- %s",
 			p.Spec, p.edit(pod))
 	case m != nil:
-		do = remedy.Textf("add the key, or correct its name; see which there are: clusterctl kubectl %s -- describe %s %s -n %s",
+		do = remedy.Textf("add the key or correct its name; list the keys: clusterctl kubectl %s -- describe %s %s -n %s",
 			p.Spec, strings.ToLower(m[1]), m[2], pod.Namespace)
 	case says("configmap"), says("secret"):
-		do = remedy.Textf("create it, or correct its name; see which there are: clusterctl kubectl %s -- get configmaps,secrets -n %s",
+		do = remedy.Textf("create the missing object or correct its name; list the candidates: clusterctl kubectl %s -- get configmaps,secrets -n %s",
 			p.Spec, pod.Namespace)
 	}
 	return faultf(itself, do, "pod %s cannot be configured: %s", pod.Name, why)
@@ -297,22 +297,22 @@ func (p *path) notCreated(ctx context.Context, pod corev1.Pod) error {
 	says := func(part string) bool { return strings.Contains(strings.ToLower(e.Message), part) }
 	switch {
 	case e.Message == "":
-		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s is being created since %s", pod.Name,
+		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s has been pending creation since %s", pod.Name,
 			p.ago(pod.CreationTimestamp.Time))
 	case e.Reason == "Pulling":
-		return faultf(registry, p.describe("pod/"+pod.Name), "pod %s waits for an image since %s: %s", pod.Name,
+		return faultf(registry, p.describe("pod/"+pod.Name), "pod %s has been waiting for an image since %s: %s", pod.Name,
 			p.ago(seenAt(e)), e.Message)
 	case e.Reason == "FailedMount" && (says("configmap") || says("secret")):
 		return p.unconfigured(pod, e.Message)
 	case e.Reason == "FailedMount", e.Reason == "FailedAttachVolume":
-		return faultf(storage, p.describe("pod/"+pod.Name), "pod %s waits for a volume: %s", pod.Name, e.Message)
+		return faultf(storage, p.describe("pod/"+pod.Name), "pod %s is waiting for a volume: %s", pod.Name, e.Message)
 	case e.Reason == "NetworkNotReady", says("cni"), says("network for sandbox"):
-		return faultf(podNetwork, p.doctor(), "pod %s gets no address: %s", pod.Name, e.Message)
+		return faultf(podNetwork, p.doctor(), "pod %s cannot get an IP address: %s", pod.Name, e.Message)
 	}
 	node := pod.Spec.NodeName
 	return faultf(engine,
-		remedy.Textf("see what it says: clusterctl ssh %s %s --root -- journalctl --unit containerd --lines 50", p.Spec, node),
-		"pod %s is not begun: %s", pod.Name, e.Message)
+		remedy.Textf("read the containerd log: clusterctl ssh %s %s --root -- journalctl --unit containerd --lines 50", p.Spec, node),
+		"pod %s has not started: %s", pod.Name, e.Message)
 }
 
 // ready: the pods say that they can serve.

@@ -35,18 +35,18 @@ func (s *shop) claims(class *string, mode storagev1.VolumeBindingMode) *corev1.P
 }
 
 func TestClaimsWithoutAVolumeAreNamedWithWhatTheyWaitFor(t *testing.T) {
-	const classes = "see which classes there are: clusterctl kubectl dev.yaml -- get storageclasses"
+	const classes = "list the storage classes: clusterctl kubectl dev.yaml -- get storageclasses"
 	all(t, map[string]fault{
 		"no class": {
 			broken: func(s *shop) { s.claims(nil, "") },
 			step:   "volumes", component: storage,
-			seen:   "volume claim data is pending: the cluster has no StorageClass",
+			seen:   "PVC data is pending: the cluster has no StorageClass",
 			remedy: classes,
 		},
 		"no default": {
 			broken: func(s *shop) { s.claims(nil, storagev1.VolumeBindingImmediate) },
 			step:   "volumes", component: storage,
-			seen:   "it names no StorageClass, and none is the default",
+			seen:   "it specifies no StorageClass, and there is no default",
 			remedy: classes,
 		},
 		"no such class": {
@@ -58,7 +58,7 @@ func TestClaimsWithoutAVolumeAreNamedWithWhatTheyWaitFor(t *testing.T) {
 		"by hand": {
 			broken: func(s *shop) { s.claims(ptr.To(""), "") },
 			step:   "volumes", component: storage,
-			seen:   "no PersistentVolume fits it",
+			seen:   "no PersistentVolume matches",
 			remedy: classes,
 		},
 		"provisioner": {
@@ -69,14 +69,14 @@ func TestClaimsWithoutAVolumeAreNamedWithWhatTheyWaitFor(t *testing.T) {
 					`failed to provision volume with StorageClass "fast": disk quota exceeded`)
 			},
 			step: "volumes", component: storage,
-			seen:   `volume claim data is pending: failed to provision volume with StorageClass "fast": disk quota exceeded`,
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe pvc/data -n shop",
+			seen:   `PVC data is pending: failed to provision volume with StorageClass "fast": disk quota exceeded`,
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pvc/data -n shop",
 		},
 		"no such claim": {
 			broken: func(s *shop) { s.claims(nil, "").Name = "other" },
 			step:   "volumes", component: itself,
-			seen:   "waits for volume claim data, which does not exist",
-			remedy: "see which claims there are: clusterctl kubectl dev.yaml -- get pvc -n shop",
+			seen:   "is waiting for PVC data, which does not exist",
+			remedy: "list the PVCs: clusterctl kubectl dev.yaml -- get pvc -n shop",
 		},
 	})
 }
@@ -91,8 +91,8 @@ func TestAVolumeThatWaitsForItsPodIsNoFault(t *testing.T) {
 				s.worker.Spec.Unschedulable = true
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "no node fits pod web-7d9c5: 1 node: closed to new pods; 1 node: a taint that it does not tolerate, node-role.kubernetes.io/control-plane",
-			remedy: "when the work on the node is over, open it again: clusterctl kubectl dev.yaml -- uncordon worker-1",
+			seen:   "no node fits pod web-7d9c5: 1 node: cordoned; 1 node: untolerated taint node-role.kubernetes.io/control-plane",
+			remedy: "uncordon the node when maintenance is complete: clusterctl kubectl dev.yaml -- uncordon worker-1",
 		},
 	})
 }
@@ -108,8 +108,8 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 1 Insufficient memory, 1 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "1 node: too little memory, 64Gi is asked for and 3677Mi left at most; 1 node: a taint",
-			remedy: "ask for less, or add a worker; see who asks for how much: clusterctl kubectl dev.yaml -- describe nodes",
+			seen:   "1 node: insufficient memory, 64Gi requested and at most 3677Mi available; 1 node: a taint",
+			remedy: "lower the requests or add a worker; check current allocations: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"labels": {
 			broken: func(s *shop) {
@@ -117,8 +117,8 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 2 node(s) didn't match Pod's node affinity/selector." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "2 nodes: not the labels that it selects, disk=fast",
-			remedy: "see which labels nodes have: clusterctl kubectl dev.yaml -- get nodes --show-labels",
+			seen:   "2 nodes: does not match the node selector disk=fast",
+			remedy: "list the node labels: clusterctl kubectl dev.yaml -- get nodes --show-labels",
 		},
 		"taints": {
 			broken: func(s *shop) {
@@ -126,8 +126,8 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 2 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "2 nodes: a taint that it does not tolerate, node-role.kubernetes.io/control-plane, team",
-			remedy: "add a worker without taints, or tolerate one; see all: clusterctl kubectl dev.yaml -- describe nodes",
+			seen:   "2 nodes: untolerated taint node-role.kubernetes.io/control-plane, team",
+			remedy: "add a toleration or an untainted worker; list the taints: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"dead node": {
 			broken: func(s *shop) {
@@ -137,15 +137,15 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			},
 			step: "scheduling", component: scheduler,
 			seen:   "node.kubernetes.io/unreachable",
-			remedy: "see what is wrong there: clusterctl doctor dev.yaml",
+			remedy: "diagnose the hosts: clusterctl doctor dev.yaml",
 		},
 		"volume elsewhere": {
 			broken: func(s *shop) {
 				s.pends("0/2 nodes are available: 1 node(s) didn't match PersistentVolume's node affinity, 1 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "1 node: its volume is elsewhere",
-			remedy: "see which node its volume is on: clusterctl kubectl dev.yaml -- describe persistentvolumes",
+			seen:   "1 node: volume node affinity conflict",
+			remedy: "check the volume's node affinity: clusterctl kubectl dev.yaml -- describe persistentvolumes",
 		},
 		"another reason": {
 			broken: func(s *shop) {
@@ -153,19 +153,19 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			},
 			step: "scheduling", component: scheduler,
 			seen:   "2 nodes: node(s) didn't have free ports",
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
 		},
 		"no node at all": {
 			broken: func(s *shop) { s.pends("no nodes available to schedule pods") },
 			step:   "scheduling", component: scheduler,
 			seen:   "no nodes available to schedule pods",
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
 		},
 		"nobody looked": {
 			broken: func(s *shop) { s.pends(""); s.pod.Status.Conditions = nil },
 			step:   "scheduling", component: scheduler,
-			seen:   "default-scheduler has not looked at it",
-			remedy: "see whether it runs: clusterctl status dev.yaml",
+			seen:   "default-scheduler has not processed it",
+			remedy: "check that the component is running: clusterctl status dev.yaml",
 		},
 		"no such scheduler": {
 			broken: func(s *shop) {
@@ -173,7 +173,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pod.Status.Conditions, s.pod.Spec.SchedulerName = nil, "nobody"
 			},
 			step: "scheduling", component: itself,
-			seen:   "no scheduler called nobody has looked at it, and the cluster's own is default-scheduler",
+			seen:   "no scheduler named nobody has processed it; the built-in scheduler is default-scheduler",
 			remedy: "correct its schedulerName, or install a scheduler of that name: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
 		},
 		"gate": {
@@ -183,7 +183,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			},
 			step: "scheduling", component: itself,
 			seen:   "held back by its scheduling gates",
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
 		},
 	})
 }
@@ -207,41 +207,41 @@ func TestAnImageThatIsNotPulledIsNamedWithWhatTheRegistrySays(t *testing.T) {
 			broken: pull(`failed to do request: Head "https://registry.example/v2/web/manifests/v1": dial tcp 192.0.2.7:443: i/o timeout`),
 			step:   "containers", component: registry,
 			seen:   "i/o timeout",
-			remedy: "have the host pull it: clusterctl ssh dev.yaml worker-1 --root -- crictl pull registry.example/web:v1",
+			remedy: "try pulling the image on the host: clusterctl ssh dev.yaml worker-1 --root -- crictl pull registry.example/web:v1",
 		},
 		"no name": {
 			broken: pull(`failed to do request: Head "https://registry.example/v2/web/manifests/v1": dial tcp: lookup registry.example on 10.255.255.53:53: read udp 10.91.7.21:56214->10.255.255.53:53: i/o timeout`),
 			step:   "containers", component: registry,
 			seen:   "lookup registry.example",
-			remedy: "see whether the host finds the registry: clusterctl ssh dev.yaml worker-1 -- getent hosts registry.example",
+			remedy: "check that the host can resolve the registry: clusterctl ssh dev.yaml worker-1 -- getent hosts registry.example",
 		},
 		"too often": {
 			broken: pull("unexpected status from HEAD request to https://registry.example/v2/web/manifests/v1: 429 Too Many Requests\n" +
 				"toomanyrequests: You have reached your unauthenticated pull rate limit."),
 			step: "containers", component: registry,
-			remedy: "name a mirror in spec.registries, or who logs in there, and run clusterctl up dev.yaml",
+			remedy: "add a mirror or credentials to spec.registries, and run clusterctl up dev.yaml",
 		},
 		"unknown authority": {
 			broken: pull(`failed to do request: Head "https://registry.example/v2/web/manifests/v1": tls: failed to verify certificate: x509: certificate signed by unknown authority`),
 			step:   "containers", component: registry,
-			remedy: "name the authority of its certificate as caPath in spec.registries, and run clusterctl up dev.yaml",
+			remedy: "set caPath in spec.registries to the registry's CA, and run clusterctl up dev.yaml",
 		},
 		"full disk": {
 			broken: pull("failed to copy: write /var/lib/containerd/io.containerd.content.v1.content/ingest/7d/data: no space left on device"),
 			step:   "containers", component: engine,
-			remedy: "see what uses up the space of its host, and make room: clusterctl ssh dev.yaml worker-1 -- 'df -h; df -i'",
+			remedy: "check disk usage on the host and free up space: clusterctl ssh dev.yaml worker-1 -- 'df -h; df -i'",
 		},
 		"no login": {
 			broken: pull("pull access denied, repository does not exist or may require authorization: authorization failed: no basic auth credentials"),
 			step:   "containers", component: registry,
-			remedy: "correct its name, or name a pull secret; see which there are: clusterctl kubectl dev.yaml -- get secrets -n shop",
+			remedy: "correct the image name or add a pull secret; list the Secrets: clusterctl kubectl dev.yaml -- get secrets -n shop",
 		},
 	})
 }
 
 func TestContainersThatDoNotRunSayWhy(t *testing.T) {
-	const describe = "see its events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop"
-	const otherUser = "set runAsUser in its securityContext to the number of a user other than root, or runAsNonRoot to false: clusterctl kubectl dev.yaml -- "
+	const describe = "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop"
+	const otherUser = "in the securityContext, set runAsUser to a non-root UID or runAsNonRoot to false: clusterctl kubectl dev.yaml -- "
 	crash := func(reason string, code int32) func(*shop) {
 		return func(s *shop) {
 			s.waits("CrashLoopBackOff", "back-off 5m0s restarting failed container=web pod=web-7d9c5_shop(4fd0)")
@@ -255,14 +255,14 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 		"crash loop": {
 			broken: crash("Error", 1),
 			step:   "containers", component: itself,
-			seen:   "container web has ended 7 times, last with exit code 1 (Error)\nits last lines:\nfake logs",
-			remedy: "see its whole log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
+			seen:   "container web has exited 7 times, last with exit code 1 (Error)\nlast log lines:\nfake logs",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"out of memory": {
 			broken: crash("OOMKilled", 137),
 			step:   "containers", component: itself,
 			seen:   "exit code 137 (OOMKilled)",
-			remedy: "give it more memory: clusterctl kubectl dev.yaml -- set resources deployment/web -n shop -c web --limits=memory=512Mi",
+			remedy: "raise the memory limit: clusterctl kubectl dev.yaml -- set resources deployment/web -n shop -c web --limits=memory=512Mi",
 		},
 		"out of memory before it began": {
 			broken: func(s *shop) {
@@ -271,7 +271,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   "exit code 128 (StartError): unable to start",
-			remedy: "give it more memory: clusterctl kubectl dev.yaml -- set resources deployment/web -n shop -c web --limits=memory=512Mi",
+			remedy: "raise the memory limit: clusterctl kubectl dev.yaml -- set resources deployment/web -n shop -c web --limits=memory=512Mi",
 		},
 		"no such command": {
 			broken: func(s *shop) {
@@ -280,7 +280,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   `exec: "/nope": stat /nope: no such file or directory`,
-			remedy: "correct its command or its image: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
+			remedy: "correct the container's command or image: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
 		},
 		"without a token": {
 			broken: func(s *shop) {
@@ -289,7 +289,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   "serviceaccount/token: no such file",
-			remedy: "have it get a token for the API, by automountServiceAccountToken: true in the spec of its pods: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
+			remedy: "set automountServiceAccountToken: true in the pod template: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
 		},
 		"killed by its probe": {
 			broken: func(s *shop) {
@@ -298,7 +298,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   "the kubelet restarts it: Liveness probe failed: HTTP probe failed with statuscode: 500",
-			remedy: "see its whole log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"between two crashes": {
 			broken: func(s *shop) {
@@ -307,7 +307,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   "container web was restarted 6 times, last after exit code 2 (Error)",
-			remedy: "see its whole log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"missing ConfigMap": {
 			broken: func(s *shop) {
@@ -315,14 +315,14 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   `cannot be configured: configmap "cart" not found`,
-			remedy: "create it, or correct its name; see which there are: clusterctl kubectl dev.yaml -- get configmaps,secrets -n shop",
+			remedy: "create the missing object or correct its name; list the candidates: clusterctl kubectl dev.yaml -- get configmaps,secrets -n shop",
 		},
 		"missing key": {
 			broken: func(s *shop) {
 				s.waits("CreateContainerConfigError", "couldn't find key token in Secret shop/cart")
 			},
 			step: "containers", component: itself,
-			remedy: "add the key, or correct its name; see which there are: clusterctl kubectl dev.yaml -- describe secret cart -n shop",
+			remedy: "add the key or correct its name; list the keys: clusterctl kubectl dev.yaml -- describe secret cart -n shop",
 		},
 		"root by its spec": {
 			broken: func(s *shop) {
@@ -366,7 +366,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   `configmap "cart" not found`,
-			remedy: "create it, or correct its name; see which there are: clusterctl kubectl dev.yaml -- get configmaps,secrets -n shop",
+			remedy: "create the missing object or correct its name; list the candidates: clusterctl kubectl dev.yaml -- get configmaps,secrets -n shop",
 		},
 		"no such program": {
 			broken: func(s *shop) {
@@ -383,7 +383,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 					`Multi-Attach error for volume "pvc-1" Volume is already used by pod(s) web-old`)
 			},
 			step: "containers", component: storage,
-			seen:   "waits for a volume: Multi-Attach error",
+			seen:   "is waiting for a volume: Multi-Attach error",
 			remedy: describe,
 		},
 		"no address": {
@@ -393,8 +393,8 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 					`Failed to create pod sandbox: rpc error: code = Unknown desc = failed to setup network for sandbox "8d": plugin type="flannel" failed (add): no subnet`)
 			},
 			step: "containers", component: podNetwork,
-			seen:   "gets no address",
-			remedy: "see what is wrong there: clusterctl doctor dev.yaml",
+			seen:   "cannot get an IP address",
+			remedy: "diagnose the hosts: clusterctl doctor dev.yaml",
 		},
 		"no sandbox": {
 			broken: func(s *shop) {
@@ -404,7 +404,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: engine,
 			seen:   "no space left",
-			remedy: "see what it says: clusterctl ssh dev.yaml worker-1 --root -- journalctl --unit containerd --lines 50",
+			remedy: "read the containerd log: clusterctl ssh dev.yaml worker-1 --root -- journalctl --unit containerd --lines 50",
 		},
 		"a long pull": {
 			broken: func(s *shop) {
@@ -412,20 +412,20 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.warns("Pod", "web-7d9c5", "Pulling", `Pulling image "registry.example/web:v1"`)
 			},
 			step: "containers", component: registry,
-			seen:   `waits for an image since 1m0s: Pulling image "registry.example/web:v1"`,
+			seen:   `has been waiting for an image since 1m0s: Pulling image "registry.example/web:v1"`,
 			remedy: describe,
 		},
 		"no word": {
 			broken: func(s *shop) { s.waits("ContainerCreating", "") },
 			step:   "containers", component: kubelet,
-			seen:   "is being created since 1h0m0s",
+			seen:   "has been pending creation since 1h0m0s",
 			remedy: describe,
 		},
 		"dead node": {
 			broken: func(s *shop) { s.worker.Status.Conditions[0].Status = corev1.ConditionUnknown },
 			step:   "containers", component: kubelet,
 			seen:   "is on node worker-1, which is not ready",
-			remedy: "see what is wrong there: clusterctl doctor dev.yaml",
+			remedy: "diagnose the hosts: clusterctl doctor dev.yaml",
 		},
 		"an init container that hangs": {
 			broken: func(s *shop) {
@@ -435,8 +435,8 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 					State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: before(40 * time.Minute)}}}}
 			},
 			step: "containers", component: itself,
-			seen:   "init container migrate runs since 40m0s, and the others wait until it ends",
-			remedy: "see its whole log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c migrate",
+			seen:   "init container migrate has been running since 40m0s and blocks the other containers",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c migrate",
 		},
 		"evicted": {
 			target: "po/shop/web-7d9c5",
@@ -445,7 +445,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 					Message: "The node was low on resource: memory."}
 			},
 			step: "containers", component: kubelet,
-			seen:   "was ended: Evicted: The node was low on resource: memory.",
+			seen:   "was terminated: Evicted: The node was low on resource: memory.",
 			remedy: describe,
 		},
 	})
@@ -469,15 +469,15 @@ func TestAJobThatFailedSaysHowItsPodsEnded(t *testing.T) {
 			target: "job/shop/report",
 			broken: job,
 			step:   "containers", component: itself,
-			seen:   "container web has ended once, last with exit code 3 (Error)",
-			remedy: "see its whole log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
+			seen:   "container web has exited once, last with exit code 3 (Error)",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
 		},
 		"its pod is gone": {
 			target: "job/shop/report",
 			broken: func(s *shop) { job(s); s.pod = nil },
 			step:   "pods", component: itself,
 			seen:   "its pods are gone: Job has reached the specified backoff limit",
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe job/report -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe job/report -n shop",
 		},
 		"it is suspended": {
 			target: "job/shop/report",
@@ -489,7 +489,7 @@ func TestAJobThatFailedSaysHowItsPodsEnded(t *testing.T) {
 			},
 			step: "pods", component: itself,
 			seen:   "job/report is suspended",
-			remedy: `let it run: clusterctl kubectl dev.yaml -- patch job/report -n shop --patch '{"spec":{"suspend":false}}'`,
+			remedy: `resume the Job: clusterctl kubectl dev.yaml -- patch job/report -n shop --patch '{"spec":{"suspend":false}}'`,
 		},
 	})
 }
@@ -507,37 +507,37 @@ func TestAPodThatIsNotReadyIsNamedWithWhatItsProbeSaid(t *testing.T) {
 			},
 			step: "readiness", component: itself,
 			seen:   "pod web-7d9c5 is not ready: Readiness probe failed: HTTP probe failed with statuscode: 503",
-			remedy: "see its whole log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
 		},
 		"no event": {
 			broken: unready,
 			step:   "readiness", component: itself,
 			seen:   "containers with unready status: [web]",
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
 		},
 	})
 }
 
 func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
-	const labels = "compare it with the pods' labels: clusterctl kubectl dev.yaml -- get pods -n shop --show-labels"
+	const labels = "compare the selector with the pod labels: clusterctl kubectl dev.yaml -- get pods -n shop --show-labels"
 	all(t, map[string]fault{
 		"other labels": {
 			broken: func(s *shop) { s.service.Spec.Selector = map[string]string{"app": "wep"} },
 			step:   "services", component: theService,
-			seen:   "Service web selects app=wep, which no pod has",
+			seen:   "Service web selects app=wep, which matches no pod",
 			remedy: labels,
 		},
 		"other labels, asked for itself": {
 			target: "svc/shop/web",
 			broken: func(s *shop) { s.service.Spec.Selector = map[string]string{"app": "wep"} },
 			step:   "pods", component: theService,
-			seen:   "Service web selects app=wep, which no pod has",
+			seen:   "Service web selects app=wep, which matches no pod",
 			remedy: labels,
 		},
 		"no such port": {
 			broken: func(s *shop) { s.service.Spec.Ports[0].TargetPort = intstr.FromString("web") },
 			step:   "services", component: theService,
-			seen:   `Service web is for port web of pod web-7d9c5, whose containers have 8080 http`,
+			seen:   `Service web targets port web of pod web-7d9c5, whose containers expose 8080 http`,
 			remedy: "correct its target port: clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a number that no container has": {
@@ -546,7 +546,7 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 				s.closed = map[string]error{"cp-1 10.244.1.4:80": errRefused, "worker-1 10.244.1.4:80": errRefused}
 			},
 			step: "network", component: theService,
-			seen:   "Service web is for port 80 of pod web-7d9c5, whose containers have 8080 http",
+			seen:   "Service web targets port 80 of pod web-7d9c5, whose containers expose 8080 http",
 			remedy: "correct its target port: clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a number, and no container mentions one": {
@@ -555,21 +555,21 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 				s.closed = map[string]error{"cp-1 10.244.1.4:81": errRefused, "worker-1 10.244.1.4:81": errRefused}
 			},
 			step: "network", component: theService,
-			seen:   "nothing answers on port 81 of pod web-7d9c5, the target port of Service web: ssh: rejected",
-			remedy: "where the pod listens on another port, correct the Service's target port: clusterctl kubectl dev.yaml -- edit service web -n shop",
+			seen:   "cannot connect to port 81 of pod web-7d9c5, the target port of Service web: ssh: rejected",
+			remedy: "if the pod listens on another port, correct the Service's target port: clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"no endpoint": {
 			broken: func(s *shop) { s.slice.Endpoints = nil },
 			step:   "services", component: controllers,
-			seen:   "is ready, and not among the endpoints of Service web",
-			remedy: "see whether it runs: clusterctl status dev.yaml",
+			seen:   "is ready but is not an endpoint of Service web",
+			remedy: "check that the component is running: clusterctl status dev.yaml",
 		},
 		"no load balancer": {
 			target: "svc/shop/web",
 			broken: func(s *shop) { s.service.Spec.Type = corev1.ServiceTypeLoadBalancer },
 			step:   "services", component: theService,
 			seen: "Service web has no load balancer: EXTERNAL-IP is pending",
-			remedy: "install a controller for load balancers, have spec.addons.ingress serve it, or make it a NodePort: " +
+			remedy: "install a load balancer controller, use spec.addons.ingress, or change the type to NodePort: " +
 				"clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a load balancer that the cloud refuses": {
@@ -580,14 +580,14 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 			},
 			step: "services", component: theService,
 			seen:   "EXTERNAL-IP is pending: Error syncing load balancer: quota exceeded",
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe service/web -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe service/web -n shop",
 		},
 		"nothing behind it": {
 			target: "svc/shop/web",
 			broken: func(s *shop) { s.service.Spec.Selector, s.slice.Endpoints = nil, nil },
 			step:   "services", component: theService,
 			seen:   "has neither a selector nor endpoints",
-			remedy: "give it a selector, or endpoints: clusterctl kubectl dev.yaml -- edit service web -n shop",
+			remedy: "add a selector or endpoints: clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 	})
 }
@@ -600,34 +600,34 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 		"nothing listens": {
 			broken: func(s *shop) { s.closed = map[string]error{far: errRefused, near: errRefused} },
 			step:   "network", component: itself,
-			seen:   "nothing answers on port 8080 of pod web-7d9c5: ssh: rejected",
-			remedy: "see its whole log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
+			seen:   "cannot connect to port 8080 of pod web-7d9c5: ssh: rejected",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
 		},
 		"pod network": {
 			broken: func(s *shop) { s.closed = map[string]error{far: errRefused} },
 			step:   "network", component: podNetwork,
-			seen:   "port 8080 of pod web-7d9c5 answers to its own host worker-1 and not to cp-1",
-			remedy: "see which hosts reach each other: clusterctl status dev.yaml",
+			seen:   "port 8080 of pod web-7d9c5 is reachable from its node worker-1 but not from cp-1",
+			remedy: "check connectivity between hosts: clusterctl status dev.yaml",
 		},
 		"policy": {
 			broken: func(s *shop) {
 				s.closed, s.more = map[string]error{far: errRefused}, append(s.more, policy)
 			},
 			step: "network", component: policies,
-			seen:   "NetworkPolicy deny-all lets nobody connect to pod web-7d9c5",
-			remedy: "say there who may: clusterctl kubectl dev.yaml -- edit networkpolicy deny-all -n shop",
+			seen:   "NetworkPolicy deny-all denies all ingress to pod web-7d9c5",
+			remedy: "add an ingress rule: clusterctl kubectl dev.yaml -- edit networkpolicy deny-all -n shop",
 		},
 		"service address": {
 			broken: func(s *shop) { s.closed = map[string]error{"cp-1 10.96.3.4:80": errRefused} },
 			step:   "network", component: proxy,
-			seen:   "port 80 of Service web does not answer at 10.96.3.4 on cp-1, and its pods do",
-			remedy: "see whether other services answer there: clusterctl status dev.yaml",
+			seen:   "port 80 of Service web is unreachable at 10.96.3.4 on cp-1, and its pods do",
+			remedy: "check whether other Services are reachable from that host: clusterctl status dev.yaml",
 		},
 		"name": {
 			broken: func(s *shop) { s.lost = errRefused },
 			step:   "network", component: dns,
-			seen:   "the name of Service web is not found",
-			remedy: "see how far the way to it is open: clusterctl doctor dev.yaml --for deployment/kube-system/coredns",
+			seen:   "the name of Service web does not resolve",
+			remedy: "diagnose cluster DNS: clusterctl doctor dev.yaml --for deployment/kube-system/coredns",
 		},
 		"the name of cluster DNS": {
 			target: "svc/kube-system/kube-dns",
@@ -636,8 +636,8 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 				s.slice.Namespace, s.slice.Labels[discoveryv1.LabelServiceName] = "kube-system", "kube-dns"
 			},
 			step: "network", component: dns,
-			seen:   "the name of Service kube-dns is not found",
-			remedy: "see what it says: clusterctl kubectl dev.yaml -- logs -n kube-system -l k8s-app=kube-dns",
+			seen:   "the name of Service kube-dns does not resolve",
+			remedy: "read the CoreDNS log: clusterctl kubectl dev.yaml -- logs -n kube-system -l k8s-app=kube-dns",
 		},
 	})
 }
@@ -650,7 +650,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5, to the pods' own hosts: who else may connect is up to NetworkPolicy friends" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5, from the pods' own nodes only: other access is controlled by NetworkPolicy friends" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }
@@ -691,29 +691,29 @@ func TestAnIngressNeedsAClassSomebodyWhoServesItAndBackends(t *testing.T) {
 			target: "ing/shop/web",
 			broken: enter("nginx", "http"),
 			step:   "class", component: ingress,
-			seen:   "there is no class nginx",
-			remedy: "see which classes there are: clusterctl kubectl dev.yaml -- get ingressclasses",
+			seen:   "there is no IngressClass nginx",
+			remedy: "list the ingress classes: clusterctl kubectl dev.yaml -- get ingressclasses",
 		},
 		"no class": {
 			target: "ing/shop/web",
 			broken: enter("", "http"),
 			step:   "class", component: ingress,
-			seen:   "it names no class, and none is the default",
-			remedy: "see which classes there are: clusterctl kubectl dev.yaml -- get ingressclasses",
+			seen:   "it specifies no IngressClass, and there is no default",
+			remedy: "list the ingress classes: clusterctl kubectl dev.yaml -- get ingressclasses",
 		},
 		"nobody": {
 			target: "ing/shop/web",
 			broken: enter("traefik", "http"),
 			step:   "class", component: ingress,
-			seen:   "no ready pod is of traefik.io/ingress-controller",
-			remedy: "see whether its pods run: clusterctl kubectl dev.yaml -- get pods --all-namespaces",
+			seen:   "no ready pod belongs to traefik.io/ingress-controller",
+			remedy: "check that the ingress controller is running: clusterctl kubectl dev.yaml -- get pods --all-namespaces",
 		},
 		"no such port": {
 			target: "ing/shop/web",
 			broken: func(s *shop) { enter("traefik", "https")(s); serve(s) },
 			step:   "backends", component: itself,
-			seen:   "Ingress web is for port https of Service web, which does not exist",
-			remedy: "see which Services and ports there are: clusterctl kubectl dev.yaml -- get services -n shop",
+			seen:   "Ingress web routes to port https of Service web, which does not exist",
+			remedy: "list the Services and their ports: clusterctl kubectl dev.yaml -- get services -n shop",
 		},
 		"a backend that is not ready": {
 			target: "ing/shop/web",
@@ -724,7 +724,7 @@ func TestAnIngressNeedsAClassSomebodyWhoServesItAndBackends(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   `secret "cart" not found`,
-			remedy: "create it, or correct its name; see which there are: clusterctl kubectl dev.yaml -- get configmaps,secrets -n shop",
+			remedy: "create the missing object or correct its name; list the candidates: clusterctl kubectl dev.yaml -- get configmaps,secrets -n shop",
 		},
 	})
 	s := open()

@@ -29,13 +29,13 @@ func (p *path) class(ctx context.Context) (string, error) {
 		return c.Name == name || name == "" && c.Annotations[networkingv1.AnnotationIsDefaultIngressClass] == "true"
 	})
 	if i < 0 {
-		why := "it names no class, and none is the default"
+		why := "it specifies no IngressClass, and there is no default"
 		if name != "" {
-			why = "there is no class " + name
+			why = "there is no IngressClass " + name
 		}
 		return "", faultf(ingress,
-			remedy.Textf("see which classes there are: clusterctl kubectl %s -- get ingressclasses", p.Spec),
-			"nobody serves Ingress %s: %s", p.Name, why)
+			remedy.Textf("list the ingress classes: clusterctl kubectl %s -- get ingressclasses", p.Spec),
+			"no controller serves Ingress %s: %s", p.Name, why)
 	}
 	c := list.Items[i]
 	if len(p.ingress.Status.LoadBalancer.Ingress) > 0 {
@@ -43,8 +43,8 @@ func (p *path) class(ctx context.Context) (string, error) {
 	}
 	seen, err := p.hasServer(ctx, c)
 	if err == nil && !seen {
-		err = faultf(ingress, remedy.Textf("see whether its pods run: clusterctl kubectl %s -- get pods --all-namespaces", p.Spec),
-			"nobody is seen to serve class %s: the Ingress has no address, and no ready pod is of %s",
+		err = faultf(ingress, remedy.Textf("check that the ingress controller is running: clusterctl kubectl %s -- get pods --all-namespaces", p.Spec),
+			"no controller found for class %s: the Ingress has no address, and no ready pod belongs to %s",
 			c.Name, c.Spec.Controller)
 	}
 	return c.Name, err
@@ -85,9 +85,9 @@ func (p *path) backends(context.Context) (string, error) {
 		if i < 0 || !offers(p.all.Services[i], b.Service.Port) {
 			port := cmp.Or(b.Service.Port.Name, fmt.Sprint(b.Service.Port.Number))
 			return "", faultf(itself,
-				remedy.Textf("see which Services and ports there are: clusterctl kubectl %s -- get services -n %s",
+				remedy.Textf("list the Services and their ports: clusterctl kubectl %s -- get services -n %s",
 					p.Spec, p.Namespace),
-				"Ingress %s is for port %s of Service %s, which does not exist", p.Name, port, b.Service.Name)
+				"Ingress %s routes to port %s of Service %s, which does not exist", p.Name, port, b.Service.Name)
 		}
 		if !slices.Contains(names, b.Service.Name) {
 			names = append(names, b.Service.Name)

@@ -30,7 +30,7 @@ func (p *path) object(ctx context.Context) (string, error) {
 	case "pod":
 		i := slices.IndexFunc(p.all.Pods, func(o corev1.Pod) bool { return o.Name == p.Name })
 		if p.all.Pods[i].Status.Phase == corev1.PodSucceeded {
-			return "it has done its work", nil
+			return "it has completed", nil
 		}
 		p.pods = p.all.Pods[i : i+1]
 		p.reachedBy(p.pods[0].Labels)
@@ -82,7 +82,7 @@ func (p *path) behind(s corev1.Service) {
 func (p *path) missing(ctx context.Context, names []string) error {
 	_, err := p.API.CoreV1().Namespaces().Get(ctx, p.Namespace, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return faultf(itself, remedy.Textf("see which namespaces there are: clusterctl kubectl %s -- get namespaces", p.Spec),
+		return faultf(itself, remedy.Textf("list the namespaces: clusterctl kubectl %s -- get namespaces", p.Spec),
 			"there is no namespace %s", p.Namespace)
 	}
 	if err != nil {
@@ -96,7 +96,7 @@ func (p *path) missing(ctx context.Context, names []string) error {
 		text += ", which has " + firstOf(names)
 	}
 	return faultf(itself,
-		remedy.Textf("look in the other namespaces: clusterctl kubectl %s -- get %s -A", p.Spec, p.Kind), "%s", text)
+		remedy.Textf("search all namespaces: clusterctl kubectl %s -- get %s -A", p.Spec, p.Kind), "%s", text)
 }
 
 // likeness is how many characters two names begin and end with in common.
@@ -150,9 +150,9 @@ func (o Objects) hasPods(s corev1.Service) bool {
 
 func (p *path) selectsNone(s corev1.Service) error {
 	return faultf(theService,
-		remedy.Textf("compare it with the pods' labels: clusterctl kubectl %s -- get pods -n %s --show-labels",
+		remedy.Textf("compare the selector with the pod labels: clusterctl kubectl %s -- get pods -n %s --show-labels",
 			p.Spec, s.Namespace),
-		"Service %s selects %s, which no pod has", s.Name, labels.FormatLabels(s.Spec.Selector))
+		"Service %s selects %s, which matches no pod", s.Name, labels.FormatLabels(s.Spec.Selector))
 }
 
 // refused returns why a workload has less pods than it wants.
@@ -165,7 +165,7 @@ func (p *path) refused(ctx context.Context, w Workload) error {
 		return faultf(itself, p.describe(w.ref()), "%s has failed, and its pods are gone: %s", w.ref(), w.Failed)
 	case w.Unseen:
 		return faultf(controllers, p.status(),
-			"the controller manager has not looked at %s since it was changed", w.ref())
+			"the controller manager has not reconciled %s since it was changed", w.ref())
 	case w.Wanted == 0:
 		return p.idle(w)
 	case have >= int(w.Wanted):
@@ -188,30 +188,30 @@ func (p *path) refused(ctx context.Context, w Workload) error {
 	}
 	switch {
 	case have == 0 && w.Paused:
-		return faultf(itself, resume(p.Spec, w), "%s is paused, and has no pod of an earlier rollout", w.ref())
+		return faultf(itself, resume(p.Spec, w), "%s is paused and has no pods from a previous rollout", w.ref())
 	case have == 0:
 		return faultf(controllers, p.status(),
-			"the controller manager has made no pod of %s, and does not say why", w.ref())
+			"the controller manager has created no pods for %s and reports no reason", w.ref())
 	}
 	return nil // a StatefulSet makes the next pod when the one before is ready
 }
 
 // resume has a paused deployment begin its rollout.
 func resume(spec string, w Workload) remedy.Text {
-	return remedy.Textf("have it roll out: clusterctl kubectl %s -- rollout resume %s -n %s", spec, w.ref(), w.Namespace)
+	return remedy.Textf("resume the rollout: clusterctl kubectl %s -- rollout resume %s -n %s", spec, w.ref(), w.Namespace)
 }
 
 // undead: a pod is being deleted, and the next one is made when it is gone: it may run still, and hold its volume
 // (Kubernetes, "Force Delete StatefulSet Pods").
 func (p *path) undead(w Workload, pod corev1.Pod) error {
-	text := fmt.Sprintf("%s gets no other pod before %s on node %s is gone, due %s",
+	text := fmt.Sprintf("%s cannot create a replacement until pod %s on node %s terminates, due %s",
 		w.ref(), pod.Name, pod.Spec.NodeName, pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 UTC"))
 	if p.alive(pod) == nil {
 		return faultf(kubelet, p.describe("pod/"+pod.Name), "%s", text)
 	}
 	return faultf(kubelet,
-		remedy.Textf("bring the node back, or, where the machine is off for good: "+
-			"clusterctl kubectl %s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", p.Spec, pod.Spec.NodeName),
+		remedy.Textf("recover the node or, if it is permanently shut down, mark it out of service: clusterctl "+
+			"kubectl %s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", p.Spec, pod.Spec.NodeName),
 		"%s; that node is not ready", text)
 }
 
@@ -222,15 +222,15 @@ func (p *path) idle(w Workload) error {
 		return faultf(itself,
 			remedy.Textf("compare its node selector with nodes' labels: clusterctl kubectl %s -- get nodes --show-labels",
 				p.Spec),
-			"%s is for no node that there is", w.ref())
+			"%s matches no node", w.ref())
 	case "job":
 		return faultf(itself,
-			remedy.Textf(`let it run: clusterctl kubectl %s -- patch %s -n %s --patch '{"spec":{"suspend":false}}'`,
+			remedy.Textf(`resume the Job: clusterctl kubectl %s -- patch %s -n %s --patch '{"spec":{"suspend":false}}'`,
 				p.Spec, w.ref(), w.Namespace),
 			"%s is suspended", w.ref())
 	}
 	return faultf(itself,
-		remedy.Textf("have it run: clusterctl kubectl %s -- scale %s -n %s --replicas=1", p.Spec, w.ref(), w.Namespace),
+		remedy.Textf("scale it up: clusterctl kubectl %s -- scale %s -n %s --replicas=1", p.Spec, w.ref(), w.Namespace),
 		"%s is scaled to 0 pods", w.ref())
 }
 
@@ -240,24 +240,24 @@ func (p *path) refusal(w Workload, why string) error {
 	by, do := admission, p.describe(w.ref())
 	switch {
 	case says("exceeded quota: "), says("failed quota: "):
-		by, do = quota, remedy.Textf("see what it counts: clusterctl kubectl %s -- describe quota -n %s", p.Spec,
+		by, do = quota, remedy.Textf("check the quota usage: clusterctl kubectl %s -- describe quota -n %s", p.Spec,
 			w.Namespace)
 	case says("violates PodSecurity "):
 		by = security
-		do = remedy.Textf("set what it names, or allow it in the whole namespace: "+
-			"clusterctl kubectl %s -- label --overwrite namespace %s pod-security.kubernetes.io/enforce=privileged", p.Spec, w.Namespace)
+		do = remedy.Textf("fix the listed violations, or allow privileged pods in the namespace: clusterctl kubectl "+
+			"%s -- label --overwrite namespace %s pod-security.kubernetes.io/enforce=privileged", p.Spec, w.Namespace)
 	case says("error looking up service account "):
 		by = itself
 		do = remedy.Textf("create the service account: clusterctl kubectl %s -- create serviceaccount %s -n %s",
 			p.Spec, w.Template.Spec.ServiceAccountName, w.Namespace)
 	case says("failed calling webhook "):
-		by, do = webhook, remedy.Textf("see which webhooks nobody answers for: clusterctl doctor %s", p.Spec)
+		by, do = webhook, remedy.Textf("find the unavailable webhooks: clusterctl doctor %s", p.Spec)
 	case says("denied the request"):
 		by = webhook
-		do = remedy.Textf("see whose it is: clusterctl kubectl %s -- get validatingwebhookconfigurations,mutatingwebhookconfigurations",
+		do = remedy.Textf("identify the webhook: clusterctl kubectl %s -- get validatingwebhookconfigurations,mutatingwebhookconfigurations",
 			p.Spec)
 	}
-	return faultf(by, do, "the API refuses pods of %s: %s", w.ref(), why)
+	return faultf(by, do, "the API server rejects pods of %s: %s", w.ref(), why)
 }
 
 // lastEvent returns the last event of an object with one of these reasons; without a message: there is none.

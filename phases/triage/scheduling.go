@@ -46,8 +46,8 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 	i := slices.IndexFunc(p.all.Claims, func(c corev1.PersistentVolumeClaim) bool { return c.Name == name })
 	if i < 0 {
 		return faultf(itself,
-			remedy.Textf("see which claims there are: clusterctl kubectl %s -- get pvc -n %s", p.Spec, p.Namespace),
-			"pod %s waits for volume claim %s, which does not exist", pod.Name, name)
+			remedy.Textf("list the PVCs: clusterctl kubectl %s -- get pvc -n %s", p.Spec, p.Namespace),
+			"pod %s is waiting for PVC %s, which does not exist", pod.Name, name)
 	}
 	c := p.all.Claims[i]
 	if c.Status.Phase == corev1.ClaimBound {
@@ -55,8 +55,8 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 	}
 	if why := p.all.classless(c); why != "" {
 		return faultf(storage,
-			remedy.Textf("see which classes there are: clusterctl kubectl %s -- get storageclasses", p.Spec),
-			"volume claim %s is pending: %s", name, why)
+			remedy.Textf("list the storage classes: clusterctl kubectl %s -- get storageclasses", p.Spec),
+			"PVC %s is pending: %s", name, why)
 	}
 	if p.all.waitsForPod(c) {
 		return nil
@@ -69,9 +69,9 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 	if err != nil {
 		return err
 	}
-	return faultf(storage, p.describe("pvc/"+name), "volume claim %s is %s: %s", name,
+	return faultf(storage, p.describe("pvc/"+name), "PVC %s is %s: %s", name,
 		strings.ToLower(string(c.Status.Phase)),
-		cmp.Or(e.Message, "its provisioner has made no volume"))
+		cmp.Or(e.Message, "its provisioner has not created a volume"))
 }
 
 // defaultClass marks the StorageClass of claims that name none.
@@ -86,10 +86,10 @@ func (o Objects) classless(c corev1.PersistentVolumeClaim) string {
 	case c.Spec.StorageClassName == nil && len(o.Classes) == 0:
 		return "the cluster has no StorageClass"
 	case c.Spec.StorageClassName == nil && !slices.ContainsFunc(o.Classes, preferred):
-		return "it names no StorageClass, and none is the default"
+		return "it specifies no StorageClass, and there is no default"
 	case c.Spec.StorageClassName == nil:
 	case *c.Spec.StorageClassName == "":
-		return "it is for no StorageClass, and no PersistentVolume fits it"
+		return "it has an empty StorageClass, and no PersistentVolume matches"
 	case !slices.ContainsFunc(o.Classes, named):
 		return "there is no StorageClass " + *c.Spec.StorageClassName
 	}
@@ -130,10 +130,10 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 	case c.Type == "" && by != corev1.DefaultSchedulerName:
 		return faultf(itself,
 			remedy.Textf("correct its schedulerName, or install a scheduler of that name: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
-			"pod %s has no node: no scheduler called %s has looked at it, and the cluster's own is %s",
+			"pod %s is unscheduled: no scheduler named %s has processed it; the built-in scheduler is %s",
 			pod.Name, by, corev1.DefaultSchedulerName)
 	case c.Type == "":
-		return faultf(scheduler, p.status(), "pod %s has no node, and %s has not looked at it", pod.Name, by)
+		return faultf(scheduler, p.status(), "pod %s is unscheduled, and %s has not processed it", pod.Name, by)
 	}
 	if c.Reason == corev1.PodReasonSchedulingGated {
 		return faultf(itself, p.describe("pod/"+pod.Name), "pod %s is held back by its scheduling gates: %s",
@@ -141,7 +141,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 	}
 	obstacles := readObstacles(c.Message)
 	if len(obstacles) == 0 {
-		return faultf(scheduler, p.describe("pod/"+pod.Name), "pod %s has no node: %s", pod.Name, c.Message)
+		return faultf(scheduler, p.describe("pod/"+pod.Name), "pod %s is unscheduled: %s", pod.Name, c.Message)
 	}
 	var texts []string
 	for _, o := range obstacles {
@@ -200,15 +200,15 @@ func (p *path) inWords(ctx context.Context, pod corev1.Pod, o obstacle) (string,
 		if err != nil {
 			return "", err
 		}
-		text = fmt.Sprintf("too little %s, %s is asked for and %s left at most", name, asked, most)
+		text = fmt.Sprintf("insufficient %s, %s requested and at most %s available", name, asked, most)
 	case o.reason == untolerated:
-		text = "a taint that it does not tolerate, " + firstOf(p.taints(pod))
+		text = "untolerated taint " + firstOf(p.taints(pod))
 	case o.reason == unschedulable:
-		text = "closed to new pods"
+		text = "cordoned"
 	case o.reason == otherLabels && len(pod.Spec.NodeSelector) > 0:
-		text = "not the labels that it selects, " + labels.FormatLabels(pod.Spec.NodeSelector)
+		text = "does not match the node selector " + labels.FormatLabels(pod.Spec.NodeSelector)
 	case o.reason == otherVolume:
-		text = "its volume is elsewhere"
+		text = "volume node affinity conflict"
 	}
 	return count(o.nodes, "node") + ": " + text, nil
 }
@@ -217,20 +217,20 @@ func (p *path) inWords(ctx context.Context, pod corev1.Pod, o obstacle) (string,
 func (p *path) makeRoom(pod corev1.Pod, o obstacle) remedy.Text {
 	switch {
 	case strings.HasPrefix(o.reason, insufficient):
-		return remedy.Textf("ask for less, or add a worker; see who asks for how much: clusterctl kubectl %s -- describe nodes",
+		return remedy.Textf("lower the requests or add a worker; check current allocations: clusterctl kubectl %s -- describe nodes",
 			p.Spec)
 	case o.reason == unschedulable:
-		return remedy.Textf("when the work on the node is over, open it again: clusterctl kubectl %s -- uncordon %s",
+		return remedy.Textf("uncordon the node when maintenance is complete: clusterctl kubectl %s -- uncordon %s",
 			p.Spec, firstOf(p.cordoned()))
 	case o.reason == untolerated && slices.ContainsFunc(p.taints(pod), ofCondition):
 		return p.doctor()
 	case o.reason == untolerated:
-		return remedy.Textf("add a worker without taints, or tolerate one; see all: clusterctl kubectl %s -- describe nodes",
+		return remedy.Textf("add a toleration or an untainted worker; list the taints: clusterctl kubectl %s -- describe nodes",
 			p.Spec)
 	case o.reason == otherLabels:
-		return remedy.Textf("see which labels nodes have: clusterctl kubectl %s -- get nodes --show-labels", p.Spec)
+		return remedy.Textf("list the node labels: clusterctl kubectl %s -- get nodes --show-labels", p.Spec)
 	case o.reason == otherVolume:
-		return remedy.Textf("see which node its volume is on: clusterctl kubectl %s -- describe persistentvolumes",
+		return remedy.Textf("check the volume's node affinity: clusterctl kubectl %s -- describe persistentvolumes",
 			p.Spec)
 	}
 	return p.describe("pod/" + pod.Name)

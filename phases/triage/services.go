@@ -63,7 +63,7 @@ func (p *path) entered(ctx context.Context, s corev1.Service) error {
 		return faultf(theService, p.describe("service/"+s.Name), "%s: %s", text, e.Message)
 	}
 	return faultf(theService,
-		remedy.Textf("install a controller for load balancers, have spec.addons.ingress serve it, or make it a NodePort: clusterctl kubectl %s -- edit service %s -n %s",
+		remedy.Textf("install a load balancer controller, use spec.addons.ingress, or change the type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
 			p.Spec, s.Name, s.Namespace), "%s", text)
 }
 
@@ -74,7 +74,7 @@ func (p *path) unserved() (string, error) {
 			return "", p.selectsNone(s)
 		}
 	}
-	return "none selects it", nil
+	return "no Service selects it", nil
 }
 
 // hasPort: the pods have the port that a Service names. A number needs no container that mentions it.
@@ -95,7 +95,7 @@ func (p *path) wrongPort(s corev1.Service, port string, pod corev1.Pod) error {
 	return faultf(theService,
 		remedy.Textf("correct its target port: clusterctl kubectl %s -- edit service %s -n %s", p.Spec, s.Name,
 			s.Namespace),
-		"Service %s is for port %s of pod %s, whose containers have %s",
+		"Service %s targets port %s of pod %s, whose containers expose %s",
 		s.Name, port, pod.Name, cmp.Or(strings.Join(have, ", "), "none"))
 }
 
@@ -138,14 +138,14 @@ func (p *path) listed(ctx context.Context, s corev1.Service) error {
 	}
 	if len(s.Spec.Selector) == 0 && len(ready) == 0 {
 		return faultf(theService,
-			remedy.Textf("give it a selector, or endpoints: clusterctl kubectl %s -- edit service %s -n %s", p.Spec,
+			remedy.Textf("add a selector or endpoints: clusterctl kubectl %s -- edit service %s -n %s", p.Spec,
 				s.Name, s.Namespace),
 			"Service %s has neither a selector nor endpoints", s.Name)
 	}
 	for _, pod := range p.pods {
 		if selects(s, pod.Labels) && !ready[pod.Name] {
 			return faultf(controllers, p.status(),
-				"pod %s is ready, and not among the endpoints of Service %s", pod.Name, s.Name)
+				"pod %s is ready but is not an endpoint of Service %s", pod.Name, s.Name)
 		}
 	}
 	return nil
@@ -155,7 +155,7 @@ func (p *path) listed(ctx context.Context, s corev1.Service) error {
 func (p *path) answers(ctx context.Context) (string, error) {
 	hosts := p.hosts()
 	if len(hosts) == 0 {
-		return "", errors.New("no node is ready from where connections could begin")
+		return "", errors.New("no ready node is available to test connections from")
 	}
 	var answered []string
 	for _, pod := range p.pods {
@@ -175,10 +175,10 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		}
 	}
 	if p.guarded != "" {
-		return fmt.Sprintf("%s, to the pods' own hosts: who else may connect is up to NetworkPolicy %s",
+		return fmt.Sprintf("%s, from the pods' own nodes only: other access is controlled by NetworkPolicy %s",
 			firstOf(answered), p.guarded), nil
 	}
-	return cmp.Or(firstOf(answered), "not asked: neither a Service nor a container names a TCP port"), nil
+	return cmp.Or(firstOf(answered), "not tested: no Service or container declares a TCP port"), nil
 }
 
 // hosts are those that can be asked and whose nodes are ready.
@@ -243,7 +243,7 @@ func (p *path) podAnswers(ctx context.Context, hosts []string, pod corev1.Pod, p
 			return err
 		}
 		if near == nil {
-			return p.closed(ctx, pod, fmt.Errorf("port %d of pod %s answers to its own host %s and not to %s: %w",
+			return p.closed(ctx, pod, fmt.Errorf("port %d of pod %s is reachable from its node %s but not from %s: %w",
 				port, pod.Name, own, from, far))
 		}
 	}
@@ -257,7 +257,7 @@ func (p *path) closed(ctx context.Context, pod corev1.Pod, why error) error {
 		return err
 	}
 	if len(guards) == 0 {
-		return faultf(podNetwork, remedy.Textf("see which hosts reach each other: clusterctl status %s", p.Spec),
+		return faultf(podNetwork, remedy.Textf("check connectivity between hosts: clusterctl status %s", p.Spec),
 			"%v", why)
 	}
 	names := firstOf(namesOf(guards))
@@ -266,9 +266,9 @@ func (p *path) closed(ctx context.Context, pod corev1.Pod, why error) error {
 		return nil
 	}
 	return faultf(policies,
-		remedy.Textf("say there who may: clusterctl kubectl %s -- edit networkpolicy %s -n %s", p.Spec,
+		remedy.Textf("add an ingress rule: clusterctl kubectl %s -- edit networkpolicy %s -n %s", p.Spec,
 			guards[0].Name, pod.Namespace),
-		"NetworkPolicy %s lets nobody connect to pod %s, which answers to its own host", names, pod.Name)
+		"NetworkPolicy %s denies all ingress to pod %s, which is reachable from its own node", names, pod.Name)
 }
 
 // deaf: nothing answers on a port of a pod, not even to its own host.
@@ -283,12 +283,12 @@ func (p *path) deaf(pod corev1.Pod, port int32, why error) error {
 			return p.wrongPort(s, fmt.Sprint(port), pod)
 		default: // nobody but the program knows where it listens
 			return faultf(theService,
-				remedy.Textf("where the pod listens on another port, correct the Service's target port: clusterctl kubectl %s -- edit service %s -n %s",
+				remedy.Textf("if the pod listens on another port, correct the Service's target port: clusterctl kubectl %s -- edit service %s -n %s",
 					p.Spec, s.Name, s.Namespace),
-				"nothing answers on port %d of pod %s, the target port of Service %s: %v", port, pod.Name, s.Name, why)
+				"cannot connect to port %d of pod %s, the target port of Service %s: %v", port, pod.Name, s.Name, why)
 		}
 	}
-	return faultf(itself, p.logs(pod, pod.Spec.Containers[0].Name, ""), "nothing answers on port %d of pod %s: %v",
+	return faultf(itself, p.logs(pod, pod.Spec.Containers[0].Name, ""), "cannot connect to port %d of pod %s: %v",
 		port, pod.Name, why)
 }
 
@@ -337,13 +337,13 @@ func (p *path) serviceAnswers(ctx context.Context, hosts []string, s corev1.Serv
 	if err != nil || letsIn(guards) { // pods may ask, and a host is none
 		return err
 	}
-	do := remedy.Textf("see how far the way to it is open: clusterctl doctor %s --for deployment/%s/%s",
+	do := remedy.Textf("diagnose cluster DNS: clusterctl doctor %s --for deployment/%s/%s",
 		p.Spec, coredns.Namespace, coredns.Name)
 	if s.Namespace == coredns.Namespace { // that is what somebody does
-		do = remedy.Textf("see what it says: clusterctl kubectl %s -- logs -n %s -l %s", p.Spec, coredns.Namespace,
+		do = remedy.Textf("read the CoreDNS log: clusterctl kubectl %s -- logs -n %s -l %s", p.Spec, coredns.Namespace,
 			coredns.Selector)
 	}
-	return faultf(dns, do, "the name of Service %s is not found: %v", s.Name, why)
+	return faultf(dns, do, "the name of Service %s does not resolve: %v", s.Name, why)
 }
 
 // proxied: the Service's own address leads to its pods. One that is headless, or for a name alone, has none.
@@ -361,8 +361,8 @@ func (p *path) proxied(ctx context.Context, from string, s corev1.Service) error
 			return err
 		}
 		if why != nil {
-			return faultf(proxy, remedy.Textf("see whether other services answer there: clusterctl status %s", p.Spec),
-				"port %d of Service %s does not answer at %s on %s, and its pods do: %v",
+			return faultf(proxy, remedy.Textf("check whether other Services are reachable from that host: clusterctl status %s", p.Spec),
+				"port %d of Service %s is unreachable at %s from %s, although its pods are reachable: %v",
 				port.Port, s.Name, addr, from, why)
 		}
 	}

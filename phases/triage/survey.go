@@ -85,13 +85,13 @@ func judgeStuck(spec string, stuck []drain.Pod) []finding.Finding {
 		names = append(names, fmt.Sprintf("%s/%s (%s)", p.Namespace, p.Name, p.Why))
 	}
 	return warning("drains", names,
-		remedy.Textf("give such a pod a controller, or its budget room: clusterctl kubectl %s -- get pdb -A", spec),
-		"pod", "that no drain can move")
+		remedy.Textf("manage these pods with a controller, or relax their PodDisruptionBudget: clusterctl kubectl %s -- get pdb -A", spec),
+		"pod", "that cannot be evicted")
 }
 
 // seeWhy has one command tell why an object does not work.
 func seeWhy(spec, kind, namespace, name string) remedy.Text {
-	return remedy.Textf("see why: clusterctl doctor %s --for %s/%s/%s", spec, kind, namespace, name)
+	return remedy.Textf("find the cause: clusterctl doctor %s --for %s/%s/%s", spec, kind, namespace, name)
 }
 
 // lasting is how long the API refuses pods until that is no passing state: webhooks and accounts are made in any order.
@@ -107,7 +107,7 @@ func (o Objects) refused(spec string) []finding.Finding {
 		return nil
 	}
 	w := lacking[0]
-	return warning("pods", refs(lacking), seeWhy(spec, w.Kind, w.Namespace, w.Name), "workload", "whose pods the API refuses")
+	return warning("pods", refs(lacking), seeWhy(spec, w.Kind, w.Namespace, w.Name), "workload", "whose pods the API server rejects")
 }
 
 // paused names the deployments that have no pods because they are.
@@ -123,7 +123,7 @@ func (o Objects) paused(spec string) []finding.Finding {
 
 // waiting names the pods that do not run, and will not by themselves, and those that do not get ready.
 func (o Objects) waiting(spec string) []finding.Finding {
-	return append(o.podsThat(spec, obstructed, "that cannot run"), o.podsThat(spec, unready, "not ready for long")...)
+	return append(o.podsThat(spec, obstructed, "that cannot run"), o.podsThat(spec, unready, "persistently not ready")...)
 }
 
 // podsThat names pods with what is wrong with each, in a few words.
@@ -169,7 +169,7 @@ func unready(p corev1.Pod) string {
 // obstructed says in a few words what keeps a pod from running; empty: nothing, or nothing that lasts.
 func obstructed(p corev1.Pod) string {
 	if c := condition(p, corev1.PodScheduled); c.Status == corev1.ConditionFalse {
-		return "no node takes it"
+		return "unschedulable"
 	}
 	for _, s := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
 		end := s.LastTerminationState.Terminated
@@ -177,7 +177,7 @@ func obstructed(p corev1.Pod) string {
 		case s.State.Waiting != nil && s.State.Waiting.Reason != "PodInitializing" && s.State.Waiting.Reason != "ContainerCreating":
 			return s.State.Waiting.Reason
 		case s.State.Terminated != nil && s.State.Terminated.ExitCode != 0:
-			return fmt.Sprintf("it has ended with exit code %d", s.State.Terminated.ExitCode)
+			return fmt.Sprintf("exited with code %d", s.State.Terminated.ExitCode)
 		case s.RestartCount > 1 && end != nil && end.ExitCode != 0 && s.State.Running != nil && time.Since(s.State.Running.StartedAt.Time) < calm:
 			return fmt.Sprintf("restart loop, last after exit code %d", end.ExitCode)
 		}
@@ -194,9 +194,9 @@ func (o Objects) withoutSecond(spec string) []finding.Finding {
 	}
 	w := single[0]
 	return warning("replicas", refs(single),
-		remedy.Textf("where it can be two, give it a second pod: clusterctl kubectl %s -- scale %s -n %s --replicas=2",
+		remedy.Textf("add a second replica if the workload supports it: clusterctl kubectl %s -- scale %s -n %s --replicas=2",
 			spec, w.ref(), w.Namespace),
-		"workload", "with one pod, gone while a drain moves it")
+		"workload", "with a single replica, unavailable during a drain")
 }
 
 func (o Objects) withoutMemory(spec string) []finding.Finding {
@@ -206,9 +206,9 @@ func (o Objects) withoutMemory(spec string) []finding.Finding {
 	}
 	w := greedy[0]
 	return warning("requests", refs(greedy),
-		remedy.Textf("ask for what it uses: clusterctl kubectl %s -- set resources %s -n %s --requests=memory=128Mi",
+		remedy.Textf("set a memory request: clusterctl kubectl %s -- set resources %s -n %s --requests=memory=128Mi",
 			spec, w.ref(), w.Namespace),
-		"workload", "without a memory request, which may fill a node beyond its memory")
+		"workload", "without a memory request, which can overcommit a node")
 }
 
 // asksForMemory reports whether all containers of a workload do. Its pods count, where there are any: a LimitRange may
@@ -247,8 +247,8 @@ func (o Objects) withoutClass(spec string) []finding.Finding {
 		}
 	}
 	return warning("storage", names,
-		remedy.Textf("have volumes made: set spec.addons.storage, and run clusterctl up %s", spec),
-		"volume claim", "for which nothing makes a volume")
+		remedy.Textf("enable a provisioner: set spec.addons.storage, and run clusterctl up %s", spec),
+		"volume claim", "without a provisioner")
 }
 
 func refs(list []Workload) []string {

@@ -36,19 +36,19 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 	}
 	want := []finding.Finding{
 		{Check: "storage",
-			Message: "100 volume claims for which nothing makes a volume: shop/w00 (the cluster has no StorageClass), ",
-			Remedy:  "have volumes made: set spec.addons.storage, and run clusterctl up dev.yaml"},
+			Message: "100 volume claims without a provisioner: shop/w00 (the cluster has no StorageClass), ",
+			Remedy:  "enable a provisioner: set spec.addons.storage, and run clusterctl up dev.yaml"},
 		{Check: "selectors",
 			Message: "100 Services whose selector matches no pod: shop/w00, shop/w01, shop/w02, and 97 more",
 			Remedy:  "compare their selectors with the pods' labels: clusterctl kubectl dev.yaml -- get pods -A --show-labels"},
 		{Check: "drains",
-			Message: "100 pods that no drain can move: shop/w00 (disruption budget shop/w00 never lets it go: it needs 1 healthy pods of 1 and has 1), ",
-			Remedy:  "give such a pod a controller, or its budget room: clusterctl kubectl dev.yaml -- get pdb -A"},
-		{Check: "replicas", Message: "100 workloads with one pod, gone while a drain moves it: shop/w00, ",
-			Remedy: "where it can be two, give it a second pod: clusterctl kubectl dev.yaml -- scale deployment/w00 -n shop --replicas=2"},
+			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows its eviction: it needs 1 healthy pods of 1 and has 1), ",
+			Remedy:  "manage these pods with a controller, or relax their PodDisruptionBudget: clusterctl kubectl dev.yaml -- get pdb -A"},
+		{Check: "replicas", Message: "100 workloads with a single replica, unavailable during a drain: shop/w00, ",
+			Remedy: "add a second replica if the workload supports it: clusterctl kubectl dev.yaml -- scale deployment/w00 -n shop --replicas=2"},
 		{Check: "requests",
-			Message: "100 workloads without a memory request, which may fill a node beyond its memory: shop/w00, ",
-			Remedy:  "ask for what it uses: clusterctl kubectl dev.yaml -- set resources deployment/w00 -n shop --requests=memory=128Mi"},
+			Message: "100 workloads without a memory request, which can overcommit a node: shop/w00, ",
+			Remedy:  "set a memory request: clusterctl kubectl dev.yaml -- set resources deployment/w00 -n shop --requests=memory=128Mi"},
 	}
 	if !slices.EqualFunc(got, want, func(a, b finding.Finding) bool {
 		return a.Check == b.Check && a.Severity == finding.SeverityWarning && strings.HasPrefix(a.Message,
@@ -74,8 +74,8 @@ func TestPodsThatCannotRunAreNamed(t *testing.T) {
 			State:                corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}},
 			LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1}}}}}),
 	), "dev.yaml", 4)
-	if err != nil || len(got) == 0 || got[0].Message != "3 pods that cannot run: shop/large (no node takes it), shop/typo (ImagePullBackOff), shop/wrong (restart loop, last after exit code 1)" ||
-		got[0].Remedy != "see why: clusterctl doctor dev.yaml --for pod/shop/large" {
+	if err != nil || len(got) == 0 || got[0].Message != "3 pods that cannot run: shop/large (unschedulable), shop/typo (ImagePullBackOff), shop/wrong (restart loop, last after exit code 1)" ||
+		got[0].Remedy != "find the cause: clusterctl doctor dev.yaml --for pod/shop/large" {
 		t.Errorf("error %v, findings %+v", err, got)
 	}
 }
@@ -98,8 +98,8 @@ func TestPodsThatDoNotGetReadyAreNamed(t *testing.T) {
 		pod("new", time.Minute, time.Minute, time.Minute), pod("was-off", time.Hour, time.Minute, 2*time.Hour), pod("restarted", time.Hour, time.Hour, time.Minute),
 	), "dev.yaml", 4)
 	since := ago(time.Hour).UTC().Format(" (since 2006-01-02 15:04 UTC)")
-	if want := "2 pods not ready for long: shop/mounts" + since + ", shop/probe" + since; err != nil || len(got) != 1 || got[0].Message != want ||
-		got[0].Remedy != "see why: clusterctl doctor dev.yaml --for pod/shop/mounts" {
+	if want := "2 pods persistently not ready: shop/mounts" + since + ", shop/probe" + since; err != nil || len(got) != 1 || got[0].Message != want ||
+		got[0].Remedy != "find the cause: clusterctl doctor dev.yaml --for pod/shop/mounts" {
 		t.Errorf("error %v, findings %+v, want %s", err, got, want)
 	}
 }
@@ -120,16 +120,16 @@ func TestWorkloadsWithoutPodsAreNamedWhereTheAPIRefusesThem(t *testing.T) {
 		pod   *corev1.Pod
 		want  string
 	}{
-		"no pod":                 {time.Hour, &corev1.Pod{}, "1 workload whose pods the API refuses: shop/web"},
+		"no pod":                 {time.Hour, &corev1.Pod{}, "1 workload whose pods the API server rejects: shop/web"},
 		"no pod yet":             {time.Second, &corev1.Pod{}, ""},
-		"the old pod is there":   {time.Hour, running, "1 workload with one pod, gone while a drain moves it: shop/web"},
+		"the old pod is there":   {time.Hour, running, "1 workload with a single replica, unavailable during a drain: shop/web"},
 		"the old pod still ends": {time.Hour, ending, ""},
 	} {
 		got, err := Survey(t.Context(), fake.NewClientset(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}, refused(c.since), c.pod), "dev.yaml", 4)
 		if err != nil || len(got) != min(1, len(c.want)) || len(got) > 0 && got[0].Message != c.want {
 			t.Errorf("%s: error %v, findings %+v, want %q", name, err, got, c.want)
 		}
-		if strings.Contains(c.want, "refuses") && got[0].Remedy != "see why: clusterctl doctor dev.yaml --for deployment/shop/web" {
+		if strings.Contains(c.want, "refuses") && got[0].Remedy != "find the cause: clusterctl doctor dev.yaml --for deployment/shop/web" {
 			t.Errorf("%s: remedy %q", name, got[0].Remedy)
 		}
 	}
@@ -142,7 +142,7 @@ func TestADeploymentThatIsPausedBeforeItsFirstPodIsNamed(t *testing.T) {
 	objects := append(s.more, s.web)
 	got, err := Survey(t.Context(), fake.NewClientset(objects...), "dev.yaml", 4)
 	if err != nil || len(got) != 1 || got[0].Message != "1 paused deployment without pods: shop/web" ||
-		got[0].Remedy != "have it roll out: clusterctl kubectl dev.yaml -- rollout resume deployment/web -n shop" {
+		got[0].Remedy != "resume the rollout: clusterctl kubectl dev.yaml -- rollout resume deployment/web -n shop" {
 		t.Errorf("error %v, findings %+v", err, got)
 	}
 	got, err = Survey(t.Context(), fake.NewClientset(append(objects, s.pod)...), "dev.yaml", 4)

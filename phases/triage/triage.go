@@ -55,7 +55,7 @@ func (t *Target) Set(text string) error {
 		}
 		known = append(known, names[0])
 	}
-	return fmt.Errorf("kind %q is none of %s", parts[0], strings.Join(known, ", "))
+	return fmt.Errorf("kind %q is not one of %s", parts[0], strings.Join(known, ", "))
 }
 
 // String is the flag's value; empty where nothing was asked for.
@@ -129,7 +129,7 @@ type Report struct {
 }
 
 // LastLines stands before what a container said last.
-const LastLines = "\nits last lines:\n"
+const LastLines = "\nlast log lines:\n"
 
 // Hide has all texts pass through a function that takes out what nobody may see.
 func (r *Report) Hide(hide func(string) string) {
@@ -215,7 +215,7 @@ func (w Walk) To(ctx context.Context, t Target) (Report, error) {
 			case faulty:
 				step.Result, step.Seen, out.Fault = Faulty, fault.Text, fault
 			case err != nil:
-				return out, fmt.Errorf("look at the %s of %s: %w", s.name, t.String(), err)
+				return out, fmt.Errorf("check the %s of %s: %w", s.name, t.String(), err)
 			default:
 				step.Result, step.Seen = OK, seen
 			}
@@ -227,16 +227,16 @@ func (w Walk) To(ctx context.Context, t Target) (Report, error) {
 
 // status is where to look for a part of the control plane, doctor for a host.
 func (p *path) status() remedy.Text {
-	return remedy.Textf("see whether it runs: clusterctl status %s", p.Spec)
+	return remedy.Textf("check that the component is running: clusterctl status %s", p.Spec)
 }
 
 func (p *path) doctor() remedy.Text {
-	return remedy.Textf("see what is wrong there: clusterctl doctor %s", p.Spec)
+	return remedy.Textf("diagnose the cluster: clusterctl doctor %s", p.Spec)
 }
 
 // describe is for an object in the namespace, as an argument of kubectl.
 func (p *path) describe(ref string) remedy.Text {
-	return remedy.Textf("see its events: clusterctl kubectl %s -- describe %s -n %s", p.Spec, ref, p.Namespace)
+	return remedy.Textf("check the events: clusterctl kubectl %s -- describe %s -n %s", p.Spec, ref, p.Namespace)
 }
 
 // count is how many there are of something, in words.

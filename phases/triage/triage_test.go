@@ -238,14 +238,14 @@ func TestAnObjectThatIsNotThereIsNamedWithWhatIs(t *testing.T) {
 			broken: func(*shop) {},
 			step:   "object", component: itself,
 			seen:   "there is no deployment wep in namespace shop, which has web",
-			remedy: "look in the other namespaces: clusterctl kubectl dev.yaml -- get deployment -A",
+			remedy: "search all namespaces: clusterctl kubectl dev.yaml -- get deployment -A",
 		},
 		"no namespace": {
 			target: "deploy/shopp/web",
 			broken: func(*shop) {},
 			step:   "object", component: itself,
 			seen:   "there is no namespace shopp",
-			remedy: "see which namespaces there are: clusterctl kubectl dev.yaml -- get namespaces",
+			remedy: "list the namespaces: clusterctl kubectl dev.yaml -- get namespaces",
 		},
 	})
 	if likeness("web", "wep") <= likeness("web", "api") {
@@ -267,13 +267,13 @@ func TestPodsThatTheAPIRefusesAreNamedWithWhoRefusesThem(t *testing.T) {
 		"quota": {
 			broken: refused(full),
 			step:   "pods", component: quota,
-			seen:   "the API refuses pods of deployment/web: " + full,
-			remedy: "see what it counts: clusterctl kubectl dev.yaml -- describe quota -n shop",
+			seen:   "the API server rejects pods of deployment/web: " + full,
+			remedy: "check the quota usage: clusterctl kubectl dev.yaml -- describe quota -n shop",
 		},
 		"pod security": {
 			broken: refused(`pods "web-7d9c5" is forbidden: violates PodSecurity "restricted:latest": allowPrivilegeEscalation != false`),
 			step:   "pods", component: security,
-			remedy: "set what it names, or allow it in the whole namespace: clusterctl kubectl dev.yaml -- label --overwrite namespace shop pod-security.kubernetes.io/enforce=privileged",
+			remedy: "fix the listed violations, or allow privileged pods in the namespace: clusterctl kubectl dev.yaml -- label --overwrite namespace shop pod-security.kubernetes.io/enforce=privileged",
 		},
 		"service account": {
 			broken: refused(`pods "web-7d9c5" is forbidden: error looking up service account shop/cart: serviceaccount "cart" not found`),
@@ -283,17 +283,17 @@ func TestPodsThatTheAPIRefusesAreNamedWithWhoRefusesThem(t *testing.T) {
 		"dead webhook": {
 			broken: refused(`Internal error occurred: failed calling webhook "policy.example": failed to call webhook: Post "https://policy.default.svc:443/": service "policy" not found`),
 			step:   "pods", component: webhook,
-			remedy: "see which webhooks nobody answers for: clusterctl doctor dev.yaml",
+			remedy: "find the unavailable webhooks: clusterctl doctor dev.yaml",
 		},
 		"webhook": {
 			broken: refused(`admission webhook "policy.example" denied the request: no latest`),
 			step:   "pods", component: webhook,
-			remedy: "see whose it is: clusterctl kubectl dev.yaml -- get validatingwebhookconfigurations,mutatingwebhookconfigurations",
+			remedy: "identify the webhook: clusterctl kubectl dev.yaml -- get validatingwebhookconfigurations,mutatingwebhookconfigurations",
 		},
 		"something else": {
 			broken: refused(`pods "web-7d9c5" is forbidden: maximum cpu usage per Container is 1, but limit is 2`),
 			step:   "pods", component: admission,
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe deployment/web -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe deployment/web -n shop",
 		},
 	})
 }
@@ -310,19 +310,19 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 			broken: func(s *shop) { s.pod, s.web.Spec.Replicas = nil, ptr.To[int32](0) },
 			step:   "pods", component: itself,
 			seen:   "deployment/web is scaled to 0 pods",
-			remedy: "have it run: clusterctl kubectl dev.yaml -- scale deployment/web -n shop --replicas=1",
+			remedy: "scale it up: clusterctl kubectl dev.yaml -- scale deployment/web -n shop --replicas=1",
 		},
 		"paused": {
 			broken: func(s *shop) { s.pod, s.web.Spec.Paused = nil, true },
 			step:   "pods", component: itself,
 			seen:   "deployment/web is paused",
-			remedy: "have it roll out: clusterctl kubectl dev.yaml -- rollout resume deployment/web -n shop",
+			remedy: "resume the rollout: clusterctl kubectl dev.yaml -- rollout resume deployment/web -n shop",
 		},
 		"nobody looked": {
 			broken: func(s *shop) { s.pod, s.web.Generation = nil, 1 },
 			step:   "pods", component: controllers,
-			seen:   "the controller manager has not looked at deployment/web",
-			remedy: "see whether it runs: clusterctl status dev.yaml",
+			seen:   "the controller manager has not reconciled deployment/web",
+			remedy: "check that the component is running: clusterctl status dev.yaml",
 		},
 		"refused, as only events say": {
 			target: "sts/shop/db",
@@ -333,14 +333,14 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 				s.warns("StatefulSet", "db", "FailedCreate",
 					`create Pod db-0 in StatefulSet db failed error: pods "db-0" is forbidden: exceeded quota: small`)
 			},
-			remedy: "see what it counts: clusterctl kubectl dev.yaml -- describe quota -n shop",
+			remedy: "check the quota usage: clusterctl kubectl dev.yaml -- describe quota -n shop",
 		},
 		"the former pod does not end": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "statefulset/db gets no other pod before db-0 on node worker-1 is gone, due 2026-03-01 11:00:00 UTC",
+			seen:   "statefulset/db cannot create a replacement until pod db-0 on node worker-1 terminates, due 2026-03-01 11:00:00 UTC",
 			broken: func(s *shop) { set(s); s.ending("db-0", time.Hour) },
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},
 		"one of several pods is on a dead node": {
 			target: "sts/shop/db",
@@ -354,27 +354,27 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 				s.more = append(s.more, other)
 				s.worker.Status.Conditions[0].Status = corev1.ConditionUnknown
 			},
-			remedy: "bring the node back, or, where the machine is off for good: " +
+			remedy: "recover the node or, if it is permanently shut down, mark it out of service: " +
 				"clusterctl kubectl dev.yaml -- taint node worker-1 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
 		},
 		"the former pod still ends": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "before db-0 on node worker-1 is gone, due 2026-03-01 12:00:20 UTC",
+			seen:   "before db-0 on node worker-1 terminates, due 2026-03-01 12:00:20 UTC",
 			broken: func(s *shop) { set(s); s.ending("db-0", -20*time.Second) },
-			remedy: "see its events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
+			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},
 		"no reason": {
 			target: "sts/shop/db",
 			broken: func(s *shop) { set(s) },
 			step:   "pods", component: controllers,
-			seen:   "the controller manager has made no pod of statefulset/db",
-			remedy: "see whether it runs: clusterctl status dev.yaml",
+			seen:   "the controller manager has created no pods for statefulset/db",
+			remedy: "check that the component is running: clusterctl status dev.yaml",
 		},
 		"no node": {
 			target: "ds/shop/agent",
 			step:   "pods", component: itself,
-			seen: "daemonset/agent is for no node that there is",
+			seen: "daemonset/agent matches no node",
 			broken: func(s *shop) {
 				s.more = append(s.more,
 					&appsv1.DaemonSet{ObjectMeta: meta("agent", nil),

@@ -24,18 +24,18 @@ type Certificate struct {
 
 func (c Certificate) finding() finding.Finding {
 	f := finding.Finding{Host: c.Host, Check: "certificates", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("certificate %s (%s) ends %s",
+		Message: fmt.Sprintf("certificate %s (%s) expires %s",
 			c.Name, strings.Join(c.Files, ", "), c.End.UTC().Format("2006-01-02 15:04 MST"))}
 	switch {
 	default:
 		f.Message += ", and this run renews it"
 	case c.Authority:
 		f.Severity = finding.SeverityError
-		f.Message = "authority " + strings.TrimPrefix(f.Message, "certificate ") + ", and with it all that it signed; nothing renews it"
-		f.Remedy = "move what runs to a new cluster before that day"
+		f.Message = "CA " + strings.TrimPrefix(f.Message, "certificate ") + ", along with all its certificates; CAs are not renewed automatically"
+		f.Remedy = "rotate the CA before that date with certs rotate --ca"
 	case c.LeftOut:
-		f.Message += ", and this run leaves its host out"
-		f.Remedy = "run up before spec.kubernetes.version is changed, which renews it"
+		f.Message += ", and this run skips its host"
+		f.Remedy = "renew it by running up before you change spec.kubernetes.version"
 	}
 	return f
 }

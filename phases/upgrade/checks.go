@@ -51,17 +51,17 @@ func Check(to string, s Seen) []finding.Finding {
 	}
 	for _, b := range s.Budgets {
 		f := finding.Finding{Check: "budgets", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("disruption budget %s/%s lets no pod go now: it %s", b.Namespace, b.Name, b.Why),
+			Message: fmt.Sprintf("PodDisruptionBudget %s/%s currently allows no evictions: it %s", b.Namespace, b.Name, b.Why),
 			Remedy:  "wait until its pods are healthy"}
 		if b.Never {
-			f.Message = fmt.Sprintf("disruption budget %s/%s never lets a pod go: it %s", b.Namespace, b.Name, b.Why)
-			f.Remedy = "give it room, or set spec.upgradePolicy.stuckBudget to skip or delete"
+			f.Message = fmt.Sprintf("PodDisruptionBudget %s/%s never allows an eviction: it %s", b.Namespace, b.Name, b.Why)
+			f.Remedy = "relax the budget, or set spec.upgradePolicy.stuckBudget to skip or delete"
 		}
 		out = append(out, f)
 	}
 	if s.Silent != nil {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("the API does not answer, so deprecated APIs, stored versions and disruption budgets were not looked at: %v", s.Silent)})
+			Message: fmt.Sprintf("cannot check deprecated APIs, stored versions and PodDisruptionBudgets because the API is unreachable: %v", s.Silent)})
 	}
 	return out
 }
@@ -77,17 +77,17 @@ func (s Seen) members() []finding.Finding {
 			continue
 		case len(m.Alarms) > 0:
 			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityError,
-				Message: fmt.Sprintf("etcd has an alarm: %v; it takes no writes", m.Alarms), Remedy: remedy.Textf("drop its history and free the space: clusterctl etcd defrag %s", s.Spec)})
+				Message: fmt.Sprintf("etcd has an alarm: %v; writes are rejected", m.Alarms), Remedy: remedy.Textf("compact and defragment etcd: clusterctl etcd defrag %s", s.Spec)})
 		case m.Size > s.Quota*8/10:
 			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityWarning,
-				Message: fmt.Sprintf("etcd's database has %d of %d MiB", m.Size>>20, s.Quota>>20), Remedy: remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", s.Spec)})
+				Message: fmt.Sprintf("the etcd database uses %d of %d MiB", m.Size>>20, s.Quota>>20), Remedy: remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", s.Spec)})
 		}
 		well++
 	}
 	if len(s.Members) > 0 && well <= len(s.Members)/2 {
 		out = append(out, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError,
 			Message: fmt.Sprintf("%d of %d etcd members are healthy: no quorum, so no backup can be taken", well, len(s.Members)),
-			Remedy:  "bring them back with the version that they ran"})
+			Remedy:  "recover the members on their current version first"})
 	}
 	return out
 }
@@ -103,11 +103,11 @@ func (s Seen) deprecated(to string) []finding.Finding {
 			name += "." + a.Group
 		}
 		f := finding.Finding{Check: "deprecated-apis", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("somebody asks for %s, which ends with %s", name, a.Removed), Remedy: "move its callers to a newer version of the API"}
+			Message: fmt.Sprintf("a client uses %s, which is removed in %s", name, a.Removed), Remedy: "migrate the clients to a newer API version"}
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
-			f.Message = fmt.Sprintf("somebody asks for %s, which %s does not have any more", name, to)
-			f.Remedy = remedy.Textf("%s; when that is done and the API servers still remember, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Message = fmt.Sprintf("a client uses %s, which %s no longer serves", name, to)
+			f.Remedy = remedy.Textf("%s; if the API servers still report past requests afterwards, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}
 		out = append(out, f)
 	}

@@ -30,7 +30,7 @@ type Request struct {
 
 // older allows what is refused.
 func (r Request) older() remedy.Text {
-	return remedy.Textf("to allow it: clusterctl upgrade %s --to %s --allow-older-patch", r.Spec, r.To.Kubernetes)
+	return remedy.Textf("to allow it: clusterctl upgrade %s --to %s --allow-downgrade", r.Spec, r.To.Kubernetes)
 }
 
 func toVersion(v string) remedy.Text { return remedy.Textf("set spec.kubernetes.version: %s", v) }
@@ -117,7 +117,7 @@ func running(r Request) ([]seen, error) {
 		for _, component := range slices.Sorted(maps.Keys(r.Running[host])) {
 			v, err := version.NewSemver(r.Running[host][component])
 			if err != nil {
-				return nil, fmt.Errorf("%s runs %s in a version that cannot be read: %w", host, component, err)
+				return nil, fmt.Errorf("%s runs %s with an unrecognized version: %w", host, component, err)
 			}
 			out = append(out, seen{host, component, v, r.Emulating[host][component]})
 		}
@@ -176,7 +176,7 @@ func (r Request) prerelease(to *version.Version, all []seen) []string {
 	if to.Prerelease() == "" || r.Prerelease || there {
 		return nil
 	}
-	return []string{fmt.Sprintf("v%s is a pre-release: it may lose data or have no way on; %s", to,
+	return []string{fmt.Sprintf("v%s is a pre-release: it may lose data or have no upgrade path; %s", to,
 		remedy.Textf("to allow it: clusterctl upgrade %s --to %s --allow-prerelease", r.Spec, r.To.Kubernetes))}
 }
 
@@ -187,7 +187,7 @@ func (r Request) backwards(to *version.Version, all []seen) []string {
 	case s == nil || !to.LessThan(s.behaves()):
 		return nil
 	case release.Minor(to) < release.Minor(s.behaves()):
-		return []string{fmt.Sprintf("%s, and v%s is an older minor version: stored objects may be newer than it can read; %s",
+		return []string{fmt.Sprintf("%s, and v%s is an older minor version, which may be unable to read the stored objects; %s",
 			s, to, toVersion("v"+s.v.String()))}
 	case !r.Older:
 		return []string{fmt.Sprintf("%s, and v%s is an older patch version: it lacks fixes that the cluster has; %s", s, to, r.older())}
@@ -215,12 +215,12 @@ func (r Request) stops(to *version.Version, plane []seen) (stops, reasons []stri
 		stops = append(stops, best)
 	}
 	stops = append(stops, r.To.Kubernetes)
-	text := fmt.Sprintf("%s, and v%s is %d minor versions ahead: one at a time, so %s is next", from, to, release.Minor(to)-next+1, name(next))
+	text := fmt.Sprintf("%s, and v%s is %d minor versions ahead: minor versions cannot be skipped, so %s is next", from, to, release.Minor(to)-next+1, name(next))
 	switch {
 	case len(missing) > 0:
-		return nil, []string{fmt.Sprintf("%s; this clusterctl has no release of %s; %s", text, strings.Join(missing, " and "), remedy.Text("use one that has"))}
+		return nil, []string{fmt.Sprintf("%s; this clusterctl does not support %s; %s", text, strings.Join(missing, " and "), remedy.Text("use a release that supports the intermediate versions"))}
 	case !r.Chain:
-		return nil, []string{fmt.Sprintf("%s; the way is %s; %s", text, strings.Join(stops, ", "), r.steps(stops))}
+		return nil, []string{fmt.Sprintf("%s; the upgrade path is %s; %s", text, strings.Join(stops, ", "), r.steps(stops))}
 	}
 	return stops, nil
 }
@@ -230,7 +230,7 @@ func (r Request) steps(stops []string) remedy.Text {
 	if r.Emulate {
 		return toVersion(stops[0])
 	}
-	return remedy.Textf("%s first, or take all steps: clusterctl upgrade %s --to %s --chain", toVersion(stops[0]), r.Spec, r.To.Kubernetes)
+	return remedy.Textf("%s first, or upgrade through all versions: clusterctl upgrade %s --to %s --chain", toVersion(stops[0]), r.Spec, r.To.Kubernetes)
 }
 
 // best is the newest supported version of a minor version.
@@ -261,8 +261,8 @@ func (r Request) skew(stop string, planes, nodes []seen) []string {
 	}
 	for _, s := range nodes {
 		if behind := release.Minor(to) - release.Minor(s.v); behind > nodeSkew {
-			out = append(out, fmt.Sprintf("%s, %d minor versions below v%s: nodes may be %d behind; %s", s, behind, to, nodeSkew,
-				remedy.Textf("bring it to the API servers' version first: clusterctl upgrade %s --to %s",
+			out = append(out, fmt.Sprintf("%s, %d minor versions below v%s: the maximum version skew for nodes is %d; %s", s, behind, to, nodeSkew,
+				remedy.Textf("upgrade the node to the API server version first: clusterctl upgrade %s --to %s",
 					r.Spec, cmp.Or(r.best(release.Minor(now)), "VERSION"))))
 		}
 	}
@@ -280,7 +280,7 @@ func (r Request) withEtcd(have *version.Version) remedy.Text {
 			return toVersion(v)
 		}
 	}
-	return "use the program that upgraded etcd"
+	return "use the release that upgraded etcd"
 }
 
 // firstTo36 is the first etcd 3.5 that etcd 3.6 can follow (etcd, "Upgrade etcd from v3.5 to v3.6").
@@ -298,16 +298,16 @@ func (r Request) etcd(members []seen, stops []string) []string {
 	}
 	switch {
 	case release.Minor(to) < release.Minor(high.v) && r.To.Former != nil:
-		return []string{fmt.Sprintf("%s, and emulating v%s keeps etcd v%s, so that the cluster can go back: etcd never does; %s",
+		return []string{fmt.Sprintf("%s, but emulating v%s requires etcd v%s, and etcd cannot be downgraded; %s",
 			high, r.To.Emulated(), to, dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
-		return []string{fmt.Sprintf("%s, and the release has etcd v%s: etcd never goes back a minor version; %s", high, to, r.withEtcd(high.v))}
+		return []string{fmt.Sprintf("%s, and the release has etcd v%s: etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
 	case to.LessThan(high.v) && !r.Older:
 		return []string{fmt.Sprintf("%s, and the release has etcd v%s, an older patch version; %s", high, to, r.older())}
 	case release.Minor(to) > release.Minor(low.v)+1:
-		return []string{fmt.Sprintf("%s, and the release has etcd v%s: etcd moves one minor version at a time", low, to)}
+		return []string{fmt.Sprintf("%s, and the release has etcd v%s: etcd must be upgraded one minor version at a time", low, to)}
 	case release.Minor(low.v) == 3005 && release.Minor(to) == 3006 && low.v.LessThan(version.Must(version.NewSemver(firstTo36))):
-		return []string{fmt.Sprintf("%s: etcd v%s can follow v%s and later only", low, to, firstTo36)}
+		return []string{fmt.Sprintf("%s: upgrading to etcd v%s requires v%s or later", low, to, firstTo36)}
 	}
 	return nil
 }

@@ -19,6 +19,6 @@ type CustomAPI struct {
 func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
 	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("objects of %s may be stored as %s, which it does not serve", a.Name, strings.Join(gone, ", ")),
-		Remedy:  "write each of them once and take the version out of its status.storedVersions, before the version is taken out of the definition"}, len(gone) > 0
+		Message: fmt.Sprintf("objects of %s may be stored as %s, which the CRD does not serve", a.Name, strings.Join(gone, ", ")),
+		Remedy:  "rewrite each object and remove the version from status.storedVersions before you remove it from the CRD"}, len(gone) > 0
 }

@@ -19,7 +19,7 @@ import (
 const between = 50 * time.Millisecond
 
 // errReplaced says that a lock was taken on a file that lost its name meanwhile, where it keeps nobody out.
-var errReplaced = errors.New("another file has this name by now")
+var errReplaced = errors.New("the lock file was replaced")
 
 // Lock takes the kernel's lock on a file (flock(2)), which is made with mode 0600 where there is none, and writes into
 // it who the owner is. The lock ends when the file is closed, which the kernel does for a process that dies; a process

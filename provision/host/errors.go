@@ -13,7 +13,7 @@ var ErrPrivilege = errors.New("no root privilege")
 
 // ErrForwarding says that the host's sshd may not open connections for the login user. It is found in what
 // Host.Dial returns.
-var ErrForwarding = errors.New("sshd may not open connections for us")
+var ErrForwarding = errors.New("sshd does not allow TCP forwarding")
 
 // NoSpaceError says that a file did not fit on the host. The file that was there is as it was.
 type NoSpaceError struct {

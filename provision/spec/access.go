@@ -159,10 +159,10 @@ func (v *validator) checkAuthentication() {
 			at := at.Child("claimValidationRules").Index(i)
 			v.checkOneOf(at, r.Claim, r.Expression, true)
 			if r.Claim != "" && r.Message != "" {
-				v.add(at.Child("message"), "it belongs to an expression", "")
+				v.add(at.Child("message"), "is valid only with expression", "")
 			}
 			if r.Expression != "" && r.RequiredValue != "" {
-				v.add(at.Child("requiredValue"), "it belongs to a claim", "")
+				v.add(at.Child("requiredValue"), "is valid only with claim", "")
 			}
 		}
 	}
@@ -175,7 +175,7 @@ func (v *validator) checkAuthentication() {
 		names.add(w.Name, path.Child("name"), "the webhook name %s")
 		v.checkLabel(path.Child("name"), w.Name)
 		if w.Name == "node" || w.Name == "rbac" {
-			v.add(path.Child("name"), "Kubernetes' own authorizer has this name", "choose another name")
+			v.add(path.Child("name"), "is reserved for a built-in authorizer", "choose another name")
 		}
 		v.checkDuration(path.Child("timeout"), w.Timeout, 30*time.Second)
 	}
@@ -184,7 +184,7 @@ func (v *validator) checkAuthentication() {
 // checkDuration: a time from a second to the most.
 func (v *validator) checkDuration(path *field.Path, text string, most time.Duration) {
 	if d, err := time.ParseDuration(text); err != nil || d < time.Second || d > most {
-		v.add(path, fmt.Sprintf("need a time from 1s to %s, got %q", most, text), "")
+		v.add(path, fmt.Sprintf("must be a duration from 1s to %s, got %q", most, text), "")
 	}
 }
 
@@ -194,13 +194,13 @@ func (v *validator) checkIssuer(path *field.Path, i Issuer) {
 		v.checkURL(path.Child("discoveryURL"), i.DiscoveryURL, "https")
 	}
 	if own := v.c.ServiceAccountIssuer(); i.URL == own {
-		v.add(path.Child("url"), "it is the issuer of the cluster's own service accounts", "")
+		v.add(path.Child("url"), "is reserved for the cluster's service account issuer", "")
 	}
 	if i.URL != "" && i.URL == i.DiscoveryURL {
-		v.add(path.Child("discoveryURL"), "it is the issuer's url", "remove it: the configuration is found below the url")
+		v.add(path.Child("discoveryURL"), "must differ from the issuer's url", "remove it to use the default discovery URL")
 	}
 	if len(i.Audiences) == 0 {
-		v.add(path.Child("audiences"), "it is empty: tokens for anybody would be taken", "name the client's id, as the issuer has it")
+		v.add(path.Child("audiences"), "must not be empty: tokens for any client would be accepted", "add the client ID registered with the issuer")
 	}
 	audiences := v.distinct()
 	for n, a := range i.Audiences {
@@ -217,7 +217,7 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 	v.checkOneOf(path.Child("uid"), m.UID.Claim, m.UID.Expression, false)
 	for name, m := range map[string]Mapping{"username": m.Username, "groups": m.Groups} {
 		if m.Prefix != "" && m.Claim == "" {
-			v.add(path.Child(name, "prefix"), "it belongs to a claim", "")
+			v.add(path.Child(name, "prefix"), "is valid only with claim", "")
 		}
 	}
 	keys := v.distinct()
@@ -234,7 +234,7 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 func (v *validator) checkOneOf(path *field.Path, claim, expression string, needed bool) {
 	switch {
 	case claim != "" && expression != "":
-		v.add(path, "has a claim and an expression", "remove one of them")
+		v.add(path, "cannot have both claim and expression", "remove one of them")
 	case needed && claim == "" && expression == "":
 		v.add(path, "needs a claim or an expression", "")
 	}
@@ -251,14 +251,14 @@ func (v *validator) checkRoles() {
 	for i, a := range v.c.Spec.Access {
 		entry := at("access").Index(i)
 		if problems := path.IsValidPathSegmentName(a.Role); a.Role == "" || len(problems) > 0 {
-			v.add(entry.Child("role"), fmt.Sprintf("%q is no name of a ClusterRole", a.Role), "kubectl get clusterroles lists them")
+			v.add(entry.Child("role"), fmt.Sprintf("%q is not a valid ClusterRole name", a.Role), "kubectl get clusterroles lists them")
 		}
 		if len(a.Users)+len(a.Groups) == 0 {
-			v.add(entry, "nobody has this role", "name users or groups")
+			v.add(entry, "the role has no subjects", "add users or groups")
 		}
 		for n, group := range a.Groups {
 			if group == "system:unauthenticated" {
-				v.add(entry.Child("groups").Index(n), "it is everybody who reaches the API, without a login", "name a group of people")
+				v.add(entry.Child("groups").Index(n), "would grant the role to unauthenticated clients", "use a group of authenticated users")
 			}
 		}
 		for n, name := range a.Namespaces {

@@ -86,11 +86,11 @@ func (v *validator) checkAddons() {
 		names.add(c.Name, path.Child("name"), "add-on name %s")
 		v.checkNamespace(path.Child("namespace"), c.Namespace)
 		if strings.HasPrefix(c.Chart, "oci://") && c.Digest == "" {
-			v.add(path.Child("chart"), "a chart of a registry needs its digest: what is behind a version may change", "add digest: sha256:..., which helm pull prints")
+			v.add(path.Child("chart"), "is required for an OCI chart, because tags are mutable", "add digest: sha256:..., which helm pull prints")
 		}
 		for value, variable := range c.SecretValues {
 			if !variableName.MatchString(variable) {
-				v.add(path.Child("secretValues").Key(value), "is not the name of an environment variable", "give the variable that holds the value, and not the value")
+				v.add(path.Child("secretValues").Key(value), "is not the name of an environment variable", "specify the variable's name, not its value")
 			}
 		}
 	}
@@ -112,10 +112,10 @@ func (v *validator) checkDNSZones(path *field.Path, zones map[string][]string) {
 			v.add(path.Key(zone), fmt.Sprintf("%q is not a DNS name", zone), "")
 		}
 		if own := v.c.Spec.Network.ClusterDomain; strings.HasSuffix("."+strings.ToLower(zone), "."+own) {
-			v.add(path.Key(zone), "the cluster's own domain has it", remedy.Textf("give a zone beside %s", own))
+			v.add(path.Key(zone), "is inside the cluster domain", remedy.Textf("use a zone outside %s", own))
 		}
 		if len(servers) == 0 {
-			v.add(path.Key(zone), "it has no server", "")
+			v.add(path.Key(zone), "must list at least one server", "")
 		}
 		v.checkServers(path.Key(zone), servers)
 	}

@@ -11,16 +11,16 @@ func TestAddons(t *testing.T) {
 	check(t, cases{
 		"unknown storage": {addons("    storage: ceph\n"), []string{"10: spec.addons.storage: must be local-path or none, got \"ceph\""}},
 		"chart without digest": {addons("    charts: [{name: a, chart: 'oci://registry.example.com/a:1.0.0'}]\n"),
-			[]string{"10: spec.addons.charts[0].chart: a chart of a registry needs its digest: what is behind a version may change; add digest: sha256:..., which helm pull prints"}},
+			[]string{"10: spec.addons.charts[0].chart: is required for an OCI chart, because tags are mutable; add digest: sha256:..., which helm pull prints"}},
 		"one name twice": {addons("    manifests: [{name: a, path: a}]\n    charts: [{name: a, chart: a}]\n"),
 			[]string{"11: spec.addons.charts[0].name: add-on name a is used twice, also by spec.addons.manifests[0].name on line 10"}},
 		"a secret in the place of its variable": {addons("    charts: [{name: a, chart: a, secretValues: {auth.password: 'hunter-2'}}]\n"),
-			[]string{"10: spec.addons.charts[0].secretValues[auth.password]: is not the name of an environment variable; give the variable that holds the value, and not the value"}},
-		"zone without a server": {addons("    dns: {zones: {corp.example: []}}\n"), []string{"10: spec.addons.dns.zones[corp.example]: it has no server"}},
+			[]string{"10: spec.addons.charts[0].secretValues[auth.password]: is not the name of an environment variable; specify the variable's name, not its value"}},
+		"zone without a server": {addons("    dns: {zones: {corp.example: []}}\n"), []string{"10: spec.addons.dns.zones[corp.example]: must list at least one server"}},
 		"zone of the cluster": {addons("    dns: {zones: {cluster.local: [192.0.2.53]}}\n"),
-			[]string{"10: spec.addons.dns.zones[cluster.local]: the cluster's own domain has it; give a zone beside cluster.local"}},
+			[]string{"10: spec.addons.dns.zones[cluster.local]: is inside the cluster domain; use a zone outside cluster.local"}},
 		"server that is no address": {addons("    dns: {zones: {corp.example: [ns1]}}\n"),
-			[]string{`10: spec.addons.dns.zones[corp.example][0]: need an IP address, with or without port, got "ns1"`}},
+			[]string{`10: spec.addons.dns.zones[corp.example][0]: must be an IP address, with or without port, got "ns1"`}},
 		"values that are none": {addons("    charts: [{name: a, chart: a, values: [1]}]\n"),
 			[]string{"10: spec.addons.charts[0].values: expected a mapping, found a list"}},
 	})
@@ -52,8 +52,8 @@ func TestMetricsAndPoliciesComeWithACluster(t *testing.T) {
 func TestTheDaemonSetOfANetworkIsForOnesOwn(t *testing.T) {
 	check(t, cases{
 		"beside flannel": {local("  network: {daemonSet: kube-system/cilium}\n"),
-			[]string{"9: spec.network.daemonSet: is for a pod network of your own, and this one is flannel; remove it, or set spec.network.cni: none"}},
-		"no namespace": {local("  network: {cni: none, daemonSet: cilium}\n"), []string{`9: spec.network.daemonSet: need a namespace and a name, such as kube-system/cilium, got "cilium"`}},
+			[]string{"9: spec.network.daemonSet: applies only to a custom CNI, but the CNI is flannel; remove it, or set spec.network.cni: none"}},
+		"no namespace": {local("  network: {cni: none, daemonSet: cilium}\n"), []string{`9: spec.network.daemonSet: must be a namespace and a name, such as kube-system/cilium, got "cilium"`}},
 		"good":         {local("  network: {cni: none, daemonSet: kube-system/cilium}\n"), nil},
 	})
 }

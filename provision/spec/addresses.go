@@ -80,7 +80,7 @@ func (v *validator) addOverlap(a, b addressRange) {
 	if !v.isSet(b.path) {
 		a, b = b, a
 	}
-	v.add(b.path, fmt.Sprintf("%s overlaps %s", b.Prefix, v.nameRange(a)), "choose ranges that are apart")
+	v.add(b.path, fmt.Sprintf("%s overlaps %s", b.Prefix, v.nameRange(a)), "choose ranges that do not overlap")
 }
 
 // nameRange names a range in a message: 10.96.0.0/16 of spec.network.serviceCIDR (the default).
@@ -167,7 +167,7 @@ func (v *validator) checkClusterAddresses() {
 		}
 		p := clusterAddressPath(h, path)
 		if a.IsLoopback() || a.IsLinkLocalUnicast() && a.Zone() == "" {
-			v.add(p, fmt.Sprintf("other hosts cannot reach %s, and it is the host's cluster address", a), "set privateAddress to one that they reach")
+			v.add(p, fmt.Sprintf("cluster address %s is not reachable from other hosts", a), "set privateAddress to a reachable address")
 		}
 		seen.add(a.String(), p, "the cluster address %s")
 	}
@@ -176,7 +176,7 @@ func (v *validator) checkClusterAddresses() {
 func (v *validator) checkPrivateAddress(path *field.Path, text string) {
 	a, err := netip.ParseAddr(text)
 	if err != nil {
-		v.add(path, fmt.Sprintf("need an IP address, got %q", text), "")
+		v.add(path, fmt.Sprintf("must be an IP address, got %q", text), "")
 	} else if err := checkAddress(a); err != nil {
 		v.add(path, err.Error(), "")
 	}
@@ -261,7 +261,7 @@ func LoadAll(paths []string) []Loaded {
 func (v *validator) checkTwin(other *validator) {
 	if v.c.Metadata.Name == other.c.Metadata.Name {
 		path := field.NewPath("metadata", "name")
-		v.add(path, fmt.Sprintf("%s is the name of the cluster in %s too", v.c.Metadata.Name, other.placeOf(path)), "give each cluster a name of its own")
+		v.add(path, fmt.Sprintf("%s is also the name of the cluster in %s", v.c.Metadata.Name, other.placeOf(path)), "give each cluster a unique name")
 	}
 }
 
@@ -275,7 +275,7 @@ func (v *validator) checkPeer(peer *validator) {
 	if !slices.Contains(v.c.Spec.Peers, peer.c.Metadata.Name) && !slices.Contains(peer.c.Spec.Peers, v.c.Metadata.Name) {
 		return
 	}
-	const suggestion = "choose ranges that are apart"
+	const suggestion = "choose ranges that do not overlap"
 	theirs := func(path *field.Path) string {
 		return fmt.Sprintf("of %s of its peer %s (%s)", path, peer.c.Metadata.Name, peer.placeOf(path))
 	}
@@ -287,7 +287,7 @@ func (v *validator) checkPeer(peer *validator) {
 		}
 		for _, b := range peer.usedAddresses() {
 			if a.Contains(b.Addr) {
-				v.add(a.path, fmt.Sprintf("%s holds %s %s", a.Prefix, b.Addr, theirs(b.path)), suggestion)
+				v.add(a.path, fmt.Sprintf("%s contains %s %s", a.Prefix, b.Addr, theirs(b.path)), suggestion)
 			}
 		}
 	}
@@ -307,7 +307,7 @@ func (v *validator) checkPeerHosts(peer *validator, theirs func(*field.Path) str
 		for b, there := range peer.c.hosts() {
 			if a.ClusterAddress().IsValid() && a.ClusterAddress() == b.ClusterAddress() {
 				v.add(at.Child("address"), fmt.Sprintf("%s is the address %s too", a.ClusterAddress(), theirs(there.Child("address"))),
-					"take the host out of one of them")
+					"remove the host from one of the clusters")
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func (v *validator) checkAWS() {
 		return
 	}
 	path := at("provider", "aws")
-	v.checkCloudName("AWS", maxAWSName, "the load balancer "+v.c.Metadata.Name+"-api has at most 32")
+	v.checkCloudName("AWS", maxAWSName, "the load balancer "+v.c.Metadata.Name+"-api is limited to 32")
 	v.checkZones(path.Child("zones"), a)
 	v.checkAWSNetwork(path.Child("network"), a)
 	v.checkAccess(path.Child("access"), a.Access)
@@ -76,13 +76,13 @@ func (v *validator) checkPoolExists(path *field.Path, name string) {
 
 func (v *validator) checkZones(path *field.Path, a *AWS) {
 	if len(a.Zones) > maxZones {
-		v.add(path, fmt.Sprintf("need at most %d zones, got %d", maxZones, len(a.Zones)), "")
+		v.add(path, fmt.Sprintf("must list at most %d zones, got %d", maxZones, len(a.Zones)), "")
 	}
 	zones := v.distinct()
 	for i, z := range a.Zones {
 		zones.add(z, path.Index(i), "the zone %s")
 		if !strings.HasPrefix(z, a.Region) || len(z) == len(a.Region) {
-			v.add(path.Index(i), fmt.Sprintf("%s is not a zone of region %s", z, a.Region), remedy.Textf("write %sa or the like", a.Region))
+			v.add(path.Index(i), fmt.Sprintf("%s is not a zone of region %s", z, a.Region), remedy.Textf("use a zone such as %sa", a.Region))
 		}
 	}
 }
@@ -93,17 +93,17 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 	if n.VPCID == "" {
 		for _, name := range []string{"subnets", "edgeSubnetIDs"} {
 			if v.isSet(path.Child(name)) {
-				v.add(path.Child(name), "is of an existing VPC", "set vpcID, or remove it")
+				v.add(path.Child(name), "is valid only for an existing VPC", "set vpcID, or remove it")
 			}
 		}
 		if p, ok := v.checkRange(path.Child("cidr"), n.CIDR); ok && (!p.Addr().Is4() || p.Bits() < minVPCBits || p.Bits() > maxVPCBits) {
-			v.add(path.Child("cidr"), fmt.Sprintf("need an IPv4 range between /%d and /%d, got %s", minVPCBits, maxVPCBits, p), "")
+			v.add(path.Child("cidr"), fmt.Sprintf("must be an IPv4 range between /%d and /%d, got %s", minVPCBits, maxVPCBits, p), "")
 		}
 		return
 	}
 	for _, name := range []string{"cidr", "nat"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "is for a VPC that is made", "remove it, or vpcID")
+			v.add(path.Child(name), "is valid only for a new VPC", "remove either this field or vpcID")
 		}
 	}
 	zones := map[string]bool{}
@@ -113,7 +113,7 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 	}
 	for _, z := range a.Zones {
 		if !zones[z] {
-			v.add(path.Child("subnets"), "need one subnet in zone "+z, "")
+			v.add(path.Child("subnets"), "requires one subnet in zone "+z, "")
 		}
 	}
 	if len(n.EdgeSubnetIDs) == 0 {
@@ -124,7 +124,7 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 // checkHostRange checks a range that only this cluster's hosts take addresses from.
 func (v *validator) checkHostRange(path *field.Path, text string) {
 	if p, ok := v.checkRange(path, text); ok && (!p.Addr().Is4() || p.Bits() > 28) {
-		v.add(path, fmt.Sprintf("need an IPv4 range of /28 or shorter, got %s", p), "")
+		v.add(path, fmt.Sprintf("must be an IPv4 range of /28 or shorter, got %s", p), "")
 	}
 }
 
@@ -143,7 +143,7 @@ func (v *validator) checkAccess(path *field.Path, a CloudAccess) {
 	v.checkPodNetworkPorts(path.Child("podNetworkPorts"), a.PodNetworkPorts)
 	for i, text := range a.SSHFrom {
 		if p, err := netip.ParsePrefix(text); err == nil && p.Bits() == 0 && v.isSet(path.Child("sshFrom")) {
-			v.add(path.Child("sshFrom").Index(i), "SSH would be open to everybody", "name the range that you work from")
+			v.add(path.Child("sshFrom").Index(i), "SSH would be open to the whole internet", "specify the address range that you connect from")
 		}
 	}
 }
@@ -153,7 +153,7 @@ func (v *validator) checkTags(path *field.Path, tags map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		ours := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
 		if key == "Name" || slices.ContainsFunc([]string{"clusterctl", "aws:", "kubernetes.io/cluster"}, ours) {
-			v.add(path.Key(key), "is a tag that clusterctl or the cloud sets", "choose another key")
+			v.add(path.Key(key), "is a tag reserved by clusterctl or the cloud", "choose another key")
 		}
 	}
 }
@@ -168,5 +168,5 @@ func (v *validator) checkBackend(path *field.Path, text string) {
 			return
 		}
 	}
-	v.add(path, fmt.Sprintf("need a URL of file, s3, gs or https, got %q", text), "such as s3://my-bucket")
+	v.add(path, fmt.Sprintf("must be a file, s3, gs or https URL, got %q", text), "such as s3://my-bucket")
 }

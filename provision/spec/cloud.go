@@ -247,7 +247,7 @@ func (p Provider) CloudControlled() bool {
 func (v *validator) checkAWSCloudController(path *field.Path, c AWSCloudController) {
 	endpoints := path.Child("endpoints")
 	if !*c.Enabled && v.isSet(endpoints) {
-		v.add(endpoints, "is for a controller that runs", "remove it, or enabled: false")
+		v.add(endpoints, "requires the controller to be enabled", "remove either this field or enabled: false")
 	}
 	services := v.distinct()
 	for i, e := range c.Endpoints {
@@ -261,14 +261,14 @@ func (v *validator) checkAWSCloudController(path *field.Path, c AWSCloudControll
 func (v *validator) checkEndpointURL(path *field.Path, text string) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || strings.ContainsAny(text, "\"\\\n #;") {
-		v.add(path, fmt.Sprintf("need a URL of https or http, got %q", text), "such as https://ec2.example.com")
+		v.add(path, fmt.Sprintf("must be an https or http URL, got %q", text), "such as https://ec2.example.com")
 	}
 }
 
 // checkOneWord keeps out of a configuration file what would end a value there.
 func (v *validator) checkOneWord(path *field.Path, text string) {
 	if strings.ContainsAny(text, "\"\\\n #;") {
-		v.add(path, fmt.Sprintf("need one word, got %q", text), "")
+		v.add(path, fmt.Sprintf("must be a single word, got %q", text), "")
 	}
 }
 
@@ -278,16 +278,16 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 		return
 	}
 	if (c.Image == "") == (c.Manifest == "") {
-		v.add(p, "need either image or manifest", "name the image, or the file with the controller's objects")
+		v.add(p, "requires either image or manifest", "specify the controller's image or its manifest file")
 	}
 	if strings.ContainsAny(c.Image, " \t\n") || strings.HasPrefix(c.Image, "/") {
-		v.add(p.Child("image"), fmt.Sprintf("is no image name, got %q", c.Image), "such as registry.example.com/cloud-controller-manager:v1.37.0")
+		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), "such as registry.example.com/cloud-controller-manager:v1.37.0")
 	}
 	if c.Manifest != "" && len(c.Args) > 0 {
-		v.add(p.Child("args"), "is for the controller in an image", "write the arguments into the manifest")
+		v.add(p.Child("args"), "is valid only with image", "write the arguments into the manifest")
 	}
 	if ext := path.Ext(c.Manifest); c.Manifest != "" && ext != ".yaml" && ext != ".yml" && ext != ".json" {
-		v.add(p.Child("manifest"), fmt.Sprintf("need a file of YAML, got %q", c.Manifest), "such as cloud-controller.yaml")
+		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML file, got %q", c.Manifest), "such as cloud-controller.yaml")
 	}
 	v.checkArgs(p.Child("args"), CloudControllerManager, c.Args)
 }

@@ -22,20 +22,20 @@ func (v *validator) checkEtcdHosts() {
 	provider := v.c.Spec.Provider
 	switch {
 	case provider.SSH != nil && v.isSet(replicas):
-		v.add(replicas, "hosts of the provider ssh are listed, not counted", "list hosts instead")
+		v.add(replicas, "is not supported with the ssh provider", "list hosts instead")
 	case provider.SSH == nil && v.isSet(hosts):
-		v.add(hosts, "the provider makes the hosts, they cannot be listed", "set replicas instead")
+		v.add(hosts, "is supported only with the ssh provider", "set replicas instead")
 	case v.isSet(hosts):
-		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "hosts for etcd")
+		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "etcd hosts")
 	}
 	for i, h := range v.c.Spec.Etcd.Hosts {
 		if len(h.Labels) > 0 {
-			v.add(hosts.Index(i).Child("labels"), "are those of nodes, and a host for etcd is none", "remove them")
+			v.add(hosts.Index(i).Child("labels"), "are not supported on etcd hosts, which are not Kubernetes nodes", "remove them")
 		}
 	}
 	for _, cloud := range provider.names() {
 		if machines := at("provider", cloud, "etcd"); v.isSet(machines) && !v.isSet(replicas) {
-			v.add(machines, "is for hosts for etcd alone, and the spec asks for none", "set spec.etcd.replicas, or remove it")
+			v.add(machines, "requires dedicated etcd hosts", "set spec.etcd.replicas, or remove it")
 		}
 	}
 	v.checkExternalEtcd(path)
@@ -46,9 +46,9 @@ func (v *validator) checkMembers(path *field.Path, n int, what string) {
 	if n == 1 || n == 3 || n == 5 {
 		return
 	}
-	message := "need 1, 3 or 5 " + what + ", got " + strconv.Itoa(n)
+	message := "must have 1, 3 or 5 " + what + ", got " + strconv.Itoa(n)
 	if n > 0 && n%2 == 0 {
-		message += ": an even number of etcd members bears no more losses than one less"
+		message += ": an even number of etcd members adds no fault tolerance"
 	}
 	v.add(path, message, "")
 }
@@ -61,15 +61,15 @@ func (v *validator) checkExternalEtcd(etcd *field.Path) {
 	}
 	for _, name := range []string{"replicas", "hosts", "args", "quota", "backupEvery"} {
 		if v.isSet(etcd.Child(name)) {
-			v.add(etcd.Child(name), "is for members that clusterctl runs, and "+v.where(etcd.Child("external"))+" names others", "remove one of them")
+			v.add(etcd.Child(name), "applies only to managed etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
 		}
 	}
 	if v.isSet(at("pki", "authorities", "etcd")) {
-		v.add(at("pki", "authorities", "etcd"), "signs for members that clusterctl runs, and "+v.where(etcd.Child("external"))+" names others", "remove one of them")
+		v.add(at("pki", "authorities", "etcd"), "signs only for managed etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
 	}
 	path, seen := etcd.Child("external"), v.distinct()
 	if len(e.Endpoints) == 0 {
-		v.add(path.Child("endpoints"), "need one member at least", "such as https://etcd-1.example.com:2379")
+		v.add(path.Child("endpoints"), "must list at least one endpoint", "such as https://etcd-1.example.com:2379")
 	}
 	for i, text := range e.Endpoints {
 		at := path.Child("endpoints").Index(i)

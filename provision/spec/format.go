@@ -25,9 +25,9 @@ func explainFormat(problems []Problem, root *yaml.Node) []Problem {
 		p := &problems[i]
 		switch {
 		case p.Field == "apiVersion":
-			p.Suggestion = remedy.Textf("write %s, or use the program that reads this one", APIVersion)
+			p.Suggestion = remedy.Textf("write %s, or use a release that supports this apiVersion", APIVersion)
 		case p.Message == unknownField:
-			p.Message, p.Suggestion = fmt.Sprintf("unknown field, or one of %s", format), ""
+			p.Message, p.Suggestion = fmt.Sprintf("unknown field; it may belong to %s", format), ""
 		}
 	}
 	return problems
@@ -76,7 +76,7 @@ const (
 func New(kind, name, version string) ([]byte, error) {
 	text := string(Example(kind))
 	if text == "" {
-		return nil, remedy.With(fmt.Errorf("there is no provider %q", kind), "use %s", oneOf(ExampleKinds()))
+		return nil, remedy.With(fmt.Errorf("unknown provider %q", kind), "use %s", oneOf(ExampleKinds()))
 	}
 	if name != "" {
 		text = strings.Replace(text, starterName, "\n  name: "+name+"\n", 1)
@@ -89,7 +89,7 @@ func New(kind, name, version string) ([]byte, error) {
 		return nil, err
 	}
 	if name != "" && c.Metadata.Name != strings.ToLower(name) {
-		return nil, remedy.With(fmt.Errorf("the cluster cannot be called %q", name), "use letters, digits and hyphens")
+		return nil, remedy.With(fmt.Errorf("invalid cluster name %q", name), "use letters, digits and hyphens")
 	}
 	return []byte(text), nil
 }

@@ -155,7 +155,7 @@ func (v *validator) checkGCP() {
 		return
 	}
 	path := at("provider", "gcp")
-	v.checkCloudName("GCP", maxGCPName, "the service account "+v.c.Metadata.Name+"-worker has at most 30")
+	v.checkCloudName("GCP", maxGCPName, "the service account "+v.c.Metadata.Name+"-worker is limited to 30")
 	if name := v.c.Metadata.Name; name != "" && !regexp.MustCompile(gcpName).MatchString(name) {
 		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must begin with a letter with GCP, got %q", name), "")
 	}
@@ -163,7 +163,7 @@ func (v *validator) checkGCP() {
 	for i, z := range g.Zones {
 		zones.add(z, path.Child("zones").Index(i), "the zone %s")
 		if !strings.HasPrefix(z, g.Region+"-") {
-			v.add(path.Child("zones").Index(i), fmt.Sprintf("%s is not a zone of region %s", z, g.Region), remedy.Textf("write %s-a or the like", g.Region))
+			v.add(path.Child("zones").Index(i), fmt.Sprintf("%s is not a zone of region %s", z, g.Region), remedy.Textf("use a zone such as %s-a", g.Region))
 		}
 	}
 	v.checkGCPNetwork(path.Child("network"), g.Network)
@@ -189,7 +189,7 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	if n.Name == "" {
 		for _, name := range []string{"subnetwork", "hostCIDR"} {
 			if v.isSet(path.Child(name)) {
-				v.add(path.Child(name), "is of an existing network", "set name, or remove it")
+				v.add(path.Child(name), "is valid only for an existing network", "set name, or remove it")
 			}
 		}
 		v.checkHostRange(path.Child("cidr"), n.CIDR)
@@ -197,7 +197,7 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	}
 	for _, name := range []string{"cidr", "nat"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "is for a network that is made", "remove it, or name")
+			v.add(path.Child(name), "is valid only for a new network", "remove either this field or name")
 		}
 	}
 	if n.Subnetwork == "" {
@@ -212,7 +212,7 @@ func (v *validator) checkLabelsOfGCP(path *field.Path, tags map[string]string) {
 	key, value := regexp.MustCompile(`^[a-z][-_a-z0-9]{0,62}$`), regexp.MustCompile(`^[-_a-z0-9]{0,63}$`)
 	for k, text := range tags {
 		if !key.MatchString(k) || !value.MatchString(text) {
-			v.add(path.Key(k), "GCP's labels are small letters, digits, - and _, and begin with a letter", "")
+			v.add(path.Key(k), "GCP labels must start with a letter and contain only lowercase letters, digits, - and _", "")
 		}
 	}
 }

@@ -185,7 +185,7 @@ func ParsePorts(text string) (Ports, error) {
 	from, err := strconv.ParseUint(first, 10, 16)
 	to, err2 := strconv.ParseUint(last, 10, 16)
 	if protocol != "tcp" && protocol != "udp" || err != nil || err2 != nil || from == 0 || to < from {
-		return Ports{}, fmt.Errorf("need tcp or udp with a port or a range, got %q", text)
+		return Ports{}, fmt.Errorf("must be tcp or udp with a port or a range, got %q", text)
 	}
 	return Ports{protocol, int(from), int(to)}, nil
 }
@@ -193,7 +193,7 @@ func ParsePorts(text string) (Ports, error) {
 // checkPodNetworkPorts checks the ports of a pod network that somebody else installs.
 func (v *validator) checkPodNetworkPorts(path *field.Path, ports []string) {
 	if len(ports) > 0 && v.c.Spec.Network.CNI != "none" {
-		v.add(path, "is for a pod network of your own: that of "+v.c.Spec.Network.CNI+" is let through by itself", "remove it, or set spec.network.cni: none")
+		v.add(path, "applies only to a custom CNI: the port for "+v.c.Spec.Network.CNI+" is opened automatically", "remove it, or set spec.network.cni: none")
 	}
 	for i, text := range ports {
 		if _, err := ParsePorts(text); err != nil {
@@ -263,7 +263,7 @@ func (v *validator) checkSSH() {
 func sshTarget(h *Host) string {
 	target := net.JoinHostPort(h.Address, strconv.Itoa(cmp.Or(h.Port, DefaultSSHPort)))
 	if b := h.Bastion; b != nil {
-		target += " by way of " + net.JoinHostPort(b.Address, strconv.Itoa(cmp.Or(b.Port, DefaultSSHPort)))
+		target += " via " + net.JoinHostPort(b.Address, strconv.Itoa(cmp.Or(b.Port, DefaultSSHPort)))
 	}
 	return target
 }
@@ -281,7 +281,7 @@ func (v *validator) checkSettings(path *field.Path, s SSHSettings) {
 func (v *validator) checkUser(path *field.Path, user string) {
 	bad := func(r rune) bool { return unicode.IsSpace(r) || r == ':' || r == '@' }
 	if v.isSet(path) && (strings.HasPrefix(user, "-") || strings.ContainsFunc(user, bad)) {
-		v.add(path, fmt.Sprintf("need a login name, got %q", user), "")
+		v.add(path, fmt.Sprintf("must be a user name, got %q", user), "")
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 func (v *validator) checkKubernetes() {
 	path := at("kubernetes", "version")
 	if version := v.c.Spec.Kubernetes.Version; !regexp.MustCompile(versionPattern).MatchString(version) {
-		v.add(path, "need x.y.z, got "+version, "")
+		v.add(path, "must be x.y.z, got "+version, "")
 	}
 }
 
@@ -39,11 +39,11 @@ func (v *validator) checkEtcd() {
 	q, err := resource.ParseQuantity(text)
 	switch {
 	case err != nil:
-		v.add(path, fmt.Sprintf("need a size such as 8Gi, got %q", text), "")
+		v.add(path, fmt.Sprintf("must be a size such as 8Gi, got %q", text), "")
 	case q.Value() < minQuota:
-		v.add(path, fmt.Sprintf("%s are %d bytes, need at least 256Mi", text, q.Value()), "such as 8Gi")
+		v.add(path, fmt.Sprintf("%s is %d bytes; the minimum is 256Mi", text, q.Value()), "such as 8Gi")
 	case q.Value() > maxQuota:
-		v.add(path, fmt.Sprintf("%s is more than 64Gi, with which a member cannot restart in time", text), "such as 8Gi")
+		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: a larger member cannot restart in time", text), "such as 8Gi")
 	}
 }
 
@@ -60,11 +60,11 @@ func (v *validator) checkPreflight() {
 	known := preflightNames()
 	for i, name := range v.c.Spec.Host.IgnorePreflight {
 		if name == OwnerCheck {
-			v.add(at("host", "ignorePreflight").Index(i), "nobody can ignore whose a host is: this cluster's keys would replace another one's", "")
+			v.add(at("host", "ignorePreflight").Index(i), "the identity check cannot be ignored: it protects the keys of other clusters from being overwritten", "")
 			continue
 		}
 		if !slices.Contains(known, name) {
-			v.add(at("host", "ignorePreflight").Index(i), fmt.Sprintf("there is no preflight check %q", name),
+			v.add(at("host", "ignorePreflight").Index(i), fmt.Sprintf("unknown preflight check %q", name),
 				cmp.Or(suggestValue(name, known), remedy.Textf("use one of: %s", strings.Join(known, ", "))))
 		}
 	}
@@ -86,11 +86,11 @@ func (v *validator) checkArguments() {
 	v.checkArgs(at("etcd", "args"), EtcdMember, v.c.Spec.Etcd.Args)
 	every := v.c.Spec.Etcd.BackupEvery
 	if d := v.c.BackupEvery(); every != never && (d < minBackup || d > maxBackup) {
-		v.add(at("etcd", "backupEvery"), fmt.Sprintf("need a time from 1m to 24h such as 1h, or never, got %q", every), "")
+		v.add(at("etcd", "backupEvery"), fmt.Sprintf("must be a duration from 1m to 24h such as 1h, or never, got %q", every), "")
 	}
 	life := v.c.Spec.PKI.CertificateValidityPeriod
 	if d, err := time.ParseDuration(life); err != nil || d < minValidity || d > maxValidity {
-		v.add(at("pki", "certificateValidityPeriod"), fmt.Sprintf("need a time from 2m to 87600h such as 2160h, got %q", life), "")
+		v.add(at("pki", "certificateValidityPeriod"), fmt.Sprintf("must be a duration from 2m to 87600h such as 2160h, got %q", life), "")
 	}
 }
 
@@ -126,15 +126,15 @@ func (v *validator) checkArgs(path *field.Path, component string, args map[strin
 		case strings.HasPrefix(name, "-"):
 			v.add(p, "write arguments without leading dashes", remedy.Textf("write %s", plain))
 		case strings.Contains(name, "="):
-			v.add(p, "an argument's name has no =", "write name: value")
+			v.add(p, "a flag name must not contain =", "write name: value")
 		case plain != name && argumentName.MatchString(plain):
 			// Kubernetes' flags take _ for -, which would let a second spelling past the checks.
 			v.add(p, "write arguments with - instead of _", remedy.Textf("write %s", plain))
 		case !argumentName.MatchString(name):
-			v.add(p, fmt.Sprintf("need the name of an argument of %s, got %q", component, name), "")
+			v.add(p, fmt.Sprintf("must be the name of a %s flag, got %q", component, name), "")
 		}
 		if rule, ok := owner(component, plain); ok {
-			v.add(p, cmp.Or(rule.Why, fmt.Sprintf("clusterctl sets this argument of %s itself", component)), rule.Instead)
+			v.add(p, cmp.Or(rule.Why, fmt.Sprintf("this %s flag is managed by clusterctl", component)), rule.Instead)
 		}
 	}
 }
@@ -145,15 +145,15 @@ func (v *validator) checkArgs(path *field.Path, component string, args map[strin
 func (v *validator) checkAdmissionArgs(path *field.Path, args map[string]string) {
 	const enable, disable = "enable-admission-plugins", "disable-admission-plugins"
 	if list, ok := args[enable]; ok && !slices.Contains(strings.Split(list, ","), "NodeRestriction") {
-		v.add(path.Key(enable), "NodeRestriction must be among the plugins: without it any node may change all others",
+		v.add(path.Key(enable), "NodeRestriction must be among the plugins: it prevents nodes from modifying each other",
 			remedy.Textf("write %s", strings.Trim("NodeRestriction,"+list, ",")))
 	}
 	for plugin := range strings.SplitSeq(args[disable], ",") {
 		switch plugin {
 		case "NodeRestriction":
-			v.add(path.Key(disable), "NodeRestriction must stay on: without it any node may change all others", "")
+			v.add(path.Key(disable), "NodeRestriction must stay enabled: it prevents nodes from modifying each other", "")
 		case "PodSecurity":
-			v.add(path.Key(disable), "PodSecurity must stay on", "set spec.kubernetes.podSecurity: privileged")
+			v.add(path.Key(disable), "PodSecurity must stay enabled", "set spec.kubernetes.podSecurity: privileged")
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (v *validator) checkNodeLabelsArg(path *field.Path, value string) {
 		key, _, _ := strings.Cut(pair, "=")
 		domain, _, ok := strings.Cut(strings.TrimSpace(key), "/")
 		if ok && isKubernetesDomain(domain) {
-			v.add(path, fmt.Sprintf("the label %s is in a domain of Kubernetes", key), "set it in the labels of the pool or host")
+			v.add(path, fmt.Sprintf("the label %s uses a prefix reserved by Kubernetes", key), "set it in the labels of the pool or host")
 		}
 	}
 }
@@ -231,11 +231,11 @@ func (c *Cluster) CheckUpgradePolicy() error {
 func (c *Cluster) upgradePolicyProblems() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		p := c.Spec.UpgradePolicy
-		if !maxUnavailable.MatchString(p.MaxUnavailable) && !yield("maxUnavailable", fmt.Sprintf("need a number or a percentage such as 2 or 10%%, got %q", p.MaxUnavailable)) {
+		if !maxUnavailable.MatchString(p.MaxUnavailable) && !yield("maxUnavailable", fmt.Sprintf("must be a number or a percentage such as 2 or 10%%, got %q", p.MaxUnavailable)) {
 			return
 		}
 		if d, err := time.ParseDuration(p.DrainTimeout); err != nil || d < minDrain || d > maxDrain {
-			yield("drainTimeout", fmt.Sprintf("need a time from 1s to 24h such as 5m, got %q", p.DrainTimeout))
+			yield("drainTimeout", fmt.Sprintf("must be a duration from 1s to 24h such as 5m, got %q", p.DrainTimeout))
 		}
 	}
 }
@@ -329,7 +329,7 @@ func apiServerOwned() []OwnedArg {
 		"tls-private-key-file", "token-auth-file",
 	),
 		OwnedArg{Name: "oidc-*",
-			Why: "kube-apiserver does not start with it beside the authentication configuration that clusterctl writes"},
+			Why: "this kube-apiserver flag conflicts with the authentication configuration that clusterctl writes"},
 		OwnedArg{Name: "admission-control-config-file", Instead: "set spec.kubernetes.podSecurity"},
 		OwnedArg{Name: "encryption-provider-config", Instead: "set spec.kubernetes.encryption"},
 		OwnedArg{Name: "encryption-provider-config-automatic-reload", Instead: "set spec.kubernetes.encryption"},
@@ -361,7 +361,7 @@ func controllerManagerOwned() []OwnedArg {
 }
 
 // noStaticPods: the cluster knows pods that a kubelet starts from files by name only, and cannot move or change them.
-const noStaticPods = "run an address as a unit, such as keepalived, and anything else as a DaemonSet"
+const noStaticPods = "use a DaemonSet or a systemd unit instead of a static pod"
 
 func kubeletOwned() []OwnedArg {
 	return append(owned(

@@ -114,8 +114,8 @@ func parseDocument(data []byte) (*yaml.Node, []Problem) {
 }
 
 func emptyFile(line int) Problem {
-	return Problem{Line: line, Message: "the file has no cluster spec in it",
-		Suggestion: "write one to start from: clusterctl spec init FILE"}
+	return Problem{Line: line, Message: "the file contains no cluster spec",
+		Suggestion: "generate a starter spec: clusterctl spec init FILE"}
 }
 
 // secondDocument reports what follows the first document. A trailing separator with nothing
@@ -130,7 +130,7 @@ func secondDocument(dec *yaml.Decoder, data []byte) []Problem {
 		}
 		if root := rootOf(&next); !isNull(root) {
 			return []Problem{{Line: root.Line, Column: root.Column,
-				Message:    "a second YAML document starts here, a spec file has one",
+				Message:    "a spec file must contain only one YAML document",
 				Suggestion: "put each cluster in its own file"}}
 		}
 	}
@@ -159,7 +159,7 @@ func syntaxProblem(err error, data []byte) Problem {
 		before, _, _ := bytes.Cut(data, []byte("*"+m[1]))
 		line = bytes.Count(before, []byte("\n")) + 1
 	}
-	return Problem{Line: line, Message: "this is not YAML: " + text}
+	return Problem{Line: line, Message: "invalid YAML: " + text}
 }
 
 // normalize brings what can be spelled in several ways into one spelling, once, so that nothing

@@ -45,10 +45,10 @@ func (v *validator) checkNetwork() {
 		}
 	}
 	if n.DaemonSet != "" && n.CNI != "none" {
-		v.add(at("network", "daemonSet"), "is for a pod network of your own, and this one is "+n.CNI, "remove it, or set spec.network.cni: none")
+		v.add(at("network", "daemonSet"), "applies only to a custom CNI, but the CNI is "+n.CNI, "remove it, or set spec.network.cni: none")
 	}
 	if n.DaemonSet != "" && strings.Count(n.DaemonSet, "/") != 1 {
-		v.add(at("network", "daemonSet"), fmt.Sprintf("need a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), "")
+		v.add(at("network", "daemonSet"), fmt.Sprintf("must be a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), "")
 	}
 	v.checkDomain()
 	v.checkUpstreams()
@@ -58,24 +58,24 @@ func (v *validator) checkNetwork() {
 // whoever wrote them meant something else than what they get.
 func (v *validator) checkRange(path *field.Path, text string) (p netip.Prefix, ok bool) {
 	if strings.Contains(text, ",") {
-		v.add(path, fmt.Sprintf("need one address range, got %q: two address families at a time are not supported", text), "keep one of them")
+		v.add(path, fmt.Sprintf("must be a single CIDR, got %q: dual-stack is not supported", text), "keep one of them")
 		return p, false
 	}
 	p, err := netip.ParsePrefix(text)
 	if err != nil {
 		var suggestion remedy.Text
 		if a, e := netip.ParseAddr(text); e == nil && a.Zone() == "" {
-			suggestion = remedy.Textf("add the length of the prefix, such as %s/16", text)
+			suggestion = remedy.Textf("add a prefix length, such as %s/16", text)
 		}
-		v.add(path, fmt.Sprintf("need an address range such as 10.244.0.0/16, got %q", text), suggestion)
+		v.add(path, fmt.Sprintf("must be a CIDR such as 10.244.0.0/16, got %q", text), suggestion)
 		return p, false
 	}
 	if p.Addr().Is4In6() {
-		v.add(path, fmt.Sprintf("need an IPv4 or IPv6 range, got the IPv4-mapped %s", text), "")
+		v.add(path, fmt.Sprintf("must be an IPv4 or IPv6 range, got the IPv4-mapped %s", text), "")
 		return p, false
 	}
 	if p != p.Masked() {
-		v.add(path, fmt.Sprintf("%s has bits set behind the prefix", p), remedy.Textf("write %s", p.Masked()))
+		v.add(path, fmt.Sprintf("%s has host bits set", p), remedy.Textf("write %s", p.Masked()))
 	}
 	return p.Masked(), true
 }
@@ -85,9 +85,9 @@ func (v *validator) checkServiceSize(p netip.Prefix) {
 	total := p.Addr().BitLen()
 	switch bits := total - p.Bits(); {
 	case bits > maxServiceBits:
-		v.add(path, fmt.Sprintf("%s is larger than kube-apiserver allows: need /%d or longer", p, total-maxServiceBits), "")
+		v.add(path, fmt.Sprintf("%s is larger than kube-apiserver allows: must be /%d or longer", p, total-maxServiceBits), "")
 	case bits < minServiceBits:
-		v.add(path, fmt.Sprintf("%s is too small, cluster DNS has its %dth address: need /%d or shorter", p, dnsIndex, total-minServiceBits), "")
+		v.add(path, fmt.Sprintf("%s is too small: cluster DNS uses the %dth address, so the prefix must be /%d or shorter", p, dnsIndex, total-minServiceBits), "")
 	}
 }
 
@@ -100,7 +100,7 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		v.add(path, fmt.Sprintf("a node's /%d is larger than the pod range %s", mask, pods), "")
 		return
 	case mask > total-2:
-		v.add(path, fmt.Sprintf("a node's /%d has no room for pods: need /%d or shorter", mask, total-2), "")
+		v.add(path, fmt.Sprintf("a node's /%d has no room for pods: must be /%d or shorter", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
 		v.add(path, fmt.Sprintf("kube-controller-manager allows at most %d bits between the pod range %s and nodeMask %d", maxNodeBits, pods, mask),
@@ -141,7 +141,7 @@ func (v *validator) checkDomain() {
 	if fixed := strings.ToLower(strings.Trim(domain, ".")); len(content.IsDNS1123Subdomain(fixed)) == 0 {
 		suggestion = remedy.Textf("write %s", fixed)
 	}
-	v.add(path, fmt.Sprintf("need a DNS name such as cluster.local, got %q", domain), suggestion)
+	v.add(path, fmt.Sprintf("must be a DNS name such as cluster.local, got %q", domain), suggestion)
 }
 
 // maxUpstreams is how many servers CoreDNS' forward plugin takes.
@@ -159,9 +159,9 @@ func (v *validator) checkServers(list *field.Path, servers []string) {
 		a, err := upstreamAddress(text)
 		switch {
 		case err != nil:
-			v.add(path, fmt.Sprintf("need an IP address, with or without port, got %q", text), "")
+			v.add(path, fmt.Sprintf("must be an IP address, with or without port, got %q", text), "")
 		case a.IsLoopback():
-			v.add(path, fmt.Sprintf("%s is the pod of cluster DNS itself, not the host: queries would loop", a), "name the servers that the host's resolver asks")
+			v.add(path, fmt.Sprintf("%s would point CoreDNS at its own pod: queries would loop", a), "list the upstream servers of the host's resolver")
 		case a == v.c.DNSAddress():
 			v.add(path, fmt.Sprintf("%s is the address of cluster DNS itself: queries would loop", a), "")
 		default:
@@ -171,7 +171,7 @@ func (v *validator) checkServers(list *field.Path, servers []string) {
 		}
 	}
 	if n := len(servers); n > maxUpstreams {
-		v.add(list, fmt.Sprintf("has %d servers, CoreDNS takes at most %d", n, maxUpstreams), "")
+		v.add(list, fmt.Sprintf("has %d servers, but CoreDNS supports at most %d", n, maxUpstreams), "")
 	}
 }
 
@@ -253,7 +253,7 @@ func (c *Cluster) ControlPlaneEndpoint() (host string, port int, ok bool) {
 // brackets never has a port: 2001:db8::6443 is all address.
 func parseEndpoint(s string) (host string, port int, err error) {
 	if strings.Contains(s, "://") {
-		return "", 0, fmt.Errorf("need host or host:port without a scheme, got %s", s)
+		return "", 0, fmt.Errorf("must be host or host:port without a scheme, got %s", s)
 	}
 	host, port = s, DefaultAPIPort
 	if _, err := netip.ParseAddr(s); err != nil && strings.Contains(s, ":") {
@@ -263,7 +263,7 @@ func parseEndpoint(s string) (host string, port int, err error) {
 			return "", 0, err
 		}
 		if strings.HasPrefix(s, "[") && !isIPv6(host) {
-			return "", 0, fmt.Errorf("need an IPv6 address in the brackets, got %s", s)
+			return "", 0, fmt.Errorf("brackets must contain an IPv6 address, got %s", s)
 		}
 	}
 	if err := checkHostname(host); err != nil {
@@ -275,11 +275,11 @@ func parseEndpoint(s string) (host string, port int, err error) {
 func splitPort(s string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(s)
 	if err != nil {
-		return "", 0, fmt.Errorf("need host or host:port, got %s", s)
+		return "", 0, fmt.Errorf("must be host or host:port, got %s", s)
 	}
 	port, err = strconv.Atoi(text)
 	if err != nil || port < 1 || port > 65535 {
-		return "", 0, fmt.Errorf("need a port between 1 and 65535, got %q", text)
+		return "", 0, fmt.Errorf("port must be between 1 and 65535, got %q", text)
 	}
 	return host, port, nil
 }
@@ -298,7 +298,7 @@ func checkHostname(s string) error {
 	name := strings.ToLower(s)
 	label := name[strings.LastIndex(name, ".")+1:]
 	if strings.Trim(label, "0123456789") == "" || len(content.IsDNS1123Subdomain(name)) > 0 {
-		return fmt.Errorf("need a host name or an IP address, got %q", s)
+		return fmt.Errorf("must be a host name or an IP address, got %q", s)
 	}
 	return nil
 }
@@ -307,7 +307,7 @@ func checkHostname(s string) error {
 func checkAddress(a netip.Addr) error {
 	switch {
 	case a.Zone() != "":
-		return remedy.With(fmt.Errorf("the IPv6 zone %%%s means nothing on other hosts", a.Zone()), "write the address without it")
+		return remedy.With(fmt.Errorf("the IPv6 zone %%%s is not valid on other hosts", a.Zone()), "write the address without it")
 	case a.Is4In6():
 		return fmt.Errorf("write the IPv4 address as %s, got %s", a.Unmap(), a)
 	case a.IsUnspecified(), a.IsMulticast():

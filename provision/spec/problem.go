@@ -97,7 +97,7 @@ func suggestField(name string, here []fieldInfo, homes map[string][]string) reme
 	if near, d := nearest(name, slices.Sorted(maps.Keys(homes))); d <= 2 && d < len(name)-1 {
 		return elsewhere(near, homes[near])
 	}
-	return remedy.Textf("known here: %s", strings.Join(names, ", "))
+	return remedy.Textf("valid fields: %s", strings.Join(names, ", "))
 }
 
 // elsewhere names the places where a field belongs, without those below the top level of the spec that have one of the

@@ -55,13 +55,13 @@ func TestDuplicateKeysAreRefused(t *testing.T) {
 }
 
 func TestFileThatIsNoSpec(t *testing.T) {
-	const empty = ": the file has no cluster spec in it; write one to start from: clusterctl spec init FILE"
+	const empty = ": the file contains no cluster spec; generate a starter spec: clusterctl spec init FILE"
 	check(t, cases{
 		"empty":      {"", []string{"1" + empty}},
 		"comment":    {"# nothing\n", []string{"1" + empty}},
 		"separators": {"---\n---\n", []string{"2" + empty}},
-		"not YAML":   {"a: [\n", []string{"1: this is not YAML: did not find expected node content"}},
-		"tab":        {"a:\n\tb: c\n", []string{"2: this is not YAML: found character that cannot start any token"}},
+		"not YAML":   {"a: [\n", []string{"1: invalid YAML: did not find expected node content"}},
+		"tab":        {"a:\n\tb: c\n", []string{"2: invalid YAML: found character that cannot start any token"}},
 		"too large":  {strings.Repeat("#", spec.MaxSize+1), []string{fmt.Sprintf("1: the file is larger than %d bytes", spec.MaxSize)}},
 	})
 }
@@ -76,7 +76,7 @@ func TestAliasesAndMergeKeys(t *testing.T) {
 		"alias contains itself": {local("  network: &n {upstreamDNS: &l [*l]}\n"),
 			[]string{"9: spec.network.upstreamDNS[0]: the anchor &l contains itself"}},
 		"merge of itself": {local("  network: &n {<<: *n}\n"), []string{"9: spec.network: the anchor &n contains itself"}},
-		"unknown anchor":  {local("  network: *n\n"), []string{"9: this is not YAML: unknown anchor 'n' referenced"}},
+		"unknown anchor":  {local("  network: *n\n"), []string{"9: invalid YAML: unknown anchor 'n' referenced"}},
 	})
 	c, err := spec.Parse("f", []byte(ssh("name: a, address: 192.0.2.1")+"  workers: [{name: w, hosts: [&h {name: x, address: 192.0.2.7, user: ops}, {<<: *h, name: y, address: 192.0.2.8}]}]\n"))
 	if err != nil {
@@ -102,7 +102,7 @@ func TestAliasesCannotMultiplyWithoutEnd(t *testing.T) {
 	b.WriteString("]}\n")
 	start := time.Now()
 	problems := problemsOf(t, b.String())
-	if got := strings.Join(problems, "\n"); !strings.Contains(got, "aliases make more than 200000 values of this file; write the values out") {
+	if got := strings.Join(problems, "\n"); !strings.Contains(got, "YAML aliases expand to more than 200000 values; write the values out") {
 		t.Errorf("not refused: %d problems", len(problems))
 	}
 	if d := time.Since(start); d > 20*time.Second {
@@ -112,7 +112,7 @@ func TestAliasesCannotMultiplyWithoutEnd(t *testing.T) {
 
 func TestErrorIsOneLinePerProblem(t *testing.T) {
 	_, err := spec.Parse("dir/dev.yaml", []byte(strings.Replace(local("  network: {cnii: none}\n"), "v1.37.3", "1.30", 1)))
-	want := "dir/dev.yaml:5: spec.kubernetes.version: need x.y.z, got 1.30\n" +
+	want := "dir/dev.yaml:5: spec.kubernetes.version: must be x.y.z, got 1.30\n" +
 		"dir/dev.yaml:9: spec.network.cnii: unknown field; did you mean cni?"
 	if err == nil || err.Error() != want {
 		t.Errorf("got  %v\nwant %s", err, want)
@@ -171,7 +171,7 @@ func TestDefaultSubnetStepsAwayFromOtherRanges(t *testing.T) {
 		}
 	}
 	got := problemsOf(t, local("  network: {podCIDR: 10.89.0.0/16}\n"))
-	want := []string{"9: spec.network.podCIDR: 10.89.0.0/16 overlaps 10.89.188.0/24 of spec.provider.local.subnet (the default); choose ranges that are apart"}
+	want := []string{"9: spec.network.podCIDR: 10.89.0.0/16 overlaps 10.89.188.0/24 of spec.provider.local.subnet (the default); choose ranges that do not overlap"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

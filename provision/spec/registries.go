@@ -120,7 +120,7 @@ func (v *validator) checkBundleSource() {
 		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "the tag is the version of Kubernetes")
 	}
 	if (b.KeyPath == "") == (b.Digest == "") {
-		v.add(at("bundle"), "needs one reason to be trusted", "set keyPath to the builder's public key, or digest to what bundle push has printed")
+		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the builder's public key, or digest to the output of bundle push")
 	}
 }
 
@@ -141,7 +141,7 @@ func (v *validator) checkRegistries() {
 			v.add(entry.Child("name"), fmt.Sprintf("must be a host, with or without port, got %q", r.Name), suggestion)
 		}
 		if len(r.Servers) == 0 {
-			v.add(entry.Child("servers"), "it has no server", "")
+			v.add(entry.Child("servers"), "must list at least one server", "")
 		}
 		servers := v.distinct()
 		for n, s := range r.Servers {
@@ -162,18 +162,18 @@ func (v *validator) checkURL(path *field.Path, text string, schemes ...string) {
 	case err != nil || u.Hostname() == "" || !slices.Contains(schemes, u.Scheme):
 		v.add(path, "must be a URL that begins with "+strings.Join(schemes, ":// or ")+"://", "")
 	case u.User != nil:
-		v.add(path, "has a user in it, and everybody may read the spec", "remove what is before the @")
+		v.add(path, "must not contain credentials", "remove the part before the @")
 	case u.RawQuery != "" || u.Fragment != "":
-		v.add(path, "has something behind the path", "remove it")
+		v.add(path, "must not have a query or fragment", "remove it")
 	}
 }
 
 func (v *validator) checkCredentials(path *field.Path, c Credentials) {
 	switch {
 	case (c.PasswordVariable == "") == (c.PasswordPath == ""):
-		v.add(path, "needs one place for the password", "set passwordVariable or passwordPath")
+		v.add(path, "requires exactly one password source", "set passwordVariable or passwordPath")
 	case c.PasswordVariable != "" && !variableName.MatchString(c.PasswordVariable):
-		v.add(path.Child("passwordVariable"), "is not the name of an environment variable", "give the variable that holds the password, and not the password")
+		v.add(path.Child("passwordVariable"), "is not the name of an environment variable", "specify the variable's name, not the password")
 	}
 	if c.Username == "" || strings.Contains(c.Username, ":") {
 		v.add(path.Child("username"), "must be a name without a colon", "")
@@ -188,10 +188,10 @@ func (v *validator) checkRuntimeClasses() {
 		names.add(r.Name, path.Child("name"), "the runtime class %s")
 		v.checkLabel(path.Child("name"), r.Name)
 		if r.Name == "runc" {
-			v.add(path.Child("name"), "it is the runtime of all other pods", "choose another name")
+			v.add(path.Child("name"), "is reserved for the default runtime", "choose another name")
 		}
 		if r.BinaryPath != "" && r.Type != RuncShim {
-			v.add(path.Child("binaryPath"), "only the shim of runc starts another program", remedy.Textf("remove type: %s", r.Type))
+			v.add(path.Child("binaryPath"), "is supported only with the runc shim", remedy.Textf("remove type: %s", r.Type))
 		}
 	}
 }

@@ -11,13 +11,13 @@ import (
 func TestSuggestionsHelp(t *testing.T) {
 	const version, cluster = "    version: v1.37.3\n", "      cluster: cluster-1\n"
 	for _, c := range []struct{ provider, good, bad, suggestion, followed string }{
-		{"gcp", "zones: [europe-west3-a,", "zones: [europe-west4-a,", "write europe-west3-a or the like", "zones: [europe-west3-a,"},
+		{"gcp", "zones: [europe-west3-a,", "zones: [europe-west4-a,", "use a zone such as europe-west3-a", "zones: [europe-west3-a,"},
 		{"gcp", "      access:\n", "      network: {hostCIDR: 10.0.0.0/24}\n      access:\n", "set name, or remove it",
 			"      network: {name: prod, subnetwork: hosts, hostCIDR: 10.0.0.0/24}\n      access:\n"},
-		{"gcp", "      access:\n", "      network: {name: prod, subnetwork: hosts, hostCIDR: 10.0.0.0/24, cidr: 10.0.0.0/20}\n      access:\n", "remove it, or name",
+		{"gcp", "      access:\n", "      network: {name: prod, subnetwork: hosts, hostCIDR: 10.0.0.0/24, cidr: 10.0.0.0/20}\n      access:\n", "remove either this field or name",
 			"      network: {cidr: 10.0.0.0/20}\n      access:\n"},
 		{"aws", "      access:\n", "      network: {edgeSubnetIDs: [subnet-1]}\n      access:\n", "set vpcID, or remove it", "      access:\n"},
-		{"vsphere", "datastore: datastore-1\n", "datastore: datastore-1\n      datastoreCluster: all\n", "name where the disks are", "datastoreCluster: all\n"},
+		{"vsphere", "datastore: datastore-1\n", "datastore: datastore-1\n      datastoreCluster: all\n", "specify where the disks are stored", "datastoreCluster: all\n"},
 		{"vsphere", "template: debian-12\n", "template: debian-12\n      tags: {team: blue}\n", "remove it", "template: debian-12\n"},
 		{"local", "provider:\n", "kubeProxyx: 1\n  provider:\n", "did you mean kubeProxy of spec.network?", "network: {kubeProxy: iptables}\n  provider:\n"},
 		{"local", "local: {}\n", "local: {subnet: \"fd00::/64\"}\n", "give a range such as 10.89.7.0/24", "local: {subnet: 10.89.7.0/24}\n"},
@@ -46,12 +46,12 @@ func TestSuggestionsHelp(t *testing.T) {
 			version + "  network: {kubeProxy: iptables}\n"},
 		{"local", version, version + "    kubeProxyArgs: {metrics-port: 10249}\n", "set metrics-bind-address",
 			version + "    kubeProxyArgs: {metrics-bind-address: \"127.0.0.1:10249\"}\n"},
-		{"local", version, version + "    kubeletArgs: {pod-manifest-path: /x}\n", "run an address as a unit, such as keepalived, and anything else as a DaemonSet", version},
+		{"local", version, version + "    kubeletArgs: {pod-manifest-path: /x}\n", "use a DaemonSet or a systemd unit instead of a static pod", version},
 		{"local", version, version + "    kubeletArgs: {register-with-taints: team=blue:NoSchedule}\n", "set the taints of the pool", version},
 		{"local", version, version + "  etcd: {args: {quota-backend-bytes: 4294967296}}\n", "set spec.etcd.quota",
 			version + "  etcd: {quota: 4Gi}\n"},
-		{"vsphere", cluster, "", "name where the machines run", cluster},
-		{"vsphere", "192.0.2.1\n", "192.0.2.65\n", "leave it out of hostCIDR", "192.0.2.1\n"},
+		{"vsphere", cluster, "", "specify where the VMs run", cluster},
+		{"vsphere", "192.0.2.1\n", "192.0.2.65\n", "exclude the gateway from hostCIDR", "192.0.2.1\n"},
 	} {
 		good := string(spec.Example(c.provider))
 		if strings.Count(good, c.good) != 1 {

@@ -147,7 +147,7 @@ func (v *validator) checkMadeNames() {
 	longest := func(path *field.Path, pool string, replicas int) {
 		name := v.c.HostName(pool, max(replicas, 99))
 		if len(name) > content.DNS1123LabelMaxLength {
-			v.add(path, fmt.Sprintf("makes host names such as %s of %d characters, at most %d are allowed",
+			v.add(path, fmt.Sprintf("generates host names such as %s with %d characters; the maximum is %d",
 				name, len(name), content.DNS1123LabelMaxLength), "shorten the name of the cluster or pool")
 		}
 	}
@@ -159,10 +159,10 @@ func (v *validator) checkMadeNames() {
 		path := at("workers").Index(i)
 		longest(path.Child("name"), pool.Name, pool.Replicas)
 		if pool.Name == ControlPlanePool {
-			v.add(path.Child("name"), fmt.Sprintf("the name %s is that of the control planes", pool.Name), "choose another name")
+			v.add(path.Child("name"), fmt.Sprintf("the name %s is reserved for control-plane hosts", pool.Name), "choose another name")
 		}
 		if pool.Name == EtcdPool && v.c.Spec.Etcd.Replicas > 0 {
-			v.add(path.Child("name"), fmt.Sprintf("the name %s is that of the hosts for etcd", pool.Name), "choose another name")
+			v.add(path.Child("name"), fmt.Sprintf("the name %s is reserved for etcd hosts", pool.Name), "choose another name")
 		}
 	}
 }
@@ -175,9 +175,9 @@ func (v *validator) checkProvider() {
 	set := p.names()
 	switch {
 	case len(set) > 1:
-		v.add(path, fmt.Sprintf("has %s, need exactly one provider", strings.Join(set, " and ")), "remove all but one")
+		v.add(path, fmt.Sprintf("has %s, but only one provider is allowed", strings.Join(set, " and ")), "remove all but one")
 	case len(set) == 0:
-		v.add(path, "need exactly one provider: "+oneOf(providerNames()), v.emptyProvider())
+		v.add(path, "requires exactly one provider: "+oneOf(providerNames()), v.emptyProvider())
 	case p.SSH != nil:
 		v.checkListed()
 	default:
@@ -210,7 +210,7 @@ func providerNames() []string {
 func (v *validator) emptyProvider() remedy.Text {
 	for _, name := range []string{"local", "ssh"} {
 		if v.isSet(at("provider", name)) {
-			return remedy.Textf("write %s: {} for one without settings", name)
+			return remedy.Textf("write %s: {} to use the provider's defaults", name)
 		}
 	}
 	return "write local: {} or ssh: {}"
@@ -218,7 +218,7 @@ func (v *validator) emptyProvider() remedy.Text {
 
 // checkCounted is for providers that make the hosts.
 func (v *validator) checkCounted() {
-	const message, suggestion = "the provider makes the hosts, they cannot be listed", "set replicas instead"
+	const message, suggestion = "is supported only with the ssh provider", "set replicas instead"
 	cp := at("controlPlane")
 	if v.isSet(cp.Child("hosts")) {
 		v.add(cp.Child("hosts"), message, suggestion)
@@ -237,7 +237,7 @@ func (v *validator) checkCounted() {
 
 // checkListed is for the provider ssh, whose hosts exist already.
 func (v *validator) checkListed() {
-	const message, suggestion = "hosts of the provider ssh are listed, not counted", "list hosts instead"
+	const message, suggestion = "is not supported with the ssh provider", "list hosts instead"
 	cp := at("controlPlane")
 	if v.isSet(cp.Child("replicas")) {
 		v.add(cp.Child("replicas"), message, suggestion)
@@ -249,7 +249,7 @@ func (v *validator) checkListed() {
 		if v.isSet(pool.Child("replicas")) {
 			v.add(pool.Child("replicas"), message, suggestion)
 		} else if !v.isSet(pool.Child("hosts")) {
-			v.add(pool.Child("hosts"), "is required with the provider ssh", "")
+			v.add(pool.Child("hosts"), "is required with the ssh provider", "")
 		}
 	}
 }
@@ -262,7 +262,7 @@ func (v *validator) checkState() {
 	state := at("state")
 	for i, text := range v.c.Spec.State.AgeRecipients {
 		if _, err := ParseAgeRecipient(text); err != nil {
-			v.add(state.Child("ageRecipients").Index(i), "is no age recipient: "+err.Error(), "use age1... as age-keygen prints it, or a line of an SSH .pub file")
+			v.add(state.Child("ageRecipients").Index(i), "is not a valid age recipient: "+err.Error(), "use age1... as age-keygen prints it, or a line of an SSH .pub file")
 		}
 	}
 	v.checkBucket(state.Child("s3"), v.c.Spec.State.S3)
@@ -274,10 +274,10 @@ func (v *validator) checkBucket(path *field.Path, b *Bucket) {
 		return
 	}
 	if !bucketName.MatchString(b.Bucket) {
-		v.add(path.Child("bucket"), "is no bucket name: need 3 to 63 lower-case letters, digits, dots and hyphens", "")
+		v.add(path.Child("bucket"), "is not a valid bucket name: must be 3 to 63 lower-case letters, digits, dots and hyphens", "")
 	}
 	if u, err := url.Parse(b.Endpoint); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || strings.Trim(u.Path, "/") != "" || u.User != nil {
-		v.add(path.Child("endpoint"), "is no server URL", "write https://HOST or https://HOST:PORT")
+		v.add(path.Child("endpoint"), "is not a valid server URL", "write https://HOST or https://HOST:PORT")
 	}
 	if strings.HasPrefix(b.Prefix, "/") || strings.Contains(b.Prefix, "..") || strings.Contains(b.Prefix, "//") {
 		v.add(path.Child("prefix"), "must be a plain path without a leading slash", "")
@@ -301,7 +301,7 @@ func (v *validator) checkAuthorities() {
 	all := v.c.Spec.PKI.Authorities
 	for i, a := range []*Authority{all.Cluster, all.Etcd, all.FrontProxy} {
 		if a != nil && (a.KeyPath == "") == (len(a.SignCommand) == 0) {
-			v.add(at("pki", "authorities", []string{"cluster", "etcd", "frontProxy"}[i]), "needs one way to its private key", "write keyPath or signCommand")
+			v.add(at("pki", "authorities", []string{"cluster", "etcd", "frontProxy"}[i]), "requires exactly one private key source", "write keyPath or signCommand")
 		}
 	}
 }
@@ -313,7 +313,7 @@ func (v *validator) checkPeers() {
 		path := at("peers").Index(i)
 		switch {
 		case len(content.IsDNS1123Label(name)) != 0:
-			v.add(path, "is no cluster name", "use the peer's metadata.name")
+			v.add(path, "is not a valid cluster name", "use the peer's metadata.name")
 		case name == v.c.Metadata.Name:
 			v.add(path, "is this cluster itself", "name other clusters only")
 		case seen[name]:

@@ -37,13 +37,13 @@ spec:
 	check(t, cases{
 		"as long as may be on AWS": {name(aws(""), strings.Repeat("a", 28)), nil},
 		"longer": {name(aws(""), strings.Repeat("a", 29)),
-			[]string{"3: metadata.name: must have at most 28 characters with AWS, has 29: the load balancer " + strings.Repeat("a", 29) + "-api has at most 32; shorten the name"}},
+			[]string{"3: metadata.name: must have at most 28 characters with AWS, has 29: the load balancer " + strings.Repeat("a", 29) + "-api is limited to 32; shorten the name"}},
 		"as long as may be on GCP": {name(gcp, strings.Repeat("a", 23)), nil},
 		"digit first on GCP":       {name(gcp, "1a"), []string{`3: metadata.name: must begin with a letter with GCP, got "1a"`}},
 		"the reported one": {name(gcp, "Prod_EU-with-a-very-long-descriptive-name-for-the-payments-team"), []string{
-			`3: metadata.name: makes host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 of 69 characters, at most 63 are allowed; shorten the name of the cluster or pool`,
+			`3: metadata.name: generates host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 with 69 characters; the maximum is 63; shorten the name of the cluster or pool`,
 			`3: metadata.name: must be letters, digits and - (a DNS label), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
-			"3: metadata.name: must have at most 23 characters with GCP, has 63: the service account prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-worker has at most 30; shorten the name",
+			"3: metadata.name: must have at most 23 characters with GCP, has 63: the service account prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-worker is limited to 30; shorten the name",
 		}},
 	})
 }
@@ -54,34 +54,34 @@ func TestAWS(t *testing.T) {
 		"pool that is not there": {aws(", pools: [{name: defualt}]"),
 			[]string{"10: spec.provider.aws.pools[0].name: there is no pool defualt in spec.workers; did you mean default?"}},
 		"zone of another region": {strings.Replace(aws(""), "[eu-central-1a]", "[eu-west-1a]", 1),
-			[]string{"10: spec.provider.aws.zones[0]: eu-west-1a is not a zone of region eu-central-1; write eu-central-1a or the like"}},
+			[]string{"10: spec.provider.aws.zones[0]: eu-west-1a is not a zone of region eu-central-1; use a zone such as eu-central-1a"}},
 		"SSH open to everybody": {strings.Replace(aws(""), "198.51.100.0/24", "0.0.0.0/0", 1),
-			[]string{"10: spec.provider.aws.access.sshFrom[0]: SSH would be open to everybody; name the range that you work from"}},
+			[]string{"10: spec.provider.aws.access.sshFrom[0]: SSH would be open to the whole internet; specify the address range that you connect from"}},
 		"network made and named": {aws(", network: {cidr: 10.0.0.0/16, vpcID: vpc-1}"), []string{
 			"10: spec.provider.aws.network.edgeSubnetIDs: is required with vpcID; name the subnets for the load balancer and the bastion",
-			"10: spec.provider.aws.network.subnets: need one subnet in zone eu-central-1a",
-			"10: spec.provider.aws.network.cidr: is for a VPC that is made; remove it, or vpcID",
+			"10: spec.provider.aws.network.subnets: requires one subnet in zone eu-central-1a",
+			"10: spec.provider.aws.network.cidr: is valid only for a new VPC; remove either this field or vpcID",
 		}},
 		"disks that there are not": {aws(", controlPlane: {etcdDisk: {iops: 16001}}") + "  etcd: {replicas: 1}\n",
 			[]string{"10: spec.provider.aws.controlPlane.etcdDisk.iops: must be between 3000 and 10000 for this gp3 disk, got 16001"}},
-		"small network": {aws(", network: {cidr: 10.0.0.0/24}"), []string{"10: spec.provider.aws.network.cidr: need an IPv4 range between /16 and /20, got 10.0.0.0/24"}},
+		"small network": {aws(", network: {cidr: 10.0.0.0/24}"), []string{"10: spec.provider.aws.network.cidr: must be an IPv4 range between /16 and /20, got 10.0.0.0/24"}},
 		"network over the pods": {aws(", network: {cidr: 10.244.0.0/16}"),
-			[]string{"10: spec.provider.aws.network.cidr: 10.244.0.0/16 overlaps 10.244.0.0/16 of spec.network.podCIDR (the default); choose ranges that are apart"}},
+			[]string{"10: spec.provider.aws.network.cidr: 10.244.0.0/16 overlaps 10.244.0.0/16 of spec.network.podCIDR (the default); choose ranges that do not overlap"}},
 		"ports of a pod network": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [udp/4789, tcp/4240-4245], sshFrom: ", 1) + "  network: {cni: none}\n", nil},
 		"ports that are none": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [ipip, tcp/9-8, udp/70000], sshFrom: ", 1) + "  network: {cni: none}\n", []string{
-			`10: spec.provider.aws.access.podNetworkPorts[0]: need tcp or udp with a port or a range, got "ipip"; such as udp/4789`,
-			`10: spec.provider.aws.access.podNetworkPorts[1]: need tcp or udp with a port or a range, got "tcp/9-8"; such as udp/4789`,
-			`10: spec.provider.aws.access.podNetworkPorts[2]: need tcp or udp with a port or a range, got "udp/70000"; such as udp/4789`,
+			`10: spec.provider.aws.access.podNetworkPorts[0]: must be tcp or udp with a port or a range, got "ipip"; such as udp/4789`,
+			`10: spec.provider.aws.access.podNetworkPorts[1]: must be tcp or udp with a port or a range, got "tcp/9-8"; such as udp/4789`,
+			`10: spec.provider.aws.access.podNetworkPorts[2]: must be tcp or udp with a port or a range, got "udp/70000"; such as udp/4789`,
 		}},
 		"ports beside our pod network": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [udp/4789], sshFrom: ", 1),
-			[]string{"10: spec.provider.aws.access.podNetworkPorts: is for a pod network of your own: that of flannel is let through by itself; remove it, or set spec.network.cni: none"}},
+			[]string{"10: spec.provider.aws.access.podNetworkPorts: applies only to a custom CNI: the port for flannel is opened automatically; remove it, or set spec.network.cni: none"}},
 		"our tags": {aws(", tags: {clusterctl/cluster: x, Name: x, Namespace: shop}"), []string{
-			"10: spec.provider.aws.tags[clusterctl/cluster]: is a tag that clusterctl or the cloud sets; choose another key",
-			"10: spec.provider.aws.tags[Name]: is a tag that clusterctl or the cloud sets; choose another key",
+			"10: spec.provider.aws.tags[clusterctl/cluster]: is a tag reserved by clusterctl or the cloud; choose another key",
+			"10: spec.provider.aws.tags[Name]: is a tag reserved by clusterctl or the cloud; choose another key",
 		}},
-		"strange backend": {aws(", backend: ftp://x"), []string{`10: spec.provider.aws.backend: need a URL of file, s3, gs or https, got "ftp://x"; such as s3://my-bucket`}},
+		"strange backend": {aws(", backend: ftp://x"), []string{`10: spec.provider.aws.backend: must be a file, s3, gs or https URL, got "ftp://x"; such as s3://my-bucket`}},
 		"hosts listed": {strings.Replace(aws(""), "{replicas: 3}", "{hosts: []}", 1),
-			[]string{"6: spec.controlPlane.hosts: the provider makes the hosts, they cannot be listed; set replicas instead"}},
+			[]string{"6: spec.controlPlane.hosts: is supported only with the ssh provider; set replicas instead"}},
 	})
 }
 
@@ -123,10 +123,10 @@ func TestVSphereAddresses(t *testing.T) {
 	for name, tt := range map[string]struct{ old, new, want string }{
 		"hosts outside":    {"192.0.2.64/26", "198.51.100.64/26", "hostCIDR: 198.51.100.64/26 is not a part of the subnet 192.0.2.0/24"},
 		"gateway in hosts": {"192.0.2.1\n", "192.0.2.65\n", "gateway: 192.0.2.65 is in the hosts' range 192.0.2.64/26"},
-		"gateway outside":  {"192.0.2.1\n", "198.51.100.1\n", "gateway: need an address of the subnet 192.0.2.0/24"},
-		"no place":         {"      cluster: cluster-1\n", "", "need cluster or resourcePool"},
+		"gateway outside":  {"192.0.2.1\n", "198.51.100.1\n", "gateway: must be an address in the subnet 192.0.2.0/24"},
+		"no place":         {"      cluster: cluster-1\n", "", "requires cluster or resourcePool"},
 		"no place for the rule": {"      cluster: cluster-1\n", "      resourcePool: kubernetes\n",
-			"cluster: is required beside resourcePool: control planes and hosts for etcd are kept on different physical hosts by a rule of the cluster; name it, or set allowSharedHosts: true"},
+			"cluster: is required with resourcePool, for the anti-affinity rules of control-plane and etcd VMs; set cluster, or set allowSharedHosts: true"},
 	} {
 		if strings.Count(text, tt.old) != 1 {
 			t.Fatalf("the example has %q not once", tt.old)
@@ -158,14 +158,14 @@ func TestAWSCloudController(t *testing.T) {
 			[]string{at + `endpoints[0].service: must be ec2, elasticloadbalancing or kms, got "s3"`}},
 		"no URL": {endpoint("{service: ec2}"), []string{at + "endpoints[0].url: is required"}},
 		"no URL of a server": {endpoint("{service: ec2, url: ec2.example.com}"),
-			[]string{at + `endpoints[0].url: need a URL of https or http, got "ec2.example.com"; such as https://ec2.example.com`}},
+			[]string{at + `endpoints[0].url: must be an https or http URL, got "ec2.example.com"; such as https://ec2.example.com`}},
 		"line that would end the value": {endpoint(`{service: ec2, url: 'https://a/;VPC=x', signingRegion: "a b"}`), []string{
-			at + `endpoints[0].url: need a URL of https or http, got "https://a/;VPC=x"; such as https://ec2.example.com`,
-			at + `endpoints[0].signingRegion: need one word, got "a b"`}},
+			at + `endpoints[0].url: must be an https or http URL, got "https://a/;VPC=x"; such as https://ec2.example.com`,
+			at + `endpoints[0].signingRegion: must be a single word, got "a b"`}},
 		"a service twice": {endpoint("{service: ec2, url: https://a.example.com}, {service: ec2, url: https://b.example.com}"),
 			[]string{at + "endpoints[1].service: the service ec2 is used twice, also by spec.provider.aws.cloudController.endpoints[0].service on line 10"}},
 		"endpoints of what does not run": {aws(", cloudController: {enabled: false, endpoints: [{service: ec2, url: https://a.example.com}]}"),
-			[]string{at + "endpoints: is for a controller that runs; remove it, or enabled: false"}},
+			[]string{at + "endpoints: requires the controller to be enabled; remove either this field or enabled: false"}},
 	})
 }
 
@@ -193,12 +193,12 @@ spec:
 	check(t, cases{
 		"image":     {vsphere("{image: 'registry.example.com/ccm:v1', args: {v: 2}}"), nil},
 		"manifest":  {vsphere("{manifest: ccm.yaml}"), nil},
-		"none":      {vsphere("{}"), []string{at + ": need either image or manifest; name the image, or the file with the controller's objects"}},
-		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": need either image or manifest; name the image, or the file with the controller's objects"}},
-		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: need a file of YAML, got "ccm"; such as cloud-controller.yaml`}},
-		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: is no image name, got "a b"; such as registry.example.com/cloud-controller-manager:v1.37.0`}},
-		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is for the controller in an image; write the arguments into the manifest"}},
+		"none":      {vsphere("{}"), []string{at + ": requires either image or manifest; specify the controller's image or its manifest file"}},
+		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": requires either image or manifest; specify the controller's image or its manifest file"}},
+		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML file, got "ccm"; such as cloud-controller.yaml`}},
+		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; such as registry.example.com/cloud-controller-manager:v1.37.0`}},
+		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only with image; write the arguments into the manifest"}},
 		"our argument": {vsphere("{image: a, args: {leader-elect: false}}"),
-			[]string{at + ".args[leader-elect]: clusterctl sets this argument of cloud-controller-manager itself"}},
+			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl"}},
 	})
 }

@@ -14,17 +14,17 @@ const (
 
 func TestStateIsChecked(t *testing.T) {
 	for name, c := range map[string]struct{ text, want, remedy string }{
-		"not a recipient":      {"  state: {ageRecipients: [" + ageRecipient + ", jo]}\n", "9: spec.state.ageRecipients[1]: is no age recipient", "use age1... as age-keygen prints it"},
-		"a private key":        {"  state: {ageRecipients: [AGE-SECRET-KEY-1QQQ]}\n", "9: spec.state.ageRecipients[0]: is no age recipient", ""},
+		"not a recipient":      {"  state: {ageRecipients: [" + ageRecipient + ", jo]}\n", "9: spec.state.ageRecipients[1]: is not a valid age recipient", "use age1... as age-keygen prints it"},
+		"a private key":        {"  state: {ageRecipients: [AGE-SECRET-KEY-1QQQ]}\n", "9: spec.state.ageRecipients[0]: is not a valid age recipient", ""},
 		"no bucket":            {"  state: {s3: {}}\n", "9: spec.state.s3.bucket: is required", ""},
-		"bad bucket":           {"  state: {s3: {bucket: My_Bucket}}\n", "9: spec.state.s3.bucket: is no bucket name", ""},
-		"endpoint of no URL":   {"  state: {s3: {bucket: abc, endpoint: minio:9000}}\n", "9: spec.state.s3.endpoint: is no server URL", "write https://HOST or https://HOST:PORT"},
-		"endpoint with a path": {"  state: {s3: {bucket: abc, endpoint: 'https://h/x'}}\n", "9: spec.state.s3.endpoint: is no server URL", ""},
-		"credentials in it":    {"  state: {s3: {bucket: abc, endpoint: 'https://u:p@h'}}\n", "9: spec.state.s3.endpoint: is no server URL", ""},
+		"bad bucket":           {"  state: {s3: {bucket: My_Bucket}}\n", "9: spec.state.s3.bucket: is not a valid bucket name", ""},
+		"endpoint of no URL":   {"  state: {s3: {bucket: abc, endpoint: minio:9000}}\n", "9: spec.state.s3.endpoint: is not a valid server URL", "write https://HOST or https://HOST:PORT"},
+		"endpoint with a path": {"  state: {s3: {bucket: abc, endpoint: 'https://h/x'}}\n", "9: spec.state.s3.endpoint: is not a valid server URL", ""},
+		"credentials in it":    {"  state: {s3: {bucket: abc, endpoint: 'https://u:p@h'}}\n", "9: spec.state.s3.endpoint: is not a valid server URL", ""},
 		"prefix that climbs":   {"  state: {s3: {bucket: abc, prefix: a/../b}}\n", "9: spec.state.s3.prefix: must be a plain path", ""},
 		"peer is itself":       {"  peers: [Dev]\n", "9: spec.peers[0]: is this cluster itself", "name other clusters only"},
 		"peer twice":           {"  peers: [a, A]\n", "9: spec.peers[1]: is named twice", "remove one"},
-		"peer of no name":      {"  peers: [a/b]\n", "9: spec.peers[0]: is no cluster name", "use the peer's metadata.name"},
+		"peer of no name":      {"  peers: [a/b]\n", "9: spec.peers[0]: is not a valid cluster name", "use the peer's metadata.name"},
 	} {
 		got := problemsOf(t, local(c.text))
 		if len(got) != 1 || !strings.HasPrefix(got[0], c.want) || !strings.Contains(got[0], c.remedy) {

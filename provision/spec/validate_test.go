@@ -83,14 +83,14 @@ type cases = map[string]struct {
 func TestVersionIsReadAsLiteralText(t *testing.T) {
 	with := func(v string) string { return strings.Replace(local(""), "v1.37.3", v, 1) }
 	check(t, cases{
-		"two parts":        {with("1.30"), []string{"5: spec.kubernetes.version: need x.y.z, got 1.30"}},
-		"another number":   {with("1.3"), []string{"5: spec.kubernetes.version: need x.y.z, got 1.3"}},
-		"hexadecimal":      {with("0x10"), []string{"5: spec.kubernetes.version: need x.y.z, got 0x10"}},
-		"a date":           {with("2024-01-02"), []string{"5: spec.kubernetes.version: need x.y.z, got 2024-01-02"}},
-		"yes":              {with("yes"), []string{"5: spec.kubernetes.version: need x.y.z, got yes"}},
-		"an exponent":      {with("1e3"), []string{"5: spec.kubernetes.version: need x.y.z, got 1e3"}},
-		"leading zero":     {with("1.030.1"), []string{"5: spec.kubernetes.version: need x.y.z, got 1.030.1"}},
-		"build metadata":   {with("1.30.4+k3s1"), []string{"5: spec.kubernetes.version: need x.y.z, got 1.30.4+k3s1"}},
+		"two parts":        {with("1.30"), []string{"5: spec.kubernetes.version: must be x.y.z, got 1.30"}},
+		"another number":   {with("1.3"), []string{"5: spec.kubernetes.version: must be x.y.z, got 1.3"}},
+		"hexadecimal":      {with("0x10"), []string{"5: spec.kubernetes.version: must be x.y.z, got 0x10"}},
+		"a date":           {with("2024-01-02"), []string{"5: spec.kubernetes.version: must be x.y.z, got 2024-01-02"}},
+		"yes":              {with("yes"), []string{"5: spec.kubernetes.version: must be x.y.z, got yes"}},
+		"an exponent":      {with("1e3"), []string{"5: spec.kubernetes.version: must be x.y.z, got 1e3"}},
+		"leading zero":     {with("1.030.1"), []string{"5: spec.kubernetes.version: must be x.y.z, got 1.030.1"}},
+		"build metadata":   {with("1.30.4+k3s1"), []string{"5: spec.kubernetes.version: must be x.y.z, got 1.30.4+k3s1"}},
 		"null":             {with("null"), []string{"5: spec.kubernetes.version: is required"}},
 		"empty":            {with(`""`), []string{"5: spec.kubernetes.version: is required"}},
 		"pre-release":      {with("v1.38.0-rc.1"), nil},
@@ -120,21 +120,21 @@ func TestUnknownFieldsAreRefusedWithSuggestion(t *testing.T) {
 		"misspelled and misplaced": {local("  podCIRD: 10.90.0.0/16\n"),
 			[]string{"9: spec.podCIRD: unknown field; did you mean podCIDR of spec.network?"}},
 		"nothing near": {local("  network: {zzzzzzzz: 1}\n"),
-			[]string{"9: spec.network.zzzzzzzz: unknown field; known here: podCIDR, serviceCIDR, nodeMask, cni, daemonSet, networkPolicies, kubeProxy, clusterDomain, upstreamDNS"}},
+			[]string{"9: spec.network.zzzzzzzz: unknown field; valid fields: podCIDR, serviceCIDR, nodeMask, cni, daemonSet, networkPolicies, kubeProxy, clusterDomain, upstreamDNS"}},
 		"second document": {local("---\nkind: Cluster\n"),
-			[]string{"10: a second YAML document starts here, a spec file has one; put each cluster in its own file"}},
+			[]string{"10: a spec file must contain only one YAML document; put each cluster in its own file"}},
 		"separator at the end": {local("---\n"), nil},
 		"newer format": {strings.Replace(local(""), "v1alpha1", "v1beta2", 1),
-			[]string{`1: apiVersion: must be clusterctl/v1alpha1, got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use the program that reads this one`}},
+			[]string{`1: apiVersion: must be clusterctl/v1alpha1, got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use a release that supports this apiVersion`}},
 		"field of a newer format": {strings.Replace(local("  mesh: {}\n"), "v1alpha1", "v1beta2", 1),
-			[]string{`1: apiVersion: must be clusterctl/v1alpha1, got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use the program that reads this one`,
-				"9: spec.mesh: unknown field, or one of clusterctl/v1beta2"}},
+			[]string{`1: apiVersion: must be clusterctl/v1alpha1, got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use a release that supports this apiVersion`,
+				"9: spec.mesh: unknown field; it may belong to clusterctl/v1beta2"}},
 		"all at once, by line": {"kind: Cluster\nmetadata: {name: d_v, nam: x}\nspec:\n  kubernetes: {version: 1.30}\n  controlPlane: {replicas: 2}\n", []string{
 			"1: apiVersion: is required; write apiVersion: clusterctl/v1alpha1",
 			`2: metadata.name: must be letters, digits and - (a DNS label), got "d_v"; write d-v`,
 			"2: metadata.nam: unknown field; did you mean name?",
 			"4: spec.provider: is required",
-			"4: spec.kubernetes.version: need x.y.z, got 1.30",
+			"4: spec.kubernetes.version: must be x.y.z, got 1.30",
 			"5: spec.controlPlane.replicas: must be 1, 3 or 5, got 2",
 		}},
 	})
@@ -142,7 +142,7 @@ func TestUnknownFieldsAreRefusedWithSuggestion(t *testing.T) {
 
 // Case 3.
 func TestAddressRanges(t *testing.T) {
-	const apart = "; choose ranges that are apart"
+	const apart = "; choose ranges that do not overlap"
 	const ula = "  network: {podCIDR: '2001:db8:1::/64', serviceCIDR: '2001:db8:1::/112'}\n"
 	nine := func() (hosts []string) {
 		for i := range 5 {
@@ -173,26 +173,26 @@ func TestAddressRanges(t *testing.T) {
 		"subnet of local hosts in the pod range": {strings.Replace(local(""), "local: {}", "local: {subnet: 10.244.3.0/24}", 1),
 			[]string{"6: spec.provider.local.subnet: 10.244.3.0/24 overlaps 10.244.0.0/16 of spec.network.podCIDR (the default)" + apart}},
 		"host bits": {local("  network: {serviceCIDR: 10.0.3.0/16}\n"),
-			[]string{"9: spec.network.serviceCIDR: 10.0.3.0/16 has bits set behind the prefix; write 10.0.0.0/16"}},
+			[]string{"9: spec.network.serviceCIDR: 10.0.3.0/16 has host bits set; write 10.0.0.0/16"}},
 		"more hosts than node blocks": {ssh(nine...) + workers + "  network: {podCIDR: 172.16.0.0/21, nodeMask: 24}\n",
 			[]string{"16: spec.network.podCIDR: 172.16.0.0/21 with nodeMask 24 has 8 node blocks, 9 hosts; use a larger podCIDR or a longer nodeMask"}},
 		"service range too large": {local("  network: {serviceCIDR: 172.16.0.0/11}\n"),
-			[]string{"9: spec.network.serviceCIDR: 172.0.0.0/11 is larger than kube-apiserver allows: need /12 or longer",
-				"9: spec.network.serviceCIDR: 172.16.0.0/11 has bits set behind the prefix; write 172.0.0.0/11"}},
+			[]string{"9: spec.network.serviceCIDR: 172.0.0.0/11 is larger than kube-apiserver allows: must be /12 or longer",
+				"9: spec.network.serviceCIDR: 172.16.0.0/11 has host bits set; write 172.0.0.0/11"}},
 		"largest service range": {local("  network: {serviceCIDR: 172.16.0.0/12}\n"), nil},
 		"service range without DNS address": {local("  network: {serviceCIDR: 172.16.0.0/29}\n"),
-			[]string{"9: spec.network.serviceCIDR: 172.16.0.0/29 is too small, cluster DNS has its 10th address: need /28 or shorter"}},
+			[]string{"9: spec.network.serviceCIDR: 172.16.0.0/29 is too small: cluster DNS uses the 10th address, so the prefix must be /28 or shorter"}},
 		"IPv6 service range too large": {ssh("name: a, address: '2001:db8:2::1'") + "  network: {podCIDR: '2001:db8:1::/56', serviceCIDR: '2001:db8:3::/107'}\n",
-			[]string{"10: spec.network.serviceCIDR: 2001:db8:3::/107 is larger than kube-apiserver allows: need /108 or longer"}},
+			[]string{"10: spec.network.serviceCIDR: 2001:db8:3::/107 is larger than kube-apiserver allows: must be /108 or longer"}},
 		"IPv6": {ssh("name: a, address: '2001:db8:2::1'") + "  network: {podCIDR: '2001:db8:1::/56', serviceCIDR: '2001:db8:3::/108'}\n", nil},
 		"two families in one field": {local("  network: {podCIDR: '10.1.0.0/16,2001:db8::/56'}\n"),
-			[]string{`9: spec.network.podCIDR: need one address range, got "10.1.0.0/16,2001:db8::/56": two address families at a time are not supported; keep one of them`}},
+			[]string{`9: spec.network.podCIDR: must be a single CIDR, got "10.1.0.0/16,2001:db8::/56": dual-stack is not supported; keep one of them`}},
 		"two families in two fields": {ssh("name: a, address: 192.0.2.1") + "  network: {podCIDR: 10.1.0.0/16, serviceCIDR: '2001:db8::/112'}\n",
 			[]string{"10: spec.network.serviceCIDR: 2001:db8::/112 and 10.1.0.0/16 of spec.network.podCIDR on line 10 are of different address families; use one family for pods, services and hosts"}},
 		"not a range": {local("  network: {podCIDR: 10.1.0.0}\n"),
-			[]string{`9: spec.network.podCIDR: need an address range such as 10.244.0.0/16, got "10.1.0.0"; add the length of the prefix, such as 10.1.0.0/16`}},
+			[]string{`9: spec.network.podCIDR: must be a CIDR such as 10.244.0.0/16, got "10.1.0.0"; add a prefix length, such as 10.1.0.0/16`}},
 		"zone": {local("  network: {podCIDR: 'fe80::%eth0/64'}\n"),
-			[]string{`9: spec.network.podCIDR: need an address range such as 10.244.0.0/16, got "fe80::%eth0/64"`}},
+			[]string{`9: spec.network.podCIDR: must be a CIDR such as 10.244.0.0/16, got "fe80::%eth0/64"`}},
 		"node mask larger than the pod range": {local("  network: {nodeMask: 15}\n"),
 			[]string{"9: spec.network.nodeMask: a node's /15 is larger than the pod range 10.244.0.0/16"}},
 		"node mask far from the pod range": {local("  network: {podCIDR: 10.0.0.0/10, nodeMask: 27}\n"),
@@ -228,11 +228,11 @@ func TestEndpointSpellings(t *testing.T) {
 	const hint = "; write a host name or IP address, with :port when it is not 6443"
 	with := func(e string) string { return ssh("name: a, address: 192.0.2.1") + "    endpoint: " + e + "\n" }
 	check(t, cases{
-		"a URL":        {with("https://k8s.example.com"), []string{"10: spec.controlPlane.endpoint: need host or host:port without a scheme, got https://k8s.example.com" + hint}},
-		"a zone":       {with("fe80::1%eth0"), []string{"10: spec.controlPlane.endpoint: the IPv6 zone %eth0 means nothing on other hosts; write the address without it" + hint}},
-		"port 0":       {with("k8s.example.com:0"), []string{`10: spec.controlPlane.endpoint: need a port between 1 and 65535, got "0"` + hint}},
-		"bad IPv4":     {with("192.0.2.300"), []string{`10: spec.controlPlane.endpoint: need a host name or an IP address, got "192.0.2.300"` + hint}},
-		"IPv4 bracket": {with("'[192.0.2.3]:6443'"), []string{"10: spec.controlPlane.endpoint: need an IPv6 address in the brackets, got [192.0.2.3]:6443" + hint}},
+		"a URL":        {with("https://k8s.example.com"), []string{"10: spec.controlPlane.endpoint: must be host or host:port without a scheme, got https://k8s.example.com" + hint}},
+		"a zone":       {with("fe80::1%eth0"), []string{"10: spec.controlPlane.endpoint: the IPv6 zone %eth0 is not valid on other hosts; write the address without it" + hint}},
+		"port 0":       {with("k8s.example.com:0"), []string{`10: spec.controlPlane.endpoint: port must be between 1 and 65535, got "0"` + hint}},
+		"bad IPv4":     {with("192.0.2.300"), []string{`10: spec.controlPlane.endpoint: must be a host name or an IP address, got "192.0.2.300"` + hint}},
+		"IPv4 bracket": {with("'[192.0.2.3]:6443'"), []string{"10: spec.controlPlane.endpoint: brackets must contain an IPv6 address, got [192.0.2.3]:6443" + hint}},
 	})
 }
 
@@ -262,24 +262,24 @@ func TestWhichHostsAreTheSameHost(t *testing.T) {
 		"pool twice": {local("")[:0] + strings.Replace(local(""), "replicas: 1}]", "replicas: 1}, {name: Default, replicas: 1}]", 1),
 			[]string{"8: spec.workers[1].name: the pool name default is used twice, also by spec.workers[0].name on line 8"}},
 		"local host name too long": {strings.Replace(local(""), "name: dev", "name: "+strings.Repeat("c", 53), 1),
-			[]string{"8: spec.workers[0].name: makes host names such as " + strings.Repeat("c", 53) + "-default-99 of 64 characters, at most 63 are allowed; shorten the name of the cluster or pool"}},
+			[]string{"8: spec.workers[0].name: generates host names such as " + strings.Repeat("c", 53) + "-default-99 with 64 characters; the maximum is 63; shorten the name of the cluster or pool"}},
 		"longest local host name": {strings.Replace(local(""), "name: dev", "name: "+strings.Repeat("c", 52), 1), nil},
 		"cluster name of a cloud that would fail later": {strings.Replace(local(""), "name: dev", "name: Prod_EU-with-a-very-long-descriptive-name-for-the-payments-team", 1),
-			[]string{"3: metadata.name: makes host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 of 69 characters, at most 63 are allowed; shorten the name of the cluster or pool",
+			[]string{"3: metadata.name: generates host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 with 69 characters; the maximum is 63; shorten the name of the cluster or pool",
 				`3: metadata.name: must be letters, digits and - (a DNS label), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
-				"8: spec.workers[0].name: makes host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-default-99 of 74 characters, at most 63 are allowed; shorten the name of the cluster or pool"}},
+				"8: spec.workers[0].name: generates host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-default-99 with 74 characters; the maximum is 63; shorten the name of the cluster or pool"}},
 		"pool named like control planes": {strings.Replace(local(""), "name: default", "name: cp", 1),
-			[]string{"8: spec.workers[0].name: the name cp is that of the control planes; choose another name"}},
+			[]string{"8: spec.workers[0].name: the name cp is reserved for control-plane hosts; choose another name"}},
 		"port in the address": {ssh("name: a, address: '192.0.2.1:2201'"),
-			[]string{`9: spec.controlPlane.hosts[0].address: need a host name or an IP address, got "192.0.2.1:2201"; write 192.0.2.1 here and port: 2201`}},
+			[]string{`9: spec.controlPlane.hosts[0].address: must be a host name or an IP address, got "192.0.2.1:2201"; write 192.0.2.1 here and port: 2201`}},
 		"zone": {ssh("name: a, address: 'fe80::1%eth0'"),
-			[]string{"9: spec.controlPlane.hosts[0].address: the IPv6 zone %eth0 means nothing on other hosts; write the address without it"}},
+			[]string{"9: spec.controlPlane.hosts[0].address: the IPv6 zone %eth0 is not valid on other hosts; write the address without it"}},
 		"loopback": {ssh("name: a, address: 127.0.0.1"),
-			[]string{"9: spec.controlPlane.hosts[0].address: other hosts cannot reach 127.0.0.1, and it is the host's cluster address; set privateAddress to one that they reach"}},
+			[]string{"9: spec.controlPlane.hosts[0].address: cluster address 127.0.0.1 is not reachable from other hosts; set privateAddress to a reachable address"}},
 		"DNS name":              {ssh("name: a, address: a.example.com"), nil},
 		"name in ~/.ssh/config": {ssh("name: a, address: prod_web_1, bastion: {address: _gate}"), nil},
 		"no name, and an underscore": {ssh("name: a, address: 'a_b/c'"),
-			[]string{`9: spec.controlPlane.hosts[0].address: need a host name or an IP address, got "a_b/c"`}},
+			[]string{`9: spec.controlPlane.hosts[0].address: must be a host name or an IP address, got "a_b/c"`}},
 	})
 	c, err := spec.Parse("f", []byte(ssh("name: Node-A, address: 192.0.2.1")))
 	if err != nil {
@@ -298,43 +298,43 @@ func TestArguments(t *testing.T) {
 	check(t, cases{
 		"hostile values": {with("kubeletArgs", `eviction-hard: "memory.available<1Gi,nodefs.available<5%", node-labels: note=a_b`), nil},
 		"owned": {with("apiServerArgs", "secure-port: 6444"),
-			[]string{"5: spec.kubernetes.apiServerArgs[secure-port]: clusterctl sets this argument of kube-apiserver itself"}},
+			[]string{"5: spec.kubernetes.apiServerArgs[secure-port]: this kube-apiserver flag is managed by clusterctl"}},
 		"owned by a field": {with("controllerManagerArgs", "cluster-cidr: 10.0.0.0/8"),
-			[]string{"5: spec.kubernetes.controllerManagerArgs[cluster-cidr]: clusterctl sets this argument of kube-controller-manager itself; set spec.network.podCIDR"}},
+			[]string{"5: spec.kubernetes.controllerManagerArgs[cluster-cidr]: this kube-controller-manager flag is managed by clusterctl; set spec.network.podCIDR"}},
 		"impossible": {with("apiServerArgs", "oidc-issuer-url: https://login.example.com"),
-			[]string{"5: spec.kubernetes.apiServerArgs[oidc-issuer-url]: kube-apiserver does not start with it beside the authentication configuration that clusterctl writes"}},
+			[]string{"5: spec.kubernetes.apiServerArgs[oidc-issuer-url]: this kube-apiserver flag conflicts with the authentication configuration that clusterctl writes"}},
 		"owned by pattern": {with("apiServerArgs", "requestheader-allowed-names: x"),
-			[]string{"5: spec.kubernetes.apiServerArgs[requestheader-allowed-names]: clusterctl sets this argument of kube-apiserver itself"}},
+			[]string{"5: spec.kubernetes.apiServerArgs[requestheader-allowed-names]: this kube-apiserver flag is managed by clusterctl"}},
 		"owned, with dashes": {with("kubeletArgs", "--node-ip: 192.0.2.1"),
-			[]string{"5: spec.kubernetes.kubeletArgs[--node-ip]: clusterctl sets this argument of kubelet itself",
+			[]string{"5: spec.kubernetes.kubeletArgs[--node-ip]: this kubelet flag is managed by clusterctl",
 				"5: spec.kubernetes.kubeletArgs[--node-ip]: write arguments without leading dashes; write node-ip"}},
 		"owned, with underscore": {with("schedulerArgs", "leader_elect: false"),
-			[]string{"5: spec.kubernetes.schedulerArgs[leader_elect]: clusterctl sets this argument of kube-scheduler itself",
+			[]string{"5: spec.kubernetes.schedulerArgs[leader_elect]: this kube-scheduler flag is managed by clusterctl",
 				"5: spec.kubernetes.schedulerArgs[leader_elect]: write arguments with - instead of _; write leader-elect"}},
 		"ignored by kube-proxy": {with("kubeProxyArgs", "strict-arp: 'true', v: '2', ipvs-strict-arp: 'true'"),
 			[]string{"5: spec.kubernetes.kubeProxyArgs[strict-arp]: kube-proxy ignores this argument, since it has a configuration file"}},
 		"no name": {with("kubeProxyArgs", "'a b': 1"),
-			[]string{`5: spec.kubernetes.kubeProxyArgs[a b]: need the name of an argument of kube-proxy, got "a b"`}},
+			[]string{`5: spec.kubernetes.kubeProxyArgs[a b]: must be the name of a kube-proxy flag, got "a b"`}},
 		"name and value in one": {with("apiServerArgs", "'v=4': ''"),
-			[]string{"5: spec.kubernetes.apiServerArgs[v=4]: an argument's name has no =; write name: value"}},
+			[]string{"5: spec.kubernetes.apiServerArgs[v=4]: a flag name must not contain =; write name: value"}},
 		"label of Kubernetes": {with("kubeletArgs", "node-labels: 'a=b,node-role.kubernetes.io/x='"),
-			[]string{"5: spec.kubernetes.kubeletArgs[node-labels]: the label node-role.kubernetes.io/x is in a domain of Kubernetes; set it in the labels of the pool or host"}},
+			[]string{"5: spec.kubernetes.kubeletArgs[node-labels]: the label node-role.kubernetes.io/x uses a prefix reserved by Kubernetes; set it in the labels of the pool or host"}},
 		"NodeRestriction lost": {with("apiServerArgs", "enable-admission-plugins: AlwaysPullImages"),
-			[]string{"5: spec.kubernetes.apiServerArgs[enable-admission-plugins]: NodeRestriction must be among the plugins: without it any node may change all others; write NodeRestriction,AlwaysPullImages"}},
+			[]string{"5: spec.kubernetes.apiServerArgs[enable-admission-plugins]: NodeRestriction must be among the plugins: it prevents nodes from modifying each other; write NodeRestriction,AlwaysPullImages"}},
 		"NodeRestriction off": {with("apiServerArgs", "disable-admission-plugins: NodeRestriction"),
-			[]string{"5: spec.kubernetes.apiServerArgs[disable-admission-plugins]: NodeRestriction must stay on: without it any node may change all others"}},
+			[]string{"5: spec.kubernetes.apiServerArgs[disable-admission-plugins]: NodeRestriction must stay enabled: it prevents nodes from modifying each other"}},
 		"upgrade policy": {local("  upgradePolicy: {maxUnavailable: 0%, drainTimeout: soon}\n"),
-			[]string{`9: spec.upgradePolicy.maxUnavailable: need a number or a percentage such as 2 or 10%, got "0%"`,
-				`9: spec.upgradePolicy.drainTimeout: need a time from 1s to 24h such as 5m, got "soon"`}},
+			[]string{`9: spec.upgradePolicy.maxUnavailable: must be a number or a percentage such as 2 or 10%, got "0%"`,
+				`9: spec.upgradePolicy.drainTimeout: must be a duration from 1s to 24h such as 5m, got "soon"`}},
 		"etcd": {local("  etcd: {args: {data-dir: /x, snapshot-count: 5000}, quota: 8, backupEvery: 5s}\n"),
-			[]string{"9: spec.etcd.args[data-dir]: clusterctl sets this argument of etcd itself",
-				"9: spec.etcd.quota: 8 are 8 bytes, need at least 256Mi; such as 8Gi",
-				`9: spec.etcd.backupEvery: need a time from 1m to 24h such as 1h, or never, got "5s"`}},
+			[]string{"9: spec.etcd.args[data-dir]: this etcd flag is managed by clusterctl",
+				"9: spec.etcd.quota: 8 is 8 bytes; the minimum is 256Mi; such as 8Gi",
+				`9: spec.etcd.backupEvery: must be a duration from 1m to 24h such as 1h, or never, got "5s"`}},
 		"certificates": {local("  pki: {certificateValidityPeriod: 1y, successors: 21}\n"),
-			[]string{`9: spec.pki.certificateValidityPeriod: need a time from 2m to 87600h such as 2160h, got "1y"`,
+			[]string{`9: spec.pki.certificateValidityPeriod: must be a duration from 2m to 87600h such as 2160h, got "1y"`,
 				"9: spec.pki.successors: must be at most 20, got 21"}},
 		"line break": {with("apiServerArgs", `v: "4\n--anonymous-auth=true"`),
-			[]string{"5: spec.kubernetes.apiServerArgs[v]: has a line break or another control character in it; write it on one line"}},
+			[]string{"5: spec.kubernetes.apiServerArgs[v]: must not contain line breaks or other control characters; write it on one line"}},
 	})
 
 	c, err := spec.Parse("f", []byte(with("apiServerArgs", "goaway-chance: 0.10, event-ttl: '$HOME 1h', profiling: yes, v: 0x1F")))
@@ -351,35 +351,35 @@ func TestArguments(t *testing.T) {
 func TestUpstreamDNSMustNotLoop(t *testing.T) {
 	check(t, cases{
 		"loopback": {local("  network: {upstreamDNS: [127.0.0.53]}\n"),
-			[]string{"9: spec.network.upstreamDNS[0]: 127.0.0.53 is the pod of cluster DNS itself, not the host: queries would loop; name the servers that the host's resolver asks"}},
+			[]string{"9: spec.network.upstreamDNS[0]: 127.0.0.53 would point CoreDNS at its own pod: queries would loop; list the upstream servers of the host's resolver"}},
 		"IPv6 loopback": {local("  network: {upstreamDNS: ['[::1]:53']}\n"),
-			[]string{"9: spec.network.upstreamDNS[0]: ::1 is the pod of cluster DNS itself, not the host: queries would loop; name the servers that the host's resolver asks"}},
+			[]string{"9: spec.network.upstreamDNS[0]: ::1 would point CoreDNS at its own pod: queries would loop; list the upstream servers of the host's resolver"}},
 		"cluster DNS": {local("  network: {upstreamDNS: [192.0.2.53, 10.96.0.10]}\n"),
 			[]string{"9: spec.network.upstreamDNS[1]: 10.96.0.10 is the address of cluster DNS itself: queries would loop"}},
 		"name": {local("  network: {upstreamDNS: [dns.example.com]}\n"),
-			[]string{`9: spec.network.upstreamDNS[0]: need an IP address, with or without port, got "dns.example.com"`}},
+			[]string{`9: spec.network.upstreamDNS[0]: must be an IP address, with or without port, got "dns.example.com"`}},
 		"with ports": {local("  network: {upstreamDNS: ['192.0.2.53:5353', '2001:db8::53', '[2001:db8::53]:5353']}\n"), nil},
 		"domain": {local("  network: {clusterDomain: Cluster.Local.}\n"),
-			[]string{`9: spec.network.clusterDomain: need a DNS name such as cluster.local, got "Cluster.Local."; write cluster.local`}},
+			[]string{`9: spec.network.clusterDomain: must be a DNS name such as cluster.local, got "Cluster.Local."; write cluster.local`}},
 	})
 }
 
 func TestProviderDecidesHowHostsAreGiven(t *testing.T) {
 	check(t, cases{
 		"none": {strings.Replace(local(""), "local: {}", "", 1),
-			[]string{"6: spec.provider: need exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} or ssh: {}"}},
+			[]string{"6: spec.provider: requires exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} or ssh: {}"}},
 		"null": {strings.Replace(local(""), "local: {}", "local: ", 1),
-			[]string{"6: spec.provider: need exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} for one without settings"}},
+			[]string{"6: spec.provider: requires exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} to use the provider's defaults"}},
 		"two": {strings.Replace(local(""), "local: {}", "local: {}, ssh: {}", 1),
-			[]string{"6: spec.provider: has local and ssh, need exactly one provider; remove all but one"}},
+			[]string{"6: spec.provider: has local and ssh, but only one provider is allowed; remove all but one"}},
 		"hosts with local": {strings.Replace(local(""), "replicas: 1}\n", "hosts: [{name: a, address: 192.0.2.1}]}\n", 1),
-			[]string{"7: spec.controlPlane.hosts: the provider makes the hosts, they cannot be listed; set replicas instead"}},
+			[]string{"7: spec.controlPlane.hosts: is supported only with the ssh provider; set replicas instead"}},
 		"no replicas with local": {strings.Replace(local(""), "replicas: 1}\n", "}\n", 1),
 			[]string{"7: spec.controlPlane.replicas: is required with this provider; use one of 1, 3, 5"}},
 		"replicas with ssh": {ssh("name: a, address: 192.0.2.1") + "    replicas: 1\n",
-			[]string{"10: spec.controlPlane.replicas: hosts of the provider ssh are listed, not counted; list hosts instead"}},
+			[]string{"10: spec.controlPlane.replicas: is not supported with the ssh provider; list hosts instead"}},
 		"two control planes": {ssh("name: a, address: 192.0.2.1", "name: b, address: 192.0.2.2"),
-			[]string{"8: spec.controlPlane.hosts: need 1, 3 or 5 control planes, got 2: an even number of etcd members bears no more losses than one less"}},
+			[]string{"8: spec.controlPlane.hosts: must have 1, 3 or 5 control planes, got 2: an even number of etcd members adds no fault tolerance"}},
 		"pool without workers": {strings.Replace(local(""), "replicas: 1}]", "replicas: 0}]", 1), nil},
 		"negative": {strings.Replace(local(""), "replicas: 1}]", "replicas: -1}]", 1),
 			[]string{"8: spec.workers[0].replicas: must be at least 0, got -1"}},
@@ -401,7 +401,7 @@ func TestEnumerationsLabelsAndTaints(t *testing.T) {
 			[]string{"8: spec.workers[0].taints[1]: the taint a:NoSchedule is used twice, also by spec.workers[0].taints[0] on line 8"}},
 		"label read as text": {pool("labels: {example.com/gpu: true, n: 010}"), nil},
 		"label value":        {pool("labels: {a: 'b c'}"), []string{"8: spec.workers[0].labels[a]: label value: a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')"}},
-		"SAN":                {strings.Replace(local(""), "replicas: 1}\n", "replicas: 1, certSANs: [k8s.example.com, 192.0.2.9, '2001:db8::1', '*.example.com', a_b]}\n", 1), []string{`7: spec.controlPlane.certSANs[4]: need a host name or an IP address, got "a_b"`}},
+		"SAN":                {strings.Replace(local(""), "replicas: 1}\n", "replicas: 1, certSANs: [k8s.example.com, 192.0.2.9, '2001:db8::1', '*.example.com', a_b]}\n", 1), []string{`7: spec.controlPlane.certSANs[4]: must be a host name or an IP address, got "a_b"`}},
 	})
 }
 
@@ -414,8 +414,8 @@ func TestNamesOfPreflightChecks(t *testing.T) {
 	}
 	got := problemsOf(t, local("  host: {ignorePreflight: [swap, certificate, everything]}\n"))
 	want := []string{
-		`9: spec.host.ignorePreflight[1]: there is no preflight check "certificate"; did you mean certificates?`,
-		`9: spec.host.ignorePreflight[2]: there is no preflight check "everything"; use one of: access, addons, address, `,
+		`9: spec.host.ignorePreflight[1]: unknown preflight check "certificate"; did you mean certificates?`,
+		`9: spec.host.ignorePreflight[2]: unknown preflight check "everything"; use one of: access, addons, address, `,
 	}
 	if len(got) != 2 || got[0] != want[0] || !strings.HasPrefix(got[1], want[1]) {
 		t.Errorf("problems %q, want %q", got, want)
@@ -426,9 +426,9 @@ func TestWhereKeysAndBackupsMayBe(t *testing.T) {
 	check(t, cases{
 		"one way to the key": {local("  pki: {authorities: {etcd: {certPath: ca.crt, signCommand: [sign]}}}\n"), nil},
 		"no way": {local("  pki: {authorities: {etcd: {certPath: ca.crt}}}\n"),
-			[]string{"9: spec.pki.authorities.etcd: needs one way to its private key; write keyPath or signCommand"}},
+			[]string{"9: spec.pki.authorities.etcd: requires exactly one private key source; write keyPath or signCommand"}},
 		"two ways": {local("  pki: {authorities: {frontProxy: {certPath: ca.crt, keyPath: ca.key, signCommand: [sign]}}}\n"),
-			[]string{"9: spec.pki.authorities.frontProxy: needs one way to its private key; write keyPath or signCommand"}},
+			[]string{"9: spec.pki.authorities.frontProxy: requires exactly one private key source; write keyPath or signCommand"}},
 		"beside the state": {local("  state: {s3: {bucket: own}}\n  etcd: {backupBucket: {bucket: own}}\n"), nil},
 		"within the state": {local("  state: {s3: {bucket: own, prefix: a}}\n  etcd: {backupBucket: {bucket: own, prefix: a/b}}\n"), nil},
 	})
@@ -442,43 +442,43 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 		"a claim": {issuer("}, claimMappings: {username: {claim: sub, prefix: 'corp:'}}"), nil},
 		"nothing that names the user": {issuer("}, claimMappings: {username: {prefix: x}}"), []string{
 			"9: spec.authentication.jwt[0].claimMappings.username: needs a claim or an expression",
-			"9: spec.authentication.jwt[0].claimMappings.username.prefix: it belongs to a claim"}},
+			"9: spec.authentication.jwt[0].claimMappings.username.prefix: is valid only with claim"}},
 		"two places for the authority": {issuer(", certificateAuthority: x, certificateAuthorityPath: y}, claimMappings: {username: {claim: sub}}"), []string{
 			"9: spec.authentication.jwt[0].issuer.certificateAuthorityPath: certificateAuthority is set, too; remove one of them"}},
 		"tokens for anybody": {local("  authentication: {jwt: [{issuer: {url: 'https://login.example', audiences: []}, claimMappings: {username: {claim: sub}}}]}\n"), []string{
-			"9: spec.authentication.jwt[0].issuer.audiences: it is empty: tokens for anybody would be taken; name the client's id, as the issuer has it"}},
+			"9: spec.authentication.jwt[0].issuer.audiences: must not be empty: tokens for any client would be accepted; add the client ID registered with the issuer"}},
 		"the cluster's own issuer": {local("  authentication: {jwt: [{issuer: {url: 'https://kubernetes.default.svc.cluster.local', audiences: [k8s]}, claimMappings: {username: {claim: sub}}}]}\n"), []string{
-			"9: spec.authentication.jwt[0].issuer.url: it is the issuer of the cluster's own service accounts"}},
+			"9: spec.authentication.jwt[0].issuer.url: is reserved for the cluster's service account issuer"}},
 		"the same place twice": {issuer(", discoveryURL: 'https://login.example'}, claimMappings: {username: {claim: sub}}"), []string{
-			"9: spec.authentication.jwt[0].issuer.discoveryURL: it is the issuer's url; remove it: the configuration is found below the url"}},
+			"9: spec.authentication.jwt[0].issuer.discoveryURL: must differ from the issuer's url; remove it to use the default discovery URL"}},
 		"an attribute without a domain": {issuer("}, claimMappings: {username: {claim: sub}, extra: [{key: Team, valueExpression: claims.team}]}"), []string{
 			`9: spec.authentication.jwt[0].claimMappings.extra[0].key: must be a domain with a path in lower case, got "Team"; write corp.example/team`}},
 		"a role without a name": {local("  access: [{role: 'a/b', groups: [x]}]\n"), []string{
-			`9: spec.access[0].role: "a/b" is no name of a ClusterRole; kubectl get clusterroles lists them`}},
+			`9: spec.access[0].role: "a/b" is not a valid ClusterRole name; kubectl get clusterroles lists them`}},
 		"a webhook that takes RBAC's place": {local("  authorization: {webhooks: [{name: rbac, configPath: w.yaml}]}\n"), []string{
-			"9: spec.authorization.webhooks[0].name: Kubernetes' own authorizer has this name; choose another name"}},
+			"9: spec.authorization.webhooks[0].name: is reserved for a built-in authorizer; choose another name"}},
 		"a role for nobody": {local("  access: [{role: edit}]\n"), []string{
-			"9: spec.access[0]: nobody has this role; name users or groups"}},
+			"9: spec.access[0]: the role has no subjects; add users or groups"}},
 		"a role for everybody": {local("  access: [{role: view, groups: ['system:unauthenticated']}]\n"), []string{
-			"9: spec.access[0].groups[0]: it is everybody who reaches the API, without a login; name a group of people"}},
+			"9: spec.access[0].groups[0]: would grant the role to unauthenticated clients; use a group of authenticated users"}},
 		"a webhook that is waited for too long": {local("  authorization: {webhooks: [{name: w, configPath: w.yaml, timeout: 5m}]}\n"), []string{
-			`9: spec.authorization.webhooks[0].timeout: need a time from 1s to 30s, got "5m"`}},
+			`9: spec.authorization.webhooks[0].timeout: must be a duration from 1s to 30s, got "5m"`}},
 		"a registry with a path": {local("  registries: [{name: docker.io/library, servers: [{url: 'https://mirror.example'}]}]\n"), []string{
 			`9: spec.registries[0].name: must be a host, with or without port, got "docker.io/library"; write docker.io`}},
 		"a password": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example', credentials: {username: robot, passwordVariable: pass-word}}]}]\n"), []string{
-			"9: spec.registries[0].servers[0].credentials.passwordVariable: is not the name of an environment variable; give the variable that holds the password, and not the password"}},
+			"9: spec.registries[0].servers[0].credentials.passwordVariable: is not the name of an environment variable; specify the variable's name, not the password"}},
 		"a password in a URL": {local("  registries: [{name: docker.io, servers: [{url: 'https://robot:geheim@mirror.example'}]}]\n"), []string{
-			"9: spec.registries[0].servers[0].url: has a user in it, and everybody may read the spec; remove what is before the @"}},
+			"9: spec.registries[0].servers[0].url: must not contain credentials; remove the part before the @"}},
 		"no password": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example', credentials: {username: robot}}]}]\n"), []string{
-			"9: spec.registries[0].servers[0].credentials: needs one place for the password; set passwordVariable or passwordPath"}},
+			"9: spec.registries[0].servers[0].credentials: requires exactly one password source; set passwordVariable or passwordPath"}},
 		"one server twice": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example'}, {url: 'https://mirror.example/'}]}]\n"), []string{
 			"9: spec.registries[0].servers[1].url: the server https://mirror.example is used twice, also by spec.registries[0].servers[0].url on line 9"}},
 		"another shim with runc's option": {local("  runtimeClasses: [{name: gvisor, type: io.containerd.runsc.v1, binaryPath: /usr/bin/x}]\n"), []string{
-			"9: spec.runtimeClasses[0].binaryPath: only the shim of runc starts another program; remove type: io.containerd.runsc.v1"}},
+			"9: spec.runtimeClasses[0].binaryPath: is supported only with the runc shim; remove type: io.containerd.runsc.v1"}},
 		"bundles that nobody vouches for": {local("  bundle: {registry: 'oci://registry.example/bundles:v1'}\n"), []string{
-			"9: spec.bundle: needs one reason to be trusted; set keyPath to the builder's public key, or digest to what bundle push has printed",
+			"9: spec.bundle: requires exactly one of keyPath and digest; set keyPath to the builder's public key, or digest to the output of bundle push",
 			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; the tag is the version of Kubernetes`}},
 		"runc again": {local("  runtimeClasses: [{name: runc}]\n"), []string{
-			"9: spec.runtimeClasses[0].name: it is the runtime of all other pods; choose another name"}},
+			"9: spec.runtimeClasses[0].name: is reserved for the default runtime; choose another name"}},
 	})
 }

@@ -129,26 +129,26 @@ func (v *validator) checkVSphere() {
 		return
 	}
 	path := at("provider", "vsphere")
-	v.checkCloudName("vSphere", maxVSphereName, "the rule "+v.c.Metadata.Name+"-control-planes has at most 63")
+	v.checkCloudName("vSphere", maxVSphereName, "the rule "+v.c.Metadata.Name+"-control-planes is limited to 63")
 	server := s.Server
 	if host, _, err := splitPort(server); err == nil {
 		server = host
 	}
 	v.checkHostField(path.Child("server"), server)
 	if s.Cluster == "" && s.ResourcePool == "" {
-		v.add(path, "need cluster or resourcePool", "name where the machines run")
+		v.add(path, "requires cluster or resourcePool", "specify where the VMs run")
 	}
 	if s.Cluster == "" && s.ResourcePool != "" && !s.AllowSharedHosts && max(v.c.Spec.ControlPlane.Replicas, v.c.Spec.Etcd.Replicas) > 1 {
-		v.add(path.Child("cluster"), "is required beside resourcePool: control planes and hosts for etcd are kept on different physical hosts by a rule of the cluster", "name it, or set allowSharedHosts: true")
+		v.add(path.Child("cluster"), "is required with resourcePool, for the anti-affinity rules of control-plane and etcd VMs", "set cluster, or set allowSharedHosts: true")
 	}
 	if (s.Datastore == "") == (s.DatastoreCluster == "") {
-		v.add(path, "need either datastore or datastoreCluster", "name where the disks are")
+		v.add(path, "requires either datastore or datastoreCluster", "specify where the disks are stored")
 	}
 	v.checkVSphereAddresses(path.Child("addresses"), s.Addresses)
 	v.checkBackend(path.Child("backend"), s.Backend)
 	v.checkCloudController(path.Child("cloudController"), s.CloudController)
 	if len(s.Tags) > 0 {
-		v.add(path.Child("tags"), "vSphere has no free tags", "remove it")
+		v.add(path.Child("tags"), "vSphere does not support free-form tags", "remove it")
 	}
 	for _, name := range []string{"controlPlane", "etcd", "workers"} {
 		v.checkVSphereDisk(path.Child(name, "rootDisk"))
@@ -175,13 +175,13 @@ func (v *validator) checkVSphereAddresses(path *field.Path, a VSphereAddresses) 
 	}
 	gateway, err := netip.ParseAddr(a.Gateway)
 	if err != nil || !subnet.Contains(gateway) {
-		v.add(path.Child("gateway"), fmt.Sprintf("need an address of the subnet %s, got %q", subnet, a.Gateway), "")
+		v.add(path.Child("gateway"), fmt.Sprintf("must be an address in the subnet %s, got %q", subnet, a.Gateway), "")
 	} else if hosts, err := netip.ParsePrefix(a.HostCIDR); err == nil && hosts.Contains(gateway) {
-		v.add(path.Child("gateway"), fmt.Sprintf("%s is in the hosts' range %s", gateway, hosts), "leave it out of hostCIDR")
+		v.add(path.Child("gateway"), fmt.Sprintf("%s is in the hosts' range %s", gateway, hosts), "exclude the gateway from hostCIDR")
 	}
 	for i, text := range a.Nameservers {
 		if _, err := netip.ParseAddr(text); err != nil {
-			v.add(path.Child("nameservers").Index(i), fmt.Sprintf("need an IP address, got %q", text), "")
+			v.add(path.Child("nameservers").Index(i), fmt.Sprintf("must be an IP address, got %q", text), "")
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 	none := func() {}
 	if r.nodes++; r.nodes > maxNodes {
 		if r.nodes == maxNodes+1 {
-			r.reject(path, positionOf(n), fmt.Sprintf("aliases make more than %d values of this file", maxNodes), "write the values out")
+			r.reject(path, positionOf(n), fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes), "write the values out")
 		}
 		return nil, none
 	}
@@ -272,7 +272,7 @@ func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 		return
 	}
 	if strings.ContainsFunc(n.Value, func(c rune) bool { return unicode.IsControl(c) && !(f.multiline && c == '\n') }) {
-		r.reject(path, positionOf(n), "has a line break or another control character in it", "write it on one line")
+		r.reject(path, positionOf(n), "must not contain line breaks or other control characters", "write it on one line")
 		return
 	}
 	if len(f.enum) > 0 && n.Value != "" && !slices.Contains(f.enum, n.Value) {

@@ -20,11 +20,11 @@ const maxJumps = 8
 // says of its address, else the defaults.
 func (c *sshConfig) reach(s inventory.SSH, user string, jumps int) (inventory.SSH, error) {
 	if jumps > maxJumps {
-		return s, fmt.Errorf("%s: ProxyJump on the way to %s leads in a circle", c.path, s.Address)
+		return s, fmt.Errorf("%s: the ProxyJump chain for %s contains a loop", c.path, s.Address)
 	}
 	if c != nil && c.err != nil {
 		if !isComplete(s) {
-			return s, remedy.With(c.err, "mend it, or set user, port and keyPath in the spec")
+			return s, remedy.With(c.err, "fix the SSH configuration, or set user, port and keyPath in the spec")
 		}
 		c = nil // the file is not needed
 	}
@@ -188,7 +188,7 @@ func parseJump(text string) (inventory.SSH, error) {
 		}
 	}
 	if out.Address == "" || strings.ContainsAny(out.User+out.Address, "% ") {
-		return out, fmt.Errorf("need [user@]host[:port], got %q", text)
+		return out, fmt.Errorf("must be [user@]host[:port], got %q", text)
 	}
 	return out, nil
 }
@@ -196,7 +196,7 @@ func parseJump(text string) (inventory.SSH, error) {
 func parsePort(text string) (int, error) {
 	n, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("need a port from 1 to 65535, got %q", text)
+		return 0, fmt.Errorf("port must be from 1 to 65535, got %q", text)
 	}
 	return int(n), nil
 }

@@ -42,7 +42,7 @@ func readSSHConfig(home, user string) *sshConfig {
 
 func readConfigFile(home, path string, depth int) ([]configLine, error) {
 	if depth > maxIncludes {
-		return nil, fmt.Errorf("read %s: files include each other more than %d deep", path, maxIncludes)
+		return nil, fmt.Errorf("read %s: Include is nested more than %d levels deep", path, maxIncludes)
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -93,15 +93,15 @@ func TestTheUsersSSHConfigurationSaysWhatTheSpecDoesNot(t *testing.T) {
 
 func TestAnSSHConfigurationThatCannotBeFollowedIsRefused(t *testing.T) {
 	for name, c := range map[string]struct{ config, says string }{
-		"match":          {"Host x\nMatch host cp1 exec true\n Port 1\n", ":2: Match host cp1 exec true may set Port of cp1, and its condition is not evaluated here; set port of the host in the spec, or write a Host section before it"},
-		"included match": {"Include more\n", "more:1: Match exec true may set User of cp1"},
-		"agent":          {"Match localnetwork 192.0.2.0/24\n IdentityAgent ~/a\n", "may set IdentityAgent of cp1"},
+		"match":          {"Host x\nMatch host cp1 exec true\n Port 1\n", ":2: Match host cp1 exec true may set Port for cp1, but clusterctl cannot evaluate its condition; set port of the host in the spec, or write a Host section before it"},
+		"included match": {"Include more\n", "more:1: Match exec true may set User for cp1"},
+		"agent":          {"Match localnetwork 192.0.2.0/24\n IdentityAgent ~/a\n", "may set IdentityAgent for cp1"},
 		"proxy command":  {"Host cp1\n ProxyCommand nc %h\n", "ProxyCommand of cp1 is not supported; use ProxyJump, or bastion in the spec"},
 		"token":          {"Host cp1\n HostName %C.example.com\n", "HostName %C.example.com has a token that is not supported; write the value out, or set it in the spec"},
-		"port":           {"Host cp1\n Port 99999\n", `Port of cp1: need a port from 1 to 65535, got "99999"`},
-		"jump":           {"Host cp1\n ProxyJump gate-%h\n", `need [user@]host[:port], got "gate-%h"`},
-		"circle":         {"Host *\n ProxyJump gate\n", "leads in a circle"},
-		"includes":       {"Include config\n", "include each other"},
+		"port":           {"Host cp1\n Port 99999\n", `Port of cp1: port must be from 1 to 65535, got "99999"`},
+		"jump":           {"Host cp1\n ProxyJump gate-%h\n", `must be [user@]host[:port], got "gate-%h"`},
+		"circle":         {"Host *\n ProxyJump gate\n", "contains a loop"},
+		"includes":       {"Include config\n", "Include is nested"},
 	} {
 		home := homeWith(t, map[string]string{"config": c.config, "more": "Match exec true\n User x\n"})
 		p := &Provider{resolver: literals{}, home: home}

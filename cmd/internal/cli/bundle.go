@@ -25,12 +25,11 @@ func newBundleCommand(s Streams) *cobra.Command {
 	o := &bundleOptions{streams: s, arch: release.ArchitecturesFrom(runtime.GOARCH)[0], kubernetes: release.Supported()[0]}
 	cmd := &cobra.Command{
 		Use:   "bundle",
-		Short: "Build and check what is installed on hosts",
-		Long: "A bundle holds the programs and images of one Kubernetes version and architecture.\n" +
-			"It is built from this project's pinned Go modules and needs Go and, for runc,\n" +
-			"a C compiler and libseccomp. Hosts get everything from it.",
+		Short: "Build, verify and distribute bundles",
+		Long: "A bundle contains the binaries and images for one Kubernetes version and architecture. It is built\n" +
+			"from pinned Go modules. Building requires Go and, for runc, a C compiler and libseccomp.",
 	}
-	cmd.PersistentFlags().StringVar(&o.dir, "bundle-dir", "", "bundle store (default in $CLUSTERCTL_CACHE, else in the user cache)")
+	cmd.PersistentFlags().StringVar(&o.dir, "bundle-dir", "", "bundle directory (default $CLUSTERCTL_CACHE/bundles or the user cache)")
 	cmd.AddCommand(o.buildCommand(), o.verifyCommand(), o.listCommand(), o.diffCommand(),
 		o.pushCommand(), o.pullCommand(), o.exportCommand(), o.importCommand())
 	return cmd
@@ -50,27 +49,27 @@ type bundleOptions struct {
 func (o *bundleOptions) buildCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "build",
-		Short: "Build a bundle, or what has changed of it",
-		Long: "Builds every component, asks each program for its version, and stores the result.\n" +
-			"What was built before from the same inputs is not built again.\n" +
-			"The first build takes several minutes.",
+		Short: "Build a bundle from source",
+		Long: "Builds each component, checks the version that it reports, and stores the bundle in the local cache.\n" +
+			"Unchanged components are not rebuilt. The first build takes several minutes.",
 		Example: "  clusterctl bundle build\n" +
 			"  clusterctl bundle build --with aws\n" +
 			"  clusterctl bundle build --kubernetes " + release.Supported()[1] + " -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.build(cmd.Context()) },
 	}
 	o.addTarget(cmd)
-	cmd.Flags().StringVar(&o.source, "source", "", "checkout with components/ (default: here or above)")
-	cmd.Flags().StringSliceVar(&o.with, "with", nil, "`parts` that stay: "+strings.Join(release.Parts(), ", "))
-	cmd.Flags().IntVar(&o.parallel, "parallel", 1, "components built at the same time")
+	cmd.Flags().StringVar(&o.source, "source", "", "clusterctl source checkout (default: the current directory or a parent)")
+	cmd.Flags().StringSliceVar(&o.with, "with", nil, "optional `parts` to include; later builds keep them: "+strings.Join(release.Parts(), ", "))
+	cmd.Flags().IntVar(&o.parallel, "parallel", 1, "number of components to build in parallel")
 	return cmd
 }
 
 func (o *bundleOptions) verifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "verify",
-		Short:   "Read a bundle again and run its programs",
-		Long:    "Compares every file with its digest and asks every program for its version.\nFindings are written to standard output, and the exit code is 1 when there are some.",
+		Use:   "verify",
+		Short: "Verify the digests and binaries of a bundle",
+		Long: "Verifies the digest of every file and the version that every binary reports. Prints any problems to\n" +
+			"stdout and exits with 1 if there are any.",
 		Example: "  clusterctl bundle verify --kubernetes " + release.Supported()[0],
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.verify(cmd.Context()) },
 	}
@@ -81,7 +80,7 @@ func (o *bundleOptions) verifyCommand() *cobra.Command {
 func (o *bundleOptions) listCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the bundles of this machine",
+		Short:   "List the bundles in the local cache",
 		Example: "  clusterctl bundle list -o json",
 		RunE:    func(*cobra.Command, []string) error { return o.list() },
 	}
@@ -105,7 +104,7 @@ func (o *bundleOptions) checkTarget() error {
 		return &UsageError{err}
 	}
 	if !slices.Contains(release.Architectures(), o.arch) {
-		return usagef("--arch %q: clusters run on %s", o.arch, strings.Join(release.Architectures(), " and "))
+		return usagef("invalid --arch %q: supported architectures are %s", o.arch, strings.Join(release.Architectures(), " and "))
 	}
 	return nil
 }
@@ -116,7 +115,7 @@ func (o *bundleOptions) build(ctx context.Context) error {
 	}
 	for _, part := range o.with {
 		if !slices.Contains(release.Parts(), part) {
-			return usagef("--with %q: there is %s", part, strings.Join(release.Parts(), ", "))
+			return usagef("invalid --with %q: valid values are %s", part, strings.Join(release.Parts(), ", "))
 		}
 	}
 	dir, err := bundleDir(o.dir)
@@ -166,7 +165,7 @@ func (o *bundleOptions) verify(ctx context.Context) error {
 		return err
 	}
 	if len(findings) > 0 {
-		return remedy.With(fmt.Errorf("the bundle has %d findings", len(findings)), "build it again: %s", b.BuildCommand())
+		return remedy.With(fmt.Errorf("bundle verification found %d problems", len(findings)), "build it again: %s", b.BuildCommand())
 	}
 	return nil
 }
@@ -179,7 +178,7 @@ func (o *bundleOptions) writeFindings(b *bundle.Bundle, findings []bundle.Findin
 		}{b.Digest(), append([]bundle.Finding{}, findings...)})
 	}
 	if len(findings) == 0 {
-		_, err := fmt.Fprintf(o.streams.Out, "%s %s/%s: %d artifacts are whole and answer with their versions.\n", b.Kubernetes, b.OS, b.Arch, len(b.Artifacts()))
+		_, err := fmt.Fprintf(o.streams.Out, "%s %s/%s: verified the digests and versions of %d artifacts.\n", b.Kubernetes, b.OS, b.Arch, len(b.Artifacts()))
 		return err
 	}
 	for _, f := range findings {
@@ -259,7 +258,7 @@ func sourceRoot(flag string) (string, error) {
 	}
 	if flag != "" {
 		if !holds(flag) {
-			return "", usagef("--source %s: it has no components/kubernetes/build", flag)
+			return "", usagef("--source %s: not a clusterctl checkout (components/kubernetes/build is missing)", flag)
 		}
 		return filepath.Abs(flag)
 	}
@@ -270,7 +269,7 @@ func sourceRoot(flag string) (string, error) {
 	for !holds(dir) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", &UsageError{remedy.With(errors.New("no source checkout of clusterctl here or above"), "name one with --source")}
+			return "", &UsageError{remedy.With(errors.New("no clusterctl source checkout found in the current directory or its parents"), "specify the checkout with --source")}
 		}
 		dir = parent
 	}
@@ -282,8 +281,8 @@ func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 func (o *bundleOptions) diffCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "diff FROM TO",
-		Short:   "Show what an upgrade from one version to another changes on a host",
-		Long:    "Compares the bundles of two versions of Kubernetes. What both hold does not travel again.",
+		Short:   "Compare the bundles of two Kubernetes versions",
+		Long:    "Lists the artifacts that differ between two bundles. An upgrade uploads only these artifacts.",
 		Example: "  clusterctl bundle diff v1.36.8 v1.37.3",
 		Args:    cobra.ExactArgs(2),
 		RunE:    func(_ *cobra.Command, args []string) error { return o.diff(args[0], args[1]) },

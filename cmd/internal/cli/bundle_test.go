@@ -70,7 +70,7 @@ func TestBundleUsageErrors(t *testing.T) {
 		want string
 	}{
 		"unknown version": {[]string{"build", "--kubernetes", "v1.2.3"}, "supported are v1.37.3, v1.36.8"},
-		"other arch":      {[]string{"build", "--arch", "riscv64"}, "clusters run on amd64 and arm64"},
+		"other arch":      {[]string{"build", "--arch", "riscv64"}, "supported architectures are amd64 and arm64"},
 		"no source":       {[]string{"build", "--source", t.TempDir()}, "components/kubernetes/build"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -156,7 +156,7 @@ func TestSourceRootIsTheNearestAbove(t *testing.T) {
 		t.Errorf("sourceRoot = %q, %v; want %q", got, err, root)
 	}
 	t.Chdir(t.TempDir())
-	if _, err := sourceRoot(""); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; name one with --source") {
+	if _, err := sourceRoot(""); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; specify the checkout with --source") {
 		t.Errorf("outside of a checkout: %v", err)
 	}
 }

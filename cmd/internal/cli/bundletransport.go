@@ -19,10 +19,10 @@ func (o *bundleOptions) pushCommand() *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
 		Use:   "push oci://REGISTRY/NAME[:TAG]",
-		Short: "Put a bundle into a registry, so that nobody else must build it",
-		Long: "Stores the bundle with its bill of materials and, with --key, a signature that says how it was built. The tag is the\n" +
-			"version of Kubernetes where none is given; bundles for several architectures share one. Logins are those of\n" +
-			"\"docker login\". Prints the digest.",
+		Short: "Push a bundle to an OCI registry",
+		Long: "Pushes the bundle and its SBOM, and prints the digest. With --key, also pushes signed build\n" +
+			"provenance. The tag defaults to the Kubernetes version. Bundles for different architectures share a\n" +
+			"tag. Credentials come from \"docker login\".",
 		Example: "  openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bundle.key\n" +
 			"  openssl pkey -in bundle.key -pubout -out bundle.pub\n" +
 			"  clusterctl bundle push oci://registry.corp.example/clusterctl/bundle --key bundle.key",
@@ -30,16 +30,17 @@ func (o *bundleOptions) pushCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return o.push(cmd.Context(), args[0], key) },
 	}
 	o.addTarget(cmd)
-	addKeyFlag(cmd, &key, "the private key that signs it")
+	addKeyFlag(cmd, &key, "the private key that signs the bundle")
 	return cmd
 }
 
 func (o *bundleOptions) exportCommand() *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
-		Use:     "export FILE",
-		Short:   "Write a bundle to a file, for machines that reach no registry",
-		Long:    "The file is an OCI layout in a tar archive, signed with the key in --key: \"bundle import\" takes no other.",
+		Use:   "export FILE",
+		Short: "Export a bundle to a file for an air-gapped install",
+		Long: "Writes the bundle as an OCI layout in a tar archive, signed with --key. \"bundle import\" accepts\n" +
+			"only signed archives.",
 		Example: "  clusterctl bundle export kubernetes.tar --key bundle.key",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,7 +52,7 @@ func (o *bundleOptions) exportCommand() *cobra.Command {
 		},
 	}
 	o.addTarget(cmd)
-	addKeyFlag(cmd, &key, "the private key that signs it")
+	addKeyFlag(cmd, &key, "the private key that signs the bundle")
 	_ = cmd.MarkFlagRequired("key") // the error is for a flag that does not exist
 	return cmd
 }
@@ -60,8 +61,8 @@ func (o *bundleOptions) pullCommand() *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
 		Use:   "pull oci://REGISTRY/NAME[:TAG|@DIGEST]",
-		Short: "Take a bundle from a registry",
-		Long:  "Takes a bundle that was signed with the key in --key, or the one whose digest is named. Anything else is refused.",
+		Short: "Pull a bundle from an OCI registry",
+		Long:  "Pulls a bundle and verifies it against --key or against the digest in the reference.",
 		Example: "  clusterctl bundle pull oci://registry.corp.example/clusterctl/bundle --key bundle.pub\n" +
 			"  clusterctl bundle pull oci://registry.corp.example/clusterctl/bundle@sha256:4b1d...",
 		Args: cobra.ExactArgs(1),
@@ -76,7 +77,7 @@ func (o *bundleOptions) pullCommand() *cobra.Command {
 		},
 	}
 	o.addTarget(cmd)
-	addKeyFlag(cmd, &key, "the public key of whom has signed it")
+	addKeyFlag(cmd, &key, "the public key that verifies the bundle")
 	return cmd
 }
 
@@ -84,8 +85,8 @@ func (o *bundleOptions) importCommand() *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
 		Use:     "import FILE",
-		Short:   "Take a bundle from a file",
-		Long:    "Takes what \"bundle export\" has written and the key in --key has signed.",
+		Short:   "Import a bundle from a file",
+		Long:    "Imports an archive written by \"bundle export\" and verifies its signature against --key.",
 		Example: "  clusterctl bundle import kubernetes.tar --key bundle.pub",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -95,7 +96,7 @@ func (o *bundleOptions) importCommand() *cobra.Command {
 		},
 	}
 	o.addArch(cmd) // the file has one version
-	addKeyFlag(cmd, &key, "the public key of whom has signed it")
+	addKeyFlag(cmd, &key, "the public key that verifies the bundle")
 	return cmd
 }
 
@@ -112,7 +113,7 @@ func (o *bundleOptions) push(ctx context.Context, to, keyPath string) error {
 		return &UsageError{err}
 	}
 	if at.Digest != "" {
-		return usagef("%s: a bundle is pushed to a tag", to)
+		return usagef("%s: push requires a tag, not a digest", to)
 	}
 	b, key, err := o.outgoing(keyPath)
 	if err != nil {
@@ -169,7 +170,7 @@ func (o *bundleOptions) take(keyPath string, trust transport.Trust, fetch func(t
 		return err
 	}
 	if keyPath == "" && trust.Digest == "" {
-		return usagef("who vouches for it? Give --key with the public key of its builder")
+		return usagef("--key is required to verify the bundle's signature")
 	}
 	if keyPath != "" {
 		text, err := os.ReadFile(keyPath)

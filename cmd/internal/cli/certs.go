@@ -33,18 +33,21 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 	var atOnce bool
 	cmd := &cobra.Command{
 		Use:   "rotate SPEC",
-		Short: "Replace certificates and keys while the cluster serves",
-		Long: "Issues all certificates again, with new keys, and puts them on the hosts, where programs take them without a\n" +
-			"restart; it ends when each was seen to show its own. With a flag it replaces keys that sign or encrypt for others, in\n" +
-			"runs that follow each other: every host trusts the new key before one uses it, and nobody uses the former one\n" +
-			"when it is dropped. It may be stopped at any moment; the same command continues. The cluster's own authority takes\n" +
-			"two commands: people need new kubeconfigs in between.",
-		Example: "  clusterctl certs rotate cluster.yaml\n  clusterctl certs rotate cluster.yaml --only apiserver,cp-2\n" +
-			"  clusterctl certs rotate cluster.yaml --before 90d --yes\n  clusterctl certs rotate cluster.yaml --ca etcd,front-proxy --yes\n" +
+		Short: "Rotate certificates, CAs or keys",
+		Long: "Reissues all certificates with new keys and verifies that each component serves its new certificate.\n" +
+			"Components reload certificates without a restart.\n\n" +
+			"With --ca, --service-account-key or --encryption-key, rotates those keys in stages: trust the new\n" +
+			"key, switch to it, then drop the previous key. Rotating the cluster CA takes two invocations, so\n" +
+			"that you can distribute new kubeconfigs in between.\n\n" +
+			"To resume an interrupted rotation, run the same command again.",
+		Example: "  clusterctl certs rotate cluster.yaml\n" +
+			"  clusterctl certs rotate cluster.yaml --only apiserver,cp-2\n" +
+			"  clusterctl certs rotate cluster.yaml --before 90d --yes\n" +
+			"  clusterctl certs rotate cluster.yaml --ca etcd,front-proxy --yes\n" +
 			"  clusterctl certs rotate cluster.yaml --encryption-key\n" +
 			"  clusterctl certs rotate cluster.yaml --ca cluster --restart-pods\n" +
-			"  clusterctl certs rotate cluster.yaml --ca cluster --back\n" +
-			"  clusterctl certs rotate cluster.yaml --service-account-key --drop-former    # tokens of the former key end",
+			"  clusterctl certs rotate cluster.yaml --ca cluster --rollback\n" +
+			"  clusterctl certs rotate cluster.yaml --service-account-key --drop-previous    # invalidates old tokens",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r := rotation.Request{DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
@@ -57,7 +60,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			for _, name := range of {
 				ca, ok := authorities[name]
 				if !ok {
-					return usagef("--ca %q: there is %s", name, strings.Join(slices.Sorted(maps.Keys(authorities)), ", "))
+					return usagef("invalid --ca %q: valid values are %s", name, strings.Join(slices.Sorted(maps.Keys(authorities)), ", "))
 				}
 				r.Materials = append(r.Materials, pki.Material(ca))
 			}
@@ -69,16 +72,16 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			}
 			cluster := slices.Contains(r.Materials, pki.Material(pki.ClusterCA))
 			if drop && !tokens && !cluster {
-				return usagef("--drop-former is for --service-account-key and --ca cluster: all others are dropped as soon as nobody needs them")
+				return usagef("--drop-previous requires --service-account-key or --ca cluster: other previous keys are dropped automatically")
 			}
 			if pods && !cluster {
-				return usagef("--restart-pods is for --ca cluster")
+				return usagef("--restart-pods requires --ca cluster")
 			}
 			if len(r.Materials) > 0 && (len(only) > 0 || before > 0) {
-				return usagef("--only and --before are for certificates: with a key all that it has signed is replaced")
+				return usagef("--only and --before cannot be used when rotating a CA or key")
 			}
 			if back && (len(r.Materials) == 0 || drop || pods) {
-				return usagef("--back is for a key that signs or encrypts, alone: certificates are issued again")
+				return usagef("--rollback requires --ca, --service-account-key or --encryption-key, and cannot be used with --drop-previous or --restart-pods")
 			}
 			if len(r.Materials) == 0 {
 				r.Materials = []pki.Material{pki.Leaves}
@@ -89,15 +92,18 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&only, "only", nil, "`names` of certificates or hosts: no others are replaced")
-	cmd.Flags().Var(&before, "before", "replace only what ends within this `time`, such as 90d")
-	cmd.Flags().StringSliceVar(&of, "ca", nil, "certificate `authorities`: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or all")
-	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "the key that signs tokens of pods; the former one still verifies, until --drop-former")
-	cmd.Flags().BoolVar(&drop, "drop-former", false, "end the trust in the former service-account key, and in the cluster's former authority")
-	cmd.Flags().BoolVar(&atOnce, "at-once", false, "with --drop-former: also while pods may have tokens of the former key")
-	cmd.Flags().BoolVar(&pods, "restart-pods", false, "with --ca cluster: replace pods that began before they could trust the new authority")
-	cmd.Flags().BoolVar(&back, "back", false, "undo the rotation that was begun: the former key signs again, then nobody trusts the new one")
-	cmd.Flags().BoolVar(&encryption, "encryption-key", false, "the key that encrypts Secrets in etcd; each Secret is written again")
+	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates or hosts with these `names`")
+	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d")
+	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or all")
+	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until --drop-previous")
+	cmd.Flags().BoolVar(&drop, "drop-previous", false, "stop trusting the previous service account key or cluster CA")
+	cmd.Flags().BoolVar(&atOnce, "immediate", false, "with --drop-previous, drop the key even if tokens signed with it may still be in use")
+	cmd.Flags().BoolVar(&pods, "restart-pods", false, "with --ca cluster, restart pods that started before the new CA was distributed")
+	cmd.Flags().BoolVar(&back, "rollback", false, "roll back an unfinished CA or key rotation")
+	cmd.Flags().BoolVar(&encryption, "encryption-key", false, "rotate the encryption key and re-encrypt all Secrets")
+	addFlagAlias(cmd, "drop-previous", "drop-former")
+	addFlagAlias(cmd, "immediate", "at-once")
+	addFlagAlias(cmd, "rollback", "back")
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
 	return cmd
@@ -120,16 +126,16 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 	known := strings.Join(slices.Sorted(maps.Keys(leaks)), ", ")
 	cmd := &cobra.Command{
 		Use:   "revoke SPEC --leaked WHAT",
-		Short: "End the trust in keys that somebody else may have",
-		Long: "Kubernetes asks nobody whether a certificate was revoked, so the authority that signed it is replaced, and with it\n" +
-			"every certificate. Pods are restarted on the way. Every kubeconfig that was handed out ends. The command may be\n" +
-			"stopped at any moment, and continues when it is run again.",
+		Short: "Replace compromised CAs and keys",
+		Long: "Kubernetes does not support certificate revocation, so this command replaces the signing CA and all\n" +
+			"its certificates. Pods are restarted, and all previously issued kubeconfigs stop working. To resume\n" +
+			"after an interruption, run the same command again.",
 		Example: "  clusterctl certs revoke cluster.yaml --leaked kubeconfig\n  clusterctl certs revoke cluster.yaml --leaked state --yes",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			materials, ok := leaks[leaked]
 			if !ok {
-				return usagef("--leaked %q: there is %s", leaked, known)
+				return usagef("invalid --leaked %q: valid values are %s", leaked, known)
 			}
 			return o.on(args[0], func(s *session) error {
 				s.Request = operation.Request{Command: "certs revoke"}
@@ -137,7 +143,7 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&leaked, "leaked", "", "`what` somebody else may have: "+known)
+	cmd.Flags().StringVar(&leaked, "leaked", "", "the compromised `credential`: "+known)
 	_ = cmd.MarkFlagRequired("leaked") // the error is for a flag that does not exist
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
@@ -147,11 +153,10 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 func newCertsRecoverCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover SPEC",
-		Short: "Bring back a cluster whose certificates have expired",
-		Long: "For a cluster that was switched off, or that nobody touched, for so long that nothing in it trusts anything\n" +
-			"else any more. It needs SSH and the state alone: new certificates are issued and put on the hosts, etcd's\n" +
-			"members first and together, then API servers, controllers and nodes. It ends when every program was seen to\n" +
-			"show its new certificate. What has not expired and is not due stays.",
+		Short: "Recover a cluster whose certificates have expired",
+		Long: "Reissues certificates that have expired or are due for renewal. Updates all etcd members together,\n" +
+			"then API servers, controllers and nodes, and verifies that each component serves its new\n" +
+			"certificate. Requires only SSH access and the cluster state.",
 		Example: "  clusterctl certs check cluster.yaml      # what has expired\n  clusterctl certs recover cluster.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -170,11 +175,11 @@ func newCertsCheckCommand(o *clusterOptions) *cobra.Command {
 	warn := model.Duration(30 * 24 * time.Hour)
 	cmd := &cobra.Command{
 		Use:   "check SPEC",
-		Short: "Find certificates that end or differ: on disk, in use and served",
-		Long: "Looks at every certificate of every host, at what each program shows who connects, and at the\n" +
-			"administrator's kubeconfig. It needs SSH alone: etcd and the API may be down. Nothing is changed and nothing is locked.\n\n" +
-			"The exit code is 0 when all is healthy, 2 when a certificate expires soon, 1 when one has ended or something\n" +
-			"differs, and 4 when a host cannot be reached.",
+		Short: "Check certificate expiration and consistency",
+		Long: "Checks the certificate files on each host, the certificates that components serve, and the admin\n" +
+			"kubeconfig. The command is read-only and works while etcd or the API is down.\n\n" +
+			"Exits with 0 if all certificates are healthy, 2 if one expires soon, 1 if one is expired or\n" +
+			"inconsistent, and 4 if a host is unreachable.",
 		Example: "  clusterctl certs check cluster.yaml\n  clusterctl certs check cluster.yaml --warn 60d\n" +
 			"  clusterctl certs check cluster.yaml -o prometheus >/var/lib/node_exporter/cluster.prom",
 		Args: cobra.ExactArgs(1),
@@ -191,7 +196,7 @@ func newCertsCheckCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().Var(&warn, "warn", "how `long` before its end a certificate is a warning")
+	cmd.Flags().Var(&warn, "warn", "warn about certificates that expire within this `duration`")
 	o.addFlags(cmd, view.Prometheus)
 	return cmd
 }

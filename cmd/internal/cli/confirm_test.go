@@ -59,7 +59,7 @@ func TestConfirmWithoutTerminalNeedsYes(t *testing.T) {
 	var errOut bytes.Buffer
 	s := Streams{In: strings.NewReader("y\n"), Out: io.Discard, Err: &errOut}
 	err := confirm(t.Context(), s, "Change?", false)
-	if _, ok := errors.AsType[*UsageError](err); !ok || !strings.HasSuffix(err.Error(), "; look at the plan, and pass --yes to allow it") {
+	if _, ok := errors.AsType[*UsageError](err); !ok || !strings.HasSuffix(err.Error(), "; review the plan, then pass --yes to apply it") {
 		t.Errorf("error %v, want a UsageError that tells of --yes", err)
 	}
 	if err := confirm(t.Context(), s, "Change?", true); err != nil {
@@ -92,7 +92,7 @@ func TestAKeyForTheStateIsOpenedWithItsPassphrase(t *testing.T) {
 		t.Fatal(err)
 	}
 	for typed, want := range map[string]string{
-		"right": "", "wrong": "; run the same command again, with the right one", "": "; set CLUSTERCTL_AGE_IDENTITY to a key without one",
+		"right": "", "wrong": "; run the command again with the correct passphrase", "": "; set CLUSTERCTL_AGE_IDENTITY to a key without a passphrase",
 	} {
 		text, err := unlocked(pem.EncodeToMemory(block), "id", func(string) (string, error) {
 			if typed == "" {

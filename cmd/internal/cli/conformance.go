@@ -31,10 +31,10 @@ func newConformanceCommand(o *clusterOptions) *cobra.Command {
 	var c conformanceOptions
 	cmd := &cobra.Command{
 		Use:   "conformance SPEC",
-		Short: "Run Kubernetes' own end-to-end tests against a running cluster",
-		Long: "Runs the conformance tests of the cluster's Kubernetes version from this machine, or those that --focus names.\n" +
-			"No registry is needed: programs and images come from the bundle, and the images are removed from the hosts at the\n" +
-			"end. Writes e2e.log and junit_01.xml, as cncf/k8s-conformance wants them. The exit code is 0 when all have passed.",
+		Short: "Run the Kubernetes conformance tests",
+		Long: "Runs the conformance tests for the cluster's Kubernetes version, or the tests that match --focus.\n" +
+			"Test binaries and images come from the bundle, so no registry is needed. The images are removed from\n" +
+			"the hosts afterwards. Writes e2e.log and junit_01.xml, and exits with 0 if all tests pass.",
 		Example: "  clusterctl bundle build --with conformance\n  clusterctl conformance cluster.yaml --quick\n" +
 			"  clusterctl conformance cluster.yaml --focus NetworkPolicy",
 		Args: cobra.ExactArgs(1),
@@ -46,10 +46,10 @@ func newConformanceCommand(o *clusterOptions) *cobra.Command {
 		},
 	}
 	o.addFlags(cmd)
-	cmd.Flags().StringVar(&c.focus, "focus", "", "only tests with a name that `regex` matches, beyond conformance, too")
-	cmd.Flags().BoolVar(&c.quick, "quick", false, "only 60 tests, of each part of a cluster, which take some minutes")
+	cmd.Flags().StringVar(&c.focus, "focus", "", "run only tests whose name matches this `regex`, including non-conformance tests")
+	cmd.Flags().BoolVar(&c.quick, "quick", false, "run a sample of 60 tests that covers each part of the cluster")
 	cmd.Flags().StringVar(&c.results, "results", "conformance", "`directory` for e2e.log and junit_01.xml")
-	cmd.Flags().IntVar(&c.processes, "processes", 4, "`tests` that run at the same time, but for those that must run alone")
+	cmd.Flags().IntVar(&c.processes, "processes", 4, "`number` of tests to run in parallel; serial tests always run alone")
 	cmd.MarkFlagsMutuallyExclusive("focus", "quick")
 	return cmd
 }
@@ -59,7 +59,7 @@ func (c conformanceOptions) check() error {
 		return usagef("--focus: %w", err)
 	}
 	if c.processes < 1 {
-		return usagef("--processes %d: at least one test must run", c.processes)
+		return usagef("invalid --processes %d: must be at least 1", c.processes)
 	}
 	return nil
 }

@@ -19,14 +19,13 @@ func newDoctorCommand(o *clusterOptions) *cobra.Command {
 	var benchmark bool
 	cmd := &cobra.Command{
 		Use:   "doctor SPEC",
-		Short: "Find everything that is wrong with a cluster, and say what to do",
-		Long: "Looks at a running cluster as plan and status do, and puts it all in one report: every check on every\n" +
-			"host, what is not as the spec says, keys that differ between control planes, what does not run, clocks,\n" +
-			"and workloads that will not outlive a drain.\n\n" +
-			"With --for it walks the path of one workload instead, from its object to connections to its pods, and\n" +
-			"names the part of the cluster at fault and the next command.\n\n" +
-			"With --cis it holds the cluster against the CIS Kubernetes Benchmark, item by item, as an auditor does.\n\n" +
-			"Nothing is changed and nothing is locked. The exit code is 1 when a finding needs somebody.",
+		Short: "Diagnose cluster and workload problems",
+		Long: "Reports failed host checks, drift from the spec, inconsistent keys, unhealthy components, clock\n" +
+			"skew, and workloads that would not survive a drain. Findings include a suggested fix.\n\n" +
+			"With --for, traces one workload from its object to a connection to its pods and reports the first\n" +
+			"component that fails.\n\n" +
+			"With --cis, audits the cluster against the CIS Kubernetes Benchmark.\n\n" +
+			"The command is read-only. It exits with 1 if it finds an error.",
 		Example: "  clusterctl doctor cluster.yaml\n  clusterctl doctor cluster.yaml --for deployment/shop/web\n" +
 			"  clusterctl doctor cluster.yaml --cis -o json",
 		Args: cobra.ExactArgs(1),
@@ -43,8 +42,8 @@ func newDoctorCommand(o *clusterOptions) *cobra.Command {
 		},
 	}
 	o.addFlags(cmd)
-	cmd.Flags().BoolVar(&benchmark, "cis", false, "hold the cluster against the CIS Kubernetes Benchmark")
-	cmd.Flags().Var(&target, "for", "why this does not answer: a deployment, statefulset, daemonset, job, pod, service or ingress")
+	cmd.Flags().BoolVar(&benchmark, "cis", false, "audit the cluster against the CIS Kubernetes Benchmark")
+	cmd.Flags().Var(&target, "for", "diagnose one deployment, statefulset, daemonset, job, pod, service or ingress")
 	cmd.MarkFlagsMutuallyExclusive("cis", "for")
 	return cmd
 }
@@ -63,7 +62,7 @@ func (s *session) benchmark(ctx context.Context) error {
 		return err
 	}
 	if n := cis.Count(items, cis.Fail); n > 0 {
-		return fmt.Errorf("%d items of the benchmark fail", n)
+		return fmt.Errorf("%d benchmark items failed", n)
 	}
 	return nil
 }

@@ -17,13 +17,14 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 	var forget []string
 	cmd := &cobra.Command{
 		Use:   "down SPEC...",
-		Short: "Remove a cluster, its data and its state",
-		Long: "Lists what will be removed and asks for the cluster's name. Hosts that the provider made are deleted;\n" +
-			"from hosts that were there before, only what this program put there goes. In a cloud the cluster first\n" +
-			"deletes its load balancers and volumes. Keys and certificates go last.\n" +
-			"Run it again to resume after an interruption; leftover resources are listed." + severalUsage,
-		Example: "  clusterctl down cluster.yaml\n  clusterctl down cluster.yaml --yes\n" +
-			"  clusterctl down cluster.yaml --forget worker-2    # its machine is gone for good",
+		Short: "Delete a cluster, its data and its state",
+		Long: "Lists what will be deleted and prompts for the cluster name. Deletes the hosts that the provider\n" +
+			"created. On existing hosts, removes only what clusterctl installed. In a cloud, the cluster's load\n" +
+			"balancers and volumes are deleted first. Keys and certificates are deleted last, and any leftover\n" +
+			"resources are listed. To resume after an interruption, run the same command again." + severalUsage,
+		Example: "  clusterctl down cluster.yaml\n" +
+			"  clusterctl down cluster.yaml --yes\n" +
+			"  clusterctl down cluster.yaml --forget worker-2    # worker-2 no longer exists",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.each(cmd.Context(), args, view.ClusterTable{}, func(ctx context.Context, s *session) error {
@@ -40,8 +41,8 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
 	o.addYesFlag(cmd)
-	cmd.Flags().StringArrayVar(&forget, "forget", nil, "end the cluster without this host, by `name`, where it cannot be reached; may be repeated")
-	cmd.Flags().BoolVar(&leftovers, "delete-leftovers", false, "on AWS: also delete load balancers, security groups and the like that the cluster left; never volumes")
+	cmd.Flags().StringArrayVar(&forget, "forget", nil, "skip the cleanup of this `host` if it is unreachable; can be repeated")
+	cmd.Flags().BoolVar(&leftovers, "delete-leftovers", false, "on AWS, also delete leftover resources such as load balancers and security groups, but not volumes")
 	return cmd
 }
 
@@ -49,7 +50,7 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 func (s *session) deleteLeftovers() error {
 	p, ok := s.Provider.(*cloud.Provider)
 	if !ok || !cloud.CanDeleteLeftovers(s.Spec) {
-		return usagef("--delete-leftovers: %s is not on AWS; elsewhere nothing tells what a cluster made from what others did", s.Spec.Metadata.Name)
+		return usagef("--delete-leftovers is supported only on AWS, and cluster %s uses another provider", s.Spec.Metadata.Name)
 	}
 	p.DeleteLeftovers()
 	return nil

@@ -9,7 +9,7 @@ import (
 func TestLeftoversAreDeletedOnlyWhereTheyCanBeTold(t *testing.T) {
 	for _, spec := range []string{"gcp", "vsphere", "local"} {
 		code, _, errOut := run(t, "down", "../../../examples/"+spec+".yaml", "--yes", "--delete-leftovers")
-		if code != 3 || !strings.Contains(errOut, "is not on AWS") {
+		if code != 3 || !strings.Contains(errOut, "is supported only on AWS") {
 			t.Errorf("%s: code %d, stderr %q", spec, code, errOut)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func newEtcdCommand(o *clusterOptions) *cobra.Command {
-	cmd := &cobra.Command{Use: "etcd", Short: "Look at the cluster's data store, back it up and restore it"}
+	cmd := &cobra.Command{Use: "etcd", Short: "Inspect, back up and restore etcd"}
 	cmd.AddCommand(newEtcdStatusCommand(o), newEtcdBackupCommand(o), newEtcdBackupsCommand(o), newEtcdRestoreCommand(o), newEtcdDefragCommand(o))
 	return cmd
 }
@@ -21,9 +21,9 @@ func newEtcdCommand(o *clusterOptions) *cobra.Command {
 func newEtcdStatusCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status SPEC",
-		Short: "Show every member: role, size, disk, alarms",
-		Long: "Asks each member through its own host, also where the API is down. Times of the disk are those of\n" +
-			"99 out of 100 writes since the member started. The exit code is 1 when something needs a person's eye.",
+		Short: "Show the role, size, disk latency and alarms of each member",
+		Long: "Queries each member through its host, so it works while the API is down. Disk latencies are 99th\n" +
+			"percentiles since the member started. Exits with 1 if it finds a problem.",
 		Example: "  clusterctl etcd status cluster.yaml\n  clusterctl etcd status cluster.yaml -o json\n" +
 			"  clusterctl etcd status cluster.yaml -o prometheus >/var/lib/node_exporter/etcd.prom",
 		Args: cobra.ExactArgs(1),
@@ -53,16 +53,16 @@ func newEtcdBackupCommand(o *clusterOptions) *cobra.Command {
 	var keep model.Duration
 	cmd := &cobra.Command{
 		Use:   "backup SPEC",
-		Short: "Keep a snapshot of etcd on this machine, and in a bucket",
-		Long: "Streams a snapshot from one member, a follower where there is one, and keeps it beside the cluster's\n" +
-			"state when it was seen to be whole. Nothing is locked, and the API may be down. Secrets in it are encrypted\n" +
-			"with keys that the state has: without the state it is of little use, so copy both. spec.etcd.backupBucket says\n" +
-			"where in an S3-compatible bucket each goes, too.",
+		Short: "Take an etcd snapshot",
+		Long: "Streams a snapshot from one member, preferably a follower, verifies it and stores it in the state\n" +
+			"directory. If spec.etcd.backupBucket is set, also uploads it. Works while the API is down and does\n" +
+			"not lock the cluster.\n\n" +
+			"Secrets in the snapshot are encrypted with keys from the cluster state. Back up both.",
 		Example: "  clusterctl etcd backup cluster.yaml\n  clusterctl etcd backup cluster.yaml --prune    # on a schedule",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if keep > 0 && !prune {
-				return usagef("--keep is for --prune")
+				return usagef("--keep requires --prune")
 			}
 			var older *time.Duration
 			if prune {
@@ -77,7 +77,7 @@ func newEtcdBackupCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&prune, "prune", false, "then delete older ones, as \"etcd backups prune\" does")
+	cmd.Flags().BoolVar(&prune, "prune", false, "apply the retention policy afterwards, like \"etcd backups prune\"")
 	addKeepFlag(cmd, &keep)
 	o.addFlags(cmd)
 	return cmd
@@ -86,11 +86,11 @@ func newEtcdBackupCommand(o *clusterOptions) *cobra.Command {
 func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "defrag SPEC",
-		Short: "Give unused space of the members' databases back",
-		Long: "Has one member after the other write its database again, the leader last, where a third of it or more is\n" +
-			"unused. The others must be healthy: a member answers nobody meanwhile. When etcd is full and takes no writes\n" +
-			"(alarm NOSPACE), its history is dropped before, and it takes writes again after that: also while a member is\n" +
-			"dead, as long as there is a quorum.",
+		Short: "Defragment etcd to reclaim disk space",
+		Long: "Defragments each member whose database is at least one third unused, one at a time and the leader\n" +
+			"last. A member is unavailable during defragmentation, so the other members must be healthy.\n\n" +
+			"If etcd has a NOSPACE alarm, also compacts its history and clears the alarm. This requires only a\n" +
+			"quorum of members.",
 		Example: "  clusterctl etcd status cluster.yaml     # SIZE and IN USE\n  clusterctl etcd defrag cluster.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -115,7 +115,7 @@ func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 
 // addKeepFlag is for what deletes backups.
 func addKeepFlag(cmd *cobra.Command, keep *model.Duration) {
-	cmd.Flags().Var(keep, "keep", "all that are younger stay, such as 2d")
+	cmd.Flags().Var(keep, "keep", "when pruning, keep all snapshots newer than this, such as 2d")
 }
 
 func newEtcdBackupsCommand(o *clusterOptions) *cobra.Command {
@@ -128,9 +128,10 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 	var keep model.Duration
 	cmd := &cobra.Command{
 		Use:   "prune SPEC",
-		Short: "Delete older snapshots of etcd on this machine and in the spec's bucket",
-		Long: "Of the last hour all stay, of the last day one an hour, of the last week one a day, of four weeks one a week.\n" +
-			"The newest always stays, and so does what is not known to be this cluster's. Hosts of etcd delete their own.",
+		Short: "Delete old snapshots locally and in the backup bucket",
+		Long: "Keeps all snapshots from the last hour, one per hour for a day, one per day for a week, one per week\n" +
+			"for four weeks, and one older snapshot. Never deletes the newest snapshot or a file that is not\n" +
+			"known to belong to this cluster. etcd hosts prune their own backups.",
 		Example: "  clusterctl etcd backups prune cluster.yaml --keep 7d",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -154,9 +155,9 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 func listBackups(o *clusterOptions, use string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   use,
-		Short: "List the snapshots of etcd on this machine and in the spec's bucket",
-		Long: "Lists what \"etcd backup\" and upgrades have kept, the newest first, then what was copied to\n" +
-			"spec.etcd.backupBucket. No host is asked.",
+		Short: "List local snapshots and those in the backup bucket",
+		Long: "Lists the local snapshots taken by \"etcd backup\" and by upgrades, newest first, followed by those\n" +
+			"in spec.etcd.backupBucket. Does not connect to hosts.",
 		Example: "  clusterctl etcd backups cluster.yaml -o json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -190,13 +191,12 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 	var database, verify bool
 	cmd := &cobra.Command{
 		Use:   "restore SPEC --from FILE",
-		Short: "Have the cluster begin again with the data of a snapshot",
-		Long: "For when etcd has lost its quorum or its data, or something was deleted that nobody can bring back.\n" +
-			"Everything that was written since the snapshot is lost, and the API does not answer for some seconds; pods\n" +
-			"that the snapshot knows keep running. The control planes are those that the spec names now: put new ones in\n" +
-			"the place of those that are gone before. The snapshot is proven on each control plane before anything\n" +
-			"stops, and what etcd had is kept there beside the new data. It may be stopped at any moment; the same\n" +
-			"command continues.",
+		Short: "Restore etcd from a snapshot",
+		Long: "Restores etcd after quorum loss, data loss or an accidental deletion. All changes since the snapshot\n" +
+			"are lost, and the API is briefly unavailable. Pods that exist in the snapshot keep running.\n\n" +
+			"Replace permanently lost control-plane hosts in the spec first. Each etcd host verifies the snapshot\n" +
+			"before anything is stopped, and keeps its previous data directory. To resume after an interruption,\n" +
+			"run the same command again.",
 		Example: "  clusterctl etcd restore cluster.yaml --from latest --verify-only\n  clusterctl etcd restore cluster.yaml --from latest\n" +
 			"  clusterctl etcd restore cluster.yaml --from .clusterctl/dev/backups/etcd-20260102T030405Z.db --yes",
 		Args: cobra.ExactArgs(1),
@@ -210,9 +210,9 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "the snapshot's `file`, latest for the newest of this machine, HOST:latest for one that a control plane has kept, or s3://latest for one in the spec's bucket")
-	cmd.Flags().BoolVar(&database, "database", false, "the file is a copy of a member's own database, member/snap/db, which nothing proves to be whole")
-	cmd.Flags().BoolVar(&verify, "verify-only", false, "restore it into a throw-away etcd on one control plane, read it there, and change nothing")
+	cmd.Flags().StringVar(&from, "from", "", "`snapshot` to restore: a file, latest (local), HOST:latest (automatic backup) or s3://latest (backup bucket)")
+	cmd.Flags().BoolVar(&database, "database", false, "treat --from as a copy of member/snap/db, which has no checksum")
+	cmd.Flags().BoolVar(&verify, "verify-only", false, "test the restore in a temporary etcd without changing the cluster")
 	_ = cmd.MarkFlagRequired("from") // the error is for a flag that does not exist
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)

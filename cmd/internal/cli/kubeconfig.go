@@ -18,11 +18,12 @@ func newKubeconfigCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kubeconfig SPEC",
 		Short: "Print a kubeconfig for the administrator or for another user",
-		Long: "Prints the administrator's kubeconfig. With --user it signs a client certificate for that user and\n" +
-			"those groups, which must be given rights by RBAC, and which ends by itself after --ttl.\n" +
-			"Where nobody has rights any more the group system:masters needs none: give it minutes.\n" +
-			"With --oidc it holds no key, and is the same for everybody whom an issuer in spec.authentication.jwt knows:\n" +
-			"kubectl asks there, by its plugin oidc-login (kubelogin).",
+		Long: "Prints the admin kubeconfig.\n\n" +
+			"With --user, issues a client certificate for that user and --group that expires after --ttl. Grant\n" +
+			"permissions through RBAC. For emergency access, use --group system:masters with a short --ttl: that\n" +
+			"group bypasses RBAC.\n\n" +
+			"With --oidc, prints a kubeconfig without credentials. Users log in at an issuer from\n" +
+			"spec.authentication.jwt through the kubectl plugin oidc-login (kubelogin).",
 		Example: "  clusterctl kubeconfig cluster.yaml >admin.kubeconfig\n" +
 			"  clusterctl kubeconfig cluster.yaml --user jo --group developers --ttl 8h\n" +
 			"  clusterctl kubeconfig cluster.yaml --user jo --group system:masters --ttl 15m\n" +
@@ -31,11 +32,11 @@ func newKubeconfigCommand(o *clusterOptions) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, flag := range []string{"user", "group", "ttl"} {
 				if name == "" && cmd.Flags().Changed(flag) {
-					return usagef("--%s needs the name of a user: --user NAME", flag)
+					return usagef("--%s requires --user NAME", flag)
 				}
 			}
 			if time.Duration(ttl) > pki.LeafLife {
-				return usagef("--ttl %s: a year is the most, since nobody can take a certificate back", ttl)
+				return usagef("invalid --ttl %s: the maximum is one year, because certificates cannot be revoked", ttl)
 			}
 			return o.on(args[0], func(s *session) error {
 				if login || issuer != "" {
@@ -47,12 +48,12 @@ func newKubeconfigCommand(o *clusterOptions) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&name, "user", "", "`name` of the user (default: the administrator)")
 	cmd.Flags().StringSliceVar(&groups, "group", nil, "`groups` of the user")
-	cmd.Flags().BoolVar(&login, "oidc", false, "one without a key, for those whom the spec's issuer knows")
-	cmd.Flags().StringVar(&issuer, "issuer", "", "`URL` of the issuer, where the spec has several; implies --oidc")
-	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "with --oidc: `scopes` of the token beside openid, profile and email, such as groups")
+	cmd.Flags().BoolVar(&login, "oidc", false, "print a kubeconfig that uses OIDC login")
+	cmd.Flags().StringVar(&issuer, "issuer", "", "OIDC issuer `URL`, if the spec lists several; implies --oidc")
+	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "OIDC `scopes` to request in addition to openid, profile and email")
 	cmd.MarkFlagsMutuallyExclusive("oidc", "user")
 	cmd.MarkFlagsMutuallyExclusive("issuer", "user")
-	cmd.Flags().Var(&ttl, "ttl", "how `long` the user's certificate lives, such as 8h or 7d")
+	cmd.Flags().Var(&ttl, "ttl", "validity `duration` of the user certificate, such as 8h or 7d")
 	return cmd
 }
 

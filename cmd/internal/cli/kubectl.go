@@ -22,9 +22,9 @@ import (
 func newKubectlCommand(o *clusterOptions) *cobra.Command {
 	return &cobra.Command{
 		Use:   "kubectl SPEC [-- ARGUMENTS...]",
-		Short: "Run the bundle's own kubectl as the cluster's administrator",
-		Long: "Runs kubectl of the spec's Kubernetes version with the administrator's kubeconfig. Its connections\n" +
-			"go over SSH through the first control plane that answers, so the API need not be reachable from here.",
+		Short: "Run the bundled kubectl as cluster administrator",
+		Long: "Runs the kubectl that matches the cluster's version with the admin kubeconfig. Connections are\n" +
+			"tunneled over SSH through a control-plane host, so the API does not need to be directly reachable.",
 		Example: "  clusterctl kubectl cluster.yaml -- get nodes -o wide\n" +
 			"  clusterctl kubectl cluster.yaml -- apply -f app.yaml",
 		Args: cobra.MinimumNArgs(1),
@@ -43,7 +43,7 @@ func (s *session) kubectl(ctx context.Context, args []string) error {
 	}
 	a, ok := b.Artifact("kubernetes")
 	if !ok {
-		return remedy.With(fmt.Errorf("bundle for %s has no kubernetes program", b.Kubernetes), "build it again: %s", b.BuildCommand())
+		return remedy.With(fmt.Errorf("bundle for %s has no kubernetes binary", b.Kubernetes), "build it again: %s", b.BuildCommand())
 	}
 	kubeconfig, err := s.AdminKubeconfig(ctx)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *session) reach(ctx context.Context) (*engine.Env, *host.Pool, error) {
 // kubectlError is why kubectl ended, with its exit code where it has one.
 func kubectlError(err error, spec string) error {
 	if lost, ok := errors.AsType[*tunnelError](err); ok {
-		return remedy.With(fmt.Errorf("kubectl: %w", lost), "see what runs: clusterctl status %s", spec)
+		return remedy.With(fmt.Errorf("kubectl: %w", lost), "check the cluster's health: clusterctl status %s", spec)
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return &commandError{fmt.Errorf("kubectl: %w", exit), exit.ExitCode()}

@@ -22,7 +22,7 @@ func TestProgramWithoutAWayToTheClusterEndsWithTheReason(t *testing.T) {
 	if lost, ok := errors.AsType[*tunnelError](err); !ok || !errors.Is(lost, reason) {
 		t.Errorf("error %v, want %v", err, reason)
 	}
-	if err = kubectlError(err, "dev.yaml"); !strings.HasSuffix(err.Error(), "connection refused; see what runs: clusterctl status dev.yaml") {
+	if err = kubectlError(err, "dev.yaml"); !strings.HasSuffix(err.Error(), "connection refused; check the cluster's health: clusterctl status dev.yaml") {
 		t.Errorf("error %v", err)
 	}
 }

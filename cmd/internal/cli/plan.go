@@ -13,8 +13,9 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 	var detailed, full, purge bool
 	cmd := &cobra.Command{
 		Use:   "plan SPEC...",
-		Short: "Show what up would do, and change nothing",
-		Long:  "Asks the provider and every host that exists, and shows what up would do per phase and host.\nNothing is changed anywhere, and nothing is locked." + severalUsage,
+		Short: "Preview the changes that up would make",
+		Long: "Compares the spec with the provider and the hosts, and lists the changes by phase and host. The\n" +
+			"command is read-only." + severalUsage,
 		Example: "  clusterctl plan cluster.yaml\n" +
 			"  clusterctl plan cluster.yaml --detailed-exitcode -o json\n" +
 			"  clusterctl plan clusters/ -o markdown >comment.md",

@@ -44,7 +44,7 @@ func (o *clusterOptions) sudoPassword(name string) (string, error) {
 	}
 	p, err := readSecret(o.ctx, asked.streams, fmt.Sprintf("%ssudo password on %s: ", o.whose, name))
 	if errors.Is(err, errNoTerminal) {
-		return "", remedy.With(errors.New("sudo needs a password and there is no terminal to ask on"), "set "+sudoPasswordVariable)
+		return "", remedy.With(errors.New("sudo requires a password, but no terminal is available for a prompt"), "set "+sudoPasswordVariable)
 	}
 	if err == nil {
 		asked.passwords[o.whose+name] = p
@@ -55,7 +55,7 @@ func (o *clusterOptions) sudoPassword(name string) (string, error) {
 func (o *clusterOptions) passphrase(path string) ([]byte, error) {
 	p, err := o.secret(fmt.Sprintf("passphrase of %s: ", path))
 	if errors.Is(err, errNoTerminal) {
-		return nil, remedy.With(fmt.Errorf("%s is encrypted and there is no terminal to ask on", path), "add the key to an SSH agent: ssh-add '%s'", path)
+		return nil, remedy.With(fmt.Errorf("%s is encrypted, but no terminal is available for a passphrase prompt", path), "add the key to an SSH agent: ssh-add '%s'", path)
 	}
 	return []byte(p), err
 }
@@ -96,8 +96,8 @@ func ask(ctx context.Context, s Streams, prompt string, assumeYes bool, good fun
 		return nil
 	}
 	if !s.IsTerminal() {
-		return &UsageError{remedy.With(errors.New("this changes the cluster and there is no terminal to ask on"),
-			"look at the plan, and pass --yes to allow it")}
+		return &UsageError{remedy.With(errors.New("this change requires confirmation, but no terminal is available"),
+			"review the plan, then pass --yes to apply it")}
 	}
 	if _, err := io.WriteString(s.Err, prompt); err != nil {
 		return err
@@ -136,7 +136,7 @@ func readLine(ctx context.Context, in io.Reader) (string, error) {
 }
 
 // errNoTerminal says that there is nobody to ask.
-var errNoTerminal = errors.New("no terminal to ask on")
+var errNoTerminal = errors.New("no terminal is available")
 
 // readSecret asks for a line that is not shown. When ctx is cancelled the terminal shows again what is
 // typed; the read itself ends with the process.
@@ -147,7 +147,7 @@ func readSecret(ctx context.Context, s Streams, prompt string) (string, error) {
 	}
 	before, err := term.GetState(int(in.Fd()))
 	if err != nil {
-		return "", fmt.Errorf("ask on the terminal: %w", err)
+		return "", fmt.Errorf("read from the terminal: %w", err)
 	}
 	if _, err := io.WriteString(s.Err, prompt); err != nil {
 		return "", err

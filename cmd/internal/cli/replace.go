@@ -10,14 +10,13 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 	want := operation.Request{Command: "replace"}
 	cmd := &cobra.Command{
 		Use:   "replace SPEC HOST",
-		Short: "Make a dead or re-installed host a member of its cluster again",
-		Long: "For a host of the spec that is dead, was re-installed, or lost its disk. Shows how many etcd members\n" +
-			"answer and how many are needed, removes the dead member's entry, renames what is left of its data,\n" +
-			"and has it join as a new member; then does what up does. Where the provider makes the hosts, one that\n" +
-			"does not answer is deleted and recreated. With --force one that is alive is, too: its pods are drained\n" +
-			"first; a changed image or machine type in the spec comes to a host like that.\n" +
-			"A host of the spec at another address: change the spec first. It is refused where the quorum would be\n" +
-			"lost, and where the member is alive. It may be stopped at any moment; the same command resumes it.",
+		Short: "Replace a failed or reinstalled host",
+		Long: "Replaces a host that failed, was reinstalled or lost its disk. Removes its etcd member, renames any\n" +
+			"remaining etcd data, rejoins the host and then runs up. If the provider created the host and it is\n" +
+			"unreachable, the machine is recreated.\n\n" +
+			"With --force, drains and recreates a healthy host, for example to apply a new image or machine type.\n\n" +
+			"If the host's address changed, update the spec first. The command refuses to run if etcd would lose\n" +
+			"quorum. To resume after an interruption, run the same command again.",
 		Example: "  clusterctl replace cluster.yaml cp-2\n  clusterctl replace cluster.yaml worker-1 --yes",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -30,6 +29,6 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
-	cmd.Flags().BoolVar(&want.Replace.Force, "force", false, "also a host that is alive")
+	cmd.Flags().BoolVar(&want.Replace.Force, "force", false, "replace the host even if it is healthy")
 	return cmd
 }

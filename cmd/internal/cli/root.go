@@ -43,9 +43,9 @@ func newRootCommand(s Streams) *cobra.Command {
 
 	root := &cobra.Command{
 		Use:   "clusterctl",
-		Short: "Build and keep Kubernetes clusters from one spec file",
-		Long: "clusterctl turns one spec file into a running Kubernetes cluster and keeps it that way.\n" +
-			"Edit the file and run \"clusterctl up\" again: it changes what differs, nothing else.\n\n" +
+		Short: "Create and manage Kubernetes clusters from a spec file",
+		Long: "clusterctl creates and manages Kubernetes clusters from a declarative spec file.\n" +
+			"Edit the spec and run \"clusterctl up\" to apply the changes.\n\n" +
 			exitCodesHelp(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -81,7 +81,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 		}
 	}
 	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newReplaceCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
-	group("What it is made of:", newSpecCommand(s), newBundleCommand(s))
+	group("Specs and bundles:", newSpecCommand(s), newBundleCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }
 
@@ -93,7 +93,7 @@ func addOutputFlag(cmd *cobra.Command, f *view.Format, more ...view.Format) {
 	flag := view.FormatFlag{Format: f, Known: append([]view.Format{view.Text, view.JSON}, more...)}
 	names := flag.Names()
 	last := len(names) - 1
-	cmd.Flags().VarP(flag, "output", "o", "how results are written: "+strings.Join(names[:last], ", ")+" or "+names[last])
+	cmd.Flags().VarP(flag, "output", "o", "output format: "+strings.Join(names[:last], ", ")+" or "+names[last])
 	// The error is for a flag that does not exist; this one was made a line above.
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -266,11 +266,11 @@ func exitCodesHelp() string {
 		code    int
 		meaning string
 	}{
-		{exitDone, "done"},
-		{exitFailed, "failed"},
-		{exitChanges, "plan --detailed-exitcode found changes, or certs check only what ends soon"},
-		{exitUsage, "the spec or the command line is wrong"},
-		{exitUnreachable, "a host cannot be reached or refuses the login"},
+		{exitDone, "success"},
+		{exitFailed, "failure"},
+		{exitChanges, "changes pending (plan --detailed-exitcode), or warnings only (certs check)"},
+		{exitUsage, "invalid spec or command line"},
+		{exitUnreachable, "a host is unreachable or rejected the login"},
 		{exitLocked, "another run holds the cluster's lock, or has changed its state"},
 		{exitInterrupted, "interrupted"},
 	} {
@@ -285,7 +285,7 @@ func newVersionCommand(s Streams, supported func() []string) *cobra.Command {
 	var format view.Format
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Show this program's version and the Kubernetes versions it supports",
+		Short: "Show the clusterctl version and supported Kubernetes versions",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			info, _ := debug.ReadBuildInfo() // nil in a binary built without module support

@@ -48,12 +48,12 @@ type clusterOptions struct {
 
 // addYesFlag is for commands that ask.
 func (o *clusterOptions) addYesFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "skip the confirmation prompt")
 }
 
 func (o *clusterOptions) addFlags(cmd *cobra.Command, formats ...view.Format) {
-	cmd.Flags().StringVar(&o.bundleDir, "bundle-dir", "", "the bundle store (default $CLUSTERCTL_CACHE/bundles or the user's cache)")
-	cmd.Flags().IntVar(&o.parallel, "parallel", 16, "`hosts` worked on at the same time")
+	cmd.Flags().StringVar(&o.bundleDir, "bundle-dir", "", "bundle directory (default $CLUSTERCTL_CACHE/bundles or the user cache)")
+	cmd.Flags().IntVar(&o.parallel, "parallel", 16, "`number` of hosts to process in parallel")
 	addOutputFlag(cmd, &o.format, formats...)
 }
 

@@ -76,15 +76,15 @@ func specsIn(dir string) ([]string, error) {
 }
 
 // severalUsage is the part of the help of commands that take several specs.
-const severalUsage = "\n\nSeveral specs, or directories with specs, are worked on side by side and answered in one table. The\n" +
-	"exit code is the worst of them: 130, 3, 1, 4, 5, 2, 0 in this order."
+const severalUsage = "\n\nMultiple specs or directories are processed in parallel and summarized in one table. The most severe\n" +
+	"exit code is returned, in this order: 130, 3, 1, 4, 5, 2, 0."
 
 // work is what a command does for one spec.
 type work func(ctx context.Context, s *session) error
 
 // addClustersFlag gives cmd the bound for several specs.
 func (o *clusterOptions) addClustersFlag(cmd *cobra.Command) {
-	cmd.Flags().IntVar(&o.clusters, "clusters", 4, "`clusters` worked on at the same time")
+	cmd.Flags().IntVar(&o.clusters, "clusters", 4, "`number` of clusters to process in parallel")
 }
 
 // each does the work of a command for all specs that args name: for one as it stands, for several

@@ -251,7 +251,7 @@ func TestFilesThatWereOpenToOthersAreTold(t *testing.T) {
 			}
 			return err
 		})
-		if err != nil || strings.Count(errOut, "admin.kubeconfig had mode 0644 and was open to others, now 0600") != 3 || !strings.Contains(errOut, want) {
+		if err != nil || strings.Count(errOut, "admin.kubeconfig had insecure mode 0644, changed to 0600") != 3 || !strings.Contains(errOut, want) {
 			t.Errorf("%s: %v\n%s", format, err, errOut)
 		}
 	}

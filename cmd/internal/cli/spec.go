@@ -18,7 +18,7 @@ import (
 func newSpecCommand(streams Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "spec",
-		Short: "Start, check and describe spec files",
+		Short: "Create and validate spec files",
 	}
 	cmd.AddCommand(newSpecInitCommand(streams), newSpecValidateCommand(streams), newSpecSchemaCommand(streams))
 	return cmd
@@ -34,7 +34,7 @@ func newSpecInitCommand(streams Streams) *cobra.Command {
 	o := specInitOptions{file: "-"}
 	cmd := &cobra.Command{
 		Use:   "init [FILE|-]",
-		Short: "Write a spec file with comments, to start from",
+		Short: "Generate a commented starter spec",
 		Long: "Writes a complete spec file with comments, to standard output or to FILE.\n" +
 			"A file that exists is never overwritten.",
 		Example: "  clusterctl spec init --provider local dev.yaml\n  clusterctl spec init --provider ssh --name prod prod.yaml",
@@ -47,7 +47,7 @@ func newSpecInitCommand(streams Streams) *cobra.Command {
 		},
 	}
 	kinds := strings.Join(spec.ExampleKinds(), " or ")
-	cmd.Flags().StringVar(&o.provider, "provider", spec.ExampleKinds()[0], "where hosts come from: `"+kinds+"`")
+	cmd.Flags().StringVar(&o.provider, "provider", spec.ExampleKinds()[0], "host provider: `"+kinds+"`")
 	cmd.Flags().StringVar(&o.name, "name", "", "the cluster's `name` (default dev)")
 	cmd.Flags().StringVar(&o.kubernetes, "kubernetes", "", "the Kubernetes `version`, as x.y.z")
 	return cmd
@@ -69,7 +69,7 @@ func (o specInitOptions) run(streams Streams) error {
 func createFile(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if errors.Is(err, os.ErrExist) {
-		return &UsageError{remedy.With(fmt.Errorf("%s exists already and is not overwritten", path), "choose another name or remove it")}
+		return &UsageError{remedy.With(fmt.Errorf("%s already exists", path), "choose another name or remove it")}
 	}
 	if err != nil {
 		return fmt.Errorf("write spec: %w", err)
@@ -102,10 +102,10 @@ func newSpecValidateCommand(streams Streams) *cobra.Command {
 	var format view.Format
 	cmd := &cobra.Command{
 		Use:   "validate SPEC...",
-		Short: "Check spec files and show all their problems",
-		Long: "Reads each file as every other command does and shows all problems of all files. Of a directory it\n" +
-			"reads the YAML files that are specs. Clusters that name each other in spec.peers must have pod,\n" +
-			"service and host addresses that are apart. Exits with 3 when there are problems. No host is reached.",
+		Short: "Validate spec files",
+		Long: "Validates spec files, or all specs in a directory, and reports every problem. Clusters that list\n" +
+			"each other in spec.peers must not have overlapping pod, Service or host addresses. Exits with 3 if a\n" +
+			"spec is invalid. Does not connect to hosts.",
 		Example: "  clusterctl spec validate cluster.yaml\n  clusterctl spec validate clusters/ -o json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {

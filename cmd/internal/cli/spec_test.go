@@ -69,7 +69,7 @@ func TestSpecInitNeverOverwrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, message := runSpec(t, "init", path)
-	if code != 3 || message != path+" exists already and is not overwritten; choose another name or remove it" {
+	if code != 3 || message != path+" already exists; choose another name or remove it" {
 		t.Errorf("code %d, error %s", code, message)
 	}
 	if got, _ := os.ReadFile(path); string(got) != "mine" {
@@ -82,10 +82,10 @@ func TestSpecInitRefusesWhatASpecCannotHave(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"--provider", "azure"}, `there is no provider "azure"; use local, ssh, aws, gcp or vsphere`},
+		{[]string{"--provider", "azure"}, `unknown provider "azure"; use local, ssh, aws, gcp or vsphere`},
 		{[]string{"--name", "d_v"}, `metadata.name: must be letters, digits and - (a DNS label), got "d_v"; write d-v`},
-		{[]string{"--name", "a #b"}, `the cluster cannot be called "a #b"; use letters, digits and hyphens`},
-		{[]string{"--kubernetes", "1.30"}, "spec.kubernetes.version: need x.y.z, got 1.30"},
+		{[]string{"--name", "a #b"}, `invalid cluster name "a #b"; use letters, digits and hyphens`},
+		{[]string{"--kubernetes", "1.30"}, "spec.kubernetes.version: must be x.y.z, got 1.30"},
 	} {
 		code, out, message := runSpec(t, append([]string{"init"}, tt.args...)...)
 		if code != 3 || out != "" || !strings.Contains(message, tt.want) {
@@ -104,8 +104,8 @@ func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 	if want := good + ": valid, cluster dev, Kubernetes v1.37.3\n"; code != 3 || out != want {
 		t.Errorf("code %d, stdout %q, want 3 and %q", code, out, want)
 	}
-	want := first + ":16: spec.kubernetes.version: need x.y.z, got 1.30\n" +
-		second + ":19: spec.provider: need exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} or ssh: {}\n" +
+	want := first + ":16: spec.kubernetes.version: must be x.y.z, got 1.30\n" +
+		second + ":19: spec.provider: requires exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} or ssh: {}\n" +
 		second + ":20: spec.provider.loca: unknown field; did you mean local?\n" +
 		"read spec: open " + missing + ": no such file or directory"
 	if diff := cmp.Diff(want, message); diff != "" {
@@ -134,7 +134,7 @@ func TestSpecValidateAsJSON(t *testing.T) {
 	}
 	want := SpecCheck{Schema: "v1", Files: []SpecFileCheck{
 		{Path: good, Valid: true, Cluster: "dev", Version: "v1.37.3", Problems: []spec.Problem{}},
-		{Path: bad, Problems: []spec.Problem{{Line: 16, Column: 5, Field: "spec.kubernetes.version", Message: "need x.y.z, got 1.30"}}},
+		{Path: bad, Problems: []spec.Problem{{Line: 16, Column: 5, Field: "spec.kubernetes.version", Message: "must be x.y.z, got 1.30"}}},
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("answer (-want +got):\n%s", diff)

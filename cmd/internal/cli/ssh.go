@@ -19,9 +19,9 @@ func newSSHCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ssh SPEC HOST [-- COMMAND...]",
 		Short: "Run a command on a host, or open a shell there",
-		Long: "With a command it runs it as the login user, or as root, with this command's standard input, and returns\n" +
-			"its exit code. A single argument is read by a shell there. Without a command it starts this machine's ssh\n" +
-			"with the host's address, key and known hosts.",
+		Long: "Runs COMMAND on the host, forwards stdin and returns the command's exit code. A single argument is\n" +
+			"interpreted by the remote shell. Without a command, opens an interactive session with the local ssh\n" +
+			"client.",
 		Example: "  clusterctl ssh cluster.yaml cp-1\n  clusterctl ssh cluster.yaml cp-1 --root -- journalctl -u kubelet -n 50\n" +
 			"  clusterctl ssh cluster.yaml cp-1 -- tar -x -C /srv <site.tar",
 		Args: cobra.MinimumNArgs(2),
@@ -36,7 +36,7 @@ func newSSHCommand(o *clusterOptions) *cobra.Command {
 				}
 				h, ok := inv.Get(args[1])
 				if !ok {
-					return usagef("no host %q in %s; it has %s", args[1], args[0], strings.Join(inv.Names(), ", "))
+					return usagef("host %q not found in %s; available hosts: %s", args[1], args[0], strings.Join(inv.Names(), ", "))
 				}
 				if len(args) == 2 {
 					return shell(s, h)
@@ -45,7 +45,7 @@ func newSSHCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&root, "root", false, "run the command as root, through sudo where the login user is another")
+	cmd.Flags().BoolVar(&root, "root", false, "run the command as root, using sudo if necessary")
 	return cmd
 }
 

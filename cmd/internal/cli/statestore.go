@@ -86,7 +86,7 @@ func (o *clusterOptions) identities() ([]age.Identity, error) {
 		ids, err = age.ParseIdentities(bytes.NewReader(text))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is no private key of age or SSH: %w", from, hideKey(err))
+		return nil, fmt.Errorf("%s is not a valid age or SSH private key: %w", from, hideKey(err))
 	}
 	return ids, nil
 }
@@ -100,14 +100,14 @@ func unlocked(text []byte, from string, ask func(prompt string) (string, error))
 	}
 	passphrase, err := ask(fmt.Sprintf("passphrase of %s: ", from))
 	if errors.Is(err, errNoTerminal) {
-		return nil, remedy.With(fmt.Errorf("%s has a passphrase and there is no terminal to ask on", from), "set "+ageVariable+" to a key without one")
+		return nil, remedy.With(fmt.Errorf("%s is encrypted, but no terminal is available for a passphrase prompt", from), "set "+ageVariable+" to a key without a passphrase")
 	}
 	if err != nil {
 		return nil, err
 	}
 	key, err := ssh.ParseRawPrivateKeyWithPassphrase(text, []byte(passphrase))
 	if err != nil {
-		return nil, remedy.With(fmt.Errorf("%s does not open with this passphrase: %w", from, err), "run the same command again, with the right one")
+		return nil, remedy.With(fmt.Errorf("%s cannot be decrypted with this passphrase: %w", from, err), "run the command again with the correct passphrase")
 	}
 	block, err := ssh.MarshalPrivateKey(key, "")
 	if err != nil {

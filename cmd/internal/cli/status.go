@@ -13,8 +13,8 @@ func newStatusCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status SPEC...",
 		Short: "Show hosts, versions, etcd, nodes and certificates",
-		Long: "Asks every host and the API once, changes nothing and needs no lock.\n" +
-			"The exit code is 1 when something needs a person's eye, 4 when a host cannot be reached." + severalUsage,
+		Long: "Queries each host and the API. The command is read-only. It exits with 1 if it finds a problem, and\n" +
+			"with 4 if a host is unreachable." + severalUsage,
 		Example: "  clusterctl status cluster.yaml\n  clusterctl status clusters/ -o json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

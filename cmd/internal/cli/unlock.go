@@ -14,12 +14,11 @@ func newUnlockCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "unlock SPEC",
 		Short: "Show who holds the cluster's lock, and release it",
-		Long: "A run that changes the cluster holds a lock on its control planes and in the state directory. It ends\n" +
-			"with the run, however that ends: at once when the process is killed, after a minute when its machine\n" +
-			"falls silent. This command shows who holds it, asks, and releases it on the control planes: the run\n" +
-			"that held it stops before its next change. Nothing is asked when nobody holds it. In a cloud the state\n" +
-			"of the machines has a lock of its own: one that a run on another machine left behind is released, too;\n" +
-			"one of a process that runs on this machine never is.",
+		Long: "Shows who holds the cluster lock and releases it after confirmation. The run that held the lock\n" +
+			"stops before its next change.\n\n" +
+			"Locks are normally released automatically: immediately when the process exits, or after one minute\n" +
+			"if its machine stops responding. For a cloud cluster, this command also releases a Pulumi state lock\n" +
+			"left by another machine. It never releases the Pulumi lock of a running local process.",
 		Example: "  clusterctl unlock cluster.yaml\n  clusterctl unlock cluster.yaml --yes -o json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,11 +20,11 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	var remove operation.Removal
 	cmd := &cobra.Command{
 		Use:   "up SPEC...",
-		Short: "Bring a cluster up, or make it what the spec says now",
-		Long: "Shows what would be done, asks, and does it: hosts, keys and certificates, etcd, API servers,\n" +
-			"controllers, nodes and add-ons, each phase after the one before is healthy. Hosts that the spec\n" +
-			"does not name any more leave the cluster, one by one. It may be stopped\n" +
-			"at any moment; the same command continues from there. A cluster that is as it should be stays as it is." + severalUsage,
+		Short: "Create a cluster or update it to match the spec",
+		Long: "Shows the plan, prompts for confirmation and applies it: hosts, certificates, etcd, API servers,\n" +
+			"controllers, nodes and add-ons. Each phase starts after the previous one is healthy. Hosts that are\n" +
+			"no longer in the spec are removed one at a time.\n\n" +
+			"The command is idempotent. To resume after an interruption, run it again." + severalUsage,
 		Example: "  clusterctl up cluster.yaml\n  clusterctl up cluster.yaml --yes -o json\n  clusterctl up clusters/ --yes\n" +
 			"  clusterctl up cluster.yaml --yes --allow-remove cp-1    # cp-1 is not in the spec any more",
 		Args: cobra.MinimumNArgs(1),
@@ -44,10 +44,10 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "a control plane or host of etcd that may leave the cluster, by `name`; may be repeated")
-	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "delete data, too: etcd's on hosts that leave, and namespaces, volumes and definitions that the spec no longer asks for")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "allow the removal of this control-plane or etcd `host`; can be repeated")
+	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete etcd data on removed hosts, and namespaces, volumes and CRDs removed from the spec")
 	o.addYesFlag(cmd)
-	cmd.Flags().StringVar(&only, "phase", "", "do only this `phase`: "+phaseNames())
+	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase`: "+phaseNames())
 	return cmd
 }
 

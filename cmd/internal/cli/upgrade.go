@@ -39,11 +39,11 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	f := &upgradeFlags{}
 	cmd := &cobra.Command{
 		Use:   "upgrade SPEC",
-		Short: "Move a running cluster to another version",
-		Long: "Moves a cluster to the version in its spec, or to another one, while it serves: etcd member by\n" +
-			"member, API servers one by one, controllers, then nodes. It is what up does when the version in\n" +
-			"the spec has changed, with controls of its own. It may be stopped at any moment; the same command\n" +
-			"continues from there. What does not come up with the new version is rolled back on its host.",
+		Short: "Perform a rolling upgrade",
+		Long: "Upgrades etcd, API servers, controllers and nodes, in that order, to the version in the spec or\n" +
+			"--to. This is the same rolling upgrade that up performs, with additional controls. If a component\n" +
+			"fails to start, its host is rolled back. To resume after an interruption, run the same command\n" +
+			"again.",
 		Example: "  clusterctl upgrade plan cluster.yaml\n" +
 			"  clusterctl upgrade cluster.yaml --yes\n" +
 			"  clusterctl upgrade cluster.yaml --to v1.37.3 --control-plane-only\n" +
@@ -55,7 +55,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	f.add(cmd)
 	o.addYesFlag(cmd)
-	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "end successfully after this host or `phase`; the same command without it continues")
+	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after this host or `phase`; omit the flag to resume")
 	cmd.AddCommand(newUpgradePlanCommand(o, f))
 	return cmd
 }
@@ -63,9 +63,10 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 func newUpgradePlanCommand(o *clusterOptions, f *upgradeFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan SPEC",
-		Short: "Show the way, the order, what users may notice, and what stands in the way",
-		Long: "Asks every host, etcd, the API and the new programs. The exit code is 3 where the way is not open\n" +
-			"or the new programs do not take the spec's arguments, 1 where something else stands in the way.",
+		Short: "Show the upgrade path, order, disruption and blockers",
+		Long: "Checks the hosts, etcd, the API and the new binaries without changing the cluster. Exits with 3 if\n" +
+			"the upgrade path is unsupported or the new binaries reject the spec's flags, and with 1 if another\n" +
+			"check blocks the upgrade.",
 		Example: "  clusterctl upgrade plan cluster.yaml\n  clusterctl upgrade plan cluster.yaml --to v1.37.3 -o json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -91,15 +92,16 @@ func newUpgradePlanCommand(o *clusterOptions, f *upgradeFlags) *cobra.Command {
 
 func (f *upgradeFlags) add(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.to, "to", "", "go to this `version` instead of the spec's")
-	flags.BoolVar(&f.planeOnly, "control-plane-only", false, "leave all workers as they are")
-	flags.StringSliceVar(&f.pools, "workers", nil, "of the workers only those of this `pool`; may be repeated. Control planes always come first")
-	flags.StringVar(&f.unavailable, "max-unavailable", "", "workers unavailable at the same time, a `number` or percentage (default: the spec's)")
-	flags.DurationVar(&f.timeout, "drain-timeout", 0, "how long the pods of a node may take to leave it (default: the spec's)")
-	flags.StringVar(&f.stuck, "stuck-budget", "", "what is done when they do not: stop, skip or delete (default: the spec's)")
-	flags.BoolVar(&f.chain, "chain", false, "go over several minor versions, one after the other")
-	flags.BoolVar(&f.prerelease, "allow-prerelease", false, "an alpha, beta or release candidate is meant")
-	flags.BoolVar(&f.older, "allow-older-patch", false, "an older patch version is meant")
+	flags.StringVar(&f.to, "to", "", "target Kubernetes `version` (default: from the spec)")
+	flags.BoolVar(&f.planeOnly, "control-plane-only", false, "upgrade the control plane but not the workers")
+	flags.StringSliceVar(&f.pools, "workers", nil, "upgrade the control plane and only this worker `pool`; can be repeated")
+	flags.StringVar(&f.unavailable, "max-unavailable", "", "`number` or percentage of workers to upgrade at a time (default: from the spec)")
+	flags.DurationVar(&f.timeout, "drain-timeout", 0, "time limit for draining a node (default: from the spec)")
+	flags.StringVar(&f.stuck, "stuck-budget", "", "action when a drain times out: stop, skip or delete (default: from the spec)")
+	flags.BoolVar(&f.chain, "chain", false, "upgrade through multiple minor versions in sequence")
+	flags.BoolVar(&f.prerelease, "allow-prerelease", false, "allow an alpha, beta or release candidate version")
+	flags.BoolVar(&f.older, "allow-downgrade", false, "allow a patch downgrade")
+	addFlagAlias(cmd, "allow-downgrade", "allow-older-patch")
 }
 
 // upgrade goes to the wanted version, over the versions between when it may.
@@ -169,7 +171,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 // check judges the flags that name something of the spec.
 func (f *upgradeFlags) check(c *spec.Cluster) error {
 	if p := c.Spec.UpgradePolicy; !slices.Contains([]string{string(drain.Stop), string(drain.Skip), string(drain.Delete)}, p.StuckBudget) {
-		return usagef("--stuck-budget %q: stop, skip or delete", f.stuck)
+		return usagef("invalid --stuck-budget %q: must be stop, skip or delete", f.stuck)
 	}
 	if err := c.CheckUpgradePolicy(); err != nil {
 		return &UsageError{err}
@@ -180,14 +182,14 @@ func (f *upgradeFlags) check(c *spec.Cluster) error {
 	}
 	for _, p := range f.pools {
 		if !slices.Contains(pools, p) {
-			return usagef("--workers %s: there is no such pool; the spec has: %s", p, strings.Join(pools, ", "))
+			return usagef("--workers %s: no such pool; available pools: %s", p, strings.Join(pools, ", "))
 		}
 	}
 	if f.chain && c.Spec.UpgradePolicy.Emulate {
-		return usagef("--chain continues over minor versions, and spec.upgradePolicy.emulate: true stays at each until it is raised: say one of them")
+		return usagef("--chain cannot be used with spec.upgradePolicy.emulate: true")
 	}
 	if f.planeOnly && len(f.pools) > 0 {
-		return usagef("--control-plane-only and --workers: say one of them")
+		return usagef("--control-plane-only cannot be used with --workers")
 	}
 	return nil
 }
@@ -220,15 +222,15 @@ func disruption(c *cluster.Cluster, stages []view.Stage) []string {
 		switch {
 		case slices.Contains(s.Units, "kube-controller-manager"):
 		case s.Phase == "etcd" && alone, s.Phase == "apiserver" && one:
-			out = append(out, fmt.Sprintf("%s: the API does not answer while its only %s restarts", s.Phase, strings.Join(s.Units, ", ")))
+			out = append(out, fmt.Sprintf("%s: the API is unavailable while the only %s restarts", s.Phase, strings.Join(s.Units, ", ")))
 		case s.Phase == "etcd":
 			out = append(out, "etcd: at most one member is unavailable; leadership is transferred before the leader restarts")
 		case s.Phase == "apiserver":
-			out = append(out, "API: at most one server is unavailable, and balancers know it before; watches and long requests to it are opened again")
+			out = append(out, "API: at most one server is unavailable, and load balancers are notified first; its watches and long requests must reconnect")
 		case s.Drained:
-			out = append(out, fmt.Sprintf("pods of %s are moved, of at most %d of them at a time, as their disruption budgets allow", strings.Join(hosts, ", "), len(s.Batches[0])))
+			out = append(out, fmt.Sprintf("pods on %s are evicted, from at most %d of these nodes at a time, respecting PodDisruptionBudgets", strings.Join(hosts, ", "), len(s.Batches[0])))
 		case slices.Contains(s.Units, "kubelet"):
-			out = append(out, fmt.Sprintf("pods of %s stay where they are and keep running", strings.Join(hosts, ", ")))
+			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))
 		}
 	}
 	return out

@@ -17,11 +17,11 @@ func TestUpgradeFlagsThatMakeNoSense(t *testing.T) {
 		args []string
 		says string
 	}{
-		"pool":         {[]string{"--workers", "gpu"}, "there is no such pool; the spec has: default"},
-		"both":         {[]string{"--workers", "default", "--control-plane-only"}, "say one of them"},
+		"pool":         {[]string{"--workers", "gpu"}, "no such pool; available pools: default"},
+		"both":         {[]string{"--workers", "default", "--control-plane-only"}, "cannot be used with"},
 		"budget":       {[]string{"--stuck-budget", "wait"}, "stop, skip or delete"},
-		"unavailable":  {[]string{"--max-unavailable", "0"}, `need a number or a percentage such as 2 or 10%, got "0"`},
-		"drain":        {[]string{"--drain-timeout", "1ms"}, "need a time from 1s to 24h"},
+		"unavailable":  {[]string{"--max-unavailable", "0"}, `must be a number or a percentage such as 2 or 10%, got "0"`},
+		"drain":        {[]string{"--drain-timeout", "1ms"}, "must be a duration from 1s to 24h"},
 		"unknown":      {[]string{"--to", "v1.29.0"}, "v1.29.0"},
 		"no such flag": {[]string{"--fast"}, "--fast"},
 	} {
@@ -63,7 +63,7 @@ func TestUpgradeFlagsTakeTheSpecsPlace(t *testing.T) {
 func TestDisruptionOfASingleControlPlaneIsSaid(t *testing.T) {
 	stages := []view.Stage{{Phase: "apiserver", Units: []string{"kube-apiserver"}, Batches: [][]string{{"cp-1"}}}}
 	c := &cluster.Cluster{Wanted: cluster.Wanted{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-1", Role: inventory.ControlPlane}}}}}
-	if got := disruption(c, stages); len(got) != 1 || !strings.Contains(got[0], "does not answer while its only kube-apiserver restarts") {
+	if got := disruption(c, stages); len(got) != 1 || !strings.Contains(got[0], "is unavailable while the only kube-apiserver restarts") {
 		t.Errorf("disruption %q", got)
 	}
 	c.Inventory.Hosts = append(c.Inventory.Hosts, inventory.Host{Name: "cp-2", Role: inventory.ControlPlane})

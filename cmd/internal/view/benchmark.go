@@ -54,6 +54,6 @@ func (o Output) benchmarkText(b Benchmark) string {
 		}
 		text.WriteString(strings.TrimRight(line, " \n") + "\n")
 	}
-	fmt.Fprintf(&text, "\n%d pass, %d fail, %d are for you to review, %d do not apply.\n", count["pass"], count["fail"], count["review"], count["none"])
+	fmt.Fprintf(&text, "\n%d pass, %d fail, %d need manual review, %d do not apply.\n", count["pass"], count["fail"], count["review"], count["none"])
 	return text.String()
 }

@@ -74,7 +74,7 @@ func (o Output) certificatesText(c Certificates) string {
 	}
 	text := palette(o.Color).bold("Cluster "+oneLine(c.Cluster)) + "\n\n"
 	if len(rows) > 0 {
-		text += o.table([]string{"HOST", "CERTIFICATE", "ENDS", "IN USE", "FILE"}, rows) + "\n"
+		text += o.table([]string{"HOST", "CERTIFICATE", "EXPIRES", "IN USE", "FILE"}, rows) + "\n"
 	}
 	return text + o.findingsText(c.Findings)
 }
@@ -85,17 +85,17 @@ func inUse(c Certificate, now time.Time) string {
 	case c.UsedAt == "":
 		return "-"
 	case c.Used == nil:
-		return "not seen"
+		return "not checked"
 	case c.File != nil && c.Used.Serial == c.File.Serial:
-		return "this one"
+		return "same as file"
 	}
-	return "another, ends " + humanDate(c.Used.End, now)
+	return "different, expires " + humanDate(c.Used.End, now)
 }
 
 // gauges are the metrics of a check: the end of each certificate, and how many findings there are.
 func (c Certificates) gauges() *gauges {
 	g := &gauges{cluster: c.Cluster}
-	ends := g.add("certificate_end_timestamp_seconds", "When a certificate ends, or its authority where that ends before.")
+	ends := g.add("certificate_end_timestamp_seconds", "Expiration time of the certificate, or of its CA if that is earlier.")
 	for _, cert := range c.Certificates {
 		for i, seen := range []*SeenCertificate{cert.File, cert.Used} {
 			if seen != nil {
@@ -104,7 +104,7 @@ func (c Certificates) gauges() *gauges {
 			}
 		}
 	}
-	g.findings("certificate_findings", "How much is wrong with certificates.", c.Findings)
-	g.add("certificate_check_timestamp_seconds", "When the certificates were looked at.")(float64(c.At.Unix()))
+	g.findings("certificate_findings", "Number of certificate findings.", c.Findings)
+	g.add("certificate_check_timestamp_seconds", "Time of the last certificate check.")(float64(c.At.Unix()))
 	return g
 }

@@ -24,7 +24,7 @@ type Done struct {
 
 // soaks says what may be done while a control plane emulates a former version.
 func soaks(former string) string {
-	return fmt.Sprintf("The control plane emulates %s, and the cluster may go back to it until spec.upgradePolicy.emulate is false and up was run.\n", oneLine(former))
+	return fmt.Sprintf("The control plane emulates %s. Rollback is possible until spec.upgradePolicy.emulate: false is applied.\n", oneLine(former))
 }
 
 // Done writes the end of a run and what to do next.
@@ -41,7 +41,7 @@ func (o Output) Done(d Done) error {
 			text += soaks(d.Former)
 		}
 		if d.LoadBalancer != "" {
-			text += fmt.Sprintf("The name in spec.controlPlane.endpoint must lead to the API's load balancer: %s\n", oneLine(d.LoadBalancer))
+			text += fmt.Sprintf("The name in spec.controlPlane.endpoint must resolve to the API load balancer: %s\n", oneLine(d.LoadBalancer))
 		}
 		text += string(remedy.Textf("\nNext:\n  clusterctl kubectl %[1]s -- get nodes\n  clusterctl status %[1]s\n", remedy.Word(d.Spec)))
 		if !d.Inside {
@@ -95,7 +95,7 @@ func (o Output) Locks(l Locks) error {
 	}{schema, l}
 	return o.write(answer, func() string {
 		if len(l.Locks) == 0 {
-			return "Nobody holds the lock of cluster " + oneLine(l.Cluster) + ".\n"
+			return "No lock is held on cluster " + oneLine(l.Cluster) + ".\n"
 		}
 		var rows [][]string
 		for _, lock := range l.Locks {

@@ -28,7 +28,7 @@ func TestDoneNamesTheLoadBalancer(t *testing.T) {
 		if err := (Output{W: &b}).Done(Done{Cluster: "prod", Hosts: 3, LoadBalancer: balancer}); err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Contains(b.String(), "must lead to the API's load balancer: "+balancer+"\n"); got != want {
+		if got := strings.Contains(b.String(), "must resolve to the API load balancer: "+balancer+"\n"); got != want {
 			t.Errorf("load balancer %q: %s", balancer, b.String())
 		}
 	}

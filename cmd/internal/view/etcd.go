@@ -103,13 +103,13 @@ func (s EtcdStatus) gauges() *gauges {
 		value      func(EtcdHealth) float64
 	}{
 		{"etcd_member_leads", "1 for the leader.", func(m EtcdHealth) float64 { return map[string]float64{"leader": 1}[m.Role] }},
-		{"etcd_member_behind", "Entries of the log that another member has applied and this one has not.", func(m EtcdHealth) float64 { return float64(m.Behind) }},
+		{"etcd_member_behind", "Number of Raft entries by which the member lags.", func(m EtcdHealth) float64 { return float64(m.Behind) }},
 		{"etcd_database_bytes", "Size of the database.", func(m EtcdHealth) float64 { return float64(m.Bytes) }},
-		{"etcd_database_used_bytes", "What is in use of it.", func(m EtcdHealth) float64 { return float64(m.BytesInUse) }},
-		{"etcd_database_quota_bytes", "At this size etcd takes no writes any more.", func(m EtcdHealth) float64 { return float64(m.Quota) }},
-		{"etcd_sync_seconds", "99th percentile of writes of the log to the disk, since the member started.", func(m EtcdHealth) float64 { return m.SyncSeconds }},
-		{"etcd_commit_seconds", "99th percentile of commits of the database, since the member started.", func(m EtcdHealth) float64 { return m.CommitSeconds }},
-		{"etcd_leader_changes", "Changes of the leader that the member saw since it started.", func(m EtcdHealth) float64 { return float64(m.LeaderChanges) }},
+		{"etcd_database_used_bytes", "Bytes of the database that are in use.", func(m EtcdHealth) float64 { return float64(m.BytesInUse) }},
+		{"etcd_database_quota_bytes", "Database size at which etcd rejects writes.", func(m EtcdHealth) float64 { return float64(m.Quota) }},
+		{"etcd_sync_seconds", "99th percentile of WAL fsync latency since the member started.", func(m EtcdHealth) float64 { return m.SyncSeconds }},
+		{"etcd_commit_seconds", "99th percentile of backend commit latency since the member started.", func(m EtcdHealth) float64 { return m.CommitSeconds }},
+		{"etcd_leader_changes", "Number of leader changes since the member started.", func(m EtcdHealth) float64 { return float64(m.LeaderChanges) }},
 		{"etcd_alarms", "Alarms of the member.", func(m EtcdHealth) float64 { return float64(len(m.Alarms)) }},
 	} {
 		add := g.add(m.name, m.help)
@@ -119,7 +119,7 @@ func (s EtcdStatus) gauges() *gauges {
 			}
 		}
 	}
-	g.findings("etcd_findings", "How much is wrong with etcd.", s.Findings)
+	g.findings("etcd_findings", "Number of etcd findings.", s.Findings)
 	return g
 }
 

@@ -127,7 +127,7 @@ func offsetCell(h HostClock) string {
 		seconds, word = -seconds, "behind"
 	}
 	if seconds-h.ErrorSeconds < 0.05 {
-		return "in step"
+		return "in sync"
 	}
 	return humanDuration(time.Duration(seconds*float64(time.Second))) + " " + word
 }

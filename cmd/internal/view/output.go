@@ -86,7 +86,7 @@ func (f *Format) set(s string, known ...Format) error {
 	if len(known) == 2 {
 		return fmt.Errorf("%q is neither %s nor %s", s, known[0], known[1])
 	}
-	return fmt.Errorf("%q is none of %s", s, strings.Join(names(known), ", "))
+	return fmt.Errorf("%q is not one of %s", s, strings.Join(names(known), ", "))
 }
 
 // Type is what the help text calls the value.

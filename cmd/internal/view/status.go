@@ -92,7 +92,7 @@ func unattended(until time.Time) string {
 	if until.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("It can be left alone until %s: then the first certificate ends that its host has no other for.\n", until.UTC().Format(time.DateOnly))
+	return fmt.Sprintf("Certificates renew automatically until %s. Apply the spec with \"up\" before then.\n", until.UTC().Format(time.DateOnly))
 }
 
 // complete replaces lists that are nil, for JSON, and makes times UTC.
@@ -126,7 +126,7 @@ func (o Output) statusText(s Status) string {
 		}
 	}
 	if p := s.ProvenRestore; p != nil {
-		fmt.Fprintf(&b, "Last proven restore of etcd: %s, %d s for %d keys, on %s.\n", humanDate(p.At, s.At), p.Seconds, p.Keys, oneLine(p.Host))
+		fmt.Fprintf(&b, "Last successful etcd restore test: %s, %d s for %d keys, on %s.\n", humanDate(p.At, s.At), p.Seconds, p.Keys, oneLine(p.Host))
 	}
 	if s.UnfinishedRun != "" {
 		fmt.Fprintf(&b, "%s %s\n", paint.yellow("unfinished run:"), oneLine(s.UnfinishedRun))
@@ -145,7 +145,7 @@ func (o Output) statusText(s Status) string {
 		b.WriteString(paint.red("!") + " " + oneLine(problem) + "\n")
 	}
 	if !s.Verified.IsZero() {
-		fmt.Fprintf(&b, "Everything answered when up ended, at %s.\n", s.Verified.UTC().Format("2006-01-02 15:04:05 UTC"))
+		fmt.Fprintf(&b, "All health checks passed when up last finished, at %s.\n", s.Verified.UTC().Format("2006-01-02 15:04:05 UTC"))
 	}
 	return b.String()
 }
@@ -160,7 +160,7 @@ func (o Output) hostTable(s Status) string {
 			h.Name, h.Role, h.Address, networkCell(h), dash(h.Node), versionCell(h.OnDisk, h.Running), certCell(h, s.At),
 		})
 	}
-	return o.table([]string{"HOST", "ROLE", "ADDRESS", "NETWORK", "NODE", "VERSION", "CERT ENDS"}, rows)
+	return o.table([]string{"HOST", "ROLE", "ADDRESS", "NETWORK", "NODE", "VERSION", "CERT EXPIRES"}, rows)
 }
 
 // networkCell is why a host is not reached, or else whether its pods have what they need.
@@ -184,7 +184,7 @@ func (o Output) otherVersions(hosts []HostStatus) string {
 	if len(rows) == 0 {
 		return ""
 	}
-	return o.table([]string{"NOT AS WANTED", "COMPONENT", "ON DISK", "RUNS", "WANTED"}, rows)
+	return o.table([]string{"VERSION DRIFT", "COMPONENT", "ON DISK", "RUNNING", "DESIRED"}, rows)
 }
 
 // certCell is when the first certificate ends, with its name when that is soon.
@@ -252,9 +252,9 @@ func dash(s string) string {
 
 // continues is how a rotation goes on, by the name of what is rotated.
 var continues = map[string]string{
-	"ca":              "certs rotate --ca cluster continues it; with --drop-former the former one ends, with --back the new one",
-	"etcd-ca":         "certs rotate --ca etcd continues it, and undoes it with --back",
-	"front-proxy-ca":  "certs rotate --ca front-proxy continues it, and undoes it with --back",
-	"service-account": "certs rotate --service-account-key continues it; with --drop-former the former one ends, with --back the new one",
-	"encryption":      "certs rotate --encryption-key continues it, and undoes it with --back",
+	"ca":              "resume with certs rotate --ca cluster; add --drop-previous to finish or --rollback to undo",
+	"etcd-ca":         "resume with certs rotate --ca etcd; add --rollback to undo",
+	"front-proxy-ca":  "resume with certs rotate --ca front-proxy; add --rollback to undo",
+	"service-account": "resume with certs rotate --service-account-key; add --drop-previous to finish or --rollback to undo",
+	"encryption":      "resume with certs rotate --encryption-key; add --rollback to undo",
 }

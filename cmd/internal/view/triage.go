@@ -49,7 +49,7 @@ func (o Output) triageText(t Triage) string {
 		b.WriteString(line)
 	}
 	if t.Component == "" {
-		return b.String() + "\nEverything on the way answers.\n"
+		return b.String() + "\nAll checks passed.\n"
 	}
 	fmt.Fprintf(&b, "\nAt fault: %s -> %s\n", paint.bold(oneLine(t.Component)), oneLine(string(t.Remedy)))
 	return b.String()

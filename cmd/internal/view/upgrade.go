@@ -47,7 +47,7 @@ func (o Output) upgradeText(u Upgrade) string {
 	var b strings.Builder
 	head := paint.bold("Cluster " + oneLine(u.Cluster) + ": ")
 	if len(u.Components) == 0 {
-		return head + "every component runs the wanted version.\n"
+		return head + "every component runs the desired version.\n"
 	}
 	fmt.Fprintf(&b, "%sKubernetes to %s\n", head, oneLine(strings.Join(u.Versions, ", then ")))
 	if u.Former != "" {
@@ -58,9 +58,9 @@ func (o Output) upgradeText(u Upgrade) string {
 	for _, c := range u.Components {
 		rows = append(rows, []string{c.Component, strings.Join(c.Running, ", "), c.Wanted})
 	}
-	b.WriteString(o.table([]string{"COMPONENT", "RUNS", "WANTED"}, rows))
+	b.WriteString(o.table([]string{"COMPONENT", "RUNNING", "DESIRED"}, rows))
 	b.WriteString("\n" + paint.bold("ORDER") + "\n")
-	b.WriteString("  1. backup: a verified snapshot of etcd\n  2. bundle: new programs on the hosts that run them, beside those that run\n")
+	b.WriteString("  1. backup: a verified snapshot of etcd\n  2. bundle: install the new binaries alongside the current ones\n")
 	for i, s := range u.Stages {
 		fmt.Fprintf(&b, "  %d. %s\n", i+3, oneLine(s.text()))
 	}

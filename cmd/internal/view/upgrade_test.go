@@ -15,12 +15,12 @@ func TestUpgradeAsText(t *testing.T) {
 	})
 	want := `Cluster dev: Kubernetes to v1.37.3
 
-COMPONENT  RUNS             WANTED
+COMPONENT  RUNNING          DESIRED
 etcd       v3.6.17, v3.7.4  v3.7.4
 
 ORDER
   1. backup: a verified snapshot of etcd
-  2. bundle: new programs on the hosts that run them, beside those that run
+  2. bundle: install the new binaries alongside the current ones
   3. etcd: restart etcd on cp-1, then cp-3
   4. nodes: drain, then restart kubelet, kube-proxy on w-1 and w-2
 
@@ -31,7 +31,7 @@ DISRUPTION
 		t.Errorf("error %v, text\n%s\nwant\n%s", err, b.String(), want)
 	}
 	b.Reset()
-	if err := NewOutput(&b, Text).Upgrade(Upgrade{Cluster: "dev"}); err != nil || b.String() != "Cluster dev: every component runs the wanted version.\n" {
+	if err := NewOutput(&b, Text).Upgrade(Upgrade{Cluster: "dev"}); err != nil || b.String() != "Cluster dev: every component runs the desired version.\n" {
 		t.Errorf("error %v, text %q", err, b.String())
 	}
 }

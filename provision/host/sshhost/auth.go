@@ -33,7 +33,7 @@ func (e *loginError) Unwrap() error { return e.err }
 
 func (e *loginError) remedy() remedy.Text {
 	if len(e.invalid) > 0 {
-		return "get a new certificate from whoever signs them"
+		return "request a new certificate from your SSH CA"
 	}
 	if len(e.offered) > 1 {
 		return "name the right key with keyPath, or add one of these to the user's authorized_keys"
@@ -104,12 +104,12 @@ func (c *credentials) openAgent(socket string) ([]ssh.Signer, error) {
 	}
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
-		return nil, fmt.Errorf("ask the SSH agent: %w", err)
+		return nil, fmt.Errorf("connect to the SSH agent: %w", err)
 	}
 	signers, err := agent.NewClient(conn).Signers()
 	if err != nil {
 		_ = conn.Close() // the agent is of no use
-		return nil, fmt.Errorf("ask the SSH agent for its keys: %w", err)
+		return nil, fmt.Errorf("list the SSH agent's keys: %w", err)
 	}
 	c.agent = conn
 	return signers, nil
@@ -178,7 +178,7 @@ func (k *offeredKey) PublicKey() ssh.PublicKey {
 func (k *offeredKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
 	name := describe(k.Signer.PublicKey())
 	notice := time.AfterFunc(noticeAfter, func() {
-		k.creds.notice("waiting for a signature with key " + name + ": touch the token, or answer the agent")
+		k.creds.notice("waiting for a signature with key " + name + ": touch the security key or confirm in the agent")
 	})
 	defer notice.Stop()
 	k.creds.waitForPerson()
@@ -216,7 +216,7 @@ func (h *Host) secondFactor(creds *credentials) func(*ssh.ClientAuthContext) (ss
 			answers := make([]string, len(questions))
 			for i, q := range questions {
 				if h.o.Answer == nil {
-					creds.err = &factorError{question: q, err: errors.New("there is no one to ask")}
+					creds.err = &factorError{question: q, err: errors.New("cannot prompt for input")}
 					return nil, creds.err
 				}
 				var err error
@@ -237,9 +237,9 @@ type factorError struct {
 }
 
 func (e *factorError) Error() string {
-	return fmt.Sprintf("the server took the key and asks %q: %v", strings.TrimSpace(e.question), e.err)
+	return fmt.Sprintf("the server accepted the key and prompts for %q: %v", strings.TrimSpace(e.question), e.err)
 }
 func (e *factorError) Unwrap() error { return e.err }
 func (e *factorError) remedy() remedy.Text {
-	return "run on a terminal, or let a user log in that needs a key only"
+	return "run in a terminal, or use an account that requires only a key"
 }

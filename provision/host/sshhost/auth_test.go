@@ -96,8 +96,8 @@ func TestPublicKeyFilePicksTheAgentsKey(t *testing.T) {
 	wantOneTry(t, s, keys[7])
 
 	err := hello(t, open(t, inv, sshhost.Options{AgentSocket: startAgent(t, keys[:3]...)}))
-	wantUnreachable(t, err, "no private half in the agent",
-		"; add the private key with ssh-add, or name the private file")
+	wantUnreachable(t, err, "no matching private key in the agent",
+		"; add the private key with ssh-add, or set keyPath to the private key file")
 	err = hello(t, open(t, inv, sshhost.Options{}))
 	wantUnreachable(t, err, "no agent")
 }
@@ -158,7 +158,7 @@ func TestPassphraseIsAskedForOncePerFile(t *testing.T) {
 	}
 	h := open(t, inv, sshhost.Options{Passphrase: func(string) ([]byte, error) { return []byte("wrong one"), nil }})
 	err := hello(t, h)
-	wantUnreachable(t, err, "decrypt", "give the right passphrase")
+	wantUnreachable(t, err, "decrypt", "enter the correct passphrase")
 	if strings.Contains(err.Error(), "wrong one") {
 		t.Errorf("error %q holds the passphrase", err)
 	}
@@ -201,7 +201,7 @@ func TestDefaultKeyFilesFollowTheAgents(t *testing.T) {
 		}
 	}
 	err := hello(t, open(t, s.Inventory("h1"), sshhost.Options{}))
-	wantUnreachable(t, err, "no key to offer", "no agent",
+	wantUnreachable(t, err, "no SSH key is available", "no agent",
 		"; start ssh-agent and add a key with ssh-add, or set keyPath")
 }
 
@@ -218,7 +218,7 @@ func TestIdentitiesTakeTheDefaultFilesPlace(t *testing.T) {
 		t.Error(err)
 	}
 	inv.SSH.Identities = inv.SSH.Identities[:1]
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{Home: home})), "no key to offer", "no key file that can be used")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{Home: home})), "no SSH key is available", "no usable key file")
 }
 
 func TestMissingKeyFileIsFinal(t *testing.T) {
@@ -235,7 +235,7 @@ func TestAFileThatIsNoKeyIsFinal(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})),
-		"; keyPath must name an OpenSSH or PEM private key or a .pub file")
+		"; keyPath must be an OpenSSH or PEM private key or a .pub file")
 }
 
 // TestAgentOfTheHostIsAsked: ssh_config(5) says it as IdentityAgent.
@@ -255,7 +255,7 @@ func TestAgentOfTheHostIsAsked(t *testing.T) {
 		}
 	}
 	inv.SSH.Agent = "none"
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{AgentSocket: socket})), "there is no key to offer")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{AgentSocket: socket})), "no SSH key is available")
 	inv.SSH.Agent = "SSH_AUTH_SOCK"
 	if err := hello(t, open(t, inv, sshhost.Options{AgentSocket: socket})); err != nil {
 		t.Error(err)

@@ -84,9 +84,9 @@ func invalid(key ssh.Signer, user string, now time.Time) string {
 	}
 	switch at := uint64(now.Unix()); {
 	case cert.ValidBefore != ssh.CertTimeInfinity && at >= cert.ValidBefore:
-		return fmt.Sprintf("%s ended at %s", name, time.Unix(int64(cert.ValidBefore), 0).UTC().Format(time.RFC3339))
+		return fmt.Sprintf("%s expired at %s", name, time.Unix(int64(cert.ValidBefore), 0).UTC().Format(time.RFC3339))
 	case at < cert.ValidAfter:
-		return fmt.Sprintf("%s is valid from %s only", name, time.Unix(int64(cert.ValidAfter), 0).UTC().Format(time.RFC3339))
+		return fmt.Sprintf("%s is not valid before %s", name, time.Unix(int64(cert.ValidAfter), 0).UTC().Format(time.RFC3339))
 	case !slices.Contains(cert.ValidPrincipals, user):
 		return fmt.Sprintf("%s is for %s and not for %s", name, strings.Join(cert.ValidPrincipals, ", "), user)
 	}

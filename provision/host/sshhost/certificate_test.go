@@ -93,13 +93,13 @@ func TestCertificateThatIsOfNoUseIsToldWithItsReason(t *testing.T) {
 		user string
 		end  time.Time
 	}{
-		"certificate " + inv.SSH.KeyPath + "-cert.pub ended at " + ended.UTC().Format(time.RFC3339): {"root", ended},
-		"-cert.pub is valid from ":              {"root", ended.Add(48 * time.Hour)},
+		"certificate " + inv.SSH.KeyPath + "-cert.pub expired at " + ended.UTC().Format(time.RFC3339): {"root", ended},
+		"-cert.pub is not valid before ":        {"root", ended.Add(48 * time.Hour)},
 		"-cert.pub is for ops and not for root": {"ops", ended.Add(2 * time.Hour)},
 	} {
 		certify(t, ca, key, inv.SSH.KeyPath+"-cert.pub", c.user, c.end)
 		err := hello(t, open(t, inv, sshhost.Options{}))
-		wantUnreachable(t, err, want, "; get a new certificate from whoever signs them")
+		wantUnreachable(t, err, want, "; request a new certificate from your SSH CA")
 		if strings.Contains(err.Error(), "authorized_keys") {
 			t.Errorf("error %q speaks of authorized_keys", err)
 		}
@@ -155,14 +155,14 @@ func TestTokensKeyIsSignedByTheAgentHoweverLongTheTouchTakes(t *testing.T) {
 	if err := hello(t, open(t, inv, o)); err != nil {
 		t.Fatal(err)
 	}
-	if len(notices) != 1 || !strings.Contains(notices[0], "h1: waiting for a signature with key sk-ssh-ed25519") || !strings.Contains(notices[0], "touch the token") {
+	if len(notices) != 1 || !strings.Contains(notices[0], "h1: waiting for a signature with key sk-ssh-ed25519") || !strings.Contains(notices[0], "touch the security key") {
 		t.Errorf("notices %q", notices)
 	}
 	o.LoginTimeout, k.touched = 100*time.Millisecond, time.Hour
 	wantUnreachable(t, hello(t, open(t, inv, o)),
-		"log in as root: not done within ", "; run again, and touch the token")
+		"log in as root: timed out after ", "; run the command again and respond to the security key")
 	o.AgentSocket = ""
-	wantUnreachable(t, hello(t, open(t, inv, o)), "no private half in the agent, no agent", "ssh-add")
+	wantUnreachable(t, hello(t, open(t, inv, o)), "no matching private key in the agent, no agent", "ssh-add")
 }
 
 // TestAServerMayTakeItsTimeToLogIn: it has answered, so no firewall is in between and the host is up.
@@ -174,8 +174,8 @@ func TestAServerMayTakeItsTimeToLogIn(t *testing.T) {
 		t.Error(err)
 	}
 	o.LoginTimeout = 200 * time.Millisecond
-	wantUnreachable(t, hello(t, open(t, inv, o)), "log in as root: not done within ",
-		"; the server answers: mend its name servers or set UseDNS no in its sshd_config")
+	wantUnreachable(t, hello(t, open(t, inv, o)), "log in as root: timed out after ",
+		"; check the host's DNS servers and PAM modules for delays, or set UseDNS no in sshd_config")
 }
 
 func TestSecondFactorIsAskedOncePerBastion(t *testing.T) {
@@ -205,6 +205,6 @@ func TestSecondFactorIsAskedOncePerBastion(t *testing.T) {
 
 	inv := bastion.Inventory("h3")
 	inv.SSH.KeyPath = jump.KeyPath
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), `the server took the key and asks "Verification code:": there is no one to ask`,
-		"; run on a terminal, or let a user log in that needs a key only")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), `the server accepted the key and prompts for "Verification code:": cannot prompt for input`,
+		"; run in a terminal, or use an account that requires only a key")
 }

@@ -331,14 +331,14 @@ type slowLoginError struct {
 }
 
 func (e *slowLoginError) Error() string {
-	return fmt.Sprintf("log in as %s: not done within %v", e.user, e.within)
+	return fmt.Sprintf("log in as %s: timed out after %v", e.user, e.within)
 }
 
 func (e *slowLoginError) remedy() remedy.Text {
 	if !e.person {
-		return "the server answers: mend its name servers or set UseDNS no in its sshd_config, and see what its PAM modules wait for"
+		return "check the host's DNS servers and PAM modules for delays, or set UseDNS no in sshd_config"
 	}
-	return "run again, and touch the token, or answer the agent or the server, in time"
+	return "run the command again and respond to the security key, agent or server prompt before the timeout"
 }
 
 // remedyOf finds what to do next about an error of this package.
@@ -349,12 +349,12 @@ func remedyOf(err error) remedy.Text {
 	}
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "check that sshd runs there and that address and port are right"
+		return "check that sshd is running and that the address and port are correct"
 	case errors.Is(err, syscall.ENETUNREACH):
-		return "this machine has no way there: check its own network, or the VPN"
+		return "check this machine's network or VPN for a route to the host"
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),
 		errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ETIMEDOUT):
-		return "check that the host is up and that no firewall is in between"
+		return "check that the host is up and that no firewall blocks SSH"
 	}
 	var dns *net.DNSError
 	if errors.As(err, &dns) && dns.IsNotFound {

@@ -183,7 +183,7 @@ func TestCommandThatWasGivenUpBeforeItBeganNeverRuns(t *testing.T) {
 	s.bashrc(t, "echo $$ >"+path("pid")+"; until [ -e "+path("go")+" ]; do sleep 0.05; done")
 	h := open(t, s.inventory("root"), sshhost.Options{StartTimeout: time.Second})
 	_, err := h.Run(t.Context(), host.Cmd{Args: []string{"touch", path("late")}})
-	wantUnreachable(t, err, "nothing within 1s")
+	wantUnreachable(t, err, "no output within 1s")
 	writeFile(t, s.home, "go", nil)
 	pid, err := os.ReadFile(path("pid"))
 	if err != nil {
@@ -256,7 +256,7 @@ func TestRealSSHDThatKnowsAnAuthorityOnly(t *testing.T) {
 		t.Error(err)
 	}
 	certify(t, ca, key, inv.SSH.KeyPath+"-cert.pub", "root", time.Now().Add(-time.Hour))
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "-cert.pub ended at ")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "-cert.pub expired at ")
 }
 
 // TestRealSSHDThatForwardsNothing: sshd says for each of these the same, and nothing about which it is.

@@ -34,15 +34,15 @@ type HostKeyError struct {
 
 func (e *HostKeyError) Error() string {
 	if len(e.Known) == 0 {
-		return fmt.Sprintf("host key is not known: the host shows %s", e.Shown)
+		return fmt.Sprintf("host key is not known: the host presented %s", e.Shown)
 	}
-	return fmt.Sprintf("host key changed: the host shows %s, known is %s", e.Shown, strings.Join(e.Known, ", "))
+	return fmt.Sprintf("host key changed: the host presented %s, expected %s", e.Shown, strings.Join(e.Known, ", "))
 }
 
 func (e *HostKeyError) remedy() remedy.Text {
 	name := knownhosts.Normalize(e.Addr)
 	if len(e.Known) > 0 {
-		return remedy.Textf("if the machine was recreated, run: ssh-keygen -R '%s' -f '%s'; if not, someone may be in between",
+		return remedy.Textf("if the machine was recreated, run: ssh-keygen -R '%s' -f '%s'; otherwise this may be a man-in-the-middle attack",
 			name, e.File)
 	}
 	at, port, _ := net.SplitHostPort(e.Addr) // made by JoinHostPort

@@ -231,10 +231,10 @@ func TestWhyAHostIsNotReachedDecidesWhatHelps(t *testing.T) {
 		helps  string
 	}{
 		"refused key":        {sshhost.Options{}, false, "add the key to root's authorized_keys on the host"},
-		"refused connection": {sshhost.Options{Dial: dial(syscall.ECONNREFUSED)}, false, "check that sshd runs there"},
-		"no way from here":   {sshhost.Options{Dial: dial(syscall.ENETUNREACH)}, false, "this machine has no way there: check its own network, or the VPN"},
+		"refused connection": {sshhost.Options{Dial: dial(syscall.ECONNREFUSED)}, false, "check that sshd is running and"},
+		"no way from here":   {sshhost.Options{Dial: dial(syscall.ENETUNREACH)}, false, "check this machine's network or VPN for a route to the host"},
 		"no such name":       {sshhost.Options{Dial: dial(&net.DNSError{IsNotFound: true})}, false, "check the name in the spec, or give the IP address"},
-		"no route":           {sshhost.Options{Dial: dial(syscall.EHOSTUNREACH)}, true, "check that the host is up and that no firewall is in between"},
+		"no route":           {sshhost.Options{Dial: dial(syscall.EHOSTUNREACH)}, true, "check that the host is up and that no firewall blocks SSH"},
 		"no answer":          {sshhost.Options{Dial: dial(os.ErrDeadlineExceeded)}, true, "check that the host is up"},
 	} {
 		c.o.ConnectTimeout = 300 * time.Millisecond

@@ -112,8 +112,8 @@ func agents(path string, pub ssh.PublicKey, held []ssh.Signer, agentErr error) (
 		return key, nil
 	}
 	return nil, &KeyError{Path: path, Err: agentErr,
-		Reason: fmt.Sprintf("the public key %s has no private half in the agent%s", describe(pub), because(agentErr)),
-		Remedy: "add the private key with ssh-add, or name the private file"}
+		Reason: fmt.Sprintf("the public key %s has no matching private key in the agent%s", describe(pub), because(agentErr)),
+		Remedy: "add the private key with ssh-add, or set keyPath to the private key file"}
 }
 
 func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, agentErr error) (ssh.Signer, error) {
@@ -131,14 +131,14 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	}
 	if !isLocked {
 		return nil, &KeyError{Path: path, Reason: err.Error(), Err: err,
-			Remedy: "keyPath must name an OpenSSH or PEM private key or a .pub file; a token's key needs its .pub file beside it and an agent that holds it"}
+			Remedy: "keyPath must be an OpenSSH or PEM private key or a .pub file; a hardware key requires its .pub file and an SSH agent"}
 	}
 	if key := find(held, pub); key != nil {
 		return key, nil
 	}
 	if r.o.Passphrase == nil {
 		return nil, &KeyError{Path: path, Err: err,
-			Reason: "the key is encrypted" + because(agentErr) + " and there is no one to ask for its passphrase",
+			Reason: "the key is encrypted" + because(agentErr) + " and a passphrase prompt is not possible",
 			Remedy: remedy.Textf("start ssh-agent and run: ssh-add '%s'", full)}
 	}
 	if pub == nil {
@@ -189,11 +189,11 @@ func (r *keyring) unlock(full string, content []byte) (ssh.Signer, error) {
 	}
 	phrase, err := r.o.Passphrase(full)
 	if err != nil {
-		return nil, &KeyError{Path: full, Reason: "ask for its passphrase: " + err.Error(), Err: err}
+		return nil, &KeyError{Path: full, Reason: "read passphrase: " + err.Error(), Err: err}
 	}
 	key, err := ssh.ParsePrivateKeyWithPassphrase(content, phrase)
 	if err != nil {
-		return nil, &KeyError{Path: full, Reason: "decrypt: " + err.Error(), Err: err, Remedy: "give the right passphrase"}
+		return nil, &KeyError{Path: full, Reason: "decrypt: " + err.Error(), Err: err, Remedy: "enter the correct passphrase"}
 	}
 	r.opened[full] = key
 	return key, nil
@@ -235,7 +235,7 @@ func (r *keyring) several(s inventory.SSH, held []ssh.Signer, agentErr error) ([
 	slices.SortStableFunc(keys, func(a, b ssh.Signer) int { return cmp.Compare(place(a), place(b)) })
 	if len(keys) == 0 {
 		return nil, &KeyError{
-			Reason: "there is no key to offer: " + strings.Join(append(notes, "no key file that can be used"), "; "),
+			Reason: "no SSH key is available: " + strings.Join(append(notes, "no usable key file"), "; "),
 			Remedy: "start ssh-agent and add a key with ssh-add, or set keyPath"}
 	}
 	return keys, nil

@@ -11,7 +11,7 @@ import (
 // silentError says that the other side stopped to answer.
 type silentError struct{ after time.Duration }
 
-func (e *silentError) Error() string { return fmt.Sprintf("no answer for %v", e.after) }
+func (e *silentError) Error() string { return fmt.Sprintf("no response for %v", e.after) }
 
 // link is one live SSH connection.
 type link struct {

@@ -38,7 +38,7 @@ func TestFrozenLinkIsDetectedWithinTheDeadline(t *testing.T) {
 	s.Freeze()
 	select {
 	case err := <-done:
-		wantUnreachable(t, err, "connection lost", "no answer for 500ms")
+		wantUnreachable(t, err, "connection lost", "no response for 500ms")
 	case <-time.After(time.Minute):
 		t.Fatal("the frozen link was not noticed")
 	}
@@ -189,7 +189,7 @@ func TestRefusedConnectionIsGivenUpAtTheDeadline(t *testing.T) {
 			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 		}})
 	err := hello(t, h)
-	wantUnreachable(t, err, "h1", "connection refused", "check that sshd runs")
+	wantUnreachable(t, err, "h1", "connection refused", "check that sshd is running")
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("error %v does not wrap its cause", err)
 	}

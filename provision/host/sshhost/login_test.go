@@ -69,7 +69,7 @@ func TestInputIsNeverExecuted(t *testing.T) {
 		}
 		h := loginHost(t, "bash", "exec "+shell, sshhost.Options{})
 		_, err := h.Run(t.Context(), host.Cmd{Args: []string{"cat"}, Stdin: strings.NewReader("echo x >" + path + "\n")})
-		wantUnreachable(t, err, "the login shell of root ran no command", "exit code 1")
+		wantUnreachable(t, err, "the login shell of root did not run the command", "exit code 1")
 		if _, err := os.Stat(path); err == nil {
 			t.Errorf("%s executed what is for the command", shell)
 		}
@@ -80,20 +80,20 @@ func TestLoginShellThatGetsNoFurtherIsTold(t *testing.T) {
 	for name, c := range map[string]struct{ login, says string }{
 		"exits":             {"echo no entry; exit 0", "exit code 0: no entry"},
 		"fails":             {"echo no entry >&2; exit 3", "exit code 3: no entry"},
-		"becomes another":   {"exec true", "exit code 0: it said nothing"},
+		"becomes another":   {"exec true", "exit code 0: no output"},
 		"reads a line":      {"read answer", "its standard input was read before it began"},
 		"reads all":         {"cat >/dev/null", "its standard input was read before it began"},
-		"waits":             {"echo are you sure; sleep 86400", "nothing within 1s: are you sure"},
+		"waits":             {"echo are you sure; sleep 86400", "no output within 1s: are you sure"},
 		"redirects output":  {"exec >/dev/null", "exit code 0"},
 		"redirects errors":  {"exec 2>/dev/null", "exit code 0"},
-		"asks until it can": {`while [ "$a" != yes ]; do read a || sleep 86400; done`, "nothing within 1s"},
+		"asks until it can": {`while [ "$a" != yes ]; do read a || sleep 86400; done`, "no output within 1s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			h := loginHost(t, "bash", c.login, sshhost.Options{StartTimeout: time.Second})
 			_, err := h.Run(t.Context(), host.Cmd{Args: []string{"cat"}, Stdin: strings.NewReader("1\n2\n")})
-			wantUnreachable(t, err, "h1", "the login shell of root ran no command", c.says,
-				"; look on the host for what exits, asks, becomes another shell or redirects output", "~/.bashrc", "/etc/ssh/sshrc")
+			wantUnreachable(t, err, "h1", "the login shell of root did not run the command", c.says,
+				"; check /etc/ssh/sshrc, root's ~/.ssh/rc and the shell startup files", "~/.bashrc", "/etc/ssh/sshrc")
 		})
 	}
 }

@@ -22,7 +22,7 @@ func TestNobodyAnswersAStranger(t *testing.T) {
 	stranger := fleet.Meet(inv)
 	defer stranger.Close()
 	_, err := stranger.Run(t.Context(), host.Cmd{Args: []string{"true"}})
-	wantUnreachable(t, err, "h1", "there is no one to ask")
+	wantUnreachable(t, err, "h1", "cannot prompt for input")
 	if got := stranger.HostKey(); got == nil || !bytes.Equal(got.Marshal(), s.HostKeys()[0].Marshal()) {
 		t.Errorf("it showed %v", got)
 	}

@@ -51,7 +51,7 @@ func checkFile(f host.File) error {
 	case !path.IsAbs(f.Path), path.Clean(f.Path) != f.Path, f.Path == "/":
 		return errors.New("the path must be absolute and clean")
 	case strings.ContainsRune(f.Path, 0):
-		return errors.New("the path holds a NUL byte")
+		return errors.New("the path contains a NUL byte")
 	case f.Owner != "" && strings.ContainsAny(f.Owner, " \t\n\\"), strings.HasPrefix(f.Owner, "-"):
 		return fmt.Errorf("the owner %q is not user:group", f.Owner)
 	case len(f.SHA256) != 64 || strings.Trim(f.SHA256, "0123456789abcdef") != "":
@@ -133,9 +133,9 @@ func (s *sized) Read(p []byte) (int, error) {
 	s.left -= int64(n)
 	switch {
 	case s.left < 0:
-		return 0, errors.New("its content is longer than its size says")
+		return 0, errors.New("the content is longer than its declared size")
 	case err == io.EOF && s.left > 0:
-		return n, fmt.Errorf("its content is %d bytes shorter than its size says", s.left)
+		return n, fmt.Errorf("the content is %d bytes shorter than its declared size", s.left)
 	}
 	return n, err
 }
@@ -173,9 +173,9 @@ func putReason(kind, detail string, f host.File, said string) string {
 	case "digest":
 		return fmt.Sprintf("its SHA-256 on the host is %s, must be %s; %s", detail, f.SHA256, sendAgain)
 	case "directory":
-		return fmt.Sprintf("there is a directory of that name; %s", remedy.Text("remove it"))
+		return fmt.Sprintf("a directory exists at that path; %s", remedy.Text("remove it"))
 	case "mkdir":
-		return "make directory " + detail + said
+		return "create directory " + detail + said
 	case "owner":
 		return "set owner " + detail + said
 	default:

@@ -62,11 +62,11 @@ type execution struct {
 // script is what sh has to do to execute x.
 func (h *Host) script(x execution, withPassword bool) (string, error) {
 	if len(x.args) == 0 || x.args[0] == "" || strings.HasPrefix(x.args[0], "-") {
-		return "", fmt.Errorf("%s: run %q: it names no program", h.name, x.args)
+		return "", fmt.Errorf("%s: run %q: the command is empty", h.name, x.args)
 	}
 	for _, a := range x.args {
 		if strings.ContainsRune(a, 0) {
-			return "", fmt.Errorf("%s: run %s: an argument holds a NUL byte", h.name, x.args[0])
+			return "", fmt.Errorf("%s: run %s: an argument contains a NUL byte", h.name, x.args[0])
 		}
 	}
 	name := "clusterctl"
@@ -132,7 +132,7 @@ func (h *Host) runIn(ctx context.Context, s *session, line string, pass secret, 
 	case <-ctx.Done():
 	case <-time.After(h.o.StartTimeout):
 		s.close() // its outputs end with it, and so does what would still say the start mark
-		return w.said(), h.unreachable(h.notStarted(w, x, in, fmt.Sprintf("nothing within %v", h.o.StartTimeout)))
+		return w.said(), h.unreachable(h.notStarted(w, x, in, fmt.Sprintf("no output within %v", h.o.StartTimeout)))
 	}
 	select {
 	case <-over:
@@ -192,12 +192,12 @@ func (h *Host) notStarted(w *wire, x execution, in *input, how string) error {
 type shellError struct{ user, how, said string }
 
 func (e *shellError) Error() string {
-	return fmt.Sprintf("the login shell of %s ran no command: %s: %s", e.user, e.how, cmp.Or(e.said, "it said nothing"))
+	return fmt.Sprintf("the login shell of %s did not run the command: %s: %s", e.user, e.how, cmp.Or(e.said, "no output"))
 }
 
 func (e *shellError) remedy() remedy.Text {
-	return remedy.Textf("look on the host for what exits, asks, becomes another shell or redirects output before the command: /etc/ssh/sshrc, "+
-		"%s's ~/.ssh/rc and the shell's own file (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish), and let it do so in interactive shells only", e.user)
+	return remedy.Textf("check /etc/ssh/sshrc, %s's ~/.ssh/rc and the shell startup files (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish); "+
+		"they may exit, prompt, exec another shell or redirect output in interactive shells only", e.user)
 }
 
 // stop ends a cancelled command: politely, then not. It gives up after a few seconds.

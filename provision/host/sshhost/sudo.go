@@ -75,7 +75,7 @@ func sudoRefusal(user string, askedAgain bool, stderr []byte) error {
 		return &privilegeError{reason: "sudo does not accept the password of " + user,
 			next: "check CLUSTERCTL_SUDO_PASSWORD"}
 	case bytes.Contains(stderr, []byte("you must have a tty")):
-		return &privilegeError{reason: "sudo wants a terminal (requiretty)",
+		return &privilegeError{reason: "sudo requires a terminal (requiretty)",
 			next: remedy.Textf("add to sudoers: Defaults:%s !requiretty", user)}
 	case bytes.Contains(stderr, []byte("password is required")),
 		bytes.Contains(stderr, []byte("interactive authentication is required")): // sudo-rs (src/common/error.rs)

@@ -208,7 +208,7 @@ func TestLoginShellThatRunsNothingIsTold(t *testing.T) {
 	}})
 	inv := s.Inventory("h1")
 	inv.SSH.KeyPath = keyFile(t, "")
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "the login shell of root ran no command", "exit code 1")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "the login shell of root did not run the command", "exit code 1")
 }
 
 func TestCancelledBeforeAnythingIsCancelled(t *testing.T) {

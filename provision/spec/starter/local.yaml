@@ -1,10 +1,10 @@
-# A Kubernetes cluster on this machine, made by clusterctl.
+# A Kubernetes cluster on this machine, managed by clusterctl.
 #
-#   clusterctl up FILE          builds it, and later changes it to what this file says
-#   clusterctl down FILE        removes it
+#   clusterctl up FILE          creates or updates the cluster
+#   clusterctl down FILE        deletes the cluster
 #   clusterctl spec validate FILE
 #
-# Fields that are not written here have a default; "clusterctl spec schema" describes them all.
+# Omitted fields use their defaults; "clusterctl spec schema" describes them all.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
@@ -15,16 +15,16 @@ spec:
     # Always x.y.z. Change it and run "clusterctl upgrade FILE" to move to another version.
     version: v1.37.3
 
-  # Where hosts come from. Local hosts are containers with systemd and sshd; making them needs root.
+  # Local hosts are containers with systemd and sshd; creating them requires root.
   provider:
     local: {}
 
-  # The hosts that run etcd, the API server and the controllers: 1, 3 or 5. Three bear the loss
+  # The hosts that run etcd, the API server and the controllers: 1, 3 or 5. Three tolerate the loss
   # of one.
   controlPlane:
     replicas: 1
 
-  # Hosts that run pods, in pools of equal ones. Without workers, pods run on control planes.
+  # Hosts that run workloads, grouped in pools. Without workers, pods run on control planes.
   workers:
     - name: default
       replicas: 1
@@ -35,7 +35,7 @@ spec:
       #     value: batch
       #     effect: NoSchedule
 
-  # Address ranges and how pods are connected; these are the defaults. Ranges must not overlap
+  # Network settings, shown with their defaults. Ranges must not overlap
   # each other or any host's address, and cannot be changed later.
   # network:
   #   podCIDR: 10.244.0.0/16

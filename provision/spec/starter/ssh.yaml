@@ -1,11 +1,11 @@
-# A Kubernetes cluster on hosts that exist already, made by clusterctl.
+# A Kubernetes cluster on existing hosts, managed by clusterctl.
 #
-#   clusterctl plan FILE        shows what would be done
-#   clusterctl up FILE          builds it, and later changes it to what this file says
+#   clusterctl plan FILE        previews the changes
+#   clusterctl up FILE          creates or updates the cluster
 #   clusterctl spec validate FILE
 #
-# Fields that are not written here have a default; "clusterctl spec schema" describes them all.
-# The addresses are of a range for documentation (RFC 5737): replace them by your own.
+# Omitted fields use their defaults; "clusterctl spec schema" describes them all.
+# Replace the example addresses with your own.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
@@ -16,7 +16,7 @@ spec:
     # Always x.y.z. Change it and run "clusterctl upgrade FILE" to move to another version.
     version: v1.37.3
 
-  # How hosts are reached. Each of these may also be set for one host below.
+  # Default SSH settings. Each host can override them.
   provider:
     ssh:
       # root, or a user that may use sudo.
@@ -34,13 +34,13 @@ spec:
     hosts:
       - name: cp-1
         address: 192.0.2.11
-        # privateAddress: 10.0.0.11       # for the cluster's own traffic, when it is another one
+        # privateAddress: 10.0.0.11       # for cluster traffic, if it differs from address
       - name: cp-2
         address: 192.0.2.12
       - name: cp-3
         address: 192.0.2.13
 
-  # Hosts that run pods, in pools of equal ones. Without workers, pods run on control planes.
+  # Hosts that run workloads, grouped in pools. Without workers, pods run on control planes.
   workers:
     - name: default
       # labels:
@@ -55,7 +55,7 @@ spec:
         - name: worker-2
           address: 192.0.2.22
 
-  # Address ranges and how pods are connected; these are the defaults. Ranges must not overlap
+  # Network settings, shown with their defaults. Ranges must not overlap
   # each other or any host's address, and cannot be changed later.
   # network:
   #   podCIDR: 10.244.0.0/16

@@ -122,7 +122,7 @@ func TestOpenConnectionsAreCutOnlyWhenTheHostIsDead(t *testing.T) {
 		steps []step
 		cut   bool
 	}{
-		"not ready for long":              {[]step{{notReady, at(0)}, {notReady, at(60000)}}, false},
+		"persistently not ready":          {[]step{{notReady, at(0)}, {notReady, at(60000)}}, false},
 		"unreachable for a moment":        {[]step{{unreachable, at(0)}, {unreachable, at(1900)}}, false},
 		"unreachable for two seconds":     {[]step{{unreachable, at(0)}, {unreachable, at(2000)}}, true},
 		"silent, then unreachable":        {[]step{{notReady, at(0)}, {notReady, at(1000)}, {unreachable, at(2000)}}, true},
