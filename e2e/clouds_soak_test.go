@@ -129,7 +129,7 @@ func nodesKnowTheirPlace(t *testing.T, d *datacenter, c *cluster, places map[str
 // bastionComesBack has somebody delete the only way to the hosts: up makes another bastion, and continues.
 func bastionComesBack(t *testing.T, d *datacenter, c *cluster) {
 	d.lose(t, c.name+"-bastion")
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 2).says(t, c.name+"-bastion", "no host answers")
+	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 2).says(t, c.name+"-bastion", "no host is reachable")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0).says(t, "No changes")
 }
@@ -145,7 +145,7 @@ func otherMachines(t *testing.T, d *datacenter, c *cluster) {
 		r := c.cli(t, "replace", c.spec, host, "--force", "--yes")
 		r.exits(t, 0)
 		if i == 0 {
-			r.says(t, "e2e-aws-cp-2 stays as it is until it is replaced too", "e2e-aws-cp-3 stays as it is")
+			r.says(t, "e2e-aws-cp-2 also needs to be replaced", "e2e-aws-cp-3 also needs to be replaced")
 		}
 		after := d.ids(t)
 		for name, id := range before {

@@ -26,7 +26,7 @@ func driftIsRepaired(t *testing.T, c *cluster) {
 	c.sh(t, planes[1], "echo '# by hand' >>"+unitFile)
 	c.kubectl(t, "label", "node", workers[1], "clusterctl/pool-", "example.com/pool-")
 	c.kubectl(t, "delete", "clusterrolebinding", "clusterctl:admins")
-	c.cli(t, "status", c.spec).exits(t, 1).says(t, "give this program its rights back: clusterctl up "+c.spec)
+	c.cli(t, "status", c.spec).exits(t, 1).says(t, "restore the admin role binding: clusterctl up "+c.spec)
 
 	steps := decode[planAnswer](t, c.cli(t, "plan", c.spec, "--detailed-exitcode", "-o", "json").exits(t, 2)).steps()
 	for host, title := range map[string]string{

@@ -70,7 +70,7 @@ func TestExternalEtcd(t *testing.T) {
 	etcdctl("put", "/registry/of-others", "theirs")
 	etcdctl("put", "/clusterctl/"+name+"/old", "of a former cluster")
 	for range 2 { // the second one has keys in its state already
-		c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "has 1 keys of another cluster below /clusterctl/"+name)
+		c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "has 1 keys of another cluster under /clusterctl/"+name)
 	}
 	etcdctl("del", "--prefix", "/clusterctl/"+name+"/")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
@@ -81,8 +81,8 @@ func TestExternalEtcd(t *testing.T) {
 	c.cli(t, "etcd", "backup", c.spec).exits(t, 0)
 	c.cli(t, "etcd", "restore", c.spec, "--from", "latest", "--yes").exits(t, 3).says(t, "external")
 	c.edit(t, "      caFile", "      prefix: /elsewhere\n      caFile")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "has nothing below /elsewhere")
-	c.cli(t, "down", c.spec, "--yes").exits(t, 0).says(t, "the cluster's data stays in the external etcd")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "has no data under /elsewhere")
+	c.cli(t, "down", c.spec, "--yes").exits(t, 0).says(t, "the cluster's data remains in the external etcd")
 	if got := etcdctl("get", "/registry/of-others", "--print-value-only"); got != "theirs" {
 		t.Errorf("what others keep there is %q", got)
 	}

@@ -25,7 +25,7 @@ func deadExtensionsAreNamed(t *testing.T, c *cluster) {
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0).says(t, "No changes", "ValidatingWebhookConfiguration dead-policy")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 	doctor := c.cli(t, "doctor", c.spec, "-o", "json").exits(t, 1).says(t, "dead-policy", "default/nobody", "v1beta1.external.metrics.k8s.io",
-		"bring what serves it back, or remove the registration: clusterctl kubectl")
+		"restore its backend, or delete the APIService: clusterctl kubectl")
 	if strings.Contains(doctor.stdout, `"drift"`) {
 		t.Errorf("nothing has changed, and doctor says: %s", doctor.stdout)
 	}

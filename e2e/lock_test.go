@@ -35,7 +35,7 @@ func otherMachinesAreLockedOut(t *testing.T, c *cluster) {
 	other.cli(t, "unlock", other.spec).exits(t, 3).says(t, "host e2e-cp-1", strconv.Itoa(first.cmd.Process.Pid), "--yes")
 	first.signal(t, syscall.SIGKILL)
 	first.wait(t)
-	c.cli(t, "status", c.spec).says(t, "unfinished run: up", "was cut off")
+	c.cli(t, "status", c.spec).says(t, "unfinished run: up", "was interrupted")
 	other.cli(t, "up", other.spec, "--yes").exits(t, 0) // at once: the lock died with its holder
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 

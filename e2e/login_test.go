@@ -72,7 +72,7 @@ func aCompanysLoginAndRegistry(t *testing.T, c *cluster) {
 	if strings.Contains(changed.stdout+changed.stderr, mirrorPassword) {
 		t.Error("the registry's password was printed")
 	}
-	const deaf = "does not serve the API server there"
+	const deaf = "is not usable from this API server"
 	if strings.Contains(changed.stderr, deaf) {
 		t.Errorf("provider and webhooks answer, and up says: %s", changed.stderr)
 	}
@@ -118,7 +118,7 @@ func aCompanysLoginAndRegistry(t *testing.T, c *cluster) {
 		t.Errorf("containerd and the settings of others, before and after those of a registry changed: %q, %q", before, got)
 	}
 	_ = judge.Close()
-	c.cli(t, "doctor", c.spec).says(t, "the webhook for tokens "+deaf, "the webhook corp for permissions "+deaf)
+	c.cli(t, "doctor", c.spec).says(t, "the authentication webhook "+deaf, "the webhook corp for authorization "+deaf)
 	c.kubectl(t, "get", "pods", "--namespace", "never-asked") // it is not asked about the cluster's own administrators
 
 	c.edit(t, strings.NewReplacer(companyAccess, "", "serversOnly: true", "serversOnly: false").Replace(settings), "")

@@ -81,7 +81,7 @@ func crashingScheduler(t *testing.T, c *cluster) {
 	c.edit(t, at, bad)
 	began := time.Now()
 	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, "kube-scheduler is in a crash loop", "unknown tls version",
-		planes[0]+" was rolled back to what it ran before and is healthy again")
+		planes[0]+" was rolled back and is healthy again")
 	if took := time.Since(began); took > 110*time.Second {
 		t.Errorf("it took %v", took)
 	}

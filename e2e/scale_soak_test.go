@@ -67,7 +67,7 @@ func TestScale(t *testing.T) {
 	p.reinstall(t, name(2))
 	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "clusterctl replace "+c.spec+" "+name(2))
 	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 0).says(t, "2 of 3 voting members are reachable, 2 required")
-	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 3).says(t, "is alive")
+	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 3).says(t, "is healthy")
 	client.mark("another one replaced")
 
 	c.raise(t, "event-ttl: ")
@@ -168,7 +168,7 @@ func (p *park) reinstall(t *testing.T, name string) {
 func firewallIsNamed(t *testing.T, c *cluster, p *park, joins, member inventory.Host) {
 	rule := fmt.Sprintf(" INPUT -p tcp -s %s --dport 2380 -j REJECT --reject-with tcp-reset", member.Address)
 	p.run(t, joins.Name, "iptables -I"+rule)
-	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, fmt.Sprintf("%s:2380 is not reached from %s", joins.Address, member.Name), "open TCP port 2380")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, fmt.Sprintf("%s:2380 is unreachable from %s", joins.Address, member.Name), "open TCP port 2380")
 	p.run(t, joins.Name, "iptables -D"+rule)
 }
 

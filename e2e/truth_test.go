@@ -77,7 +77,7 @@ func encryptedByOnePhase(t *testing.T, c *cluster) {
 func rolledBackWithItsFiles(t *testing.T, c *cluster) {
 	const good, bad = "    encryption: secretbox\n", "    encryption: none\n    apiServerArgs: {tls-min-version: VersionTLS99}\n"
 	c.edit(t, good, bad)
-	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, truePlane+" was rolled back to what it ran before and is healthy again")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, truePlane+" was rolled back and is healthy again")
 	if raw := stored(t, c, "still-sealed"); !strings.HasPrefix(raw, "k8s:enc:secretbox:v1:") {
 		t.Errorf("after the way back etcd holds %.60q", raw)
 	}

@@ -62,8 +62,8 @@ func unknownArguments(t *testing.T, c *cluster) {
 	before := c.processes(t, upAll)
 	c.edit(t, "    version: "+formerVersion+"\n", "    version: "+kubernetesVersion+"\n    apiServerArgs: {feature-gates: BlockVolume=true}\n    kubeletArgs: {container-runtime: remote}\n")
 	for _, args := range [][]string{{"plan", c.spec}, {"up", c.spec, "--yes"}} {
-		c.cli(t, args...).exits(t, 3).says(t, "spec.kubernetes.kubeletArgs: kubelet "+kubernetesVersion+" does not take --container-runtime=remote",
-			"kube-apiserver "+kubernetesVersion+" does not take --feature-gates=BlockVolume=true")
+		c.cli(t, args...).exits(t, 3).says(t, "spec.kubernetes.kubeletArgs: kubelet "+kubernetesVersion+" does not accept --container-runtime=remote",
+			"kube-apiserver "+kubernetesVersion+" does not accept --feature-gates=BlockVolume=true")
 	}
 	c.edit(t, "    apiServerArgs: {feature-gates: BlockVolume=true}\n    kubeletArgs: {container-runtime: remote}\n", "")
 	if changed := changedProcesses(t, before, c.processes(t, upAll)); len(changed) > 0 {
@@ -77,7 +77,7 @@ func badAPIServer(t *testing.T, c *cluster) {
 	c.edit(t, "    version: "+kubernetesVersion+"\n", "    version: "+kubernetesVersion+"\n"+bad)
 	before := c.processes(t, upAll)
 	c.cli(t, "upgrade", c.spec, "--yes", "--pause-after", "apiserver").exits(t, 1).says(t,
-		"--max-requests-inflight can not be negative value", upPlanes[0]+" was rolled back to what it ran before and is healthy again")
+		"--max-requests-inflight can not be negative value", upPlanes[0]+" was rolled back and is healthy again")
 	for _, unit := range changedProcesses(t, before, c.processes(t, upAll)) {
 		if !strings.HasSuffix(unit, "/etcd") && unit != upPlanes[0]+"/kube-apiserver" {
 			t.Errorf("%s was restarted", unit)

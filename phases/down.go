@@ -8,7 +8,7 @@ import (
 
 // Down is the runbook that takes the cluster off hosts that stay when it ends.
 func Down() []engine.Phase {
-	return []engine.Phase{{Name: "hosts", Doc: "units, files, pods and data are removed", Waves: vacantHosts}}
+	return []engine.Phase{{Name: "hosts", Doc: "remove units, files, pods and data", Waves: vacantHosts}}
 }
 
 // vacantHosts is one wave: a host that cannot be reached keeps no other from being emptied.

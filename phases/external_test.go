@@ -73,7 +73,7 @@ func TestNothingIsCopiedToAnExternalEtcd(t *testing.T) {
 		}
 	}
 	theirs.Identity, ours.Identity = ours.Identity, theirs.Identity
-	for c, do := range map[*cluster.Cluster]string{theirs: "take spec.etcd.external out again", ours: "write spec.etcd.external back"} {
+	for c, do := range map[*cluster.Cluster]string{theirs: "remove spec.etcd.external, or create a new cluster", ours: "restore spec.etcd.external, or create a new cluster"} {
 		if refused := cluster.Refusals(c); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), do) {
 			t.Errorf("refused %+v, want %q", refused, do)
 		}
@@ -94,7 +94,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 		Reports: map[string]observe.Report{"cp-1": {}, "etcd-1": {}, "worker-1": {}},
 	})
 	refused := cluster.Refusals(c)
-	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "write its role back into the spec and start etcd there: clusterctl up spec.yaml") {
+	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "revert the host's role in the spec and start etcd: clusterctl up spec.yaml") {
 		t.Errorf("refused %+v", refused)
 	}
 }
@@ -117,8 +117,8 @@ func TestHostsForEtcdAreNoNodes(t *testing.T) {
 
 // TestAShareOfAnEtcdBelongsToOneCluster, and is never taken for that of another, whose objects API servers would change.
 func TestAShareOfAnEtcdBelongsToOneCluster(t *testing.T) {
-	const others, nothing = "choose another spec.etcd.external.prefix; or, where nobody needs them, delete them there: etcdctl del --prefix /clusterctl/dev/",
-		"write endpoints and prefix of spec.etcd.external as they were, or bring the data back there"
+	const others, nothing = "choose another spec.etcd.external.prefix; or delete the keys if they are unused: etcdctl del --prefix /clusterctl/dev/",
+		"revert the endpoints and prefix in spec.etcd.external, or restore the data"
 	c := external(t)
 	uid := c.Secrets.ClusterUID()
 	for name, s := range map[string]struct {
@@ -134,7 +134,7 @@ func TestAShareOfAnEtcdBelongsToOneCluster(t *testing.T) {
 		"another cluster, and ours runs": {etcdapi.Share{Owner: "another", Keys: 300}, true, others},
 		"another etcd, and ours runs":    {etcdapi.Share{}, true, nothing},
 		"the data is gone, ours runs":    {etcdapi.Share{Owner: uid}, true, nothing},
-		"a part of another cluster's":    {etcdapi.Share{Around: "/clusterctl"}, false, "choose another spec.etcd.external.prefix that is below none of another cluster"},
+		"a part of another cluster's":    {etcdapi.Share{Around: "/clusterctl"}, false, "choose a spec.etcd.external.prefix outside the prefixes of other clusters"},
 	} {
 		c.Running = nil
 		if s.runs {
@@ -163,13 +163,13 @@ func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
 		t.Errorf("a first run that was cut off is not continued: %+v", refused)
 	}
 	c.Spec.Spec.Etcd.External.Prefix = "/other"
-	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "write spec.etcd.external.prefix as it was" {
+	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "revert spec.etcd.external.prefix" {
 		t.Errorf("below another prefix: refused %+v", refused)
 	}
 	own := clusterOf(t, one, c.Secrets)
 	own.Identity = components.Identity{EtcdToken: own.Identity.EtcdToken, EtcdPrefix: prefix}
 	own.Learn(off)
-	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), "write spec.etcd.external back") {
+	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), "restore spec.etcd.external, or create a new cluster") {
 		t.Errorf("with etcd of its own: refused %+v", refused)
 	}
 }
@@ -184,7 +184,7 @@ func TestAnExternalEtcdIsLeftAlone(t *testing.T) {
 		}
 	}
 	c.Running = cluster.Versions{"cp-1": {"etcd": "v3.7.4"}}
-	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "run that etcd on a host which is not the cluster's" {
+	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "run the external etcd on hosts outside the cluster" {
 		t.Errorf("beside an etcd on a control plane: refused %+v", refused)
 	}
 }
@@ -223,7 +223,7 @@ func TestAnExternalEtcdThatNobodyReachesIsNamedBeforeAnythingIsChanged(t *testin
 	synctest.Test(t, func(t *testing.T) {
 		found := check.AskExternalEtcd(t.Context(), env)
 		if len(found) != 1 || found[0].IsRefusal() || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, "no route to etcd.example.com:2379") ||
-			found[0].Remedy != "see that control planes reach it, and that spec.etcd.external names the files that belong to it" {
+			found[0].Remedy != "check connectivity from the control-plane hosts and the certificate files in spec.etcd.external" {
 			t.Errorf("found %+v", found)
 		}
 	})

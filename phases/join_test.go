@@ -286,10 +286,10 @@ func TestAPeerPortThatIsBlockedStopsBeforeTheMemberIsAdded(t *testing.T) {
 		dial func(context.Context, string, string) (net.Conn, error)
 		says string
 	}{
-		"member drops":    {"cp-2", drops, "192.0.2.11:2380 is not reached from cp-2: no answer within 5s"},
-		"member rejects":  {"cp-2", rejects, "192.0.2.11:2380 is not reached from cp-2"},
-		"newcomer drops":  {"cp-1", drops, "192.0.2.12:2380 is not reached from cp-1: no answer within 5s"},
-		"newcomer reject": {"cp-1", rejects, "192.0.2.12:2380 is not reached from cp-1"},
+		"member drops":    {"cp-2", drops, "192.0.2.11:2380 is unreachable from cp-2: no response within 5s"},
+		"member rejects":  {"cp-2", rejects, "192.0.2.11:2380 is unreachable from cp-2"},
+		"newcomer drops":  {"cp-1", drops, "192.0.2.12:2380 is unreachable from cp-1: no response within 5s"},
+		"newcomer reject": {"cp-1", rejects, "192.0.2.12:2380 is unreachable from cp-1"},
 	} {
 		s, etcd := joining(t)
 		s.fakes[c.from].HandleDial(c.dial)
@@ -318,7 +318,7 @@ func TestOurOwnLinkThatIsCutIsNoFirewallBetweenTheHosts(t *testing.T) {
 	}, "true")
 	synctest.Test(t, func(t *testing.T) {
 		err := join(t, s, etcd)
-		if err == nil || !strings.Contains(err.Error(), "cp-2 itself does not answer") || strings.Contains(err.Error(), "firewall") {
+		if err == nil || !strings.Contains(err.Error(), "cp-2 itself is unreachable") || strings.Contains(err.Error(), "firewall") {
 			t.Errorf("error %v", err)
 		}
 	})

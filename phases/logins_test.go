@@ -61,10 +61,10 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 		want         string
 	}{
 		"all is well":           {},
-		"another issuer":        {path: "/.well-known/openid-configuration", answer: `{"issuer": "https://old.example"}`, want: `the login provider https://example.com does not serve the API server there: it calls itself "https://old.example"`},
-		"no keys":               {path: "/keys", answer: "{}", want: "it has no keys at https://example.com/keys"},
-		"a page":                {path: "/review", answer: "<html>", want: "the webhook for tokens does not serve the API server there: https://example.com/review: it is no JSON"},
-		"something else":        {path: "/review", answer: `{"kind": "Login"}`, want: `it answers with "Login", and not with a review`},
+		"another issuer":        {path: "/.well-known/openid-configuration", answer: `{"issuer": "https://old.example"}`, want: `the OIDC issuer https://example.com is not usable from this API server: the discovery document has issuer "https://old.example"`},
+		"no keys":               {path: "/keys", answer: "{}", want: "no signing keys found at https://example.com/keys"},
+		"a page":                {path: "/review", answer: "<html>", want: "the authentication webhook is not usable from this API server: https://example.com/review: invalid JSON"},
+		"something else":        {path: "/review", answer: `{"kind": "Login"}`, want: `the response has kind "Login" instead of a review`},
 		"by a proxy of its own": {path: "/keys", answer: "{}", seen: own},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 			if c.want == "" && len(found) > 0 || c.want != "" && (len(found) == 0 || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, c.want)) {
 				t.Errorf("found %+v, want %q", found, c.want)
 			}
-			if c.path == "/keys" && c.want != "" && found[0].Remedy != "let the host reach it, or correct spec.authentication.jwt[0].issuer and run clusterctl up spec.yaml" {
+			if c.path == "/keys" && c.want != "" && found[0].Remedy != "allow connections from the host, or correct spec.authentication.jwt[0].issuer and run clusterctl up spec.yaml" {
 				t.Errorf("advice %q", found[0].Remedy)
 			}
 		})

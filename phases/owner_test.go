@@ -49,7 +49,7 @@ func TestAClusterBelongsToOneSpecFile(t *testing.T) {
 			}
 			err = cluster.CheckOwner(b, st)
 			if wrong, ok := errors.AsType[*remedy.RefusedError](err); ok != c.refused || ok && (wrong.ExitCode() != 3 || !strings.Contains(wrong.Error(), filepath.Join(dir, "a.yaml")) ||
-				!strings.Contains(wrong.Error(), "change that file, or give this one another metadata.name")) {
+				!strings.Contains(wrong.Error(), "edit that file, remove it if this file replaces it, or use a different metadata.name")) {
 				t.Errorf("error %v; refused: want %v", err, c.refused)
 			}
 		})
@@ -73,8 +73,8 @@ func TestAClusterKeepsItsName(t *testing.T) {
 		}
 		err = cluster.CheckOwner(c, state.Open(c.File, "dev"))
 		if _, is := errors.AsType[*remedy.RefusedError](err); is != refused || refused && !strings.HasSuffix(err.Error(),
-			"this file's cluster is called trial-b, and dev would be a second one; "+
-				"a cluster keeps its name: set metadata.name: trial-b; a second cluster needs a file of another name") {
+			"cluster trial-b cannot be renamed to dev; "+
+				"revert to metadata.name: trial-b; to create a second cluster, use another spec file") {
 			t.Errorf("%s: error %v; refused: want %v", file, err, refused)
 		}
 	}
@@ -112,7 +112,7 @@ func TestAPlaceInABucketBelongsToOneCluster(t *testing.T) {
 		}
 		err = cluster.CheckOwner(c, st)
 		if _, is := errors.AsType[*remedy.RefusedError](err); is != refused || refused && !strings.HasSuffix(err.Error(),
-			"is that of cluster prod; if it is that cluster set metadata.name: prod, else give it a spec.state.s3.prefix of its own") {
+			"belongs to cluster prod; to manage that cluster, set metadata.name: prod; otherwise use a different spec.state.s3.prefix") {
 			t.Errorf("the state of %s: error %v; refused: want %v", name, err, refused)
 		}
 		if err := os.WriteFile(filepath.Join(st.Path(), "unpacked"), nil, 0o600); err != nil {

@@ -111,7 +111,7 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 		}
 		refused := cluster.Refusals(last)
 		if (len(refused) > 0) != (c.refuses != "") || len(refused) > 0 && (refused[0].Host != c.refuses ||
-			!strings.HasPrefix(string(refused[0].Remedy), "start it and see that it is reachable")) {
+			!strings.HasPrefix(string(refused[0].Remedy), "make the host reachable; if etcd never started")) {
 			t.Errorf("%s: refused %+v", name, refused)
 		}
 	}
@@ -126,7 +126,7 @@ func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 	text = strings.Replace(strings.Replace(text, moves, "", 1), "{name: cp-2, address: 192.0.2.12}\n", "{name: cp-4, address: 192.0.2.14}\n"+"      - {name: cp-5, address: 192.0.2.15}\n", 1) + moves
 	c, _ := nextRun(t, st, text, func(cluster.Observed) {})
 	err := finding.Verdict(cluster.Refusals(c))
-	if err == nil || !strings.Contains(err.Error(), "cp-3: it was a control plane and is a worker now; take it out of the spec, then: clusterctl up spec.yaml --allow-remove cp-3; and add it as a worker after that") {
+	if err == nil || !strings.Contains(err.Error(), "cp-3: it was a control plane and is a worker now; remove the host from the spec and run: clusterctl up spec.yaml --allow-remove cp-3; then add it as a worker") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -146,7 +146,7 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	}
 	s, inv := parse(t, text)
 	_, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
-	if err == nil || !strings.Contains(err.Error(), "has the identity of cluster of-another-one, and not its keys; restore its secrets from a backup") {
+	if err == nil || !strings.Contains(err.Error(), "has the identity of cluster of-another-one, but its keys are missing; restore its secrets from a backup") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -210,7 +210,7 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	c := valueOf(t, s, inv, newSecrets(t))
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	c.Blank = map[string]bool{"cp-1": true, "cp-2": true, "cp-3": true}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "bring the data back, where it is left on a former host or as /var/lib/etcd/member.<time>, and run up; or restore a backup: clusterctl etcd restore spec.yaml --from latest; or begin again with nothing, which deletes keys and backups here, too: clusterctl down spec.yaml") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "recover the data from a previous host or /var/lib/etcd/member.<time> and run up; or restore a backup: clusterctl etcd restore spec.yaml --from latest; or delete the cluster, including its keys and local backups: clusterctl down spec.yaml") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Blank["cp-2"] = false
@@ -227,8 +227,8 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 		text, says string
 		away       []string
 	}{
-		"new disks":  {text, "etcd's data is gone on every control plane: ", []string{"worker-1"}},
-		"new places": {hosts([]int{4, 5, 6}, []int{1}), "gone on every control plane of the spec, and cp-1, cp-2, cp-3 cannot be reached: ", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
+		"new disks":  {text, "etcd data is missing on every control-plane host: ", []string{"worker-1"}},
+		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec, and cp-1, cp-2, cp-3 cannot be reached: ", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
 	} {
 		for _, ran := range []bool{false, true} {
 			st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
@@ -269,7 +269,7 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 		}
 	}
 	for moved, want := range map[int]string{2: "", 3: "cp-1 from https://192.0.2.11:2380, cp-2 from https://192.0.2.12:2380, cp-3 from https://192.0.2.13:2380; " +
-		"give one of these hosts its former address back, in the spec, too, or restore a backup: clusterctl etcd restore spec.yaml --from cp-1:latest"} {
+		"revert the address of one member on the host and in the spec, or restore a backup: clusterctl etcd restore spec.yaml --from cp-1:latest"} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 		nextRun(t, st, text, hold)
 		now := text

@@ -75,7 +75,7 @@ func TestReleaseDeletesWhatOutlivesHosts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"volume kept (vol-kept) stays: its policy is Retain"}; !slices.Equal(told, want) {
+	if want := []string{"volume kept (vol-kept) is kept: its reclaim policy is Retain"}; !slices.Equal(told, want) {
 		t.Errorf("told %v, want %v", told, want)
 	}
 	ctx := context.Background()
@@ -116,8 +116,8 @@ func TestReleaseIsNotStoppedByAWebhookThatDoesNotAnswer(t *testing.T) {
 				}
 				return true, nil, apierrors.NewInternalError(errors.New(`failed calling webhook "all.example.com": failed to call webhook: EOF`))
 			})
-			want := []string{"MutatingWebhookConfiguration policy: webhook all.example.com must allow changes of nodes, and " + server +
-				" does not answer: failed to call webhook: EOF; it was deleted, since the cluster ends"}
+			want := []string{"MutatingWebhookConfiguration policy: webhook all.example.com intercepts changes to nodes, and " + server +
+				" does not answer: failed to call webhook: EOF; the configuration was deleted so that teardown can continue"}
 			if told, err := released(t, api); err != nil || !slices.Equal(told, want) {
 				t.Errorf("error %v, told %q, want %q", err, told, want)
 			}
@@ -131,14 +131,14 @@ func TestReleaseWaitsForLoadBalancersAndNotForeverForVolumes(t *testing.T) {
 	data := volume("data", corev1.PersistentVolumeReclaimDelete, dynamic) // nobody deletes it
 	synctest.Test(t, func(t *testing.T) {
 		told, err := released(t, fake.NewClientset(data))
-		if want := []string{"volume data (vol-data) stays: the cluster did not delete it within 5m0s; delete it in the cloud"}; err != nil || !slices.Equal(told, want) {
+		if want := []string{"volume data (vol-data) remains: the cluster did not delete it within 5m0s; delete it in the cloud"}; err != nil || !slices.Equal(told, want) {
 			t.Errorf("error %v, told %q, want %q", err, told, want)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		api := fake.NewClientset(balanced, data)
 		api.PrependReactor("delete", "services", func(k8stesting.Action) (bool, runtime.Object, error) { return true, nil, nil })
-		if _, err := released(t, api); err == nil || !strings.Contains(err.Error(), "there is still Service shop/front, volume data (vol-data)") {
+		if _, err := released(t, api); err == nil || !strings.Contains(err.Error(), "still present: Service shop/front, volume data (vol-data)") {
 			t.Errorf("error %v", err)
 		}
 	})

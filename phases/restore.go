@@ -17,7 +17,7 @@ func Restore() []engine.Phase {
 		return slices.IndexFunc(up, func(p engine.Phase) bool { return p.Name == name })
 	}
 	return slices.Concat(up[at("os"):at("etcd")], []engine.Phase{
-		{Name: "backup", Doc: "the backup on every host of etcd, then controllers, API servers and etcd stop, and its data takes the place of theirs", Waves: backupWaves},
+		{Name: "backup", Doc: "upload the snapshot, stop the control plane and replace the etcd data", Waves: backupWaves},
 	}, up[at("etcd"):at("ready")+1])
 }
 

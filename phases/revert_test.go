@@ -63,7 +63,7 @@ func TestAUnitThatDoesNotStartIsPutBack(t *testing.T) {
 		return nil
 	})
 	err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate(""), planes...)}, running("x", planes...)))
-	if err == nil || !strings.Contains(err.Error(), "unknown flag") || !strings.Contains(err.Error(), "cp-1 was rolled back to what it ran before and is healthy again") {
+	if err == nil || !strings.Contains(err.Error(), "unknown flag") || !strings.Contains(err.Error(), "cp-1 was rolled back and is healthy again") {
 		t.Errorf("error %v", err)
 	}
 	var verbs []string
@@ -203,7 +203,7 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 		says     string
 		closed   []string
 	}{
-		"a unit does not start": {restarts: 2, says: "worker-1 was rolled back to what it ran before and is healthy again"},
+		"a unit does not start": {restarts: 2, says: "worker-1 was rolled back and is healthy again"},
 		"an eviction is denied": {evicts: apierrors.NewForbidden(schema.GroupResource{Resource: "pods"}, "db-0", errors.New("not before Monday")),
 			says: "pod default/db-0: pods \"db-0\" is forbidden: not before Monday", closed: []string{"worker-1"}},
 		"the API fails": {lists: errors.New("etcdserver: request timed out"), says: "request timed out", closed: []string{"worker-1"}},

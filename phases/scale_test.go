@@ -482,7 +482,7 @@ func TestAddressesThatMembersHandOnAreFreeFirst(t *testing.T) {
 	shifted.run(at("12", "77"))
 	swapped, _ := w.clone().look(at("12", "11"))
 	err := finding.Verdict(cluster.Refusals(swapped))
-	if want := "; give cp-1 a free address for now, in the spec, too, and run: clusterctl up spec.yaml; and after that the one that it is to have"; err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := "; move cp-1 to an unused address, update the spec and run: clusterctl up spec.yaml; then move it to its final address"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}
 	for _, text := range []string{at("99", "11"), at("12", "11")} { // as it says
@@ -546,7 +546,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefusedBeforeAnythingIsChanged(t *test
 		if len(got) != refused {
 			t.Errorf("%s\n%d refusals, want %d: %+v", text, len(got), refused, got)
 		}
-		if bad := finding.Verdict(got); bad != nil && !strings.Contains(bad.Error(), "; put it back in the spec, bring the other members back, and try again then") {
+		if bad := finding.Verdict(got); bad != nil && !strings.Contains(bad.Error(), "; add the host back to the spec and recover the other members before you remove it") {
 			t.Errorf("refused without what helps: %v", bad)
 		}
 	}
@@ -567,7 +567,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "then run up again; where too many are gone for good, have the spec name none of them, and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "then run up again; if a majority is permanently lost, remove those hosts from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
 				t.Errorf("refused %+v", r)
 			}
 		}
@@ -598,7 +598,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 			}
 		}
 		err := finding.Verdict(cluster.Refusals(c))
-		if want := "write spec.network as it was; or end all pods for the change, on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
+		if want := "revert spec.network; or, to force the change and terminate all pods, run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
 			err != nil && !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", lines, err, want)
 		}
@@ -608,9 +608,9 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 // TestWhatPodsHaveOfTheNetworkStays while they run: addresses of the former range, and the domain in their tokens and resolv.conf.
 func TestWhatPodsHaveOfTheNetworkStays(t *testing.T) {
 	for want, edit := range map[string]func(*cluster.Cluster){
-		"write it back: spec.network.podCIDR: 10.99.0.0/16":       func(c *cluster.Cluster) { c.Pods = "10.99.0.0/16" },
-		"write it back: spec.network.clusterDomain: k8s.internal": func(c *cluster.Cluster) { c.Domain = "k8s.internal" },
-		"write it back: spec.network.nodeMask: 25":                func(c *cluster.Cluster) { c.NodeMask = 25 },
+		"revert to spec.network.podCIDR: 10.99.0.0/16":       func(c *cluster.Cluster) { c.Pods = "10.99.0.0/16" },
+		"revert to spec.network.clusterDomain: k8s.internal": func(c *cluster.Cluster) { c.Domain = "k8s.internal" },
+		"revert to spec.network.nodeMask: 25":                func(c *cluster.Cluster) { c.NodeMask = 25 },
 	} {
 		c := clusterOf(t, sshSpec("v1.37.3", 1, 1, ""), newSecrets(t))
 		network := c.Spec.Spec.Network

@@ -47,8 +47,8 @@ func TestTheLastPhaseAsksAHostOnceWhenItsUnitsWereStarted(t *testing.T) {
 		t.Errorf("asked %d times, want once", len(asked))
 	}
 	if !slices.ContainsFunc(told, func(s string) bool {
-		return strings.Contains(s, "flanneld is in a crash loop: systemd has started it again ") &&
-			strings.HasSuffix(s, "; see there: journalctl -u flanneld.service")
+		return strings.Contains(s, "flanneld is in a crash loop: systemd has restarted it ") &&
+			strings.HasSuffix(s, "; read the log on the host: journalctl -u flanneld.service")
 	}) {
 		t.Errorf("a crash loop is not told of: %q", told)
 	}

@@ -65,11 +65,11 @@ func check(ctx context.Context, v Vector) ([]string, error) {
 			return nil, err
 		}
 		if why != "" {
-			reasons = append(reasons, fmt.Sprintf("%s: %s %s does not take %s: %s", v.Field, v.Component, v.Version, arg, why))
+			reasons = append(reasons, fmt.Sprintf("%s: %s %s does not accept %s: %s", v.Field, v.Component, v.Version, arg, why))
 		}
 	}
 	if len(reasons) == 0 {
-		reasons = []string{fmt.Sprintf("%s %s does not take its arguments: %s", v.Component, v.Version, whole)}
+		reasons = []string{fmt.Sprintf("%s %s does not accept its arguments: %s", v.Component, v.Version, whole)}
 	}
 	return reasons, nil
 }
@@ -88,7 +88,7 @@ func ask(ctx context.Context, v Vector, args []string) (string, error) {
 		return reason(out.String()), nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("ask %s %s for its arguments: %w", v.Component, v.Version, errors.Join(err, ctx.Err()))
+		return "", fmt.Errorf("validate the arguments of %s %s: %w", v.Component, v.Version, errors.Join(err, ctx.Err()))
 	}
 	return "", nil
 }

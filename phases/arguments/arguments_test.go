@@ -39,8 +39,8 @@ func TestEveryUnknownArgumentIsNamedWithItsComponentAndVersion(t *testing.T) {
 	err := arguments.Check(t.Context(), []arguments.Vector{v})
 	unknown, ok := errors.AsType[*arguments.UnknownError](err)
 	want := []string{
-		"spec.kubernetes.kubeletArgs: kubelet v1.99.0 does not take --container-runtime=remote: unknown flag: --container-runtime",
-		"spec.kubernetes.kubeletArgs: kubelet v1.99.0 does not take --feature-gates=BlockVolume=true: unrecognized feature gate: BlockVolume=true",
+		"spec.kubernetes.kubeletArgs: kubelet v1.99.0 does not accept --container-runtime=remote: unknown flag: --container-runtime",
+		"spec.kubernetes.kubeletArgs: kubelet v1.99.0 does not accept --feature-gates=BlockVolume=true: unrecognized feature gate: BlockVolume=true",
 	}
 	if !ok || unknown.ExitCode() != 3 || !slices.Equal(unknown.Reasons, want) {
 		t.Errorf("error %v", err)

@@ -42,7 +42,7 @@ type Record struct {
 // one; the leader is asked last, since it has the most to do.
 func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (path string, err error) {
 	began := time.Now()
-	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "backup", Text: "etcd's data, held to its digest on the way"})
+	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "backup", Text: "take and verify an etcd snapshot"})
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "backup", Text: path, Took: time.Since(began), Err: err})
 	}()
@@ -66,7 +66,7 @@ func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (pa
 func Quietest(ctx context.Context, e *engine.Env) (host.Host, error) {
 	members := followersFirst(ctx, e)
 	if len(members) == 0 {
-		return nil, errors.New("no host of etcd can be reached")
+		return nil, errors.New("no etcd host is reachable")
 	}
 	return e.Hosts.Get(members[0])
 }
@@ -176,7 +176,7 @@ func Read(path string) (Kept, error) {
 		err = json.Unmarshal(about, &out.Record)
 	}
 	if err != nil {
-		return out, fmt.Errorf("what is said of backup %s: %w", path, err)
+		return out, fmt.Errorf("read the metadata of backup %s: %w", path, err)
 	}
 	return out, nil
 }

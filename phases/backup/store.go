@@ -83,7 +83,7 @@ func (s Store) Locate(from string) (string, error) {
 	case !strings.HasPrefix(from, s3):
 		return from, nil
 	case s.Copies == nil:
-		return "", remedy.Refuse("--from %s: the spec names no bucket of backups; %s", from, remedy.Text("write it there: spec.etcd.backupBucket"))
+		return "", remedy.Refuse("--from %s: no backup bucket is configured; %s", from, remedy.Text("set spec.etcd.backupBucket"))
 	case from == s3+Latest:
 		all, err := CopiesIn(s.Copies)
 		if err == nil {
@@ -95,7 +95,7 @@ func (s Store) Locate(from string) (string, error) {
 	}
 	name, ours := strings.CutPrefix(from, s.Copies.String())
 	if !ours {
-		return "", remedy.Refuse("--from %s: the spec's backups are in %s; %s", from, s.Copies, remedy.Textf("see which there are: clusterctl etcd backups %s", s.Spec.Path))
+		return "", remedy.Refuse("--from %s: the spec's backups are in %s; %s", from, s.Copies, remedy.Textf("list the available backups: clusterctl etcd backups %s", s.Spec.Path))
 	}
 	return BringBack(s.Copies, name, s.State)
 }
@@ -114,7 +114,7 @@ func (s Store) newest(all []Kept, place string) (string, error) {
 	}
 	kept, ok := Newest(all, uid, time.Now())
 	if !ok {
-		return "", remedy.Refuse("there is no backup of this cluster in %s; %s", place, remedy.Text("name the file of one: --from FILE"))
+		return "", remedy.Refuse("there is no backup of this cluster in %s; %s", place, remedy.Text("specify a snapshot file: --from FILE"))
 	}
 	return kept.Path, nil
 }

@@ -30,11 +30,11 @@ func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
 		if bare {
 			return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now(), Bare: true}, nil
 		}
-		return nil, remedy.Refuse("%s is no snapshot of etcd: %v; %s", k.Path, err, remedy.Textf(
-			"a snapshot is better; where there is none: clusterctl etcd restore %s --from %s --database", s.Spec.Path, remedy.Word(k.Path)))
+		return nil, remedy.Refuse("%s is not a valid etcd snapshot: %v; %s", k.Path, err, remedy.Textf(
+			"if no snapshot is available, restore it as a database file: clusterctl etcd restore %s --from %s --database", s.Spec.Path, remedy.Word(k.Path)))
 	}
 	if err != nil {
-		return nil, remedy.With(remedy.Refuse("%s is no snapshot of etcd: %v", k.Path, err), "see which there are: clusterctl etcd backups %s", s.Spec.Path)
+		return nil, remedy.With(remedy.Refuse("%s is not a valid etcd snapshot: %v", k.Path, err), "list the available backups: clusterctl etcd backups %s", s.Spec.Path)
 	}
 	return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now()}, nil
 }
@@ -46,9 +46,9 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 	if err != nil {
 		return cluster.KeyChange{}, err
 	}
-	note := fmt.Sprintf("nothing stands beside %s: whether this cluster's keys can read its Secrets is seen when it serves", k.Path)
+	note := fmt.Sprintf("%s has no metadata file, so decryption of its Secrets can be confirmed only after the restore", k.Path)
 	if r := k.Record; r != nil {
-		note = fmt.Sprintf("the backup is of cluster %s, %s, %s ago: what was written since is lost",
+		note = fmt.Sprintf("the backup is from cluster %s, %s, %s ago: all later changes will be lost",
 			r.Cluster, r.Taken.Format("2006-01-02 15:04:05 MST"), time.Since(r.Taken).Round(time.Second))
 		err = s.fits(k.Path, r, stored)
 	}
@@ -77,13 +77,13 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 // fits refuses a backup of another cluster, and one of a newer Kubernetes.
 func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
-		return remedy.Refuse("%s is of cluster %s (uid %s), and the keys here are those of uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
-			remedy.Text("use the state that belongs to it: its keys sign and encrypt what the backup holds"))
+		return remedy.Refuse("%s is from cluster %s (uid %s), but the state has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
+			remedy.Text("use that cluster's state, which has the keys for this backup"))
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {
 		return remedy.Refuse("%s was written by Kubernetes %s, and %s may not read it; %s", path, r.Kubernetes,
-			s.Spec.Spec.Kubernetes.Version, remedy.Textf("restore it with that one: spec.kubernetes.version: %s", r.Kubernetes))
+			s.Spec.Spec.Kubernetes.Version, remedy.Textf("restore with the same version: spec.kubernetes.version: %s", r.Kubernetes))
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func encryptedWith(k Kept, stored *pki.Secrets) ([]string, error) {
 	case err != nil:
 		return nil, remedy.Refuse("%s is not a readable etcd database: %v", k.Path, err)
 	case !data.kubernetes:
-		return nil, remedy.Refuse("%s holds nothing of a Kubernetes cluster", k.Path)
+		return nil, remedy.Refuse("%s contains no Kubernetes data", k.Path)
 	case k.Record == nil:
 		return sets.List(data.keys), nil
 	}

@@ -58,8 +58,8 @@ func JudgeRoles(ctx context.Context, e *engine.Env) []finding.Finding {
 	}
 	var out []finding.Finding
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		out = append(out, finding.Finding{Check: "access", Severity: finding.SeverityWarning, Message: fmt.Sprintf("spec.access gives the role %s, which does not exist", name),
-			Remedy: remedy.Textf("see which there are: clusterctl kubectl %s -- get clusterroles", e.Cluster.Spec.Path)})
+		out = append(out, finding.Finding{Check: "access", Severity: finding.SeverityWarning, Message: fmt.Sprintf("spec.access references the role %s, which does not exist", name),
+			Remedy: remedy.Textf("list the available roles: clusterctl kubectl %s -- get clusterroles", e.Cluster.Spec.Path)})
 	}
 	return out
 }

@@ -95,7 +95,7 @@ func UnknownAPIs(c *cluster.Cluster) error {
 		}
 		api := schema.GroupVersion{Group: parts[0], Version: parts[1]}
 		if scheme.Scheme.IsGroupRegistered(api.Group) && !scheme.Scheme.IsVersionRegistered(api) { // as k8s.io/apiserver, pkg/server/resourceconfig
-			reasons = append(reasons, fmt.Sprintf("spec.kubernetes.apiServerArgs: kube-apiserver %s does not take --runtime-config=%s: it does not have %s",
+			reasons = append(reasons, fmt.Sprintf("spec.kubernetes.apiServerArgs: kube-apiserver %s does not accept --runtime-config=%s: it does not have %s",
 				c.Release.Kubernetes, one, api))
 		}
 	}

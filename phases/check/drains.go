@@ -60,18 +60,18 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Po
 		}
 		for _, p := range pods {
 			f := finding.Finding{Host: node, Check: "budgets", Severity: finding.SeverityError,
-				Message: fmt.Sprintf("pod %s/%s would never leave: %s", p.Namespace, p.Name, p.Why),
-				Remedy:  "give the budget room or the pod another owner, move or delete the pod, or set spec.upgradePolicy.stuckBudget: delete"}
+				Message: fmt.Sprintf("pod %s/%s cannot be evicted: %s", p.Namespace, p.Name, p.Why),
+				Remedy:  "relax the PodDisruptionBudget, add a controller, move or delete the pod, or set spec.upgradePolicy.stuckBudget: delete"}
 			if policy == drain.Delete {
 				f.Severity, f.Remedy = finding.SeverityWarning, ""
-				f.Message += "; spec.upgradePolicy.stuckBudget has it deleted when the drain's time is over"
+				f.Message += "; it will be deleted after the drain timeout (spec.upgradePolicy.stuckBudget)"
 			}
 			out = append(out, f)
 		}
 	}
 	if err != nil {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("nobody knows whether pods can leave %v: %v", nodes, err)})
+			Message: fmt.Sprintf("cannot check whether %v can be drained: %v", nodes, err)})
 	}
 	return out
 }
@@ -89,7 +89,7 @@ func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
 	case apierrors.IsNotFound(err):
 		return false, nil
 	case err != nil:
-		return false, fmt.Errorf("ask for node %s: %w", name, err)
+		return false, fmt.Errorf("get node %s: %w", name, err)
 	}
 	return kube.NodeReady(n) == nil, nil
 }

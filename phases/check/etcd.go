@@ -29,8 +29,8 @@ func ShrunkQuota(ctx context.Context, e *engine.Env, planned []engine.Planned) [
 			continue
 		}
 		out = append(out, finding.Finding{Host: s.Key.Host, Check: "etcd-space", Severity: finding.SeverityError,
-			Message: fmt.Sprintf("etcd's database has %d MiB, and with spec.etcd.quota of %d MiB nothing could be written any more", st.DBSize>>20, quota>>20),
-			Remedy:  remedy.Textf("set a quota above that, or free unused space first: clusterctl etcd defrag %s", e.Cluster.Spec.Path)})
+			Message: fmt.Sprintf("the etcd database uses %d MiB, so a spec.etcd.quota of %d MiB would block all writes", st.DBSize>>20, quota>>20),
+			Remedy:  remedy.Textf("set a larger quota, or free unused space first: clusterctl etcd defrag %s", e.Cluster.Spec.Path)})
 	}
 	return out
 }
@@ -45,12 +45,12 @@ const (
 func EtcdLatency(m etcdapi.Health) (out []finding.Finding) {
 	if m.SyncSeconds > slowSync {
 		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("1 of 100 writes of etcd's log takes more than %.0f ms; 10 are good", m.SyncSeconds*1000),
-			Remedy:  "give etcd a faster disk, or one of its own"})
+			Message: fmt.Sprintf("etcd's p99 WAL fsync latency is %.0f ms; 10 ms or less is recommended", m.SyncSeconds*1000),
+			Remedy:  "move etcd to a faster or dedicated disk"})
 	}
 	if m.LeaderChanges > restless {
 		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("its etcd member saw the leader change %d times since it started: slow disks or links make members miss each other", m.LeaderChanges)})
+			Message: fmt.Sprintf("the etcd leader changed %d times since this member started, which suggests slow disks or network links", m.LeaderChanges)})
 	}
 	return out
 }
@@ -81,5 +81,5 @@ func singleMember(_ context.Context, e *engine.Env) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{{Host: members[0].Name, Check: "etcd-members", Severity: finding.SeverityWarning,
-		Message: "etcd has 1 member: none may fail", Remedy: "have etcd run on three hosts, and one may (docs/guides/scaling.md)"}}
+		Message: "etcd has 1 member and no fault tolerance", Remedy: "run etcd on three hosts for high availability (docs/guides/scaling.md)"}}
 }

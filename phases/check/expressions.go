@@ -37,7 +37,7 @@ func Expressions(c *cluster.Cluster) ([]finding.Finding, error) {
 	add := func(at *field.Path, found field.ErrorList) {
 		for _, e := range found {
 			why, _, _ := strings.Cut(e.Detail, "\n") // below it the expression is shown again
-			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("%s.%s: %s", at, e.Field, why), "see what may stand there: https://kubernetes.io/docs/reference/using-api/cel"))
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("%s.%s: %s", at, e.Field, why), "see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel"))
 		}
 	}
 	add(field.NewPath("spec", "authentication"), validation.ValidateAuthenticationConfiguration(authenticationcel.NewDefaultCompiler(), &read, nil))

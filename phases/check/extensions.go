@@ -49,13 +49,13 @@ func judgeAPIs(ctx context.Context, e *engine.Env) ([]finding.Finding, error) {
 	}
 	waits := ""
 	if len(stuck) > 0 {
-		waits = "; these namespaces cannot be deleted until it does: " + strings.Join(stuck, ", ")
+		waits = "; this blocks the deletion of namespaces: " + strings.Join(stuck, ", ")
 	}
 	var out []finding.Finding
 	for _, a := range dead {
 		out = append(out, finding.Finding{Check: "registered-apis", Severity: finding.SeverityError,
-			Message: fmt.Sprintf("APIService %s has not answered since %s: %s%s", a.Name, a.Since.UTC().Format(time.RFC3339), a.Message, waits),
-			Remedy: remedy.Textf("bring what serves it back, or remove the registration: clusterctl kubectl %s -- delete apiservice %s",
+			Message: fmt.Sprintf("APIService %s has been unavailable since %s: %s%s", a.Name, a.Since.UTC().Format(time.RFC3339), a.Message, waits),
+			Remedy: remedy.Textf("restore its backend, or delete the APIService: clusterctl kubectl %s -- delete apiservice %s",
 				e.Cluster.Spec.Path, a.Name)})
 	}
 	return out, nil
@@ -75,9 +75,9 @@ func judgePolicies(ctx context.Context, e *engine.Env) ([]finding.Finding, error
 	}
 	first := list.Items[0]
 	return []finding.Finding{{Check: "network-policies", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("nobody enforces the cluster's %d network policies, such as %s/%s: %s lets all traffic through",
+		Message: fmt.Sprintf("the cluster's %d NetworkPolicies, such as %s/%s, are not enforced: %s allows all traffic",
 			len(list.Items), first.Namespace, first.Name, pods.Name),
-		Remedy: "set spec.network.networkPolicies: enforce, or run a program of your own that enforces them (docs/guides/networking.md)"}}, nil
+		Remedy: "set spec.network.networkPolicies: enforce, or install a policy controller (docs/guides/networking.md)"}}, nil
 }
 
 // judgeExternalIPs names Services that work, and that the API server would not take again.
@@ -94,7 +94,7 @@ func judgeExternalIPs(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 		return nil, nil
 	}
 	return []finding.Finding{{Check: "external-ips", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("Service %s/%s has external IPs: it works, and a new one would be refused, since it could take traffic that is for others", list.Items[i].Namespace, list.Items[i].Name),
+		Message: fmt.Sprintf("Service %s/%s uses externalIPs: it keeps working, but new uses are rejected because they can intercept traffic", list.Items[i].Namespace, list.Items[i].Name),
 		Remedy:  "use a load balancer or an Ingress, or set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}"}}, nil
 }
 
@@ -110,8 +110,8 @@ func judgeAttachments(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 	var out []finding.Finding
 	for _, a := range lost {
 		f := finding.Finding{Check: "volumes", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("volume attachment %s of driver %s is for node %s, which does not exist: its volume may be of use nowhere else", a.Name, a.Driver, a.Node),
-			Remedy:  remedy.Textf("see what its driver says: clusterctl kubectl %s -- describe volumeattachment %s", e.Cluster.Spec.Path, a.Name)}
+			Message: fmt.Sprintf("VolumeAttachment %s of driver %s references node %s, which does not exist: the volume may fail to attach elsewhere", a.Name, a.Driver, a.Node),
+			Remedy:  remedy.Textf("check the driver's status: clusterctl kubectl %s -- describe volumeattachment %s", e.Cluster.Spec.Path, a.Name)}
 		if a.Orphaned {
 			f.Remedy = engine.Disown(e.Cluster.Spec.Path, []kube.Attachment{a})
 		}
@@ -136,10 +136,10 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	found := finding.Finding{Check: "network-policies", Severity: finding.SeverityError,
 		Message: fmt.Sprintf("the cluster's %d network policies, such as %s/%s, would ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
-		found.Message += "begin to block what they do not allow: nothing of ours has enforced them so far"
-		found.Remedy = "set spec.network.networkPolicies: enforce to have it so, or ignore to leave all as it is"
+		found.Message += "start blocking traffic: clusterctl has not enforced them so far"
+		found.Remedy = "set spec.network.networkPolicies: enforce to confirm, or ignore to keep the current behavior"
 	} else {
-		found.Message += fmt.Sprintf("block nothing any more: with network.kubeProxy: %s they are ignored by default", e.Cluster.Spec.Spec.Network.KubeProxy)
+		found.Message += fmt.Sprintf("no longer be enforced: with network.kubeProxy: %s they are ignored by default", e.Cluster.Spec.Spec.Network.KubeProxy)
 		found.Remedy = "set spec.network.networkPolicies: enforce to keep them in force, or ignore to let all traffic through"
 	}
 	return []finding.Finding{found}
@@ -190,8 +190,8 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		return nil
 	}
 	return []finding.Finding{{Check: "default-accounts", Severity: finding.SeverityWarning,
-		Message: "pods that use the API by the account default of their namespace get no token for it when they are made again; rights have " + strings.Join(used, ", "),
-		Remedy:  "give such pods an account of their own, or have them ask for the token (docs/guides/hardening.md)"}}
+		Message: "recreated pods will not get a token for their default service account, which is used by " + strings.Join(used, ", "),
+		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken: true (docs/guides/hardening.md)"}}
 }
 
 // JudgeWebhooks names admission webhooks that nobody answers for. They stop a run that moves pods: these would not

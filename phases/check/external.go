@@ -36,8 +36,8 @@ func AskExternalEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 			mu.Lock()
 			if err != nil {
 				found = append(found, finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityError,
-					Message: fmt.Sprintf("the external etcd at %s does not answer it: %v", address, err),
-					Remedy:  "see that control planes reach it, and that spec.etcd.external names the files that belong to it"})
+					Message: fmt.Sprintf("cannot connect to the external etcd at %s: %v", address, err),
+					Remedy:  "check connectivity from the control-plane hosts and the certificate files in spec.etcd.external"})
 			} else {
 				shares = append(shares, share)
 			}
@@ -58,15 +58,15 @@ func JudgeShare(c *cluster.Cluster, s etcdapi.Share) *finding.Finding {
 	prefix, uid := c.Spec.Spec.Etcd.External.Prefix, c.Secrets.ClusterUID()
 	switch {
 	case s.Owner != uid && (s.Owner != "" || s.Keys > 0):
-		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd has %d keys of another cluster below %s", s.Keys, prefix),
-			remedy.Textf("choose another spec.etcd.external.prefix; or, where nobody needs them, delete them there: etcdctl del --prefix %s/", prefix)))
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd has %d keys of another cluster under %s", s.Keys, prefix),
+			remedy.Textf("choose another spec.etcd.external.prefix; or delete the keys if they are unused: etcdctl del --prefix %s/", prefix)))
 	case s.Around != "":
-		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("another cluster has all that the external etcd keeps below %s, so also %s", s.Around, prefix),
-			"choose another spec.etcd.external.prefix that is below none of another cluster"))
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("another cluster owns the external etcd prefix %s, which contains %s", s.Around, prefix),
+			"choose a spec.etcd.external.prefix outside the prefixes of other clusters"))
 	case s.Keys == 0 && (c.Running.Of("kubelet") != "" || c.Identity.EtcdPrefix != "" && s.Owner == ""):
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf(
-			"the external etcd has nothing below %s, and the cluster has run: an empty one would have its hosts end their pods", prefix),
-			"write endpoints and prefix of spec.etcd.external as they were, or bring the data back there"))
+			"the external etcd has no data under %s for this existing cluster: starting empty would terminate all pods", prefix),
+			"revert the endpoints and prefix in spec.etcd.external, or restore the data"))
 	}
 	return nil
 }

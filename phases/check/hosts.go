@@ -16,8 +16,8 @@ import (
 func barred(c *cluster.Cluster, seen cluster.Observed) (out []finding.Finding) {
 	for _, l := range c.Leaving {
 		if away, ok := errors.AsType[*host.UnreachableError](seen.Errors[l.Host.Name]); ok {
-			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("it leaves, and cannot be emptied: %s: %v", away.Addr, away.Err),
-				remedy.Textf("%s; or, to have it removed as one that is dead, switch it off; then run up again", away.Remedy)))
+			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot clean up this host for removal: %s: %v", away.Addr, away.Err),
+				remedy.Textf("%s; or power off the host to remove it without cleanup; then run up again", away.Remedy)))
 		}
 	}
 	return out
@@ -28,8 +28,8 @@ func outdatedMachines(_ context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	for _, c := range in.Provider {
 		if c.Kind == "host" && c.Verb == provision.Replace && c.Name != in.Replaced {
-			out = append(out, finding.Refusal(c.Name, "the spec changes what its machine was made with: "+c.Detail,
-				remedy.Textf("put it back, or replace the hosts, one after the other: clusterctl replace %s %s --force", in.Cluster.Spec.Path, c.Name)))
+			out = append(out, finding.Refusal(c.Name, "the spec change requires recreating the machine: "+c.Detail,
+				remedy.Textf("revert the change, or replace the hosts one at a time: clusterctl replace %s %s --force", in.Cluster.Spec.Path, c.Name)))
 		}
 	}
 	return out

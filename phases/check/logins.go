@@ -54,8 +54,8 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 			}
 			if err != nil {
 				found[i] = append(found[i], finding.Finding{Host: h.Name, Check: "logins", Severity: finding.SeverityWarning,
-					Message: fmt.Sprintf("%s does not serve the API server there: %v", s.name, err),
-					Remedy:  remedy.Textf("let the host reach it, or correct %s and run clusterctl up %s", s.from, e.Cluster.Spec.Path)})
+					Message: fmt.Sprintf("%s is not usable from this API server: %v", s.name, err),
+					Remedy:  remedy.Textf("allow connections from the host, or correct %s and run clusterctl up %s", s.from, e.Cluster.Spec.Path)})
 			}
 		}
 		return nil
@@ -83,7 +83,7 @@ func loginServices(c *cluster.Cluster) []loginService {
 		if j.Issuer.CertificateAuthorityPath != "" {
 			authority = c.Texts.File(j.Issuer.CertificateAuthorityPath)
 		}
-		out = append(out, loginService{"the login provider " + j.Issuer.URL, fmt.Sprintf("spec.authentication.jwt[%d].issuer", i),
+		out = append(out, loginService{"the OIDC issuer " + j.Issuer.URL, fmt.Sprintf("spec.authentication.jwt[%d].issuer", i),
 			func(ctx context.Context, h host.Host) error { return askIssuer(ctx, h, j.Issuer, authority) }})
 	}
 	if w := c.Spec.Spec.Authentication.Webhook; w != nil {
@@ -91,7 +91,7 @@ func loginServices(c *cluster.Cluster) []loginService {
 			TypeMeta: metav1.TypeMeta{APIVersion: authenticationv1.SchemeGroupVersion.String(), Kind: "TokenReview"},
 			Spec:     authenticationv1.TokenReviewSpec{Token: "nobodys"},
 		}
-		out = append(out, loginService{"the webhook for tokens", w.ConfigPath,
+		out = append(out, loginService{"the authentication webhook", w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
 				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review)
 			}})
@@ -102,7 +102,7 @@ func loginServices(c *cluster.Cluster) []loginService {
 			Spec: authorizationv1.SubjectAccessReviewSpec{User: "nobody",
 				NonResourceAttributes: &authorizationv1.NonResourceAttributes{Path: "/version", Verb: "get"}},
 		}
-		out = append(out, loginService{"the webhook " + w.Name + " for permissions", w.ConfigPath,
+		out = append(out, loginService{"the webhook " + w.Name + " for authorization", w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
 				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review)
 			}})
@@ -133,16 +133,16 @@ func askIssuer(ctx context.Context, h host.Host, issuer spec.Issuer, authority [
 		return err
 	}
 	if has.Issuer != issuer.URL {
-		return fmt.Errorf("it calls itself %q", has.Issuer)
+		return fmt.Errorf("the discovery document has issuer %q", has.Issuer)
 	}
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
 	if err := answer(ctx, client, http.MethodGet, has.Keys, nil, &set); err != nil {
-		return fmt.Errorf("read its keys: %w", err)
+		return fmt.Errorf("read the signing keys: %w", err)
 	}
 	if len(set.Keys) == 0 {
-		return errors.New("it has no keys at " + has.Keys)
+		return errors.New("no signing keys found at " + has.Keys)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func systemAuthorities(ctx context.Context, h host.Host) ([]byte, error) {
 		"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/pki/tls/cacert.pem",
 		"/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/cert.pem"}})
 	if err == nil && len(out.Stdout) == 0 {
-		err = errors.New("the host trusts no authority: it lacks the package ca-certificates")
+		err = errors.New("the host has no trusted CAs: the ca-certificates package is missing")
 	}
 	return out.Stdout, err
 }
@@ -179,7 +179,7 @@ func askWebhook(ctx context.Context, h host.Host, config []byte, review any) err
 		return err
 	}
 	if !strings.HasSuffix(is.Kind, "Review") {
-		return fmt.Errorf("it answers with %q, and not with a review", is.Kind)
+		return fmt.Errorf("the response has kind %q instead of a review", is.Kind)
 	}
 	return nil
 }
@@ -200,7 +200,7 @@ func answer(ctx context.Context, client *http.Client, method, url string, body i
 		return fmt.Errorf("%s: %s", url, response.Status)
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(into); err != nil {
-		return fmt.Errorf("%s: it is no JSON: %w", url, err)
+		return fmt.Errorf("%s: invalid JSON: %w", url, err)
 	}
 	return nil
 }

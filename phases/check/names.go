@@ -30,6 +30,6 @@ func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []find
 		return nil
 	}
 	return []finding.Finding{{Check: "outside-names", Severity: finding.SeverityWarning,
-		Message: "pods cannot look up names outside of the cluster: " + err.Error(),
-		Remedy:  remedy.Textf("name servers that answer in spec.network.upstreamDNS, and run clusterctl up %s", c.Path)}}
+		Message: "pods cannot resolve external names: " + err.Error(),
+		Remedy:  remedy.Textf("list working name servers in spec.network.upstreamDNS, and run clusterctl up %s", c.Path)}}
 }

@@ -62,12 +62,12 @@ func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned)
 	}
 	slices.Sort(namespaces)
 	found := finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("with spec.kubernetes.podSecurity: %s the API refuses %d pods when they are made again, such as %s", wanted, len(namespaces), first),
-		Remedy: remedy.Textf("set what it names, or give their namespaces a level of their own: clusterctl kubectl %s -- label namespace %s %s=%s",
+		Message: fmt.Sprintf("with spec.kubernetes.podSecurity: %s, the API server would reject %d pods when they are recreated, such as %s", wanted, len(namespaces), first),
+		Remedy: remedy.Textf("fix the listed violations, or set a Pod Security level for their namespaces: clusterctl kubectl %s -- label namespace %s %s=%s",
 			e.Cluster.Spec.Path, strings.Join(slices.Compact(namespaces), " "), api.EnforceLevelLabel, complies)}
 	if ends {
 		found.Severity = finding.SeverityError
-		found.Message += "; this run drains nodes, which ends them"
+		found.Message += "; this run drains nodes and would evict them"
 	}
 	return []finding.Finding{found}
 }

@@ -41,7 +41,7 @@ func withPolicy(network spec.Network) *engine.Env {
 // TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo: in a cluster that runs traffic may count on either.
 func TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo(t *testing.T) {
 	runs := resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "kube-apiserver.service"}: {Exists: true, Active: true}}
-	const begin, cease = "set spec.network.networkPolicies: enforce to have it so, or ignore to leave all as it is",
+	const begin, cease = "set spec.network.networkPolicies: enforce to confirm, or ignore to keep the current behavior",
 		"set spec.network.networkPolicies: enforce to keep them in force, or ignore to let all traffic through"
 	for name, c := range map[string]struct {
 		network  spec.Network
@@ -83,7 +83,7 @@ func TestPodsThatWouldLoseTheirTokenAreNamed(t *testing.T) {
 	for digest, loses := range map[string]bool{"with a token": true, accounts[0].Digest(): false} {
 		found := NewlyTokenless(t.Context(), e, resource.Facts{accounts[0].Key(): {Exists: true, Digest: digest}})
 		if len(found) > 0 != loses || loses && (!strings.Contains(found[0].Message, "RoleBinding shop/ask") ||
-			!strings.Contains(string(found[0].Remedy), "give such pods an account of their own, or have them ask for the token")) {
+			!strings.Contains(string(found[0].Remedy), "give these pods a dedicated service account, or set automountServiceAccountToken: true")) {
 			t.Errorf("the account is %s: %v", digest, found)
 		}
 	}
@@ -91,7 +91,7 @@ func TestPodsThatWouldLoseTheirTokenAreNamed(t *testing.T) {
 
 func TestPoliciesThatNobodyEnforcesAreNamed(t *testing.T) {
 	found, err := judgePolicies(t.Context(), withPolicy(spec.Network{CNI: "flannel", KubeProxy: "nftables", NetworkPolicies: "ignore"}))
-	if err != nil || len(found) != 1 || !strings.Contains(string(found[0].Remedy), "set spec.network.networkPolicies: enforce, or run a program of your own") {
+	if err != nil || len(found) != 1 || !strings.Contains(string(found[0].Remedy), "set spec.network.networkPolicies: enforce, or install a policy controller") {
 		t.Errorf("%v, error %v", found, err)
 	}
 }
@@ -115,12 +115,12 @@ func TestServicesWithExternalIPsAreNamed(t *testing.T) {
 // TestVolumesOfNodesThatAreGoneAreNamed, with what helps: a driver that is there may do it still (case 71).
 func TestVolumesOfNodesThatAreGoneAreNamed(t *testing.T) {
 	volume := &storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-1"}, Spec: storagev1.VolumeAttachmentSpec{Attacher: "x.csi", NodeName: "w-1"}}
-	asks := "see what its driver says: clusterctl kubectl dev.yaml -- describe volumeattachment csi-1"
+	asks := "check the driver's status: clusterctl kubectl dev.yaml -- describe volumeattachment csi-1"
 	for name, c := range map[string]struct {
 		there  runtime.Object
 		advice string
 	}{
-		"no driver":            {&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w-2"}}, "where their driver is gone for good: clusterctl kubectl dev.yaml -- patch "},
+		"no driver":            {&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w-2"}}, "if their driver was permanently removed: clusterctl kubectl dev.yaml -- patch "},
 		"a driver":             {&storagev1.CSIDriver{ObjectMeta: metav1.ObjectMeta{Name: "x.csi"}}, asks},
 		"a driver on one node": {&storagev1.CSINode{Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: "x.csi"}}}}, asks},
 		"the node is there":    {&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}, ""},
@@ -182,7 +182,7 @@ func TestARoleThatDoesNotExistIsSaid(t *testing.T) {
 	e.Cluster.Spec.Spec.Access = []spec.Access{{Role: "view"}, {Role: "veiw"}}
 	e.Kube = &kube.Client{Interface: fake.NewClientset(&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "view"}})}
 	got := JudgeRoles(t.Context(), e)
-	if len(got) != 1 || got[0].Message != "spec.access gives the role veiw, which does not exist" || got[0].Remedy != "see which there are: clusterctl kubectl dev.yaml -- get clusterroles" {
+	if len(got) != 1 || got[0].Message != "spec.access references the role veiw, which does not exist" || got[0].Remedy != "list the available roles: clusterctl kubectl dev.yaml -- get clusterroles" {
 		t.Errorf("findings %+v", got)
 	}
 }
@@ -223,7 +223,7 @@ func TestPodsThatTheAPIWouldNotTakeAgainAreNamed(t *testing.T) {
 			continue
 		}
 		if len(found) != 1 || found[0].Severity != c.severity || !strings.Contains(found[0].Message, "shop/web: ") ||
-			string(found[0].Remedy) != "set what it names, or give their namespaces a level of their own: "+c.remedy {
+			string(found[0].Remedy) != "fix the listed violations, or set a Pod Security level for their namespaces: "+c.remedy {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

@@ -17,7 +17,7 @@ func TestMachinesThatTheSpecWantsOtherwiseAreReplacedOneByOne(t *testing.T) {
 	if len(refused) != 1 {
 		t.Fatalf("refused %+v", refused)
 	}
-	if got := refused[0].Remedy; got != "put it back, or replace the hosts, one after the other: clusterctl replace dev.yaml dev-cp-1 --force" {
+	if got := refused[0].Remedy; got != "revert the change, or replace the hosts one at a time: clusterctl replace dev.yaml dev-cp-1 --force" {
 		t.Errorf("remedy %q", got)
 	}
 }
@@ -30,7 +30,7 @@ func TestKeysOfANewClusterGoToABucketEncrypted(t *testing.T) {
 	if len(refused) != 1 {
 		t.Fatalf("refused %+v, error %v", refused, err)
 	}
-	if got := refused[0].Remedy; got != "name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true" {
+	if got := refused[0].Remedy; got != "set spec.state.ageRecipients (docs/guides/state.md), or set spec.state.unencrypted: true" {
 		t.Errorf("remedy %q", got)
 	}
 	in.Fresh = false
@@ -46,7 +46,7 @@ func TestKeysOfANewClusterGoToABucketEncrypted(t *testing.T) {
 func TestAnEtcdOfOneMemberIsNamed(t *testing.T) {
 	e := withPolicy(spec.Network{})
 	found := singleMember(t.Context(), e)
-	if len(found) != 1 || found[0].Message != "etcd has 1 member: none may fail" || found[0].Remedy != "have etcd run on three hosts, and one may (docs/guides/scaling.md)" {
+	if len(found) != 1 || found[0].Message != "etcd has 1 member and no fault tolerance" || found[0].Remedy != "run etcd on three hosts for high availability (docs/guides/scaling.md)" {
 		t.Errorf("found %+v", found)
 	}
 	e.Cluster.Inventory.Hosts = slices.Repeat(e.Cluster.Inventory.Hosts, 3)

@@ -15,6 +15,6 @@ func exposed(_ context.Context, in Input) ([]finding.Finding, error) {
 	if encrypted, err := in.State.Encrypted(); err != nil || !encrypted && !in.Fresh {
 		return nil, err
 	}
-	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, "the cluster's keys would be in the bucket "+s.S3.Bucket+" for everybody who reads it",
-		"name who may open them in spec.state.ageRecipients (docs/guides/gitops.md), or set spec.state.unencrypted: true")}, nil
+	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, "the cluster's keys would be stored in the bucket "+s.S3.Bucket+" without encryption",
+		"set spec.state.ageRecipients (docs/guides/state.md), or set spec.state.unencrypted: true")}, nil
 }

@@ -25,7 +25,7 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("ask who serves the API: %w", err)
+		return nil, fmt.Errorf("list API server endpoints: %w", err)
 	}
 	hosts := slices.Concat(e.Cluster.Known().Hosts, e.Cluster.Before.Hosts) // a spec that up has not seen yet is no reason
 	var strange []string
@@ -52,7 +52,7 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 				do = remedy.Textf("switch that machine off, then delete its node: clusterctl kubectl %s -- delete node %s", e.Cluster.Spec.Path, n.Name)
 			}
 		}
-		out = append(out, &remedy.Error{Err: fmt.Errorf("an API server at %s serves the cluster, and is on none of its hosts", address), Remedy: do})
+		out = append(out, &remedy.Error{Err: fmt.Errorf("an API server at %s serves the cluster from a host that is not in the spec", address), Remedy: do})
 	}
 	return out, nil
 }

@@ -34,8 +34,8 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; give the budget room or the pod another owner, move or delete the pod, or set spec.upgradePolicy.stuckBudget: delete"},
-		drain.Delete: {finding.SeverityWarning, "; spec.upgradePolicy.stuckBudget has it deleted"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget, add a controller, move or delete the pod, or set spec.upgradePolicy.stuckBudget: delete"},
+		drain.Delete: {finding.SeverityWarning, "; it will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
 		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {
@@ -100,11 +100,11 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 			t.Errorf("%s: findings %v, error %v", name, found, err)
 		}
 		const end = "clusterctl kubectl dev.yaml -- delete pvc data-db-0 -n shop --wait=false"
-		advice, severity := "save it elsewhere, and have the claim go with its pod: "+end+"; or allow the loss: spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
+		advice, severity := "back up the data and delete the PVC: "+end+"; or accept the loss: spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
 		if c.dead != "" {
-			advice, severity = "where its disk still works, bring the machine back instead; else delete the claim, then its pod, and both are created again: "+end, finding.SeverityWarning
+			advice, severity = "recover the machine if its disk is intact; otherwise delete the PVC and then its pod, so that both are recreated: "+end, finding.SeverityWarning
 		}
-		want := "worker-1: local-volumes: the data of claim shop/data-db-0 is on this host alone, and would go with it; pods that use it: db-0; " + advice
+		want := "worker-1: local-volumes: the data of PVC shop/data-db-0 exists only on this host and would be lost; pods that use it: db-0; " + advice
 		if c.lost && (len(found) != 1 || found[0].String() != want || found[0].Severity != severity) {
 			t.Errorf("%s: found %v, want %s", name, found, want)
 		}

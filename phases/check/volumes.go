@@ -29,7 +29,7 @@ func ForeseeLost(ctx context.Context, e *engine.Env, hosts []string, dead string
 	out, err := foreseeLost(ctx, e.Kube, e.Cluster.Spec.Path, hosts, dead)
 	if err != nil {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("nobody knows whether data would go with %v: %v", hosts, err)})
+			Message: fmt.Sprintf("cannot check for local volumes on %v: %v", hosts, err)})
 	}
 	return out
 }
@@ -54,12 +54,12 @@ func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hos
 		}
 		end := remedy.Textf("clusterctl kubectl %s -- delete pvc %s -n %s --wait=false", path, claim.Name, claim.Namespace)
 		f := finding.Finding{Host: hosts[i], Check: "local-volumes", Severity: finding.SeverityError,
-			Message: fmt.Sprintf("the data of claim %s/%s is on this host alone, and would go with it; pods that use it: %s",
+			Message: fmt.Sprintf("the data of PVC %s/%s exists only on this host and would be lost; pods that use it: %s",
 				claim.Namespace, claim.Name, cmp.Or(strings.Join(pods, ", "), "none")),
-			Remedy: remedy.Textf("save it elsewhere, and have the claim go with its pod: %s; or allow the loss: spec.host.ignorePreflight: [local-volumes]", end)}
+			Remedy: remedy.Textf("back up the data and delete the PVC: %s; or accept the loss: spec.host.ignorePreflight: [local-volumes]", end)}
 		if f.Host == dead {
 			f.Severity = finding.SeverityWarning
-			f.Remedy = remedy.Textf("where its disk still works, bring the machine back instead; else delete the claim, then its pod, and both are created again: %s", end)
+			f.Remedy = remedy.Textf("recover the machine if its disk is intact; otherwise delete the PVC and then its pod, so that both are recreated: %s", end)
 		}
 		out = append(out, f)
 	}
@@ -74,7 +74,7 @@ func isKept(ctx context.Context, api kubernetes.Interface, claim corev1.ObjectRe
 		return false, nil, nil
 	}
 	if err != nil {
-		return false, nil, fmt.Errorf("ask for claim %s/%s: %w", claim.Namespace, claim.Name, err)
+		return false, nil, fmt.Errorf("get PVC %s/%s: %w", claim.Namespace, claim.Name, err)
 	}
 	users, err := kube.ClaimUsers(ctx, api, claim)
 	for _, p := range users {

@@ -17,7 +17,7 @@ func workloads(ctx context.Context, in Input) []finding.Finding {
 	defer cancel()
 	found, err := triage.Survey(ctx, in.Kube, in.Cluster.Spec.Path, in.Parallel)
 	if err != nil {
-		return []finding.Finding{{Check: "workloads", Severity: finding.SeverityWarning, Message: "nobody knows how the workloads are: " + err.Error()}}
+		return []finding.Finding{{Check: "workloads", Severity: finding.SeverityWarning, Message: "cannot check workloads: " + err.Error()}}
 	}
 	return found
 }

@@ -100,7 +100,7 @@ func keepsAuthorities(s *spec.Cluster, secrets *pki.Secrets) error {
 		}
 		cert, err := os.ReadFile(s.Beside(a.files.CertPath))
 		if now := secrets.Signer(name); err == nil && (!now.Is(cert) || now.Remote() != (len(a.files.SignCommand) > 0)) {
-			return a.refuse(s, remedy.With(fmt.Errorf("the cluster has another authority"), "to replace it: clusterctl certs rotate %s --ca %s", s.Path, a.flag))
+			return a.refuse(s, remedy.With(fmt.Errorf("the cluster uses a different CA"), "to replace it: clusterctl certs rotate %s --ca %s", s.Path, a.flag))
 		}
 	}
 	return nil
@@ -127,10 +127,10 @@ func keepsEncryption(s *spec.Cluster, secrets *pki.Secrets) error {
 	case secrets.Stage(pki.EncryptionKeys) != pki.Idle, want == nil && have.Socket == "", want != nil && want.Name == have.Name:
 		return nil
 	}
-	by := "a key of the cluster's own"
+	by := "the cluster's local key"
 	if have.Socket != "" {
-		by = "the key service " + have.Name
+		by = "the KMS provider " + have.Name
 	}
 	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("Secrets are encrypted with %s", by),
-		"to have them written again: clusterctl certs rotate %s --encryption-key", s.Path))
+		"to re-encrypt them: clusterctl certs rotate %s --encryption-key", s.Path))
 }

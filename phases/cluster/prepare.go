@@ -240,7 +240,7 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 		return id, err
 	}
 	if found && id.ClusterUID != secrets.ClusterUID() {
-		return id, remedy.With(fmt.Errorf("the state in %v has the identity of cluster %s, and not its keys", src.State, id.ClusterUID), "restore its secrets from a backup")
+		return id, remedy.With(fmt.Errorf("the state in %v has the identity of cluster %s, but its keys are missing", src.State, id.ClusterUID), "restore its secrets from a backup")
 	}
 	if found {
 		id.Name = src.Spec.Metadata.Name // a backup brought that of another one
@@ -272,7 +272,7 @@ func lastRun(src Sources) (seen Seen, err error) {
 	if seen.Before, _, err = src.State.Inventory(); err != nil {
 		return Seen{}, err
 	}
-	title := map[inventory.Role]string{inventory.ControlPlane: "a control plane", inventory.Worker: "a worker", inventory.Etcd: "a host for etcd"}
+	title := map[inventory.Role]string{inventory.ControlPlane: "a control plane", inventory.Worker: "a worker", inventory.Etcd: "an etcd host"}
 	for _, was := range seen.Before.Hosts {
 		is, ok := src.Inventory.Get(was.Name)
 		if ok && is.Role != was.Role && (was.Role != inventory.Worker || is.Role != inventory.ControlPlane) {

@@ -24,20 +24,20 @@ func Refusals(c *Cluster) []finding.Finding {
 		if c.Members.MayRemove(m.ID) != nil {
 			do = c.regainQuorum()
 		}
-		out = append(out, finding.Refusal(m.Name, "its etcd member votes, and its data is gone: it must not start with nothing", do))
+		out = append(out, finding.Refusal(m.Name, "this voting etcd member has lost its data and cannot safely restart", do))
 	}
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
 	if _, circle := c.Moved(nil); len(circle) > 0 {
-		out = append(out, finding.Refusal(circle[0].Name, "it has the former address of another member of etcd, which waits for an address itself: etcd gives none to two",
-			remedy.Textf("give %s a free address for now, in the spec, too, and run: clusterctl up %s; and after that the one that it is to have", circle[0].Name, c.Spec.Path)))
+		out = append(out, finding.Refusal(circle[0].Name, "etcd members cannot swap addresses in one step: another member still holds this address",
+			remedy.Textf("move %s to an unused address, update the spec and run: clusterctl up %s; then move it to its final address", circle[0].Name, c.Spec.Path)))
 	}
 	out = append(out, c.unfounded()...)
 	out = append(out, c.HalfRestored()...)
 	out = append(out, c.keptNetwork()...)
 	for _, r := range c.Recast {
-		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("it was %s and is %s now", r.From, r.To), remedy.Textf(
-			"take it out of the spec, then: clusterctl up %s --allow-remove %s; and add it as %s after that", c.Spec.Path, r.Host, r.To)))
+		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("the role cannot change from %s to %s", r.From, r.To), remedy.Textf(
+			"remove the host from the spec and run: clusterctl up %s --allow-remove %s; then add it as %s", c.Spec.Path, r.Host, r.To)))
 	}
 	out = append(out, c.movedRanges()...)
 	if c.Replacing != "" {
@@ -65,8 +65,8 @@ func (c *Cluster) scattered() []finding.Finding {
 		}
 		moved = append(moved, h.Name+" from "+url)
 	}
-	return []finding.Finding{finding.Refusal(c.Spec.Path, "all members of etcd have moved, and none finds another: "+strings.Join(moved, ", "), remedy.Textf(
-		"give one of these hosts its former address back, in the spec, too, or restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup()))}
+	return []finding.Finding{finding.Refusal(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "), remedy.Textf(
+		"revert the address of one member on the host and in the spec, or restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup()))}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
@@ -75,8 +75,8 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 		return []finding.Finding{c.lostEtcd()}
 	}
 	for _, name := range c.Unknown {
-		out = append(out, finding.Refusal(name, "it was to found etcd's cluster, and is unreachable, so nobody knows whether it did",
-			"start it and see that it is reachable; as long as etcd never ran, the control planes of the spec found the cluster"))
+		out = append(out, finding.Refusal(name, "this initial etcd member is unreachable, so it is unknown whether it bootstrapped etcd",
+			"make the host reachable; if etcd never started, the control-plane hosts in the spec will bootstrap it"))
 	}
 	return out
 }
@@ -84,16 +84,16 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 // lostEtcd is for a cluster that has run.
 func (c *Cluster) lostEtcd() finding.Finding {
 	members := c.Inventory.Members()
-	what := "etcd's data is gone on every host of etcd"
+	what := "etcd data is missing on every etcd host"
 	if members[0].Role == inventory.ControlPlane {
-		what = "etcd's data is gone on every control plane"
+		what = "etcd data is missing on every control-plane host"
 	}
 	if len(c.Unknown) > 0 {
-		what += fmt.Sprintf(" of the spec, and %s cannot be reached", strings.Join(c.Unknown, ", "))
+		what += fmt.Sprintf(" in the spec, and %s cannot be reached", strings.Join(c.Unknown, ", "))
 	}
-	return finding.Refusal(members[0].Name, what+": an empty cluster would have the hosts of this one end their pods", remedy.Textf(
-		"bring the data back, where it is left on a former host or as /var/lib/etcd/member.<time>, and run up; or restore a backup: "+
-			"clusterctl etcd restore %[1]s --from %[2]s; or begin again with nothing, which deletes keys and backups here, too: clusterctl down %[1]s",
+	return finding.Refusal(members[0].Name, what+": starting an empty etcd would terminate all pods", remedy.Textf(
+		"recover the data from a previous host or /var/lib/etcd/member.<time> and run up; or restore a backup: clusterctl etcd "+
+			"restore %[1]s --from %[2]s; or delete the cluster, including its keys and local backups: clusterctl down %[1]s",
 		c.Spec.Path, c.backup()))
 }
 
@@ -116,9 +116,9 @@ func (c *Cluster) HalfRestored() []finding.Finding {
 	if c.Restore != nil || c.Begun.ID == "" {
 		return nil
 	}
-	return []finding.Finding{finding.Refusal(c.Spec.Path, "a backup was to take the place of etcd's data, and has not on every control plane",
-		remedy.Textf("continue with the same backup: clusterctl etcd restore %[1]s --from %[2]s; or, where the cluster does not serve with that, take another one: "+
-			"clusterctl etcd restore %[1]s --from %[3]s", c.Spec.Path, remedy.Word(cmp.Or(c.Begun.From, "FILE")), c.Spec.LatestBackup()))}
+	return []finding.Finding{finding.Refusal(c.Spec.Path, "an etcd restore was interrupted before it finished on all hosts",
+		remedy.Textf("continue with the same backup: clusterctl etcd restore %[1]s --from %[2]s; if that "+
+			"backup does not work, use another: clusterctl etcd restore %[1]s --from %[3]s", c.Spec.Path, remedy.Word(cmp.Or(c.Begun.From, "FILE")), c.Spec.LatestBackup()))}
 }
 
 // lostQuorums goes through the member list as it will be, and names the members that cannot go.
@@ -136,7 +136,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 				continue
 			}
 			if err := list.MayRemove(m.ID); err != nil {
-				do := remedy.Text("put it back in the spec, bring the other members back, and try again then")
+				do := remedy.Text("add the host back to the spec and recover the other members before you remove it")
 				if c.Members.Lost() {
 					do = c.regainQuorum()
 				}
@@ -158,25 +158,25 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 func (c *Cluster) movedEtcd() []finding.Finding {
 	own := len(c.Identity.EtcdMembers) > 0
 	if own && c.Inventory.ExternalEtcd {
-		return []finding.Finding{finding.Refusal(c.Spec.Path, "the cluster's data is in etcd on its own hosts, and nobody copies it to spec.etcd.external", "take spec.etcd.external out again; or found another cluster with it")}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from managed etcd to spec.etcd.external is not supported", "remove spec.etcd.external, or create a new cluster with it")}
 	}
 	if !own && !c.Inventory.ExternalEtcd {
-		return []finding.Finding{finding.Refusal(c.Spec.Path, "the cluster's data is in an external etcd, and nobody copies it to hosts of the cluster", "write spec.etcd.external back; or found another cluster without it")}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from an external etcd to managed etcd is not supported", "restore spec.etcd.external, or create a new cluster without it")}
 	}
 	var out []finding.Finding
 	if e := c.Spec.Spec.Etcd.External; e != nil {
 		if was := c.Identity.EtcdPrefix; was != "" && was != e.Prefix {
-			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("the cluster's data is below %s in the external etcd, and nobody copies it to %s", was, e.Prefix), "write spec.etcd.external.prefix as it was"))
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix cannot change from %s to %s", was, e.Prefix), "revert spec.etcd.external.prefix"))
 		}
 		for _, h := range c.Inventory.ControlPlanes() {
 			if c.Running[h.Name]["etcd"] != "" {
-				out = append(out, finding.Refusal(h.Name, "an etcd runs on it beside an external one, and would end when the host leaves the cluster", "run that etcd on a host which is not the cluster's"))
+				out = append(out, finding.Refusal(h.Name, "the host runs an etcd that would be stopped if the host left the cluster", "run the external etcd on hosts outside the cluster"))
 			}
 		}
 	}
 	for _, name := range c.elsewhere() {
-		out = append(out, finding.Refusal(name, "it holds etcd's data, which is to move to other hosts, and no member answers", remedy.Textf(
-			"write its role back into the spec and start etcd there: clusterctl up %s; move it after that", c.Spec.Path)))
+		out = append(out, finding.Refusal(name, "cannot migrate etcd data from this host: no member is reachable", remedy.Textf(
+			"revert the host's role in the spec and start etcd: clusterctl up %s; then retry the migration", c.Spec.Path)))
 	}
 	return out
 }
@@ -191,13 +191,13 @@ func (c *Cluster) movedRanges() []finding.Finding {
 		{"clusterDomain", c.Domain, c.Spec.Spec.Network.ClusterDomain},
 	} {
 		if r.runs != "" && r.runs != r.wanted {
-			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s is %s, and the cluster runs with %s, which cannot be changed", r.field, r.wanted, r.runs),
-				remedy.Textf("write it back: spec.network.%s: %s", r.field, r.runs)))
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s is %s, but the cluster uses %s, which cannot be changed", r.field, r.wanted, r.runs),
+				remedy.Textf("revert to spec.network.%s: %s", r.field, r.runs)))
 		}
 	}
 	if mask := c.Spec.Spec.Network.NodeMask; mask < c.NodeMask {
-		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, and the cluster runs with %d; with a shorter one two nodes could get the same pod addresses", mask, c.NodeMask),
-			remedy.Textf("write it back: spec.network.nodeMask: %d", c.NodeMask)))
+		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, but the cluster uses %d; a shorter mask could give two nodes the same pod addresses", mask, c.NodeMask),
+			remedy.Textf("revert to spec.network.nodeMask: %d", c.NodeMask)))
 	}
 	return out
 }
@@ -209,8 +209,8 @@ type OlderError struct {
 }
 
 func (e *OlderError) Error() string {
-	return fmt.Sprintf("the keys on %s are newer than those of the state here: they were rotated %d times, and %d times here; %s",
-		e.Host, e.Wanted, e.Have, remedy.Text("use the state of whoever rotated them, or a newer copy of it"))
+	return fmt.Sprintf("the state is outdated: the keys on %s were rotated %d times, but those in the state %d times; %s",
+		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the state from after the last rotation"))
 }
 
 // ExitCode is the contract's code for a state that another run has changed.
@@ -233,15 +233,14 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Cluster) regainQuorum() remedy.Text {
-	return remedy.Textf("start other members first (their hosts, and etcd.service there), or bring this one's data back: "+
-		"what was set aside is in "+components.EtcdMemberDir+".*; then run up again; where too many are gone for good, have the spec name "+
-		"none of them, and restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup())
+	return remedy.Textf("start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*; then run up again; if a majority is permanently lost, remove those hosts "+
+		"from the spec and restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup())
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.
 func replaceRefusals(c *Cluster) []finding.Finding {
 	if c.Members == nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, "no quorum: no etcd member tells who the others are", c.regainQuorum())}
+		return []finding.Finding{finding.Refusal(c.Replacing, "no quorum: the etcd member list is unavailable", c.regainQuorum())}
 	}
 	m, _ := c.Members.Find(c.Replacing, "")
 	if err := c.Members.MayRemove(m.ID); err != nil {
@@ -259,5 +258,5 @@ func ReplaceArithmetic(c *Cluster, name string) string {
 	}
 	rest := c.Members.Without(m.ID)
 	added := append(rest, etcdapi.Entry{Name: name, Voter: true, Alive: true})
-	return fmt.Sprintf("%s; without %s %s; when it votes again %s", text, m.Title(), rest.Arithmetic(), added.Arithmetic())
+	return fmt.Sprintf("%s; without %s, %s; after it rejoins, %s", text, m.Title(), rest.Arithmetic(), added.Arithmetic())
 }

@@ -49,7 +49,7 @@ func (k commandKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]
 	input := digest
 	if _, ok := k.public.(*rsa.PublicKey); ok {
 		if opts.HashFunc() != crypto.SHA256 {
-			return nil, fmt.Errorf("sign a digest of %v with RSA: only SHA-256 is known", opts.HashFunc())
+			return nil, fmt.Errorf("sign a digest of %v with RSA: only SHA-256 is supported", opts.HashFunc())
 		}
 		input = slices.Concat(sha256Info, digest)
 	}
@@ -65,10 +65,10 @@ func (k commandKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]
 		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(failed.Stderr)))
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("no answer within %s", signTimeout)
+		err = fmt.Errorf("no response within %s", signTimeout)
 	}
 	if err == nil && !k.signed(digest, signature) {
-		err = errors.New("what it wrote is no signature with the key of certPath")
+		err = errors.New("signCommand's signature does not verify against certPath")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("signCommand %s: %w", k.command[0], err)

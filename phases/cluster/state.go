@@ -22,15 +22,15 @@ func CheckOwner(c *spec.Cluster, dir *state.Dir) error {
 		return checkName(c, dir)
 	}
 	if c.Spec.State.S3 != nil && id.Name != c.Metadata.Name && !dir.Unpacked() {
-		return remedy.Refuse("%s: the state in %v is that of cluster %s; %s", c.Path, dir, id.Name,
-			remedy.Textf("if it is that cluster set metadata.name: %s, else give it a spec.state.s3.prefix of its own", id.Name))
+		return remedy.Refuse("%s: the state in %v belongs to cluster %s; %s", c.Path, dir, id.Name,
+			remedy.Textf("to manage that cluster, set metadata.name: %s; otherwise use a different spec.state.s3.prefix", id.Name))
 	}
 	owner := ownerOf(id, c)
 	if owner == c.File {
 		return nil
 	}
-	return remedy.Refuse("%s: cluster %s belongs to %s, which is beside it and names the same cluster; %s", c.Path, c.Metadata.Name, owner,
-		remedy.Text("change that file, or give this one another metadata.name; if this file is to take its place, remove the other one"))
+	return remedy.Refuse("%s: cluster %s belongs to %s, another spec in the same directory; %s", c.Path, c.Metadata.Name, owner,
+		remedy.Text("edit that file, remove it if this file replaces it, or use a different metadata.name"))
 }
 
 // checkName refuses another name for the cluster that was brought up with this file, and has its state beside it.
@@ -39,8 +39,8 @@ func checkName(c *spec.Cluster, dir *state.Dir) error {
 	for _, d := range all {
 		was, found, _ := state.Open(c.File, d.Name()).Identity()
 		if found && was.Name == d.Name() && filepath.Base(was.SpecPath) == filepath.Base(c.File) { // a copy has another name
-			return remedy.Refuse("%s: this file's cluster is called %s, and %s would be a second one; %s", c.Path, d.Name(), c.Metadata.Name,
-				remedy.Textf("a cluster keeps its name: set metadata.name: %s; a second cluster needs a file of another name", d.Name()))
+			return remedy.Refuse("%s: cluster %s cannot be renamed to %s; %s", c.Path, d.Name(), c.Metadata.Name,
+				remedy.Textf("revert to metadata.name: %s; to create a second cluster, use another spec file", d.Name()))
 		}
 	}
 	return nil

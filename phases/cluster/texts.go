@@ -40,20 +40,20 @@ func serves(field string, text []byte) error {
 	switch field[strings.LastIndex(field, ".")+1:] {
 	case "caPath", "certificateAuthorityPath", "caFile":
 		if _, err := cert.ParseCertsPEM(text); err != nil {
-			return remedy.With(errors.New("there is no certificate in the file"), "name that of the authority's certificate, in PEM")
+			return remedy.With(errors.New("there is no certificate in the file"), "specify a PEM file with the CA certificate")
 		}
 	case "configPath":
 		config, err := clientcmd.Load(text)
 		if err != nil {
-			return remedy.With(fmt.Errorf("the file is no kubeconfig: %w", err), "write one that leads to the webhook")
+			return remedy.With(fmt.Errorf("not a valid kubeconfig: %w", err), "provide a kubeconfig that points to the webhook")
 		}
 		used := config.Contexts[config.CurrentContext]
 		if used == nil || config.Clusters[used.Cluster] == nil {
-			return remedy.With(errors.New("the kubeconfig leads nowhere"), "name a context in current-context, and in that a cluster")
+			return remedy.With(errors.New("the kubeconfig selects no cluster"), "set current-context to a context that references a cluster")
 		}
 		user := config.AuthInfos[used.AuthInfo]
 		if config.Clusters[used.Cluster].CertificateAuthority != "" || user != nil && user.ClientCertificate+user.ClientKey+user.TokenFile != "" {
-			return remedy.With(errors.New("the kubeconfig names files, which hosts do not have"), "embed them: kubectl config view --flatten")
+			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), "embed them: kubectl config view --flatten")
 		}
 	}
 	return nil
@@ -65,7 +65,7 @@ func TextOf(s *spec.Cluster, e spec.Elsewhere, getenv func(string) string) ([]by
 		if text := getenv(e.Variable); text != "" {
 			return []byte(text), nil
 		}
-		return nil, remedy.With(fmt.Errorf("the environment has no %s", e.Variable), "export %s", e.Variable)
+		return nil, remedy.With(fmt.Errorf("environment variable %s is not set", e.Variable), "export %s", e.Variable)
 	}
 	text, err := os.ReadFile(s.Beside(e.Path))
 	if err != nil {

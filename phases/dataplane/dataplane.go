@@ -85,7 +85,7 @@ func about(what string, err error) error {
 // silence says what it means that the time for a question is over.
 func silence(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no answer within %s", patience)
+		return fmt.Errorf("no response within %s", patience)
 	}
 	return err
 }
@@ -115,7 +115,7 @@ func AskOutside(ctx context.Context, h host.Host, dns netip.Addr, within time.Du
 	case ok && answer.IsNotFound:
 		return nil
 	case ctx.Err() != nil:
-		return fmt.Errorf("no answer within %s", within)
+		return fmt.Errorf("no response within %s", within)
 	}
 	return err
 }
@@ -126,7 +126,7 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 	name := "kubernetes.default.svc." + t.Domain
 	got, err := lookUp(ctx, h, t.DNS, name)
 	if err == nil && !slices.ContainsFunc(got, func(a netip.Addr) bool { return a.Unmap() == t.Service }) {
-		err = fmt.Errorf("it is %v, and should be %s", got, t.Service)
+		err = fmt.Errorf("resolved to %v, expected %s", got, t.Service)
 	}
 	return about("name "+name+" by cluster DNS at "+addr, err)
 }
@@ -147,7 +147,7 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 		return nil
 	}
 	return about(fmt.Sprintf("%s on %s at %s", k.Name, k.Host, k.Address),
-		remedy.With(silence(err), "see that TCP port %d is open there for control planes", k.Address.Port()))
+		remedy.With(silence(err), "check that TCP port %d is open to the control-plane hosts", k.Address.Port()))
 }
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less
@@ -155,7 +155,7 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
 	conn, err := h.Dial(ctx, "tcp", to.String())
 	if errors.Is(err, context.DeadlineExceeded) { // a refusal has come from there
-		return remedy.With(silence(err), "see that UDP port %d is open between the hosts", components.VXLANPort)
+		return remedy.With(silence(err), "check that UDP port %d is open between the hosts", components.VXLANPort)
 	}
 	if err != nil {
 		return err
@@ -167,8 +167,8 @@ func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
 	}
 	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: protocols}).HandshakeContext(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return remedy.With(errors.New("it accepts connections, and full packets get no answer: the way there may carry less than the MTU of the hosts' network devices"),
-			"lower that MTU on all hosts, for good, and reboot them")
+		return remedy.With(errors.New("connections succeed but full-size packets are lost: the path MTU may be lower than the hosts' interface MTU"),
+			"permanently lower the interface MTU on all hosts and reboot them")
 	}
 	return err
 }

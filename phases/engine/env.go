@@ -62,7 +62,7 @@ func (e *Env) note(k resource.Key) {
 func NewEnv(c *cluster.Cluster, hosts *host.Pool, runbook []Phase) (*Env, error) {
 	leaf, ok := c.Secrets.Leaf("", pki.Tool)
 	if !ok {
-		return nil, errors.New("the tool's own client certificate was not issued")
+		return nil, errors.New("the clusterctl client certificate was not issued")
 	}
 	e := &Env{Cluster: c, Hosts: hosts, Runbook: runbook}
 	return e, e.logIn(leaf)
@@ -183,7 +183,7 @@ func (e *Env) first(ctx context.Context, connect func(ctx context.Context, name 
 		}
 	}
 	cancel()
-	return nil, fmt.Errorf("no API server answers: %w", errors.Join(errs...))
+	return nil, fmt.Errorf("no API server is reachable: %w", errors.Join(errs...))
 }
 
 // At adds the host's name to an error.

@@ -124,11 +124,11 @@ func (e *Env) EtcdOn(name string) (etcdapi.Dial, etcdapi.Credentials, error) {
 	if external := e.externalEnds(); len(external) > 0 {
 		i := slices.IndexFunc(external, func(end etcdapi.Endpoint) bool { return end.Name == name })
 		if i < 0 {
-			return nil, etcdapi.Credentials{}, fmt.Errorf("%s runs no etcd: that of the cluster is external", name)
+			return nil, etcdapi.Credentials{}, fmt.Errorf("%s does not run etcd: the cluster uses an external etcd", name)
 		}
 		cred := e.externalLogin()
 		if len(cred.Cert) == 0 || len(cred.Key) == 0 {
-			return nil, cred, fmt.Errorf("the files that spec.etcd.external names cannot be read")
+			return nil, cred, fmt.Errorf("cannot read the files in spec.etcd.external")
 		}
 		cred.Server = external[i].Server
 		return external[i].Dial, cred, nil

@@ -31,7 +31,7 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node,
-			Text: "pods that need volumes of this host may start only minutes later", Err: err})
+			Text: "pods that use this host's volumes may be delayed by several minutes", Err: err})
 	}
 	return context.Cause(ctx)
 }
@@ -98,7 +98,7 @@ func (e *Env) removeNode(ctx context.Context, name string, id types.UID, phase s
 		Check: func(ctx context.Context) error { return e.Kube.RemoveNode(ctx, name, id) },
 	}}, phase, to)
 	if _, held := errors.AsType[*kube.HeldError](err); held {
-		return remedy.With(err, `where nobody will let go of it: clusterctl kubectl %s -- patch node %s --type=merge -p '{"metadata":{"finalizers":null}}'`,
+		return remedy.With(err, `if no controller will remove its finalizers: clusterctl kubectl %s -- patch node %s --type=merge -p '{"metadata":{"finalizers":null}}'`,
 			e.Cluster.Spec.Path, name)
 	}
 	return err
@@ -131,13 +131,13 @@ func (e *Env) volumesAdvice(name string, err error) error {
 	if !ok {
 		return err
 	}
-	err = fmt.Errorf("%w; its node object stays until they are detached", err)
+	err = fmt.Errorf("%w; the Node object is kept until they are detached", err)
 	orphans := slices.DeleteFunc(slices.Clone(attached.volumes), func(a kube.Attachment) bool { return !a.Orphaned })
 	if len(orphans) > 0 {
 		return &remedy.Error{Err: err, Remedy: Disown(e.Cluster.Spec.Path, orphans)}
 	}
-	return remedy.With(err, "where the machine is off for good, run this and then up: "+
-		"clusterctl kubectl %s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", e.Cluster.Spec.Path, name)
+	return remedy.With(err, "if the machine is permanently shut down, run this command and then up: clusterctl kubectl "+
+		"%s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", e.Cluster.Spec.Path, name)
 }
 
 // Disown is what helps with volumes that no driver will detach; spec is the path of the cluster's. A record that Kubernetes
@@ -147,7 +147,7 @@ func Disown(spec string, orphans []kube.Attachment) remedy.Text {
 	for i, a := range orphans {
 		names[i] = a.Name
 	}
-	return remedy.Textf("where their driver is gone for good: clusterctl kubectl %[1]s -- patch volumeattachment %[2]s --type=merge -p "+
+	return remedy.Textf("if their driver was permanently removed: clusterctl kubectl %[1]s -- patch volumeattachment %[2]s --type=merge -p "+
 		`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl %[1]s -- delete volumeattachment %[2]s --ignore-not-found`, spec, strings.Join(names, " "))
 }
 
@@ -159,7 +159,7 @@ func (e *attachedError) Error() string {
 	for i, a := range e.volumes {
 		names[i] = fmt.Sprintf("%s of driver %s", a.Name, a.Driver)
 	}
-	return "there is still " + strings.Join(names, ", ")
+	return "still present: " + strings.Join(names, ", ")
 }
 
 // schedule does a step about where pods may go.
@@ -178,8 +178,7 @@ func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.
 // remedied says what can be done about pods that stay, and which other policies would help.
 func remedied(err error, policy, others string) error {
 	if stuck, ok := errors.AsType[*drain.StuckError](err); ok && policy == string(drain.Stop) {
-		return remedy.With(fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node), "give their budgets room, "+
-			"or set spec.upgradePolicy.stuckBudget to %s, and run the same command again to continue there", others)
+		return remedy.With(fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node), "relax the PodDisruptionBudgets or set spec.upgradePolicy.stuckBudget to %s, then run the same command again", others)
 	}
 	return err
 }
@@ -193,12 +192,12 @@ func (e *Env) vacate(ctx context.Context, h host.Host, v resource.Vacant, phase 
 	if !e.Cluster.Ends {
 		// Its node object may be held for long, and pods that came to it meanwhile would start nowhere.
 		if err := kube.Cordon(ctx, e.Kube, v.Host); err != nil {
-			warn("new pods may still be sent to the host", err)
+			warn("new pods may still be scheduled on the host", err)
 		}
 	}
 	foreign, err := apply.Remove(ctx, h, v)
 	for _, path := range foreign {
-		warn(path+" stays: this cluster did not put it there", nil)
+		warn(path+" was kept: this cluster did not install it", nil)
 	}
 	if _, named := e.Cluster.Inventory.Get(v.Host); !named && errors.Is(err, apply.ErrOther) {
 		return nil

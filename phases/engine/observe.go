@@ -132,7 +132,7 @@ func refused(err error) bool {
 // knows whether it will, the run breaks the glass.
 // Without a quorum of etcd, where lost is set, it would be asked in vain until the time is over.
 func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resource.Resource, lost bool) error {
-	runs, err := cluster.Runs(e.Cluster, out.Facts, "kube-apiserver.service"), errors.New("no API server runs")
+	runs, err := cluster.Runs(e.Cluster, out.Facts, "kube-apiserver.service"), errors.New("no API server is running")
 	switch {
 	case runs && lost:
 		err = errors.New("etcd has no quorum")
@@ -152,11 +152,11 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 	if err == nil || !runs && !founded(e.Cluster, *out) {
 		return ctx.Err()
 	}
-	out.APIError = fmt.Errorf("ask the API: %w", err)
+	out.APIError = fmt.Errorf("query the API: %w", err)
 	for _, w := range want {
 		switch w.(type) {
 		case resource.Manifest, resource.Node, resource.Scheduling:
-			out.Facts[w.Key()] = resource.Unknown("the API does not answer")
+			out.Facts[w.Key()] = resource.Unknown("the API is unreachable")
 		}
 	}
 	return nil
@@ -231,7 +231,7 @@ func observeEtcd(ctx context.Context, e *Env, out *cluster.Observed) (lost bool,
 	if e.Cluster.Inventory.ExternalEtcd || !runs && !founded(e.Cluster, *out) {
 		return false, nil
 	}
-	list, err := etcdapi.Members(nil), errors.New("no member runs")
+	list, err := etcdapi.Members(nil), errors.New("no etcd member is running")
 	if runs {
 		list, err = e.Etcd().List(ctx, EtcdPatience)
 	}
@@ -295,7 +295,7 @@ func (e *Env) emulate() (changed bool, err error) {
 	}
 	for arch := range c.Programs {
 		if c.FormerPrograms[arch], err = e.Bundle(former.Kubernetes, arch); err != nil {
-			return true, fmt.Errorf("upgradePolicy.emulate keeps a way back to %s: %w", former.Kubernetes, err)
+			return true, fmt.Errorf("upgradePolicy.emulate requires the rollback version %s: %w", former.Kubernetes, err)
 		}
 	}
 	return true, nil

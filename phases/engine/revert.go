@@ -119,7 +119,7 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
 				err = &closedError{name, err}
 			} else {
-				err = fmt.Errorf("%s was rolled back to what it ran before and is healthy again; the hosts after it were not touched", name)
+				err = fmt.Errorf("%s was rolled back and is healthy again; the remaining hosts were not changed", name)
 			}
 		case cause == nil:
 			err = apply.Forget(ctx, h, b.Steps[name])
@@ -139,16 +139,16 @@ func joined(cause, more error) error {
 
 func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b plan.Batch, phase string, to event.Sink) (err error) {
 	name := h.Name()
-	to.Emit(event.Event{Time: time.Now(), Kind: event.StepStart, Phase: phase, Host: name, Text: "roll back to what ran before"})
+	to.Emit(event.Event{Time: time.Now(), Kind: event.StepStart, Phase: phase, Host: name, Text: "roll back to the previous configuration"})
 	defer func() {
-		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: name, Text: "roll back to what ran before", Err: err})
+		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: name, Text: "roll back to the previous configuration", Err: err})
 	}()
 	if err := apply.Revert(ctx, h, b.Steps[name]); err != nil {
 		return At(name, err)
 	}
 	alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
 	if err := health.Wait(ctx, batchGates(e, w, alone), phase, to); err != nil {
-		return fmt.Errorf("%s was rolled back to what it ran before, and is unhealthy: %w", name, err)
+		return fmt.Errorf("%s was rolled back but is unhealthy: %w", name, err)
 	}
 	return nil
 }

@@ -47,13 +47,13 @@ func Refuses(w kube.Webhook) string {
 	for i, r := range w.Resources {
 		names[i] = r.Resource
 	}
-	return fmt.Sprintf("%s %s: webhook %s must allow changes of %s, and %s does not answer: %s",
+	return fmt.Sprintf("%s %s: webhook %s intercepts changes to %s, but %s is unavailable: %s",
 		w.Kind, w.Configuration, w.Name, strings.Join(names, ", "), w.Server, w.Fault)
 }
 
 // Revive is what helps against it.
 func Revive(c *cluster.Cluster, w kube.Webhook) remedy.Text {
-	return remedy.Textf("bring %s back, or remove the configuration until it answers: clusterctl kubectl %s -- delete %s %s",
+	return remedy.Textf("restore %s, or temporarily delete the webhook configuration: clusterctl kubectl %s -- delete %s %s",
 		w.Server, c.Spec.Path, strings.ToLower(w.Kind), w.Configuration)
 }
 

@@ -45,7 +45,7 @@ func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
 	if err := observeAPI(t.Context(), e, &out, []resource.Resource{node}, true); err != nil { // e has no client that could ask
 		t.Fatal(err)
 	}
-	if got := out.APIError; got == nil || got.Error() != "ask the API: etcd has no quorum" || !out.Facts[node.Key()].Unknown {
+	if got := out.APIError; got == nil || got.Error() != "query the API: etcd has no quorum" || !out.Facts[node.Key()].Unknown {
 		t.Errorf("without a quorum: fact %+v, errors %v", out.Facts[node.Key()], out.Errors)
 	}
 }
@@ -59,7 +59,7 @@ func TestAnErrorOfAWebhookSaysWhereItIsRegistered(t *testing.T) {
 	e := &Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{Path: "dev.yaml"}}}, Kube: &kube.Client{Interface: api}}
 	refused := apierrors.NewInternalError(errors.New(`failed calling webhook "all.example.com": failed to call webhook: EOF`))
 	err := e.blame(t.Context(), fmt.Errorf("cordon node w: %w", refused))
-	want := "webhook all.example.com is in ValidatingWebhookConfiguration policy; bring https://192.0.2.7 back, or remove the configuration until it answers: " +
+	want := "webhook all.example.com is in ValidatingWebhookConfiguration policy; restore https://192.0.2.7, or temporarily delete the webhook configuration: " +
 		"clusterctl kubectl dev.yaml -- delete validatingwebhookconfiguration policy"
 	if !errors.Is(err, refused) || !strings.HasSuffix(err.Error(), "EOF\n"+want) {
 		t.Errorf("error %v, want %s", err, want)

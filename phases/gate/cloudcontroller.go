@@ -45,12 +45,12 @@ func Initialised(n *corev1.Node) error {
 // explainCloudController gives the last lines of the controller that leads, or says whose it is.
 func explainCloudController(ctx context.Context, e *engine.Env) string {
 	if !e.Cluster.Spec.Spec.Provider.OwnCloudController() {
-		return fmt.Sprintf("the cloud controller is the one that the spec's provider names under cloudController; %s",
-			remedy.Textf("see whether its pods run: clusterctl kubectl %s -- get pods --all-namespaces", e.Cluster.Spec.Path))
+		return fmt.Sprintf("the cloud controller is configured in the provider's cloudController field; %s",
+			remedy.Textf("check that its pods are running: clusterctl kubectl %s -- get pods --all-namespaces", e.Cluster.Spec.Path))
 	}
 	name, err := cloudLeader(ctx, e)
 	if err != nil {
-		return fmt.Sprintf("which %s leads is not known: %v", cloudcontroller.AWSName, err)
+		return fmt.Sprintf("cannot determine the leader of %s: %v", cloudcontroller.AWSName, err)
 	}
 	return e.LastLines(name, cloudcontroller.AWSName)(ctx)
 }

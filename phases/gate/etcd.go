@@ -38,13 +38,13 @@ func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
 		leader, led := list.Leader()
 		switch {
 		case !ok:
-			return fmt.Errorf("etcd's member list does not have it")
+			return fmt.Errorf("not in the etcd member list")
 		case !m.Started || !m.Alive:
-			return fmt.Errorf("it has not started")
+			return fmt.Errorf("the member has not started")
 		case !led:
 			return fmt.Errorf("etcd has no leader")
 		case m.Index+lag < leader.Index:
-			return fmt.Errorf("it knows %d of %d entries of the log", m.Index, leader.Index)
+			return fmt.Errorf("the member has %d of %d log entries", m.Index, leader.Index)
 		}
 		return nil
 	}}}
@@ -66,7 +66,7 @@ func QuorumWithout(e *engine.Env, leaves resource.NoMember) health.Condition {
 		}
 		for _, o := range list.Without(m.ID).Voters() {
 			if !o.Alive && m.Alive {
-				return fmt.Errorf("etcd member %s does not answer: removing one that does would leave no room for another loss", o.Title())
+				return fmt.Errorf("etcd member %s is unreachable: removing a healthy member would leave no fault tolerance", o.Title())
 			}
 		}
 		return nil
@@ -99,5 +99,5 @@ func LacksSpace(alarm string) bool { return strings.Contains(alarm, "NOSPACE") }
 
 // FreeEtcd is what helps with an alarm of etcd; spec is the path of the spec.
 func FreeEtcd(spec string) remedy.Text {
-	return remedy.Textf("when it is full, free the space: clusterctl etcd defrag %s", spec)
+	return remedy.Textf("if etcd is full, reclaim space: clusterctl etcd defrag %s", spec)
 }

@@ -59,10 +59,10 @@ func writeGates(e *engine.Env) []health.Condition {
 	if len(members) == 0 {
 		return nil
 	}
-	return []health.Condition{{Name: "etcd takes writes", Timeout: alarmTimeout, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "etcd accepts writes", Timeout: alarmTimeout, Check: func(ctx context.Context) error {
 		st, err := e.EtcdMember(ctx, members[0].Name)
 		if err == nil && slices.ContainsFunc(st.Errors, LacksSpace) {
-			return remedy.With(errors.New("it has no space left (alarm NOSPACE)"), "%s", FreeEtcd(e.Cluster.Spec.Path))
+			return remedy.With(errors.New("etcd has no space left (alarm NOSPACE)"), "%s", FreeEtcd(e.Cluster.Spec.Path))
 		}
 		return nil
 	}}}
@@ -100,9 +100,9 @@ func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
 		case err != nil:
 			return err
 		case !isAt(n, h.Address):
-			return fmt.Errorf("node does not say address %s yet", h.Address)
+			return fmt.Errorf("node does not report address %s yet", h.Address)
 		case n.Spec.PodCIDR == "":
-			return errors.New("node has no pod range yet")
+			return errors.New("node has no pod CIDR yet")
 		}
 		return nil
 	}}
@@ -170,7 +170,7 @@ func nodeReadyGate(e *engine.Env, h inventory.Host) health.Condition {
 func steadyGates(e *engine.Env, h inventory.Host) []health.Condition {
 	units := cluster.Units(e.Cluster, h)
 	return []health.Condition{{
-		Name: "node Ready, units run steadily", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, units),
+		Name: "node Ready, units stable", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, units),
 		Check: func(ctx context.Context) error {
 			starts, err := askNode(ctx, e, h, units...)
 			return errors.Join(err, engine.Restless(starts))
@@ -226,14 +226,14 @@ const stable = 5 * time.Second
 // (kubernetes, pkg/kubelet/nodestatus, ReadyCondition).
 func readySince(n *corev1.Node, kubelet observe.Start) error {
 	if !kubelet.Active {
-		return errors.New("the kubelet does not run")
+		return errors.New("the kubelet is not running")
 	}
 	i := slices.IndexFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
 	began, said := kubelet.At.Truncate(time.Second), n.Status.Conditions[i].LastHeartbeatTime.Time
 	if said.After(began) || said.Equal(began) && kubelet.For > stable {
 		return nil
 	}
-	return fmt.Errorf("the kubelet was started at %s and has not said since that the node is Ready", began.UTC().Format(time.TimeOnly))
+	return fmt.Errorf("the kubelet started at %s and has not yet reported the node as Ready", began.UTC().Format(time.TimeOnly))
 }
 
 // NodeRestarted: a node on which something was restarted is Ready again, and its service proxy works. Where a run was
@@ -270,7 +270,7 @@ const steady = 2 * time.Second
 // Every member reports every alarm, so none says that this one is unhealthy. NOSPACE stops writes and no restart
 // makes it worse: a larger quota even needs one. While the data of another member is corrupt, the good copies stay up.
 func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
-	return []health.Condition{{Name: "etcd can spare this member", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "etcd tolerates stopping this member", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
 		own, err := e.EtcdMember(ctx, h.Name)
 		if err != nil {
 			return ctx.Err()
@@ -290,7 +290,7 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 			case err != nil:
 				return fmt.Errorf("member %s: %w", other, err)
 			case slices.Contains(corrupt, st.MemberID):
-				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT): until it is replaced no good copy is stopped", other)
+				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT): healthy members are not stopped until it is replaced", other)
 			}
 			next = st.MemberID
 		}
@@ -309,13 +309,13 @@ func KMSPlugins(e *engine.Env) []health.Condition {
 			continue
 		}
 		for _, h := range e.Cluster.Planes(e.Skip) {
-			out = append(out, health.Condition{Name: "key service " + k.Name + " listens", Host: h.Name, Timeout: socketTimeout, Check: func(ctx context.Context) error {
+			out = append(out, health.Condition{Name: "KMS plugin " + k.Name + " listens", Host: h.Name, Timeout: socketTimeout, Check: func(ctx context.Context) error {
 				handle, err := e.Hosts.Get(h.Name)
 				if err == nil {
 					_, err = handle.Run(ctx, host.Cmd{Args: []string{"test", "-S", k.Socket}, Root: true})
 				}
 				if _, absent := errors.AsType[*host.ExitError](err); absent {
-					return remedy.With(fmt.Errorf("there is no socket %s", k.Socket), "start its plugin there, or correct spec.kubernetes.kms")
+					return remedy.With(fmt.Errorf("there is no socket %s", k.Socket), "start the KMS plugin on the host, or correct spec.kubernetes.kms")
 				}
 				return err
 			}})

@@ -35,7 +35,7 @@ const networkTimeout = time.Minute
 // pathGate: the network that people's pods use works from every host. Programs that say that they are healthy prove
 // nothing about it: rules may have been flushed, and the way between two hosts may be closed.
 func pathGate(e *engine.Env) []health.Condition {
-	return []health.Condition{{Name: "API, services, names and pods answer from every host", Timeout: networkTimeout, Every: time.Second / 2, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "API, Services, DNS and pods reachable from every host", Timeout: networkTimeout, Every: time.Second / 2, Check: func(ctx context.Context) error {
 		faults, err := AskNetwork(ctx, e, len(e.Cluster.Inventory.Hosts))
 		if err != nil {
 			return err
@@ -78,7 +78,7 @@ func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]
 			to := netip.AddrPortFrom(h.Address, port)
 			if err := dataplane.Connect(ctx, handle, to); err != nil {
 				faults[i] = append(faults[i], remedy.With(fmt.Errorf("traefik at %s: %w", to, err),
-					"recreate its pods, with which the rules for host ports are written: clusterctl kubectl %s -- rollout restart -n kube-system daemonset/traefik", e.Cluster.Spec.Path))
+					"restart traefik to restore its host port rules: clusterctl kubectl %s -- rollout restart -n kube-system daemonset/traefik", e.Cluster.Spec.Path))
 			}
 		}
 		return nil
@@ -254,11 +254,11 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Our own link to the host may be what is silent.
 		if _, err := within(ctx, func(ctx context.Context) (host.Result, error) { return h.Run(ctx, host.Cmd{Args: []string{"true"}}) }); err != nil {
-			return fmt.Errorf("ask %s for a connection to %s: %s itself does not answer: %w", from, addr, from, err)
+			return fmt.Errorf("test the connection from %s to %s: %s itself is unreachable: %w", from, addr, from, err)
 		}
-		err = fmt.Errorf("no answer within %s: a firewall drops it", reachPatience)
+		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", reachPatience)
 	}
-	return remedy.With(fmt.Errorf("%s is not reached from %s: %w", addr, from, err), "open TCP port %s between them", addr[strings.LastIndex(addr, ":")+1:])
+	return remedy.With(fmt.Errorf("%s is unreachable from %s: %w", addr, from, err), "open TCP port %s between them", addr[strings.LastIndex(addr, ":")+1:])
 }
 
 // reachPatience is more than a connection between two control planes takes.

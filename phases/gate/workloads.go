@@ -66,7 +66,7 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 				before = &last.LastTimestamp
 			}
 			if last.LastTimestamp.After(before.Time) && strings.Contains(last.Message, violates) {
-				return errors.New("the API refuses its pods")
+				return errors.New("the API server rejects its pods")
 			}
 			return hopeless(ctx, e.Kube, read, namespace, name)
 		},
@@ -78,8 +78,8 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 func explain(ctx context.Context, e *engine.Env, read reader, namespace, name string) string {
 	var lines []string
 	if why := refusal(ctx, e.Kube, read, namespace, name).Message; strings.Contains(why, violates) {
-		lines = append(lines, remedy.With(errors.New(why), "set what it names, or allow it in the whole namespace: "+
-			"clusterctl kubectl %s -- label --overwrite namespace %s pod-security.kubernetes.io/enforce=privileged", e.Cluster.Spec.Path, namespace).Error())
+		lines = append(lines, remedy.With(errors.New(why), "fix the listed violations, or allow privileged pods in the namespace: clusterctl kubectl "+
+			"%s -- label --overwrite namespace %s pod-security.kubernetes.io/enforce=privileged", e.Cluster.Spec.Path, namespace).Error())
 	} else if why != "" {
 		lines = append(lines, why)
 	}
@@ -242,9 +242,9 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 	case w.want == 0 || w.everywhere && w.want <= lost:
 		return nil
 	case w.newest < w.want-lost:
-		return fmt.Errorf("%d of %d pods are of the newest template%s", w.newest, w.want, trouble)
+		return fmt.Errorf("%d of %d pods are updated%s", w.newest, w.want, trouble)
 	case w.former > lost:
-		return fmt.Errorf("pods of the former template still running: %d%s", w.former, trouble)
+		return fmt.Errorf("old pods still running: %d%s", w.former, trouble)
 	case good < max(1, w.want-lost):
 		return fmt.Errorf("%d of %d pods ready%s", good, w.want, trouble)
 	}
@@ -294,10 +294,10 @@ func lastWarning(ctx context.Context, api kubernetes.Interface, p corev1.Pod) st
 func podTrouble(p corev1.Pod) string {
 	for _, c := range append(p.Status.InitContainerStatuses, p.Status.ContainerStatuses...) {
 		if w := c.State.Waiting; w != nil {
-			return strings.TrimSuffix(fmt.Sprintf("container %s waits: %s: %s", c.Name, w.Reason, w.Message), ": ")
+			return strings.TrimSuffix(fmt.Sprintf("container %s is waiting: %s: %s", c.Name, w.Reason, w.Message), ": ")
 		}
 		if end := c.State.Terminated; end != nil && end.ExitCode != 0 {
-			return strings.TrimSuffix(fmt.Sprintf("container %s has ended with exit code %d: %s: %s", c.Name, end.ExitCode, end.Reason, end.Message), ": ")
+			return strings.TrimSuffix(fmt.Sprintf("container %s exited with code %d: %s: %s", c.Name, end.ExitCode, end.Reason, end.Message), ": ")
 		}
 	}
 	for _, kind := range []corev1.PodConditionType{corev1.PodScheduled, corev1.PodReady} {

@@ -73,7 +73,7 @@ func TestPodsCountOnHostsThatStayAsTheyAre(t *testing.T) {
 // from before counts no more, since it may be what somebody has mended.
 func TestPodsThatPodSecurityRefusesAreNotWaitedFor(t *testing.T) {
 	const says = `pods "speaker-" is forbidden: violates PodSecurity "baseline:latest": host namespaces (hostNetwork=true)`
-	const helps = "; set what it names, or allow it in the whole namespace: clusterctl kubectl dev.yaml -- label --overwrite namespace metallb pod-security.kubernetes.io/enforce=privileged"
+	const helps = "; fix the listed violations, or allow privileged pods in the namespace: clusterctl kubectl dev.yaml -- label --overwrite namespace metallb pod-security.kubernetes.io/enforce=privileged"
 	meta := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "metallb", Name: name} }
 	selector := &metav1.LabelSelector{MatchLabels: map[string]string{"app": "metallb"}}
 	for _, c := range []struct {

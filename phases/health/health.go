@@ -48,7 +48,7 @@ func (e *Error) Error() string {
 	if e.Condition.Host != "" {
 		where = e.Condition.Host + ": "
 	}
-	return fmt.Sprintf("%s%s: not within %s: %v", where, e.Condition.Name, e.Waited.Round(time.Second), e.Err)
+	return fmt.Sprintf("%s%s: timed out after %s: %v", where, e.Condition.Name, e.Waited.Round(time.Second), e.Err)
 }
 
 func (e *Error) Unwrap() error { return e.Err }

@@ -72,8 +72,8 @@ func (o *Operation) ownsEtcd() error {
 	if o.Spec.Spec.Etcd.External == nil {
 		return nil
 	}
-	return remedy.Refuse("the cluster's etcd is external, and others may keep their data there; %s",
-		remedy.Text("have it done by who looks after it, on its own hosts with etcdctl and etcdutl"))
+	return remedy.Refuse("this command is not supported for an external etcd, which may be shared; %s",
+		remedy.Text("ask the etcd administrator to use etcdctl or etcdutl"))
 }
 
 // Restore has etcd begin again with the data of a backup, on the hosts that the spec names for it, and makes the rest
@@ -118,7 +118,7 @@ func (o *Operation) Restore(ctx context.Context, from string, bare bool) (*Resul
 	result, err := o.Reconcile(ctx, o.afterRestoreRun(v.Prepared.Cluster.Leaving))
 	if after := o.objects(ctx); err == nil && len(after) > 0 {
 		if gone := missing(before, after); gone != "" {
-			o.warn("made since the backup, and gone now: %s", gone)
+			o.warn("objects created after the backup and now lost: %s", gone)
 		}
 	}
 	return result, err
@@ -213,10 +213,10 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 		}
 		path, err := backup.Fetch(ctx, e, o.State, h, name)
 		if errors.Is(err, backup.ErrNoBackup) {
-			return remedy.With(remedy.Refuse("--from %s:%s: %v", from, name, err), "take one of another host of etcd, or one of these: clusterctl etcd backups %s", o.Spec.Path)
+			return remedy.With(remedy.Refuse("--from %s:%s: %v", from, name, err), "use a backup from another etcd host, or list other backups: clusterctl etcd backups %s", o.Spec.Path)
 		}
 		if err != nil {
-			return remedy.With(err, "see which there are: clusterctl ssh %s %s --root -- ls %s", o.Spec.Path, from, etcd.BackupDir)
+			return remedy.With(err, "list the host's backups: clusterctl ssh %s %s --root -- ls %s", o.Spec.Path, from, etcd.BackupDir)
 		}
 		kept, err = backup.Read(path)
 		return err
@@ -237,8 +237,8 @@ func (v View) keepsVersion() error {
 	if len(v.Path.Stops) == 0 {
 		return nil
 	}
-	return remedy.Refuse("the cluster would move to another version together with its data; %s", remedy.Textf(
-		"restore it with what runs, and upgrade after that: spec.kubernetes.version: %s", v.Prepared.Cluster.Running.Of("kube-apiserver")))
+	return remedy.Refuse("a restore cannot be combined with a version change; %s", remedy.Textf(
+		"restore with the running version first: spec.kubernetes.version: %s", v.Prepared.Cluster.Running.Of("kube-apiserver")))
 }
 
 // noteFormer names hosts that cannot be reached and may serve the former data when they return.
@@ -250,6 +250,6 @@ func (v *View) noteFormer() {
 		}
 	}
 	if len(names) > 0 {
-		v.Notes = append(v.Notes, fmt.Sprintf("%s cannot be reached and held the former data: make sure that it does not start again as it is", strings.Join(names, ", ")))
+		v.Notes = append(v.Notes, fmt.Sprintf("%s cannot be reached and still has the old etcd data: make sure that it does not start again with that data", strings.Join(names, ", ")))
 	}
 }

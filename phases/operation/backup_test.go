@@ -93,32 +93,32 @@ func database(t *testing.T, path string, values map[string]string) string {
 // TestABackupThatDoesNotFitIsRefused before anything is planned.
 func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 	for want, spoil := range map[string]func(t *testing.T, o *Operation, path string, r backup.Record) (from string){
-		"name the file of one: --from FILE": func(*testing.T, *Operation, string, backup.Record) string { return backup.Latest },
-		"see which there are: clusterctl etcd backups ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"specify a snapshot file: --from FILE": func(*testing.T, *Operation, string, backup.Record) string { return backup.Latest },
+		"list the available backups: clusterctl etcd backups ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			snapshot(t, path, &r)
 			if err := os.Truncate(path, 4000); err != nil {
 				t.Fatal(err)
 			}
 			return path
 		},
-		"a snapshot is better; where there is none: clusterctl etcd restore ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"if no snapshot is available, restore it as a database file: clusterctl etcd restore ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			snapshot(t, path, &r)
 			if err := os.Truncate(path, 4096); err != nil {
 				t.Fatal(err)
 			}
 			return path
 		},
-		"use the state that belongs to it: its keys sign and encrypt": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"use that cluster's state, which has the keys for this backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.ClusterUID = "another"
 			snapshot(t, path, &r)
 			return path
 		},
-		"restore it with that one: spec.kubernetes.version: v1.99.0": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"restore with the same version: spec.kubernetes.version: v1.99.0": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.Kubernetes = "v1.99.0"
 			snapshot(t, path, &r)
 			return backup.Latest
 		},
-		"x.db holds nothing of a Kubernetes cluster": func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
+		"x.db contains no Kubernetes data": func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
 			return database(t, filepath.Dir(path)+"/x.db", map[string]string{"/notes": "see /registry/pods"})
 		},
 		"x.db is not a readable etcd database": func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
@@ -158,7 +158,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 func TestARestoreIsNoUpgrade(t *testing.T) {
 	v := View{Path: upgrade.Path{Stops: []string{"v1.37.3"}}}
 	v.Prepared.Cluster = &cluster.Cluster{Seen: cluster.Seen{Running: cluster.Versions{cp: {"kube-apiserver": "v1.36.8"}}}}
-	if err := v.keepsVersion(); err == nil || !strings.Contains(err.Error(), "restore it with what runs, and upgrade after that: spec.kubernetes.version: v1.36.8") {
+	if err := v.keepsVersion(); err == nil || !strings.Contains(err.Error(), "restore with the running version first: spec.kubernetes.version: v1.36.8") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -199,7 +199,7 @@ func TestARestoreSaysWhatIsLost(t *testing.T) {
 	if _, err := o.Restore(t.Context(), path, false); !errors.Is(err, errNo) || len(hosts.Done()) > 0 {
 		t.Errorf("error %v, done %q", err, hosts.Done())
 	}
-	if len(p.plans) != 1 || !strings.Contains(strings.Join(p.plans[0].Notes, "\n"), "2h0m0s ago: what was written since is lost") {
+	if len(p.plans) != 1 || !strings.Contains(strings.Join(p.plans[0].Notes, "\n"), "2h0m0s ago: all later changes will be lost") {
 		t.Errorf("plans %+v", p.plans)
 	}
 	if id, _, err := o.State.Identity(); err != nil || id.Restore != nil {
@@ -222,7 +222,7 @@ func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 // TestAQuorumIsLostWhereNobodyKnowsALeader, and not where members are out of reach from here alone.
 func TestAQuorumIsLostWhereNobodyKnowsALeader(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, nothing can be written", "3 members, 1 healthy: it has a leader, and the others were not seen from here",
+	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, nothing can be written", "3 members, 1 healthy: etcd has a leader, but the other members could not be checked",
 		"3 members, 2 healthy: none may fail", "3 members, 3 healthy: 1 may fail"} {
 		if got := quorum(list); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -242,11 +242,11 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 		etcdapi.Health
 		err error
 	}{
-		"see why: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit etcd": {err: errors.New("refused")},
-		"see that port 2380 is open between the hosts that run etcd":             {Health: etcdapi.Health{UnreachedPeers: []string{"cp-2"}}},
-		"raise spec.etcd.quota, then: clusterctl up ":                            {Health: etcdapi.Health{Bytes: 90, Quota: 100}},
-		"when it is full, free the space: clusterctl etcd defrag dev.yaml":       {Health: etcdapi.Health{Alarms: []string{"NOSPACE"}}},
-		"give etcd a faster disk, or one of its own":                             {Health: etcdapi.Health{SyncSeconds: 0.064}},
+		"read the etcd log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit etcd": {err: errors.New("refused")},
+		"check that port 2380 is open between the etcd hosts":                              {Health: etcdapi.Health{UnreachedPeers: []string{"cp-2"}}},
+		"raise spec.etcd.quota, then: clusterctl up ":                                      {Health: etcdapi.Health{Bytes: 90, Quota: 100}},
+		"if etcd is full, reclaim space: clusterctl etcd defrag dev.yaml":                  {Health: etcdapi.Health{Alarms: []string{"NOSPACE"}}},
+		"move etcd to a faster or dedicated disk":                                          {Health: etcdapi.Health{SyncSeconds: 0.064}},
 	} {
 		m.Name = cp
 		found := judgeMember("dev.yaml", m.Health, m.err)
@@ -267,7 +267,7 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 func TestAnEtcdThatIsGoneIsSaidToComeBackFromABackup(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Stop(0)
-	restore := "have what stands still started: clusterctl up " + o.Spec.Path + "; when its data is lost: clusterctl etcd restore " + o.Spec.Path + " --from "
+	restore := "start the stopped members: clusterctl up " + o.Spec.Path + "; if their data is lost: clusterctl etcd restore " + o.Spec.Path + " --from "
 	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest") {
 		t.Errorf("error %v", err)
 	}
@@ -349,8 +349,8 @@ func TestTheLatestBackupIsTheNewestOfThisCluster(t *testing.T) {
 func TestABackupThatAHostDoesNotHaveIsLookedForThere(t *testing.T) {
 	o, _, _ := living(t)
 	for from, want := range map[string]string{
-		cp + ":latest":    "there is no backup on this host yet; take one of another host of etcd, or one of these: clusterctl etcd backups " + o.Spec.Path,
-		cp + ":etcd-1.db": "see which there are: clusterctl ssh " + o.Spec.Path + " " + cp + " --root -- ls /var/lib/etcd/backups", "cp-9:latest": "--from cp-9:latest",
+		cp + ":latest":    "there is no backup on this host yet; use a backup from another etcd host, or list other backups: clusterctl etcd backups " + o.Spec.Path,
+		cp + ":etcd-1.db": "list the host's backups: clusterctl ssh " + o.Spec.Path + " " + cp + " --root -- ls /var/lib/etcd/backups", "cp-9:latest": "--from cp-9:latest",
 	} {
 		if _, err := o.Restore(t.Context(), from, false); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v", from, err)
@@ -395,7 +395,7 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	for from, want := range map[string]string{
-		"s3://latest": "write it there: spec.etcd.backupBucket", "s3://other/x.db": "see which there are: clusterctl etcd backups " + o.Spec.Path,
+		"s3://latest": "set spec.etcd.backupBucket", "s3://other/x.db": "list the available backups: clusterctl etcd backups " + o.Spec.Path,
 	} {
 		if o.Copies = nil; from != "s3://latest" {
 			o.Copies = store

@@ -75,7 +75,7 @@ func (o *Operation) taken(ctx context.Context) error {
 	var report certs.Report
 	var failed error
 	late := health.Wait(ctx, []health.Condition{{
-		Name: "every program shows its new certificate", Timeout: takenTimeout, Every: time.Second,
+		Name: "all components serve their new certificates", Timeout: takenTimeout, Every: time.Second,
 		Check: func(ctx context.Context) error {
 			if report, failed = look(ctx); failed != nil {
 				return nil

@@ -32,7 +32,7 @@ func (o *Operation) CIS(ctx context.Context) (out []cis.Item, err error) {
 		pods := e.Cluster.Network()
 		objects, err := cis.Look(ctx, e.Kube, o.Spec, pods.Enforces, !pods.Brought())
 		if err != nil {
-			return remedy.With(err, "see what runs: clusterctl status %s", o.Spec.Path)
+			return remedy.With(err, "check the cluster's health: clusterctl status %s", o.Spec.Path)
 		}
 		out = cis.Judge(hosts, objects)
 		return nil

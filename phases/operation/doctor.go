@@ -124,7 +124,7 @@ func (v View) drift(spec string) []finding.Finding {
 	var out []finding.Finding
 	for _, why := range slices.Sorted(maps.Keys(unknown)) {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityError,
-			Message: "nobody can tell whether these are as the spec says: " + firstOf(unknown[why]) + ": " + why})
+			Message: "cannot compare with the spec: " + firstOf(unknown[why]) + ": " + why})
 	}
 	for _, path := range sharedKeys {
 		if len(differ[path]) == len(v.Prepared.Cluster.Inventory.ControlPlanes()) {
@@ -132,13 +132,13 @@ func (v View) drift(spec string) []finding.Finding {
 		}
 		for _, host := range differ[path] {
 			out = append(out, finding.Finding{Host: host, Check: "keys", Severity: finding.SeverityError,
-				Message: path + " is another one than on the other control planes", Remedy: remedy.Textf("put the cluster's own back: clusterctl up %s", spec)})
+				Message: path + " differs from the copy on the other control-plane hosts", Remedy: remedy.Textf("restore the correct file: clusterctl up %s", spec)})
 		}
 	}
 	for _, host := range append([]string{""}, v.Prepared.Cluster.Known().Names()...) {
 		if len(todo[host]) > 0 {
 			out = append(out, finding.Finding{Host: host, Check: "drift", Severity: finding.SeverityError,
-				Message: "not as the spec says; to be done: " + firstOf(todo[host]), Remedy: remedy.Textf("see all: clusterctl plan %[1]s; do it: clusterctl up %[1]s", spec)})
+				Message: "drift from the spec; pending changes: " + firstOf(todo[host]), Remedy: remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)})
 		}
 	}
 	return out
@@ -169,9 +169,9 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 		switch {
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
-			f.Remedy = remedy.Textf("bring back what does not run: clusterctl up %s", o.Spec.Path)
+			f.Remedy = remedy.Textf("start the stopped components: clusterctl up %s", o.Spec.Path)
 		case there:
-			f.Remedy = remedy.Textf("see the last lines there: clusterctl ssh %s %s --root -- journalctl -n 50", o.Spec.Path, p.Host)
+			f.Remedy = remedy.Textf("read the host's log: clusterctl ssh %s %s --root -- journalctl -n 50", o.Spec.Path, p.Host)
 		}
 		out = append(out, f)
 	}

@@ -55,7 +55,7 @@ func (o *Operation) Down(ctx context.Context) error {
 	name := o.Spec.Metadata.Name
 	plan := Plan{Cluster: name, Provider: changes, Whole: true}
 	if e := o.Spec.Spec.Etcd.External; e != nil {
-		plan.Notes = []string{fmt.Sprintf("the cluster's data stays in the external etcd, below %s; when nobody needs it, delete it there: etcdctl del --prefix %s/", e.Prefix, e.Prefix)}
+		plan.Notes = []string{fmt.Sprintf("the cluster's data remains in the external etcd under %s; to delete it: etcdctl del --prefix %s/", e.Prefix, e.Prefix)}
 	}
 	if err := o.Person.ShowPlan(plan); err != nil {
 		return err
@@ -88,7 +88,7 @@ func (o *Operation) vacant(ctx context.Context) error {
 		}
 		found, err := observe.Whose(ctx, handle)
 		if err == nil && found.Owner(resource.Claim{}) != observe.Nobody {
-			err = fmt.Errorf("%s: a cluster is at work there, and nothing on it was touched", h.Name)
+			err = fmt.Errorf("%s: the host runs a cluster and was not changed", h.Name)
 		}
 		return err
 	})
@@ -138,7 +138,7 @@ func (o *Operation) removals(ctx context.Context) ([]provision.Change, error) {
 		}
 		c.Verb = provision.Delete
 		if !o.Spec.Spec.Provider.MakesHosts() {
-			c.Detail += "; the host stays, what runs on it and its cluster data go"
+			c.Detail += "; the host is kept, and its cluster components and data are removed"
 		}
 		out = append(out, c)
 	}
@@ -173,7 +173,7 @@ func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 		}
 		do := remedy.Text("fix that and run down again")
 		if away, ok := errors.AsType[*host.UnreachableError](err); ok {
-			do = remedy.Textf("fix that and run down again, or, where a host is gone for good: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
+			do = remedy.Textf("fix that and run down again, or, if the host no longer exists: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
 		}
 		err = fmt.Errorf("%w\nkeys and state are kept; %s", err, do)
 		if len(clean) > 0 {
@@ -214,7 +214,7 @@ func (r *lockedRun) forgotten(ctx context.Context, e *engine.Env, to event.Sink)
 		}
 		out[name] = true
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts", Host: name, Err: err,
-			Text: "the cluster ends without this host: should it ever come back, what ran there runs again"})
+			Text: "this host is not cleaned up: if it comes back, its cluster components will start again"})
 	}
 	return out, nil
 }
@@ -239,7 +239,7 @@ func (r *lockedRun) destroy(ctx context.Context, to event.Sink) (err error) {
 func (o *Operation) release(ctx context.Context, e *engine.Env, to event.Sink) error {
 	if _, err := e.Kube.Discovery().ServerVersionWithContext(ctx); err != nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts",
-			Text: "the API does not answer: what Kubernetes made in the cloud is not deleted by it", Err: err})
+			Text: "the API is unreachable, so Kubernetes cannot delete the cloud resources that it created", Err: err})
 		o.tellMade(to)
 		return nil
 	}
@@ -253,9 +253,9 @@ func (o *Operation) tellMade(to event.Sink) {
 	}
 	made, err := o.State.Made()
 	if err != nil {
-		warn("what Kubernetes made in the cloud is not known", err)
+		warn("cannot list the cloud resources that Kubernetes created", err)
 	}
 	for _, text := range made {
-		warn(fmt.Sprintf("there was %s when up ran last; %s", text, remedy.Text("see whether it is there, and delete it in the cloud")), nil)
+		warn(fmt.Sprintf("%s existed at the last up; %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
 	}
 }

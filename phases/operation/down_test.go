@@ -23,7 +23,7 @@ func TestDownWithoutAnAPINamesWhatMayStay(t *testing.T) {
 	}
 	var told []string
 	s.tellMade(event.Func(func(e event.Event) { told = append(told, e.Text) }))
-	if want := []string{"there was volume data (vol-1) of claim shop/data when up ran last; see whether it is there, and delete it in the cloud"}; !slices.Equal(told, want) {
+	if want := []string{"volume data (vol-1) of claim shop/data existed at the last up; delete it in the cloud if it still exists"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}
 }
@@ -64,7 +64,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 		o, _, hosts := living(t)
 		hosts.Stop(i)
 		err := o.Down(t.Context())
-		for _, part := range []string{name, "keys and state are kept; fix that and run down again, or, where a host is gone for good: clusterctl down " + o.Spec.Path + " --forget " + name, "nothing of the cluster is left on " + []string{worker, cp}[i]} {
+		for _, part := range []string{name, "keys and state are kept; fix that and run down again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "nothing of the cluster is left on " + []string{worker, cp}[i]} {
 			if err == nil || !strings.Contains(err.Error(), part) {
 				t.Errorf("%s is off: error %v, want %q in it", name, err, part)
 			}
@@ -77,7 +77,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 		}
 		o, p := open(t, o.Spec.Path)
 		o.Remove.Forget = []string{cp, worker}
-		if err := o.Down(t.Context()); err != nil || o.State.Exists() || !p.warned("the cluster ends without this host") || len(hosts.Done()) != 1 {
+		if err := o.Down(t.Context()); err != nil || o.State.Exists() || !p.warned("this host is not cleaned up") || len(hosts.Done()) != 1 {
 			t.Errorf("%s is forgotten: error %v, state exists: %v, done %q", name, err, o.State.Exists(), hosts.Done())
 		}
 	}
@@ -100,7 +100,7 @@ func TestWithoutItsKeysAClusterIsNotTakenForGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := o.Down(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "a cluster is at work there") || !strings.HasSuffix(err.Error(), "; restore it from a copy, and run down again") {
+	if err == nil || !strings.Contains(err.Error(), "the host runs a cluster") || !strings.HasSuffix(err.Error(), "; restore it from a copy, and run down again") {
 		t.Errorf("down: error %v", err)
 	}
 	if len(hosts.Done()) > 0 || !o.State.Exists() {

@@ -65,7 +65,7 @@ func (o *Operation) Defragment(ctx context.Context) (saved []defrag.Saved, err e
 		return nil, err
 	}
 	if len(inv.Members()) == 1 {
-		if err := o.Person.Confirm(ctx, "The API does not answer while the only member writes its database again, for a second or so for each 100 MB. Continue?"); err != nil {
+		if err := o.Person.Confirm(ctx, "The API will be unavailable while the only etcd member is defragmented (about one second per 100 MB). Continue?"); err != nil {
 			return nil, err
 		}
 	}
@@ -85,7 +85,7 @@ func (o *Operation) Defragment(ctx context.Context) (saved []defrag.Saved, err e
 }
 
 // externalRemedy is what helps where the members are not ours.
-const externalRemedy = "have who looks after that etcd see to it, and to the way there from control planes"
+const externalRemedy = "ask the etcd administrator to check the member and its connectivity from the control plane"
 
 // members asks every member how it is.
 func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err error) {
@@ -130,7 +130,7 @@ func (o *Operation) revive() remedy.Text {
 	if kept, err := backup.List(o.State); err == nil && len(kept) > 0 && from != backup.Latest {
 		from = backup.Latest + " or " + from
 	}
-	return remedy.Textf("have what stands still started: clusterctl up %[1]s; when its data is lost: clusterctl etcd restore %[1]s --from %[2]s", o.Spec.Path, from)
+	return remedy.Textf("start the stopped members: clusterctl up %[1]s; if their data is lost: clusterctl etcd restore %[1]s --from %[2]s", o.Spec.Path, from)
 }
 
 // metricsAddress is where a member tells of itself, on its own host.
@@ -156,7 +156,7 @@ func quorum(l etcdapi.Members) string {
 	case l.Lost():
 		return fmt.Sprintf("%d members, %d healthy: the quorum is lost, nothing can be written", voters, alive)
 	case spare < 0:
-		return fmt.Sprintf("%d members, %d healthy: it has a leader, and the others were not seen from here", voters, alive)
+		return fmt.Sprintf("%d members, %d healthy: etcd has a leader, but the other members could not be checked", voters, alive)
 	case spare == 0:
 		return fmt.Sprintf("%d members, %d healthy: none may fail", voters, alive)
 	}
@@ -170,17 +170,17 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 		out = append(out, finding.Finding{Host: m.Name, Check: check, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: do})
 	}
 	if err != nil {
-		note("etcd-members", finding.SeverityError, remedy.Textf("see why: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name), "its member does not answer: %v", err)
+		note("etcd-members", finding.SeverityError, remedy.Textf("read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name), "the etcd member is unreachable: %v", err)
 		return out
 	}
 	for _, alarm := range m.Alarms {
 		note("etcd-space", finding.SeverityError, gate.FreeEtcd(spec), "%s", alarm)
 	}
 	if len(m.UnreachedPeers) > 0 {
-		note("etcd-members", finding.SeverityError, "see that port 2380 is open between the hosts that run etcd", "it has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
+		note("etcd-members", finding.SeverityError, "check that port 2380 is open between the etcd hosts", "the member has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
 	}
 	if used := float64(m.Bytes) / math.Max(float64(m.Quota), 1); used > nearQuota {
-		note("etcd-space", finding.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "its database uses %.0f %% of the quota; at 100 %% nothing can be written", used*100)
+		note("etcd-space", finding.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "the database uses %.0f %% of the quota; at 100 %% nothing can be written", used*100)
 	}
 	return append(out, check.EtcdLatency(m)...)
 }
@@ -215,7 +215,7 @@ func judgeDigests(spec string, seen []digest) []finding.Finding {
 		for _, b := range seen[:i] {
 			if a.from == b.from && a.hash != b.hash {
 				return []finding.Finding{{Host: a.member, Check: "etcd-members", Severity: finding.SeverityError,
-					Message: fmt.Sprintf("its member holds other data than that on %s", b.member),
+					Message: fmt.Sprintf("the member's data differs from that on %s", b.member),
 					Remedy:  remedy.Textf("replace the one that differs from the others: clusterctl replace %s HOST --force", spec)}}
 			}
 		}

@@ -32,7 +32,7 @@ func TestExpressionsThatDoNotCompileAreRefused(t *testing.T) {
 		"spec.authentication.jwt[0].claimMappings.username.expression: compilation failed: ERROR: <input>:1:15: Syntax error",
 		"spec.authorization.webhooks[0].matchConditions[1].expression: compilation failed: ERROR: <input>:1:8: undefined field 'nobody'",
 	} {
-		if r := refused[i]; !strings.Contains(r.Message, want) || r.Remedy != "see what may stand there: https://kubernetes.io/docs/reference/using-api/cel" {
+		if r := refused[i]; !strings.Contains(r.Message, want) || r.Remedy != "see the CEL reference: https://kubernetes.io/docs/reference/using-api/cel" {
 			t.Errorf("%+v, want %q", r, want)
 		}
 	}

@@ -17,11 +17,11 @@ func TestAnExternalEtcdIsAskedAndNotWorkedOn(t *testing.T) {
 		"prove":   func() error { _, err := o.Prove(t.Context(), backup.Latest); return err },
 		"defrag":  func() error { _, err := o.Defragment(t.Context()); return err },
 	} {
-		if err := do(); err == nil || !strings.HasSuffix(err.Error(), "; have it done by who looks after it, on its own hosts with etcdctl and etcdutl") {
+		if err := do(); err == nil || !strings.HasSuffix(err.Error(), "; ask the etcd administrator to use etcdctl or etcdutl") {
 			t.Errorf("%s: error %v", name, err)
 		}
 	}
-	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), "; have who looks after that etcd see to it, and to the way there from control planes") {
+	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), "; ask the etcd administrator to check the member and its connectivity from the control plane") {
 		t.Errorf("status: error %v", err)
 	}
 }

@@ -60,7 +60,7 @@ func (o *Operation) reached(ctx context.Context) (*pki.Secrets, []pki.APIEndpoin
 }
 
 func (o *Operation) cutShort() error {
-	return remedy.With(fmt.Errorf("cluster %q was not brought up to the end", o.Spec.Metadata.Name), "run: clusterctl up %s", o.Spec.Path)
+	return remedy.With(fmt.Errorf("cluster %q has not been fully created", o.Spec.Metadata.Name), "run: clusterctl up %s", o.Spec.Path)
 }
 
 // LoginKubeconfig returns a kubeconfig for everybody whom an issuer of the spec knows: it holds no key. The issuer may be
@@ -77,9 +77,9 @@ func (o *Operation) LoginKubeconfig(ctx context.Context, issuer string, scopes [
 	}
 	switch {
 	case len(known) == 0:
-		return nil, remedy.Refuse("%s has no issuer; %s", o.Spec.Path, remedy.Text("set spec.authentication.jwt"))
+		return nil, remedy.Refuse("%s has no OIDC issuer; %s", o.Spec.Path, remedy.Text("set spec.authentication.jwt"))
 	case chosen == nil, issuer == "" && len(known) > 1:
-		return nil, remedy.Refuse("name the issuer: %s", remedy.Textf("--issuer %s", strings.Join(known, ", or ")))
+		return nil, remedy.Refuse("select an issuer: %s", remedy.Textf("--issuer %s", strings.Join(known, ", or ")))
 	}
 	secrets, servers, err := o.reached(ctx)
 	if err != nil {

@@ -236,7 +236,7 @@ func (o *Operation) Unlock(ctx context.Context, show func(Locks) error) error {
 		return err
 	}
 	if len(found.Hosts)+len(found.Provider) > 0 {
-		if err := o.Person.Confirm(ctx, "Release the lock? Its run stops before its next change."); err != nil {
+		if err := o.Person.Confirm(ctx, "Release the lock? The run that holds it will stop before its next change."); err != nil {
 			return err
 		}
 		err := o.breakAll(ctx, hosts, found.Hosts)

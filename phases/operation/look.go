@@ -66,7 +66,7 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 		return View{}, err
 	}
 	if !v.exists {
-		v.Notes = append(v.Notes, "hosts that do not run yet are taken for empty machines: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
+		v.Notes = append(v.Notes, "the plan assumes empty machines for hosts that are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}
 	if err := o.ask(ctx, &v, with); err != nil {
 		return v, err
@@ -107,7 +107,7 @@ func (v *View) cutOff() bool {
 		}
 	}
 	v.exists, v.Planned, v.left = false, nil, nil
-	v.Notes = []string{"no host answers: what leads to them is repaired first, and what is to be done on them is found out then"}
+	v.Notes = []string{"no host is reachable: the infrastructure is repaired first, and host changes are planned afterwards"}
 	return true
 }
 
@@ -167,7 +167,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		return err
 	}
 	if err := seen.APIError; err != nil {
-		v.Notes = []string{fmt.Sprintf("API objects and nodes could not be compared; up applies them all, which changes none that is as it should be: %v", err)}
+		v.Notes = []string{fmt.Sprintf("API objects and nodes could not be compared, so up will reapply all of them: %v", err)}
 	}
 	v.Findings = preflight.Run(o.checked(v, seen))
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {
@@ -175,13 +175,13 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	}
 	v.Notes = append(v.Notes, v.run.KeyChange.Notes...)
 	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil {
-		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of %v is not finished; %s", under, remedy.Textf("see how it is continued: clusterctl status %s", o.Spec.Path)))
+		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of %v is not finished; %s", under, remedy.Textf("for the command that resumes it: clusterctl status %s", o.Spec.Path)))
 	}
 	for _, name := range c.Foreign {
-		v.Notes = append(v.Notes, fmt.Sprintf("%s: others have installed one, which stays as it is", name))
+		v.Notes = append(v.Notes, fmt.Sprintf("%s: keeping the existing installation, which clusterctl does not manage", name))
 	}
 	if o.Instead != "" {
-		v.Notes = append(v.Notes, fmt.Sprintf("the spec says %s: write %s there when this is done, or the next up will refuse to go back", o.Instead, c.Spec.Spec.Kubernetes.Version))
+		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has %s: change it to %s after the upgrade, or the next up will be rejected as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
 	}
 	v.skip, c.Untouched, v.left = map[string]bool{}, map[string]bool{}, nil
 	if !v.Prepared.Fresh {

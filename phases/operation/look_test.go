@@ -39,7 +39,7 @@ func TestMissingBastionDoesNotKeepUpFromMakingIt(t *testing.T) {
 		"the bastion is gone":          {bastion, away("cp-1", "w-1"), true},
 		"a rule is changed":            {provision.Change{Verb: provision.Update, Kind: "firewall rule", Name: "ssh"}, away("cp-1", "w-1"), true},
 		"a control plane answers":      {bastion, away("w-1"), false},
-		"everything answers":           {bastion, nil, false},
+		"run all health checks":        {bastion, nil, false},
 		"hosts are dead":               {provision.Change{Verb: provision.Keep, Kind: "machine", Name: "dev-bastion"}, away("cp-1", "w-1"), false},
 		"hosts are dead, one is to go": {provision.Change{Verb: provision.Delete, Kind: "host", Name: "w-2"}, away("cp-1", "w-1"), false},
 	}
@@ -114,7 +114,7 @@ func TestAnOlderStateDoesNotOverruleNewerKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = o.Up(t.Context())
-	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), "use the state of whoever rotated them") {
+	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), "use a copy of the state from after the last rotation") {
 		t.Errorf("error %v, want one with code 5", err)
 	}
 	if done := hosts.Done(); len(done) > 0 {
@@ -150,7 +150,7 @@ func TestAQuotaThatEtcdHasReachedIsRefused(t *testing.T) {
 		}
 		found := slices.DeleteFunc(v.Findings, func(f finding.Finding) bool {
 			return f.Check != "etcd-space" || f.Severity != finding.SeverityError ||
-				!strings.Contains(string(f.Remedy), "set a quota above that, or free unused space first: clusterctl etcd defrag ")
+				!strings.Contains(string(f.Remedy), "set a larger quota, or free unused space first: clusterctl etcd defrag ")
 		})
 		if len(found) != want || !v.Changes() {
 			t.Errorf("quota %s: findings %v, want %d", quota, found, want)
@@ -183,7 +183,7 @@ func TestAHostThatLeavesIsNotTakenForDeadForWantOfALogin(t *testing.T) {
 	defer answers.Close()
 	for port, want := range map[int]string{
 		1:                                  "", // nobody listens there
-		answers.Addr().(*net.TCPAddr).Port: "check keyPath; or, to have it removed as one that is dead, switch it off; then run up again",
+		answers.Addr().(*net.TCPAddr).Port: "check keyPath; or power off the host to remove it without cleanup; then run up again",
 	} {
 		o, _, _ := living(t)
 		leaves(t, o, func(s *inventory.SSH) { s.Port, s.KeyPath = port, "/no/id" })
@@ -209,7 +209,7 @@ func TestAHostThatStaysIsNotEmptiedForOneThatLeaves(t *testing.T) {
 	for s := range engine.Each(v.Planned) {
 		t.Errorf("%s %s", s.Verb, s.Key)
 	}
-	if want := "its address leads to host " + worker; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
+	if want := "its address now belongs to host " + worker; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
 		t.Errorf("notes %q, want one that ends in %q", v.Notes, want)
 	}
 }

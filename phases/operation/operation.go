@@ -205,7 +205,7 @@ type NoStateError struct{ Cluster, State, Spec string }
 
 func (e *NoStateError) Error() string {
 	return fmt.Sprintf("cluster %q has no state in %s; %s", e.Cluster, e.State,
-		remedy.Textf("if it runs, restore the state from a copy, else run: clusterctl up %s", e.Spec))
+		remedy.Textf("if the cluster exists, restore the state from a copy; otherwise run: clusterctl up %s", e.Spec))
 }
 
 // keys returns the cluster's keys, or a *NoStateError where there are none: the directory may hold backups alone.

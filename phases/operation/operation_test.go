@@ -69,7 +69,7 @@ func TestAPlanThatGrewIsAskedForAgain(t *testing.T) {
 			return second
 		}
 		_, err := o.Up(t.Context())
-		if !errors.Is(err, second) || len(p.plans) != 2 || len(p.asked) != 2 || !p.warned("more is to be done now", forwarding) {
+		if !errors.Is(err, second) || len(p.plans) != 2 || len(p.asked) != 2 || !p.warned("additional steps", forwarding) {
 			t.Errorf("error %v, %d plans, asked %q, events %+v", err, len(p.plans), p.asked, p.events)
 		}
 		if want := map[error]int{nil: 2, errNo: 0}[second]; len(hosts.Done()) != want {
@@ -97,7 +97,7 @@ func TestUpTellsWhenPodsCannotLookUpOutsideNames(t *testing.T) {
 		if isolated {
 			hosts.Isolate()
 		}
-		if _, err := o.Up(t.Context()); err != nil || p.warned("names outside of the cluster", "; name servers that answer in spec.network.upstreamDNS, and run clusterctl up "+o.Spec.Path) != isolated {
+		if _, err := o.Up(t.Context()); err != nil || p.warned("cannot resolve external names", "; list working name servers in spec.network.upstreamDNS, and run clusterctl up "+o.Spec.Path) != isolated {
 			t.Errorf("isolated %v: error %v, events %+v", isolated, err, p.events)
 		}
 	}
@@ -290,7 +290,7 @@ func TestWhatTheRequestCannotMeanIsRefused(t *testing.T) {
 func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Fill()
-	free := "when it is full, free the space: clusterctl etcd defrag " + o.Spec.Path
+	free := "if etcd is full, reclaim space: clusterctl etcd defrag " + o.Spec.Path
 	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), "etcd takes writes: ") || !strings.HasSuffix(err.Error(), "; "+free) {
 		t.Errorf("up: %v", err)
 	}
@@ -311,7 +311,7 @@ func TestDoctorNamesWhatIsNotAsTheSpecSays(t *testing.T) {
 	}
 	i := slices.IndexFunc(found.Findings, func(f finding.Finding) bool { return f.Check == "drift" })
 	if i < 0 || found.Findings[i].Host != worker || !strings.Contains(found.Findings[i].Message, forwarding) || found.Verdict() == nil ||
-		!strings.HasSuffix(string(found.Findings[i].Remedy), "; do it: clusterctl up "+o.Spec.Path) {
+		!strings.HasSuffix(string(found.Findings[i].Remedy), "; apply: clusterctl up "+o.Spec.Path) {
 		t.Errorf("findings %v, verdict %v", found.Findings, found.Verdict())
 	}
 }
@@ -338,7 +338,7 @@ func TestASlowDiskOfEtcdIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, found := range map[string][]finding.Finding{"doctor": seen.Findings, "upgrade": v.Findings} {
-		slow := slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return f.Remedy != "give etcd a faster disk, or one of its own" })
+		slow := slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return f.Remedy != "move etcd to a faster or dedicated disk" })
 		if len(slow) != 1 || slow[0].Host != cp || slow[0].Severity != finding.SeverityWarning {
 			t.Errorf("%s: findings %v", command, found)
 		}

@@ -105,7 +105,7 @@ func (v View) Unsure() error {
 	if n == 0 {
 		return skipped
 	}
-	return errors.Join(skipped, fmt.Errorf("nobody can tell whether up would change anything: %d of the plan's steps are for what could not be looked at", n))
+	return errors.Join(skipped, fmt.Errorf("cannot determine drift: %d of the plan's steps concern resources that could not be inspected", n))
 }
 
 // Verdict is nil when nothing that was found stands in the way.

@@ -45,7 +45,7 @@ func TestKubeconfigOfAClusterThatNeverCameUp(t *testing.T) {
 	if err == nil {
 		t.Fatal("there is a kubeconfig without keys")
 	}
-	saysAt(t, o, err.Error(), "; if it runs, restore the state from a copy, else run: clusterctl up SPEC")
+	saysAt(t, o, err.Error(), "; if the cluster exists, restore the state from a copy; otherwise run: clusterctl up SPEC")
 	keys, err := pki.New(pki.Options{Cluster: "dev"}, time.Now(), rand.Reader)
 	if err == nil {
 		err = o.State.SaveSecrets(keys)
@@ -56,7 +56,7 @@ func TestKubeconfigOfAClusterThatNeverCameUp(t *testing.T) {
 	if _, err = o.Kubeconfig(t.Context(), pki.Request{}, 0); err == nil {
 		t.Fatal("there is a kubeconfig without control planes")
 	}
-	saysAt(t, o, err.Error(), "was not brought up to the end; run: clusterctl up SPEC")
+	saysAt(t, o, err.Error(), "has not been fully created; run: clusterctl up SPEC")
 }
 
 func TestAPhaseAloneIsNoWayToAnotherVersion(t *testing.T) {
@@ -66,7 +66,7 @@ func TestAPhaseAloneIsNoWayToAnotherVersion(t *testing.T) {
 	if err == nil {
 		t.Fatal("the phase was done")
 	}
-	saysAt(t, o, err.Error(), "; do all phases, or those up to this one: clusterctl upgrade SPEC --pause-after nodes")
+	saysAt(t, o, err.Error(), "; run all phases, or pause after this one: clusterctl upgrade SPEC --pause-after nodes")
 }
 
 func TestControlPlanesLeaveOnlyByName(t *testing.T) {
@@ -89,7 +89,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err = (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err == nil {
 		t.Fatal("two containers have one address")
 	}
-	saysAt(t, o, err.Error(), "; take that one out of the spec alone, run up, and add the new one then")
+	saysAt(t, o, err.Error(), "; remove the old host from the spec and run up before you add the new host")
 }
 
 func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
@@ -105,7 +105,7 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 func TestAHostWithTwoEntriesInEtcdsListIsNotReplaced(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Name: "a", PeerURL: "https://192.0.2.11:2380"}, {ID: 2, Name: "b", PeerURL: "https://b.example.test:2380"}}
 	err := once(list, func(string) []string { return []string{"192.0.2.11"} })
-	if err == nil || !strings.Contains(err.Error(), "; remove the entry that is wrong, on a host of etcd as root: etcdctl --endpoints=https://127.0.0.1:2379 --cacert=") {
+	if err == nil || !strings.Contains(err.Error(), "; remove the incorrect member, as root on an etcd host: etcdctl --endpoints=https://127.0.0.1:2379 --cacert=") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -118,8 +118,8 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 	}
 	defer journal.Close()
 	for _, run := range [][2]string{ // a restore whose data is in place would lose what was written since
-		{"up", ": was cut off; run it again to continue"},
-		{"etcd restore", ": was cut off; no data of etcd waits to be replaced; continue with: clusterctl up SPEC"},
+		{"up", ": was interrupted; run it again to continue"},
+		{"etcd restore", ": was interrupted; no etcd data replacement is pending; continue with: clusterctl up SPEC"},
 	} {
 		if err := journal.Begin(time.Now(), run[0], run[0]); err != nil {
 			t.Fatal(err)
@@ -143,8 +143,8 @@ func TestDoctorSaysWhatHelpsWhereAProgramDoesNotRun(t *testing.T) {
 	}
 	found := o.problems(v, seen, []finding.Finding{{Host: "b"}})
 	for i, want := range []string{
-		"see the last lines there: clusterctl ssh SPEC a --root -- journalctl -n 50",
-		"bring back what does not run: clusterctl up SPEC",
+		"read the host's log: clusterctl ssh SPEC a --root -- journalctl -n 50",
+		"start the stopped components: clusterctl up SPEC",
 	} {
 		saysAt(t, o, string(found[i].Remedy), want)
 	}

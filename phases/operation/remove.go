@@ -33,21 +33,21 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 		return nil // they leave after that
 	}
 	var missing []string
-	what := "control planes"
+	what := "control-plane hosts"
 	for _, l := range c.Leaving {
 		if l.Host.Role != inventory.Worker && !slices.Contains(r.Allow, l.Host.Name) {
 			missing = append(missing, l.Host.Name)
 			if l.Host.Role == inventory.Etcd {
-				what = "hosts that the others need"
+				what = "control-plane or etcd hosts"
 			}
 		}
 		if by := takers(c, l); len(by) > 0 && c.Spec.Spec.Provider.Local != nil {
-			return remedy.Refuse("%s: host %s takes the address of %s; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
-				remedy.Text("take that one out of the spec alone, run up, and add the new one then"))
+			return remedy.Refuse("%s: host %s reuses the address of %s; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
+				remedy.Text("remove the old host from the spec and run up before you add the new host"))
 		}
 	}
 	if len(missing) > 0 {
-		return remedy.Refuse("%s leave the cluster: %s; %s", what, strings.Join(missing, ", "),
+		return remedy.Refuse("%s would be removed: %s; %s", what, strings.Join(missing, ", "),
 			remedy.Textf("to allow it: clusterctl up %s --allow-remove %s", c.Spec.Path, strings.Join(missing, " --allow-remove ")))
 	}
 	return nil
@@ -67,12 +67,12 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Observed) {
 	for _, l := range v.Prepared.Cluster.Leaving {
-		why := "nobody knows how to reach it"
+		why := "no connection details are known"
 		if err := seen.Away[l.Host.Name]; err != nil {
 			why = err.Error()
 		}
 		if l.Away && seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Detail == "" { // else only its node object is left, which the plan explains
-			v.Notes = append(v.Notes, fmt.Sprintf("%s leaves and cannot be reached: it goes from etcd and from the nodes; what runs there is not stopped: %s", l.Host.Name, why))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s cannot be reached: it will be removed from etcd and Kubernetes, but its services will not be stopped: %s", l.Host.Name, why))
 		}
 	}
 	if err := seen.EtcdError; err != nil {
@@ -87,7 +87,7 @@ func (v *View) noteKept() {
 			continue // it goes with that
 		}
 		if o.Data != "" && !v.Prepared.Cluster.Purge {
-			v.Notes = append(v.Notes, fmt.Sprintf("%s stays, though the spec does not ask for it any more: %s; %s", o.Title(), resource.HoldsData+o.Data,
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is no longer in the spec but is kept: %s; %s", o.Title(), resource.HoldsData+o.Data,
 				remedy.Textf("to delete it: clusterctl up %s --purge", v.Prepared.Cluster.Spec.Path)))
 		}
 	}

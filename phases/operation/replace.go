@@ -45,7 +45,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	name := o.Replace.Host
 	h, ok := v.Prepared.Cluster.Inventory.Get(name)
 	if !ok {
-		return nil, remedy.Refuse("%s names no host %q; it has %s", o.Spec.Path, name, strings.Join(v.Prepared.Cluster.Inventory.Names(), ", "))
+		return nil, remedy.Refuse("%s has no host %q; available hosts: %s", o.Spec.Path, name, strings.Join(v.Prepared.Cluster.Inventory.Names(), ", "))
 	}
 	if err := o.giveUp(ctx, &v, name); err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		v.Notes = append(v.Notes, cluster.ReplaceArithmetic(c, name))
 	}
 	if o.alive(v, name) {
-		return nil, remedy.Refuse("%s is alive and as it should be: nothing is replaced", name)
+		return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace", name)
 	}
 	return o.CarryOut(ctx, v)
 }
@@ -66,7 +66,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 func once(members etcdapi.Members, resolve func(host string) []string) error {
 	if err := members.Twice(resolve); err != nil {
 		return remedy.With(err,
-			"remove the entry that is wrong, on a host of etcd as root: "+components.Etcdctl+" member remove ID")
+			"remove the incorrect member, as root on an etcd host: "+components.Etcdctl+" member remove ID")
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (r Replacement) keepOthers(v *View) {
 	for i, c := range v.Provider {
 		if r.Host != "" && c.Kind == "host" && c.Verb == provision.Replace && c.Name != r.Host {
 			v.Provider[i].Verb = provision.Keep
-			v.Notes = append(v.Notes, fmt.Sprintf("%s stays as it is until it is replaced too: the spec changes its %s", c.Name, c.Detail))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s also needs to be replaced: the spec changes its %s", c.Name, c.Detail))
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (o *Operation) saveKeys(ctx context.Context) error {
 		return err
 	}
 	if _, err := o.Backup(ctx, nil); err != nil {
-		o.warn("the backup after the rotation: %v; %s", err, remedy.Textf("take one, which has the new keys: clusterctl etcd backup %s", o.Spec.Path))
+		o.warn("the backup after the rotation: %v; %s", err, remedy.Textf("take a backup that includes the new keys: clusterctl etcd backup %s", o.Spec.Path))
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (o *Operation) rotateTo(ctx context.Context, rotator *rotation.Rotator, r r
 		return err
 	}
 	if err = o.taken(ctx); err != nil {
-		return remedy.With(fmt.Errorf("the rotation is done, and not all is as it should be: %w", err), "for details: clusterctl certs check %s", o.Spec.Path)
+		return remedy.With(fmt.Errorf("the rotation finished, but verification failed: %w", err), "for details: clusterctl certs check %s", o.Spec.Path)
 	}
 	return rotator.CheckDependents(ctx, r.Materials)
 }

@@ -93,7 +93,7 @@ func TestSeveralKeysAreReplacedInTheSameRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"  introduced ", "introduced switched introduced introduced", "introduced switched switched switched", "introduced dropped dropped switched"}
-	if !slices.Equal(seen, want) || !p.warned("when all who use the cluster have new ones") || !p.warned(" on: clusterctl certs rotate "+o.Spec.Path+" --service-account-key --drop-former") {
+	if !slices.Equal(seen, want) || !p.warned("distribute new kubeconfigs (clusterctl kubeconfig") || !p.warned(", run: clusterctl certs rotate "+o.Spec.Path+" --service-account-key --drop-previous") {
 		t.Errorf("runs with the stages %q, want %q", seen, want)
 	}
 }
@@ -140,7 +140,7 @@ func TestNewKeysAreInABackup(t *testing.T) {
 		if err := o.saveKeys(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		return p.warned("take one, which has the new keys: clusterctl etcd backup " + o.Spec.Path)
+		return p.warned("take a backup that includes the new keys: clusterctl etcd backup " + o.Spec.Path)
 	}
 	if missing() {
 		t.Error("a backup without the state has no keys")
@@ -170,7 +170,7 @@ func TestARotationToTheAuthorityThatSignsAlreadyIsRefused(t *testing.T) {
 	}
 	o.Spec.Spec.PKI.Authorities.Etcd = &files
 	_, err = o.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.Material(pki.EtcdCA)}})
-	if err == nil || !strings.Contains(err.Error(), "write the files of the new one into the spec, or take spec.pki.authorities out to have one made") {
+	if err == nil || !strings.Contains(err.Error(), "point the spec at the new CA's files, or remove spec.pki.authorities to generate a CA") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -194,10 +194,10 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 	err = advance(t, o, rotation.Request{Materials: []pki.Material{m}}, up)
 	stage, unknown := stageOf(o, m)
 	if err != nil || unknown != nil || stage != pki.Introduced ||
-		!p.warned("when all who use the cluster have new ones (clusterctl kubeconfig "+o.Spec.Path+" --user NAME): clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
+		!p.warned("distribute new kubeconfigs (clusterctl kubeconfig "+o.Spec.Path+" --user NAME), then run: clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
 		t.Errorf("stage %q, %v, %v, events %+v", stage, err, unknown, p.events)
 	}
-	if v, err := o.Look(t.Context()); err != nil || !strings.Contains(strings.Join(v.Notes, "\n"), "the rotation of [ca] is not finished; see how it is continued: clusterctl status "+o.Spec.Path) {
+	if v, err := o.Look(t.Context()); err != nil || !strings.Contains(strings.Join(v.Notes, "\n"), "the rotation of [ca] is not finished; for the command that resumes it: clusterctl status "+o.Spec.Path) {
 		t.Errorf("a plan says %q, %v", v.Notes, err)
 	}
 	stored, _, err := o.State.Secrets()
@@ -208,7 +208,7 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 	if text, err := o.Kubeconfig(t.Context(), pki.Request{}, 0); err != nil || leaf.In(text) {
 		t.Errorf("the administrator's ends with the former authority, %v", err)
 	}
-	if err := staged(o, up).Rollback(t.Context(), m); err != nil || !p.warned("when what the new one has signed is replaced, run the same command again") {
+	if err := staged(o, up).Rollback(t.Context(), m); err != nil || !p.warned("after you replace the credentials signed by the new key, run the same command again") {
 		t.Errorf("it is undone before people could replace what they have: %v", err)
 	}
 }
@@ -236,7 +236,7 @@ func TestPeopleAreToldThoughTheFirstRunWasCutOff(t *testing.T) {
 		t.Fatal("it was not cut off")
 	}
 	err = advance(t, o, r, up)
-	if stage, _ := stageOf(o, r.Materials[0]); err != nil || runs != 2 || stage != pki.Introduced || !p.warned("when all who use the cluster have new ones") {
+	if stage, _ := stageOf(o, r.Materials[0]); err != nil || runs != 2 || stage != pki.Introduced || !p.warned("distribute new kubeconfigs (clusterctl kubeconfig") {
 		t.Errorf("%d runs, stage %q, %v", runs, stage, err)
 	}
 }
@@ -282,7 +282,7 @@ func TestOnlyWhatWasAskedForIsRotated(t *testing.T) {
 		{rotation: rotation.Request{Only: []string{pki.APIServer}}, want: []string{pki.APIServer}},
 		{rotation: rotation.Request{Only: []string{worker}}, want: []string{pki.Flannel, pki.KubeProxy, pki.Kubelet, pki.KubeletServing, pki.Policies}},
 		{rotation: rotation.Request{Only: []string{pki.APIServer}, Within: 30 * 24 * time.Hour}},
-		{rotation: rotation.Request{Only: []string{"apisrver"}}, wrong: `is called "apisrver"; see all: clusterctl certs check `},
+		{rotation: rotation.Request{Only: []string{"apisrver"}}, wrong: `is called "apisrver"; list the names: clusterctl certs check `},
 	} {
 		o, _, _ := living(t)
 		inv, err := o.Provider.Inventory(t.Context(), o.Spec)
@@ -332,7 +332,7 @@ func TestARotationIsTakenBack(t *testing.T) {
 				}
 				return errors.Join(err, p.FinishRotations(o.State))
 			}
-			if err := staged(o, up).Rollback(t.Context(), m); err == nil || !strings.Contains(err.Error(), "to replace the key that signs now, rotate it") {
+			if err := staged(o, up).Rollback(t.Context(), m); err == nil || !strings.Contains(err.Error(), "start a new rotation to replace the current key") {
 				t.Errorf("%s: without a rotation: %v", m, err)
 			}
 			before, _, _ := o.State.Secrets()
@@ -355,7 +355,7 @@ func TestARotationIsTakenBack(t *testing.T) {
 				if now, _ := stageOf(o, m); now == pki.Idle {
 					break
 				}
-				if !p.warned("when what the new one has signed is replaced, run the same command again") {
+				if !p.warned("after you replace the credentials signed by the new key, run the same command again") {
 					t.Fatalf("%s: nobody is told of the second command", m)
 				}
 			}
@@ -399,14 +399,14 @@ func TestTheAuthorityOfAnExternalEtcdIsNotOurs(t *testing.T) {
 	if err == nil {
 		t.Fatal("it was replaced")
 	}
-	saysAt(t, o, err.Error(), "; write new files where spec.etcd.external names them, and run clusterctl up SPEC")
+	saysAt(t, o, err.Error(), "; replace the files listed in spec.etcd.external, and run clusterctl up SPEC")
 }
 
 // TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes: others could not read what it writes. Status names it.
 func TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.AddServer("198.18.0.9")
-	const says = "an API server at 198.18.0.9 serves the cluster, and is on none of its hosts; switch that machine off"
+	const says = "an API server at 198.18.0.9 serves the cluster from a host that is not in the spec; switch that machine off"
 	for _, kms := range []*spec.KMS{nil, {Name: "vault", SocketPath: "/run/kms"}} { // which is what a rotation may be for
 		o.Spec.Spec.Kubernetes.KMS = kms
 		if _, err := o.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err == nil || err.Error() != says || len(hosts.Done()) > 0 {

@@ -57,7 +57,7 @@ func (o *Operation) rotationRun(change cluster.KeyChange, confirmed bool) Run {
 func (o *Operation) restoreRun(from *cluster.Backup, keys cluster.KeyChange) Run {
 	return Run{
 		Operation: check.Restore, Runbook: phases.Restore(), KeyChange: keys, Backup: from,
-		Question: fmt.Sprintf("Replace the data of cluster %q by that of the backup?", o.Spec.Metadata.Name),
+		Question: fmt.Sprintf("Overwrite the data of cluster %q with the backup?", o.Spec.Metadata.Name),
 		Bundle:   true, KeepPasswords: true,
 		complete: (*lockedRun).completeRestore,
 	}

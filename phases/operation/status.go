@@ -84,7 +84,7 @@ func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHo
 	text := fmt.Sprintf("%s %s, begun %s", last.Command, last.ID, last.Started.Format("2006-01-02 15:04:05"))
 	again := again
 	if id, _, err := o.State.Identity(); err == nil && last.Command == "etcd restore" && id.Restore == nil { // again it would lose what was written since
-		again = remedy.Textf("no data of etcd waits to be replaced; continue with: clusterctl up %s", o.Spec.Path)
+		again = remedy.Textf("no etcd data replacement is pending; continue with: clusterctl up %s", o.Spec.Path)
 	}
 	if last.Finished() {
 		return fmt.Sprintf("%s: %s; %s", text, last.Result, again)
@@ -92,5 +92,5 @@ func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHo
 	if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
 		return fmt.Sprintf("%s: in progress, process %d of %s@%s", text, by.Holder.PID, by.Holder.User, by.Holder.Machine)
 	}
-	return fmt.Sprintf("%s: was cut off; %s", text, again)
+	return fmt.Sprintf("%s: was interrupted; %s", text, again)
 }

@@ -24,7 +24,7 @@ func (o *Operation) Triage(ctx context.Context, t triage.Target) (out triage.Rep
 			Spec: o.Spec.Path, Now: time.Now(),
 		}.To(ctx, t)
 		if err != nil {
-			return remedy.With(err, "see what runs: clusterctl status %s", o.Spec.Path)
+			return remedy.With(err, "check the cluster's health: clusterctl status %s", o.Spec.Path)
 		}
 		return nil
 	})
@@ -49,7 +49,7 @@ func (o *Operation) hidden(namespace string) func(string) string {
 	replace := strings.NewReplacer(known...)
 	return func(text string) string {
 		if said, _, quotes := strings.Cut(text, triage.LastLines); quotes && blind {
-			text = said + "; its last lines may hold a secret value that is not known here, and are not shown"
+			text = said + "; log lines are hidden because they may contain a secret value"
 		}
 		return replace.Replace(text)
 	}

@@ -16,7 +16,7 @@ func TestATriageWithoutAnAPISaysWhereToLook(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Stop(0)
 	target := triage.Target{Kind: "deployment", Namespace: "shop", Name: "web"}
-	if _, err := o.Triage(t.Context(), target); err == nil || !strings.Contains(err.Error(), "; see what runs: clusterctl status "+o.Spec.Path) {
+	if _, err := o.Triage(t.Context(), target); err == nil || !strings.Contains(err.Error(), "; check the cluster's health: clusterctl status "+o.Spec.Path) {
 		t.Errorf("error %v", err)
 	}
 	if _, err := about(t, "local").Triage(t.Context(), target); err == nil || !strings.Contains(err.Error(), "has no state") {
@@ -52,7 +52,7 @@ func TestWhatAProgramSaysShowsNoSecretValue(t *testing.T) {
 	const said = "it has ended" + triage.LastLines + "unknown word geheim"
 	for value, want := range map[string]string{
 		"geheim": "it has ended" + triage.LastLines + "unknown word $SHOP_PASSWORD",
-		"":       "it has ended; its last lines may hold a secret value that is not known here, and are not shown",
+		"":       "it has ended; log lines are hidden because they may contain a secret value",
 	} {
 		o.Getenv = func(string) string { return value }
 		r := triage.Report{Steps: []triage.Step{{Seen: said}}, Fault: &triage.Fault{Text: said}}

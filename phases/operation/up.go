@@ -48,8 +48,8 @@ func (o *Operation) Reconcile(ctx context.Context, run Run) (*Result, error) {
 // CarryOut shows what was planned, asks, and does it.
 func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err error) {
 	if o.Only != "" && len(v.Path.Stops) > 0 {
-		return nil, remedy.Refuse("--phase %s: the cluster moves to another version, and its order keeps it safe; %s", o.Only,
-			remedy.Textf("do all phases, or those up to this one: clusterctl upgrade %s --pause-after %s", o.Spec.Path, o.Only))
+		return nil, remedy.Refuse("--phase %s cannot be used during an upgrade, which must run its phases in order; %s", o.Only,
+			remedy.Textf("run all phases, or pause after this one: clusterctl upgrade %s --pause-after %s", o.Spec.Path, o.Only))
 	}
 	if o.PauseAfter != "" {
 		if v.Planned, err = o.paused(v); err != nil {
@@ -130,7 +130,7 @@ func (o *Operation) ensureHosts(ctx context.Context, v *View, to event.Sink) err
 		return err
 	}
 	began := time.Now()
-	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "hosts", Text: "machines that answer over SSH"})
+	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "hosts", Text: "provision hosts and wait for SSH"})
 	inv, err := o.Provider.Ensure(ctx, o.Spec, to)
 	to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "hosts", Took: time.Since(began), Err: err})
 	if err != nil {
@@ -168,7 +168,7 @@ func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *scree
 			return err
 		}
 		if err != nil { // it may let nobody read all of it
-			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: fmt.Sprintf("the external etcd was not saved: %v", err)})
+			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: fmt.Sprintf("the external etcd was not backed up: %v", err)})
 		}
 	}
 	err := engine.Apply(ctx, e, v.Planned, r.Parallel, to, r.record)
@@ -234,7 +234,7 @@ func (o *Operation) noteMade(ctx context.Context, e *engine.Env) error {
 // confirmed is shown, and asked for again.
 func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	began, confirmed := time.Now(), *v
-	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "preflight", Text: "every check on every host"})
+	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "preflight", Text: "check all hosts"})
 	seen, err := engine.Observe(ctx, e, nil, r.Parallel)
 	if err == nil {
 		v.absent = nil
@@ -259,7 +259,7 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *scree
 		texts = append(texts, string(s.Verb)+" "+s.Want.Title())
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "preflight",
-		Text: "the cluster has changed since the plan was made; more is to be done now: " + firstOf(texts)})
+		Text: "the cluster has changed since the plan was made; additional steps: " + firstOf(texts)})
 	return to.aside(func() error {
 		if err := r.Person.ShowPlan(v.Plan()); err != nil {
 			return err
@@ -276,7 +276,7 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 		return err
 	}
 	if _, err := o.backups().Keep(path, nil); err != nil {
-		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot is on this machine alone, in " + path, Err: err})
+		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved only locally, in " + path, Err: err})
 	}
 	return nil
 }

@@ -99,9 +99,9 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	case !fact.Active:
 		return Start, "not running"
 	case fact.Digest == resource.Touched:
-		return Restart, "it was started by somebody else, and its files were changed since its last good start"
+		return Restart, "started outside clusterctl, and its files changed since its last good start"
 	case fact.Digest == resource.OtherProgram:
-		return Restart, "it runs " + fact.Detail + ", which its file does not name"
+		return Restart, "it runs " + fact.Detail + ", which differs from its unit file"
 	case fact.Digest != r.Digest():
 		return Restart, "inputs changed since its last good start"
 	case fact.Detail == resource.Flushed || fact.Detail == resource.Unregistered:
@@ -121,7 +121,7 @@ func schedulingVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	case !ok || !fact.Exists || fact.Digest == r.Digest():
 		return "", ""
 	case want.Drained:
-		return Drain, "its pods must go"
+		return Drain, "its pods must be evicted"
 	}
 	return Uncordon, fact.Detail
 }

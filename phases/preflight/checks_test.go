@@ -153,7 +153,7 @@ func TestAccess(t *testing.T) {
 		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "write AllowTcpForwarding local there and run: systemctl reload ssh || systemctl reload sshd")},
 		{"the key is restricted", onW1(func(r *observe.Report) { r.Forwarding = []observe.Forwarding{{Setting: "key"}} }),
 			w1Error("forwarding", "the login key's options", "add port-forwarding behind restrict")},
-		{"an API that is down is no host", func(in *Input) { in.Errors[""] = errors.New("ask the API: refused") }, nil},
+		{"an API that is down is no host", func(in *Input) { in.Errors[""] = errors.New("query the API: refused") }, nil},
 	})
 }
 

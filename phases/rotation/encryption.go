@@ -27,7 +27,7 @@ var keyNews = 3*time.Minute + 10*time.Second
 
 // keyKnown waits until every API server encrypts with the key that the service has now.
 func (o *Rotator) keyKnown(ctx context.Context) error {
-	return o.passed(ctx, "API servers know the service's present key", keyNews)
+	return o.passed(ctx, "API servers use the current KMS key", keyNews)
 }
 
 // rewriteSecrets has each Secret written with the key that writes now.
@@ -36,9 +36,9 @@ func (o *Rotator) rewriteSecrets(ctx context.Context) error {
 		to, stop := o.Progress()
 		defer stop()
 		began := time.Now()
-		to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "secrets", Text: "each is written with the new key"})
+		to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "secrets", Text: "re-encrypt all Secrets with the new key"})
 		n, err := e.Kube.RewriteSecrets(ctx)
-		to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "secrets", Text: fmt.Sprintf("%d are written with the new key", n)})
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "secrets", Text: fmt.Sprintf("%d re-encrypted with the new key", n)})
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "secrets", Took: time.Since(began), Err: err})
 		return err
 	})

@@ -49,7 +49,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 			left, err = e.Kube.Distrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), since)
 			return err
 		}
-		published := health.Condition{Name: "pods are given the new authority", Timeout: publishTimeout, Every: time.Second, Check: look, GiveUp: o.overtaken}
+		published := health.Condition{Name: "new CA published to all namespaces", Timeout: publishTimeout, Every: time.Second, Check: look, GiveUp: o.overtaken}
 		if err := health.Wait(ctx, []health.Condition{published}, "pods", to); err != nil || len(left) == 0 {
 			return err
 		}
@@ -59,7 +59,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		if err := restartPods(ctx, e.Kube, left); err != nil {
 			return err
 		}
-		begun := health.Condition{Name: "pods have begun with the new authority", Timeout: podsTimeout, Every: time.Second, GiveUp: o.overtaken}
+		begun := health.Condition{Name: "pods restarted with the new CA", Timeout: podsTimeout, Every: time.Second, GiveUp: o.overtaken}
 		begun.Check = func(ctx context.Context) error {
 			if err := look(ctx); err != nil || len(left) == 0 {
 				return err
@@ -72,7 +72,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 
 func unreplaced(spec string, left []kube.Workload) error {
 	first := left[0]
-	return remedy.With(fmt.Errorf("pods are there still of %s", listed(left)), "where none takes their place, see why: clusterctl doctor %s --for %s/%s/%s",
+	return remedy.With(fmt.Errorf("old pods are still running for %s", listed(left)), "if they are not being replaced, diagnose the workload: clusterctl doctor %s --for %s/%s/%s",
 		spec, strings.ToLower(first.Kind), first.Namespace, first.Name)
 }
 
@@ -82,12 +82,12 @@ func (o *Rotator) overtaken(context.Context) error {
 	if err != nil || stage == pki.Introduced {
 		return nil // a state that cannot be read for a moment is no reason
 	}
-	return remedy.With(errors.New("another run has continued the rotation since, or taken it back"), "see how far it is: clusterctl status %s", o.Spec.Path)
+	return remedy.With(errors.New("another run has advanced or rolled back the rotation"), "check the rotation's progress: clusterctl status %s", o.Spec.Path)
 }
 
 func distrust(spec string, left []kube.Workload) error {
-	return remedy.Refuse("pods may not trust the new authority, since they read it when they start: %s; %s", listed(left), remedy.Textf(
-		"restart them and run the same command again, or have it done: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
+	return remedy.Refuse("these pods started before the new CA was published and may not trust it: %s; %s", listed(left), remedy.Textf(
+		"restart them and run the same command again, or restart them automatically: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
 }
 
 func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) error {
@@ -104,7 +104,7 @@ func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) err
 	if len(alone) == 0 {
 		return nil
 	}
-	return remedy.Refuse("nobody replaces the pods of %s; %s", listed(alone), remedy.Text("wait for their end or delete them, and run the same command again"))
+	return remedy.Refuse("cannot automatically restart the pods of %s; %s", listed(alone), remedy.Text("wait for them to finish or delete them, then run the same command again"))
 }
 
 func listed(all []kube.Workload) string {

@@ -56,8 +56,8 @@ func (o *Rotator) Managed(materials []pki.Material) ([]pki.Material, error) {
 		return materials, nil
 	}
 	if len(materials) == 1 {
-		return nil, remedy.Refuse("etcd is external, and its authority is not the cluster's; %s", remedy.Textf(
-			"write new files where spec.etcd.external names them, and run clusterctl up %s", o.Spec.Path))
+		return nil, remedy.Refuse("the CA of an external etcd cannot be rotated by clusterctl; %s", remedy.Textf(
+			"replace the files listed in spec.etcd.external, and run clusterctl up %s", o.Spec.Path))
 	}
 	return slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return m == authority }), nil
 }
@@ -156,7 +156,7 @@ func (o *Rotator) course(ctx context.Context, m pki.Material, r Request) (*cours
 	}
 	c.turn = Changes(m)[stage]
 	if stage != pki.Idle && !(c.drop && stage == pki.Switched) {
-		c.turn = cluster.KeyChange{Notes: []string{fmt.Sprintf("%s: the rotation that was begun is continued", m)}} // hosts may lack what the last stage brought
+		c.turn = cluster.KeyChange{Notes: []string{fmt.Sprintf("%s: resuming the rotation", m)}} // hosts may lack what the last stage brought
 	}
 	if m == pki.Leaves {
 		c.turn.Apply = r.leaves // what was begun may have been fewer
@@ -186,7 +186,7 @@ func (o *Rotator) proceed(ctx context.Context, c *course, r Request) (bool, erro
 		return false, err
 	case stage == pki.Switched && UsedByOthers(c.material) && !c.drop:
 		if c.material == pki.Material(pki.ClusterCA) {
-			err = o.passed(ctx, "clients use certificates of the new authority", components.ClientsLook)
+			err = o.passed(ctx, "clients use certificates from the new CA", components.ClientsLook)
 		}
 		if err == nil && !r.AtOnce {
 			err = o.leftToDrop(c.material)
@@ -207,13 +207,13 @@ func (o *Rotator) proceed(ctx context.Context, c *course, r Request) (bool, erro
 // leftToDrop says how the trust in the former generation ends.
 func (o *Rotator) leftToDrop(m pki.Material) error {
 	if m == pki.Material(pki.ClusterCA) {
-		o.warn("the former authority of the cluster is trusted still; %s", remedy.Textf(
-			"when nobody uses an old kubeconfig any more: clusterctl certs rotate %s --ca cluster --drop-former", o.Spec.Path))
+		o.warn("the previous cluster CA is still trusted; %s", remedy.Textf(
+			"when all old kubeconfigs are replaced: clusterctl certs rotate %s --ca cluster --drop-previous", o.Spec.Path))
 		return nil
 	}
 	s, _, err := o.State.Secrets()
 	if err == nil {
-		o.warn("tokens of the former service-account key are accepted still; %s", remedy.Textf("from %s on: clusterctl certs rotate %s --service-account-key --drop-former",
+		o.warn("tokens signed by the previous service account key are still accepted; %s", remedy.Textf("after %s, run: clusterctl certs rotate %s --service-account-key --drop-previous",
 			s.TokensSince().Add(tokenLife).Format("2006-01-02 15:04:05"), o.Spec.Path))
 	}
 	return err
@@ -234,7 +234,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		switch {
 		case stage == pki.Dropped && first: // the last run of the way back was cut off, or that of the rotation
 			if !s.TakenBack(m) {
-				return remedy.Refuse("the former %s is trusted no more, so the rotation cannot be undone; %s", m, remedy.Textf("to finish it: clusterctl up %s", o.Spec.Path))
+				return remedy.Refuse("the previous %s is no longer trusted, so the rotation cannot be undone; %s", m, remedy.Textf("to finish it: clusterctl up %s", o.Spec.Path))
 			}
 			if err = o.Up(ctx, cluster.KeyChange{}, o.confirmed); err == nil {
 				o.warnAlone(m)
@@ -243,7 +243,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		case stage == pki.Dropped || stage == pki.Idle && !first:
 			return nil
 		case stage == pki.Idle:
-			return remedy.Refuse("no rotation of %s is under way that could be undone; %s", m, remedy.Text("to replace the key that signs now, rotate it"))
+			return remedy.Refuse("no rotation of %s is in progress; %s", m, remedy.Text("start a new rotation to replace the current key"))
 		case stage == pki.Introduced && m == pki.EncryptionKeys && !first:
 			if err := o.rewriteSecrets(ctx); err != nil {
 				return err
@@ -252,7 +252,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		var change cluster.KeyChange
 		if !first {
 			change = cluster.KeyChange{Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
-				pki.Switched: "%s: the former one signs again, and the new one is trusted still", pki.Introduced: "%s: the new one is not trusted any more",
+				pki.Switched: "%s: switching back to the previous key; the new key is still trusted", pki.Introduced: "%s: dropping the new key",
 			}[stage], m)}}
 		}
 		if err := o.Up(ctx, change, o.confirmed); err != nil {
@@ -262,7 +262,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			o.confirmed = true
 		}
 		if !first && stage == pki.Switched && UsedByOthers(m) {
-			o.warn("the former %s signs again; %s", m, remedy.Text("when what the new one has signed is replaced, run the same command again: nobody trusts it after that"))
+			o.warn("the previous %s is active again; %s", m, remedy.Text("after you replace the credentials signed by the new key, run the same command again to drop it"))
 			return nil
 		}
 	}
@@ -278,7 +278,7 @@ func (r Request) leaves(s *pki.Secrets, in cluster.Sources) error {
 	})
 	for _, name := range r.Only {
 		if !found[name] || name == "" {
-			return remedy.Refuse("no certificate and no host is called %q; %s", name, remedy.Textf("see all: clusterctl certs check %s", in.Spec.Path))
+			return remedy.Refuse("no certificate or host is named %q; %s", name, remedy.Textf("list the names: clusterctl certs check %s", in.Spec.Path))
 		}
 	}
 	return nil
@@ -286,8 +286,8 @@ func (r Request) leaves(s *pki.Secrets, in cluster.Sources) error {
 
 // tellPeople says what they must have before API servers show certificates of a new authority, and notes that they know.
 func (o *Rotator) tellPeople() error {
-	o.warn("every host trusts the cluster's new authority, and kubeconfigs do from now on; %s", remedy.Textf(
-		"when all who use the cluster have new ones (clusterctl kubeconfig %[1]s --user NAME): clusterctl certs rotate %[1]s --ca cluster", o.Spec.Path))
+	o.warn("all hosts and newly issued kubeconfigs now trust the new cluster CA; %s", remedy.Textf(
+		"distribute new kubeconfigs (clusterctl kubeconfig %[1]s --user NAME), then run: clusterctl certs rotate %[1]s --ca cluster", o.Spec.Path))
 	s, _, err := o.State.Secrets()
 	if err != nil {
 		return err
@@ -313,7 +313,7 @@ func (o *Rotator) stage(m pki.Material) (pki.Stage, error) {
 }
 
 // warnAlone is for a material of which no former generation is trusted: a run ended what was begun, and dropped nothing.
-func (o *Rotator) warnAlone(m pki.Material) { o.warn("%s: only the one that signs is trusted", m) }
+func (o *Rotator) warnAlone(m pki.Material) { o.warn("%s: only the current key is trusted", m) }
 
 // passed waits for what nobody can see from outside, and what is so after a time at the latest.
 func (o *Rotator) passed(ctx context.Context, what string, long time.Duration) error {
@@ -322,7 +322,7 @@ func (o *Rotator) passed(ctx context.Context, what string, long time.Duration) e
 	began := time.Now()
 	return health.Wait(ctx, []health.Condition{{Name: what, Timeout: long + time.Minute, Every: time.Second, Check: func(context.Context) error {
 		if left := long - time.Since(began); left > 0 {
-			return fmt.Errorf("so in %s at the latest", left.Round(time.Second))
+			return fmt.Errorf("at most %s remaining", left.Round(time.Second))
 		}
 		return nil
 	}}}, "certificates", to)
@@ -363,15 +363,15 @@ func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
 				}
 				return s.Promote(m, in.Now) // the former one can sign nothing, or vouches for it
 			},
-			Notes: []string{fmt.Sprintf("%s: new ones are issued; keys are used when every host accepts them", m)},
+			Notes: []string{fmt.Sprintf("%s: issuing replacements; new keys become active after all hosts trust them", m)},
 		},
 		pki.Introduced: {
 			Apply: func(s *pki.Secrets, in cluster.Sources) error { return s.Promote(m, in.Now) },
-			Notes: []string{fmt.Sprintf("%s: the new one signs from now on, and the former one is trusted still", m)},
+			Notes: []string{fmt.Sprintf("%s: switching to the new key; the previous key is still trusted", m)},
 		},
 		pki.Switched: {
 			Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Drop(m) },
-			Notes: []string{fmt.Sprintf("%s: the former one is not trusted any more", m)},
+			Notes: []string{fmt.Sprintf("%s: dropping the previous key", m)},
 		},
 	}
 }
@@ -386,7 +386,7 @@ func introduce(s *pki.Secrets, m pki.Material, in cluster.Sources) error {
 		if err = s.IntroduceCA(*own); err == nil {
 			return nil
 		}
-		return remedy.With(err, "write the files of the new one into the spec, or take spec.pki.authorities out to have one made")
+		return remedy.With(err, "point the spec at the new CA's files, or remove spec.pki.authorities to generate a CA")
 	}
 	if k := cluster.KMS(in.Spec); k != nil && m == pki.EncryptionKeys {
 		s.IntroduceKMS(*k)

@@ -43,7 +43,7 @@ func TestWarningNamesTheCommandThatDropsThePreviousCA(t *testing.T) {
 	o, warning := newRotator(t), ""
 	o.Progress = func() (event.Sink, func()) { return event.Func(func(e event.Event) { warning = e.Text }), func() {} }
 	err := o.leftToDrop(pki.Material(pki.ClusterCA))
-	if err != nil || !strings.HasSuffix(warning, "when nobody uses an old kubeconfig any more: clusterctl certs rotate dev.yaml --ca cluster --drop-former") {
+	if err != nil || !strings.HasSuffix(warning, "when all old kubeconfigs are replaced: clusterctl certs rotate dev.yaml --ca cluster --drop-previous") {
 		t.Errorf("warning %q, error %v", warning, err)
 	}
 }
@@ -51,7 +51,7 @@ func TestWarningNamesTheCommandThatDropsThePreviousCA(t *testing.T) {
 // TestARotationThatAnotherRunTakesBackIsNotWaitedFor.
 func TestARotationThatAnotherRunTakesBackIsNotWaitedFor(t *testing.T) {
 	o := newRotator(t)
-	if err := o.overtaken(t.Context()); err == nil || !strings.HasSuffix(err.Error(), "; see how far it is: clusterctl status "+o.Spec.Path) {
+	if err := o.overtaken(t.Context()); err == nil || !strings.HasSuffix(err.Error(), "; check the rotation's progress: clusterctl status "+o.Spec.Path) {
 		t.Errorf("it was taken back: %v", err)
 	}
 	s, _, err := o.State.Secrets()
@@ -70,15 +70,15 @@ func TestARotationThatAnotherRunTakesBackIsNotWaitedFor(t *testing.T) {
 func TestPodsThatNobodyReplacesStopTheRotation(t *testing.T) {
 	web, alone := kube.Workload{Kind: "Deployment", Namespace: "shop", Name: "web"}, kube.Workload{Kind: "Pod", Namespace: "shop", Name: "alone"}
 	err := distrust("dev.yaml", []kube.Workload{web, alone})
-	if want := "deployment shop/web, pod shop/alone; restart them and run the same command again, or have it done: clusterctl certs rotate dev.yaml --ca cluster --restart-pods"; err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := "deployment shop/web, pod shop/alone; restart them and run the same command again, or restart them automatically: clusterctl certs rotate dev.yaml --ca cluster --restart-pods"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v", err)
 	}
-	if err := unreplaced("dev.yaml", []kube.Workload{web}); !strings.HasSuffix(err.Error(), "; where none takes their place, see why: clusterctl doctor dev.yaml --for deployment/shop/web") {
+	if err := unreplaced("dev.yaml", []kube.Workload{web}); !strings.HasSuffix(err.Error(), "; if they are not being replaced, diagnose the workload: clusterctl doctor dev.yaml --for deployment/shop/web") {
 		t.Errorf("while they are replaced: %v", err)
 	}
 	set := fake.NewClientset(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}})
 	err = restartPods(t.Context(), &kube.Client{Interface: set}, []kube.Workload{web, alone})
-	if err == nil || !strings.HasSuffix(err.Error(), "pod shop/alone; wait for their end or delete them, and run the same command again") {
+	if err == nil || !strings.HasSuffix(err.Error(), "pod shop/alone; wait for them to finish or delete them, then run the same command again") {
 		t.Errorf("error %v", err)
 	}
 	d, err := set.AppsV1().Deployments("shop").Get(t.Context(), "web", metav1.GetOptions{})
@@ -104,7 +104,7 @@ func TestTokensOfPodsEndBeforeTheirKey(t *testing.T) {
 	if err = o.tokensEnded(now.Add(50 * time.Minute)); err == nil {
 		t.Fatal("pods have tokens of the former key still")
 	}
-	if !strings.HasSuffix(err.Error(), "; run the same command then, or end them now with --at-once: programs that keep such a token are logged out") {
+	if !strings.HasSuffix(err.Error(), "; run the same command after that time, or pass --immediate to invalidate the tokens now") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -135,7 +135,7 @@ func TestTokensInSecretsDoNotEndUnseen(t *testing.T) {
 	}
 	present := token("monitor")
 	err = tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(former, present)}, s, "dev.yaml")
-	if err == nil || !strings.Contains(err.Error(), "for good: ci/deployer; have each made again, and give it to who uses it: clusterctl kubectl dev.yaml -- patch secret ") {
+	if err == nil || !strings.Contains(err.Error(), "for good: ci/deployer; regenerate and redistribute each token: clusterctl kubectl dev.yaml -- patch secret ") {
 		t.Errorf("error %v", err)
 	}
 	if err := tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(present)}, s, "dev.yaml"); err != nil || s.Stage(pki.ServiceAccountKeys) != pki.Switched {
@@ -148,13 +148,13 @@ func TestWhoDoesNotTrustTheNewAuthorityIsNamed(t *testing.T) {
 	metrics := kube.Deaf{Name: "v1beta1.metrics.k8s.io", Namespace: "kube-system", Selector: "k8s-app=metrics-server"}
 	other := metrics
 	other.Name = "v1beta2.metrics.k8s.io"
-	const want = "what serves v1beta1.metrics.k8s.io, v1beta2.metrics.k8s.io does not know the new authority of the front proxy; " +
+	const want = "the server for v1beta1.metrics.k8s.io, v1beta2.metrics.k8s.io does not trust the new front proxy CA; " +
 		"restart it: clusterctl kubectl dev.yaml -- rollout restart deployments -n kube-system -l k8s-app=metrics-server"
 	if err := deafError("dev.yaml", []kube.Deaf{metrics, other}); err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
-	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "of APIService v1.shop has the former authority of the cluster alone; "+
-		"add the new one before their servers get certificates of it: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
+	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "of APIService v1.shop contains only the previous cluster CA; "+
+		"add the new CA before it signs those servers' certificates: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
 		t.Error(text)
 	}
 }

@@ -24,8 +24,8 @@ func (o *Rotator) tokensEnded(now time.Time) error {
 	if s.TokensSince().IsZero() || !now.Before(end) {
 		return nil
 	}
-	return remedy.Refuse("pods may have tokens of the former key until %s; %s", end.Format("2006-01-02 15:04:05"),
-		remedy.Text("run the same command then, or end them now with --at-once: programs that keep such a token are logged out"))
+	return remedy.Refuse("pods may use tokens signed by the previous key until %s; %s", end.Format("2006-01-02 15:04:05"),
+		remedy.Text("run the same command after that time, or pass --immediate to invalidate the tokens now"))
 }
 
 // tokensKept refuses to end the trust in the former service-account key while Secrets have tokens of it, which have no end.
@@ -38,6 +38,6 @@ func tokensKept(ctx context.Context, api *kube.Client, s *pki.Secrets, spec stri
 	if err != nil || len(kept) == 0 {
 		return err
 	}
-	return remedy.Refuse("Secrets have tokens of the former key, which would be refused for good: %s; %s", strings.Join(kept, ", "), remedy.Textf(
-		`have each made again, and give it to who uses it: clusterctl kubectl %s -- patch secret NAME -n NAMESPACE -p '{"data":{"token":null}}'; or end them now with --at-once`, spec))
+	return remedy.Refuse("these Secrets hold tokens signed by the previous key, which would become invalid: %s; %s", strings.Join(kept, ", "), remedy.Textf(
+		`regenerate and redistribute each token: clusterctl kubectl %s -- patch secret NAME -n NAMESPACE -p '{"data":{"token":null}}'; or invalidate them with --immediate`, spec))
 }

@@ -53,11 +53,11 @@ func deafError(spec string, deaf []kube.Deaf) error {
 		restarts = append(restarts, string(remedy.Textf("restart it: clusterctl kubectl %s -- rollout restart deployments -n %s -l %s", spec, d.Namespace, d.Selector)))
 	}
 	slices.Sort(restarts)
-	return remedy.With(fmt.Errorf("what serves %s does not know the new authority of the front proxy", strings.Join(names, ", ")),
+	return remedy.With(fmt.Errorf("the server for %s does not trust the new front proxy CA", strings.Join(names, ", ")),
 		"%s", strings.Join(slices.Compact(restarts), "; "))
 }
 
 func formerAlone(spec string, trusting []string) string {
-	return fmt.Sprintf("the caBundle of %s has the former authority of the cluster alone; %s", strings.Join(trusting, ", "), remedy.Textf(
-		"add the new one before their servers get certificates of it: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
+	return fmt.Sprintf("the caBundle of %s contains only the previous cluster CA; %s", strings.Join(trusting, ", "), remedy.Textf(
+		"add the new CA before it signs those servers' certificates: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
 }

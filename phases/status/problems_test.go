@@ -35,7 +35,7 @@ func TestUnitsThatDoNotRunAndAnAddressThatIsGoneAreNamed(t *testing.T) {
 		units + "2: eth0    inet 192.0.2.12/24 scope global eth0\n":                                 nil,
 		units + "down flanneld.service inactive\n2: eth0    inet 192.0.2.12/24 scope global eth0\n": {"cp-2: flanneld.service is inactive"},
 		units + "2: eth0    inet 192.0.2.77/24 scope global dynamic eth0\n": {
-			"cp-2: its cluster address is gone: expected 192.0.2.12, has 192.0.2.77; give it back, or write the new one in the spec and run up"},
+			"cp-2: the cluster address is missing: expected 192.0.2.12, has 192.0.2.77; restore the address, or update it in the spec and run up"},
 		units: nil, // a host without the program ip says nothing
 	} {
 		if got := lines(problems(h, network.Network{}, text)); !slices.Equal(got, want) {
@@ -50,7 +50,7 @@ func TestAPodNetworkThatCountsInsteadOfOursIsNamed(t *testing.T) {
 		files []string
 		want  []string
 	}{
-		{"flannel", []string{"05-old.conflist", "10-flannel.conflist", "87-podman-bridge.conflist"}, []string{"w-1: pods get the network of /etc/cni/net.d/05-old.conflist"}},
+		{"flannel", []string{"05-old.conflist", "10-flannel.conflist", "87-podman-bridge.conflist"}, []string{"w-1: pods use the CNI configuration /etc/cni/net.d/05-old.conflist"}},
 		{"flannel", []string{"10-flannel.conflist", "87-podman-bridge.conflist", "00-readme.txt"}, nil},
 		{"none", []string{"05-cilium.conflist", "10-flannel.conflist"}, nil}, // the user brings the network
 	} {
@@ -91,8 +91,8 @@ func TestTheLastProvenBackupIsKnown(t *testing.T) {
 	now := time.Unix(1800000000, 0)
 	for days, want := range map[int][]string{
 		7: nil,
-		9: {"cp-1: no backup of etcd was proven since 2027-01-06; see why: clusterctl etcd restore dev.yaml --from cp-1:latest --verify-only",
-			"cp-2: no backup of etcd was proven since 2027-01-06; see why: clusterctl etcd restore dev.yaml --from cp-2:latest --verify-only"},
+		9: {"cp-1: no etcd restore test has succeeded since 2027-01-06; run a restore test: clusterctl etcd restore dev.yaml --from cp-1:latest --verify-only",
+			"cp-2: no etcd restore test has succeeded since 2027-01-06; run a restore test: clusterctl etcd restore dev.yaml --from cp-2:latest --verify-only"},
 	} {
 		at := now.AddDate(0, 0, -days)
 		s := Status{At: now, Hosts: []Host{answer("cp-1", at.Add(-time.Hour)), answer("cp-2", at), {Name: "w-1"}}}
@@ -130,7 +130,7 @@ func TestAHostKnowsBestHowLongItsCertificatesLast(t *testing.T) {
 			t.Errorf("%s ends %v, want %+v", h.CertName, h.CertEnd, want)
 		}
 	}
-	want := []string{"cp-1: clusterctl-renewal.service has failed; its journal says why: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit clusterctl-renewal.service"}
+	want := []string{"cp-1: clusterctl-renewal.service has failed; read the unit's log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit clusterctl-renewal.service"}
 	if got := lines(failed("dev.yaml", "cp-1", string(out))); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -90,8 +90,8 @@ done
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"cp-1: kube-apiserver.service does not stay: systemd restarted it 10 times in the last hour; " +
-		"its journal says why: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit kube-apiserver.service"}
+	want := []string{"cp-1: kube-apiserver.service is unstable: systemd restarted it 10 times in the last hour; " +
+		"read the unit's log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit kube-apiserver.service"}
 	if got := lines(unsteady("dev.yaml", "cp-1", string(out))); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
@@ -110,7 +110,7 @@ func TestASilentKubeletIsNoReadyNode(t *testing.T) {
 	s.readLeases([]coordinationv1.Lease{lease("cp-1", 1800000095), lease("w-1", 1800000000), lease("w-2", 1800000395), lease("other", 0)})
 	var told []finding.Finding
 	s.judge(true, func(f finding.Finding) { told = append(told, f) })
-	if want := []string{"node w-1 is silent since 2027-01-15 08:00:00 UTC, whatever the API says"}; !slices.Equal(lines(told), want) {
+	if want := []string{"node w-1 is silent since 2027-01-15 08:00:00 UTC, regardless of its status in the API"}; !slices.Equal(lines(told), want) {
 		t.Errorf("%q, want %q", lines(told), want)
 	}
 }
@@ -147,8 +147,8 @@ func TestANodeThatRunsOutOfSomethingIsNamed(t *testing.T) {
 	var told []finding.Finding
 	s := &Status{Hosts: []Host{{Name: "w-1"}}}
 	s.readNodes(t.Context(), e, func(f finding.Finding) { told = append(told, f) })
-	want := []string{"w-1: its node has DiskPressure: it may take no new pods, and evicts others; " +
-		"see what uses it up, and make room: clusterctl ssh " + e.Cluster.Spec.Path + " w-1 -- 'df -h; df -i'"}
+	want := []string{"w-1: the node has DiskPressure and may reject or evict pods; " +
+		"find and reduce the resource usage: clusterctl ssh " + e.Cluster.Spec.Path + " w-1 -- 'df -h; df -i'"}
 	if !slices.Equal(lines(told), want) || s.Hosts[0].Node != "Ready" {
 		t.Errorf("%s: %q, want %q", s.Hosts[0].Node, lines(told), want)
 	}

@@ -212,7 +212,7 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 		Root: true, Stdin: bytes.NewReader(nil),
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = &host.UnreachableError{Host: h.Name, Addr: h.SSH.Address, Err: fmt.Errorf("no answer within %s", 2*timeout)}
+		err = &host.UnreachableError{Host: h.Name, Addr: h.SSH.Address, Err: fmt.Errorf("no response within %s", 2*timeout)}
 	}
 	if err != nil {
 		out.Reachable = "no"
@@ -261,7 +261,7 @@ func unsteady(spec, host, answer string) []finding.Finding {
 	var out []finding.Finding
 	for _, unit := range slices.Sorted(maps.Keys(restarts)) {
 		if len(periods[unit]) > mostPeriods {
-			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s does not stay: systemd restarted it %d times in the last hour", host, unit, restarts[unit]),
+			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s is unstable: systemd restarted it %d times in the last hour", host, unit, restarts[unit]),
 				Remedy: journal(spec, host, unit)})
 		}
 	}
@@ -269,7 +269,7 @@ func unsteady(spec, host, answer string) []finding.Finding {
 }
 
 func journal(spec, host, unit string) remedy.Text {
-	return remedy.Textf("its journal says why: clusterctl ssh %s %s --root -- journalctl --unit %s", spec, host, unit)
+	return remedy.Textf("read the unit's log: clusterctl ssh %s %s --root -- journalctl --unit %s", spec, host, unit)
 }
 
 // readRenewal reads the script's answer: the host knows better than the state until when its certificates last.
@@ -305,8 +305,8 @@ func (s *Status) readProofs(spec string, note func(finding.Finding)) {
 			s.Proven = p
 		}
 		if !p.At.IsZero() && s.At.Sub(p.At) > longProven {
-			note(finding.Finding{Host: p.Host, Message: fmt.Sprintf("%s: no backup of etcd was proven since %s", p.Host, p.At.UTC().Format(time.DateOnly)),
-				Remedy: remedy.Textf("see why: clusterctl etcd restore %s --from %s:latest --verify-only", spec, p.Host)})
+			note(finding.Finding{Host: p.Host, Message: fmt.Sprintf("%s: no etcd restore test has succeeded since %s", p.Host, p.At.UTC().Format(time.DateOnly)),
+				Remedy: remedy.Textf("run a restore test: clusterctl etcd restore %s --from %s:latest --verify-only", spec, p.Host)})
 		}
 	}
 }
@@ -423,7 +423,7 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 	if err != nil {
 		f := faultf("", "list nodes: %v", err)
 		if apierrors.IsForbidden(err) {
-			f.Remedy = remedy.Textf("give this program its rights back: clusterctl up %s", e.Cluster.Spec.Path)
+			f.Remedy = remedy.Textf("restore the admin role binding: clusterctl up %s", e.Cluster.Spec.Path)
 		}
 		note(f)
 		for i := range s.Hosts {
@@ -481,7 +481,7 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 			continue
 		}
 		if cmp.Or(s.Hosts[i].clock(), s.At).Sub(l.Spec.RenewTime.Time) > silent {
-			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+", whatever the API says"
+			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+", regardless of its status in the API"
 		}
 	}
 }
@@ -490,7 +490,7 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
 	faults, err := gate.AskNetwork(ctx, e, parallel)
 	if err != nil {
-		note(faultf("", "nobody knows whether the cluster's network works: %v", err))
+		note(faultf("", "cannot check the cluster network: %v", err))
 		return
 	}
 	for i, h := range s.Hosts {
@@ -555,8 +555,8 @@ func shortages(spec string, n corev1.Node) []finding.Finding {
 	var out []finding.Finding
 	for _, c := range n.Status.Conditions {
 		if command := consumers[c.Type]; command != "" && c.Status == corev1.ConditionTrue {
-			out = append(out, finding.Finding{Host: n.Name, Message: fmt.Sprintf("%s: its node has %s: it may take no new pods, and evicts others", n.Name, c.Type),
-				Remedy: remedy.Textf("see what uses it up, and make room: clusterctl ssh %s %s -- '%s'", spec, n.Name, command)})
+			out = append(out, finding.Finding{Host: n.Name, Message: fmt.Sprintf("%s: the node has %s and may reject or evict pods", n.Name, c.Type),
+				Remedy: remedy.Textf("find and reduce the resource usage: clusterctl ssh %s %s -- '%s'", spec, n.Name, command)})
 		}
 	}
 	return out
@@ -579,11 +579,11 @@ func (s *Status) judge(ownEtcd bool, note func(finding.Finding)) {
 		}
 		for _, c := range h.Components {
 			if c.Running != c.Wanted {
-				note(faultf(h.Name, "%s runs %s %s, the spec's release has %s", h.Name, c.Name, c.Running, c.Wanted))
+				note(faultf(h.Name, "%s runs %s %s, but the spec requires %s", h.Name, c.Name, c.Running, c.Wanted))
 			}
 		}
 		if !h.CertEnd.IsZero() && h.CertEnd.Sub(s.At) < nearEnd {
-			note(faultf(h.Name, "%s: certificate %s ends %s", h.Name, h.CertName, h.CertEnd.Format(time.DateOnly)))
+			note(faultf(h.Name, "%s: certificate %s expires %s", h.Name, h.CertName, h.CertEnd.Format(time.DateOnly)))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func Release(ctx context.Context, api kubernetes.Interface, to event.Sink) error
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts", Text: text})
 	}
 	err := health.Wait(ctx, []health.Condition{{
-		Name: "what Kubernetes made in the cloud is deleted", Timeout: releaseTime, Every: time.Second,
+		Name: "delete the cloud resources that Kubernetes created", Timeout: releaseTime, Every: time.Second,
 		Check: func(ctx context.Context) error {
 			err := releaseRound(ctx, api)
 			if err != nil {
@@ -50,7 +50,7 @@ func Release(ctx context.Context, api kubernetes.Interface, to event.Sink) error
 	}}, "hosts", to)
 	if left, ok := errors.AsType[*leftError](err); ok && len(left.services) == 0 {
 		for _, v := range left.volumes {
-			warn(fmt.Sprintf("%s stays: the cluster did not delete it within %s; %s", v, releaseTime, remedy.Text("delete it in the cloud")))
+			warn(fmt.Sprintf("%s remains: the cluster did not delete it within %s; %s", v, releaseTime, remedy.Text("delete it in the cloud")))
 		}
 		err = nil
 	}
@@ -64,7 +64,7 @@ func Release(ctx context.Context, api kubernetes.Interface, to event.Sink) error
 type leftError struct{ services, volumes []string }
 
 func (e *leftError) Error() string {
-	return "there is still " + strings.Join(slices.Concat(e.services, e.volumes), ", ")
+	return "still present: " + strings.Join(slices.Concat(e.services, e.volumes), ", ")
 }
 
 // dismissWebhooks deletes the configurations of webhooks that keep the cluster from its end: refused says that one could not
@@ -88,7 +88,7 @@ func dismissWebhooks(ctx context.Context, api kubernetes.Interface, refused erro
 		case err != nil:
 			return fmt.Errorf("delete %s %s: %w", w.Kind, w.Configuration, err)
 		default:
-			warn(engine.Refuses(w) + "; it was deleted, since the cluster ends")
+			warn(engine.Refuses(w) + "; the configuration was deleted so that teardown can continue")
 		}
 	}
 	return nil
@@ -108,7 +108,7 @@ func tellRetained(ctx context.Context, api kubernetes.Interface, warn func(strin
 	}
 	for _, v := range list.Items {
 		if v.Annotations[provisionedBy] != "" && v.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain {
-			warn(titleOf(v) + " stays: its policy is Retain")
+			warn(titleOf(v) + " is kept: its reclaim policy is Retain")
 		}
 	}
 	return nil

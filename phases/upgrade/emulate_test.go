@@ -45,7 +45,7 @@ func TestWhatRunsTellsWhichVersionIsEmulated(t *testing.T) {
 		"the way begins":                    {upgrade.Request{Running: live("v1.33.4", "v3.6.40"), To: to}, "v1.33.4"},
 		"an API server has moved":           {upgrade.Request{Running: with(live("v1.33.4", "v3.6.40"), "cp-1", "kube-apiserver", "v1.34.2"), Emulating: emulating, To: to}, "v1.33.4"},
 		"the control plane emulates":        {upgrade.Request{Running: running, Emulating: emulating, To: to}, "v1.33.4"},
-		"no API server runs":                {upgrade.Request{Running: map[string]map[string]string{"w-1": {"kubelet": "v1.33.4"}}, To: to}, "v1.33.4"},
+		"no API server is running":          {upgrade.Request{Running: map[string]map[string]string{"w-1": {"kubelet": "v1.33.4"}}, To: to}, "v1.33.4"},
 		"a worker is further behind":        {upgrade.Request{Running: with(live("v1.33.4", "v3.6.40"), "w-1", "kubelet", "v1.31.2"), To: to}, "v1.33.4"},
 		"all runs as wanted":                {upgrade.Request{Running: live("v1.34.2", "v3.6.40"), To: to}, ""},
 		"raised, and a worker is behind":    {upgrade.Request{Running: with(live("v1.34.2", "v3.6.40"), "w-1", "kubelet", "v1.33.4"), To: to}, ""},

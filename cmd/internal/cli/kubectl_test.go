@@ -17,7 +17,7 @@ func client(ctx context.Context, address string) *exec.Cmd {
 }
 
 func TestProgramWithoutAWayToTheClusterEndsWithTheReason(t *testing.T) {
-	reason := errors.New("no API server answers: cp-1: connection refused")
+	reason := errors.New("no API server is reachable: cp-1: connection refused")
 	err := throughTunnel(t.Context(), func(context.Context) (net.Conn, error) { return nil, reason }, client)
 	if lost, ok := errors.AsType[*tunnelError](err); !ok || !errors.Is(lost, reason) {
 		t.Errorf("error %v, want %v", err, reason)

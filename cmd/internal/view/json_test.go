@@ -39,7 +39,7 @@ func TestDocumentedLinesAreWhatIsWritten(t *testing.T) {
 	var b bytes.Buffer
 	lines := jsonProgress{w: &b}
 	for _, e := range []event.Event{
-		{Kind: event.PhaseStart, Phase: "etcd", Text: "the members and their quorum", Total: 3},
+		{Kind: event.PhaseStart, Phase: "etcd", Text: "start or update etcd members", Total: 3},
 		{Kind: event.StepStart, Phase: "etcd", Host: "cp-1", Text: "start etcd.service"},
 		{Kind: event.StepEnd, Phase: "etcd", Host: "cp-1", Text: "start etcd.service", Err: bind},
 		{Kind: event.Wait, Phase: "etcd", Host: "cp-2", Text: "etcd member healthy", Err: errors.New("connection refused")},
