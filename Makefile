@@ -137,3 +137,7 @@ versions: ## Raise every component to its newest patch release, wherever one is 
 .PHONY: schema
 schema: ## Write the JSON Schema of the spec again
 	go generate ./provision/spec
+
+.PHONY: docs
+docs: schema ## Regenerate the schema and the reference pages
+	go test ./cmd/internal/cli -run TestReferenceIsCurrent -update

@@ -38,7 +38,7 @@ func TestWhatIsSaidIsTrue(t *testing.T) {
 
 // hardeningPageIsTrue holds its table against what the command prints.
 func hardeningPageIsTrue(t *testing.T, c *cluster) {
-	page, err := os.ReadFile("../docs/guides/hardening.md")
+	page, err := os.ReadFile("../docs/reference/cis.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -135,7 +135,7 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 
 // TestThePageOnHardeningHasEveryItem: its table is what the command prints.
 func TestThePageOnHardeningHasEveryItem(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guides/hardening.md")
+	page, err := os.ReadFile("../../docs/reference/cis.md")
 	if err != nil {
 		t.Fatal(err)
 	}

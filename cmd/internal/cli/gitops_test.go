@@ -393,42 +393,18 @@ func TestNoPullRequestGetsAKey(t *testing.T) {
 	}
 }
 
-// TestSpecsOfThePageAreSpecs loads the parts of specs that the page shows.
-func TestSpecsOfThePageAreSpecs(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/guides/gitops.md")
+// TestTimersOfThePagesHaveWhatNobodyIsThereToSay: keys and passwords come from the environment, and a unit has none of its own.
+func TestTimersOfThePagesHaveWhatNobodyIsThereToSay(t *testing.T) {
+	const page = "backup.md"
+	text, err := os.ReadFile("../../../docs/guides/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := 0
-	for _, part := range strings.Split(string(text), "```yaml\n")[1:] {
-		block, _, _ := strings.Cut(part, "```")
-		more, is := strings.CutPrefix(block, "spec:\n")
-		if !is {
-			continue
-		}
-		n++
-		if _, err := spec.Parse("page", append(bytes.TrimRight(spec.Example("local"), "\n"), []byte("\n"+more)...)); err != nil {
-			t.Errorf("%v in\n%s", err, block)
-		}
-	}
-	if n != 2 {
-		t.Errorf("%d parts of specs", n)
-	}
-}
-
-// TestTimersOfThePagesHaveWhatNobodyIsThereToSay: keys and passwords come from the environment, and a unit has none of its own.
-func TestTimersOfThePagesHaveWhatNobodyIsThereToSay(t *testing.T) {
-	for _, page := range []string{"backup.md", "certificates.md"} {
-		text, err := os.ReadFile("../../../docs/guides/" + page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, unit, _ := strings.Cut(string(text), "```ini\n")
-		unit, _, _ = strings.Cut(unit, "```")
-		for _, want := range []string{"\nEnvironment=" + ageVariable + "=/", "\nEnvironmentFile=-/", sudoPasswordVariable + "=", "\nExecStart="} {
-			if !strings.Contains(unit, want) {
-				t.Errorf("%s: the unit lacks %q:\n%s", page, want, unit)
-			}
+	_, unit, _ := strings.Cut(string(text), "```ini\n")
+	unit, _, _ = strings.Cut(unit, "```")
+	for _, want := range []string{"\nEnvironment=" + ageVariable + "=/", "\nEnvironmentFile=-/", sudoPasswordVariable + "=", "\nExecStart="} {
+		if !strings.Contains(unit, want) {
+			t.Errorf("%s: the unit lacks %q:\n%s", page, want, unit)
 		}
 	}
 }

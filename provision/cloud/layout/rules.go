@@ -31,7 +31,7 @@ type Rule struct {
 }
 
 // Rules is every connection between hosts, and from outside to them, that a cluster needs:
-// docs/guides/networking.md shows the table. What hosts open to the outside is not restricted. Those of hosts for etcd are there
+// docs/reference/ports.md shows the table. What hosts open to the outside is not restricted. Those of hosts for etcd are there
 // without such hosts, too: while etcd moves, there or back, members run on both kinds.
 func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 	tcp := func(from, to Peer, port int, why string) Rule { return Rule{from, to, "tcp", port, port, why} }
