@@ -12,28 +12,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"clusterctl/phases/engine"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/remedy"
 )
 
-// ForeseeLost names the claims whose data would go with hosts, before anything is changed: a local volume can be used nowhere
-// else. They stop the run until somebody has given them up, but for those of a host that is dead: nobody can save them.
-func ForeseeLost(ctx context.Context, e *engine.Env, hosts []string, dead string) []finding.Finding {
-	if len(hosts) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
-	defer cancel()
-	out, err := foreseeLost(ctx, e.Kube, e.Cluster.Spec.Path, hosts, dead)
-	if err != nil {
-		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("cannot check for local volumes on %v: %v", hosts, err)})
-	}
-	return out
-}
-
+// foreseeLost returns an error for each claim whose volume exists only on one of the hosts, and a warning if that host is dead.
 func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hosts []string, dead string) (out []finding.Finding, err error) {
 	volumes, err := api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -98,11 +83,26 @@ func onlyOn(v corev1.PersistentVolume, node string) bool {
 	})
 }
 
-// localVolumes reports data that would be deleted with a host that is removed or recreated.
+// localVolumes reports data that would be deleted with a host that is removed or recreated. A failed query blocks the run,
+// except if the whole API is down: the run then repairs the API and repeats this check before it removes a host.
 func localVolumes(ctx context.Context, in Input) []finding.Finding {
 	hosts := slices.Concat(Evacuated(in.Planned), Emptied(in.Planned))
 	if in.Discarded != "" {
 		hosts = append(hosts, in.Discarded)
 	}
-	return ForeseeLost(ctx, in.Env, hosts, in.Dead)
+	if len(hosts) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	defer cancel()
+	out, err := foreseeLost(ctx, in.Kube, in.Cluster.Spec.Path, hosts, in.Dead)
+	if err == nil {
+		return out
+	}
+	unknown := finding.Finding{Check: "api", Severity: finding.SeverityWarning,
+		Message: fmt.Sprintf("cannot check for local PersistentVolumes on %s: %v", strings.Join(slices.Compact(hosts), ", "), err)}
+	if apiResponds(in) && cluster.Runs(in.Cluster, in.Observed.Facts, "kube-apiserver.service") {
+		unknown.Severity = finding.SeverityError
+	}
+	return append(out, unknown)
 }

@@ -23,6 +23,10 @@ type Phase struct {
 	Waves func(c *cluster.Cluster, skip map[string]bool) ([]Wave, error)
 	// Gates must hold before the next phase. May be nil.
 	Gates func(e *Env) []health.Condition
+	// Replan makes the run observe and plan again before this phase if the API or etcd could not be queried for the plan.
+	Replan bool
+	// NeedsAPI marks a phase whose steps cannot be determined or checked without querying the API.
+	NeedsAPI bool
 }
 
 // Wave is resources that hosts may get at the same time.

@@ -86,7 +86,7 @@ func (v View) beyond(before View) []plan.Step {
 	}
 	var out []plan.Step
 	for s := range engine.Each(v.Planned) {
-		if !known[change{s.Key, s.Verb}] && !before.absent[s.Key.Host] {
+		if !known[change{s.Key, s.Verb}] && !known[change{s.Key, plan.Check}] && !before.absent[s.Key.Host] {
 			out = append(out, s)
 		}
 	}

@@ -98,3 +98,33 @@ func TestNodeFromABackupIsRemovedUnlessItsKubeletRuns(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedVolumeQueryBlocksHostRemoval(t *testing.T) {
+	o, _, hosts := living(t)
+	o.Spec.Spec.Workers = nil
+	hosts.Fail("/api/v1/persistentvolumes", 100)
+	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot check for local PersistentVolumes on "+worker) || len(hosts.Done()) > 0 {
+		t.Errorf("error %v, changes %q", err, hosts.Done())
+	}
+}
+
+// The Node is visible only to a query that succeeds after the two that planned the run have failed.
+func TestRunPlansAgainWhenTheAPIRecovers(t *testing.T) {
+	o, _, hosts := living(t)
+	hosts.AddNode("worker-2", corev1.ConditionTrue)
+	hosts.Fail("/api/v1/nodes", 2)
+	if _, err := o.Up(t.Context()); exitCode(err) != 5 {
+		t.Errorf("error %v, want exit code 5", err)
+	}
+}
+
+func TestUnknownDeletionsFailTheRun(t *testing.T) {
+	o, _, hosts := living(t)
+	o.Only = "obsolete"
+	hosts.Fail("/api/v1/nodes", 100)
+	_, err := o.Up(t.Context())
+	if err == nil {
+		t.Fatal("the run succeeded without querying the API")
+	}
+	saysAt(t, o, err.Error(), "when the API responds, run: clusterctl up SPEC")
+}

@@ -171,11 +171,7 @@ func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *scree
 			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: fmt.Sprintf("the external etcd was not backed up: %v", err)})
 		}
 	}
-	err := engine.Apply(ctx, e, v.Planned, r.Parallel, to, r.record)
-	if left, ok := err.(*engine.LeftError); ok { // the others have all that they need
-		v.left, err = append(v.left, left), nil
-	}
-	return err
+	return r.walk(ctx, v, e, to)
 }
 
 // completeUp ends a run that applied the spec.
@@ -237,7 +233,7 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *scree
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "preflight", Text: "check all hosts"})
 	seen, err := engine.Observe(ctx, e, nil, r.Parallel)
 	if err == nil {
-		v.absent = nil
+		v.absent, v.Notes = nil, nil
 		err = r.evaluate(ctx, v, e, seen, check.Blocking)
 	}
 	if err == nil && r.PauseAfter != "" {

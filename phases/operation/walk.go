@@ -1,0 +1,42 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+
+	"clusterctl/phases/engine"
+	"clusterctl/provision/remedy"
+)
+
+// walk applies the plan. A plan that was made while the API or etcd did not respond lacks steps and checks, so the phases
+// that repair them run first, and the rest is planned again.
+func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen) error {
+	for i := 0; i < len(v.Planned); i++ {
+		phase := v.Planned[i].Phase
+		if phase.Replan && (v.observed.APIError != nil || v.observed.EtcdError != nil) {
+			if err := r.applyPhases(ctx, v, e, v.Planned[:i], to); err != nil {
+				return err
+			}
+			e.Cluster.Replacing = "" // The etcd member has been replaced.
+			if err := r.check(ctx, v, e, to); err != nil {
+				return err
+			}
+			e.Skip = v.skip
+		}
+		if err := v.observed.APIError; err != nil && phase.NeedsAPI {
+			return remedy.With(fmt.Errorf("phase %s: cannot determine what to delete: %w", phase.Name, err),
+				"when the API responds, run: clusterctl up %s", r.Spec.Path)
+		}
+	}
+	return r.applyPhases(ctx, v, e, v.Planned, to)
+}
+
+// applyPhases records workers that were skipped in the view instead of failing.
+func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, planned []engine.Planned, to *screen) error {
+	err := engine.Apply(ctx, e, planned, r.Parallel, to, r.record)
+	if left, only := err.(*engine.LeftError); only {
+		v.left = append(v.left, left)
+		return nil
+	}
+	return err
+}
