@@ -26,6 +26,8 @@ const (
 	Restore                            // the replacement of etcd's data with a backup
 	AfterRestore                       // the run that reconciles the cluster with the restored data
 
+	None Operation = 0 // a command that changes nothing
+
 	// reconcile is every operation that keeps the objects now in the API.
 	reconcile = Up | Rotate | AfterRestore
 	always    = reconcile | Restore
@@ -34,6 +36,7 @@ const (
 // Input is what checks may read.
 type Input struct {
 	*engine.Env
+	SpecError  error // invalid settings that do not prevent inspection
 	Observed   cluster.Observed
 	Planned    []engine.Planned
 	Provider   []provision.Change

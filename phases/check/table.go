@@ -16,6 +16,9 @@ func Checks() []Check {
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return StaleState(ctx, in.Env, in.Observed.Facts, in.AllowRemove)
 			})},
+		{Code: "spec",
+			Doc: "The spec is valid. Commands that do not apply component arguments or add-ons only warn about errors in them.",
+			Run: plain(invalidSettings)},
 		{Code: "machine-changes", Blocks: always,
 			Doc: "No spec change needs a new machine for an existing host.",
 			Run: plain(outdatedMachines)},

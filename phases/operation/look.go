@@ -52,6 +52,9 @@ type checks func(context.Context, check.Operation, check.Input) ([]finding.Findi
 
 // look plans a run.
 func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error) {
+	if o.SpecError != nil && run.Operation != check.None {
+		return View{}, o.SpecError
+	}
 	changes, err := o.Provider.Preview(ctx, o.Spec)
 	if err != nil {
 		return View{}, err
@@ -131,6 +134,7 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 	if err := o.judge(v, seen); err != nil {
 		return err
 	}
+	check.RelaxForRecovery(v.run.Operation, o.checkInput(v, e), v.Findings)
 	found, err := with(ctx, v.run.Operation, o.checkInput(v, e))
 	v.Refusals = nil
 	for _, f := range found {
@@ -146,7 +150,7 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 // checkInput is what the cluster checks read.
 func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 	in := check.Input{
-		Env: e, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
+		Env: e, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
 		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
 		Fresh: v.Prepared.Fresh, Changes: v.Changes(), SkippedHosts: v.skip, AllowRemove: v.run.AllowRemove, Replaced: o.Replace.Host,
 	}

@@ -54,6 +54,7 @@ type OwnAddons func(ctx context.Context, c *spec.Cluster, before []addon.Addon, 
 // Operation is one command's work on one cluster. Fields that a command does not need may be omitted.
 type Operation struct {
 	Spec      *spec.Cluster
+	SpecError error // invalid settings in Spec; they block only the runs that would apply them
 	State     *state.Dir
 	Provider  provision.Provider
 	Login     func(inventory.Host) host.Host                        // opens a host
@@ -144,6 +145,9 @@ func (o *Operation) binaries(kubernetes, arch string) (map[string]components.Bin
 
 // Prepare makes the cluster value for an inventory, in memory.
 func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventory) (cluster.Prepared, error) {
+	if o.SpecError != nil && !run.Bundle {
+		o.warn("spec", "ignoring invalid settings that this command does not apply: %v", o.SpecError)
+	}
 	var b *bundle.Bundle
 	if run.Bundle { // else it may lack what the release has by now
 		var err error
@@ -223,10 +227,10 @@ func (o *Operation) NoState() error {
 }
 
 // warn prints a warning outside of a run.
-func (o *Operation) warn(format string, args ...any) {
+func (o *Operation) warn(phase, format string, args ...any) {
 	to, stop := o.Person.Progress()
 	defer stop()
-	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "certificates", Text: fmt.Sprintf(format, args...)})
+	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Text: fmt.Sprintf(format, args...)})
 }
 
 // withCluster does something with the cluster as the provider knows it. Without keys it does nothing: they are stored

@@ -78,7 +78,8 @@ func (o *Operation) afterRestoreRun(removed []cluster.Leaver) Run {
 // doctorRun plans like up, but needs no secrets from the environment.
 func (o *Operation) doctorRun() Run {
 	run := o.upRun()
-	run.KeepPasswords, run.KeepChartSecrets = true, true
+	run.Operation, run.KeepPasswords, run.KeepChartSecrets = check.None, true, true
+	run.Addons = o.SpecError == nil
 	return run
 }
 

@@ -3,6 +3,8 @@ package operation
 import (
 	"context"
 	"errors"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/e2e/sim"
+	"clusterctl/phases/finding"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"
@@ -127,4 +130,36 @@ func TestUnknownDeletionsFailTheRun(t *testing.T) {
 		t.Fatal("the run succeeded without querying the API")
 	}
 	saysAt(t, o, err.Error(), "when the API responds, run: clusterctl up SPEC")
+}
+
+func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
+	o, p, hosts := living(t)
+	hosts.Snapshots()
+	valid, err := os.ReadFile(o.Spec.File)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Replace(string(valid), "kubernetes: {", "kubernetes: {apiServerArgs: {enable-admission-plugins: PodSecurityPolicy}, ", 1)
+	if _, err := spec.Parse(o.Spec.File, []byte(text+"  network: {podCIDR: none}\n")); spec.Inspectable(err) != nil {
+		t.Errorf("a spec with an invalid network is accepted: %v", err)
+	}
+	_, o.SpecError = spec.Parse(o.Spec.File, []byte(text))
+	if o.Spec = spec.Inspectable(o.SpecError); o.Spec == nil {
+		t.Fatalf("the spec cannot be inspected: %v", o.SpecError)
+	}
+	if _, err := o.Up(t.Context()); exitCode(err) != 3 {
+		t.Errorf("up: %v", err)
+	}
+	if kept, err := o.Backup(t.Context(), nil); err != nil || len(kept) != 1 || !p.warned("ignoring invalid settings", "PodSecurityPolicy") {
+		t.Errorf("backup: %v, error %v", kept, err)
+	}
+	if _, err := o.Status(t.Context()); err != nil {
+		t.Errorf("status: %v", err)
+	}
+	if report, err := o.Doctor(t.Context()); err != nil || !slices.ContainsFunc(report.Findings, func(f finding.Finding) bool { return f.Code == "spec" }) {
+		t.Errorf("doctor: %v, error %v", report.Findings, err)
+	}
+	if err := o.Down(t.Context()); err != nil {
+		t.Errorf("down: %v", err)
+	}
 }

@@ -87,12 +87,17 @@ func parse(name string, data []byte) (*validator, error) {
 	c.normalize()
 	c.setDefaults()
 	v := &validator{c: c, read: r}
+	decoded := len(problems) == 0
 	problems = append(problems, v.validate()...)
-	if len(problems) > 0 {
-		return nil, &Error{Path: name, Problems: sortProblems(problems)}
-	}
 	sum := sha256.Sum256(data)
 	c.File, c.Path, c.Hash = name, remedy.Word(name), hex.EncodeToString(sum[:])
+	if len(problems) > 0 {
+		invalid := &Error{Path: name, Problems: sortProblems(problems)}
+		if decoded {
+			invalid.cluster = c
+		}
+		return nil, invalid
+	}
 	return v, nil
 }
 

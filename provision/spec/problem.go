@@ -42,6 +42,8 @@ func (p Problem) String() string {
 type Error struct {
 	Path     string
 	Problems []Problem
+
+	cluster *Cluster // the decoded spec, if only its validation failed
 }
 
 // Error has one line per problem: file:line: field: message; suggestion.

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -65,11 +67,16 @@ type session struct {
 
 // open reads the spec and finds everything that belongs to it. It changes nothing.
 func (o *clusterOptions) open(path string) (*session, error) {
-	c, err := spec.Load(path)
-	if err != nil {
-		return nil, err
+	c, invalid := spec.Load(path)
+	if c = cmp.Or(c, spec.Inspectable(invalid)); c == nil {
+		return nil, invalid
 	}
-	return o.session(c)
+	s, err := o.session(c)
+	if err != nil {
+		return nil, errors.Join(invalid, err)
+	}
+	s.SpecError = invalid
+	return s, nil
 }
 
 // on does a command's work on the cluster of one spec.

@@ -122,7 +122,7 @@ func (o *clusterOptions) each(ctx context.Context, args []string, table view.Clu
 func (o *clusterOptions) one(ctx context.Context, l spec.Loaded, table view.ClusterTable, do work, mu *sync.Mutex) (view.ClusterResult, error) {
 	result := view.ClusterResult{Cluster: clusterName(l), Spec: l.Path}
 	err := l.Err
-	if err == nil {
+	if err == nil || spec.Inspectable(err) != nil {
 		var out bytes.Buffer
 		own := *o
 		own.log = o.log.With("cluster", result.Cluster)
