@@ -2,12 +2,14 @@ package check
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/gate"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -16,6 +18,7 @@ import (
 func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []finding.Finding {
 	c := e.Cluster.Spec
 	hosts := e.Cluster.Nodes(e.Skip)
+	hosts = slices.DeleteFunc(hosts, func(h inventory.Host) bool { return e.Cluster.Closed[h.Name] })
 	if !gate.ManagesNetwork(e) || len(hosts) == 0 {
 		return nil
 	}

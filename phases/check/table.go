@@ -11,6 +11,9 @@ import (
 // Checks returns the cluster checks in the order in which their findings are shown.
 func Checks() []Check {
 	return []Check{
+		{Code: "etcd-quorum", Needs: etcdDown,
+			Doc: "etcd has a quorum.",
+			Run: plain(lostQuorum)},
 		{Code: "stale-state", Blocks: reconcile,
 			Doc: "Every cluster member is in the spec or the state.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
@@ -61,7 +64,7 @@ func Checks() []Check {
 		{Code: "pod-security", Blocks: reconcile, Needs: apiResponds,
 			Doc: "Pod Security admits the pods that the run evicts.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return Irreplaceable(ctx, in.Env, in.Planned) })},
-		{Code: "budgets", Blocks: reconcile,
+		{Code: "budgets", Blocks: reconcile, Needs: apiResponds,
 			Doc: "PodDisruptionBudgets allow the drain of each host to remove.",
 			Run: budgets},
 		{Code: "local-volumes", Blocks: reconcile,
@@ -79,6 +82,9 @@ func Checks() []Check {
 		{Code: "etcd-redundancy",
 			Doc: "etcd has more than one member.",
 			Run: onEnv(singleMember)},
+		{Code: "etcd-zones",
+			Doc: "In a cluster with several zones, etcd keeps its quorum if one zone fails.",
+			Run: onEnv(zoneMajority)},
 		{Code: "extensions", Needs: apiResponds,
 			Doc: "APIServices respond, NetworkPolicies are enforced, and no external IPs or orphaned VolumeAttachments exist.",
 			Run: onEnv(JudgeExtensions)},
@@ -107,6 +113,9 @@ func changes(in Input) bool        { return in.Changes }
 func apiResponds(in Input) bool    { return in.Observed.APIError == nil }
 func etcdMayRespond(in Input) bool { return in.Observed.EtcdError == nil }
 func etcdHasQuorum(in Input) bool  { return in.Cluster.Members.Alive() > 0 }
+
+// etcdDown is false during a restore, which stops etcd on purpose.
+func etcdDown(in Input) bool { return in.Observed.EtcdDown && len(in.Cluster.HalfRestored()) == 0 }
 
 // upgrades is false for a damaged bundle, whose binaries must not be run.
 func upgrades(in Input) bool {

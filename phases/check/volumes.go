@@ -95,7 +95,11 @@ func localVolumes(ctx context.Context, in Input) []finding.Finding {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
-	out, err := foreseeLost(ctx, in.Kube, in.Cluster.Spec.Path, hosts, in.Dead)
+	var out []finding.Finding
+	err := in.Observed.APIError
+	if !in.Observed.EtcdDown {
+		out, err = foreseeLost(ctx, in.Kube, in.Cluster.Spec.Path, hosts, in.Dead)
+	}
 	if err == nil {
 		return out
 	}

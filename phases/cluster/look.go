@@ -270,4 +270,5 @@ type Observed struct {
 
 	APIError  error // why API objects are unknown
 	EtcdError error // why the etcd member list is unknown
+	EtcdDown  bool  // etcd has no quorum
 }

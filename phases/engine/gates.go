@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -84,4 +86,17 @@ func (e *Env) Others(name string) []string {
 		}
 	}
 	return out
+}
+
+// anyServing reports whether an API server is ready, which proves that etcd works even if its members cannot be queried.
+func (e *Env) anyServing(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, readiness)
+	defer cancel()
+	var serving atomic.Bool
+	var probes sync.WaitGroup
+	for _, h := range e.Cluster.Planes(e.Skip) {
+		probes.Go(func() { serving.CompareAndSwap(false, e.Serving(ctx, h.Name) == nil) })
+	}
+	probes.Wait()
+	return serving.Load()
 }

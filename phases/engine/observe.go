@@ -49,6 +49,7 @@ func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) 
 	if err != nil {
 		return out, err
 	}
+	out.EtcdDown = lost
 	if err := observeAPI(ctx, e, &out, objects, lost); err != nil {
 		return out, err
 	}
@@ -243,8 +244,11 @@ func observeEtcd(ctx context.Context, e *Env, out *cluster.Observed) (lost bool,
 			out.EtcdError = err
 		}
 		ends, cred := e.etcdEnds()
+		var probe sync.WaitGroup
+		probe.Go(func() { lost = !e.anyServing(ctx) })
 		e.Cluster.Expired = etcdapi.Expired(ctx, ends, cred)
-		return false, ctx.Err()
+		probe.Wait()
+		return lost, ctx.Err()
 	}
 	e.Cluster.Members = list
 	if leader, ok := list.Leader(); ok {

@@ -57,9 +57,12 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 		return Checkup{}, err
 	}
 	defer pool.Close()
-	seen, err := status.Read(ctx, e, stored, o.Parallel)
-	if err != nil {
-		return Checkup{}, err
+	seen := status.Status{Unattended: stored.Unattended()}
+	e.Skip = v.unreached()
+	if !v.observed.EtcdDown { // Without etcd, every further query would time out and report only consequences.
+		if seen, err = status.Read(ctx, e, stored, o.Parallel); err != nil {
+			return Checkup{}, err
+		}
 	}
 	checks := v.checks()
 	cutOff := o.cutOffRun(ctx, seen, openHosts{running(e.Cluster.Inventory, e.Skip), pool})
@@ -69,6 +72,15 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	taken := preflight.Taken(checks) // up does nothing there
 	drift := slices.DeleteFunc(v.drift(o.Spec.Path), func(f finding.Finding) bool { return taken[f.Host] })
 	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(slices.Concat(checks, drift, o.problems(v, seen, drift))))}, nil
+}
+
+// unreached returns the hosts that could not be observed.
+func (v View) unreached() map[string]bool {
+	out := maps.Clone(v.absent)
+	for name := range v.observed.Errors {
+		out[name] = true
+	}
+	return out
 }
 
 // errorsFirst moves warnings to the end. The order is otherwise kept, so causes on hosts precede their effects.

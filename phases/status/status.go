@@ -179,8 +179,10 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	s.readComponents(c, note)
 	e.Skip = s.away()
 	s.readNodes(ctx, e, note)
-	s.readNetwork(ctx, e, parallel, note)
-	readStrangers(ctx, e, note)
+	if !slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Node == unknown }) { // Both need the API.
+		s.readNetwork(ctx, e, parallel, note)
+		readStrangers(ctx, e, note)
+	}
 	s.judge(!c.Inventory.ExternalEtcd, note)
 	slices.SortFunc(s.Problems, func(a, b finding.Finding) int { return cmp.Compare(a.Message, b.Message) })
 	return s, nil

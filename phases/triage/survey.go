@@ -32,13 +32,14 @@ func Survey(ctx context.Context, api kubernetes.Interface, spec string, parallel
 	if err != nil {
 		return nil, err
 	}
+	colocated := all.colocated() // This includes cluster DNS.
 	stuck = slices.DeleteFunc(stuck, func(p drain.Pod) bool { return !theirs[p.Namespace] })
 	all.Pods = slices.DeleteFunc(all.Pods, func(p corev1.Pod) bool { return !theirs[p.Namespace] })
 	all.Workloads = slices.DeleteFunc(all.Workloads, func(w Workload) bool { return !theirs[w.Namespace] || w.Done })
 	all.Services = slices.DeleteFunc(all.Services, func(s corev1.Service) bool { return !theirs[s.Namespace] })
 	all.Claims = slices.DeleteFunc(all.Claims, func(c corev1.PersistentVolumeClaim) bool { return !theirs[c.Namespace] })
 	return slices.Concat(all.refused(spec), all.paused(spec), all.waiting(spec), all.withoutClass(spec), all.withoutPods(spec), judgeStuck(spec, stuck),
-		all.withoutSecond(spec), all.withoutMemory(spec)), nil
+		all.withoutSecond(spec), colocated, all.withoutMemory(spec)), nil
 }
 
 // peoples returns the namespaces whose workloads are people's: all but the one with those that come with the cluster.

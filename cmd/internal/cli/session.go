@@ -237,7 +237,7 @@ func (o *clusterOptions) Progress() (event.Sink, func()) {
 func shownFindings(findings []finding.Finding) []view.Finding {
 	out := make([]view.Finding, len(findings))
 	for i, f := range findings {
-		out[i] = view.Finding{Host: f.Host, Check: f.Check, Severity: string(f.Severity), Message: f.Message, Remedy: f.Remedy}
+		out[i] = view.Finding{Host: f.Host, Check: f.Check, Code: f.StableCode(), Severity: string(f.Severity), Message: f.Message, Remedy: f.Remedy}
 	}
 	return out
 }

@@ -15,7 +15,8 @@ import (
 type Finding struct {
 	Host     string      `json:"host"` // empty for the cluster as a whole
 	Check    string      `json:"check"`
-	Severity string      `json:"severity"` // error or warning
+	Code     string      `json:"code,omitempty"` // stable identifier of the source
+	Severity string      `json:"severity"`       // error or warning
 	Message  string      `json:"message"`
 	Remedy   remedy.Text `json:"remedy,omitempty"`
 }

@@ -1,0 +1,76 @@
+package check
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// logTimeout limits reading the journals of all etcd members.
+const logTimeout = 3 * time.Second
+
+// lostQuorum explains for each reachable member why etcd is down.
+func lostQuorum(ctx context.Context, in Input) []finding.Finding {
+	c := in.Cluster
+	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, run: clusterctl etcd restore %[1]s --from %[2]s",
+		c.Spec.Path, c.Spec.LatestBackup("HOST"))
+	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	defer cancel()
+	var stopped, running []finding.Finding
+	for _, h := range c.Inventory.Members() {
+		f := finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityError, Remedy: do,
+			Message: "etcd has no quorum, so the API is unavailable: "}
+		switch _, reached := in.Observed.Reports[h.Name]; {
+		case !reached:
+			f.Message += "the host is unreachable"
+		case c.Expired:
+			f.Message += "the etcd certificates have expired"
+		case in.Observed.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
+			f.Message += "the member is running but does not respond or has no leader"
+			running = append(running, f)
+			continue
+		default:
+			f.Message += "etcd.service is not running" + fatalEntry(in.LastLines(h.Name, "etcd")(ctx))
+		}
+		stopped = append(stopped, f)
+	}
+	return append(stopped, running...)
+}
+
+// fatalEntry describes the last fatal entry of etcd's JSON log, or returns "".
+func fatalEntry(log string) string {
+	last := ""
+	for line := range strings.Lines(log) {
+		var entry struct{ Level, Msg, Error string }
+		if json.Unmarshal([]byte(line), &entry) == nil && (entry.Level == "fatal" || entry.Level == "panic") {
+			last = "; its last error was: " + strings.TrimSuffix(entry.Msg+": "+entry.Error, ": ")
+		}
+	}
+	return last
+}
+
+// zoneMajority warns if a cluster spans several zones and the loss of one zone would end etcd's quorum.
+func zoneMajority(_ context.Context, e *engine.Env) []finding.Finding {
+	members, perZone := e.Cluster.Inventory.Members(), map[string]int{}
+	for _, h := range members {
+		perZone[h.Place.Zone]++
+	}
+	for _, zone := range slices.Sorted(maps.Keys(perZone)) {
+		spans := slices.ContainsFunc(e.Cluster.Inventory.Hosts, func(h inventory.Host) bool { return h.Place.Zone != zone })
+		if zone != "" && spans && len(members) > 1 && 2*perZone[zone] >= len(members) {
+			return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityWarning,
+				Message: fmt.Sprintf("%d of %d etcd members are in zone %s, so etcd loses its quorum if that zone fails", perZone[zone], len(members), zone)}}
+		}
+	}
+	return nil
+}
