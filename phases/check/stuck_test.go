@@ -34,8 +34,8 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget, add a controller, move or delete the pod, or set spec.upgradePolicy.stuckBudget: delete"},
-		drain.Delete: {finding.SeverityWarning, "; it will be deleted after the drain timeout"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if an operator such as Longhorn lifts it during a drain, cordon the node and wait by setting spec.host.ignorePreflight: [budgets]"},
+		drain.Delete: {finding.SeverityWarning, "; spec.upgradePolicy.stuckBudget has it deleted"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
 		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {
@@ -108,5 +108,13 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 		if c.lost && (len(found) != 1 || found[0].String() != want || found[0].Severity != severity) {
 			t.Errorf("%s: found %v, want %s", name, found, want)
 		}
+	}
+}
+
+func TestPodWithoutAControllerBlocksTheDrain(t *testing.T) {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "debug"}, Spec: corev1.PodSpec{NodeName: "worker-1"}}
+	found := foreseeStuck(t.Context(), fake.NewClientset(pod), drain.Stop, []string{"worker-1"})
+	if len(found) != 1 || found[0].Remedy != "run the pod under a controller, delete it, or set spec.upgradePolicy.stuckBudget: delete" {
+		t.Errorf("findings %v", found)
 	}
 }

@@ -74,3 +74,6 @@ func ready(p corev1.Pod) bool {
 	}
 	return false
 }
+
+// Unmanaged reports whether the pod stays because no controller would recreate it.
+func (p Pod) Unmanaged() bool { return p.Why == unowned }

@@ -152,7 +152,7 @@ func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 	in := check.Input{
 		Env: e, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
 		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
-		Fresh: v.Prepared.Fresh, Changes: v.Changes(), SkippedHosts: v.skip, AllowRemove: v.run.AllowRemove, Replaced: o.Replace.Host,
+		Fresh: v.Prepared.Fresh, Changes: v.Changes(), SkippedHosts: v.skip, AllowRemove: v.run.Remove.Allow, Replaced: o.Replace.Host,
 	}
 	if o.discards(v) {
 		in.Discarded = o.Replace.Host

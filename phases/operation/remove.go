@@ -17,6 +17,9 @@ type Removal struct {
 	Allow  []string // control planes and hosts of etcd that may leave the cluster
 	Forget []string // hosts that the cluster ends without, where they cannot be reached
 	Purge  bool     // also data: etcd's on hosts that leave, and objects of the API that hold some
+
+	// KeepWorkers refuses to remove the last worker pool. An unattended run cannot tell that from a list that a template left empty.
+	KeepWorkers bool
 }
 
 // permitted is nil when nothing stands in the way, and who leaves may. Nobody is asked to allow what is refused anyway.
@@ -24,7 +27,7 @@ func (v View) permitted() error {
 	if len(v.Refusals) > 0 {
 		return v.Verdict()
 	}
-	return errors.Join(v.Verdict(), Removal{Allow: v.run.AllowRemove}.allowed(v.Prepared.Cluster))
+	return errors.Join(v.Verdict(), v.run.Remove.allowed(v.Prepared.Cluster))
 }
 
 // allowed is nil when every control plane and host of etcd that leaves was named: --yes is not enough for these.
@@ -49,6 +52,11 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 	if len(missing) > 0 {
 		return remedy.Refuse("%s would be removed: %s; %s", what, strings.Join(missing, ", "),
 			remedy.Textf("to allow it: clusterctl up %s --allow-remove %s", c.Spec.Path, strings.Join(missing, " --allow-remove ")))
+	}
+	unnamed := func(l cluster.Leaver) bool { return !slices.Contains(r.Allow, l.Host.Name) }
+	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Leaving, unnamed) {
+		return remedy.Refuse("spec.workers is empty, so this run would remove every worker; %s",
+			remedy.Textf("if that is intended, run: clusterctl up %s --yes --allow-remove-all-workers", c.Spec.Path))
 	}
 	return nil
 }

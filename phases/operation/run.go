@@ -15,11 +15,11 @@ import (
 
 // Run describes one pass over a cluster. Commands differ in the Run values that they build; a restore and a rotation use several.
 type Run struct {
-	Operation   check.Operation // selects the checks that block the run
-	Runbook     []engine.Phase
-	KeyChange   cluster.KeyChange
-	Backup      *cluster.Backup // replaces etcd's data; nil: none
-	AllowRemove []string        // hosts that may be removed although they need explicit consent
+	Operation check.Operation // selects the checks that block the run
+	Runbook   []engine.Phase
+	KeyChange cluster.KeyChange
+	Backup    *cluster.Backup // replaces etcd's data; nil: none
+	Remove    Removal         // the removals that the user consented to
 
 	Question  string // the confirmation prompt
 	Confirmed bool   // the user confirmed an earlier run of the same command
@@ -39,7 +39,7 @@ func Inspection() Run { return Run{Runbook: phases.Up()} }
 // upRun applies the spec.
 func (o *Operation) upRun() Run {
 	return Run{
-		Operation: check.Up, Runbook: phases.Up(), AllowRemove: o.Remove.Allow,
+		Operation: check.Up, Runbook: phases.Up(), Remove: o.Remove,
 		Question: fmt.Sprintf("Make these changes to cluster %q?", o.Spec.Metadata.Name),
 		Bundle:   true, Addons: o.includes("addons", "obsolete"), KeepPasswords: !o.includes("runtime", "nodes"),
 		complete: (*lockedRun).completeUp,
@@ -50,6 +50,7 @@ func (o *Operation) upRun() Run {
 func (o *Operation) rotationRun(change cluster.KeyChange, confirmed bool) Run {
 	run := o.upRun()
 	run.Operation, run.KeyChange, run.Confirmed, run.KeepPasswords = check.Rotate, change, confirmed, true
+	run.Remove.KeepWorkers = true
 	return run
 }
 
@@ -69,7 +70,7 @@ func (o *Operation) afterRestoreRun(removed []cluster.Leaver) Run {
 	run.Operation, run.Confirmed = check.AfterRestore, true
 	for _, l := range removed {
 		if l.Host.Role != inventory.Worker {
-			run.AllowRemove = append(run.AllowRemove, l.Host.Name)
+			run.Remove.Allow = append(run.Remove.Allow, l.Host.Name)
 		}
 	}
 	return run

@@ -163,3 +163,18 @@ func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
 		t.Errorf("down: %v", err)
 	}
 }
+
+func TestEmptyWorkerListNeedsExplicitConsent(t *testing.T) {
+	o, p, _ := living(t)
+	o.Spec.Spec.Workers, o.Remove.KeepWorkers = nil, true
+	p.answer = func(string) error { return errNo }
+	_, err := o.Up(t.Context())
+	if exitCode(err) != 3 {
+		t.Fatalf("error %v", err)
+	}
+	saysAt(t, o, err.Error(), "if that is intended, run: clusterctl up SPEC --yes --allow-remove-all-workers")
+	o.Remove.Allow = []string{worker}
+	if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
+		t.Errorf("with the worker named: %v", err)
+	}
+}

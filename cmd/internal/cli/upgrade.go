@@ -159,7 +159,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 		return nil, err
 	}
 	s.Request = operation.Request{
-		Command: "upgrade", PauseAfter: f.pauseAfter, Untouched: f.untouched,
+		Command: "upgrade", PauseAfter: f.pauseAfter, Untouched: f.untouched, Remove: operation.Removal{KeepWorkers: o.yes},
 		Policy: upgrade.Request{Prerelease: f.prerelease, Older: f.older, Chain: f.chain},
 	}
 	if instead != c.Spec.Kubernetes.Version {
