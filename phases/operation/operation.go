@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"reflect"
 	"runtime"
 	"time"
@@ -57,13 +58,14 @@ type Operation struct {
 	SpecError error // invalid settings in Spec; they block only the runs that would apply them
 	State     *state.Dir
 	Provider  provision.Provider
-	Login     func(inventory.Host) host.Host                        // opens a host
-	Bundle    func(kubernetes, arch string) (*bundle.Bundle, error) // opens the bundle of a version and architecture
-	Preload   func([]provision.Program) provision.Provider          // nil: new hosts hold no programs from the start
-	Endpoint  func() string                                         // of the load balancer that the provider made; nil: it makes none
-	Copies    backup.Copies                                         // where backups go beside this machine; nil: nowhere
-	Getenv    func(string) string                                   // environment variables, for passwords that the spec names
-	OwnAddons OwnAddons                                             // nil: the spec brings no add-ons
+	Login     func(inventory.Host) host.Host                                       // opens a host
+	Bundle    func(kubernetes, arch string) (*bundle.Bundle, error)                // opens the bundle of a version and architecture
+	Preload   func([]provision.Program) provision.Provider                         // nil: new hosts hold no programs from the start
+	Endpoint  func() string                                                        // of the load balancer that the provider made; nil: it makes none
+	Copies    backup.Copies                                                        // where backups go beside this machine; nil: nowhere
+	Getenv    func(string) string                                                  // environment variables, for passwords that the spec names
+	OwnAddons OwnAddons                                                            // nil: the spec brings no add-ons
+	Dial      func(ctx context.Context, network, address string) (net.Conn, error) // from this machine; nil: API addresses are not probed
 	Person    Person
 	Notice    func(host, text string) // tells a person what a host is waited for; nil: nobody listens
 	Who       state.Holder            // for those who meet its locks; Command is added

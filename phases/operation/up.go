@@ -7,10 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/components"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
 	"clusterctl/phases/lock"
@@ -181,7 +179,7 @@ func (r *lockedRun) completeUp(ctx context.Context, v *View, e *engine.Env, to e
 			return nil, err
 		}
 	}
-	return r.finish(*v)
+	return r.finish(ctx, *v)
 }
 
 // settle prints the final warnings, deletes the machines of removed hosts, and waits for changed add-ons.
@@ -278,7 +276,7 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 }
 
 // finish writes the administrator's kubeconfig and says how the run ended.
-func (o *Operation) finish(v View) (*Result, error) {
+func (o *Operation) finish(ctx context.Context, v View) (*Result, error) {
 	c := v.Prepared.Cluster
 	out := &Result{Hosts: len(c.Inventory.Hosts), Skipped: v.skipped(), Former: c.Release.FormerVersion(), LoadBalancer: o.loadBalancer(), Inside: inside(c)}
 	if o.Only != "" || o.PauseAfter != "" {
@@ -288,7 +286,7 @@ func (o *Operation) finish(v View) (*Result, error) {
 	if !ok {
 		return nil, errors.New("the administrator's certificate was not issued")
 	}
-	text := pki.Kubeconfig(c.Spec.Metadata.Name, APIServers(c), c.Secrets.Chains(pki.ClusterCA), leaf)
+	text := pki.Kubeconfig(c.Spec.Metadata.Name, o.kubeconfigServers(ctx, c), c.Secrets.Chains(pki.ClusterCA), leaf)
 	var err error
 	out.Kubeconfig, err = o.State.WriteKubeconfig("admin", text)
 	return out, err
@@ -316,24 +314,6 @@ func (o *Operation) loadBalancer() string {
 		return ""
 	}
 	return o.Endpoint()
-}
-
-// APIServers are where people find the API: the spec's endpoint, else each control plane.
-func APIServers(c *cluster.Cluster) []pki.APIEndpoint {
-	if name, port, ok := c.Spec.ControlPlaneEndpoint(); ok {
-		return []pki.APIEndpoint{{URL: components.URL("https", name, port)}}
-	}
-	var out []pki.APIEndpoint
-	for _, h := range c.Inventory.ControlPlanes() {
-		out = append(out, pki.APIEndpoint{Host: h.Name, URL: components.URL("https", h.Address.String(), components.APIServerPort)})
-	}
-	return out
-}
-
-// inside reports whether an address of APIServers is behind a bastion.
-func inside(c *cluster.Cluster) bool {
-	_, _, ok := c.Spec.ControlPlaneEndpoint()
-	return !ok && slices.ContainsFunc(c.Inventory.ControlPlanes(), func(h inventory.Host) bool { return h.SSH.Bastion != nil })
 }
 
 // prune deletes machines of hosts that have left, and forgets them.

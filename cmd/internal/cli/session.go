@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -108,7 +109,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	}
 	s := &session{o, &operation.Operation{
 		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh()).Open), Bundle: o.bundlesOf(c), Person: o, Notice: o.notice, Who: holder(),
-		Log: o.log, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Getenv: os.Getenv,
+		Log: o.log, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
 	}}
 	return s, s.chooseProvider()
 }

@@ -1,0 +1,78 @@
+package operation
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/components"
+	"clusterctl/phases/cluster"
+	"clusterctl/pki"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// APIServers are where people find the API: the spec's endpoint, else each control plane.
+func APIServers(c *cluster.Cluster) []pki.APIEndpoint {
+	if name, port, ok := c.Spec.ControlPlaneEndpoint(); ok {
+		return []pki.APIEndpoint{{URL: components.URL("https", name, port)}}
+	}
+	var out []pki.APIEndpoint
+	for _, h := range c.Inventory.ControlPlanes() {
+		out = append(out, pki.APIEndpoint{Host: h.Name, URL: components.URL("https", h.Address.String(), components.APIServerPort)})
+	}
+	return out
+}
+
+// inside reports whether an address of APIServers is behind a bastion.
+func inside(c *cluster.Cluster) bool {
+	_, _, ok := c.Spec.ControlPlaneEndpoint()
+	return !ok && slices.ContainsFunc(c.Inventory.ControlPlanes(), func(h inventory.Host) bool { return h.SSH.Bastion != nil })
+}
+
+// probeTimeout limits the connection attempt to one API server.
+const probeTimeout = 2 * time.Second
+
+// kubeconfigServers returns APIServers, preceded by another default if that one works from this machine. Candidates are the SSH
+// addresses of the control-plane nodes, because a private address may not be routed here and the first node may be down.
+func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Cluster) []pki.APIEndpoint {
+	servers, planes := APIServers(c), c.Inventory.ControlPlanes()
+	if o.Dial == nil || len(planes) == 0 || servers[0].Host == "" || inside(c) {
+		return servers
+	}
+	private := planes[0].SSH.Address != planes[0].Address.String()
+	if len(planes) == 1 && !private {
+		return servers
+	}
+	for _, h := range planes {
+		if !o.servesAPI(ctx, h.SSH.Address, c.Secrets.Trusted(pki.ClusterCA)) {
+			continue
+		}
+		if url := components.URL("https", h.SSH.Address, components.APIServerPort); url != servers[0].URL {
+			return append([]pki.APIEndpoint{{URL: url}}, servers...)
+		}
+		return servers
+	}
+	if private {
+		o.Notice("", fmt.Sprintf("the kubeconfig uses the private address %s; %s", planes[0].Address,
+			remedy.Textf("from outside that network, connect through SSH: clusterctl kubectl %s -- get nodes", c.Spec.Path)))
+	}
+	return servers
+}
+
+// servesAPI reports whether an API server with a valid certificate for the address accepts connections there.
+func (o *Operation) servesAPI(ctx context.Context, address string, ca []byte) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	conn, err := o.Dial(ctx, "tcp", components.HostPort(address, components.APIServerPort))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close() }()
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(ca)
+	return tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: address, MinVersion: tls.VersionTLS12}).HandshakeContext(ctx) == nil
+}
