@@ -22,22 +22,22 @@ import (
 // screen. Nothing in it knows whether this is the first run.
 func Up() []engine.Phase {
 	return []engine.Phase{
-		{Name: "vacate", Doc: "removed hosts that are dead, or whose address another one takes", Waves: leaveWaves(cluster.Early)},
-		{Name: "os", Doc: "modules, kernel settings, swap and the cluster's identity", Waves: osWaves},
-		{Name: "bundle", Doc: "programs, each at its versioned path: all before the first restart, on a first up those of control planes", Waves: programWaves},
-		{Name: "etcd", Doc: "the members and their quorum", Waves: etcdWaves, Gates: gate.Quorum},
-		{Name: "apiserver", Doc: "API servers, one after the other when they run already; on a way back controllers before them", Waves: apiServerWaves},
-		{Name: "runtime", Doc: "the other programs, container runtime, images, balancer, while API servers start", Waves: runtimeWaves},
-		{Name: "controllers", Doc: "controller managers, schedulers and, on AWS, cloud controllers", Waves: controllerWaves},
-		{Name: "ready", Doc: "API servers serve, controllers work", Waves: none, Gates: gate.ControlPlane},
-		{Name: "objects", Doc: "access rules that nodes and people need", Waves: bootstrapObjects, Replan: true},
-		{Name: "nodes", Doc: "kubelets, service proxies and pod network", Waves: nodeWaves, Gates: gate.Nodes},
-		{Name: "renewal", Doc: "certificates that each host has in store, and the timer that puts them in place", Waves: only(cluster.Everything, renewal.Component{}.Name())},
-		{Name: "gone", Doc: "removed hosts that are unreachable: their pods move to others", Waves: leaveWaves(cluster.Gone)},
-		{Name: "addons", Doc: "what runs in the cluster as pods and comes with it", Waves: addonWaves, Gates: gate.Addons},
-		{Name: "leave", Doc: "removed hosts: drain, remove the etcd member, uninstall, delete the node", Waves: leaveWaves(cluster.Late), Replan: true, NeedsAPI: true},
-		{Name: "obsolete", Doc: "objects that an earlier spec asked for", Waves: obsoleteWaves, NeedsAPI: true},
-		{Name: "verify", Doc: "everything answers", Waves: none, Gates: gate.Verify},
+		{Name: "vacate", Doc: "remove departing hosts that are dead or whose address is reused", Waves: leaveWaves(cluster.Early)},
+		{Name: "os", Doc: "configure kernel modules, sysctls, swap and the host identity", Waves: osWaves},
+		{Name: "bundle", Doc: "install binaries", Waves: programWaves},
+		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},
+		{Name: "apiserver", Doc: "start or update API servers", Waves: apiServerWaves},
+		{Name: "runtime", Doc: "set up the container runtime, images and local balancer", Waves: runtimeWaves},
+		{Name: "controllers", Doc: "start or update controller managers and schedulers", Waves: controllerWaves},
+		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlane},
+		{Name: "objects", Doc: "apply RBAC for nodes and users", Waves: bootstrapObjects, Replan: true},
+		{Name: "nodes", Doc: "start or update kubelets, kube-proxy and the pod network", Waves: nodeWaves, Gates: gate.Nodes},
+		{Name: "renewal", Doc: "install pre-issued certificates and the renewal timer", Waves: only(cluster.Everything, renewal.Component{}.Name())},
+		{Name: "gone", Doc: "remove departing hosts that are unreachable", Waves: leaveWaves(cluster.Gone)},
+		{Name: "addons", Doc: "apply add-ons", Waves: addonWaves, Gates: gate.Addons},
+		{Name: "leave", Doc: "drain and remove departing hosts", Waves: leaveWaves(cluster.Late), Replan: true, NeedsAPI: true},
+		{Name: "obsolete", Doc: "delete objects that are no longer in the spec", Waves: obsoleteWaves, NeedsAPI: true},
+		{Name: "verify", Doc: "run all health checks", Waves: none, Gates: gate.Verify},
 	}
 }
 

@@ -35,7 +35,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		says     string
 	}{
 		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if an operator such as Longhorn lifts it during a drain, cordon the node and wait by setting spec.host.ignorePreflight: [budgets]"},
-		drain.Delete: {finding.SeverityWarning, "; spec.upgradePolicy.stuckBudget has it deleted"},
+		drain.Delete: {finding.SeverityWarning, "; it will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
 		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {

@@ -149,7 +149,7 @@ func formatOf(info *types.Info, e ast.Expr) string {
 		return ""
 	}
 	f, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok || info.Uses[f.Sel] == nil || info.Uses[f.Sel].Pkg() == nil || info.Uses[f.Sel].Pkg().Path() != remedyPath {
+	if !ok || f.Sel.Name == "Refuse" || info.Uses[f.Sel] == nil || info.Uses[f.Sel].Pkg() == nil || info.Uses[f.Sel].Pkg().Path() != remedyPath {
 		return ""
 	}
 	for _, arg := range call.Args[:min(2, len(call.Args))] {
