@@ -76,7 +76,7 @@ down: build ## Remove SPEC's cluster and its hosts
 	$(CLI) down $(SPEC) --yes
 
 .PHONY: check
-check: vet unit ## Formatting, vet and unit tests: while you work
+check: vet lint unit ## Check formatting, vet, lint and run the unit tests
 
 .PHONY: test
 test: check e2e ## Before you push: check, and end-to-end tests on real clusters (as root)
@@ -86,9 +86,14 @@ vet: deps ## Formatting and go vet
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
 	go vet -tags e2e,long,soak ./...
 
+.PHONY: lint
+lint: deps ## Run golangci-lint on all files that .ci/lint-exempt does not list
+	.ci/lint
+
+# The vet target covers the main module. Vetting it again in go test would analyze every dependency a second time.
 .PHONY: unit
 unit: deps ## Unit tests; those of packages that have not changed are not run again
-	go test ./...
+	go test -vet=off ./...
 	go test -C components/balancer/build/1 ./...
 	go test -C components/renewal/build/1 ./...
 	go test -C components/policies/build/1 ./...
@@ -97,7 +102,7 @@ unit: deps ## Unit tests; those of packages that have not changed are not run ag
 # The tests of a build tag alone: beside them are others, which "make unit" runs.
 TAGGED = files="$$(grep -rl '^//go:build $(1)$$' --include='*_test.go' .)"; \
 	tests="$$(sed -n 's/^func \(Test[A-Za-z0-9]*\)(t .*/\1/p' $$files | paste -sd '|')"; \
-	go test -tags e2e,long,soak -count=1 -p 1 -v -timeout $(2) -run "^($$tests)$$" $$(dirname $$files | sort -u)
+	go test -vet=off -tags e2e,long,soak -count=1 -p 1 -v -timeout $(2) -run "^($$tests)$$" $$(dirname $$files | sort -u)
 
 .PHONY: e2e
 e2e: bundle ## End-to-end tests alone
