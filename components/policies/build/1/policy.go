@@ -54,10 +54,12 @@ func compile(node string, c cluster) ruleset {
 	}
 	// In the same order each time, the rules of the same policies are the same.
 	slices.SortFunc(c.policies, func(a, b *networkingv1.NetworkPolicy) int { return cmp.Compare(a.Name, b.Name) })
+	var known []string
 	for _, p := range c.pods {
 		if p.node != node {
 			continue
 		}
+		known = append(known, p.addresses...)
 		before := len(all.chains)
 		for _, address := range p.addresses {
 			all.enforce(p, address, ingress)
@@ -66,6 +68,9 @@ func compile(node string, c cluster) ruleset {
 		if len(all.chains) > before {
 			all.isolated++
 		}
+	}
+	if len(c.policies) > 0 {
+		all.admitOnly(known)
 	}
 	return all.ruleset
 }

@@ -42,6 +42,11 @@ func (t *table) change(ctx context.Context, want ruleset) error {
 			return fmt.Errorf("read the rules: %w", err)
 		}
 	}
+	if want.chains[sourceHook] != nil {
+		if err := filterBridgedIPv6(); err != nil {
+			klog.ErrorS(err, "Cannot enable filtering of IPv6 traffic between the pods of this host")
+		}
+	}
 	t.sweep(ctx, want)
 	tx := t.nft.NewTransaction()
 	emptied := difference(tx, *t.have, want)
@@ -141,6 +146,10 @@ func replace(tx *knftables.Transaction, name string, rules []rule) {
 		chain.Type, chain.Hook = ptr.To(knftables.FilterType), ptr.To(knftables.PostroutingHook)
 		chain.Priority = ptr.To(knftables.SNATPriority + "-5")
 	}
+	if name == sourceHook {
+		chain.Type, chain.Hook = ptr.To(knftables.FilterType), ptr.To(knftables.PreroutingHook)
+		chain.Priority = ptr.To(knftables.DNATPriority + "-5")
+	}
 	tx.Add(chain)
 	tx.Flush(chain)
 	for _, r := range rules {
@@ -208,7 +217,7 @@ func dropped() (map[string]uint64, error) {
 		return nil, err
 	}
 	if len(objects) == 0 {
-		return nil, errors.New("somebody has deleted the table")
+		return nil, errors.New("the nftables table is missing")
 	}
 	out := map[string]uint64{}
 	for _, o := range objects {

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -101,9 +103,11 @@ func (e *enforcer) watchFailed(ctx context.Context, r *cache.Reflector, err erro
 
 // run enforces the policies from when all are known until ctx ends. The rules stay.
 func (e *enforcer) run(ctx context.Context) {
-	if _, err := dropped(); err != nil && e.guarded != "" { // after a boot: pods may be there before the API has answered
-		if err := e.table.apply(ctx, newRuleset(e.guarded)); err != nil {
-			klog.ErrorS(err, "The machine's credentials are open to pods until the API has answered")
+	if _, err := dropped(); err != nil { // after a boot: pods may be there before the API has answered
+		initial := newRuleset(e.guarded)
+		initial.admitOnly(slices.Concat(slices.Collect(maps.Values(e.sandboxes.addresses()))...))
+		if err := e.table.apply(ctx, initial); err != nil {
+			klog.ErrorS(err, "New pods are not isolated until the API server responds")
 		}
 	}
 	var informers wait.Group

@@ -27,6 +27,13 @@ func TestPodsAreIsolatedBeforeTheAPIHasTheirAddresses(t *testing.T) {
 	web := places[1].pod()
 	web.Status = corev1.PodStatus{Phase: corev1.PodPending}
 	client := fake.NewClientset(c.namespaces[0], web)
+	for _, p := range places[2:] { // a pod of this host that the API does not list is blocked
+		if p.network == 1 {
+			if err := client.Tracker().Add(p.pod()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
 	h, dir := &health{}, t.TempDir()
 	e, err := newEnforcer(client, "here", sandboxes(dir), h)
 	if err != nil {
