@@ -88,10 +88,10 @@ func TestCloudControllerOfTheUsersIsReadFromItsFile(t *testing.T) {
 	for name, c := range map[string]struct{ file, says string }{
 		"good":        {good, ""},
 		"not there":   {"", "ccm.yaml: no such file"},
-		"empty":       {"---\n", "ccm.yaml: it has no object"},
+		"empty":       {"---\n", "ccm.yaml: no objects found"},
 		"no name":     {good + "---\napiVersion: v1\nkind: Secret\n", "ccm.yaml: line 12: the Secret has no name"},
-		"empty list":  {"apiVersion: v1\nkind: List\nitems: []\n", "ccm.yaml: it has no object"},
-		"no kind":     {"metadata: {name: a}\n", "ccm.yaml: line 1: it has no apiVersion or no kind"},
+		"empty list":  {"apiVersion: v1\nkind: List\nitems: []\n", "ccm.yaml: no objects found"},
+		"no kind":     {"metadata: {name: a}\n", "ccm.yaml: line 1: apiVersion or kind is missing"},
 		"not a thing": {"a: [\n", "ccm.yaml: yaml: line 1: "},
 	} {
 		t.Run(name, func(t *testing.T) {

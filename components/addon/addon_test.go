@@ -1,17 +1,12 @@
 package addon
 
 import (
-	"errors"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"sigs.k8s.io/yaml"
 
-	"clusterctl/components/addon/source"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
@@ -65,37 +60,5 @@ spec:
 		if !slices.Equal(held, slices.Compact(asked)) || len(held) == 0 {
 			t.Errorf("%s asks for %v, and the bundle has %v", a.Title, asked, held)
 		}
-	}
-}
-
-// TestANamespaceIsAsTheOneWhoBringsItHasIt, though manifests before have only named it.
-func TestANamespaceIsAsTheOneWhoBringsItHasIt(t *testing.T) {
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"rights.yaml":            "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\n",
-		"shop/Chart.yaml":        "{apiVersion: v2, name: shop, version: 1.0.0}",
-		"shop/templates/ns.yaml": "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop, labels: {team: blue}}\n",
-	} {
-		path := filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c := &spec.Cluster{}
-	c.Spec.Addons.Manifests = []spec.Manifests{{Name: "rights", Path: "rights.yaml", Namespace: "default"}}
-	c.Spec.Addons.Charts = []spec.Chart{{Name: "shop", Chart: "shop", Namespace: "shop"}}
-	own, err := Own(t.Context(), c, source.Reader{Dir: dir, Kubernetes: "v1.37.3"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var titles []string
-	for _, a := range own {
-		for _, o := range a.Objects {
-			m := o.(resource.Manifest)
-			titles = append(titles, a.Title+": "+m.Title()+" "+m.Object.GetLabels()["team"])
-		}
-	}
-	if got, want := strings.Join(titles, ", "), "rights: Namespace shop blue, rights: ConfigMap shop/a "; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }

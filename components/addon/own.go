@@ -15,10 +15,11 @@ func Own(ctx context.Context, c *spec.Cluster, files source.Reader, before []Add
 	for _, a := range before {
 		files.Before = append(files.Before, a.Objects...)
 	}
+	files.PodSecurity = c.Spec.Addons.PodSecurityLevels()
 	var out []Addon
 	add := func(title string, objects []resource.Resource) {
 		files.Before = append(files.Before, objects...)
-		objects = slices.DeleteFunc(slices.Clone(objects), func(o resource.Resource) bool { return replaced(out, o) })
+		objects = slices.DeleteFunc(slices.Clone(objects), func(o resource.Resource) bool { return Replace(out, o) })
 		out = append(out, Addon{Title: title, Objects: objects, Own: true})
 	}
 	for _, m := range c.Spec.Addons.Manifests {
@@ -33,19 +34,13 @@ func Own(ctx context.Context, c *spec.Cluster, files source.Reader, before []Add
 		if err != nil {
 			return nil, err
 		}
-		for i, o := range objects {
-			if m, ok := o.(resource.Manifest); ok && len(chart.SecretValues) > 0 {
-				m.Private = true // the chart may put a secret value anywhere
-				objects[i] = m
-			}
-		}
 		add(chart.Name, objects)
 	}
 	return out, nil
 }
 
-// replaced puts an object in the place of the one that has its name in an add-on before: a namespace that was only named there.
-func replaced(before []Addon, o resource.Resource) bool {
+// Replace puts an object in the place of the one that has its name in an add-on before: a namespace that was only named there.
+func Replace(before []Addon, o resource.Resource) bool {
 	for _, a := range before {
 		if i := slices.IndexFunc(a.Objects, func(had resource.Resource) bool { return had.Key() == o.Key() }); i >= 0 {
 			a.Objects[i] = o

@@ -18,6 +18,7 @@ type Manifest struct {
 	Once   bool // it is made where it is missing, and stays as it is then
 	// Private is set where a field may hold what nobody else may see: then no value is shown.
 	Private bool
+	Helm    bool // it belongs to a Helm release, and is applied with Helm's field manager
 	json    []byte
 }
 

@@ -79,6 +79,7 @@ type Seen struct {
 	Leaving   []Leaver                        // hosts that are in the cluster and not in the spec
 	Recast    []Recast                        // hosts of the spec that had another role
 	Obsolete  []resource.NoObject             // objects that this program made and that the spec does not ask for any more
+	Rendered  []addon.Addon                   // Addons with the hooks and objects of their Helm releases; nil: there is no release
 	Foreign   []string                        // add-ons that others have installed, and that stay as they are
 	Demoted   []string                        // workers that have what they had as control planes: they are emptied first
 	Remade    []string                        // hosts whose node object is of a machine that is gone
@@ -283,7 +284,11 @@ func (c *Cluster) ImagesOfUntouched() ([]resource.Resource, error) {
 
 // OurAddons are the add-ons without those that others have installed.
 func (c *Cluster) OurAddons() []addon.Addon {
-	return slices.DeleteFunc(slices.Clone(c.Addons), func(a addon.Addon) bool { return slices.Contains(c.Foreign, a.Title) })
+	all := c.Addons
+	if c.Rendered != nil {
+		all = c.Rendered
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(a addon.Addon) bool { return slices.Contains(c.Foreign, a.Title) })
 }
 
 // images are the artifacts of those that a host holds: its pods may be any.

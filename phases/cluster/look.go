@@ -195,6 +195,8 @@ func withVolumes(gone []resource.NoObject) {
 func removalRank(o resource.NoObject) int {
 	kind, _, _ := o.Object()
 	switch {
+	case o.IsRelease(): // its delete hooks need its objects
+		return -1
 	case o.Class != "" && kind.Kind == "Deployment":
 		return 5
 	case o.Class != "":

@@ -18,11 +18,13 @@ import (
 	"clusterctl/phases/apply"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/helm"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Observe asks every host once, all at the same time, and then, where an API server runs, the
@@ -30,6 +32,7 @@ import (
 // cluster's components follow what the hosts report; where that changes which programs are wanted,
 // hosts are asked again, for those.
 func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) (cluster.Observed, error) {
+	e.Cluster.Rendered = nil
 	out, objects, err := askHosts(ctx, e, absent, parallel)
 	if err != nil {
 		return out, err
@@ -150,13 +153,18 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 		}
 		err = askAPI(ctx, e, out, want)
 	}
-	if err == nil || !runs && !founded(e.Cluster, *out) {
-		return ctx.Err()
+	if _, invalid := errors.AsType[*remedy.RefusedError](err); invalid || err == nil {
+		return cmp.Or(err, ctx.Err())
+	}
+	exists := runs || founded(e.Cluster, *out)
+	want, invalid := e.planCharts(ctx, helm.Target{Unreachable: exists}, out, want)
+	if invalid != nil || !exists {
+		return cmp.Or(invalid, ctx.Err())
 	}
 	out.APIError = fmt.Errorf("query the API: %w", err)
 	for _, w := range want {
 		switch w.(type) {
-		case resource.Manifest, resource.Node, resource.Scheduling:
+		case resource.Manifest, resource.Node, resource.Scheduling, resource.Release, resource.Hook:
 			out.Facts[w.Key()] = resource.Unknown("the API is unreachable")
 		}
 	}
@@ -164,10 +172,17 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 }
 
 func askAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resource.Resource) error {
+	want, err := e.planCharts(ctx, helm.Target{API: e.Kube}, out, want)
+	if err != nil {
+		return err
+	}
 	const limit = 20 * time.Second
 	brief, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	facts, err := e.Kube.Facts(brief, want)
+	if err == nil {
+		err = helm.PlanRemovals(e.Kube, facts, e.Cluster.Purge)
+	}
 	if err != nil {
 		return err
 	}

@@ -236,7 +236,7 @@ func (e *Env) applyObjects(ctx context.Context, phase string, steps []plan.Step,
 		return err
 	}
 	left := steps
-	err := apply.Cluster(ctx, e.Kube, phase, steps, to, func(s plan.Step) {
+	err := e.applyAPISteps(ctx, phase, steps, to, func(s plan.Step) {
 		e.note(s.Key)
 		left = left[1:]
 		done(s)

@@ -35,7 +35,7 @@ func (c *Client) FreeAddress(ctx context.Context, o *unstructured.Unstructured) 
 	own := networkingv1.ParentReference{Resource: "services", Namespace: o.GetNamespace(), Name: o.GetName()}
 	if p := kept.Spec.ParentRef; p == nil || *p != own {
 		return false, remedy.With(fmt.Errorf("%s has the address %s", holder(kept), ip),
-			"delete that one and make it again with another address")
+			"delete that Service and recreate it with another address")
 	}
 	err = c.NetworkingV1().IPAddresses().Delete(ctx, ip, metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(kept.UID))})
 	if err != nil && !apierrors.IsNotFound(err) {
@@ -48,7 +48,7 @@ func (c *Client) FreeAddress(ctx context.Context, o *unstructured.Unstructured) 
 func holder(kept *networkingv1.IPAddress) string {
 	p := kept.Spec.ParentRef
 	if p == nil {
-		return "nothing that its IPAddress names"
+		return "an IPAddress without a parent"
 	}
 	return fmt.Sprintf("%s %s/%s", p.Resource, p.Namespace, p.Name)
 }

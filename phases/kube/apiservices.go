@@ -30,7 +30,7 @@ var apiServices = schema.GroupVersionResource{Group: "apiregistration.k8s.io", V
 func (c *Client) DeadAPIs(ctx context.Context) ([]DeadAPI, error) {
 	list, err := c.dynamic.Resource(apiServices).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list registered APIs: %w", err)
+		return nil, fmt.Errorf("list APIServices: %w", err)
 	}
 	var out []DeadAPI
 	for _, o := range list.Items {
@@ -76,7 +76,7 @@ type Deaf struct {
 func (c *Client) DeafAPIs(ctx context.Context) ([]Deaf, error) {
 	list, err := c.dynamic.Resource(apiServices).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list registered APIs: %w", err)
+		return nil, fmt.Errorf("list APIServices: %w", err)
 	}
 	var out []Deaf
 	for _, o := range list.Items {

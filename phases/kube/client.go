@@ -43,6 +43,7 @@ type Client struct {
 	kubernetes.Interface
 	dynamic dynamic.Interface
 	mapper  meta.ResettableRESTMapper
+	config  *rest.Config
 }
 
 // New gives a client whose connections are opened by dial.
@@ -61,7 +62,7 @@ func New(dial Dial, cred Credentials) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kubernetes client: %w", err)
 	}
-	return &Client{Interface: set, dynamic: dyn, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(set.Discovery()))}, nil
+	return &Client{Interface: set, config: cfg, dynamic: dyn, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(set.Discovery()))}, nil
 }
 
 // Apply applies an object on the server. It is ours from then on, unless it was there before. One that is made once stays
@@ -74,21 +75,35 @@ func (c *Client) Apply(ctx context.Context, m resource.Manifest) error {
 	if live != nil && m.Once {
 		return nil
 	}
-	_, err = c.apply(ctx, marked(m.Object, live), nil)
-	if live == nil || live.GetKind() != "Job" || !made(live) || !apierrors.IsInvalid(err) && !hasFailed(live) {
-		return err
-	}
-	jobs, err := c.resource(live)
+	o, err := c.Prepare(ctx, m, live)
 	if err != nil {
 		return err
 	}
-	options := Only(live.GetUID())
-	options.PropagationPolicy = new(metav1.DeletePropagationBackground)
-	if err := Deleted(jobs.Delete(ctx, live.GetName(), options)); err != nil {
-		return err
-	}
-	_, err = c.apply(ctx, marked(m.Object, nil), nil)
+	_, err = c.apply(ctx, o, managerOf(m, nil), nil)
 	return err
+}
+
+// Prepare makes way for an object that is about to be applied, and returns what to send. live is nil if it is new.
+func (c *Client) Prepare(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	o := marked(m.Object, live)
+	if live == nil {
+		return o, nil
+	}
+	if ownJob(live) {
+		if _, err := c.apply(ctx, o, managerOf(m, live), []string{metav1.DryRunAll}); apierrors.IsInvalid(err) || hasFailed(live) {
+			options := Only(live.GetUID())
+			options.PropagationPolicy = new(metav1.DeletePropagationBackground)
+			return o, Deleted(c.BatchV1().Jobs(live.GetNamespace()).Delete(ctx, live.GetName(), options))
+		}
+	}
+	if m.Helm && managerOf(m, live) != HelmManager {
+		return o, c.handToHelm(ctx, live)
+	}
+	return o, nil
+}
+
+func ownJob(live *unstructured.Unstructured) bool {
+	return live.GetAPIVersion() == "batch/v1" && live.GetKind() == "Job" && made(live)
 }
 
 // hasFailed reports whether a Job has given up.
@@ -101,12 +116,12 @@ func hasFailed(job *unstructured.Unstructured) bool {
 }
 
 // apply returns the object as it is then, or would be with dryRun.
-func (c *Client) apply(ctx context.Context, o *unstructured.Unstructured, dryRun []string) (*unstructured.Unstructured, error) {
+func (c *Client) apply(ctx context.Context, o *unstructured.Unstructured, manager string, dryRun []string) (*unstructured.Unstructured, error) {
 	r, err := c.resource(o)
 	if err != nil {
 		return nil, err
 	}
-	return r.Apply(ctx, o.GetName(), o, metav1.ApplyOptions{FieldManager: FieldManager, Force: true, DryRun: dryRun})
+	return r.Apply(ctx, o.GetName(), o, metav1.ApplyOptions{FieldManager: manager, Force: true, DryRun: dryRun})
 }
 
 // Get reads the live object of the same kind and name; nil with an error.

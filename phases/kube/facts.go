@@ -117,13 +117,16 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 	if m.Once {
 		return &resource.Fact{Exists: true, Digest: m.Digest()}
 	}
-	if live.GetKind() == "Job" && made(live) && hasFailed(live) {
-		return &resource.Fact{Exists: true, Detail: "it has failed, and is done again"}
+	if ownJob(live) && hasFailed(live) {
+		return &resource.Fact{Exists: true, Detail: "the Job failed and will be recreated"}
 	}
 	wanted := marked(m.Object, live)
-	again, err := c.apply(ctx, wanted, []string{metav1.DryRunAll})
+	again, err := c.apply(ctx, wanted, managerOf(m, live), []string{metav1.DryRunAll})
+	if ownJob(live) && apierrors.IsInvalid(err) {
+		return &resource.Fact{Exists: true, Detail: "the Job changed and will be recreated"}
+	}
 	if _, refused := errors.AsType[*apierrors.StatusError](err); refused {
-		fact := ownedFact(live, wanted, m.Digest())
+		fact := ownedFact(live, wanted, managerOf(m, live), m.Digest())
 		if fact.Digest != m.Digest() && isWrong(err) {
 			fact.Detail = Refuses + Discreet(m, err).Error()
 		}
@@ -184,7 +187,7 @@ func schedulingFact(n corev1.Node) *resource.Fact {
 	})
 	return &resource.Fact{
 		Exists: true, Active: ready && (ours || !n.Spec.Unschedulable),
-		Digest: resource.Scheduling{Drained: ours}.Digest(), Detail: "the cordon is ours",
+		Digest: resource.Scheduling{Drained: ours}.Digest(), Detail: "cordoned by clusterctl",
 	}
 }
 

@@ -2,10 +2,12 @@ package kube
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,9 +18,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
 
 	"clusterctl/components/resource"
+	"clusterctl/provision/fanout"
 )
 
 // MadeLabel is on the objects that we made, and on none that was there before. Where somebody takes it off, the object
@@ -59,25 +63,43 @@ func made(live *unstructured.Unstructured) bool { return live.GetLabels()[MadeLa
 
 // Record lists objects before they are made.
 func (c *Client) Record(ctx context.Context, objects []resource.Manifest) error {
+	names := make([]string, len(objects))
+	for i, m := range objects {
+		names[i] = m.Key().Name
+	}
+	return c.RecordNames(ctx, names...)
+}
+
+// RecordNames lists objects or releases by the names in their keys.
+func (c *Client) RecordNames(ctx context.Context, names ...string) error {
 	entries := map[string]any{}
-	for _, m := range objects {
-		name := c.canonical(m.Key().Name)
+	for _, name := range names {
+		name, err := c.canonical(name)
+		if err != nil {
+			return err
+		}
 		entries[entry(name)] = name
 	}
 	return c.record(ctx, entries)
 }
 
+// Forget removes an object or a release from the list.
+func (c *Client) Forget(ctx context.Context, name string) error {
+	return c.record(ctx, map[string]any{entry(name): nil})
+}
+
 // canonical returns an object's name without a namespace where its kind is in none: people may have given one, which the API
 // ignores.
-func (c *Client) canonical(name string) string {
+func (c *Client) canonical(name string) (string, error) {
 	kind, namespace, own := resource.NoObject{Name: name}.Object()
 	if namespace == "" {
-		return name
+		return name, nil
 	}
-	if m, err := c.mapper.RESTMapping(kind); err != nil || m.Scope.Name() == meta.RESTScopeNameNamespace {
-		return name
+	m, err := c.mapper.RESTMapping(kind)
+	if meta.IsNoMatchError(err) || err == nil && m.Scope.Name() == meta.RESTScopeNameNamespace {
+		return name, nil
 	}
-	return kind.String() + "//" + own
+	return kind.String() + "//" + own, err
 }
 
 // entry is the key of an object in the list: its name has characters that a key may not have.
@@ -104,7 +126,7 @@ func (c *Client) note(ctx context.Context, fields map[string]any) error {
 	list := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "ConfigMap"}}
 	list.SetNamespace(metav1.NamespaceSystem)
 	list.SetName(recordName)
-	if _, err := c.apply(ctx, list, nil); err != nil {
+	if _, err := c.apply(ctx, list, FieldManager, nil); err != nil {
 		return err
 	}
 	return c.note(ctx, fields)
@@ -154,52 +176,114 @@ func (c *Client) Unsettled(ctx context.Context) ([]string, error) {
 	return out, nil
 }
 
-// obsolete returns the facts of objects that we made and that want does not have. One that cannot be looked at has none:
-// it stays until it can.
+// obsolete returns the facts of objects and releases that we made and that want does not have. A failed query is an
+// error, because the plan would otherwise lack a deletion.
 func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resource.Facts, error) {
-	list, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, recordName, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return resource.Facts{}, nil
+	var listed, adopted []string
+	switch list, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, recordName, metav1.GetOptions{}); {
+	case err == nil:
+		listed = slices.Collect(maps.Values(list.Data))
+	case !apierrors.IsNotFound(err):
+		return nil, fmt.Errorf("read the inventory in ConfigMap %s: %w", recordName, err)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read the list of what was made: %w", err)
-	}
-	wanted := map[string]bool{}
+	var wanted []string
 	for _, w := range want {
-		if w.Key().Kind == resource.KindManifest {
-			wanted[c.canonical(w.Key().Name)] = true
-		}
-	}
-	leaving := map[string]bool{}
-	for _, name := range list.Data {
-		leaving[c.canonical(name)] = !wanted[c.canonical(name)]
-	}
-	facts := resource.Facts{}
-	for _, name := range list.Data {
-		gone := resource.NoObject{Name: name}
-		if wanted[c.canonical(name)] {
-			continue
-		}
-		live, _, err := c.find(ctx, gone)
-		switch {
-		case apierrors.IsNotFound(err):
-			facts[gone.Key()] = resource.Present("it is gone, and still listed in ConfigMap " + recordName)
-		case err != nil || !made(live):
-		default:
-			detail := c.heldData(ctx, live, leaving)
-			if detail != "" {
-				detail = resource.HoldsData + detail
+		switch w := w.(type) {
+		case resource.Manifest:
+			wanted = append(wanted, w.Key().Name)
+		case resource.Release:
+			if w.Unrendered { // the release's step says that deletions wait
+				return resource.Facts{}, nil
 			}
-			facts[gone.Key()] = resource.Present(detail)
+			wanted, adopted = append(append(wanted, w.Key().Name), w.Retained...), append(adopted, w.Adopted...)
 		}
 	}
-	return facts, nil
+	names, leaving, err := c.unwanted(append(listed, adopted...), wanted)
+	if err != nil {
+		return nil, err
+	}
+	found := make([]*resource.Fact, len(names))
+	errs := make([]error, len(names))
+	err = fanout.Each(ctx, 8, names, func(i int, name string) error {
+		found[i], errs[i] = c.obsoleteFact(ctx, resource.NoObject{Name: name}, slices.Contains(adopted, name), leaving)
+		return nil // the first error says enough
+	})
+	facts := resource.Facts{}
+	for i, name := range names {
+		gone := resource.NoObject{Name: name}
+		if errs[i] != nil {
+			return nil, fmt.Errorf("check whether %s must be deleted: %w", gone.Title(), errs[i])
+		}
+		if found[i] != nil {
+			facts[gone.Key()] = *found[i]
+		}
+	}
+	return facts, cmp.Or(err, context.Cause(ctx))
+}
+
+// unwanted returns the listed names that are not wanted, sorted, and the set of their canonical forms.
+func (c *Client) unwanted(listed, wanted []string) (names []string, leaving map[string]bool, err error) {
+	stays, leaving := map[string]bool{}, map[string]bool{}
+	for _, name := range wanted {
+		if name, err = c.canonical(name); err != nil {
+			return nil, nil, err
+		}
+		stays[name] = true
+	}
+	slices.Sort(listed)
+	for _, name := range slices.Compact(listed) {
+		canonical, err := c.canonical(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !stays[canonical] {
+			names, leaving[canonical] = append(names, name), true
+		}
+	}
+	return names, leaving, nil
+}
+
+// obsoleteFact returns nil for an object that is not ours. An adopted object is ours before it has the label.
+func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopted bool, leaving map[string]bool) (*resource.Fact, error) {
+	if gone.IsRelease() {
+		return new(resource.Present("")), nil
+	}
+	live, _, err := c.find(ctx, gone)
+	switch {
+	case apierrors.IsNotFound(err):
+		return new(resource.Present("already deleted, but still listed in ConfigMap " + recordName)), nil
+	case err != nil || !made(live) && !adopted:
+		return nil, err
+	}
+	detail, err := c.heldData(ctx, live, leaving)
+	if detail != "" {
+		detail = resource.HoldsData + detail
+	}
+	return new(resource.Present(detail)), err
+}
+
+// unserved explains a kind that discovery does not list: its objects are gone, unless its API server is unavailable.
+func (c *Client) unserved(kind schema.GroupKind, name string) error {
+	_, _, err := c.Discovery().ServerGroupsAndResources()
+	failed, partial := discovery.GroupDiscoveryFailedErrorGroups(err)
+	if err != nil && !partial {
+		return err
+	}
+	for version, err := range failed {
+		if version.Group == kind.Group {
+			return fmt.Errorf("API %s is unavailable: %v", version, err)
+		}
+	}
+	return apierrors.NewNotFound(schema.GroupResource{Group: kind.Group, Resource: kind.Kind}, name)
 }
 
 // find returns the live object, and where objects of its kind are.
 func (c *Client) find(ctx context.Context, o resource.NoObject) (*unstructured.Unstructured, dynamic.ResourceInterface, error) {
 	kind, namespace, name := o.Object()
 	m, err := c.mapper.RESTMapping(kind)
+	if meta.IsNoMatchError(err) {
+		err = c.unserved(kind, name)
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("find %s: %w", kind, err)
 	}
@@ -212,34 +296,34 @@ func (c *Client) find(ctx context.Context, o resource.NoObject) (*unstructured.U
 }
 
 // heldData names what would go with an object beside what we applied, and what is leaving, too; empty: nothing.
-func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, leaving map[string]bool) string {
+func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, leaving map[string]bool) (held string, err error) {
 	switch live.GroupVersionKind().GroupKind().String() {
 	case "Namespace":
 		claims, err := c.CoreV1().PersistentVolumeClaims(live.GetName()).List(ctx, metav1.ListOptions{})
 		if err != nil || len(claims.Items) == 0 {
-			return "all that is in it"
+			return "all that is in it", err
 		}
-		return fmt.Sprintf("all that is in it, and what is on the volumes of %d claims", len(claims.Items))
+		return fmt.Sprintf("all that is in it, including the volumes of %d PVCs", len(claims.Items)), nil
 	case "PersistentVolumeClaim", "PersistentVolume":
-		return "what is on it"
+		return "the contents of the volume", nil
 	case "StorageClass.storage.k8s.io":
-		return c.volumesOf(ctx, live.GetName())
+		held, err = c.volumesOf(ctx, live.GetName())
 	case "CustomResourceDefinition.apiextensions.k8s.io":
-		return c.othersOf(ctx, live, leaving)
+		held, err = c.othersOf(ctx, live, leaving)
 	}
-	return ""
+	if held == "" && keptByPolicy(live) {
+		held = "content marked " + resourcePolicy + ": keep"
+	}
+	return held, err
 }
 
 // volumesOf names the claims that have volumes of a StorageClass: what made them deletes them, too.
-func (c *Client) volumesOf(ctx context.Context, class string) string {
+func (c *Client) volumesOf(ctx context.Context, class string) (string, error) {
 	of, err := c.Volumes(ctx, class, corev1.VolumeBound)
-	if err != nil {
-		return "volumes, which cannot be listed: " + err.Error()
-	}
 	if len(of) == 0 {
-		return ""
+		return "", err
 	}
-	return "what is on the volumes of claims " + strings.Join(firstOf(of), ", ") + ", which nothing else deletes"
+	return "the volumes of PVCs " + strings.Join(firstOf(of), ", ") + ", which only this provisioner can delete", nil
 }
 
 // Volumes returns the claims of a class's volumes that are in a phase and whose data goes with their claims: released ones are
@@ -259,18 +343,18 @@ func (c *Client) Volumes(ctx context.Context, class string, phase corev1.Persist
 }
 
 // othersOf names the objects of a definition that are not leaving.
-func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstructured, leaving map[string]bool) string {
+func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstructured, leaving map[string]bool) (string, error) {
 	group, _, _ := unstructured.NestedString(definition.Object, "spec", "group")
 	plural, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "plural")
 	stored, _, _ := unstructured.NestedStringSlice(definition.Object, "status", "storedVersions")
 	if len(stored) == 0 {
-		return "" // it was never served
+		return "", nil // it was never served
 	}
 	kind := schema.GroupVersionResource{Group: group, Version: stored[len(stored)-1], Resource: plural}
 	const most = 3
 	list, err := c.dynamic.Resource(kind).List(ctx, metav1.ListOptions{Limit: int64(len(leaving)) + most + 1}) // so many are not
-	if err != nil {
-		return "all of its kind, which cannot be listed: " + err.Error()
+	if err != nil {                                                                                            // its conversion webhook may be gone for good: the CRD stays, and the plan says why
+		return "all objects of its kind, which cannot be listed: " + err.Error(), ctx.Err()
 	}
 	var others []string
 	for _, o := range list.Items {
@@ -281,7 +365,7 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 	if len(others) > most {
 		others = append(others[:most], "and more")
 	}
-	return strings.Join(others, ", ")
+	return strings.Join(others, ", "), nil
 }
 
 // RemoveObject deletes an object that we made, and returns nil when it is gone and listed no more. One that others hold
@@ -289,8 +373,10 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 func (c *Client) RemoveObject(ctx context.Context, o resource.NoObject) error {
 	live, all, err := c.find(ctx, o)
 	if err == nil && made(live) {
-		if held := c.heldData(ctx, live, nil); held != "" && o.Data == "" {
-			return errors.New("it stays: " + resource.HoldsData + held)
+		if held, err := c.heldData(ctx, live, nil); err != nil {
+			return err
+		} else if held != "" && o.Data == "" {
+			return errors.New("not deleted: " + resource.HoldsData + held)
 		}
 		if err := Deleted(all.Delete(ctx, live.GetName(), Only(live.GetUID()))); err != nil {
 			return err
@@ -303,5 +389,5 @@ func (c *Client) RemoveObject(ctx context.Context, o resource.NoObject) error {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	return c.record(ctx, map[string]any{entry(o.Name): nil})
+	return c.Forget(ctx, o.Name)
 }

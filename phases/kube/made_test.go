@@ -183,10 +183,10 @@ func TestAStorageClassHoldsTheDataOfItsVolumes(t *testing.T) {
 			"spec": object{"persistentVolumeReclaimPolicy": "Delete", "storageClassName": class, "claimRef": object{"namespace": "shop", "name": claim}}}
 	}
 	s.volumes = []object{volume("a", "fast", "Bound"), volume("b", "fast", "Released"), volume("c", "slow", "Released")}
-	if got := c.volumesOf(t.Context(), "fast"); got != "what is on the volumes of claims shop/a, which nothing else deletes" {
+	if got, err := c.volumesOf(t.Context(), "fast"); err != nil || got != "the volumes of PVCs shop/a, which only this provisioner can delete" {
 		t.Errorf("it holds %q", got)
 	}
-	if got := c.volumesOf(t.Context(), "slow"); got != "" {
+	if got, err := c.volumesOf(t.Context(), "slow"); err != nil || got != "" {
 		t.Errorf("one whose volumes are about to go holds %q", got)
 	}
 	if got, err := c.Volumes(t.Context(), "fast", corev1.VolumeReleased); err != nil || !slices.Equal(got, []string{"shop/b"}) {
@@ -214,4 +214,26 @@ func TestAddonsAreUnsettledUntilTheyWorked(t *testing.T) {
 	are("rights")
 	bring(t, c, manifests(t, "a")...)
 	are("rights")
+}
+
+func TestAFailedQueryNeverDropsADeletion(t *testing.T) {
+	for _, path := range []string{configMaps + "goes", "/api/v1/namespaces/shop/persistentvolumeclaims"} {
+		s, c := connect(t)
+		bring(t, c, manifests(t, "goes")...)
+		s.lost = path
+		if facts, err := c.Facts(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "must be deleted") {
+			t.Errorf("%s: facts %v, error %v", path, facts, err)
+		}
+	}
+}
+
+func TestAnObjectWhoseCRDIsGoneLeavesTheInventory(t *testing.T) {
+	_, c := connect(t)
+	gone := resource.NoObject{Name: "Widget.example.com/shop/a"}
+	if err := c.RecordNames(t.Context(), gone.Name); err != nil || len(obsoleteOf(t, c)) != 1 {
+		t.Fatalf("the entry is not planned for removal, error %v", err)
+	}
+	if err := c.RemoveObject(t.Context(), gone); err != nil || len(obsoleteOf(t, c)) != 0 {
+		t.Errorf("the entry is still listed, error %v", err)
+	}
 }

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 
@@ -11,27 +12,36 @@ import (
 	"clusterctl/components/resource"
 )
 
-// ownedFact compares the fields of a live object that we own with those that we want; digest is of an object as wanted.
-func ownedFact(live, wanted *unstructured.Unstructured, digest string) *resource.Fact {
+// AppliedFields returns the part of a live object that a field manager has applied.
+func AppliedFields(live *unstructured.Unstructured, manager string) (*unstructured.Unstructured, error) {
 	fields := map[string]any{".": nil} // an object that is only a name has no field that anybody owns
 	for _, e := range live.GetManagedFields() {
-		if e.Manager != FieldManager || e.Operation != metav1.ManagedFieldsOperationApply || e.Subresource != "" || e.FieldsV1 == nil {
+		if e.Manager != manager || e.Operation != metav1.ManagedFieldsOperationApply || e.Subresource != "" || e.FieldsV1 == nil {
 			continue
 		}
 		if err := json.Unmarshal(e.FieldsV1.Raw, &fields); err != nil {
-			return new(resource.Unknown("read the names of the fields that we set: " + err.Error()))
+			return nil, fmt.Errorf("read managedFields: %w", err)
 		}
 	}
 	ours := &unstructured.Unstructured{Object: ownPart(live.Object, fields).(map[string]any)}
-	ours.SetGroupVersionKind(wanted.GroupVersionKind()) // these belong to nobody
+	ours.SetGroupVersionKind(live.GroupVersionKind()) // these belong to nobody
 	ours.SetNamespace(live.GetNamespace())
 	ours.SetName(live.GetName())
+	return ours, nil
+}
+
+// ownedFact compares the fields of a live object that we own with those that we want; digest is of an object as wanted.
+func ownedFact(live, wanted *unstructured.Unstructured, manager, digest string) *resource.Fact {
+	ours, err := AppliedFields(live, manager)
+	if err != nil {
+		return new(resource.Unknown(err.Error()))
+	}
 	have, haveErr := resource.ManifestOf(ours.Object)
 	want, wantErr := resource.ManifestOf(wanted.DeepCopy().Object)
 	if haveErr == nil && wantErr == nil && have.Digest() == want.Digest() {
 		return &resource.Fact{Exists: true, Digest: digest}
 	}
-	return &resource.Fact{Exists: true, Detail: "the fields that we set differ from what is wanted"}
+	return &resource.Fact{Exists: true, Detail: "fields managed by clusterctl differ from the spec"}
 }
 
 // ownPart returns the part of a value that fields name: "f:NAME" a field, "k:KEYS" the element of a list that has

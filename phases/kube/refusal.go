@@ -15,18 +15,18 @@ import (
 )
 
 // Refuses begins the Detail of an object that the API would not take as it is wanted.
-const Refuses = "the API refuses it: "
+const Refuses = "rejected by the API server: "
 
 // refusal is the fact of an object that is not there: why the API would not take it; nil: it would, or nobody can tell yet.
 // defined are the kinds of definitions that come before.
 func (c *Client) refusal(ctx context.Context, m resource.Manifest, missing error, defined map[string]bool) *resource.Fact {
 	if meta.IsNoMatchError(missing) {
 		if kind := m.Object.GroupVersionKind().GroupKind().String(); !defined[kind] {
-			return &resource.Fact{Detail: Refuses + "it knows no " + kind}
+			return &resource.Fact{Detail: Refuses + "unknown kind " + kind}
 		}
 		return nil
 	}
-	if _, err := c.apply(ctx, marked(m.Object, nil), []string{metav1.DryRunAll}); isWrong(err) {
+	if _, err := c.apply(ctx, marked(m.Object, nil), managerOf(m, nil), []string{metav1.DryRunAll}); isWrong(err) {
 		return &resource.Fact{Detail: Refuses + Discreet(m, err).Error()}
 	}
 	return nil
@@ -62,5 +62,5 @@ func Discreet(m resource.Manifest, err error) error {
 			fields = append(fields, c.Field)
 		}
 	}
-	return fmt.Errorf("the API refuses it: %s %s (its words are not shown: they may hold a secret value)", status.ErrStatus.Reason, strings.Join(fields, ", "))
+	return fmt.Errorf("rejected by the API server: %s %s (details hidden: they may contain a secret value)", status.ErrStatus.Reason, strings.Join(fields, ", "))
 }

@@ -50,7 +50,7 @@ func (c *Client) RewriteSecrets(ctx context.Context) (n int, err error) {
 		options.Continue = page.Continue
 	}
 	if len(failed) > 0 {
-		return n, remedy.With(fmt.Errorf("%d Secrets could not be written with the new key, and the former one stays:\n  %s",
+		return n, remedy.With(fmt.Errorf("%d Secrets could not be written with the new key, so the previous key is kept:\n  %s",
 			len(failed), strings.Join(failed, "\n  ")), "when they can be written, run the same command again")
 	}
 	return n, nil

@@ -72,12 +72,12 @@ func (c *Client) Distrusting(ctx context.Context, authorities []byte, moment tim
 func (c *Client) trustedSince(ctx context.Context, authorities []byte) (map[string]time.Time, error) {
 	list, err := c.CoreV1().ConfigMaps(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + trustName})
 	if err != nil {
-		return nil, fmt.Errorf("list what pods trust: %w", err)
+		return nil, fmt.Errorf("list root CA ConfigMaps: %w", err)
 	}
 	out := map[string]time.Time{}
 	for _, m := range list.Items {
 		if !bytes.Equal(bytes.TrimSpace([]byte(m.Data[trustKey])), bytes.TrimSpace(authorities)) {
-			return nil, fmt.Errorf("pods in namespace %s are not given the new authority yet", m.Namespace)
+			return nil, fmt.Errorf("pods in namespace %s have not received the new CA yet", m.Namespace)
 		}
 		out[m.Namespace] = m.CreationTimestamp.Time
 		for _, f := range m.ManagedFields {
@@ -99,7 +99,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		return nil // they trust nobody until an API server has made it
 	}
 	if err != nil {
-		return fmt.Errorf("read what extension API servers trust: %w", err)
+		return fmt.Errorf("read the CAs of extension API servers: %w", err)
 	}
 	former := false
 	for key, authorities := range map[string][]byte{"client-ca-file": clients, "requestheader-client-ca-file": proxies} {
@@ -109,7 +109,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		}
 		have, _ := cert.ParseCertsPEM([]byte(told.Data[key])) // what cannot be read is added again
 		if slices.ContainsFunc(trusted, func(t *x509.Certificate) bool { return now.Before(t.NotAfter) && !slices.ContainsFunc(have, t.Equal) }) {
-			return fmt.Errorf("extension API servers are not told of the new authority yet (%s)", key)
+			return fmt.Errorf("extension API servers have not received the new CA yet (%s)", key)
 		}
 		kept := slices.DeleteFunc(slices.Clone(have), func(h *x509.Certificate) bool { return !slices.ContainsFunc(trusted, h.Equal) })
 		if len(kept) < len(have) {
@@ -124,9 +124,9 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		return nil
 	}
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
-		return fmt.Errorf("have extension API servers trust no former authority: %w", err)
+		return fmt.Errorf("remove the previous CA from extension API servers: %w", err)
 	}
-	return errors.New("extension API servers were told to trust no former authority")
+	return errors.New("waiting for extension API servers to drop the previous CA")
 }
 
 // readsTrust reports whether a pod is given the object, as all are that may ask the API.

@@ -72,7 +72,7 @@ func Diff(want []resource.Resource, have resource.Facts) []Step {
 			verb = ""
 		case fact.Exists:
 			verb, why = Update, difference(r, fact)
-		case r.Key().Kind == resource.KindManifest:
+		case r.Key().Kind == resource.KindManifest, r.Key().Kind == resource.KindRelease, r.Key().Kind == resource.KindHook:
 			why = cmp.Or(fact.Detail, why)
 		}
 		if verb != "" {

@@ -1,9 +1,11 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -11,56 +13,92 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Addons is what comes with the cluster and runs in it as pods.
+// Addons are the workloads that are installed with the cluster.
 type Addons struct {
-	// What measures pods and nodes for "kubectl top" and autoscalers: metrics-server or none. Default metrics-server.
+	// Source of resource metrics for "kubectl top" and autoscalers: metrics-server or none. Default metrics-server.
 	Metrics string `json:"metrics,omitempty" jsonschema:"enum=metrics-server,enum=none,default=metrics-server"`
-	// What makes volumes for claims: local-path (directories on the host where the pod runs, of the default StorageClass) or none. Default none.
+	// Volume provisioner for the default StorageClass: local-path (directories on the pod's node) or none. Default none.
 	Storage string `json:"storage,omitempty" jsonschema:"enum=local-path,enum=none,default=none"`
-	// What serves Ingress and Gateway API on ports 80 and 443 of the workers: traefik or none. Default none.
+	// Ingress and Gateway API controller on ports 80 and 443 of the workers: traefik or none. Default none.
 	Ingress string `json:"ingress,omitempty" jsonschema:"enum=traefik,enum=none,default=none"`
-	// How names are resolved for pods.
+	// DNS settings for pods.
 	DNS DNS `json:"dns,omitempty"`
-	// Objects of your own, as files.
+	// Manifests and kustomizations to apply, in order.
 	Manifests []Manifests `json:"manifests,omitempty"`
-	// Helm charts of your own.
+	// Helm charts to install after the manifests, in order.
 	Charts []Chart `json:"charts,omitempty"`
 }
 
-// DNS is how names are resolved for pods.
+// DNS configures name resolution for pods.
 type DNS struct {
-	// node has a cache on each host answer its pods first; none asks cluster DNS each time. Default none.
+	// node runs a DNS cache on each node; none sends every query to cluster DNS. Default none.
 	Cache string `json:"cache,omitempty" jsonschema:"enum=node,enum=none,default=none"`
-	// Servers for zones of your own, such as corp.example: [192.0.2.53].
+	// DNS servers for custom zones, such as corp.example: [192.0.2.53].
 	Zones map[string][]string `json:"zones,omitempty"`
 }
 
-// Manifests is objects of the API in files.
+// Manifests is an add-on that consists of Kubernetes manifests.
 type Manifests struct {
-	// Name of the add-on, for plans and messages.
+	// Name of the add-on in plans and messages.
 	Name string `json:"name" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=53"`
-	// File, or folder whose .yaml, .yml and .json files are taken; of a folder with a kustomization what that gives. Relative to the spec's file.
+	// A file, a directory of .yaml, .yml and .json files, or a directory with a kustomization. Relative to the spec file.
 	Path string `json:"path"`
-	// Namespace of objects that name none; it is made where it is missing. Default default.
+	// Namespace for objects that do not set one. It is created if it is missing. Default default.
 	Namespace string `json:"namespace,omitempty" jsonschema:"default=default"`
+	// Pod Security level to enforce in the namespace: privileged, baseline or restricted. If unset, no label is added.
+	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted"`
 }
 
 // Chart is a Helm chart with its values.
 type Chart struct {
 	// Name of the release.
 	Name string `json:"name" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=53"`
-	// Folder or archive of the chart, relative to the spec's file, or a registry's oci://registry/name:version.
+	// Name of a chart in repo, a directory or archive relative to the spec file, the URL of an archive, or oci://registry/name:version.
 	Chart string `json:"chart"`
-	// Digest of the chart in the registry, sha256:...; what has another one is refused. Needed with oci://.
+	// URL of the chart repository: https://, http:// or oci://.
+	Repo string `json:"repo,omitempty"`
+	// Exact chart version, such as 1.4.2. Required with repo.
+	Version string `json:"version,omitempty"`
+	// Expected digest of a remote chart, sha256:...: that of the archive, or that of the manifest in an OCI registry.
 	Digest string `json:"digest,omitempty" jsonschema:"pattern=^sha256:[0-9a-f]{64}$"`
-	// Namespace of the release; it is made where it is missing. Default default.
+	// Credentials for the repository or registry. They are read only when the chart is not in the cache.
+	Credentials *Credentials `json:"credentials,omitempty"`
+	// Namespace of the release. It is created if it is missing. Default default.
 	Namespace string `json:"namespace,omitempty" jsonschema:"default=default"`
-	// Files with values, relative to the spec's file; later ones win.
+	// Pod Security level to enforce in the namespace: privileged, baseline or restricted. If unset, no label is added.
+	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted"`
+	// Time limit for each hook of an install or upgrade, such as 15m. If unset, the limit is 5m.
+	Timeout string `json:"timeout,omitempty"`
+	// Values files, relative to the spec file. Later files take precedence.
 	ValuesFiles []string `json:"valuesFiles,omitempty"`
-	// Values; they win over those of files.
+	// Values that take precedence over valuesFiles.
 	Values map[string]any `json:"values,omitempty"`
-	// Values that are secret: the path of each, such as auth.password, and the environment variable that holds it.
+	// Secret values: maps a value path, such as auth.password, to the environment variable that holds the value.
 	SecretValues map[string]string `json:"secretValues,omitempty"`
+}
+
+// IsRemote reports whether the chart must be downloaded.
+func (c Chart) IsRemote() bool { return c.Repo != "" || strings.Contains(c.Chart, "://") }
+
+// DefaultHookTimeout is that of the Helm CLI.
+const DefaultHookTimeout = 5 * time.Minute
+
+// HookTimeout returns the time limit for each hook.
+func (c Chart) HookTimeout() time.Duration {
+	d, _ := time.ParseDuration(c.Timeout) // checked when the spec was read
+	return cmp.Or(d, DefaultHookTimeout)
+}
+
+// PodSecurityLevels returns the level that add-ons set for each of their namespaces, or an empty one.
+func (a Addons) PodSecurityLevels() map[string]string {
+	out := map[string]string{}
+	for _, m := range a.Manifests {
+		out[m.Namespace] = cmp.Or(out[m.Namespace], m.PodSecurity)
+	}
+	for _, c := range a.Charts {
+		out[c.Namespace] = cmp.Or(out[c.Namespace], c.PodSecurity)
+	}
+	return out
 }
 
 func (a *Addons) setDefaults() {
@@ -72,7 +110,7 @@ func (a *Addons) setDefaults() {
 	}
 }
 
-// checkAddons: names are of one add-on each, and charts of a registry are pinned.
+// checkAddons: names are of one add-on each, and remote charts are pinned.
 func (v *validator) checkAddons() {
 	a := v.c.Spec.Addons
 	names := v.distinct()
@@ -80,13 +118,16 @@ func (v *validator) checkAddons() {
 		path := at("addons", "manifests").Index(i)
 		names.add(m.Name, path.Child("name"), "add-on name %s")
 		v.checkNamespace(path.Child("namespace"), m.Namespace)
+		v.checkAddonLevel(path, m.Namespace, m.PodSecurity)
 	}
 	for i, c := range a.Charts {
 		path := at("addons", "charts").Index(i)
 		names.add(c.Name, path.Child("name"), "add-on name %s")
 		v.checkNamespace(path.Child("namespace"), c.Namespace)
-		if strings.HasPrefix(c.Chart, "oci://") && c.Digest == "" {
-			v.add(path.Child("chart"), "is required for an OCI chart, because tags are mutable", "add digest: sha256:..., which helm pull prints")
+		v.checkAddonLevel(path, c.Namespace, c.PodSecurity)
+		v.checkChartSource(path, c)
+		if c.Timeout != "" {
+			v.checkDuration(path.Child("timeout"), c.Timeout, 6*time.Hour)
 		}
 		for value, variable := range c.SecretValues {
 			if !variableName.MatchString(variable) {
@@ -95,6 +136,42 @@ func (v *validator) checkAddons() {
 		}
 	}
 	v.checkDNSZones(at("addons", "dns", "zones"), a.DNS.Zones)
+}
+
+func (v *validator) checkAddonLevel(path *field.Path, namespace, level string) {
+	if first := v.c.Spec.Addons.PodSecurityLevels()[namespace]; level != "" && level != first {
+		v.add(path.Child("podSecurity"), fmt.Sprintf("an earlier add-on sets namespace %s to %s", namespace, first), "")
+	}
+}
+
+// exactVersion matches a version and no range, so that a spec always means the same chart.
+var exactVersion = regexp.MustCompile(`^v?\d+(\.\d+){0,2}([-+][0-9A-Za-z.+-]+)?$`)
+
+func (v *validator) checkChartSource(path *field.Path, c Chart) {
+	untagged := strings.HasPrefix(c.Chart, "oci://") && !strings.Contains(c.Chart[strings.LastIndex(c.Chart, "/"):], ":")
+	switch {
+	case c.Repo != "":
+		v.checkURL(path.Child("repo"), c.Repo, "https", "http", "oci")
+		if strings.ContainsAny(c.Chart, "/:") {
+			v.add(path.Child("chart"), "must be a plain chart name when repo is set", "")
+		}
+	case c.IsRemote():
+		v.checkURL(path.Child("chart"), c.Chart, "https", "http", "oci")
+	case c.Credentials != nil:
+		v.add(path.Child("credentials"), "cannot be used with a local chart", "")
+	}
+	switch {
+	case c.Version == "" && (c.Repo != "" || untagged && c.Digest == ""):
+		v.add(path.Child("chart"), "a remote chart needs a version", "")
+	case c.Version == "":
+	case c.Repo == "" && !untagged:
+		v.add(path.Child("version"), "requires repo, or an oci:// chart without a tag", "")
+	case !exactVersion.MatchString(c.Version):
+		v.add(path.Child("version"), fmt.Sprintf("must be an exact version such as 1.4.2, got %q", c.Version), "")
+	}
+	if c.Credentials != nil {
+		v.checkCredentials(path.Child("credentials"), *c.Credentials)
+	}
 }
 
 // variableName is that of an environment variable (POSIX.1-2017, 3.235).

@@ -2,129 +2,102 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
-	"helm.sh/helm/v4/pkg/chart/common"
 	chart "helm.sh/helm/v4/pkg/chart/v2"
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
-	"helm.sh/helm/v4/pkg/registry"
 
 	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
-// Chart returns the objects of a Helm chart as for its install. They are a wanted state, and there are no releases:
+// Chart returns a chart's namespace, the objects in its crds/ directories, and last its resource.Release. The CRDs are
+// ordinary objects because Helm never upgrades them. Templates are rendered later, against the cluster.
 //
-//   - Objects of hooks before and after an install or an upgrade are there like all others, the former first and the
-//     latter last. A Job of a hook thus runs when it is made: once, and again when its fields change or somebody has
-//     deleted it. Nobody waits for it. Objects of other hooks, such as tests, are omitted.
-//   - Definitions in crds/ follow the chart, while Helm leaves them as they were first.
-//   - A Secret that changes with each rendering, as with a random password or a salted hash, has Once: it stays as it
-//     was made, with all that is in it. Any other object that changes is an error.
-//
-// No error holds a secret value.
+// No error contains a secret value.
 func (r Reader) Chart(ctx context.Context, c spec.Chart) ([]resource.Resource, error) {
-	values, err := r.values(c)
+	out, err := r.chart(ctx, c)
 	if err != nil {
-		return nil, fmt.Errorf("chart %s: %w", c.Chart, quiet(err))
-	}
-	out, err := r.rendered(ctx, c, values)
-	if err != nil {
-		return nil, fmt.Errorf("chart %s: %w", c.Chart, quiet(err))
+		return nil, fmt.Errorf("chart %s: %w", c.Chart, Quiet(err))
 	}
 	return out, nil
 }
 
-func (r Reader) rendered(ctx context.Context, c spec.Chart, values map[string]any) ([]resource.Resource, error) {
-	loaded, err := r.load(ctx, c, values)
+func (r Reader) chart(ctx context.Context, c spec.Chart) ([]resource.Resource, error) {
+	release, err := r.release(c)
 	if err != nil {
+		return nil, err
+	}
+	loaded, err := r.open(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	release.Chart = loaded.Name() + "-" + loaded.Metadata.Version
+	for _, f := range loaded.Raw {
+		release.Files = append(release.Files, resource.ChartFile{Name: f.Name, Data: f.Data})
+	}
+	slices.SortFunc(release.Files, func(a, b resource.ChartFile) int { return cmp.Compare(a.Name, b.Name) })
+	if err := r.installable(c, loaded, release.Redacted); err != nil {
 		return nil, err
 	}
 	crds, err := foundations(loaded)
 	if err != nil {
 		return nil, err
 	}
-	capabilities, err := r.capabilities(crds)
-	if err != nil {
-		return nil, err
-	}
-	wants := loaded.Metadata.KubeVersion
-	if wants != "" && !chartutil.IsCompatibleRange(wants, capabilities.KubeVersion.String()) {
-		return nil, fmt.Errorf("it is for Kubernetes %s, and not for %s", wants, r.Kubernetes)
-	}
-	t := templates{
-		chart: loaded, values: values, capabilities: capabilities,
-		release: common.ReleaseOptions{Name: c.Name, Namespace: c.Namespace, Revision: 1, IsInstall: true},
-	}
-	if r.missing(c) != nil { // it is only looked at
-		if err := r.comparable(ctx, c, t); err != nil {
-			return nil, err
-		}
-	} else if err := r.withSecrets(c, t.validate); err != nil {
-		return nil, err
-	}
-	var out []resource.Resource
-	err = r.withSecrets(c, func(secret secrets) error {
-		objects, err := t.objects(ctx, secret)
-		if err != nil {
-			return err
-		}
-		if objects = append(slices.Clone(crds), objects...); len(objects) == 0 {
-			return errors.New("it has no object")
-		}
-		for i := range objects {
-			objects[i].once = objects[i].once || r.missing(c) != nil
-		}
-		out, err = r.finish(objects, c.Namespace)
-		return err
-	})
-	if err == nil && len(c.SecretValues) > 0 {
-		err = r.unnamed(ctx, c, t)
-	}
-	return out, err
+	out, err := r.finish(crds, c.Namespace)
+	return append(out, release), err
 }
 
-// load returns a chart with those that it depends on and that values do not switch off.
-func (r Reader) load(ctx context.Context, c spec.Chart, values map[string]any) (*chart.Chart, error) {
-	out, err := r.open(ctx, c)
-	if err != nil {
-		return nil, err
+// installable removes the subcharts that the values disable, and checks what remains.
+func (r Reader) installable(c spec.Chart, loaded *chart.Chart, valuesJSON []byte) error {
+	if loaded.Metadata.Type == "library" {
+		return errors.New("a library chart cannot be installed")
 	}
-	if err := chartutil.ProcessDependencies(out, values); err != nil {
-		return nil, err
+	if wants := loaded.Metadata.KubeVersion; wants != "" && !chartutil.IsCompatibleRange(wants, r.Kubernetes) {
+		return fmt.Errorf("the chart requires Kubernetes %s, but the spec has %s", wants, r.Kubernetes)
+	}
+	var values map[string]any
+	if err := json.Unmarshal(valuesJSON, &values); err != nil {
+		return err
+	}
+	if err := chartutil.ProcessDependencies(loaded, values); err != nil {
+		return err
 	}
 	var missing []string
-	for _, d := range out.Metadata.Dependencies {
-		if !slices.ContainsFunc(out.Dependencies(), func(have *chart.Chart) bool { return have.Name() == d.Name }) {
+	for _, d := range loaded.Metadata.Dependencies {
+		if !slices.ContainsFunc(loaded.Dependencies(), func(have *chart.Chart) bool { return have.Name() == d.Name }) {
 			missing = append(missing, d.Name)
 		}
 	}
 	if len(missing) > 0 {
-		return nil, remedy.With(fmt.Errorf("its folder charts/ lacks %s", strings.Join(missing, ", ")),
+		return remedy.With(fmt.Errorf("dependencies are missing from charts/: %s", strings.Join(missing, ", ")),
 			"helm dependency build %s", beside(r.Dir, c.Chart))
 	}
-	return out, nil
+	return nil
 }
 
 func (r Reader) open(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
-	switch {
-	case registry.IsOCI(c.Chart):
-		archive, err := r.pull(ctx, c)
+	if c.IsRemote() {
+		archive, err := r.download(ctx, c)
 		if err != nil {
 			return nil, err
 		}
 		return loader.LoadArchive(bytes.NewReader(archive))
-	case strings.Contains(c.Chart, "://"):
-		return nil, remedy.With(errors.New("it is neither on this machine nor in a registry of oci://"),
-			"helm pull %s, and name the archive", c.Chart)
 	}
-	return loader.Load(beside(r.Dir, c.Chart))
+	out, err := loader.Load(beside(r.Dir, c.Chart))
+	if errors.Is(err, fs.ErrNotExist) {
+		err = remedy.With(err, "for a chart in a repository, set repo to its URL, chart to the chart name, and version")
+	}
+	return out, err
 }
 
 // foundations returns the objects in crds/ of a chart and of those that it depends on.

@@ -1,16 +1,24 @@
 package source
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
-	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
+	kjson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/yaml"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
@@ -20,88 +28,126 @@ import (
 func Objects(name string, text []byte) ([]resource.Resource, error) {
 	objects, err := documents(name, text)
 	if err != nil {
-		return nil, quiet(err)
+		return nil, Quiet(err)
 	}
 	return Reader{}.resources(objects)
 }
 
-// separator is the beginning of a line that ends a document (YAML 1.2.2, 9.1.2).
-var separator = regexp.MustCompile(`(?m)^(---|\.\.\.)([ \t\r]|$)`)
+// separator matches the lines that end a document. Kubernetes' decoder reports no positions, so it is given one
+// document at a time.
+var separator = regexp.MustCompile(`(?m)^(---.*|\.\.\.([ \t\r].*)?)$`)
 
 // documents returns the objects of a text: those of its documents, and of lists the items.
 func documents(name string, text []byte) ([]object, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), text) // as kubectl reads files
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	var out []object
 	start, line := 0, 1
 	for _, end := range append(separator.FindAllIndex(text, -1), []int{len(text), len(text)}) {
 		document := text[start:end[0]]
 		content := bytes.TrimLeft(document, " \t\r\n")
 		first := line + bytes.Count(document[:len(document)-len(content)], []byte("\n"))
-		// It is read behind as many empty lines as there are lines before it, so that errors of YAML have the text's.
-		values, err := decode(append(bytes.Repeat([]byte("\n"), first-1), content...))
+		values, err := decode(document)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return nil, fmt.Errorf("%s: %w", name, locateError(err, document, line))
 		}
 		for _, value := range values {
 			if out, err = collect(out, fmt.Sprintf("%s: line %d", name, first), value); err != nil {
 				return nil, err
 			}
 		}
-		line += bytes.Count(text[start:end[1]], []byte("\n"))
+		line += bytes.Count(document, []byte("\n"))
 		start = end[1]
+		if _, err := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text[end[0]:end[1]]))).Read(); err != nil && !errors.Is(err, io.EOF) {
+			return nil, fmt.Errorf("%s: line %d: only a comment may follow the document separator", name, line)
+		}
 	}
 	return out, nil
 }
 
-// decode returns the value of a document. An empty one has none, and JSON may have several, one behind the other.
-func decode(document []byte) (out []any, err error) {
-	for len(bytes.TrimSpace(document)) > 0 {
-		var next json.RawMessage
-		var rest []byte
-		if values := json.NewDecoder(bytes.NewReader(document)); values.Decode(&next) == nil && next[0] == '{' {
-			document, rest = next, document[values.InputOffset():]
-		}
-		var value any
-		if err := yaml.Unmarshal(document, &value); err != nil {
-			return nil, cmp.Or(errors.Unwrap(err), err) // without the way that it took
-		}
-		if value != nil {
+// decode converts a document to JSON. An empty document has no value, and a JSON stream has several.
+func decode(document []byte) ([]json.RawMessage, error) {
+	var out []json.RawMessage
+	for decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(document), 4096); ; {
+		var value json.RawMessage
+		switch err := decoder.Decode(&value); {
+		case errors.Is(err, io.EOF):
+			return out, nil
+		case err != nil:
+			return nil, err
+		case len(value) > 0 && string(value) != "null":
 			out = append(out, value)
 		}
-		document = rest
 	}
-	return out, nil
+}
+
+// locateError parses an invalid document again at its position in the file, so that the error has the file's line.
+func locateError(err error, document []byte, line int) error {
+	if again := yaml.Unmarshal(append(bytes.Repeat([]byte("\n"), line-1), document...), new(json.RawMessage)); again != nil {
+		return cmp.Or(errors.Unwrap(again), again)
+	}
+	return fmt.Errorf("line %d: %w", line, err)
 }
 
 // collect appends the object that a value is, or the items of a list.
-func collect(out []object, at string, value any) ([]object, error) {
-	fields, _ := value.(map[string]any)
-	o := object{Unstructured: &unstructured.Unstructured{Object: fields}, at: at}
-	switch {
-	case o.GetAPIVersion() == "" || o.GetKind() == "":
-		return nil, fmt.Errorf("%s: it has no apiVersion or no kind", at)
-	case o.GetName() != "":
-		return append(out, o), nil
-	case o.GetGenerateName() != "":
-		return nil, remedy.With(fmt.Errorf("%s: the %s has generateName, which gives one more at each run", at, o.GetKind()),
-			"give it a name")
-	case !strings.HasSuffix(o.GetKind(), "List"):
-		return nil, fmt.Errorf("%s: the %s has no name", at, o.GetKind())
+func collect(out []object, at string, value json.RawMessage) ([]object, error) {
+	var head metav1.PartialObjectMetadata
+	if err := kjson.Unmarshal(value, &head); err != nil && value[0] == '{' {
+		return nil, fmt.Errorf("%s: %w", at, err)
 	}
-	items, _ := fields["items"].([]any)
-	for i, item := range items {
-		var err error
-		if out, err = collect(out, fmt.Sprintf("%s, item %d", at, i+1), item); err != nil {
+	if head.APIVersion == "" || head.Kind == "" {
+		return nil, fmt.Errorf("%s: apiVersion or kind is missing", at)
+	}
+	if head.Name != "" {
+		o := object{Unstructured: &unstructured.Unstructured{}, at: at}
+		return append(out, o), kjson.Unmarshal(value, &o.Object)
+	}
+	if head.GenerateName != "" {
+		return nil, remedy.With(fmt.Errorf("%s: the %s uses generateName, which cannot be applied", at, head.Kind), "give it a name")
+	}
+	decoded, _ := runtime.Decode(unstructured.UnstructuredJSONScheme, value) // its errors quote the whole object
+	list, ok := decoded.(*unstructured.UnstructuredList)
+	if !ok {
+		return nil, fmt.Errorf("%s: the %s has no name", at, head.Kind)
+	}
+	for i, item := range list.Items {
+		text, err := json.Marshal(item.Object)
+		if err == nil {
+			out, err = collect(out, fmt.Sprintf("%s, item %d", at, i+1), text)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
+// validate rejects unknown fields and wrong types in built-in kinds, as the API server does for kubectl.
+func validate(objects []object) error {
+	strict := serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
+	for _, o := range objects {
+		if !scheme.Scheme.Recognizes(o.GroupVersionKind()) {
+			continue
+		}
+		delete(o.Object, "status") // never applied
+		text, err := o.MarshalJSON()
+		if err == nil {
+			_, err = runtime.Decode(strict, text)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %s %s: %w", o.at, o.GetKind(), o.GetName(), err)
+		}
+	}
+	return nil
+}
+
 // quoting matches what a YAML parser says with a part of the text, which may be a secret (go-yaml, decode.go).
 var quoting = regexp.MustCompile("(?s)(anchor|map key:|decode \\S+|unmarshal \\S+) ['`m].*")
 
-// quiet returns an error without what a YAML parser shows of a text.
-func quiet(err error) error {
+// Quiet returns an error without what a YAML parser shows of a text.
+func Quiet(err error) error {
 	if text := err.Error(); quoting.MatchString(text) {
 		return errors.New(quoting.ReplaceAllString(text, "$1 ..."))
 	}

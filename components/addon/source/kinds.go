@@ -95,10 +95,10 @@ func inNamespaces(kind schema.GroupKind, definitions []definition) bool {
 	})
 }
 
-// capabilities are what charts are told of the cluster: its version, the stable kinds of that, which API servers serve
-// unless they are told otherwise, and those that objects define.
-func (r Reader) capabilities(objects []object) (*common.Capabilities, error) {
-	definitions, err := r.definitions(objects)
+// Capabilities are what charts are told of the cluster: its version, the stable kinds of that, which API servers serve
+// unless they are told otherwise, and those that earlier add-ons define. If the cluster runs, live replaces the stable kinds.
+func (r Reader) Capabilities(live []string) (*common.Capabilities, error) {
+	definitions, err := r.definitions(nil)
 	if err != nil {
 		return nil, err
 	}
@@ -117,12 +117,21 @@ func (r Reader) capabilities(objects []object) (*common.Capabilities, error) {
 	add("apiregistration.k8s.io", "v1", "APIService")
 	for kind, in := range scheme.Scheme.AllKnownTypes() {
 		o, ok := reflect.New(in).Interface().(interface{ APILifecycleIntroduced() (major, minor int) })
-		if !ok || strings.Contains(kind.Version, "alpha") || strings.Contains(kind.Version, "beta") {
+		if live != nil || !ok || strings.Contains(kind.Version, "alpha") || strings.Contains(kind.Version, "beta") {
 			continue
 		}
 		major, minor := o.APILifecycleIntroduced()
 		if chartutil.IsCompatibleRange(fmt.Sprintf(">=%d.%d", major, minor), version.String()) {
 			add(kind.Group, kind.Version, kind.Kind)
+		}
+	}
+	for _, name := range live {
+		served[name] = true
+	}
+	for _, b := range r.Before {
+		if name, ok := strings.CutPrefix(b.Key().Name, "APIService.apiregistration.k8s.io//"); ok {
+			version, group, _ := strings.Cut(name, ".")
+			served[group+"/"+version] = true
 		}
 	}
 	for _, d := range definitions {

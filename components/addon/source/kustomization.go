@@ -71,8 +71,8 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 		if strings.Contains(name, "\n") || d.Exists(beside(filepath.Dir(path), name)) {
 			continue // it is written out, or a file
 		}
-		d.refusal = remedy.With(fmt.Errorf("%s: %s is not on this machine, and nothing is fetched", path, name),
-			"copy it beside the kustomization, and name the copy")
+		d.refusal = remedy.With(fmt.Errorf("%s: %s is not a local file, and remote resources are not fetched", path, name),
+			"copy it next to the kustomization and reference the copy")
 		return nil, d.refusal
 	}
 	return text, nil

@@ -17,11 +17,14 @@ import (
 func (r Reader) Manifests(m spec.Manifests) ([]resource.Resource, error) {
 	path := beside(r.Dir, m.Path)
 	objects, err := manifests(path)
+	if err == nil {
+		err = validate(objects)
+	}
 	if err != nil {
-		return nil, quiet(err)
+		return nil, Quiet(err)
 	}
 	if len(objects) == 0 {
-		return nil, fmt.Errorf("%s: it has no object", path)
+		return nil, fmt.Errorf("%s: no objects found", path)
 	}
 	return r.finish(objects, m.Namespace)
 }

@@ -31,26 +31,29 @@ func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
 	const unnamed = "apiVersion: v1\nkind: Secret\n"
 	for name, c := range map[string]struct{ text, says string }{
 		"no YAML": {secret + "---\n\nkind: [\n", "a.yaml: yaml: line 6: did not find expected node content"},
-		"text":    {"hello\n", "a.yaml: line 1: it has no apiVersion or no kind"},
-		"no kind": {"# one\n---\n\nmetadata: {name: a}\n", "a.yaml: line 4: it has no apiVersion or no kind"},
+		"text":    {"hello\n", "a.yaml: line 1: apiVersion or kind is missing"},
+		"no kind": {"# one\n---\n\nmetadata: {name: a}\n", "a.yaml: line 4: apiVersion or kind is missing"},
 		"no name": {secret + "---\n" + unnamed, "a.yaml: line 5: the Secret has no name"},
 		"new names": {unnamed + "metadata: {generateName: a}\n",
-			"a.yaml: line 1: the Secret has generateName, which gives one more at each run; give it a name"},
+			"a.yaml: line 1: the Secret uses generateName, which cannot be applied; give it a name"},
 		"item": {"apiVersion: v1\nkind: List\nitems: [{kind: A}]\n",
-			"a.yaml: line 1, item 1: it has no apiVersion or no kind"},
-		"twice":             {secret + "---\n" + secret, "a.yaml: line 1; keep one of the two"},
-		"nothing":           {"---\n# nothing\n---\n", ": it has no object"},
-		"unquoted password": {secret + "stringData: {password: *hunter2 }\n", "a.yaml: yaml: unknown anchor ..."},
+			"a.yaml: line 1, item 1: apiVersion or kind is missing"},
+		"numeric label": {secret + "---\napiVersion: example.com/v1\nkind: A\nmetadata: {name: a, labels: {a: b, c: 4711}}\n",
+			"a.yaml: line 5: json: cannot unmarshal number into Go struct field ObjectMeta.metadata.labels of type string"},
+		"boolean value": {secret + "stringData: {a: yes}\n",
+			"a.yaml: line 1: Secret settings: json: cannot unmarshal bool into Go struct field Secret.stringData of type string"},
+		"unknown field":          {secret + "dta: {}\n", `a.yaml: line 1: Secret settings: strict decoding error: unknown field "dta"`},
+		"text after a separator": {secret + "---" + factory, "a.yaml: line 4: only a comment may follow the document separator"},
+		"twice":                  {secret + "---\n" + secret, "a.yaml: line 1; keep one of the two"},
+		"nothing":                {"---\n# nothing\n---\n", ": no objects found"},
+		"unquoted password":      {secret + "stringData: {password: *hunter2 }\n", "a.yaml: yaml: unknown anchor ..."},
 	} {
 		t.Run(name, func(t *testing.T) { refused(t, map[string]string{"a.yaml": c.text}, c.says) })
 	}
 }
 
 func TestAChartAmongManifestsIsSentWhereItBelongs(t *testing.T) {
-	_, err := source.Reader{Dir: "testdata"}.Manifests(spec.Manifests{Path: "web", Namespace: "default"})
-	if err == nil || err.Error() != "testdata/web is a Helm chart; name it in spec.addons.charts" {
-		t.Errorf("error %v", err)
-	}
+	refused(t, map[string]string{"Chart.yaml": ""}, " is a Helm chart; name it in spec.addons.charts")
 }
 
 func TestAKustomizationIsBuilt(t *testing.T) {
@@ -65,8 +68,8 @@ func TestAKustomizationIsBuilt(t *testing.T) {
 }
 
 func TestAKustomizationFetchesAndRunsNothing(t *testing.T) {
-	const fetches = " is not on this machine, and nothing is fetched; " +
-		"copy it beside the kustomization, and name the copy"
+	const fetches = " is not a local file, and remote resources are not fetched; " +
+		"copy it next to the kustomization and reference the copy"
 	for name, c := range map[string]struct{ text, says string }{
 		"repository":           {"resources:\n- github.com/example/app//a?ref=v1\n", "app//a?ref=v1" + fetches},
 		"repository, with SSH": {"components: ['git@github.com:example/app']\n", "git@github.com:example/app" + fetches},
@@ -121,4 +124,22 @@ func TestTheSchemaOfAKustomizationIsItsOwn(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+func TestFormsThatKubectlAccepts(t *testing.T) {
+	const plain = secret + "---\n" + factory
+	for name, text := range map[string]string{
+		"comment after a separator": secret + "---# two\n" + factory,
+		"CRLF and BOM":              "\ufeff" + strings.ReplaceAll(plain, "\n", "\r\n"),
+		"UTF-16":                    "\xff\xfe" + strings.Join(strings.Split(plain, ""), "\x00") + "\x00",
+		"indented":                  secret + "---\n  " + strings.ReplaceAll(factory, "\n", "\n  "),
+		"flow style":                "{apiVersion: v1, kind: Secret, metadata: {name: settings}}\n---\n" + factory,
+		"typed list":                "apiVersion: v1\nkind: SecretList\nitems: [{metadata: {name: settings}}]\n---\n" + factory,
+		"empty list":                plain + "---\napiVersion: v1\nkind: List\nitems:\n",
+	} {
+		objects, err := source.Objects("a.yaml", []byte(text))
+		if got := titles(objects); err != nil || got != "Secret settings, Factory south" {
+			t.Errorf("%s: %s, error %v", name, got, err)
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,32 +23,32 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// pull returns the archive of a chart in a registry: that with the digest, whatever its version names by now. It is
-// kept in the cache, so a second pull needs no registry.
-func (r Reader) pull(ctx context.Context, c spec.Chart) ([]byte, error) {
-	kept := blobs(filepath.Join(r.Cache, "charts"))
-	if archive, err := kept.chart(c.Digest); err == nil {
-		return archive, nil
+// pull adds a chart from a registry to the cache, and returns the digest of its manifest.
+func pull(ctx context.Context, location string, c spec.Chart, user login, kept blobs) (string, error) {
+	// Helm stores the + of a version as _, because a tag cannot contain it.
+	from, err := ociregistry.ParseReference(strings.ReplaceAll(strings.TrimPrefix(location, registry.OCIScheme+"://"), "+", "_"))
+	if err != nil {
+		return "", err
 	}
 	// Helm's client would take a version's chart, and ignore the digest behind it.
-	from, err := ociregistry.ParseReference(strings.TrimPrefix(c.Chart, registry.OCIScheme+"://") + "@" + c.Digest)
-	if err != nil {
-		return nil, err
+	from.Reference = cmp.Or(c.Digest, from.Reference, strings.ReplaceAll(c.Version, "+", "_"))
+	options := []registry.ClientOption{registry.ClientOptHTTPClient(&http.Client{Transport: bound{ctx, registry.NewTransport(false)}})}
+	if user.host == from.Registry {
+		options = append(options, registry.ClientOptBasicAuth(user.username, user.password))
 	}
-	requests := &http.Client{Transport: bound{ctx, registry.NewTransport(false)}}
-	client, err := registry.NewClient(registry.ClientOptHTTPClient(requests))
+	client, err := registry.NewClient(options...)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	pulled, err := client.Pull(from.String())
 	if refused, ok := errors.AsType[*errcode.ErrorResponse](err); errors.Is(err, auth.ErrBasicCredentialNotFound) ||
 		ok && (refused.StatusCode == http.StatusUnauthorized || refused.StatusCode == http.StatusForbidden) {
-		return nil, remedy.With(err, "helm registry login %s", from.Registry)
+		return "", remedy.With(err, "helm registry login %s", from.Registry)
 	}
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	return pulled.Chart.Data, errors.Join(kept.add(pulled.Chart.Data), kept.add(pulled.Manifest.Data))
+	return pulled.Manifest.Digest, errors.Join(kept.add(pulled.Chart.Data), kept.add(pulled.Manifest.Data))
 }
 
 // bound ends requests with a context, which Helm's client does not take.
@@ -63,11 +64,14 @@ func (b bound) RoundTrip(r *http.Request) (*http.Response, error) {
 // blobs is a directory whose files have their digests as names.
 type blobs string
 
-// chart returns the archive of the chart whose manifest has a digest.
+// chart returns the archive that has a digest, or whose OCI manifest has it.
 func (b blobs) chart(digest string) ([]byte, error) {
 	text, err := b.read(digest)
 	if err != nil {
 		return nil, err
+	}
+	if !json.Valid(text) {
+		return text, nil
 	}
 	var manifest ocispec.Manifest
 	if err := json.Unmarshal(text, &manifest); err != nil {
@@ -78,7 +82,7 @@ func (b blobs) chart(digest string) ([]byte, error) {
 			return b.read(string(layer.Digest))
 		}
 	}
-	return nil, errors.New("it has no chart")
+	return nil, errors.New("the OCI artifact is not a chart")
 }
 
 func (b blobs) read(digest string) ([]byte, error) {

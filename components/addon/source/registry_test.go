@@ -20,6 +20,7 @@ import (
 	"helm.sh/helm/v4/pkg/registry"
 
 	"clusterctl/components/addon/source"
+	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
 )
 
@@ -103,7 +104,12 @@ func (h *hub) push(t *testing.T, name string) spec.Chart {
 // pull returns the objects of a chart.
 func pull(ctx context.Context, cache string, c spec.Chart) (string, error) {
 	objects, err := source.Reader{Kubernetes: "v1.37.3", Cache: cache}.Chart(ctx, c)
-	return titles(objects), err
+	if err != nil {
+		return "", err
+	}
+	files := objects[0].(resource.Release).Files
+	template, err := source.Reader{}.Rendered("a.yaml", string(files[len(files)-1].Data), "default")
+	return template[0].Title(), err
 }
 
 func TestAChartOfARegistryIsThatOfItsDigest(t *testing.T) {

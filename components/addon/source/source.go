@@ -5,12 +5,15 @@ package source
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 
 	releaseutil "helm.sh/helm/v4/pkg/release/v1/util"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	podsecurity "k8s.io/pod-security-admission/api"
 
 	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
@@ -26,36 +29,86 @@ type Reader struct {
 	Keep bool
 	// Before is what the cluster gets before. Kinds that it defines are known, and no object of it is returned again.
 	Before []resource.Resource
+	// PodSecurity has the levels that the spec sets, by namespace.
+	PodSecurity map[string]string
 }
 
 // object is an object of the API on its way to a resource.
 type object struct {
 	*unstructured.Unstructured
-	at           string // file or template with its line, for people
-	turn, weight int    // order objects before their kinds do
-	spare        bool   // where another object has its name, that counts
-	once         bool   // see resource.Manifest
+	at    string // file or template with its line, for people
+	turn  int    // orders objects before their kinds do
+	spare bool   // where another object has its name, that counts
 }
 
-// Turns of objects; that of most is 0.
-const (
-	foundation = -2 // what all others may need
-	early      = -1
-	late       = 1
-)
+// foundation is the turn of what all other objects may need; theirs is 0.
+const foundation = -1
 
 // finish returns objects as the cluster gets them: each once, in its namespace, which comes with it, and in the order in
 // which they need each other.
 func (r Reader) finish(objects []object, namespace string) ([]resource.Resource, error) {
+	spaces, err := r.place(objects, namespace)
+	if err != nil {
+		return nil, err
+	}
+	objects = append(objects, r.withSpaces(spaces)...)
+	for _, o := range objects {
+		if o.GetKind() == "Job" { // one that deletes itself would be made again by each run
+			unstructured.RemoveNestedField(o.Object, "spec", "ttlSecondsAfterFinished")
+		}
+		SetPodSecurity(o.Unstructured, r.PodSecurity)
+	}
+	if objects, err = distinct(objects); err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(objects, func(a, b object) int {
+		return cmp.Or(a.turn-b.turn, rank(a.GetKind())-rank(b.GetKind()))
+	})
+	return r.resources(objects)
+}
+
+// withSpaces returns the namespaces with these names, but for those that every cluster has.
+func (r Reader) withSpaces(names []string) []object {
+	slices.Sort(names)
+	var out []object
+	for _, name := range slices.Compact(names) {
+		if r.PodSecurity[name] == "" && slices.Contains([]string{metav1.NamespaceNone, metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease}, name) {
+			continue
+		}
+		out = append(out, object{Unstructured: r.impliedNamespace(name), turn: foundation, spare: true})
+	}
+	return out
+}
+
+// IsImplied reports whether a namespace is there only because the spec or an object names it. A Namespace object with
+// more content takes its place.
+func (r Reader) IsImplied(o resource.Resource) bool {
+	m, ok := o.(resource.Manifest)
+	return ok && reflect.DeepEqual(m.Object, r.impliedNamespace(m.Object.GetName()))
+}
+
+func (r Reader) impliedNamespace(name string) *unstructured.Unstructured {
+	o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Namespace"}}
+	o.SetName(name)
+	SetPodSecurity(o, r.PodSecurity)
+	return o
+}
+
+// SetPodSecurity labels o if it is a namespace with an entry in levels.
+func SetPodSecurity(o *unstructured.Unstructured, levels map[string]string) {
+	if level := levels[o.GetName()]; level != "" && o.GetKind() == "Namespace" && o.GetAPIVersion() == "v1" {
+		o.SetLabels(labels.Merge(o.GetLabels(), labels.Set{podsecurity.EnforceLevelLabel: level}))
+	}
+}
+
+// place sets the namespace of each object according to its scope, and returns all namespaces in use.
+func (r Reader) place(objects []object, namespace string) ([]string, error) {
 	definitions, err := r.definitions(objects)
 	if err != nil {
 		return nil, err
 	}
 	spaces := []string{namespace}
 	for _, o := range objects {
-		if o.GetKind() == "Job" { // one that deletes itself would be made again by each run
-			unstructured.RemoveNestedField(o.Object, "spec", "ttlSecondsAfterFinished")
-		}
 		switch {
 		case !inNamespaces(o.GroupVersionKind().GroupKind(), definitions):
 			o.SetNamespace("")
@@ -65,36 +118,7 @@ func (r Reader) finish(objects []object, namespace string) ([]resource.Resource,
 			spaces = append(spaces, o.GetNamespace())
 		}
 	}
-	objects = append(objects, withSpaces(spaces)...)
-	if objects, err = distinct(objects); err != nil {
-		return nil, err
-	}
-	slices.SortStableFunc(objects, func(a, b object) int {
-		return cmp.Or(a.turn-b.turn, a.weight-b.weight, rank(a.GetKind())-rank(b.GetKind()))
-	})
-	return r.resources(objects)
-}
-
-// withSpaces returns the namespaces with these names, but for those that every cluster has.
-func withSpaces(names []string) []object {
-	slices.Sort(names)
-	var out []object
-	for _, name := range slices.Compact(names) {
-		if slices.Contains([]string{metav1.NamespaceDefault, metav1.NamespaceSystem, metav1.NamespacePublic, corev1.NamespaceNodeLease}, name) {
-			continue
-		}
-		o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "Namespace"}}
-		o.SetName(name)
-		out = append(out, object{Unstructured: o, turn: foundation, spare: true})
-	}
-	return out
-}
-
-// isName reports whether a namespace is there because objects name it: another one with more takes its place.
-func isName(o resource.Resource) bool {
-	fields := o.(resource.Manifest).Object
-	named, _ := fields.Object["metadata"].(map[string]any)
-	return fields.GetKind() == "Namespace" && len(named) == 1 && len(fields.Object) == 3
+	return spaces, nil
 }
 
 // rank orders kinds by need. Helm puts those that it does not know last, where a webhook that does not run yet would
@@ -142,13 +166,12 @@ func (r Reader) resources(objects []object) ([]resource.Resource, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.at, err)
 		}
-		m.Once = o.once
 		had, there := before[m.Key()]
 		switch {
-		case !there, !o.spare && isName(had):
+		case !there, !o.spare && r.IsImplied(had):
 			out = append(out, m)
 		case !o.spare && had.Digest() != m.Digest():
-			return nil, remedy.With(fmt.Errorf("%s: another add-on before this one has %s, too", o.at, m.Title()),
+			return nil, remedy.With(fmt.Errorf("%s: an earlier add-on also defines %s", o.at, m.Title()),
 				"keep one of the two, or name this add-on first")
 		}
 	}

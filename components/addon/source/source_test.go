@@ -17,16 +17,12 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// text shows objects in their order. Of one that is made once the name has to do: the rest is made at random.
+// text shows objects in their order.
 func text(t *testing.T, objects []resource.Resource) string {
 	t.Helper()
 	out := ""
 	for _, o := range objects {
 		m := o.(resource.Manifest)
-		if m.Once {
-			out += "--- # once\n" + m.Title() + "\n"
-			continue
-		}
 		fields, err := yaml.Marshal(m.Object.Object)
 		if err != nil {
 			t.Fatal(err)
@@ -122,7 +118,7 @@ func TestWhatTheClusterGetsBeforeIsKnownAndNotThereTwice(t *testing.T) {
 	for name, want := range map[string]struct{ titles, says string }{
 		"new.yaml":  {"Factory south", ""}, // its definition, and the namespace, are there
 		"same.yaml": {"", ""},
-		"other.yaml": {"", "other.yaml: line 1: another add-on before this one has Secret shop/settings, too; " +
+		"other.yaml": {"", "other.yaml: line 1: an earlier add-on also defines Secret shop/settings; " +
 			"keep one of the two, or name this add-on first"},
 	} {
 		objects, err := source.Reader{Dir: dir, Before: before}.Manifests(spec.Manifests{Path: name, Namespace: "shop"})
@@ -143,7 +139,7 @@ func TestObjectsOfATextAreInItsOrder(t *testing.T) {
 		t.Errorf("%s, error %v", got, err)
 	}
 	_, err = source.Objects("a.yaml", []byte(secret+"---\nkind: A\n"))
-	if err == nil || err.Error() != "a.yaml: line 5: it has no apiVersion or no kind" {
+	if err == nil || err.Error() != "a.yaml: line 5: apiVersion or kind is missing" {
 		t.Errorf("error %v", err)
 	}
 }

@@ -3,31 +3,40 @@ package source
 import (
 	"bytes"
 	"cmp"
-	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
-	"strings"
-	"unicode"
 
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/strvals"
 	"sigs.k8s.io/yaml"
 
+	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
-// variable names an environment variable, in the place of the secret value that it holds.
-type variable string
+// release returns a release with its values and without its chart.
+func (r Reader) release(c spec.Chart) (out resource.Release, err error) {
+	out = resource.Release{Name: c.Name, Namespace: c.Namespace, Source: c.Chart, Timeout: c.HookTimeout(), PodSecurity: r.PodSecurity, Missing: r.missing(c)}
+	if out.Missing != nil && !r.Keep {
+		return out, out.Missing
+	}
+	for _, name := range slices.Sorted(maps.Values(c.SecretValues)) {
+		out.Secrets = append(out.Secrets, r.secret(name))
+	}
+	if out.Redacted, err = r.values(c, placeholder); err != nil {
+		return out, err
+	}
+	out.Values, err = r.values(c, r.secret)
+	return out, err
+}
 
-// secrets returns what takes the place of a variable.
-type secrets func(name string) string
-
-// values returns what a spec sets for a chart, as Helm merges it: files, the spec's own values like one more of them,
+// values returns as JSON what a spec sets for a chart, as Helm merges it: files, the spec's own values like one more of them,
 // then secret ones, which are text.
-func (r Reader) values(c spec.Chart) (map[string]any, error) {
+func (r Reader) values(c spec.Chart, secret func(variable string) string) ([]byte, error) {
 	out := map[string]any{}
 	merge := func(name string, text []byte, err error) error {
 		if err != nil {
@@ -52,37 +61,17 @@ func (r Reader) values(c spec.Chart) (map[string]any, error) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(c.SecretValues)) {
 		name := c.SecretValues[path]
-		if r.Getenv(name) == "" && !r.Keep {
-			return nil, r.missing(c)
-		}
 		placed := false // a path without an end is no error to Helm
 		err := strvals.ParseIntoFile(path+"="+name, out, func(text []rune) (any, error) {
 			placed = string(text) == name
-			return variable(name), nil
+			return secret(name), nil
 		})
 		if err != nil || !placed {
-			return nil, remedy.With(fmt.Errorf("secretValues: %q is no path of a value", path),
+			return nil, remedy.With(fmt.Errorf("secretValues: %q is not a valid value path", path),
 				"write it as for helm --set, such as auth.password or users[0].password")
 		}
 	}
-	return out, nil
-}
-
-// reveal puts secrets in the place of the variables in a value.
-func reveal(value any, secret secrets) any {
-	switch value := value.(type) {
-	case variable:
-		return secret(string(value))
-	case map[string]any:
-		for k, v := range value {
-			value[k] = reveal(v, secret)
-		}
-	case []any:
-		for i, v := range value {
-			value[i] = reveal(v, secret)
-		}
-	}
-	return value
+	return json.Marshal(out)
 }
 
 // secret returns a secret value; where it is missing and is not needed, the name of its variable.
@@ -98,52 +87,4 @@ func (r Reader) missing(c spec.Chart) error {
 		}
 	}
 	return nil
-}
-
-// unnamed returns an error where a name has a secret value in it: names are in every plan and log.
-func (r Reader) unnamed(ctx context.Context, c spec.Chart, t templates) error {
-	told, real, err := t.renamed(ctx, placeholder, r.secret)
-	if err != nil || told == nil {
-		return nil // with other values alone it gives no objects, which says nothing about names
-	}
-	for _, name := range c.SecretValues {
-		if value := bare(r.secret(name)); value != "" && strings.Contains(bare(real.GetNamespace()+"/"+real.GetName()), value) {
-			return remedy.With(fmt.Errorf("%s: the name %s has a secret value in it, and names are no secrets", told.at, told.GetName()), "give it another name")
-		}
-	}
-	return nil
-}
-
-// bare returns the letters and digits of a text, in lower case: names of objects have few others.
-func bare(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, text)
-}
-
-// comparable returns an error where objects cannot be found without the secret values that are missing.
-func (r Reader) comparable(ctx context.Context, c spec.Chart, t templates) error {
-	other := func(name string) string { return placeholder(placeholder(name)) }
-	if told, _, err := t.renamed(ctx, placeholder, other); err != nil || told != nil {
-		return r.missing(c)
-	}
-	return nil
-}
-
-// withSecrets calls f with the secret values of a chart. Its error may hold one of them: what is returned is the error
-// with the names of the variables as values.
-func (r Reader) withSecrets(c spec.Chart, f func(secrets) error) error {
-	err := f(r.secret)
-	if err == nil || len(c.SecretValues) == 0 {
-		return err
-	}
-	if told := f(placeholder); told != nil {
-		return told
-	}
-	names := slices.Sorted(maps.Values(c.SecretValues))
-	return fmt.Errorf("it does not take what is in %s; the reason may hold that, so it is not shown",
-		strings.Join(names, " or "))
 }

@@ -54,7 +54,7 @@ func main() {
 		err = enforce(ctx, *kubeconfig, *node, *guard, h)
 	}
 	if err != nil {
-		klog.ErrorS(err, "The program ends")
+		klog.ErrorS(err, "Exiting")
 		klog.FlushAndExit(klog.ExitFlushTimeout, 1)
 	}
 }

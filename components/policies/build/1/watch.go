@@ -163,7 +163,7 @@ func keep(ctx context.Context, h *health, events, starts <-chan struct{}, apply 
 		h.record(isolated, err)
 		if err != nil {
 			if problem != err.Error() {
-				klog.ErrorS(err, "The rules stay as they are")
+				klog.ErrorS(err, "Cannot update the rules")
 			}
 			problem = err.Error()
 			pause(ctx, retry.Step(), nil)

@@ -1,0 +1,166 @@
+package source
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	"helm.sh/helm/v4/pkg/registry"
+	repo "helm.sh/helm/v4/pkg/repo/v1"
+	"sigs.k8s.io/yaml"
+
+	"clusterctl/components/resource"
+	"clusterctl/provision/file"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+)
+
+const (
+	downloadTimeout = 5 * time.Minute
+	maxDownload     = 256 << 20 // bytes; the largest public indexes have tens of megabytes
+)
+
+// login is a user name and password for one host.
+type login struct{ host, username, password string }
+
+// download returns the archive of a remote chart. A chart that is in the cache needs neither network nor credentials.
+// Without a digest in the spec, the cache remembers which digest the version had when it was first downloaded.
+func (r Reader) download(ctx context.Context, c spec.Chart) ([]byte, error) {
+	cache := blobs(filepath.Join(r.Cache, "charts"))
+	pin := filepath.Join(string(cache), "version-"+resource.SumStrings(c.Repo, c.Chart, c.Version))
+	pinned, _ := os.ReadFile(pin) // missing until the first download
+	if archive, err := cache.chart(cmp.Or(c.Digest, string(pinned))); err == nil {
+		return archive, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
+	defer cancel()
+	digest, err := r.fetch(ctx, c, cache)
+	if err == nil && c.Digest == "" {
+		err = file.Write(pin, []byte(digest), 0o644)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return cache.chart(digest)
+}
+
+// fetch adds a chart to the cache and returns its digest.
+func (r Reader) fetch(ctx context.Context, c spec.Chart, cache blobs) (string, error) {
+	user, err := r.login(c)
+	if err != nil {
+		return "", err
+	}
+	location, listed := c.Chart, ""
+	switch {
+	case registry.IsOCI(c.Repo):
+		location = strings.TrimSuffix(c.Repo, "/") + "/" + c.Chart
+	case c.Repo != "":
+		if location, listed, err = locate(ctx, c, user); err != nil {
+			return "", err
+		}
+	}
+	if registry.IsOCI(location) { // an index may point to a registry, too
+		return pull(ctx, location, c, user, cache)
+	}
+	archive, err := get(ctx, location, user)
+	if err != nil {
+		return "", err
+	}
+	digest := "sha256:" + resource.Sum(archive)
+	if want := cmp.Or(c.Digest, listed, digest); digest != want {
+		return "", fmt.Errorf("the downloaded archive has digest %s, expected %s", digest, want)
+	}
+	if _, err := loader.LoadArchive(bytes.NewReader(archive)); err != nil { // never cache a proxy's login page
+		return "", err
+	}
+	return digest, cache.add(archive)
+}
+
+func (r Reader) login(c spec.Chart) (login, error) {
+	if c.Credentials == nil {
+		return login{}, nil
+	}
+	server, err := url.Parse(cmp.Or(c.Repo, c.Chart))
+	if err != nil {
+		return login{}, err
+	}
+	out := login{host: server.Host, username: c.Credentials.Username}
+	if path := c.Credentials.PasswordPath; path != "" {
+		text, err := os.ReadFile(beside(r.Dir, path))
+		out.password = strings.TrimRight(string(text), "\r\n")
+		return out, err
+	}
+	if out.password = r.Getenv(c.Credentials.PasswordVariable); out.password == "" {
+		return login{}, remedy.With(errors.New("the repository password is missing"), "set the environment variable %s to it", c.Credentials.PasswordVariable)
+	}
+	return out, nil
+}
+
+// locate looks a chart up in the repository's index. The digest is empty if the index has none.
+func locate(ctx context.Context, c spec.Chart, user login) (location, digest string, err error) {
+	text, err := get(ctx, strings.TrimSuffix(c.Repo, "/")+"/index.yaml", user)
+	if err != nil {
+		return "", "", err
+	}
+	// Only these fields are decoded, so that invalid metadata of another chart does no harm.
+	var index struct {
+		Entries map[string][]struct {
+			Version string   `json:"version"`
+			Digest  string   `json:"digest"`
+			URLs    []string `json:"urls"`
+		} `json:"entries"`
+	}
+	if err := yaml.Unmarshal(text, &index); err != nil {
+		return "", "", fmt.Errorf("%s is not a chart repository: index.yaml: %w", c.Repo, err)
+	}
+	versions := index.Entries[c.Chart]
+	if len(versions) == 0 {
+		return "", "", fmt.Errorf("repository %s has no chart with this name", c.Repo)
+	}
+	for _, v := range versions {
+		if strings.TrimPrefix(v.Version, "v") != strings.TrimPrefix(c.Version, "v") || len(v.URLs) == 0 {
+			continue
+		}
+		if v.Digest != "" {
+			digest = "sha256:" + strings.TrimPrefix(v.Digest, "sha256:")
+		}
+		location, err = repo.ResolveReferenceURL(c.Repo, v.URLs[0])
+		return location, digest, err
+	}
+	return "", "", fmt.Errorf("repository %s has no version %s (the first one listed is %s)", c.Repo, c.Version, versions[0].Version)
+}
+
+// get downloads a file. Credentials are sent only to the host that the spec names.
+func get(ctx context.Context, location string, user login) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, location, nil)
+	if err != nil {
+		return nil, err
+	}
+	if request.URL.Host == user.host {
+		request.SetBasicAuth(user.username, user.password)
+	}
+	request.Header.Set("Accept-Encoding", "identity") // some servers label .tgz files as gzip-encoded
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode != http.StatusOK {
+		err := fmt.Errorf("get %s: %s", request.URL.Redacted(), response.Status)
+		if response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden {
+			err = remedy.With(err, "check the credentials of the chart in the spec")
+		}
+		return nil, err
+	}
+	return io.ReadAll(http.MaxBytesReader(nil, response.Body, maxDownload))
+}

@@ -1,0 +1,99 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/retry"
+
+	"clusterctl/components/resource"
+)
+
+// HelmManager is the field manager of the Helm CLI. Releases use it too, so that the two tools never conflict.
+const HelmManager = "helm"
+
+const resourcePolicy = "helm.sh/resource-policy"
+
+// RESTConfig returns a copy of the client's configuration.
+func (c *Client) RESTConfig() *rest.Config { return rest.CopyConfig(c.config) }
+
+// Owned reports whether clusterctl created or adopted a live object.
+func Owned(live *unstructured.Unstructured) bool { return made(live) }
+
+// MayHoldData reports whether deleting an object can destroy data that applying it again would not restore.
+func MayHoldData(o *unstructured.Unstructured) bool {
+	kinds := []string{"Namespace", "PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CustomResourceDefinition"}
+	return slices.Contains(kinds, o.GetKind()) || keptByPolicy(o)
+}
+
+func keptByPolicy(o *unstructured.Unstructured) bool {
+	return strings.EqualFold(strings.TrimSpace(o.GetAnnotations()[resourcePolicy]), "keep")
+}
+
+// Matches reports whether applying m would leave the live object unchanged.
+func (c *Client) Matches(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured) (bool, error) {
+	fact := c.compare(ctx, m, live)
+	if fact.Unknown {
+		return false, errors.New(fact.Detail)
+	}
+	return fact.Digest == m.Digest(), nil
+}
+
+// Adopt adds a live object to the inventory and labels it.
+func (c *Client) Adopt(ctx context.Context, live *unstructured.Unstructured) error {
+	if err := c.Record(ctx, []resource.Manifest{{Object: live}}); err != nil {
+		return err
+	}
+	return c.patchMetadata(ctx, live, metav1.ObjectMeta{Labels: map[string]string{MadeLabel: "true"}})
+}
+
+// managerOf returns the field manager that applies m. An object that is about to move into a release still has ours.
+func managerOf(m resource.Manifest, live *unstructured.Unstructured) string {
+	if !m.Helm || live != nil && appliedBy(live, FieldManager) >= 0 && appliedBy(live, HelmManager) < 0 {
+		return FieldManager
+	}
+	return HelmManager
+}
+
+// appliedBy returns the index of a manager's entry in managedFields, or -1.
+func appliedBy(live *unstructured.Unstructured, manager string) int {
+	return slices.IndexFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
+		return e.Manager == manager && e.Operation == metav1.ManagedFieldsOperationApply && e.Subresource == ""
+	})
+}
+
+// handToHelm transfers our fields to Helm. Otherwise a field that a later chart version drops would stay forever.
+func (c *Client) handToHelm(ctx context.Context, o *unstructured.Unstructured) error {
+	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		live, err := c.Get(ctx, o)
+		if err != nil {
+			return err
+		}
+		fields, i := live.GetManagedFields(), appliedBy(live, FieldManager)
+		if i < 0 {
+			return nil
+		}
+		fields[i].Manager = HelmManager
+		return c.patchMetadata(ctx, live, metav1.ObjectMeta{ResourceVersion: live.GetResourceVersion(), ManagedFields: fields})
+	})
+}
+
+func (c *Client) patchMetadata(ctx context.Context, o *unstructured.Unstructured, metadata metav1.ObjectMeta) error {
+	patch, err := json.Marshal(metav1.PartialObjectMetadata{ObjectMeta: metadata})
+	if err != nil {
+		return err
+	}
+	objects, err := c.resource(o)
+	if err != nil {
+		return err
+	}
+	_, err = objects.Patch(ctx, o.GetName(), types.MergePatchType, patch, metav1.PatchOptions{FieldManager: FieldManager})
+	return err
+}
