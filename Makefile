@@ -9,6 +9,8 @@ SPEC       ?= examples/local.yaml
 CLI        := bin/clusterctl
 # A make of its own in a bare environment still needs a place for Go's cache.
 export HOME ?= /root
+# Tests run ip, nft and sysctl, which are not on the PATH of an ordinary Debian user.
+export PATH := $(PATH):/usr/sbin:/sbin
 # Every tool is the one that is installed: nothing fetches another Go.
 export GOTOOLCHAIN := local
 # Every compilation is of one kind, which is that of the bundles, so each package is compiled once. Programs are stripped,
@@ -21,8 +23,8 @@ export GOFLAGS := -trimpath -gcflags=all=-dwarf=false$(shell git rev-parse 2>/de
 # hosts, a real sshd, sudo and csh for the tests of the transport, an HSM in software for those of authorities.
 PACKAGES := ca-certificates csh debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps softhsm2 sudo
 
-# With an empty cache Go compiles for minutes: of the packages that it names, every hundredth is told of.
-COUNTED := awk 'NF == 1 && /^[^:]+$$/ { if (++n % 100 == 0) print n " packages compiled"; fflush(); next } { print } { fflush() }'
+# With an empty cache Go compiles for minutes: of the packages that it names, every 500th is told of.
+COUNTED := awk 'NF == 1 && /^[^:]+$$/ { if (++n % 500 == 0) print n " packages compiled"; fflush(); next } { print } { fflush() }'
 
 .PHONY: help
 help: ## Show this text
@@ -31,28 +33,32 @@ help: ## Show this text
 # Thousands of compilers are started, and with small pages a third of the time goes into giving each its memory. Debian's
 # kernel gives large ones to every program, others do when they are asked.
 HUGE_PAGES := /sys/kernel/mm/transparent_hugepage/enabled
+# Prefix of a command that compiles: huge pages are on until the command ends, if this user may change the setting.
+WITH_HUGE_PAGES := if [ -w $(HUGE_PAGES) ] && grep -q '\[madvise\]' $(HUGE_PAGES); then \
+	trap 'echo madvise >$(HUGE_PAGES)' EXIT; echo always >$(HUGE_PAGES); fi;
 
-.PHONY: deps
-deps: ## Install the OS packages that building and local hosts need, and switch huge pages on (as root, on Debian)
-	@missing=""; for p in $(PACKAGES); do dpkg-query -W -f='$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$p"; done; \
+# Installs those of the given Debian packages that are missing. Root is needed only then.
+INSTALL = missing=""; for p in $(1); do dpkg-query -W -f='$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$p"; done; \
 	if [ -n "$$missing" ]; then \
+	  [ "$$(id -u)" = 0 ] || { echo "packages are missing; run: sudo apt-get install$$missing" >&2; exit 1; }; \
 	  echo "installing:$$missing"; \
 	  apt-get update -qq; DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $$missing >/dev/null; \
 	fi
-	@if [ -w $(HUGE_PAGES) ] && grep -q '\[madvise\]' $(HUGE_PAGES); then \
-	  echo "huge pages are on for all programs until the next boot: compiling takes a third less time"; echo always >$(HUGE_PAGES); \
-	fi
+
+.PHONY: deps
+deps: ## Install the missing OS packages that building and local hosts need (Debian, Ubuntu)
+	@$(call INSTALL,$(PACKAGES))
 	@command -v go >/dev/null || { echo "Go is not installed: put Go 1.26 or newer on PATH (https://go.dev/dl)" >&2; exit 1; }
 
 .PHONY: build
 build: deps ## Build bin/clusterctl
 	@mkdir -p bin
-	@go build -v -ldflags '-s -w' -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
+	@$(WITH_HUGE_PAGES) go build -v -ldflags '-s -w' -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
 
 .PHONY: bundle
 bundle: build ## Build the bundles of both versions that upgrades are tested with (unchanged components are kept)
-	$(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,conformance
-	$(CLI) bundle build --kubernetes $(FORMER)
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,conformance
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
 
 PULUMI     := github.com/pulumi/pulumi
 # Where clusterctl looks for the CLI and keeps plugins.
@@ -60,13 +66,17 @@ PULUMI_DIR  = $${CLUSTERCTL_CACHE:-$${XDG_CACHE_HOME:-$$HOME/.cache}/clusterctl}
 
 .PHONY: pulumi
 pulumi: deps ## Build the Pulumi CLI, which hosts in a cloud need, from its pinned module
-	@go build -C provision/cloud/engine/build -v \
+	@$(WITH_HUGE_PAGES) go build -C provision/cloud/engine/build -v \
 	  -ldflags "-s -w -X $(PULUMI)/sdk/v3/go/common/version.Version=$$(go list -C provision/cloud/engine/build -m -f '{{.Version}}' $(PULUMI)/pkg/v3)" \
 	  -o "$(PULUMI_DIR)/bin/pulumi" $(PULUMI)/pkg/v3/cmd/pulumi 2>&1 | $(COUNTED)
 
+.PHONY: check-machine
+check-machine: ## If SPEC uses the local provider, check that this machine can run it
+	@if grep -qE '^[^#]*\blocal:( |$$)' $(SPEC); then provision/local/check-machine.sh; fi
+
 .PHONY: up
-up: build ## Bring SPEC up and show its nodes and pods; BUNDLE is where its bundle comes from, BUNDLE_KEY who has signed it
-	$(if $(BUNDLE),$(CLI) bundle $(if $(filter oci://%,$(BUNDLE)),pull,import) $(BUNDLE) $(if $(BUNDLE_KEY),--key $(BUNDLE_KEY)),$(CLI) bundle build --kubernetes $(KUBERNETES))
+up: check-machine build ## Bring SPEC up and show its nodes and pods; BUNDLE is where its bundle comes from, BUNDLE_KEY who has signed it
+	@$(WITH_HUGE_PAGES) $(if $(BUNDLE),$(CLI) bundle $(if $(filter oci://%,$(BUNDLE)),pull,import) $(BUNDLE) $(if $(BUNDLE_KEY),--key $(BUNDLE_KEY)),$(CLI) bundle build --kubernetes $(KUBERNETES))
 	$(CLI) up $(SPEC) --yes
 	@$(CLI) kubectl $(SPEC) -- get nodes -o wide
 	@$(CLI) kubectl $(SPEC) -- get pods --all-namespaces -o wide
@@ -84,7 +94,10 @@ test: check e2e ## Before you push: check, and end-to-end tests on real clusters
 .PHONY: vet
 vet: deps ## Formatting and go vet
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
-	go vet -tags e2e,long,soak ./...
+	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak ./...
+
+# Tests that create network namespaces run in a user namespace unless make runs as root.
+AS_NAMESPACE_ROOT = $(if $(filter 0,$(shell id -u)),,-exec 'unshare --map-root-user')
 
 .PHONY: lint
 lint: deps ## Run golangci-lint on all files that .ci/lint-exempt does not list
@@ -93,10 +106,10 @@ lint: deps ## Run golangci-lint on all files that .ci/lint-exempt does not list
 # The vet target covers the main module. Vetting it again in go test would analyze every dependency a second time.
 .PHONY: unit
 unit: deps ## Unit tests; those of packages that have not changed are not run again
-	go test -vet=off ./...
+	@$(WITH_HUGE_PAGES) go test -vet=off ./...
 	go test -C components/balancer/build/1 ./...
 	go test -C components/renewal/build/1 ./...
-	go test -C components/policies/build/1 ./...
+	go test -C components/policies/build/1 $(AS_NAMESPACE_ROOT) ./...
 	go test -C components/conformance/build/tools ./...
 
 # The tests of a build tag alone: beside them are others, which "make unit" runs.
@@ -116,6 +129,12 @@ long: bundle pulumi ## What a change must pass besides "make test": lost hosts, 
 soak: bundle pulumi ## Before a release: growth and shrinking, the way back to a minor version, every cloud, many kills, then "make bench"
 	@$(call TAGGED,soak,4h)
 	go run ./e2e/bench
+
+.PHONY: real-vm
+real-vm: build ## Test up, a reboot, a power cut and down on an emulated Debian VM (as root; not part of CI)
+	@$(call INSTALL,e2fsprogs mmdebstrap qemu-system-x86)
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES)
+	@KUBERNETES=$(KUBERNETES) e2e/realvm/run.sh
 
 .PHONY: bench
 bench: bundle pulumi ## Measure and print a table: cold up, up again, plan of 1,000 hosts, sizes

@@ -3,6 +3,7 @@ package local
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -151,6 +152,9 @@ func diskPaths() []string {
 	return paths
 }
 
+//go:embed init.sh
+var initScript string
+
 // ociConfig makes a host of a container: systemd as process 1 with everything that the caller may
 // do, nothing hidden and nothing filtered. It is for clusters that a person runs on their own
 // machine; a host is no security boundary. It holds on cgroup v1 and v2 alike, and has no resource
@@ -161,7 +165,7 @@ func ociConfig(c container, m machine) *specs.Spec {
 		Hostname: c.hostname,
 		Root:     &specs.Root{Path: "rootfs"},
 		Process: &specs.Process{
-			Args: []string{"/sbin/init"},
+			Args: []string{"/bin/sh", "-c", initScript},
 			Cwd:  "/",
 			// systemd reads the variable: https://systemd.io/CONTAINER_INTERFACE
 			Env: []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "container=oci"},

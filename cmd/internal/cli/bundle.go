@@ -221,15 +221,17 @@ type bundleItem struct {
 	Digest         string `json:"digest"`
 }
 
-// progressLines writes one line for each step that takes time.
+// progressLines writes one line for each artifact that was built, and one a minute during a long build.
 func progressLines(s Streams) func(bundle.Event) {
 	var mu sync.Mutex
+	var printed time.Time
 	return func(e bundle.Event) {
-		if e.Step == bundle.StepWait {
-			return
-		}
 		mu.Lock()
 		defer mu.Unlock()
+		if e.Step != bundle.StepDone && (!e.Heartbeat || time.Since(printed) < time.Minute) {
+			return
+		}
+		printed = time.Now()
 		fmt.Fprintf(s.Err, "%-24s %-6s %6s\n", e.Artifact, e.Step, e.Elapsed.Round(time.Second/10))
 	}
 }

@@ -1,0 +1,127 @@
+#!/usr/bin/env bash
+# Runs the lifecycle of a one-node cluster on a full VM: "make real-vm". Logs stay in $VM_DIR/run.
+set -euo pipefail
+cd "$(dirname "$0")"
+export VM_DIR=${VM_DIR:-${CLUSTERCTL_CACHE:-$HOME/.cache/clusterctl}/real-vm} VM_PORT=${VM_PORT:-2222}
+cli=${CLUSTERCTL_BIN:-../../bin/clusterctl} work=$VM_DIR/run
+spec=$work/cluster.yaml
+
+guest() { ./vm.sh ssh "$1"; }
+kubectl() { "$cli" kubectl "$spec" -- "$@"; }
+in_pod() { kubectl exec deployment/web -- /testpod "$@"; }
+
+# expect PATTERN COMMAND... fails unless the command succeeds with output that matches the shell pattern.
+expect() {
+  local got
+  got=$("${@:2}") && [[ $got == $1 ]] || { echo "${*:2}: got '$got', want '$1'" && return 1; }
+}
+
+eventually() {
+  local deadline=$((SECONDS + 1200))
+  until "$@"; do
+    [ $SECONDS -lt $deadline ] || return 1
+    sleep 20 # each attempt costs the emulated CPU a login
+  done
+}
+
+# host_state prints what down must restore.
+host_state() {
+  guest 'sysctl net.ipv4.ip_forward kernel.panic kernel.panic_on_oops vm.overcommit_memory
+    cat /etc/fstab; swapon --show=NAME --noheadings; ls /sys/class/net; find /opt /usr/local/bin /etc/systemd/system | sort
+    find /var/lib /sys/fs/cgroup -maxdepth 1 -name "kube*" -o -name clusterctl'
+}
+
+service_answers() {
+  eventually expect 'web-*' guest '/srv/testpod get http://10.96.0.80/hostname'
+  eventually expect 'web-*' in_pod get http://web.default.svc.cluster.local/hostname
+}
+
+step_boot() {
+  ./vm.sh create
+  ./vm.sh start
+  expect cgroup2fs guest 'stat -fc %T /sys/fs/cgroup'
+  expect '' guest 'command -v nft || true'
+  expect '*/dev/vdb*' guest 'cat /proc/swaps'
+  host_state >"$work/before"
+}
+
+step_up() {
+  cat >"$spec" <<END
+apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: vm}
+spec:
+  kubernetes:
+    version: ${KUBERNETES:?}
+    # The guest's slow clock already lengthens the leases.
+    controllerManagerArgs: {leader-elect-renew-deadline: 10s}
+    schedulerArgs: {leader-elect-renew-deadline: 10s}
+  addons: {metrics: none}
+  host: {timeoutScale: 10}
+  provider:
+    ssh: {user: admin, port: $VM_PORT, keyPath: ../key, knownHostsPath: ../known_hosts}
+  controlPlane:
+    hosts:
+      - {name: vm-1, address: 127.0.0.1, privateAddress: 10.0.2.15}
+END
+  "$cli" up "$spec" --yes
+}
+
+step_workload() {
+  go build -ldflags '-s -w' -o "$work/testpod" ../testpod
+  tar -C "$work" -cf "$work/layer.tar" testpod
+  printf '{"os":"linux","architecture":"amd64","config":{"Entrypoint":["/testpod"]},"rootfs":{"type":"layers","diff_ids":["sha256:%.64s"]}}' \
+    "$(sha256sum <"$work/layer.tar")" >"$work/config.json"
+  echo '[{"Config":"config.json","RepoTags":["localhost/clusterctl-testpod:1"],"Layers":["layer.tar"]}]' >"$work/manifest.json"
+  tar -C "$work" -c manifest.json config.json layer.tar | guest 'ctr --namespace k8s.io images import -'
+  guest 'tar -C /srv -x' <"$work/layer.tar"
+  kubectl apply --validate=false --filename - <workload.yaml
+  kubectl rollout status deployment/web --timeout=20m
+  expect $((64 << 20)) in_pod read /sys/fs/cgroup/memory.max
+  expect '*(enforce)' in_pod read /proc/self/attr/current
+  service_answers
+  expect 10.0.2.53 in_pod resolve outside.test
+}
+
+step_plan() { expect '*No changes*' "$cli" plan "$spec"; }
+
+step_reboot() {
+  local boot
+  boot=$(guest 'cat /proc/sys/kernel/random/boot_id')
+  guest 'systemctl reboot' || true # the connection may close first
+  eventually guest "! grep -q $boot /proc/sys/kernel/random/boot_id"
+  service_answers
+  expect '' guest 'swapon --show'
+}
+
+step_power_cut() {
+  ./vm.sh kill
+  ./vm.sh start
+  service_answers
+}
+
+step_down() {
+  "$cli" down "$spec" --yes
+  host_state | diff "$work/before" -
+}
+
+finish() {
+  if [ $? != 0 ]; then
+    echo "FAIL $step; logs are in $work" >&3
+    tail -n 40 "$work/$step.log" >&3
+    guest 'journalctl --no-pager' >"$work/journal" 2>&1 || true
+  fi
+  ./vm.sh kill
+}
+
+./vm.sh kill # the VM of an interrupted run
+rm -rf "$work"
+mkdir -p "$work"
+exec 3>&2
+trap finish EXIT
+for step in boot up workload plan reboot power_cut down; do
+  began=$SECONDS
+  "step_$step" >"$work/$step.log" 2>&1 </dev/null
+  printf 'ok   %-10s %4d s\n' $step $((SECONDS - began))
+done
+echo "PASS in $SECONDS s"

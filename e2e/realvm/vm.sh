@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# Manages a Debian 12 VM under QEMU's software emulation. The VM has its own kernel, cgroup v2, AppArmor, swap in fstab,
+# systemd-resolved and a sudo user. It has no route to the outside.
+#
+#   vm.sh create    create a new disk and SSH keys (the packages are downloaded once)
+#   vm.sh start     power on and wait for sshd
+#   vm.sh kill      cut the power
+#   vm.sh ssh CMD   run a shell command as root
+#
+#   VM_DIR    directory of the VM
+#   VM_PORT   SSH port on 127.0.0.1 (default 2222)
+#   VM_SLOW   factor by which the guest's clock runs slow (default 5), so that periodic work leaves the emulated CPU some time
+set -euo pipefail
+dir=$(realpath -m "${VM_DIR:?}") port=${VM_PORT:-2222}
+tree=$dir/tree
+
+# A subset of Debian's cloud image, which has iptables but no nft. dnsmasq stands in for the network's name server.
+packages=apparmor,ca-certificates,dbus,dnsmasq-base,e2fsprogs,iproute2,iptables,libpam-systemd,linux-image-cloud-amd64,netbase
+packages+=,openssh-server,procps,sudo,systemd-resolved,systemd-sysv,udev
+
+put() { mkdir -p "$tree${1%/*}" && cat >"$tree$1"; }
+running() { [ -s "$dir/pid" ] && grep -qsF "$dir/disk" "/proc/$(cat "$dir/pid")/cmdline"; }
+login() {
+  ssh -F /dev/null -p "$port" -i "$dir/key" -o IdentitiesOnly=yes -o BatchMode=yes -o ConnectTimeout=120 \
+    -o ServerAliveInterval=60 -o UserKnownHostsFile="$dir/known_hosts" admin@127.0.0.1 "sudo sh -ec $(printf %q "$1")"
+}
+
+bootstrap() {
+  rm -rf --one-file-system "$tree" "$dir/packages"
+  unshare --mount mmdebstrap --quiet --variant=minbase --include="$packages" --dpkgopt=force-unsafe-io \
+    --essential-hook='mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"' \
+    --essential-hook='printf "MODULES=list\nRESUME=none\nFSTYPE=ext4\n" >"$1/etc/initramfs-tools/conf.d/vm"' \
+    --essential-hook='printf "virtio_pci\nvirtio_blk\next4\n" >"$1/usr/share/initramfs-tools/modules.d/vm"' \
+    bookworm "$tree"
+  chroot "$tree" useradd --create-home --shell /bin/bash admin
+  echo "$packages" >"$dir/packages"
+}
+
+configure() {
+  echo vm-1 | put /etc/hostname
+  printf '127.0.0.1 localhost\n127.0.1.1 vm-1\n' | put /etc/hosts
+  tr -d - </proc/sys/kernel/random/uuid | put /etc/machine-id
+  printf '/dev/vda / ext4 defaults 0 1\nLABEL=swap none swap sw 0 0\n' | put /etc/fstab
+  echo 'admin ALL=(ALL) NOPASSWD: ALL' | put /etc/sudoers.d/admin
+  ln -sf ../run/systemd/resolve/stub-resolv.conf "$tree/etc/resolv.conf"
+  printf '[Resolve]\nFallbackDNS=\nLLMNR=no\nMulticastDNS=no\n' | put /etc/systemd/resolved.conf.d/vm.conf
+  put /etc/systemd/network/50-vm.network <<END
+[Match]
+Name=en*
+[Network]
+Address=10.0.2.15/24
+Address=10.0.2.53/24
+Gateway=10.0.2.2
+DNS=10.0.2.53
+IPv6AcceptRA=no
+END
+  put /etc/systemd/system/names.service <<END
+[Unit]
+Description=Name server that knows only outside.test
+[Service]
+ExecStart=/usr/sbin/dnsmasq -k --no-resolv --no-hosts --bind-dynamic --listen-address=10.0.2.53 --host-record=outside.test,10.0.2.53 --address=/#/
+[Install]
+WantedBy=multi-user.target
+END
+  chroot "$tree" systemctl --quiet enable systemd-networkd systemd-resolved ssh names
+  chroot "$tree" systemctl --quiet mask apt-daily.timer apt-daily-upgrade.timer
+  rm -f "$dir"/key{,.pub} "$tree"/etc/ssh/ssh_host_*
+  ssh-keygen -q -t ed25519 -N '' -C vm -f "$dir/key"
+  ssh-keygen -q -t ed25519 -N '' -C vm -f "$tree/etc/ssh/ssh_host_ed25519_key"
+  put /home/admin/.ssh/authorized_keys <"$dir/key.pub"
+  echo "[127.0.0.1]:$port $(cat "$tree/etc/ssh/ssh_host_ed25519_key.pub")" >"$dir/known_hosts"
+}
+
+create() {
+  ! running || { echo "the VM in $dir is running" >&2; exit 1; }
+  umask 022
+  mkdir -p "$dir"
+  grep -qsxF "$packages" "$dir/packages" || bootstrap
+  configure
+  rm -f "$dir/disk" "$dir/swap"
+  (umask 077 && truncate -s 12G "$dir/disk" && truncate -s 512M "$dir/swap")
+  mkfs.ext4 -q -d "$tree" "$dir/disk"
+  mkswap -q -L swap "$dir/swap"
+}
+
+start() {
+  local khz fast='mitigations=off init_on_alloc=0 nowatchdog norandmaps highres=off preempt=none'
+  khz=$(awk -v slow="${VM_SLOW:-5}" '/^bogomips/ { printf "%d", $3 * 500 * slow; exit }' /proc/cpuinfo)
+  running || qemu-system-x86_64 -accel tcg -machine q35 -cpu qemu64 -smp 1 -m 4096 \
+    -nodefaults -display none -serial "file:$dir/console.log" -daemonize -pidfile "$dir/pid" \
+    -kernel "$tree"/boot/vmlinuz-* -initrd "$tree"/boot/initrd.img-* \
+    -append "root=/dev/vda ro console=ttyS0 quiet no_timer_check tsc=reliable tsc_early_khz=$khz $fast" \
+    -drive "file=$dir/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$dir/swap,format=raw,if=virtio,cache=unsafe" \
+    -device virtio-rng-pci -device virtio-net-pci,netdev=net,romfile= \
+    -netdev "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:$port-10.0.2.15:22"
+  until login true 2>/dev/null; do
+    running && [ $SECONDS -lt 900 ] || { echo "sshd did not start: see $dir/console.log" >&2; exit 1; }
+    sleep 1
+  done
+}
+
+cut_power() {
+  running || return 0
+  local pid
+  pid=$(cat "$dir/pid")
+  kill -KILL "$pid"
+  while grep -qsE '^State:\s+[^Z[:space:]]' /proc/"$pid"/task/*/status; do sleep 0.1; done # until it has released the disk and the port
+  rm -f "$dir/pid"
+}
+
+case ${1:-} in
+  create | start) "$1" ;;
+  kill) cut_power ;;
+  ssh) login "$2" ;;
+  *) echo "usage: $0 create | start | kill | ssh COMMAND" >&2 && exit 2 ;;
+esac
