@@ -66,6 +66,7 @@ var layers = []struct {
 	{"provision/event", nil},
 	{"provision/fanout", nil},
 	{"provision/file", nil},
+	{"provision/timescale", nil},
 	{"provision/remedy*", nil},
 	{"components/resource", []string{"components/release"}},
 	{"components/release", nil},
@@ -144,7 +145,7 @@ func TestImportsGoOneWay(t *testing.T) {
 		layer := layers[i]
 		for _, imported := range p.Imports {
 			rest, ours := strings.CutPrefix(imported, module)
-			if !ours || imported == module+"provision/remedy" {
+			if !ours || imported == module+"provision/remedy" || imported == module+"provision/timescale" {
 				continue
 			}
 			allowed := slices.ContainsFunc(layer.allow, func(pattern string) bool {

@@ -99,7 +99,7 @@ type HostFacts struct {
 
 	MissingTools   []string `json:"missingTools,omitempty"`   // netfilter tools of which the host has no usable copy
 	LinkedTools    []string `json:"linkedTools,omitempty"`    // commands that are links to the bundle's netfilter tools
-	Firewalld      bool     `json:"firewalld,omitempty"`      // firewalld is running
+	Firewalld      bool     `json:"firewalld,omitempty"`      // firewalld 0.9 or newer is running
 	NetworkManager bool     `json:"networkManager,omitempty"` // NetworkManager is running
 }
 
@@ -117,6 +117,7 @@ func (f HostFacts) EvictionPercent() int64 {
 type Node struct {
 	Spec      *spec.Cluster
 	Inventory inventory.Inventory
+	Leaving   []inventory.Host // still in the cluster, but no longer in Inventory
 	Host      inventory.Host
 	Facts     HostFacts
 	Release   release.Release

@@ -1,7 +1,9 @@
 package components
 
 import (
+	"cmp"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -36,6 +38,9 @@ type Service struct {
 	Confined        bool     // needs no more of its host than its files and the network
 	Networks        bool     // sets up its host's network, and needs no more than that beside its files
 	Web             bool     // asks for things outside of the cluster, through the host's web proxy where it has one
+
+	mode fs.FileMode   // of the unit file; set by On
+	wait time.Duration // see resource.Unit; set by On
 }
 
 // Resources gives the unit's file and the running unit. The unit's inputs are its own file and
@@ -45,8 +50,8 @@ func (s Service) Resources(host string, reads ...resource.Resource) ([]resource.
 	if err != nil {
 		return nil, err
 	}
-	file := resource.File{Host: host, Path: UnitDir + "/" + s.Name + ".service", Mode: 0o600, Content: text}
-	unit := resource.Unit{Host: host, Name: s.Name + ".service", Detached: s.Detached, Tables: s.Tables}
+	file := resource.File{Host: host, Path: UnitDir + "/" + s.Name + ".service", Mode: cmp.Or(s.mode, 0o600), Content: text}
+	unit := resource.Unit{Host: host, Name: s.Name + ".service", Detached: s.Detached, Tables: s.Tables, Wait: s.wait}
 	for _, r := range append([]resource.Resource{file}, reads...) {
 		if f, ok := r.(resource.File); ok && f.Needs != "" {
 			unit.Inputs = append(unit.Inputs, f.Needs)
@@ -77,7 +82,7 @@ func (s Service) Text() ([]byte, error) {
 		Reads                                                                         bool
 	}{
 		Description: EscapeUnit(s.Description), Type: s.Type, ExecStart: CommandLine(s.Args), After: s.After, Wants: s.Wants,
-		KillMode: "control-group", StartTimeout: seconds(s.StartTimeout, 90*time.Second), StopTimeout: seconds(s.StopTimeout, 30*time.Second),
+		KillMode: "control-group", StartTimeout: seconds(s.StartTimeout, defaultStartTimeout), StopTimeout: seconds(s.StopTimeout, defaultStopTimeout),
 		EnvironmentFile: s.EnvironmentFile, RestartSec: "1s", Delegate: s.Delegate, Limits: s.Limits, Web: s.Web, Confined: s.Confined, Networks: s.Networks, Dumps: s.Dumps, OOMScoreAdjust: s.OOMScore, User: s.User, Reads: s.Reads,
 	}
 	if s.KillMode != "" {
@@ -171,6 +176,8 @@ type Timer struct {
 	Command     string // as in ExecStart; further settings of the service may follow, a line each
 	After       string // unit; empty: none
 	When        string // lines of systemd.timer(5)
+
+	mode fs.FileMode // of the unit files; set by On
 }
 
 // Resources gives service, timer and the unit that runs it; it begins anew when something of reads has changed.
@@ -181,7 +188,7 @@ func (t Timer) Resources(host string, reads ...resource.Resource) []resource.Res
 		after = "After=" + t.After + "\n"
 	}
 	file := func(suffix, text string) resource.File {
-		return resource.File{Host: host, Path: UnitDir + "/" + t.Name + suffix, Mode: 0o600, Content: []byte(about + text)}
+		return resource.File{Host: host, Path: UnitDir + "/" + t.Name + suffix, Mode: cmp.Or(t.mode, 0o600), Content: []byte(about + text)}
 	}
 	service := file(".service", after+"\n[Service]\nType=oneshot\nLimitCORE=0\nExecStart="+t.Command+"\n")
 	timer := file(".timer", "\n[Timer]\n"+t.When+"\n\n[Install]\nWantedBy=timers.target\n")

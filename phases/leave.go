@@ -30,6 +30,9 @@ func leaveWaves(now cluster.Departure) func(*cluster.Cluster, map[string]bool) (
 		for _, h := range c.RetireOrder(now) {
 			waves = append(waves, retire(h)...)
 		}
+		if rules := c.FirewallsWithoutLeavers(skip); now == cluster.Late && len(rules) > 0 {
+			waves = append(waves, engine.Wave{Resources: rules})
+		}
 		return waves, nil
 	}
 }

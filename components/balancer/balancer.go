@@ -51,7 +51,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		After: []string{"network-online.target"}, Wants: []string{"network-online.target"},
 		Args:   []string{program.Path, "--config=" + ConfigPath},
 		Limits: n.Facts.SysResource, OOMScore: -999, Confined: true,
-	}.Resources(host, program, ca)
+	}.On(n).Resources(host, program, ca)
 	return append([]resource.Resource{program, ca, config}, unit...), err
 }
 

@@ -54,7 +54,7 @@ func (c AWS) Resources(n components.Node) ([]resource.Resource, error) {
 		After: []string{"network-online.target", "kube-apiserver.service"}, Wants: []string{"network-online.target"},
 		Web: true, Environment: n.WebEnvironment(),
 		Args: append([]string{program.Path}, AWSArgs(n)...), Limits: n.Facts.SysResource, OOMScore: -900, Confined: true,
-	}.Resources(host, reads...)
+	}.On(n).Resources(host, reads...)
 	return append(reads, unit...), err
 }
 

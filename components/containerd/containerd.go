@@ -79,7 +79,7 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		Args: []string{daemon.Path, "--config=" + configPath}, StartTimeout: 2 * time.Minute,
 		Web: true, Environment: webEnvironment(n), // for images
 		KillMode: "process", Delegate: true, Dumps: true, Limits: n.Facts.SysResource, OOMScore: -999,
-	}.Resources(host, daemon, config)
+	}.On(n).Resources(host, daemon, config)
 	return append(out, unit...), err
 }
 

@@ -51,8 +51,8 @@ func backups(n components.Node) ([]res.Resource, error) {
 	save := res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(strings.Replace(script, "ETCDCTL", components.Etcdctl, 1))}
 	prove := res.File{Host: n.Host.Name, Path: drillScript, Mode: 0o755, Content: []byte(Drill)}
 	return slices.Concat(
-		scheduled(save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnActiveSec=%ds\nOnUnitActiveSec=%ds", int(first.Seconds()), int(every.Seconds()))),
-		scheduled(prove, drillUnit, "Proof of a backup of etcd", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
+		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnActiveSec=%ds\nOnUnitActiveSec=%ds", int(first.Seconds()), int(every.Seconds()))),
+		scheduled(n, prove, drillUnit, "Proof of a backup of etcd", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
 	), nil
 }
 
@@ -68,8 +68,8 @@ func nights(i, n int) string {
 }
 
 // scheduled is a script that a timer runs.
-func scheduled(script res.File, name, what, args, when string) []res.Resource {
+func scheduled(n components.Node, script res.File, name, what, args, when string) []res.Resource {
 	return append([]res.Resource{script}, components.Timer{
 		Name: name, Description: what, Command: "/bin/sh " + script.Path + " " + args + "\nNice=10\nIOSchedulingClass=idle", After: "etcd.service", When: when,
-	}.Resources(script.Host)...)
+	}.On(n).Resources(script.Host)...)
 }

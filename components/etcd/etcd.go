@@ -75,7 +75,7 @@ func (Component) Resources(n components.Node) ([]res.Resource, error) {
 		Name: unitName, Description: "etcd", Type: "notify",
 		After: []string{"network-online.target", "time-sync.target"}, Wants: []string{"network-online.target"},
 		EnvironmentFile: "-" + startPath, // needed by the first start only
-		Args:            append([]string{program.Path}, args...), StartTimeout: startTimeout, StopTimeout: time.Minute,
+		Args:            append([]string{program.Path}, args...), StartTimeout: startTimeout, StopTimeout: n.Spec.Spec.Host.Scaled(time.Minute),
 		Limits: n.Facts.SysResource, OOMScore: -999,
 		Detached: true, // READY only with a quorum, which needs the other members
 		User:     User, Reads: true, Confined: true,
@@ -87,7 +87,7 @@ func (Component) Resources(n components.Node) ([]res.Resource, error) {
 	}
 	// A member that comes to the others, or back to them, is READY when it has what they have (etcd, server/etcdmain,
 	// startEtcd). Who runs needs no restart for this, so it is no input of the unit.
-	limit := startTimeout + Transfer(n.Spec.EtcdQuota())
+	limit := n.Spec.Spec.Host.Scaled(startTimeout + Transfer(n.Spec.EtcdQuota()))
 	out = append(out, res.File{Host: host, Path: patiencePath, Mode: 0o600, Content: fmt.Appendf(nil, "[Service]\nTimeoutStartSec=%d\n", int(limit.Seconds()))})
 	kept, err := backups(n)
 	return slices.Concat(out, unit, kept), err

@@ -59,7 +59,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 			"--iface=" + n.Address(), "--ip-masq", "--healthz-ip=127.0.0.1", "--healthz-port=" + strconv.Itoa(components.FlannelHealthPort)},
 		StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY only with a pod range, which the node gets from the controllers
-	}.Resources(host, reads...)
+	}.On(n).Resources(host, reads...)
 	return slices.Concat(reads, []resource.Resource{lock}, unit), err
 }
 

@@ -103,6 +103,7 @@ func ControllerManagerArgs(n components.Node) []string {
 	if !n.Secrets.Signer(pki.ClusterCA).Remote() {
 		own["cluster-signing-cert-file"], own["cluster-signing-key-file"] = signingCertPath(n), components.ClusterCAKeyPath
 	}
+	scaleLeases(n, own, n.Spec.Spec.Kubernetes.ControllerManagerArgs)
 	return components.Flags(emulate(n, own), n.Spec.Spec.Kubernetes.ControllerManagerArgs)
 }
 
@@ -148,5 +149,6 @@ func SchedulerArgs(n components.Node) []string {
 		"leader-elect-lease-duration":  leaderElectionDuration,
 		"profiling":                    "false",
 	}
+	scaleLeases(n, own, n.Spec.Spec.Kubernetes.SchedulerArgs)
 	return components.Flags(emulate(n, own), n.Spec.Spec.Kubernetes.SchedulerArgs)
 }

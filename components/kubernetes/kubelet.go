@@ -56,7 +56,7 @@ func (c Kubelet) Resources(n components.Node) ([]resource.Resource, error) {
 		Args:   append([]string{link.Path}, KubeletArgs(n)...),
 		// Pods outlive a restart of the kubelet.
 		KillMode: "process", Delegate: true, Limits: n.Facts.SysResource, OOMScore: -999,
-	}.Resources(host, append([]resource.Resource{binary}, reads...)...)
+	}.On(n).Resources(host, append([]resource.Resource{binary}, reads...)...)
 	return append(append([]resource.Resource{binary, link}, reads...), unit...), err
 }
 
@@ -115,6 +115,7 @@ func kubeletConfiguration(n components.Node) kubeletv1.KubeletConfiguration {
 		MakeIPTablesUtilChains:         ptr.To(services.Proxied && !services.NFTables),
 		NodeLeaseDurationSeconds:       40,
 	}
+	cfg.SystemReserved, cfg.KubeReserved = reservations(n)
 	if n.Facts.Container {
 		// The disk is that of the machine around it, and most of what is on it is not the cluster's: a tenth that is free is no
 		// reason to evict pods.

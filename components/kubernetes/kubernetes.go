@@ -74,6 +74,6 @@ func service(n components.Node, component, kind string, args []string, after []s
 		After: append([]string{"network-online.target"}, after...), Wants: []string{"network-online.target"},
 		Args: append([]string{link.Path}, args...), Limits: n.Facts.SysResource, OOMScore: -900, Detached: server, StopTimeout: stop,
 		Tables: tables, Confined: !proxy, Networks: proxy,
-	}.Resources(n.Host.Name, append([]resource.Resource{binary}, reads...)...)
+	}.On(n).Resources(n.Host.Name, append([]resource.Resource{binary}, reads...)...)
 	return append([]resource.Resource{binary, link}, unit...), err
 }

@@ -40,7 +40,11 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	}
 	if n.Host.Role != inventory.Etcd { // no packet of a pod passes a host that is no node
 		out = slices.Concat(out, kernel(n), netfilter.Resources(n))
+		if n.Facts.NetworkManager {
+			out = append(out, networkManager(host)...)
+		}
 	}
+	out = append(out, Firewalld(n)...)
 	if n.Spec.Spec.Host.Swap == "disable" {
 		out = append(out, resource.Swap{Host: host})
 	}
@@ -49,7 +53,9 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 
 // Candidates returns resources with the keys of all that only some hosts get. The first probe of a host includes them,
 // because their need is not known until it returns.
-func Candidates(host string) []resource.Resource { return netfilter.Candidates(host) }
+func Candidates(host string) []resource.Resource {
+	return slices.Concat(netfilter.Candidates(host), networkManager(host), firewallRules{}.resources(host))
+}
 
 // kernel gives the modules and settings that pods and services need, for now and for the next boot.
 func kernel(n components.Node) []resource.Resource {

@@ -59,7 +59,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		After: []string{"network-online.target", "clusterctl-balancer.service"}, Wants: []string{"network-online.target"},
 		Args: args, StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY once it has seen all policies
-	}.Resources(host, reads...)
+	}.On(n).Resources(host, reads...)
 	return append(reads, unit...), err
 }
 

@@ -60,7 +60,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 	return append([]resource.Resource{program, file}, components.Timer{
 		Name: c.Name(), Description: "Renewal of certificates", Command: components.CommandLine([]string{program.Path, "--config=" + StorePath}),
 		When: "OnActiveSec=5s\nOnUnitInactiveSec=1h\nOnClockChange=yes\nAccuracySec=1s\n" + strings.TrimSuffix(dates(n), "\n"),
-	}.Resources(host, file)...), nil
+	}.On(n).Resources(host, file)...), nil
 }
 
 // Store is the file of what a node has in store.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"time"
 )
 
 // Kind names a sort of resource.
@@ -145,6 +146,8 @@ type Unit struct {
 	Reads      []Read   // those inputs that are files
 	Detached   bool     // its start is not waited for: a gate is
 	Tables     []string // nftables tables that the running program keeps, with their family: "ip kube-proxy"
+	// Wait is how long a run waits for the start, which continues afterwards. Zero: until systemd gives up.
+	Wait time.Duration
 }
 
 // Read is a file that a process reads at its start.

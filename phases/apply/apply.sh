@@ -50,9 +50,9 @@ keep_foreign() { # paths, separated by spaces
   done
 }
 # as_planned: a stamp says what a program read at its start, so each file must hold that then.
-as_planned() { # "SUM PATH SUM PATH ..."
+as_planned() { # "SUM PATH SUM PATH ...", or "-" for no files
   read -r began _ </proc/uptime
-  [ -z "$1" ] || printf '%s  %s\n' $1 | sha256sum --check --quiet --strict >&2 ||
+  [ -z "${1#-}" ] || printf '%s  %s\n' $1 | sha256sum --check --quiet --strict >&2 ||
     die "a file that $a reads was changed by somebody else during this run: nothing was started" 3
 }
 property() { systemctl show --property "$2" --value "$1"; }
@@ -80,6 +80,12 @@ unit_failed() {
   systemctl show --property=Result,ExecMainStatus "$1" >&2 2>/dev/null
   exit 1
 }
+# start_unit waits for a start. When the wait ends, systemd continues to start the unit.
+start_unit() { # verb unit [seconds]
+  timeout --foreground "${3:-0}" systemctl "$1" "$2" && return
+  [ $? != 124 ] || printf '%s was not ready after %s s; if the host is slow, raise spec.host.timeoutScale\n' "$2" "$3" >&2
+  unit_failed "$2"
+}
 while IFS=$tab read -r op a b c d; do
   line=$((line + 1))
   [ "$op" = installed ] || remember
@@ -90,6 +96,8 @@ while IFS=$tab read -r op a b c d; do
     module) modprobe "$a" || die "load kernel module $a" ;;
     sysctl) printf '%s' "$b" >"/proc/sys/$(printf %s "$a" | tr . /)" || die "set $a to $b" ;;
     swap) swap_off "$a" ;;
+    daemon) # the first stamp tells a removal that the daemon may have loaded the files
+      stamp reloads "$a" begun && reload_daemon "$a" && stamp reloads "$a" "$b" || die "reload $a" ;;
     reload) # the units that follow: enabled without a reload each, then one for all
       [ -z "$a" ] || systemctl enable --quiet --no-reload $a || die "enable $a"
       systemctl daemon-reload || die "systemctl daemon-reload" ;;
@@ -100,10 +108,10 @@ while IFS=$tab read -r op a b c d; do
       stamp units "$a" "$b" || die "remember $a" ;;
     start) as_planned "$c"
       fresh "$a" "$b"
-      systemctl $verb "$a" || unit_failed "$a"
+      start_unit $verb "$a" "$d"
       stamp units "$a" "$b" || die "remember $a" ;;
     restart) as_planned "$c"
-      systemctl restart "$a" || unit_failed "$a"
+      start_unit restart "$a" "$d"
       stamp units "$a" "$b" || die "remember $a" ;;
     stop) # systemd may not know the unit any more
       systemctl stop "$a" || [ "$(property "$a" LoadState)" = not-found ] || die "stop $a"
@@ -135,6 +143,7 @@ while IFS=$tab read -r op a b c d; do
     forget) remove_tree "$state/former/$a" || die "drop what was kept for $a" ;;
     record) # what is put on the host, beside what was ever put there
       [ -d "$state" ] || mkdir -p "$state"
+      save_settings || die "save the kernel settings"
       keep_foreign "$a" || die "copy $path, which the cluster replaces"
       { printf '%s\n' $a
         [ ! -f "$state/installed" ] || cat "$state/installed"; } | sort -u >"$state/installed.new" && mv "$state/installed.new" "$state/installed" || die "record what is put here" ;;

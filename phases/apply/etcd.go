@@ -10,6 +10,7 @@ import (
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // EtcdAPI is etcd's member list.
@@ -90,7 +91,7 @@ func addMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want reso
 
 // untilReady asks again while etcd says that its members are not where they must be before its list changes.
 func untilReady(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()

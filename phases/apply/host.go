@@ -26,7 +26,9 @@ var (
 	swapScript string
 	//go:embed apply.sh
 	applyScript string
-	script      = components.TreeScript + swapScript + applyScript
+	//go:embed settings.sh
+	settingsScript string
+	script         = components.TreeScript + swapScript + settingsScript + applyScript
 )
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step
@@ -227,6 +229,8 @@ func operation(s plan.Step) (string, error) {
 		return fields("sysctl", r.Name, r.Value), nil
 	case resource.Swap:
 		return fields("swap", observe.SwapServices), nil
+	case resource.Reload:
+		return fields("daemon", r.Daemon, r.Digest()), nil
 	case resource.Record:
 		return fields("record", strings.Join(r.Paths, " ")), nil // none of ours has a space
 	case resource.NoUnit:
@@ -251,7 +255,11 @@ func operation(s plan.Step) (string, error) {
 		case r.Detached:
 			verb = "begin"
 		}
-		return fields(verb, r.Name, r.Digest(), sums(r.Reads)), nil
+		line := fields(verb, r.Name, r.Digest(), sums(r.Reads))
+		if r.Wait > 0 {
+			line = fields(line, strconv.Itoa(int(r.Wait.Seconds())))
+		}
+		return line, nil
 	}
 	return "", fmt.Errorf("%s: no operation for a %s", s.Key, s.Key.Kind)
 }

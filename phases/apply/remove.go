@@ -21,7 +21,7 @@ import (
 var removeScript string
 
 // removeFunctions are the shell functions that removeScript calls.
-var removeFunctions = observe.TracesScript + components.TreeScript + swapScript
+var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
 var ErrOther = errors.New("the machine is a host of another cluster or has another name in this one, and nothing on it was touched")

@@ -93,6 +93,8 @@ IFS=$nl; set -f
 discard $(set +f; binaries; kubelet_data; runtime_data)
 set +f
 discard $trees
+unrestored=$(restore_settings)
+stuck=$stuck${unrestored:+$unrestored$nl}
 # Half of a file that was on its way here, or back.
 config_files \( -name '.*.clusterctl-*' -o -name '*.former' \) -type f -exec rm -f -- {} +
 rmdir /var/lib/cni/networks /var/lib/cni/results /var/lib/cni 2>/dev/null # podman and others have theirs there

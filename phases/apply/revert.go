@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"clusterctl/components/resource"
@@ -50,7 +51,11 @@ func Revert(ctx context.Context, h host.Host, steps []plan.Step) error {
 	}
 	ops.WriteString(fields("reload", strings.Join(names, " ")) + "\n")
 	for _, u := range units {
-		ops.WriteString(fields("restart", u.unit.Key.Name, u.unit.Have.Digest) + "\n")
+		line := fields("restart", u.unit.Key.Name, u.unit.Have.Digest)
+		if unit, ok := u.unit.Want.(resource.Unit); ok && unit.Wait > 0 {
+			line = fields(line, "-", strconv.Itoa(int(unit.Wait.Seconds())))
+		}
+		ops.WriteString(line + "\n")
 	}
 	return perform(ctx, h, &ops, "roll back what was replaced")
 }

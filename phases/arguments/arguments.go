@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/timescale"
 )
 
 // Vector is a component's planned arguments.
@@ -76,7 +77,7 @@ func check(ctx context.Context, v Vector) ([]string, error) {
 
 // ask starts the program once and gives why it does not take the arguments; empty when it does.
 func ask(ctx context.Context, v Vector, args []string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, v.Program)

@@ -21,6 +21,7 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
+	"clusterctl/provision/timescale"
 )
 
 // backupTimeout is for a database as large as the largest quota on a slow link.
@@ -46,7 +47,7 @@ func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (pa
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "backup", Text: path, Took: time.Since(began), Err: err})
 	}()
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	var errs []error
 	for _, name := range followersFirst(ctx, e) {
@@ -78,7 +79,7 @@ func Objects(ctx context.Context, e *engine.Env) map[string]sets.Set[string] {
 		if err != nil {
 			continue
 		}
-		asked, cancel := context.WithTimeout(ctx, engine.EtcdPatience)
+		asked, cancel := timescale.WithTimeout(ctx, engine.EtcdPatience)
 		all, err := etcdapi.Objects(asked, dial, cred)
 		if cancel(); err == nil {
 			return all
@@ -101,7 +102,7 @@ func followersFirst(ctx context.Context, e *engine.Env) []string {
 
 // served is the version of the API servers; empty where none answers.
 func served(ctx context.Context, e *engine.Env) string {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := timescale.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	v, err := e.Kube.Discovery().ServerVersionWithContext(ctx)
 	if err != nil {

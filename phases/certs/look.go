@@ -24,6 +24,7 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/timescale"
 )
 
 //go:embed files.sh
@@ -133,7 +134,7 @@ func login(s *pki.Secrets, host, name string) []tls.Certificate {
 // showing returns the certificate that a program shows at an address of its host; nil when it shows none. What it
 // shows is judged later, so all is taken.
 func showing(ctx context.Context, h host.Host, address string, login []tls.Certificate) (cert *x509.Certificate) {
-	ctx, cancel := context.WithTimeout(ctx, shownTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, shownTimeout)
 	defer cancel()
 	conn, err := h.Dial(ctx, "tcp", address)
 	if err != nil {
@@ -154,7 +155,7 @@ func showing(ctx context.Context, h host.Host, address string, login []tls.Certi
 
 // readFiles asks for all files in one round trip.
 func readFiles(ctx context.Context, h host.Host, places []place) (map[string]file, time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	var paths strings.Builder
 	for _, p := range places {

@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/timescale"
 )
 
 // Evacuated are the nodes that a plan drains for good.
@@ -45,7 +46,7 @@ func ForeseeStuck(ctx context.Context, e *engine.Env, nodes []string) []finding.
 	if len(nodes) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	return foreseeStuck(ctx, e.Kube, e.EvacuationPolicy(), nodes)
 }
@@ -85,7 +86,7 @@ func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
 	if !slices.ContainsFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return h.Name != name && !e.Skip[h.Name] }) {
 		return false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	n, err := e.Kube.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	switch {

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/plan"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // ShrunkQuota names members that the plan restarts with a smaller quota than their databases have reached: the first of
@@ -63,7 +64,7 @@ func slowEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 	names := e.EtcdNames()
 	found := make([][]finding.Finding, len(names))
 	_ = fanout.Each(ctx, len(names), names, func(i int, name string) error {
-		ctx, cancel := context.WithTimeout(ctx, latencyTimeout)
+		ctx, cancel := timescale.WithTimeout(ctx, latencyTimeout)
 		defer cancel()
 		if h, err := e.Hosts.Get(name); err == nil {
 			m, _ := etcdapi.ReadPace(ctx, name, h.Dial, components.HostPort("127.0.0.1", components.EtcdMetricsPort)) // one that does not answer is known by then

@@ -19,13 +19,14 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // JudgeExtensions names what people have added to the API and that does not do what they think: registered APIs that
 // do not answer, with the namespaces whose deletion waits for them, network policies that nobody enforces, and volumes that
 // drivers have left attached.
 func JudgeExtensions(ctx context.Context, e *engine.Env) []finding.Finding {
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	var out []finding.Finding
 	for _, judge := range []func(context.Context, *engine.Env) ([]finding.Finding, error){judgeAPIs, judgePolicies, judgeExternalIPs, judgeAttachments} {
@@ -127,7 +128,7 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	if pods.Enforces == e.Cluster.Enforced || said || !pods.Brought() || !cluster.Runs(e.Cluster, facts, "kube-apiserver.service") {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	list, err := e.Kube.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil || len(list.Items) == 0 {
@@ -161,7 +162,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	if len(loses) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	all := metav1.ListOptions{}
 	wide, err := e.Kube.RbacV1().ClusterRoleBindings().List(ctx, all)

@@ -29,6 +29,7 @@ import (
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
+	"clusterctl/provision/timescale"
 )
 
 // loginTimeout is for all questions to one service: API servers wait as long for a webhook.
@@ -46,7 +47,7 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 	found := make([][]finding.Finding, len(planes))
 	_ = fanout.Each(ctx, len(planes), planes, func(i int, h inventory.Host) error {
 		for _, s := range services {
-			ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+			ctx, cancel := timescale.WithTimeout(ctx, loginTimeout)
 			defer cancel()
 			handle, err := e.Hosts.Get(h.Name)
 			if err == nil {

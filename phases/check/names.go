@@ -33,6 +33,6 @@ func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []find
 		return nil
 	}
 	return []finding.Finding{{Check: "outside-names", Severity: finding.SeverityWarning,
-		Message: "pods cannot resolve external names: " + err.Error(),
+		Message: "pods cannot resolve external names over TCP (UDP was not tested): " + err.Error(),
 		Remedy:  remedy.Textf("list working name servers in spec.network.upstreamDNS, and run clusterctl up %s", c.Path)}}
 }

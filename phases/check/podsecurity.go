@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // Irreplaceable names pods that the API would refuse when they are made again, since they do not comply with the level of Pod
@@ -30,7 +31,7 @@ func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned)
 	if !moves && !changes || err != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	pods, err := remadePods(ctx, e)
 	if err != nil {

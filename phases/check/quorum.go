@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // logTimeout limits reading the journals of all etcd members.
@@ -24,7 +25,7 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	c := in.Cluster
 	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, run: clusterctl etcd restore %[1]s --from %[2]s",
 		c.Spec.Path, c.Spec.LatestBackup("HOST"))
-	ctx, cancel := context.WithTimeout(ctx, logTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	var stopped, running []finding.Finding
 	for _, h := range c.Inventory.Members() {

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // StaleState reports cluster members that neither the spec nor the state contains. Another checkout added them, so this
@@ -45,7 +46,7 @@ func onlyInBackup(ctx context.Context, e *engine.Env, node string) bool {
 	if e.Cluster.RestoredAt.IsZero() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	lease, err := e.Kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, node, metav1.GetOptions{})
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/upgrade"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/timescale"
 )
 
 // readinessTimeout is for all questions of LookForUpgrade together.
@@ -27,7 +28,7 @@ const readinessTimeout = 30 * time.Second
 
 // LookForUpgrade asks etcd and the API for what may stand in the way of an upgrade.
 func LookForUpgrade(ctx context.Context, e *engine.Env, parallel int) upgrade.Seen {
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	planes, members := e.Cluster.Inventory.ControlPlanes(), e.EtcdNames()
 	out := upgrade.Seen{Spec: e.Cluster.Spec.Path, Quota: e.Cluster.Spec.EtcdQuota(), Members: make([]upgrade.Member, len(members))}

@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // foreseeLost returns an error for each claim whose volume exists only on one of the hosts, and a warning if that host is dead.
@@ -93,7 +94,7 @@ func localVolumes(ctx context.Context, in Input) []finding.Finding {
 	if len(hosts) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readinessTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	var out []finding.Finding
 	err := in.Observed.APIError

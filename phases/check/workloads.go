@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/phases/finding"
 	"clusterctl/phases/triage"
+	"clusterctl/provision/timescale"
 )
 
 // workloadTimeout is for all questions about workloads together.
@@ -13,7 +14,7 @@ const workloadTimeout = 30 * time.Second
 
 // workloads judges what people run in the cluster.
 func workloads(ctx context.Context, in Input) []finding.Finding {
-	ctx, cancel := context.WithTimeout(ctx, workloadTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, workloadTimeout)
 	defer cancel()
 	found, err := triage.Survey(ctx, in.Kube, in.Cluster.Spec.Path, in.Parallel)
 	if err != nil {

@@ -150,6 +150,7 @@ func (c *Cluster) Node(h inventory.Host) components.Node {
 		Secrets: c.Secrets, Identity: c.Identity, Binaries: c.Programs.For(facts.Arch), EtcdStart: c.etcdStart(h), Emulated: c.Release.Emulated(),
 		Texts: c.Texts, Format: c.Format,
 	}
+	n.Leaving = c.leavingHosts()
 	if c.made != nil {
 		n.Written = &c.made.written
 	}

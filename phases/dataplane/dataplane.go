@@ -18,6 +18,7 @@ import (
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // patience is how long one question may take.
@@ -47,7 +48,7 @@ const dnsPort = 53
 // Ask asks everything at the same time and returns an error for each thing that does not answer.
 func Ask(ctx context.Context, h host.Host, t Target) []error {
 	questions := []func(context.Context) error{func(ctx context.Context) error {
-		return about("the API through the host's balancer", kube.ReadyAt(ctx, h.Dial, t.CA, components.BalancerPort, "/readyz"))
+		return about(ctx, "the API through the host's balancer", kube.ReadyAt(ctx, h.Dial, t.CA, components.BalancerPort, "/readyz"))
 	}}
 	if t.Service.IsValid() {
 		questions = append(questions, func(ctx context.Context) error { return askService(ctx, h, t) })
@@ -67,7 +68,7 @@ func Ask(ctx context.Context, h host.Host, t Target) []error {
 	}
 	errs := make([]error, len(questions))
 	over := fanout.Each(ctx, len(questions), questions, func(i int, ask func(context.Context) error) error {
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := timescale.WithTimeout(ctx, patience)
 		defer cancel()
 		errs[i] = ask(ctx)
 		return nil
@@ -75,17 +76,17 @@ func Ask(ctx context.Context, h host.Host, t Target) []error {
 	return slices.DeleteFunc(append(errs, over), func(err error) bool { return err == nil })
 }
 
-func about(what string, err error) error {
-	if err = silence(err); err != nil {
+func about(ctx context.Context, what string, err error) error {
+	if err = silence(ctx, err); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
 }
 
 // silence says what it means that the time for a question is over.
-func silence(err error) error {
+func silence(ctx context.Context, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no response within %s", patience)
+		return fmt.Errorf("no response within %s", timescale.Of(ctx, patience))
 	}
 	return err
 }
@@ -93,7 +94,7 @@ func silence(err error) error {
 func askService(ctx context.Context, h host.Host, t Target) error {
 	addr := netip.AddrPortFrom(t.Service, 443).String()
 	dial := func(ctx context.Context, network, _ string) (net.Conn, error) { return h.Dial(ctx, network, addr) }
-	return about("service address "+addr, kube.ReadyAt(ctx, dial, t.CA, 443, "/readyz"))
+	return about(ctx, "service address "+addr, kube.ReadyAt(ctx, dial, t.CA, 443, "/readyz"))
 }
 
 // lookUp asks a name server that a host reaches.
@@ -101,13 +102,17 @@ func lookUp(ctx context.Context, h host.Host, server netip.Addr, name string) ([
 	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return h.Dial(ctx, "tcp", netip.AddrPortFrom(server, dnsPort).String())
 	}}
-	return resolver.LookupNetIP(ctx, "ip", name+".")
+	addrs, err := resolver.LookupNetIP(ctx, "ip", name+".")
+	if failed, ok := errors.AsType[*net.DNSError](err); ok { // it names a server of this machine's resolv.conf, which Dial ignores
+		failed.Server = netip.AddrPortFrom(server, dnsPort).String()
+	}
+	return addrs, err
 }
 
 // AskOutside returns why the cluster's DNS at an address cannot tell within a time whether a name outside of the cluster
 // exists. The name is one that never does, and every name server knows that (RFC 6761, section 6.4).
 func AskOutside(ctx context.Context, h host.Host, dns netip.Addr, within time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := timescale.WithTimeout(ctx, within)
 	defer cancel()
 	_, err := lookUp(ctx, h, dns, "clusterctl.invalid")
 	answer, ok := errors.AsType[*net.DNSError](err)
@@ -115,7 +120,7 @@ func AskOutside(ctx context.Context, h host.Host, dns netip.Addr, within time.Du
 	case ok && answer.IsNotFound:
 		return nil
 	case ctx.Err() != nil:
-		return fmt.Errorf("no response within %s", within)
+		return fmt.Errorf("no response within %s", timescale.Of(ctx, within))
 	}
 	return err
 }
@@ -128,7 +133,7 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 	if err == nil && !slices.ContainsFunc(got, func(a netip.Addr) bool { return a.Unmap() == t.Service }) {
 		err = fmt.Errorf("resolved to %v, expected %s", got, t.Service)
 	}
-	return about("name "+name+" by cluster DNS at "+addr, err)
+	return about(ctx, "name "+name+" by cluster DNS at "+addr, err)
 }
 
 func askPod(ctx context.Context, h host.Host, p Pod) error {
@@ -136,7 +141,7 @@ func askPod(ctx context.Context, h host.Host, p Pod) error {
 	if p.TLS {
 		ask = fill
 	}
-	return about(fmt.Sprintf("%s on %s at %s", p.Name, p.Host, p.Address), ask(ctx, h, p.Address))
+	return about(ctx, fmt.Sprintf("%s on %s at %s", p.Name, p.Host, p.Address), ask(ctx, h, p.Address))
 }
 
 // askKubelet connects. Where one is just being restarted its host refuses: the way there is open. A firewall is silent, or has
@@ -146,8 +151,8 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 	if err == nil || !errors.Is(err, context.DeadlineExceeded) && !strings.Contains(strings.ToLower(err.Error()), "no route to host") {
 		return nil
 	}
-	return about(fmt.Sprintf("%s on %s at %s", k.Name, k.Host, k.Address),
-		remedy.With(silence(err), "check that TCP port %d is open to the control-plane hosts", k.Address.Port()))
+	return about(ctx, fmt.Sprintf("%s on %s at %s", k.Name, k.Host, k.Address),
+		remedy.With(silence(ctx, err), "check that TCP port %d is open to the control-plane hosts", k.Address.Port()))
 }
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less
@@ -155,7 +160,7 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
 	conn, err := h.Dial(ctx, "tcp", to.String())
 	if errors.Is(err, context.DeadlineExceeded) { // a refusal has come from there
-		return remedy.With(silence(err), "check that UDP port %d is open between the hosts", components.VXLANPort)
+		return remedy.With(silence(ctx, err), "check that UDP port %d is open between the hosts", components.VXLANPort)
 	}
 	if err != nil {
 		return err
@@ -183,15 +188,15 @@ func connect(ctx context.Context, h host.Host, to netip.AddrPort) error {
 
 // Connect returns why an address accepts no connection from a host.
 func Connect(ctx context.Context, h host.Host, to netip.AddrPort) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := timescale.WithTimeout(ctx, patience)
 	defer cancel()
-	return silence(connect(ctx, h, to))
+	return silence(ctx, connect(ctx, h, to))
 }
 
 // LookUp returns the addresses of a name, as the cluster's DNS at an address says them to a host.
 func LookUp(ctx context.Context, h host.Host, dns netip.Addr, name string) ([]netip.Addr, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := timescale.WithTimeout(ctx, patience)
 	defer cancel()
 	addrs, err := lookUp(ctx, h, dns, name)
-	return addrs, about("name "+name+" by cluster DNS at "+dns.String(), err)
+	return addrs, about(ctx, "name "+name+" by cluster DNS at "+dns.String(), err)
 }

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/gate"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 const (
@@ -99,7 +100,7 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 
 // onMember has a member do something that takes as long as its database is large.
 func onMember(ctx context.Context, e *engine.Env, name string, do func(context.Context, etcdapi.Dial, etcdapi.Credentials) error) error {
-	ctx, cancel := context.WithTimeout(ctx, defragTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, defragTimeout)
 	defer cancel()
 	dial, cred, err := e.EtcdOn(name)
 	if err == nil {

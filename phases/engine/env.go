@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
+	"clusterctl/provision/timescale"
 )
 
 // Env is the hands of a run: hosts that can be asked, and the cluster's API through them.
@@ -89,7 +90,8 @@ func (e *Env) breakGlass() error {
 
 // client is a client of the API servers that dial reaches.
 func (e *Env) client(dial kube.Dial) (*kube.Client, error) {
-	return kube.New(dial, kube.Credentials{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Cert: e.login.CertPEM, Key: e.login.KeyPEM.Reveal()})
+	return kube.NewWithTimeout(dial, kube.Credentials{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Cert: e.login.CertPEM, Key: e.login.KeyPEM.Reveal()},
+		e.Cluster.Spec.Spec.Host.Scaled(kube.RequestTimeout))
 }
 
 // ApiOn is a client of the API server on one control plane.
@@ -121,7 +123,7 @@ func (e *Env) DialAPI(ctx context.Context) (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		brief, cancel := context.WithTimeout(ctx, readiness)
+		brief, cancel := timescale.WithTimeout(ctx, readiness)
 		defer cancel()
 		if err := e.ready(brief, name, admitting); err != nil {
 			_ = conn.Close()

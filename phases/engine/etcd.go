@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/etcdapi"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
+	"clusterctl/provision/timescale"
 )
 
 // EtcdPatience is how long a member may take to answer before it is taken for dead.
@@ -114,7 +115,7 @@ func (e *Env) EtcdMember(ctx context.Context, name string) (etcdapi.Status, erro
 	if err != nil {
 		return etcdapi.Status{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	return etcdapi.Member(ctx, name, dial, cred)
 }

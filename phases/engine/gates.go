@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
+	"clusterctl/provision/timescale"
 )
 
 // UnitTimeout is how long a unit may take to become healthy.
@@ -90,7 +91,7 @@ func (e *Env) Others(name string) []string {
 
 // anyServing reports whether an API server is ready, which proves that etcd works even if its members cannot be queried.
 func (e *Env) anyServing(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, readiness)
+	ctx, cancel := timescale.WithTimeout(ctx, readiness)
 	defer cancel()
 	var serving atomic.Bool
 	var probes sync.WaitGroup

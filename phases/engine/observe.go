@@ -25,6 +25,7 @@ import (
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // Observe asks every host once, all at the same time, and then, where an API server runs, the
@@ -177,7 +178,7 @@ func askAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resource.
 		return err
 	}
 	const limit = 20 * time.Second
-	brief, cancel := context.WithTimeout(ctx, limit)
+	brief, cancel := timescale.WithTimeout(ctx, limit)
 	defer cancel()
 	facts, err := e.Kube.Facts(brief, want)
 	if err == nil {
@@ -188,7 +189,7 @@ func askAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resource.
 	}
 	maps.Copy(out.Facts, facts)
 	// Webhooks may have taken all of that time, and are what must be told of then.
-	brief, cancel = context.WithTimeout(ctx, limit)
+	brief, cancel = timescale.WithTimeout(ctx, limit)
 	defer cancel()
 	out.Dead, err = kube.DeadWebhooks(brief, e.Kube, touched(want))
 	return err

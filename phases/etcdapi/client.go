@@ -14,6 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+
+	"clusterctl/provision/timescale"
 )
 
 // Dial opens a connection from a member's host.
@@ -43,7 +45,7 @@ func Expired(ctx context.Context, ends []Endpoint, cred Credentials) bool {
 		return false
 	}
 	config.ServerName = "127.0.0.1"
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := timescale.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	return slices.ContainsFunc(ends, func(end Endpoint) bool {
 		conn, err := end.Dial(ctx, "tcp", end.Peer)

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/timescale"
 )
 
 // Endpoint is a host where a member may run.
@@ -91,7 +92,7 @@ func (c *Cluster) look(ctx context.Context, patience time.Duration) (list Member
 	ends := c.ordered()
 	answers := make([]answer, len(ends))
 	over := fanout.Each(ctx, len(ends), ends, func(i int, end Endpoint) error {
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := timescale.WithTimeout(ctx, patience)
 		defer cancel()
 		answers[i] = c.ask(ctx, end)
 		return nil
@@ -163,7 +164,7 @@ func (c *Cluster) ask(ctx context.Context, end Endpoint) (a answer) {
 		return a
 	}
 	if a.status.Leader != 0 {
-		agree, cancel := context.WithTimeout(ctx, 3*time.Second)
+		agree, cancel := timescale.WithTimeout(ctx, 3*time.Second)
 		defer cancel()
 		if a.list, a.err = client.MemberList(agree); a.err == nil {
 			a.agreed = true
@@ -217,7 +218,7 @@ func (c *Cluster) change(ctx context.Context, what string, made func(Members) bo
 var ErrDisconnected = errors.New("a voting member is disconnected or reconnected too recently")
 
 func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	client, err := c.client(ctx, end)
 	if err != nil {

@@ -14,6 +14,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"clusterctl/provision/timescale"
 )
 
 // Share is what a cluster has of an etcd that several use: all keys below a prefix.
@@ -35,7 +37,7 @@ func ReadShare(ctx context.Context, dial Dial, cred Credentials, prefix string) 
 		return out, err
 	}
 	defer c.Close()
-	asked, cancel := context.WithTimeout(ctx, readTimeout)
+	asked, cancel := timescale.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	res, err := c.Txn(asked).Then(clientv3.OpGet(claim(prefix)), clientv3.OpGet(prefix+"/", clientv3.WithPrefix(), clientv3.WithCountOnly())).Commit()
 	if err != nil {
@@ -61,7 +63,7 @@ func ClaimShare(ctx context.Context, dial Dial, cred Credentials, prefix, uid st
 		return err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	key := claim(prefix)
 	res, err := c.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
@@ -81,7 +83,7 @@ func greet(ctx context.Context, dial Dial, cred Credentials) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, endpoint+"/version", nil)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/bundle/transport"
 	"clusterctl/provision/host"
+	"clusterctl/provision/timescale"
 )
 
 // Registry is where hosts may get files.
@@ -86,7 +87,7 @@ type file struct {
 // wrong here is an error.
 func (f fetching) fetch(ctx context.Context, files []host.File) map[string]bool {
 	f.from.once.Do(func() {
-		ctx, cancel := context.WithTimeout(ctx, locateTimeout)
+		ctx, cancel := timescale.WithTimeout(ctx, locateTimeout)
 		defer cancel()
 		var err error
 		if f.from.way, err = f.from.Locate(ctx); err != nil {

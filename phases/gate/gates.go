@@ -102,10 +102,11 @@ func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
 		case !isAt(n, h.Address):
 			return fmt.Errorf("node does not report address %s yet", h.Address)
 		case n.Spec.PodCIDR == "":
-			return errors.New("node has no pod CIDR yet")
+			return errors.New("node has no pod CIDR yet, which kube-controller-manager assigns")
 		}
 		return nil
 	}}
+	registered.Explain = e.ExplainRegistration(h.Name)
 	return []health.Condition{e.HTTP(h.Name, "kubelet", "healthy", components.KubeletHealthPort, "/healthz"), registered}
 }
 

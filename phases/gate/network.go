@@ -27,6 +27,7 @@ import (
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // networkTimeout is how long service rules and names may take to follow the last change.
@@ -265,7 +266,7 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 const reachPatience = 5 * time.Second
 
 func within[T any](ctx context.Context, do func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, reachPatience)
+	ctx, cancel := timescale.WithTimeout(ctx, reachPatience)
 	defer cancel()
 	return do(ctx)
 }

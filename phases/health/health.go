@@ -11,6 +11,8 @@ import (
 
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // Condition is one thing that must hold.
@@ -60,17 +62,19 @@ func Wait(ctx context.Context, conditions []Condition, phase string, to event.Si
 
 func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 	began := time.Now()
-	deadline := began.Add(c.Timeout)
+	deadline := began.Add(timescale.Of(ctx, c.Timeout))
 	ticker := time.NewTicker(cmp.Or(c.Every, every))
 	defer ticker.Stop()
 	last, told, good, doubted := "", time.Time{}, time.Time{}, began
 	var reason error
 	for {
 		err := check(ctx, c.Check, deadline)
-		if reason != nil && errors.Is(err, context.DeadlineExceeded) && time.Now().After(deadline) {
-			err = reason // this question was cut off: the one before says more
+		switch {
+		case !errors.Is(err, context.DeadlineExceeded):
+			reason = err
+		case time.Now().After(deadline): // the last response says more than a check that timed out
+			err = cmp.Or(reason, remedy.With(fmt.Errorf("no response: %w", err), "if the hosts are slow, raise spec.host.timeoutScale"))
 		}
-		reason = err
 		if err == nil && good.IsZero() {
 			good = time.Now()
 		}
@@ -120,7 +124,7 @@ func explained(ctx context.Context, c Condition, err error) error {
 	if c.Explain == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := timescale.WithTimeout(ctx, limit)
 	defer cancel()
 	if text := c.Explain(ctx); text != "" {
 		return fmt.Errorf("%w\n%s", err, text)
@@ -129,7 +133,7 @@ func explained(ctx context.Context, c Condition, err error) error {
 }
 
 func check(ctx context.Context, ask func(context.Context) error, deadline time.Time) error {
-	end := time.Now().Add(limit)
+	end := time.Now().Add(timescale.Of(ctx, limit))
 	if deadline.Before(end) {
 		end = deadline.Add(time.Second)
 	}

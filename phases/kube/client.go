@@ -48,8 +48,16 @@ type Client struct {
 
 // New gives a client whose connections are opened by dial.
 func New(dial Dial, cred Credentials) (*Client, error) {
+	return NewWithTimeout(dial, cred, RequestTimeout)
+}
+
+// RequestTimeout is the default time limit of one request.
+const RequestTimeout = 30 * time.Second
+
+// NewWithTimeout is New with another time limit for each request.
+func NewWithTimeout(dial Dial, cred Credentials, timeout time.Duration) (*Client, error) {
 	cfg := &rest.Config{
-		Host: "https://127.0.0.1:6443", Dial: dial, QPS: 200, Burst: 400, Timeout: 30 * time.Second,
+		Host: "https://127.0.0.1:6443", Dial: dial, QPS: 200, Burst: 400, Timeout: timeout,
 		TLSClientConfig: rest.TLSClientConfig{CAData: cred.CA, CertData: cred.Cert, KeyData: cred.Key},
 		UserAgent:       FieldManager,
 		WarningHandler:  rest.NoWarnings{},

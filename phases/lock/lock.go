@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // Any, as Options.Need, takes the lock where it can be had: for work that ends with the cluster,
@@ -99,6 +100,7 @@ func (e *LostError) Unwrap() error { return e.Err }
 // which is waited for. Hosts that cannot be reached do not count. The context it gives is cancelled, with a *LostError as its cause, when the lock is lost.
 func Take(ctx context.Context, hosts []host.Host, who state.Holder, o Options) (context.Context, *Held, error) {
 	o = o.withDefaults(len(hosts))
+	o.Silence, o.Lease = timescale.Of(ctx, o.Silence), timescale.Of(ctx, o.Lease)
 	text, err := json.Marshal(who)
 	if err != nil {
 		return nil, nil, fmt.Errorf("lock: %w", err)

@@ -6,12 +6,34 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"clusterctl/components"
 )
+
+// Data directories of a node that may be file systems of their own.
+const (
+	ImageDir   = "/var/lib/containerd"
+	KubeletDir = "/var/lib/kubelet"
+	LogDir     = "/var/log"
+)
+
+// Inodes counts the inodes of a file system. Total is zero if it has no fixed number.
+type Inodes struct{ Total, Free int64 }
+
+// inodes reads df's line for the directory at an index of the section "dirs".
+func (r raw) inodes(i int) Inodes {
+	if table := r.sections["inodes"]; len(table) == len(r.sections["dirs"])+1 {
+		if f := strings.Fields(table[i+1]); len(f) >= 6 {
+			return Inodes{Total: number(f[1]), Free: number(f[3])}
+		}
+	}
+	return Inodes{}
+}
 
 // disks reads size, free space and mount options of the directories that things are installed to. One
 // that does not exist yet has those of the nearest that does.
 func (r raw) disks(rep *Report) {
-	rep.DiskSync = r.sync()
+	rep.DiskSync, rep.Inodes = r.sync(), map[string]Inodes{}
 	rep.DiskKiB, rep.DiskFreeKiB, rep.DiskMount, rep.Mounts = map[string]int64{}, map[string]int64{}, map[string]string{}, map[string]string{}
 	options := mountOptions(r.files["/proc/self/mountinfo"])
 	dirs, table := r.sections["dirs"], r.sections["disk"]
@@ -25,13 +47,14 @@ func (r raw) disks(rep *Report) {
 			all[dir], free[dir], mounts[dir] = number(f[1]), number(f[3]), f[5]
 		}
 	}
-	for _, dir := range []string{"/", "/var/lib", "/opt", "/etc", "/usr/local/bin"} {
+	for _, dir := range []string{"/", "/var/lib", "/opt", "/etc", "/usr/local/bin", components.EtcdDataDir, ImageDir, KubeletDir, LogDir} {
 		near := dir
 		for mounts[near] == "" && near != "/" {
 			near = path.Dir(near)
 		}
 		if mount, ok := mounts[near]; ok {
 			rep.DiskKiB[dir], rep.DiskFreeKiB[dir], rep.DiskMount[dir], rep.Mounts[dir] = all[near], free[near], mount, options[mount]
+			rep.Inodes[dir] = r.inodes(slices.Index(dirs, near))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/provision/host"
+	"clusterctl/provision/timescale"
 )
 
 //go:embed forwarding.sh
@@ -27,7 +28,7 @@ const forwardingPatience = 5 * time.Second
 // refusesForwarding tells whether the host's sshd does not open connections for us. Whether anybody listens
 // behind them does not matter: it is asked before there is a cluster, too.
 func refusesForwarding(ctx context.Context, h host.Host) bool {
-	ctx, cancel := context.WithTimeout(ctx, forwardingPatience)
+	ctx, cancel := timescale.WithTimeout(ctx, forwardingPatience)
 	defer cancel()
 	conn, err := h.Dial(ctx, "tcp", components.HostPort("127.0.0.1", components.APIServerPort))
 	if err == nil {

@@ -232,6 +232,8 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 			return resource.Present("data of an earlier life"), true
 		}
 		return resource.Gone(), true
+	case resource.KindReload:
+		return r.reload(w.(resource.Reload)), true
 	case resource.KindRecord:
 		return r.record(w.(resource.Record)), true
 	case resource.KindVacant:
@@ -303,6 +305,20 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 	}
 	if program := r.commandLine(u)[0]; fact.Active && program != "" && !strings.HasPrefix(program, components.InstallDir+"/") {
 		fact.Digest, fact.Detail = resource.OtherProgram, program
+	}
+	return fact
+}
+
+// reload: if the daemon's files on the host are not those of its last reload, it may have loaded anything since.
+func (r raw) reload(want resource.Reload) resource.Fact {
+	fact := resource.Fact{Digest: r.stamp("reloads", want.Daemon), Detail: "its configuration changed"}
+	fact.Exists = fact.Digest != ""
+	var onHost resource.Reload
+	for _, path := range want.Paths {
+		onHost.Inputs = append(onHost.Inputs, resource.FileDigest(r.sums[path], r.paths[path].mode, r.paths[path].owner))
+	}
+	if onHost.Digest() != fact.Digest {
+		fact.Digest = resource.Touched
 	}
 	return fact
 }

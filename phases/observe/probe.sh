@@ -176,18 +176,20 @@ machine() {
   section address; ip -o addr show scope global 2>/dev/null
   section advertised; advertised
   set --
-  for d in / /var/lib /opt /etc /usr/local/bin; do [ -d $d ] && set -- "$@" $d; done
+  for d in / /var/lib /opt /etc /usr/local/bin /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log; do [ -d $d ] && set -- "$@" $d; done
   section dirs; printf '%s\n' "$@"
   section registry; grep -ls '^# Written by clusterctl' /etc/containerd/certs.d/*/hosts.toml | while IFS= read -r f; do f=${f%/*}; printf '%s\n' "${f##*/}"; done
   section disk; df -Pk "$@" 2>/dev/null
+  section inodes; df -Pi "$@" 2>/dev/null
+  [ ! -d /usr/lib/firewalld/policies ] || { section firewalld; echo policies; }
   section program
   for p in ipset iptables nft; do own_tool $p && printf '%s\n' $p; done
-  for p in awk chmod chown cp date dd df find grep ip journalctl ln mkdir modprobe mount mv rm sed \
+  for p in apparmor_parser awk chmod chown cp date dd df find grep ip journalctl ln mkdir modprobe mount mv rm sed \
     sha256sum stat swapoff sync systemctl tr umount useradd $programs; do
     command -v $p >/dev/null && printf '%s\n' $p
   done
   section file
-  grep -asE ' 0A 00000000:|^(MemTotal|Uid|CapBnd|Cpus_allowed_list):|^[0-9]+ [0-9]+ [0-9:]+ [^ ]+ (/|/var|/var/lib|/opt|/etc|/usr|/usr/local|/usr/local/bin|/var/opt) |^[[:space:]]*flush ruleset' \
+  grep -asE ' 0A 00000000:|^(MemTotal|Uid|CapBnd|Cpus_allowed_list):|^[0-9]+ [0-9]+ [0-9:]+ [^ ]+ (/|/var|/var/lib|/opt|/etc|/usr|/usr/local|/usr/local/bin|/var/opt|/var/lib/etcd|/var/lib/containerd|/var/lib/kubelet) |^[[:space:]]*flush ruleset' \
     /dev/null /proc/meminfo /proc/self/status /proc/net/tcp /proc/net/tcp6 /proc/self/mountinfo /etc/nftables.conf /etc/sysconfig/nftables.conf
   if [ ! -e /sys/fs/cgroup/cgroup.controllers ]; then
     section cgroup1
@@ -236,7 +238,7 @@ facts() {
   done
   set +f
   section file
-  grep -as '' /dev/null /proc/sys/kernel/random/boot_id /proc/swaps /etc/fstab /proc/filesystems /var/lib/clusterctl/units/* /var/lib/clusterctl/artifacts/* /var/lib/clusterctl/installed $reads
+  grep -as '' /dev/null /proc/sys/kernel/random/boot_id /proc/swaps /etc/fstab /proc/filesystems /var/lib/clusterctl/units/* /var/lib/clusterctl/reloads/* /var/lib/clusterctl/artifacts/* /var/lib/clusterctl/installed $reads
   boot_swap
   if [ "$images" ] && [ -S /run/containerd/containerd.sock ]; then section image; ctr --namespace k8s.io images list 2>/dev/null; fi
   if [ "$tables" ]; then section table; nft list tables 2>/dev/null && echo all; fi
@@ -253,7 +255,7 @@ facts() {
 if [ "$report" ]; then
   search_domains
   configured
-  for u in systemd-timesyncd chrony chronyd ntp ntpd ntpsec openntpd firewalld ufw nftables; do units=$units$u.service$nl; done
+  for u in systemd-timesyncd chrony chronyd ntp ntpd ntpsec openntpd firewalld ufw nftables NetworkManager; do units=$units$u.service$nl; done
   found=
   [ "$named" ] || found=nf_tables # where the cluster runs it is there; a built-in one takes time to find
   for m in overlay br_netfilter nf_conntrack vxlan $found; do
@@ -262,7 +264,7 @@ if [ "$report" ]; then
   for f in /proc/1/comm /proc/cgroups /sys/fs/cgroup/cgroup.controllers \
     /proc/sys/kernel/ostype /proc/sys/kernel/osrelease /proc/sys/kernel/hostname /etc/machine-id /run/systemd/container \
     /proc/sys/fs/inotify/max_user_instances /proc/sys/fs/inotify/max_user_watches \
-    /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/os-release /etc/ufw/ufw.conf /sys/fs/selinux/enforce /run/flannel/subnet.env \
+    /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/os-release /etc/ufw/ufw.conf /sys/fs/selinux/enforce /sys/module/apparmor/parameters/enabled /run/flannel/subnet.env \
     /var/lib/kubelet/cpu_manager_state /var/lib/kubelet/memory_manager_state; do
     reads=$reads$f$nl
   done

@@ -73,6 +73,11 @@ type Report struct {
 	InotifyWatches int
 	Wildcards      []string // search domains under which a made-up name resolves
 
+	Inodes            map[string]Inodes // by directory
+	AppArmor          bool              // enabled in the kernel
+	NetworkManager    bool              // running
+	FirewalldPolicies bool              // the installed firewalld supports policies: 0.9 or newer
+
 	DropIns    []DropIn          // what is merged into units of ours
 	Mirrors    []string          // files of others that containerd reads, with mirrors in the way that it takes no more
 	Proxies    []string          // variables of that kind that systemd gives to all services; their values may be secret
@@ -122,6 +127,8 @@ func (r raw) report(name string, before, after time.Time) Report {
 			rep.PodNet = value
 		}
 	}
+	rep.AppArmor, rep.FirewalldPolicies = r.first("/sys/module/apparmor/parameters/enabled") == "Y", r.section("firewalld") == "policies"
+	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
 	r.manager(&rep)
 	if words := strings.Fields(r.section("nft")); len(words) > 1 {
 		rep.NFT = strings.TrimPrefix(words[1], "v")
@@ -329,6 +336,7 @@ func (r Report) Facts() components.HostFacts {
 		Arch: goArch(r.Arch), CgroupV2: r.CgroupV2, SysResource: r.SysResource, Container: r.Container != "", ResolvConf: file,
 		WebProxy: len(r.Proxies) > 0, NoProxy: r.NoProxy, Registries: r.Registries,
 		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools,
+		Firewalld: r.Firewall == "firewalld" && r.FirewalldPolicies, NetworkManager: r.NetworkManager,
 	}
 }
 

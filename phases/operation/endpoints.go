@@ -13,6 +13,7 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // APIServers are where people find the API: the spec's endpoint, else each control plane.
@@ -65,7 +66,7 @@ func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Cluster) [
 
 // servesAPI reports whether an API server with a valid certificate for the address accepts connections there.
 func (o *Operation) servesAPI(ctx context.Context, address string, ca []byte) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := o.Dial(ctx, "tcp", components.HostPort(address, components.APIServerPort))
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases/gate"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // Etcd is how the members of a cluster's etcd are, and what needs a person's eye.
@@ -104,7 +105,7 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 	out.Members = make([]etcdapi.Health, len(names))
 	errs := make([]error, len(names))
 	_ = fanout.Each(ctx, o.Parallel, names, func(i int, name string) error {
-		ctx, cancel := context.WithTimeout(ctx, memberWait)
+		ctx, cancel := timescale.WithTimeout(ctx, memberWait)
 		defer cancel()
 		out.Members[i], errs[i] = readHealth(ctx, e, name, list)
 		return nil
@@ -224,7 +225,7 @@ func judgeDigests(spec string, seen []digest) []finding.Finding {
 }
 
 func hashOf(ctx context.Context, e *engine.Env, name string, revision int64) (hash uint32, from int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, memberWait)
+	ctx, cancel := timescale.WithTimeout(ctx, memberWait)
 	defer cancel()
 	dial, cred, err := e.EtcdOn(name)
 	if err != nil {

@@ -230,6 +230,8 @@ func (o *Operation) checked(v *View, seen cluster.Observed) preflight.Input {
 		Need:          cluster.InstallSize(c),
 		Installed:     cluster.Installed(c, seen.Facts),
 		Programs:      c.Programs,
+		Format:        c.Format,
+		Installs:      func(h inventory.Host) bool { return c.Installs(h, seen.Facts) },
 		Archs:         slices.Sorted(maps.Keys(c.Programs)),
 	}
 }

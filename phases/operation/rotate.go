@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // Rotate replaces keys and certificates of a cluster while it serves. Each material goes through its stages, see
@@ -94,7 +95,7 @@ func (o *Operation) rotateTo(ctx context.Context, rotator *rotation.Rotator, r r
 // writes. An API that does not answer may be what the rotation is for, and a revocation what locks that server out.
 func (o *Operation) alone(ctx context.Context) error {
 	return o.withCluster(ctx, func(e *engine.Env) error {
-		ctx, cancel := context.WithTimeout(ctx, strangersTimeout)
+		ctx, cancel := timescale.WithTimeout(ctx, strangersTimeout)
 		defer cancel()
 		if found, _ := check.Strangers(ctx, e); len(found) > 0 {
 			return remedy.Refuse("%v", errors.Join(found...))

@@ -109,7 +109,7 @@ var stages = map[resource.Kind]int{
 	resource.KindRecord: 0, resource.KindNoUnit: 0, resource.KindNoFile: 0, resource.KindNoTree: 0, resource.KindAside: 0, resource.KindDir: 0,
 	resource.KindFile: 1, resource.KindArtifact: 1, resource.KindSeed: 1, resource.KindUpload: 1,
 	resource.KindLink: 2, resource.KindModule: 2, resource.KindSysctl: 2, resource.KindSwap: 2, resource.KindRestored: 2,
-	resource.KindData: 3, resource.KindUnit: 4, resource.KindImage: 5,
+	resource.KindData: 3, resource.KindReload: 3, resource.KindUnit: 4, resource.KindImage: 5,
 }
 
 // inBulk puts like steps of a host together: where files and commands alternate, each change costs a

@@ -44,56 +44,6 @@ func cpus(m machine) []Finding {
 	return warning("give the host two processors or more", "%d processor: etcd and the API server on one are slow and may lose their leases", m.report.CPUs)
 }
 
-// disk: what is installed, with a fifth more since the old is kept until the new works, and room
-// for images, etcd and logs.
-func disk(m machine) []Finding {
-	need := m.missing() + m.missing()/5 + gib
-	short := map[string][]string{} // directories by mount point
-	var mounts []string
-	for _, dir := range []string{"/opt", "/var/lib"} {
-		free, ok := m.report.DiskFreeKiB[dir]
-		if !ok {
-			return warning("look with: df /var/lib /opt", "the free space of %s could not be read", dir)
-		}
-		if mount := m.report.DiskMount[dir]; free < need/1024 {
-			if len(short[mount]) == 0 {
-				mounts = append(mounts, mount)
-			}
-			short[mount] = append(short[mount], dir)
-		}
-	}
-	var out []Finding
-	for _, mount := range mounts {
-		dirs := short[mount]
-		out = append(out, failure("free some space there, or make the file system larger", "%s free for %s on %s: %s are needed",
-			size(m.report.DiskFreeKiB[dirs[0]]*1024), strings.Join(dirs, " and "), mount, size(need))...)
-	}
-	if len(out) == 0 && m.node() {
-		return pressure(m)
-	}
-	return out
-}
-
-// pressure: kubelets take pods when everything is installed. Where a cluster runs it is installed, and
-// work on it continues.
-func pressure(m machine) []Finding {
-	all, free, runs := m.report.DiskKiB["/var/lib"]*1024, m.report.DiskFreeKiB["/var/lib"]*1024, m.in.ClusterUID != ""
-	if !runs {
-		free = max(free-m.missing(), 0)
-	}
-	percent := m.report.Facts().EvictionPercent()
-	least := all / 100 * percent
-	if free >= least {
-		return nil
-	}
-	find := failure
-	if runs {
-		find = warning
-	}
-	return find("free some space there, or make the file system larger", "%s of %s left on %s: below %d%% (%s) the kubelet reports DiskPressure and takes no pods",
-		size(free), size(all), m.report.DiskMount["/var/lib"], percent, size(least))
-}
-
 func size(bytes int64) string {
 	if bytes < gib {
 		return fmt.Sprintf("%d MiB", bytes/mib)
@@ -133,7 +83,13 @@ func selinux(m machine) []Finding {
 
 func readOnly(m machine) []Finding {
 	const do = "see in its kernel's log whether the disk has errors (dmesg), then mount it writable; a system with a read-only root needs a writable file system there"
-	return mounted(m, "ro", do, "/etc", "/opt", "/usr/local/bin", "/var/lib")
+	dirs := []string{"/etc", "/opt", "/usr/local/bin", "/var/lib"}
+	for _, f := range m.fileSystems() {
+		if !slices.Contains(dirs, f.dirs[0]) && !m.ours() { // a failed data disk must not block repairs of other hosts
+			dirs = append(dirs, f.dirs[0])
+		}
+	}
+	return mounted(m, "ro", do, dirs...)
 }
 
 // mounted finds directories on file systems that have a mount option.

@@ -414,7 +414,10 @@ func TestCapacity(t *testing.T) {
 	const need = (400*12/10 + 1024) * 1024 // KiB
 	pressed := func(kib int64, uid string) func(*Input) {
 		return func(in *Input) {
-			onW1(func(r *observe.Report) { r.DiskKiB = map[string]int64{"/var/lib": 100 << 20}; free(kib)(r) })(in)
+			onW1(func(r *observe.Report) {
+				r.DiskKiB = map[string]int64{observe.ImageDir: 100 << 20}
+				r.DiskFreeKiB[observe.ImageDir], r.DiskMount[observe.ImageDir] = kib, "/"
+			})(in)
 			in.ClusterUID = uid
 		}
 	}
@@ -446,7 +449,7 @@ func TestCapacity(t *testing.T) {
 			onW1(func(r *observe.Report) { r.Container = "docker" })(in)
 		}, nil},
 		{"nothing said", onW1(func(r *observe.Report) { r.DiskFreeKiB = nil }),
-			w1Warning("disk", "/opt", "look with: df /var/lib /opt")},
+			w1Warning("disk", "/opt", "check with: df /var/lib /opt")},
 		{"slow disk", onCP(func(r *observe.Report) { r.DiskSync = 31 * time.Millisecond }),
 			[]found{{"cp1", "disk-speed", SeverityWarning, []string{"takes 31 ms", "less than 10", "give /var/lib/etcd a disk of its own, or a faster one"}}}},
 		{"slow disk of a worker", onW1(func(r *observe.Report) { r.DiskSync = 31 * time.Millisecond }), nil},

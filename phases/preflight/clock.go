@@ -46,6 +46,9 @@ func clock(in Input) []Finding {
 		}
 	}
 	if len(out) == 0 && beyond(reference, hosts[0].report.OffsetError, noticeable) {
+		if !slices.ContainsFunc(hosts, func(m machine) bool { return m.report.TimeSync || m.container() }) {
+			return warning(clockRemedy(hosts[0]), "all hosts' clocks are %s this machine's, and no host runs a time service", offset(reference))
+		}
 		return warning(remedy.Textf("set this machine's clock; certificates are dated back by %v, so the hosts accept them", pki.Backdate),
 			"all hosts' clocks are %s this machine's", offset(reference))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/linux"
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
@@ -112,16 +113,30 @@ func firewall(m machine) []Finding {
 	if m.node() {
 		out = forwarded(m)
 	}
-	if m.report.Firewall == "" {
+	manageable := m.report.Facts().Firewalld
+	managed := manageable && linux.ManagesFirewalld(m.spec().Host, m.in.Format)
+	switch {
+	case m.report.Firewall == "", managed && (!m.node() || network.Of(m.spec().Network).Brought()):
 		return out
+	case managed:
+		return append(out, warning("open the ports of your CNI plugin between the nodes", "firewalld is on, and up opens only the ports of Kubernetes and etcd")...)
 	}
+	found := closedPorts(m)
+	if manageable {
+		found[0].Remedy = remedy.Textf("set spec.host.firewalld: manage, or %s", found[0].Remedy)
+	}
+	return append(out, found...)
+}
+
+// closedPorts names the ports that the operator must open in the host's firewall.
+func closedPorts(m machine) []Finding {
 	if !m.node() {
 		return warning(remedy.Textf("let these in from control planes and the other hosts of etcd; or switch it off: systemctl disable --now %s", m.report.Firewall),
 			"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
-	return append(out, warning(remedy.Textf("let these in from the cluster's hosts, and all from %s, the pods; or switch it off: systemctl disable --now %s",
+	return warning(remedy.Textf("let these in from the cluster's hosts, and all from %s, the pods; or switch it off: systemctl disable --now %s",
 		m.spec().Network.PodCIDR, m.report.Firewall),
-		"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))...)
+		"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }
 
 // forwarded: Docker, ufw and many scripts drop what a host passes on, and a packet must be accepted by each such

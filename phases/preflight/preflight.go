@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"clusterctl/components"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
@@ -45,6 +46,9 @@ type Input struct {
 	Installed     map[string]int64          // by host, how many of them are there already
 	Programs      components.Programs       // the artifacts of the bundles
 	Archs         []string                  // those that there are bundles for, as Go names them; "" is for all
+
+	Format   release.Format
+	Installs func(inventory.Host) bool // whether the run sends a host any binary or image; nil: it may
 }
 
 // Check looks for one kind of problem on all hosts. The findings of Run need no check name.
@@ -114,7 +118,7 @@ func Checks() []Check {
 		{"os", perHost(operatingSystem)},
 		{"architecture", perHost(architecture)},
 		{"systemd", perHost(systemd)},
-		{"programs", perHost(programs)},
+		{"programs", perHost(func(m machine) []Finding { return append(programs(m), appArmor(m)...) })},
 		{"kernel", perNode(kernel)},
 		{"cgroup", perNode(cgroup)},
 		{"overlay", perNode(module("overlay"))},

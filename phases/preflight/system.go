@@ -21,8 +21,7 @@ func operatingSystem(m machine) []Finding {
 	if m.report.OSType != "Linux" {
 		return failure("use a Linux host with systemd", "the operating system is %s, not Linux", orNone(m.report.OSType))
 	}
-	family := append(strings.Fields(m.report.OS["ID_LIKE"]), m.report.OS["ID"])
-	if slices.Contains(family, "debian") {
+	if m.like("debian") {
 		return nil
 	}
 	name := m.report.OS["PRETTY_NAME"]
@@ -80,6 +79,14 @@ func programs(m machine) []Finding {
 	}
 	return failure(m.install(need...),
 		"programs are missing: %s", strings.Join(need, ", "))
+}
+
+// appArmor: without the parser, containerd silently applies no profile (containerd, pkg/apparmor: hostSupports).
+func appArmor(m machine) []Finding {
+	if !m.node() || m.container() || !m.report.AppArmor || slices.Contains(m.report.Programs, "apparmor_parser") {
+		return nil
+	}
+	return warning(m.install("apparmor_parser"), "AppArmor is enabled but apparmor_parser is missing, so pods run unconfined")
 }
 
 // runtimeClasses: where the program of a class is missing, its pods wait for ever. Somebody may install it later, also by

@@ -34,6 +34,7 @@ import (
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 //go:embed versions.sh
@@ -207,7 +208,7 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 		out.Reachable = "no"
 		return out, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
+	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	res, err := handle.Run(ctx, host.Cmd{
 		Args: append([]string{"sh", "-c", script + observe.StartsScript, "versions"}, cluster.Units(e.Cluster, h)...),
@@ -369,7 +370,7 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 	if unreachable != nil {
 		return out
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
 	st, err := e.EtcdMember(ctx, name)
 	if err != nil {
@@ -402,7 +403,7 @@ func readServer(ctx context.Context, e *engine.Env, name string, unreachable err
 	if unreachable != nil {
 		return Server{Host: name, Readyz: "host cannot be reached"}
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
 	handle, err := e.Hosts.Get(name)
 	if err == nil {
@@ -419,7 +420,7 @@ func readServer(ctx context.Context, e *engine.Env, name string, unreachable err
 const unknown = "unknown"
 
 func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding.Finding)) {
-	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
+	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -519,7 +520,7 @@ func advised(f finding.Finding, err error) finding.Finding {
 
 // readStrangers finds API servers on hosts that have left. Where the API does not answer, that is said already.
 func readStrangers(ctx context.Context, e *engine.Env, note func(finding.Finding)) {
-	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
+	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	found, _ := check.Strangers(ctx, e)
 	for _, err := range found {

@@ -30,6 +30,7 @@ import (
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
+	"clusterctl/provision/timescale"
 )
 
 const (
@@ -269,7 +270,7 @@ var errEnded = errors.New("the host's init ended")
 // waitForSSH returns when a host's sshd says its version (RFC 4253, section 4.2), or with
 // errEnded when the host does not run any more.
 func (p *Provider) waitForSSH(ctx context.Context, l layout, h inventory.Host) error {
-	ctx, cancel := context.WithTimeout(ctx, bootDeadline)
+	ctx, cancel := timescale.WithTimeout(ctx, bootDeadline)
 	defer cancel()
 	var last error
 	looked := time.Now()
@@ -292,7 +293,7 @@ func (p *Provider) waitForSSH(ctx context.Context, l layout, h inventory.Host) e
 }
 
 func greet(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 	if err != nil {

@@ -75,6 +75,7 @@ func PreflightChecks() []PreflightCheck {
 		{"outside-names", "cluster DNS resolves external names"},
 		{"pod-security", "Pod Security admission allows evicted pods to be recreated"},
 		{"registered-apis", "aggregated APIs are available"},
+		{"reserved", "the kubelets reserve CPU and memory for the system"},
 		{"stored-versions", "custom resource definitions serve the versions that their objects are stored in"},
 		{"volumes", "no volume is attached to a node that does not exist"},
 		{"webhooks", "required admission webhooks are available"},

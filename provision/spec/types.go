@@ -314,6 +314,10 @@ type HostSettings struct {
 	Swap string `json:"swap,omitempty" jsonschema:"enum=disable,enum=allow,default=disable"`
 	// HTTP proxy for image pulls, such as http://proxy.corp.example:3128. Cluster addresses and the servers in spec.registries bypass it. Default: the proxy configured for the host's services.
 	ImageProxy string `json:"imageProxy,omitempty" jsonschema:"pattern=^https?://[^ /?#@]+/?$"`
+	// Factor for the time limits of clusterctl, of the systemd units and of leader election, for slow hosts. Default 1.
+	TimeoutScale int `json:"timeoutScale,omitempty" jsonschema:"minimum=1,maximum=100"`
+	// manage opens the cluster's ports on hosts that run firewalld; ignore leaves firewalld unchanged. Default manage (clusters created with format 1: ignore).
+	Firewalld string `json:"firewalld,omitempty" jsonschema:"enum=manage,enum=ignore"`
 	// Names of preflight checks whose findings are warnings instead of errors.
 	IgnorePreflight []string `json:"ignorePreflight,omitempty"`
 }

@@ -16,6 +16,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // Execute runs the command line args, without the program's name, and returns the exit code.
@@ -76,6 +77,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 		return all[len(all)-1]
 	}
 	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
+		cmd.SetContext(timescale.NewContext(cmd.Context()))
 		for _, o := range all {
 			o.ctx = cmd.Context()
 		}

@@ -32,6 +32,7 @@ import (
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/static"
+	"clusterctl/provision/timescale"
 )
 
 // clusterOptions are the flags of every command that works on a cluster.
@@ -95,6 +96,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	if err := checkRelease(c); err != nil {
 		return nil, err
 	}
+	timescale.Raise(o.ctx, c.Spec.Host.TimeoutScale)
 	dir, err := o.openState(o.ctx, c)
 	if err != nil {
 		return nil, err
@@ -108,7 +110,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 		return nil, err
 	}
 	s := &session{o, &operation.Operation{
-		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh()).Open), Bundle: o.bundlesOf(c), Person: o, Notice: o.notice, Who: holder(),
+		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)).Open), Bundle: o.bundlesOf(c), Person: o, Notice: o.notice, Who: holder(),
 		Log: o.log, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
 	}}
 	return s, s.chooseProvider()
@@ -159,7 +161,7 @@ func (s *session) chooseProvider() error {
 		return err
 	}
 	if s.Spec.Spec.Provider.Cloud() != nil {
-		p := cloud.New(cloud.Options{StateDir: s.State.Path(), CacheDir: cache, SSH: s.ssh(), Log: s.log})
+		p := cloud.New(cloud.Options{StateDir: s.State.Path(), CacheDir: cache, SSH: s.ssh().Scaled(s.Spec.Spec.Host.Scaled), Log: s.log})
 		s.Provider, s.Endpoint = p, p.Endpoint
 		return nil
 	}

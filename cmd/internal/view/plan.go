@@ -247,6 +247,7 @@ var sorts = map[string][2]string{
 	"manifest":  {"object", "objects"},
 	"module":    {"kernel module", "kernel modules"},
 	"node":      {"node's labels", "nodes' labels"},
+	"reload":    {"firewalld or NetworkManager reload", "firewalld and NetworkManager reloads"},
 	"seed":      {"file", "files"},
 	"swap":      {"swap setting", "swap settings"},
 	"sysctl":    {"kernel setting", "kernel settings"},

@@ -55,6 +55,16 @@ type Options struct {
 	silent *sync.Map // hosts that did not answer: all that these options make know of them
 }
 
+// Scaled returns the options with scale applied to each time limit, or to its default.
+func (o Options) Scaled(scale func(time.Duration) time.Duration) Options {
+	o.DialTimeout = scale(cmp.Or(o.DialTimeout, 10*time.Second))
+	o.LoginTimeout = scale(cmp.Or(o.LoginTimeout, 2*time.Minute))
+	o.ConnectTimeout = scale(cmp.Or(o.ConnectTimeout, 30*time.Second))
+	o.StartTimeout = scale(cmp.Or(o.StartTimeout, time.Minute))
+	o.LinkTimeout = scale(cmp.Or(o.LinkTimeout, 15*time.Second))
+	return o
+}
+
 // withDefaults fills what was omitted. MaxSessions is below sshd's default of 10, so that one
 // connection takes them all, and urgent ones.
 func (o Options) withDefaults() Options {
@@ -64,12 +74,8 @@ func (o Options) withDefaults() Options {
 	if o.Home == "" {
 		o.Home, _ = os.UserHomeDir() // without a home, ~ stays as it is
 	}
-	o.DialTimeout = cmp.Or(o.DialTimeout, 10*time.Second)
-	o.LoginTimeout = cmp.Or(o.LoginTimeout, 2*time.Minute)
-	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, 30*time.Second)
-	o.StartTimeout = cmp.Or(o.StartTimeout, time.Minute)
+	o = o.Scaled(func(limit time.Duration) time.Duration { return limit })
 	o.KeepAlive = cmp.Or(o.KeepAlive, 5*time.Second)
-	o.LinkTimeout = cmp.Or(o.LinkTimeout, 15*time.Second)
 	o.MaxSessions = cmp.Or(o.MaxSessions, 8)
 	if o.silent == nil {
 		o.silent = new(sync.Map)

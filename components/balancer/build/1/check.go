@@ -18,6 +18,9 @@ const readyPath = "/readyz?exclude=etcd&exclude=etcd-readiness"
 const (
 	checkEvery   = 250 * time.Millisecond
 	checkTimeout = time.Second
+	// slowPause separates checks after slowAfter timeouts in a row: each costs an overloaded server a TLS handshake.
+	slowPause = 2 * time.Second
+	slowAfter = 10
 )
 
 // checker asks API servers whether they are ready. It keeps one connection to
@@ -67,7 +70,7 @@ func (c *checker) check(ctx context.Context, address string) (verdict, error) {
 func (b *balancer) watch(ctx context.Context, m *member, c *checker) {
 	ticker := time.NewTicker(checkEvery)
 	defer ticker.Stop()
-	for {
+	for timeouts := 0; ; {
 		verdict, err := c.check(ctx, m.Address)
 		if ctx.Err() != nil {
 			return
@@ -75,8 +78,15 @@ func (b *balancer) watch(ctx context.Context, m *member, c *checker) {
 		if b.pool.record(m, verdict, err, time.Now()) {
 			b.log.Info("Backend changed", "backend", m.Name, "ready", verdict == ready, "err", err)
 		}
+		next := ticker.C
+		if timeouts++; verdict != notReady || !errors.Is(err, context.DeadlineExceeded) {
+			timeouts = 0
+		}
+		if timeouts >= slowAfter {
+			next = time.After(slowPause)
+		}
 		select {
-		case <-ticker.C:
+		case <-next:
 		case <-ctx.Done():
 			return
 		}

@@ -1,0 +1,124 @@
+package linux
+
+import (
+	"cmp"
+	"fmt"
+	"html"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/components"
+	"clusterctl/components/network"
+	"clusterctl/components/release"
+	"clusterctl/components/resource"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
+)
+
+// ManagesFirewalld reports whether up configures firewalld on the hosts that run it. An older cluster already has its
+// operator's rules, which may be stricter, so it must opt in.
+func ManagesFirewalld(s spec.HostSettings, f release.Format) bool {
+	return s.Firewalld == "manage" || s.Firewalld == "" && f.CreatedSince(release.Format2)
+}
+
+// Firewalld returns the host's firewalld configuration, or nothing if the cluster does not manage it.
+//
+// The ports are opened by a policy (firewalld.policies(5)), which adds to the host's zones. A zone for the other hosts
+// would replace the rules that apply to them, including those for SSH.
+func Firewalld(n components.Node) []resource.Resource {
+	if !n.Facts.Firewalld || !ManagesFirewalld(n.Spec.Spec.Host, n.Format) {
+		return nil
+	}
+	return firewallRules{peers: peers(n), service: peerPorts(n), policy: inputPolicy(n), zone: podSources(n)}.resources(n.Host.Name)
+}
+
+// firewallRules holds the XML elements of each file.
+type firewallRules struct{ peers, service, policy, zone []string }
+
+func (r firewallRules) resources(host string) []resource.Resource {
+	file := func(dir, root, attributes string, elements []string) resource.Resource {
+		lines := append([]string{"<" + root + attributes + ">", "<description>Written by clusterctl.</description>"}, elements...)
+		return components.Public(host, "/etc/firewalld/"+dir+"/clusterctl.xml", []byte(strings.Join(lines, "\n  ")+"\n</"+root+">\n"))
+	}
+	return reloaded(host, "firewalld",
+		file("ipsets", "ipset", ` type="hash:ip"`, r.peers),
+		file("services", "service", "", r.service),
+		file("zones", "zone", ` target="ACCEPT"`, r.zone),
+		file("policies", "policy", ` target="CONTINUE"`, r.policy), // last, because it refers to the others
+	)
+}
+
+// peers lists the cluster's hosts, including those that this run has yet to drain and remove.
+func peers(n components.Node) []string {
+	var out []string
+	for _, h := range slices.Concat(n.Inventory.Hosts, n.Leaving) {
+		if h.Address.IsValid() {
+			out = append(out, "<entry>"+h.Address.WithZone("").String()+"</entry>")
+		}
+	}
+	if n.Host.Address.Is6() {
+		out = append(out, `<option name="family" value="inet6"/>`)
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// peerPorts lists the ports that only the cluster's hosts may reach. A control plane keeps etcd's ports open, because its
+// member still runs while etcd moves to dedicated hosts.
+func peerPorts(n components.Node) []string {
+	var out []string
+	if n.Host.Role != inventory.Worker {
+		out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))
+	}
+	if n.Host.Role == inventory.Etcd {
+		return out
+	}
+	out = append(out, tcpPort(components.KubeletPort))
+	for _, p := range network.Of(n.Spec.Spec.Network).HostPorts {
+		protocol, ports, _ := strings.Cut(p.String(), "/")
+		out = append(out, port(protocol, ports))
+	}
+	return out
+}
+
+// inputPolicy admits the peers to the service, and any client to the API server. firewalld accepts NodePort and hostPort
+// traffic by itself after DNAT. IPVS does not use DNAT.
+func inputPolicy(n components.Node) []string {
+	family := "ipv4"
+	if n.Host.Address.Is6() {
+		family = "ipv6"
+	}
+	out := []string{`<ingress-zone name="ANY"/>`, `<egress-zone name="HOST"/>`,
+		`<rule family="` + family + `"><source ipset="clusterctl"/><service name="clusterctl"/><accept/></rule>`}
+	if n.IsControlPlane() {
+		out = append(out, tcpPort(components.APIServerPort))
+	}
+	if n.Spec.Spec.Network.KubeProxy == "ipvs" && n.Host.Role != inventory.Etcd {
+		nodePorts := cmp.Or(n.Spec.Spec.Kubernetes.APIServerArgs["service-node-port-range"], "30000-32767")
+		out = append(out, port("tcp", nodePorts), port("udp", nodePorts))
+	}
+	return out
+}
+
+// podSources lists the pod range as its two halves. firewalld rejects a source that two zones name, and many hosts
+// already have the whole range in the zone "trusted".
+func podSources(n components.Node) []string {
+	pods, err := netip.ParsePrefix(n.Spec.Spec.Network.PodCIDR)
+	if err != nil || pods.IsSingleIP() || n.Host.Role == inventory.Etcd {
+		return nil
+	}
+	lower := pods.Masked().Addr()
+	bytes := lower.AsSlice()
+	bytes[pods.Bits()/8] |= 0x80 >> (pods.Bits() % 8)
+	upper, _ := netip.AddrFromSlice(bytes)
+	const source = `<source address="%s/%d"/>`
+	return []string{fmt.Sprintf(source, lower, pods.Bits()+1), fmt.Sprintf(source, upper, pods.Bits()+1)}
+}
+
+func tcpPort(number int) string { return port("tcp", strconv.Itoa(number)) }
+
+func port(protocol, ports string) string {
+	return `<port protocol="` + protocol + `" port="` + html.EscapeString(ports) + `"/>`
+}

@@ -1,0 +1,55 @@
+package components_test
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/components"
+	"clusterctl/components/linux"
+	"clusterctl/components/release"
+	"clusterctl/components/resource"
+	"clusterctl/e2e/golden"
+)
+
+func TestDefaultsOfNewClusters(t *testing.T) {
+	const kubelet, server, scheduler = "/etc/kubernetes/kubelet-config.yaml", components.UnitDir + "/kube-apiserver.service", components.UnitDir + "/kube-scheduler.service"
+	const slow = "  host: {timeoutScale: 4}\n"
+	older, fresh := release.Format{}, release.NewFormat()
+	for _, c := range []struct {
+		name                         string
+		format                       release.Format
+		node                         int
+		kubernetes, rest, path, text string
+		present                      bool
+	}{
+		{"control plane", fresh, 0, "", "", kubelet, "kubeReserved:\n  cpu: 300m\n  memory: 1Gi", true},
+		{"worker", fresh, 3, "", "", kubelet, "kubeReserved:\n  cpu: 50m\n  memory: 192Mi", true},
+		{"older cluster", older, 0, "", "", kubelet, "Reserved", false},
+		{"custom reservation", fresh, 0, "    kubeletArgs: {kube-reserved: memory=2Gi}\n", "", kubelet, "Reserved", false},
+		{"slow start", fresh, 0, "", "", server, "TimeoutStartSec=900s", true},
+		{"scaled start", older, 0, "", slow, server, "TimeoutStartSec=360s", true},
+		{"scaled lease", older, 0, "", slow, scheduler, "--leader-elect-renew-deadline=40s", true},
+		{"custom lease", older, 0, "    schedulerArgs: {leader-elect-lease-duration: 20s}\n", slow, scheduler, "renew-deadline", false},
+	} {
+		v := plain()
+		v.kubernetes, v.rest = c.kubernetes, c.rest
+		n := nodes(t, v)[c.node]
+		n.Format = c.format
+		if got := string(files(t, n)[c.path].Content); strings.Contains(got, c.text) != c.present {
+			t.Errorf("%s: want presence of %q to be %v:\n%s", c.name, c.text, c.present, got)
+		}
+	}
+}
+
+func TestFirewalldFiles(t *testing.T) {
+	var out strings.Builder
+	for _, n := range []components.Node{nodes(t, plain())[0], nodes(t, ipv6())[3]} {
+		n.Format, n.Facts.Firewalld = release.NewFormat(), true
+		for _, r := range linux.Firewalld(n) {
+			if f, ok := r.(resource.File); ok {
+				out.WriteString("# " + f.Host + " " + f.Path + "\n" + string(f.Content))
+			}
+		}
+	}
+	golden.Check(t, "testdata/firewalld.txt", out.String())
+}

@@ -1,0 +1,27 @@
+package check
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/components/release"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/provision/spec"
+)
+
+func TestOnlyOlderClustersAreAdvisedToReserve(t *testing.T) {
+	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
+	in := Input{Env: &engine.Env{Cluster: c}}
+	if got := reservations(t.Context(), in); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if the nodes have that much unrequested capacity") {
+		t.Errorf("older cluster: %v", got)
+	}
+	c.Spec.Spec.Kubernetes.KubeletArgs = map[string]string{"kube-reserved": "cpu=300m,memory=1Gi"}
+	if got := reservations(t.Context(), in); got != nil {
+		t.Errorf("after the remedy: %v", got)
+	}
+	c.Spec, c.Format = &spec.Cluster{}, release.NewFormat()
+	if got := reservations(t.Context(), in); got != nil {
+		t.Errorf("new cluster: %v", got)
+	}
+}
