@@ -94,9 +94,9 @@ func Whose(ctx context.Context, h host.Host) (Evidence, error) {
 
 // Unclaimed says what is known of a host that nobody may touch, and how a person claims it for the cluster.
 func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do remedy.Text) {
-	what = "a cluster is at work on the host, and nothing there says which: " + strings.Join(e.Traces, ", ")
+	what = "the host runs a cluster that cannot be identified: " + strings.Join(e.Traces, ", ")
 	if len(e.Traces) == 0 {
-		what = components.IdentityPath + " is there and cannot be read, and nothing else on the host says which cluster it belongs to"
+		what = components.IdentityPath + " cannot be read, and nothing else on the host identifies its cluster"
 	}
 	return what, remedy.Textf(`if it is host %s of this cluster, run there as root, and then the same command again: mkdir -p %s && echo '{"uid": "%s", "host": "%s"}' >%s`,
 		name, components.StampDir, c.UID, name, components.IdentityPath)

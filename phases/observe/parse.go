@@ -226,10 +226,10 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 		if _, replaced := r.paths[w.(resource.Data).Former]; replaced {
 			return resource.Fact{Exists: true, Digest: w.Digest()}, true
 		}
-		return resource.Fact{Exists: there, Detail: "other data takes its place"}, true
+		return resource.Fact{Exists: there, Detail: "the data will be replaced"}, true
 	case resource.KindAside:
 		if there {
-			return resource.Present("data of an earlier life"), true
+			return resource.Present("stale etcd data"), true
 		}
 		return resource.Gone(), true
 	case resource.KindReload:

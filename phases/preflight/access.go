@@ -28,7 +28,7 @@ func reachable(in Input) []Finding {
 			continue
 		}
 		if err == nil {
-			err = errors.New("the host was not asked")
+			err = errors.New("the host was not probed")
 		}
 		f := refusal(h.Name, err, "check that the host is up and that ssh to it works")
 		if in.ClusterUID != "" && in.gone(err) {
@@ -64,15 +64,15 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("without it etcd has no quorum; if its machine is gone for good, delete what is left of it, and have others "+
-			"made with a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
+		return remedy.Textf("without it etcd has no quorum; if the machine is permanently lost, delete its remains and create replacements "+
+			"from a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case lost:
-		return remedy.Textf("without it etcd has no quorum; if its machine is gone for good, write another one in its place in the spec, "+
+		return remedy.Textf("without it etcd has no quorum; if the machine is permanently lost, replace it in the spec, "+
 			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case made:
-		return remedy.Textf("if its machine is gone for good: clusterctl replace %s %s", in.Spec.Path, h.Name)
+		return remedy.Textf("if the machine is permanently lost: clusterctl replace %s %s", in.Spec.Path, h.Name)
 	}
-	return remedy.Textf("if its machine is gone for good, have another one answer at this address, or write that one's address "+
+	return remedy.Textf("if the machine is permanently lost, provide a new machine at this address, or set the new machine's address "+
 		"in the spec, and run: clusterctl replace %s %s", in.Spec.Path, h.Name)
 }
 
@@ -130,7 +130,7 @@ func forwarding(m machine) []Finding {
 }
 
 func forbidden(f observe.Forwarding) []Finding {
-	const message = "sshd opens no connections for us, and the API and etcd are asked through them: %s"
+	const message = "sshd refuses TCP forwarding, which clusterctl needs to reach the API server and etcd: %s"
 	at := f.Where
 	if s, ok := forwardingSettings[f.Setting]; ok {
 		if at == "" {
@@ -141,7 +141,7 @@ func forbidden(f observe.Forwarding) []Finding {
 	if at == "" {
 		at = "authorized_keys, or the certificate"
 	}
-	return failure("add port-forwarding behind restrict, and take out no-port-forwarding and permitopen", message,
+	return failure("add port-forwarding after restrict, and remove no-port-forwarding and permitopen", message,
 		"the login key's options forbid it ("+at+")")
 }
 
@@ -150,12 +150,12 @@ func forbidden(f observe.Forwarding) []Finding {
 func address(m machine) []Finding {
 	want := m.host.Address.Unmap().WithZone("")
 	if len(m.report.Nets) == 0 {
-		return warning("look with: ip -o addr show scope global", "the host's addresses could not be read")
+		return warning("check with: ip -o addr show scope global", "the host's addresses could not be read")
 	}
 	have, ok := netOf(m.report.Nets, want)
 	switch {
 	case !ok && m.ours():
-		return failure("give the host its address back, or write the new one in the spec: up then reissues its certificates, tells etcd and the API servers, and restarts what names the old one",
+		return failure("restore the host's address, or write the new one in the spec: up then reissues its certificates, updates etcd and the API servers, and restarts the affected components",
 			"the cluster address is gone: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
 		return failure("set privateAddress of the host in the spec to the address that the other hosts reach it by",

@@ -41,7 +41,7 @@ func cpus(m machine) []Finding {
 	if !m.controlPlane() || m.report.CPUs >= 2 {
 		return nil
 	}
-	return warning("give the host two processors or more", "%d processor: etcd and the API server on one are slow and may lose their leases", m.report.CPUs)
+	return warning("give the host at least 2 CPUs", "%d CPU: etcd and the API server will be slow and may lose their leases", m.report.CPUs)
 }
 
 func size(bytes int64) string {
@@ -58,7 +58,7 @@ func diskSpeed(m machine) []Finding {
 	if !m.member() || m.report.DiskSync <= slowSync {
 		return nil
 	}
-	return warning("give /var/lib/etcd a disk of its own, or a faster one", "a small write takes %d ms to reach the disk: etcd needs less than %d, or loses its leader under load",
+	return warning("move /var/lib/etcd to a dedicated or faster disk", "a synchronous write takes %d ms: etcd needs less than %d ms to keep its leader under load",
 		m.report.DiskSync.Milliseconds(), slowSync.Milliseconds())
 }
 
@@ -74,7 +74,7 @@ func selinux(m machine) []Finding {
 		return nil
 	}
 	found := failure("run on the host: setenforce 0 && sed -i 's/^SELINUX=.*/SELINUX=permissive/' /etc/selinux/config",
-		"SELinux is enforced, and its policy keeps systemd from running programs in %s", components.InstallDir)
+		"SELinux is enforcing, and its policy prevents systemd from running binaries in %s", components.InstallDir)
 	if len(m.report.Running) > 0 {
 		found[0].Severity = SeverityWarning
 	}
@@ -82,7 +82,7 @@ func selinux(m machine) []Finding {
 }
 
 func readOnly(m machine) []Finding {
-	const do = "see in its kernel's log whether the disk has errors (dmesg), then mount it writable; a system with a read-only root needs a writable file system there"
+	const do = "check dmesg for disk errors, then mount it writable; a system with a read-only root needs a writable file system there"
 	dirs := []string{"/etc", "/opt", "/usr/local/bin", "/var/lib"}
 	for _, f := range m.fileSystems() {
 		if !slices.Contains(dirs, f.dirs[0]) && !m.ours() { // a failed data disk must not block repairs of other hosts

@@ -102,11 +102,11 @@ func TestAccess(t *testing.T) {
 		{"worker away in the first run", func(in *Input) { fresh(in); lost("w1", down)(in) }, w1Error("reachable", "192.0.2.12:22", "no route to host", "switch it on")},
 		{"worker away later is omitted", lost("w1", down), w1Warning("reachable", "no route to host", "this run skips the host")},
 		{"control plane away", func(in *Input) { ofThree(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"no route to host", "switch it on", "have another one answer at this address", "clusterctl replace clusters/dev.yaml cp1"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"no route to host", "switch it on", "provide a new machine at this address", "clusterctl replace clusters/dev.yaml cp1"}}}},
 		{"control plane away that we made", func(in *Input) { ofThree(in); made(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"if its machine is gone for good: clusterctl replace clusters/dev.yaml cp1"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"if the machine is permanently lost: clusterctl replace clusters/dev.yaml cp1"}}}},
 		{"two of three control planes away", func(in *Input) { ofThree(in); lost("cp1", down)(in); lost("cp3", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"write another one in its place in the spec, and restore a backup: clusterctl etcd restore ", "clusters/dev.yaml --from cp2:latest"}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"replace it in the spec, and restore a backup: clusterctl etcd restore ", "clusters/dev.yaml --from cp2:latest"}},
 				{"cp3", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp2:latest"}}}},
 		{"the etcd of one of the others does not run, so its backups are old", func(in *Input) {
 			ofThree(in)
@@ -119,7 +119,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}},
 			{"cp2", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}}}},
 		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"delete what is left of it, and have others made with a backup: clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"delete its remains and create replacements from a backup: clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, down)(in)
@@ -152,7 +152,7 @@ func TestAccess(t *testing.T) {
 			r.Forwarding = []observe.Forwarding{{Setting: "allowtcpforwarding", Value: "no", Where: "/etc/ssh/sshd_config.d/00-hard.conf:1"}}
 		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "write AllowTcpForwarding local there and run: systemctl reload ssh || systemctl reload sshd")},
 		{"the key is restricted", onW1(func(r *observe.Report) { r.Forwarding = []observe.Forwarding{{Setting: "key"}} }),
-			w1Error("forwarding", "the login key's options", "add port-forwarding behind restrict")},
+			w1Error("forwarding", "the login key's options", "add port-forwarding after restrict")},
 		{"an API that is down is no host", func(in *Input) { in.Errors[""] = errors.New("query the API: refused") }, nil},
 	})
 }
@@ -180,11 +180,11 @@ func TestIdentity(t *testing.T) {
 		{"another host of ours", with(func(id *linux.IdentityFile) { id.Host = "cp1" }),
 			w1Error("identity", "host cp1 of cluster dev, not w1", "check the host's address in the spec")},
 		{"one that had left", with(func(id *linux.IdentityFile) { id.Host = "cp3" }),
-			w1Error("identity", "host cp3 of cluster dev, not w1", "if that one is to come back, give it its former name in the spec: cp3; else check the address")},
+			w1Error("identity", "host cp3 of cluster dev, not w1", "to add that host again, use its previous name in the spec: cp3; else check the address")},
 		{"another etcd cluster", func(in *Input) {
 			as("w1", ours)(in)
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
-		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that fits this etcd cluster")},
+		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches this etcd cluster")},
 		{"an etcd cluster that never started", with(func(id *linux.IdentityFile) { id.EtcdClusterID = "def" }), nil},
 		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if it is host w1 of this cluster", "uid-1")},
 		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if it is host w1")},
@@ -237,7 +237,7 @@ func TestForeignData(t *testing.T) {
 			w1Error("runtime", "/usr/lib/systemd/system/docker.service", "remove the packages (containerd, containerd.io")},
 		{"a containerd that was started by hand", holds("", "/run/containerd/containerd.sock"), w1Error("runtime", "/run/containerd/containerd.sock")},
 		{"mirrors in the former way", onW1(func(r *observe.Report) { r.Mirrors = []string{"/etc/containerd/conf.d/m.toml"} }),
-			w1Error("runtime", "/etc/containerd/conf.d/m.toml sets mirrors", "name the mirrors in spec.registries, and remove them there")},
+			w1Error("runtime", "/etc/containerd/conf.d/m.toml sets mirrors", "move the mirrors from that file to spec.registries")},
 		{"our own containerd", func(in *Input) {
 			holds("", "/run/containerd/containerd.sock")(in)
 			onW1(func(r *observe.Report) {
@@ -251,17 +251,17 @@ func TestSystem(t *testing.T) {
 	runCases(t, []checkCase{
 		{"not Linux", onW1(func(r *observe.Report) { r.OSType = "FreeBSD" }),
 			w1Error("os", "FreeBSD", "use a Linux host with systemd")},
-		{"no distribution", onW1(func(r *observe.Report) { r.OS = nil }), w1Warning("os", "names none", "check that /etc/os-release is there")},
+		{"no distribution", onW1(func(r *observe.Report) { r.OS = nil }), w1Warning("os", "names none", "check that /etc/os-release exists")},
 		{"unknown distribution", onW1(func(r *observe.Report) { r.OS = map[string]string{"ID": "void", "PRETTY_NAME": "Void Linux"} }), w1Warning("os", "Void Linux")},
 		{"derived distribution", onW1(func(r *observe.Report) { r.OS = map[string]string{"ID": "ubuntu", "ID_LIKE": "debian"} }), nil},
 		{"family that is not tested", onW1(func(r *observe.Report) {
 			r.OS = map[string]string{"ID": "rocky", "ID_LIKE": "rhel centos fedora", "PRETTY_NAME": "Rocky Linux 9.4"}
 		}),
-			w1Warning("os", "not tested on Rocky Linux 9.4", "try it on a host that nobody needs first")},
+			w1Warning("os", "not tested on Rocky Linux 9.4", "try a non-production host first")},
 		{"other processor", onW1(func(r *observe.Report) { r.Arch = "aarch64" }),
 			w1Error("architecture", "arm64", "amd64", "build one on a machine of that kind: clusterctl bundle build --kubernetes v1.37.3 --arch arm64")},
 		{"a processor that nothing is built for", onW1(func(r *observe.Report) { r.Arch = "riscv64" }),
-			w1Error("architecture", "riscv64", "use hosts with a processor of the architecture amd64 or arm64")},
+			w1Error("architecture", "riscv64", "use hosts with architecture amd64 or arm64")},
 		{"same processor by its other name", func(in *Input) {
 			in.Archs = []string{"arm64"}
 			everywhere(*in, func(r *observe.Report) { r.Arch = "aarch64" })
@@ -271,7 +271,7 @@ func TestSystem(t *testing.T) {
 			everywhere(*in, func(r *observe.Report) { r.Arch = "aarch64" })
 		}, nil},
 		{"no systemd", onW1(func(r *observe.Report) { r.Init, r.Systemd = "runit", 0 }),
-			w1Error("systemd", "runit", "use a host that systemd runs")},
+			w1Error("systemd", "runit", "use a host that runs systemd")},
 		{"old systemd", onW1(func(r *observe.Report) { r.Systemd = 244 }),
 			w1Error("systemd", "244", "245", "upgrade the operating system")},
 		{"oldest systemd", onW1(func(r *observe.Report) { r.Systemd = 245 }), nil},
@@ -309,9 +309,9 @@ func TestCgroups(t *testing.T) {
 			w1Warning("cgroup", "1.35", "boot with systemd.unified_cgroup_hierarchy=1 before Kubernetes 1.35")},
 		{"v1 accepted aloud", at("1.37.3", "cgroup"), w1Warning("cgroup", "1.37.3")},
 		{"v1 in a container", onW1(func(r *observe.Report) { v1(r); r.Container = "oci" }),
-			w1Warning("cgroup", "cgroup v1", "nothing to do for a try; production hosts should use")},
+			w1Warning("cgroup", "cgroup v1", "no action needed for testing; production hosts should use")},
 		{"no memory controller", onW1(func(r *observe.Report) { r.Controllers = []string{"cpu", "cpuset", "pids"} }),
-			w1Error("cgroup", "missing: memory", "switch them on at boot; for memory: cgroup_enable=memory")},
+			w1Error("cgroup", "missing: memory", "enable them at boot; for memory: cgroup_enable=memory")},
 		{"no memory controller in a container", onW1(func(r *observe.Report) {
 			r.Controllers, r.Container = []string{"cpu", "cpuset", "pids"}, "oci"
 		}), w1Error("cgroup", "missing: memory", "give the container these controllers")},
@@ -349,12 +349,12 @@ func TestModulesAndPrograms(t *testing.T) {
 			onW1(func(r *observe.Report) {
 				r.Blocked = map[string]observe.Setting{"overlay": {File: "/etc/modprobe.d/cis.conf", Line: 3, Name: "overlay", Value: "/bin/false"}}
 			})(in)
-		}, w1Error("overlay", "line 3 of /etc/modprobe.d/cis.conf has modprobe run /bin/false", "run on the host: sed -i '3 s/^/# /' /etc/modprobe.d/cis.conf")},
+		}, w1Error("overlay", "line 3 of /etc/modprobe.d/cis.conf makes modprobe run /bin/false", "run on the host: sed -i '3 s/^/# /' /etc/modprobe.d/cis.conf")},
 		{"bridge filter", lacks("br_netfilter"), w1Error("br_netfilter")},
 		{"conntrack", lacks("nf_conntrack"), w1Error("conntrack")},
 		{"vxlan", lacks("vxlan"), w1Error("vxlan")},
 		{"vxlan in a container", func(in *Input) { lacks("vxlan")(in); onW1(func(r *observe.Report) { r.Container = "oci" })(in) },
-			w1Error("vxlan", "load it on the machine that holds the container: modprobe vxlan")},
+			w1Error("vxlan", "load it on the container's host machine: modprobe vxlan")},
 		{"vxlan without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; lacks("vxlan")(in) }, nil},
 		{"no nft", onW1(func(r *observe.Report) { r.NFT = "" }),
 			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or rebuild the bundle on Debian or Ubuntu: clusterctl bundle build --kubernetes v1.37.3")},
@@ -382,8 +382,8 @@ func TestModulesAndPrograms(t *testing.T) {
 				{Name: "second", Type: spec.RuncShim, BinaryPath: "/usr/sbin/runc"}, {Name: "plain", Type: spec.RuncShim}}
 			onW1(func(r *observe.Report) { r.Programs = append(slices.Clone(r.Programs), "/usr/sbin/runc") })(in)
 		}, []found{
-			{"w1", "runtime-classes", SeverityWarning, []string{"runtimeClassName: gvisor cannot start: the program containerd-shim-runsc-v1 is missing; install it, or name the hosts that have it in spec.runtimeClasses: nodeSelector of gvisor"}},
-			{"w2", "runtime-classes", SeverityWarning, []string{"gvisor"}}, {"w2", "runtime-classes", SeverityWarning, []string{"second cannot start: the program /usr/sbin/runc"}},
+			{"w1", "runtime-classes", SeverityWarning, []string{"runtimeClassName: gvisor cannot start: the binary containerd-shim-runsc-v1 is missing; install it, or name the hosts that have it in spec.runtimeClasses: nodeSelector of gvisor"}},
+			{"w2", "runtime-classes", SeverityWarning, []string{"gvisor"}}, {"w2", "runtime-classes", SeverityWarning, []string{"second cannot start: the binary /usr/sbin/runc"}},
 		}},
 		{"no ipset", network("flannel", "ipvs", without("ipset")),
 			w1Error("ipvs", "requires ipset", "apt-get install ipset")},
@@ -397,10 +397,10 @@ func TestSwap(t *testing.T) {
 	const active, fstab, zram = "active /dev/sda2 partition 999 0 -2", "fstab UUID=1 none swap sw 0 0", "unit dev-zram0.swap"
 	runCases(t, []checkCase{
 		{"now and at boot", has("", active, fstab, zram),
-			w1Warning("swap", "now: /dev/sda2;", "next boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "nothing to do: up switches it off")},
+			w1Warning("swap", "now: /dev/sda2;", "next boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "no action needed: up disables swap")},
 		{"only at boot", has("", zram), w1Warning("swap", "now: none", "dev-zram0.swap")},
-		{"a container cannot switch it off", has("oci", active),
-			w1Error("swap", "/dev/sda2", "switch it off on the machine that holds the container (swapoff -a)")},
+		{"a container cannot disable it", has("oci", active),
+			w1Error("swap", "/dev/sda2", "disable swap on the container's host machine (swapoff -a)")},
 		{"a container's fstab means nothing", has("oci", fstab), nil},
 		{"allowed", func(in *Input) { in.Spec.Spec.Host.Swap = "allow"; has("oci", active, fstab)(in) }, nil},
 	})
@@ -427,7 +427,7 @@ func TestCapacity(t *testing.T) {
 		{"control plane's least memory", onCP(func(r *observe.Report) { r.MemoryKiB = 1700 * 1024 }), nil},
 		{"worker's memory", onW1(func(r *observe.Report) { r.MemoryKiB = 699 * 1024 }), w1Error("memory", "worker", "700 MiB")},
 		{"one processor", onCP(func(r *observe.Report) { r.CPUs = 1 }),
-			[]found{{"cp1", "cpus", SeverityWarning, []string{"give the host two processors or more"}}}},
+			[]found{{"cp1", "cpus", SeverityWarning, []string{"give the host at least 2 CPUs"}}}},
 		{"one processor is enough for a worker", onW1(func(r *observe.Report) { r.CPUs = 1 }), nil},
 		{"disk full", onW1(free(300 * 1024)),
 			w1Error("disk", "300 MiB free for /opt and /var/lib on /", "1.5 GiB", "free some space there, or make the file system larger")},
@@ -451,7 +451,7 @@ func TestCapacity(t *testing.T) {
 		{"nothing said", onW1(func(r *observe.Report) { r.DiskFreeKiB = nil }),
 			w1Warning("disk", "/opt", "check with: df /var/lib /opt")},
 		{"slow disk", onCP(func(r *observe.Report) { r.DiskSync = 31 * time.Millisecond }),
-			[]found{{"cp1", "disk-speed", SeverityWarning, []string{"takes 31 ms", "less than 10", "give /var/lib/etcd a disk of its own, or a faster one"}}}},
+			[]found{{"cp1", "disk-speed", SeverityWarning, []string{"takes 31 ms", "less than 10", "move /var/lib/etcd to a dedicated or faster disk"}}}},
 		{"slow disk of a worker", onW1(func(r *observe.Report) { r.DiskSync = 31 * time.Millisecond }), nil},
 		{"noexec", onW1(func(r *observe.Report) { r.Mounts = map[string]string{"/opt": "rw,nosuid,noexec"} }),
 			w1Error("noexec", "/opt", "mount it without noexec, now and in /etc/fstab")},
@@ -475,9 +475,9 @@ func TestClocks(t *testing.T) {
 		{"operator 4 minutes ahead of all hosts", all(-4 * time.Minute),
 			[]found{{"", "clock", SeverityWarning, []string{"4m0s behind", "set this machine's clock"}}}},
 		{"one host 10 minutes behind the others", onW1(off(-10 * time.Minute)),
-			w1Error("clock", "10m0s behind", "other hosts", "see whether its time service reaches its servers, at UDP port 123: timedatectl timesync-status, or with chrony")},
+			w1Error("clock", "10m0s behind", "other hosts", "check that the time service can reach its servers on UDP port 123: timedatectl timesync-status, or with chrony")},
 		{"the same without a time service", onW1(func(r *observe.Report) { off(-10 * time.Minute)(r); r.TimeSync = false }), []found{
-			{"w1", "clock", SeverityError, []string{"set the clock and let a time service keep it: timedatectl set-ntp true"}}, {"w1", "time-sync", SeverityWarning, nil}}},
+			{"w1", "clock", SeverityError, []string{"enable time synchronization on the host: timedatectl set-ntp true"}}, {"w1", "time-sync", SeverityWarning, nil}}},
 		{"host in 2012", onW1(func(r *observe.Report) {
 			r.Clock = time.Date(2012, 1, 1, 0, 0, 7, 0, time.UTC)
 			r.Offset = r.Clock.Sub(now)
@@ -491,7 +491,7 @@ func TestClocks(t *testing.T) {
 			on("w2", off(-20*time.Second))(in)
 		}, []found{{"w1", "clock", SeverityError, []string{"20s ahead"}}, {"w2", "clock", SeverityError, []string{"20s behind"}}}},
 		{"no time service", onW1(func(r *observe.Report) { r.TimeSync = false }),
-			w1Warning("time-sync", "install one (chrony) or switch on systemd's")},
+			w1Warning("time-sync", "install chrony, or enable systemd-timesyncd")},
 		{"a container has the machine's clock", onW1(func(r *observe.Report) { r.TimeSync, r.Container = false, "oci" }), nil},
 	})
 }
@@ -499,18 +499,18 @@ func TestClocks(t *testing.T) {
 func TestNames(t *testing.T) {
 	runCases(t, []checkCase{
 		{"another name", onW1(func(r *observe.Report) { r.Hostname = "ip-192-0-2-12" }),
-			w1Warning("hostname", "ip-192-0-2-12", "nothing to do, or: hostnamectl set-hostname w1")},
+			w1Warning("hostname", "ip-192-0-2-12", "optionally run: hostnamectl set-hostname w1")},
 		{"full name in capitals", onW1(func(r *observe.Report) { r.Hostname = "W1.example.com" }), nil},
 		{"one name twice", onW1(func(r *observe.Report) { r.Hostname = "w2" }), []found{
 			{"w1", "hostname", SeverityError, []string{"w2", "w1, w2",
-				"give each host a name of its own: hostnamectl set-hostname NAME"}}, {"w1",
+				"give each host a unique hostname: hostnamectl set-hostname NAME"}}, {"w1",
 				"hostname", SeverityWarning, nil}, {"w2", "hostname", SeverityError, nil}}},
 		{"no machine id", onW1(func(r *observe.Report) { r.MachineID = "" }), w1Error("machine-id", "/etc/machine-id")},
 		{"machine id of a first boot", onW1(func(r *observe.Report) { r.MachineID = "uninitialized" }), w1Error("machine-id")},
 		{"clones", func(in *Input) {
 			change(*in, "w1", func(r *observe.Report) { r.MachineID = in.Reports["w2"].MachineID })
 		}, []found{
-			{"w1", "machine-id", SeverityError, []string{"w1, w2", "make a new one: rm -f /etc/machine-id"}}, {"w2",
+			{"w1", "machine-id", SeverityError, []string{"w1, w2", "generate a new ID: rm -f /etc/machine-id"}}, {"w2",
 				"machine-id", SeverityError, nil}}},
 	})
 }
@@ -525,13 +525,13 @@ func TestAddress(t *testing.T) {
 		{"host came back with another address", onW1(func(r *observe.Report) {
 			moved(r)
 			r.Identity, r.IdentityText = linux.IdentityFile{Cluster: "dev", UID: "uid-1", Host: "w1"}, "{...}"
-		}), w1Error("address", "expected 192.0.2.12, has eth0 192.0.2.77/24", "give the host its address back")},
+		}), w1Error("address", "expected 192.0.2.12, has eth0 192.0.2.77/24", "restore the host's address")},
 		{"new host behind another address", onW1(moved),
 			w1Error("address", "expected 192.0.2.12", "set privateAddress of the host in the spec to the address that the other hosts reach it by")},
 		{"control plane by DHCP", on("cp1", leased),
 			[]found{{"cp1", "address", SeverityWarning, []string{"192.0.2.11", "reserve the address in the DHCP server"}}}},
 		{"worker by DHCP", onW1(leased), nil},
-		{"unreadable", onW1(func(r *observe.Report) { r.Nets = nil }), w1Warning("address", "look with: ip -o addr show scope global")},
+		{"unreadable", onW1(func(r *observe.Report) { r.Nets = nil }), w1Warning("address", "check with: ip -o addr show scope global")},
 	})
 }
 
@@ -554,7 +554,7 @@ func TestPorts(t *testing.T) {
 	}
 	runCases(t, []checkCase{
 		{"kubelet's port", onW1(listens(22, 10250)),
-			w1Error("ports", "port 10250 is in use by python3", "kubelet needs it", "stop what listens there; find it with: ss -Hltnp sport = :10250")},
+			w1Error("ports", "port 10250 is in use by python3", "kubelet needs it", "stop the process that uses the port; find it with: ss -Hltnp sport = :10250")},
 		{"API server's port on a control plane", on("cp1", listens(6443)), []found{{"cp1", "ports", SeverityError, []string{"6443", "kube-apiserver"}}}},
 		{"API server's port on a worker", onW1(listens(6443)), nil},
 		{"no proxy, no port of it", func(in *Input) { in.Spec.Spec.Network.KubeProxy = "none"; onW1(listens(10256))(in) }, nil},
@@ -612,17 +612,17 @@ func TestResolver(t *testing.T) {
 		}, nil},
 		{"no server", conf(lines("search example.com")), w1Error("resolver", "no name server")},
 		{"four servers", conf(lines("nameserver 192.0.2.1", "nameserver 192.0.2.2", "nameserver 192.0.2.3", "nameserver 192.0.2.4")),
-			w1Warning("resolver", "4 name servers", "first 3", "name the three best")},
+			w1Warning("resolver", "4 name servers", "first 3", "list at most three name servers")},
 		{"cluster's domain as search domain", conf(lines("nameserver 192.0.2.1", "search example.com Cluster.Local.")),
-			w1Error("resolver", "cluster.local", "set another spec.network.clusterDomain, or take the search domain out of /etc/resolv.conf")},
+			w1Error("resolver", "cluster.local", "set another spec.network.clusterDomain, or remove the search domain from /etc/resolv.conf")},
 		{"the same where pods run, which have the cluster's domain", func(in *Input) {
 			on("cp1", func(r *observe.Report) { r.Domain = "cluster.local" })(in)
 			conf(lines("nameserver 192.0.2.1", "search cluster.local"))(in)
-		}, w1Error("resolver", "; take the search domain out of /etc/resolv.conf")},
+		}, w1Error("resolver", "; remove the search domain from /etc/resolv.conf")},
 		{"cluster's domain under a search domain", conf(lines("nameserver 192.0.2.1", "search local")), w1Error("resolver", "search domain local")},
 		{"inside another cluster", conf(lines("nameserver 192.0.2.1", "search svc.cluster.local")), w1Warning("resolver", "svc.cluster.local")},
 		{"not a suffix of labels", conf(lines("nameserver 192.0.2.1", "search ter.local")), nil},
-		{"wildcard record", onW1(func(r *observe.Report) { r.Wildcards = []string{"example.com"} }), w1Warning("resolver", "example.com", "made-up name", "take the domain out of the resolver's configuration")},
+		{"wildcard record", onW1(func(r *observe.Report) { r.Wildcards = []string{"example.com"} }), w1Warning("resolver", "example.com", "has a wildcard record", "remove the domain from the resolver's configuration")},
 	})
 }
 

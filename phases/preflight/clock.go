@@ -25,9 +25,9 @@ const (
 // clockRemedy is what helps with a wrong clock. A time service that runs and leaves it wrong hears nothing.
 func clockRemedy(m machine) remedy.Text {
 	if m.report.TimeSync {
-		return "see whether its time service reaches its servers, at UDP port 123: timedatectl timesync-status, or with chrony: chronyc sources"
+		return "check that the time service can reach its servers on UDP port 123: timedatectl timesync-status, or with chrony: chronyc sources"
 	}
-	return "set the clock and let a time service keep it: timedatectl set-ntp true"
+	return "enable time synchronization on the host: timedatectl set-ntp true"
 }
 
 // clock compares each host with the operator's machine and with the other hosts. What the round
@@ -49,7 +49,7 @@ func clock(in Input) []Finding {
 		if !slices.ContainsFunc(hosts, func(m machine) bool { return m.report.TimeSync || m.container() }) {
 			return warning(clockRemedy(hosts[0]), "all hosts' clocks are %s this machine's, and no host runs a time service", offset(reference))
 		}
-		return warning(remedy.Textf("set this machine's clock; certificates are dated back by %v, so the hosts accept them", pki.Backdate),
+		return warning(remedy.Textf("set this machine's clock; certificates are backdated by %v, so the hosts accept them", pki.Backdate),
 			"all hosts' clocks are %s this machine's", offset(reference))
 	}
 	return out
@@ -62,9 +62,9 @@ func clockOf(m machine, reference time.Duration, apart bool) []Finding {
 	case r.Clock.Year() < firstYear:
 		return failure(do, "the clock says %s: it was never set, and no certificate would be valid", r.Clock.UTC().Format(time.DateTime))
 	case beyond(r.Offset, r.OffsetError, maxOffset):
-		return failure(do, "the clock is %s this machine's: certificates that are made here would not be valid there", offset(r.Offset))
+		return failure(do, "the clock is %s this machine's: the host would reject newly issued certificates", offset(r.Offset))
 	case apart && beyond(distance, r.OffsetError, maxSpread/2):
-		return failure(do, "the clock is %s the other hosts'; %s is the most that is accepted between hosts", offset(distance), maxSpread)
+		return failure(do, "the clock is %s the other hosts'; the maximum skew between hosts is %s", offset(distance), maxSpread)
 	case beyond(distance, r.OffsetError, noticeable):
 		return warning(do, "the clock is %s the other hosts'", offset(distance))
 	}
@@ -120,5 +120,5 @@ func timeSync(m machine) []Finding {
 	if m.report.TimeSync || m.container() {
 		return nil
 	}
-	return warning("install one (chrony) or switch on systemd's: timedatectl set-ntp true", "no time service runs: the clock will drift")
+	return warning("install chrony, or enable systemd-timesyncd: timedatectl set-ntp true", "no time service runs: the clock will drift")
 }

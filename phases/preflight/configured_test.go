@@ -35,7 +35,7 @@ func TestDropIns(t *testing.T) {
 	condition := merged(own, "", "ConditionPathExists", "/mnt/data", "kubelet.service")
 	runCases(t, []checkCase{
 		{"kubeadm's package", merged(kubeadm, "kubeadm", "ExecStart", "/usr/bin/kubelet --token=secret", "kubelet.service"),
-			w1Error("drop-ins", kubeadm+" (of the package kubeadm) replaces what starts as kubelet.service: ExecStart=/usr/bin/kubelet in line 3",
+			w1Error("drop-ins", kubeadm+" (of the package kubeadm) overrides the command of kubelet.service: ExecStart=/usr/bin/kubelet in line 3",
 				"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/10-kubeadm.conf && systemctl daemon-reload")},
 		{"an administrator's user", merged(own, "", "User", "kube", "kubelet.service"), w1Error("drop-ins", "User=kube", "mv "+own+" "+own+".off && systemctl daemon-reload")},
 		{"of all services", merged(all, "", "ProtectSystem", "strict", "etcd.service", "kubelet.service"),
@@ -114,7 +114,7 @@ func TestProxyOfAllServices(t *testing.T) {
 	has := onW1(func(r *observe.Report) { r.Proxies, r.NoProxy = []string{"HTTPS_PROXY", "HTTP_PROXY"}, "localhost" })
 	runCases(t, []checkCase{
 		{"on a new host", has,
-			w1Warning("proxy", "HTTPS_PROXY, HTTP_PROXY", "nothing to do: the container runtime fetches images through it")},
+			w1Warning("proxy", "HTTPS_PROXY, HTTP_PROXY", "no action needed: containerd pulls images through the proxy")},
 		{"on a host of ours", member(has), nil},
 	})
 }
@@ -122,8 +122,8 @@ func TestProxyOfAllServices(t *testing.T) {
 func TestRulesThatEndAllOthers(t *testing.T) {
 	runCases(t, []checkCase{
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
-			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "have the file empty its own table only")},
+			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "make the file flush only its own table")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
-			w1Warning("ruleset", "nftables.service says flush ruleset", "do not reload it before it has an ExecReload= of its own")},
+			w1Warning("ruleset", "nftables.service says flush ruleset", "override its ExecReload= before you reload it")},
 	})
 }

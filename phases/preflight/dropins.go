@@ -37,7 +37,7 @@ func dropIns(m machine) []Finding {
 		switch {
 		case len(replaced) > 0:
 			out = append(out, failure(withoutDropIn(d),
-				"%s replaces what starts as %s: %s", file, units, strings.Join(replaced, ", "))...)
+				"%s overrides the command of %s: %s", file, units, strings.Join(replaced, ", "))...)
 		case len(hindered) == 0:
 		case m.running(d.Units):
 			out = append(out, warning(withoutDropIn(d),

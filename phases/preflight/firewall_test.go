@@ -17,8 +17,8 @@ func TestFirewall(t *testing.T) {
 	on := func(r *observe.Report) { r.Firewall = "firewalld" }
 	runCases(t, []checkCase{
 		{"on a worker", onW1(on),
-			w1Warning("firewall", "firewalld is on", "tcp 10250, udp 8472 here", "let these in from the cluster's hosts, and all from 10.244.0.0/16",
-				"switch it off: systemctl disable --now firewalld")},
+			w1Warning("firewall", "firewalld is on", "tcp 10250, udp 8472 here", "allow these ports from the cluster's hosts, and all from 10.244.0.0/16",
+				"disable the firewall: systemctl disable --now firewalld")},
 		{"without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; onW1(on)(in) }, w1Warning("firewall", "tcp 10250 here")},
 	})
 }
@@ -52,7 +52,7 @@ func TestWhatDockerDropsOnAHostOfTheClusterIsAnError(t *testing.T) {
 			r.Dropping = []observe.Dropping{{Family: "ip", Table: "filter", Chain: "FORWARD", Accepts: slices.Concat(docker, more)}}
 		}))
 	}
-	const drops = "chain FORWARD of table ip filter drops what the host passes on, and with it packets of pods"
+	const drops = "chain FORWARD of table ip filter drops forwarded packets, including pod traffic"
 	runCases(t, []checkCase{
 		{"Docker's rules", accepts(), w1Error("firewall", drops)},
 		{"a pod's own rule", accepts("ip saddr 10.244.1.5"), w1Warning("firewall", drops)},
@@ -117,7 +117,7 @@ func TestAHostForEtcdNeedsNothingOfPods(t *testing.T) {
 	})
 	f := only(t, Run(in))
 	compare(t, f, found{"w1", "firewall", SeverityWarning, []string{"ufw is on", "tcp 2379, tcp 2380 here",
-		"let these in from control planes and the other hosts of etcd; or switch it off: systemctl disable --now ufw"}})
+		"allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now ufw"}})
 	in.ClusterUID = "" // a first up
 	change(in, "w1", func(r *observe.Report) { r.Listening, r.Firewall = everyAddress(2379), "" })
 	compare(t, only(t, Run(in)), found{"w1", "ports", SeverityError, []string{"port 2379 is in use", "etcd needs it"}})

@@ -28,7 +28,7 @@ func identity(m machine) []Finding {
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
 		return failure(remedy.Textf("if it is this cluster, restore its state (%s) from a copy; else take the host out of the spec; "+
 			"nothing on it was touched", path.Join(stateDir(m.in.Spec.File), name)),
-			"a cluster is at work on the host, and this one's state does not have its keys: %s", strings.Join(m.report.Traces, ", "))
+			"the host runs a cluster whose keys are not in this state: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
 		return nil
 	case id.UID != m.in.ClusterUID:
@@ -36,12 +36,12 @@ func identity(m machine) []Finding {
 	case id.Host != m.host.Name:
 		do := remedy.Text("check the host's address in the spec: two hosts may have been swapped")
 		if _, named := m.in.Inventory.Get(id.Host); !named {
-			do = remedy.Textf("if that one is to come back, give it its former name in the spec: %s; else check the address", id.Host)
+			do = remedy.Textf("to add that host again, use its previous name in the spec: %s; else check the address", id.Host)
 		}
 		return failure(do, "this machine is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
-		return failure("restore the state directory that fits this etcd cluster; nothing was touched",
+		return failure("restore the state directory that matches this etcd cluster; nothing was touched",
 			"the host holds data of etcd cluster %s, this cluster's state says %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
@@ -58,7 +58,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 		return failure(otherRemedy, "the host belongs to another cluster: %s", of)
 	case m.in.ClusterUID == "":
 		return failure(remedy.Textf("restore the state directory (%s) from a copy or from where up ran before; "+
-			"the cluster is never founded again over its own hosts", path.Join(stateDir(m.in.Spec.File), name)),
+			"clusterctl never bootstraps over an existing cluster", path.Join(stateDir(m.in.Spec.File), name)),
 			"state is missing: the host belongs to %s", of)
 	}
 	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; this one has uid %s", of, m.in.ClusterUID)
@@ -74,7 +74,7 @@ func foreignOwners() [][2]string {
 		{"/var/lib/rancher/rke2", "RKE2"}, {"/etc/rancher/rke2", "RKE2"},
 		{"/var/lib/rancher", "k3s or RKE2"}, {"/etc/rancher", "k3s"},
 		{"/var/lib/k0s", "k0s"}, {"/var/snap/microk8s", "MicroK8s"},
-		{components.KubernetesDir, "a Kubernetes node, as kubeadm makes it"},
+		{components.KubernetesDir, "a kubeadm node"},
 	}
 }
 
@@ -85,7 +85,7 @@ func foreign(m machine) []Finding {
 	}
 	var found []string
 	if m.report.CA != "" {
-		found = append(found, components.ClusterCAPath+" (the authority of another cluster)")
+		found = append(found, components.ClusterCAPath+" (the CA of another cluster)")
 	}
 	for _, p := range m.report.Foreign {
 		if !isRuntime(p) && !slices.Contains(podFiles(m), p) {

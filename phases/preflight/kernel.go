@@ -56,9 +56,9 @@ func defaultRoute(m machine) []Finding {
 	}
 	var out []Finding
 	for _, device := range m.report.Advertised {
-		out = append(out, failure(remedy.Textf("run on the host: sysctl -w net/ipv6/conf/%s/accept_ra=2; and have it so after a boot, in /etc/sysctl.d or "+
-			"in what configures the device, such as accept_ra 2 in /etc/network/interfaces", device),
-			"the default route through %s is from router advertisements, and the kernel drops it once the host forwards packets of pods", device)...)
+		out = append(out, failure(remedy.Textf("run on the host: sysctl -w net/ipv6/conf/%s/accept_ra=2; and make it persistent in /etc/sysctl.d or "+
+			"in the interface's configuration, such as accept_ra 2 in /etc/network/interfaces", device),
+			"the default route through %s is from router advertisements, and the kernel drops it once IP forwarding is enabled", device)...)
 	}
 	return out
 }
@@ -136,9 +136,9 @@ func module(names ...string) func(machine) []Finding {
 			line, blocked := m.report.Blocked[name]
 			switch {
 			case m.container():
-				do = remedy.Textf("load it on the machine that holds the container: modprobe %s", name)
+				do = remedy.Textf("load it on the container's host machine: modprobe %s", name)
 			case blocked:
-				out = append(out, failure(withoutSetting(line), "the kernel module %s is kept from being loaded: line %d of %s has modprobe run %s",
+				out = append(out, failure(withoutSetting(line), "the kernel module %s is blocked: line %d of %s makes modprobe run %s",
 					name, line.Line, line.File, line.Value)...)
 				continue
 			}
@@ -271,12 +271,12 @@ func swap(m machine) []Finding {
 	}
 	switch {
 	case m.container() && len(now) > 0:
-		return failure("switch it off on the machine that holds the container (swapoff -a), or set spec.host.swap: allow",
-			"the machine's swap is on (%s), and a container cannot switch it off", strings.Join(now, ", "))
+		return failure("disable swap on the container's host machine (swapoff -a), or set spec.host.swap: allow",
+			"the machine's swap is on (%s), and a container cannot disable it", strings.Join(now, ", "))
 	case m.container() || len(now)+len(boot) == 0:
 		return nil
 	}
-	return warning("nothing to do: up switches it off, now and for the next boot; to keep it set spec.host.swap: allow",
+	return warning("no action needed: up disables swap, now and for the next boot; to keep it set spec.host.swap: allow",
 		"swap now: %s; at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 

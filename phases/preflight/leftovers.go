@@ -35,7 +35,7 @@ func staticPods(m machine) []Finding {
 	if len(files) == 0 {
 		return nil
 	}
-	found := failure(remedy.Textf("run an address as a unit, such as keepalived, anything else as a DaemonSet, and move the file out of %s", path.Dir(files[0])),
+	found := failure(remedy.Textf("run the workload as a systemd unit or a DaemonSet, and move the file out of %s", path.Dir(files[0])),
 		"static pods are not supported, and nothing would start %s", strings.Join(files, ", "))
 	if m.ours() {
 		found[0].Severity = SeverityWarning
@@ -50,8 +50,8 @@ func leftovers(m machine) []Finding {
 	if network.Of(m.spec().Network).Brought() {
 		out = append(bridge(m), overlapping(m)...)
 		if slices.ContainsFunc(m.report.Devices, func(d string) bool { return strings.HasPrefix(d, "cilium_") }) {
-			out = append(out, failure("reboot the host: they are gone then",
-				"Cilium's devices and programs are in the kernel still, and take the pods' packets")...)
+			out = append(out, failure("reboot the host to remove them",
+				"Cilium's devices and programs are still loaded and would intercept pod traffic")...)
 		}
 	}
 	if m.ours() {
@@ -65,7 +65,7 @@ func leftovers(m machine) []Finding {
 		have, want := m.report.Policies[file], cmp.Or(args[arg], "none")
 		if have != "" && !strings.EqualFold(have, want) {
 			out = append(out, failure(remedy.Textf("run on the host: rm %s", file),
-				"%s is of a kubelet with %s=%s, and one with %s does not start beside it", file, arg, have, want)...)
+				"%s was written by a kubelet with %s=%s, and one with %s cannot start while the file exists", file, arg, have, want)...)
 		}
 	}
 	return out

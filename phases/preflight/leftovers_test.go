@@ -12,7 +12,7 @@ func TestStaticPods(t *testing.T) {
 	const vip = "/etc/kubernetes/manifests/vip.yaml"
 	runCases(t, []checkCase{
 		{"a virtual address", holds(vip),
-			w1Error("static-pods", "static pods are not supported", vip, "run an address as a unit, such as keepalived, anything else as a DaemonSet, and move the file out of /etc/kubernetes/manifests")},
+			w1Error("static-pods", "static pods are not supported", vip, "run the workload as a systemd unit or a DaemonSet, and move the file out of /etc/kubernetes/manifests")},
 		{"on a host of the cluster", member(holds(vip)), w1Warning("static-pods", vip)},
 		{"beside kubeadm's own", holds("/etc/kubernetes/manifests/kube-apiserver.yaml", vip), w1Error("foreign", "kubeadm reset", vip)},
 		{"beside kubeadm's kubeconfig", holds(vip, "/etc/kubernetes/admin.conf"), w1Error("foreign", "kubeadm reset")},
@@ -56,7 +56,7 @@ func TestLeftovers(t *testing.T) {
 		}, w1Error("leftovers", "10.96.0.0/16; choose another spec.network.serviceCIDR")},
 		{"Docker's bridge", device("docker0", "172.17.0.1/16"), nil},
 		{"flannel's device, which flannel replaces", device("flannel.1", "10.244.1.0/32"), nil},
-		{"Cilium's", cilium, w1Error("leftovers", "Cilium", "reboot the host: they are gone then")},
+		{"Cilium's", cilium, w1Error("leftovers", "Cilium", "reboot the host to remove them")},
 		{"Cilium as the cluster's network", without(cilium), nil},
 		{"processors given out by another policy", policy(observe.CPUManagerState, "static"),
 			w1Error("leftovers", "cpu-manager-policy=static", "run on the host: rm /var/lib/kubelet/cpu_manager_state")},

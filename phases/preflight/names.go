@@ -14,15 +14,15 @@ import (
 // inventory, so a host that has another name only gets a warning, and only before it is ours.
 func hostname(in Input) []Finding {
 	name := func(m machine) string { return strings.ToLower(m.report.Hostname) }
-	out := shared(in, name, "host name", "give each host a name of its own: hostnamectl set-hostname NAME")
+	out := shared(in, name, "host name", "give each host a unique hostname: hostnamectl set-hostname NAME")
 	for m := range in.machines() {
 		short, _, _ := strings.Cut(name(m), ".")
 		if m.ours() || slices.Contains([]string{name(m), short}, m.host.Name) {
 			continue
 		}
 		out = append(out, Finding{Host: m.host.Name, Severity: SeverityWarning,
-			Message: fmt.Sprintf("the host calls itself %q; its node will be %s", m.report.Hostname, m.host.Name),
-			Remedy:  remedy.Textf("nothing to do, or: hostnamectl set-hostname %s", m.host.Name)})
+			Message: fmt.Sprintf("the hostname is %q; the node will be named %s", m.report.Hostname, m.host.Name),
+			Remedy:  remedy.Textf("optionally run: hostnamectl set-hostname %s", m.host.Name)})
 	}
 	return out
 }
@@ -30,7 +30,7 @@ func hostname(in Input) []Finding {
 // machineID: nodes with one machine id look like one machine to storage and monitoring; clones
 // of one image have it.
 func machineID(in Input) []Finding {
-	const do = "make a new one: rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; then reboot"
+	const do = "generate a new ID: rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; then reboot"
 	var out []Finding
 	for m := range in.machines() {
 		if id := m.report.MachineID; id == "" || id == "uninitialized" {
@@ -71,12 +71,12 @@ func resolver(m machine) []Finding {
 		out = unusable(file, observe.Servers(lines))
 	}
 	if n := len(observe.Servers(lines)); n > maxNameservers {
-		out = append(out, warning("name the three best", "%s names %d name servers; only the first %d are used", file, n, maxNameservers)...)
+		out = append(out, warning("list at most three name servers", "%s names %d name servers; only the first %d are used", file, n, maxNameservers)...)
 	}
 	out = append(out, searchDomains(m, file, lines)...)
 	for _, domain := range m.report.Wildcards {
-		out = append(out, warning("take the domain out of the resolver's configuration, or its wildcard record out of DNS",
-			"a made-up name under the search domain %s resolves: in pods every unknown name would", domain)...)
+		out = append(out, warning("remove the domain from the resolver's configuration, or its wildcard record from DNS",
+			"the search domain %s has a wildcard record, so every unknown name would resolve in pods", domain)...)
 	}
 	return out
 }
@@ -84,9 +84,9 @@ func resolver(m machine) []Finding {
 func unusable(file string, servers []string) []Finding {
 	const do = "set spec.network.upstreamDNS to real name servers, or name them on the host"
 	if len(servers) == 0 {
-		return failure(do, "%s names no name server: cluster DNS would have nobody to ask", file)
+		return failure(do, "%s names no name server: cluster DNS would have no upstream server", file)
 	}
-	return failure(do, "the name servers are loopback addresses (%s in %s), and no other file has the real ones: cluster DNS would ask itself",
+	return failure(do, "the name servers are loopback addresses (%s in %s), and no other file has the real ones: cluster DNS would forward queries to itself",
 		strings.Join(servers, ", "), file)
 }
 
@@ -112,9 +112,9 @@ func searchDomains(m machine, file string, lines []string) []Finding {
 // elsewhere keeps apart a file's search domain and the cluster's domain. Pods that run keep the latter.
 func elsewhere(in Input, file string) remedy.Text {
 	if slices.ContainsFunc(in.Inventory.ControlPlanes(), func(h inventory.Host) bool { return in.Reports[h.Name].Domain != "" }) {
-		return remedy.Textf("take the search domain out of %s", file)
+		return remedy.Textf("remove the search domain from %s", file)
 	}
-	return remedy.Textf("set another spec.network.clusterDomain, or take the search domain out of %s", file)
+	return remedy.Textf("set another spec.network.clusterDomain, or remove the search domain from %s", file)
 }
 
 func domainName(s string) string { return strings.ToLower(strings.Trim(s, ".")) }

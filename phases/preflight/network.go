@@ -100,7 +100,7 @@ func ports(m machine) []Finding {
 		if program := m.report.Listeners[m.report.Listening[i]]; program != "" {
 			by = " by " + program
 		}
-		out = append(out, failure(remedy.Textf("stop what listens there; find it with: ss -Hltnp sport = :%d", p.number),
+		out = append(out, failure(remedy.Textf("stop the process that uses the port; find it with: ss -Hltnp sport = :%d", p.number),
 			"port %d is in use%s, and %s needs it", p.number, by, p.user)...)
 	}
 	return out
@@ -131,10 +131,10 @@ func firewall(m machine) []Finding {
 // closedPorts names the ports that the operator must open in the host's firewall.
 func closedPorts(m machine) []Finding {
 	if !m.node() {
-		return warning(remedy.Textf("let these in from control planes and the other hosts of etcd; or switch it off: systemctl disable --now %s", m.report.Firewall),
+		return warning(remedy.Textf("allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
 			"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
-	return warning(remedy.Textf("let these in from the cluster's hosts, and all from %s, the pods; or switch it off: systemctl disable --now %s",
+	return warning(remedy.Textf("allow these ports from the cluster's hosts, and all from %s, the pods; or disable the firewall: systemctl disable --now %s",
 		m.spec().Network.PodCIDR, m.report.Firewall),
 		"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }
@@ -155,12 +155,12 @@ func forwarded(m machine) []Finding {
 			continue
 		}
 		const rule = "nft insert rule %[1]s %[2]s %[3]s %[4]s saddr %[5]s accept && nft insert rule %[1]s %[2]s %[3]s %[4]s daddr %[5]s accept"
-		do := remedy.Textf("run on the host, and have what makes the chain do the same after a boot: "+rule,
+		do := remedy.Textf("run on the host, and add the rules to the persistent firewall configuration: "+rule,
 			c.Family, c.Table, c.Chain, family, pods)
 		if m.report.Firewall == "ufw" && c.Chain == "FORWARD" {
 			do = remedy.Textf("run on the host: ufw route allow from %[1]s && ufw route allow to %[1]s", pods)
 		}
-		found := failure(do, "chain %s of table %s %s drops what the host passes on, and with it packets of pods", c.Chain, c.Family, c.Table)
+		found := failure(do, "chain %s of table %s %s drops forwarded packets, including pod traffic", c.Chain, c.Family, c.Table)
 		if m.ours() && !surelyDrops(c) {
 			found[0].Severity = SeverityWarning
 		}
@@ -224,12 +224,12 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("have the file empty its own table only, and reload instead of restarting, as docs/guides/networking.md shows")
+	do := remedy.Text("make the file flush only its own table, and reload instead of restarting, as docs/guides/networking.md shows")
 	switch m.report.NFTFlush {
 	case "":
 		return nil
 	case observe.NFTUnit:
-		do = "do not reload it before it has an ExecReload= of its own, as docs/guides/networking.md shows"
+		do = "override its ExecReload= before you reload it, as docs/guides/networking.md shows"
 	}
 	return warning(do, "%s says flush ruleset: a reload of nftables.service removes the rules for services and pods", m.report.NFTFlush)
 }
@@ -252,7 +252,7 @@ func podNetwork(m machine) []Finding {
 			calls = "which calls " + strings.Join(c.Plugins, ", ")
 		}
 		do := remedy.Textf("run on the host: mv %s %s.off", c.Path, c.Path)
-		out = append(out, failure(do, "pods get the network of %s, %s: it sorts before %s, and the first one counts",
+		out = append(out, failure(do, "pods get the network of %s, %s: it sorts before %s, and containerd uses the first file",
 			c.Path, calls, path.Base(pods.ConfigPath))...)
 	}
 	return out
@@ -267,12 +267,12 @@ func proxy(m machine) []Finding {
 		d.Units = slices.DeleteFunc(slices.Clone(d.Units), func(u string) bool { return u == "containerd.service" })
 		if path.Base(path.Dir(d.Path)) == "service.d" && len(d.Units) > 0 && slices.ContainsFunc(d.Settings, m.report.SetsProxy) {
 			out = append(out, failure(withoutDropIn(d),
-				"%s gives all services a web proxy, and the cluster's would ask it for each other", d.Path)...)
+				"%s gives all services a web proxy, which the cluster's components would use to reach each other", d.Path)...)
 		}
 	}
 	if len(m.report.Proxies) == 0 || m.ours() {
 		return out
 	}
-	const do = "nothing to do: the container runtime fetches images through it, the cluster's services do without"
+	const do = "no action needed: containerd pulls images through the proxy, and the other components bypass it"
 	return append(out, warning(do, "systemd gives all services a web proxy: %s", strings.Join(m.report.Proxies, ", "))...)
 }

@@ -29,9 +29,9 @@ func operatingSystem(m machine) []Finding {
 		name = m.report.OS["ID"]
 	}
 	if name == "" {
-		return warning("check that /etc/os-release is there", "the Linux distribution is not known: /etc/os-release names none")
+		return warning("check that /etc/os-release exists", "the Linux distribution is not known: /etc/os-release names none")
 	}
-	return warning("try it on a host that nobody needs first; the tool is tested on Debian 12", "the tool is not tested on %s", name)
+	return warning("try a non-production host first; see docs/reference/support-matrix.md", "clusterctl is not tested on %s", name)
 }
 
 // architecture: the host's processor is one that there is a bundle for.
@@ -43,10 +43,10 @@ func architecture(m machine) []Finding {
 	built := strings.Join(m.in.Archs, " and ")
 	if own != "" && slices.Contains(release.Architectures(), own) {
 		return failure(remedy.Textf("build one on a machine of that kind: clusterctl bundle build --kubernetes %s --arch %s", m.in.Spec.Spec.Kubernetes.Version, own),
-			"the processor is %s, and there is a bundle for %s only", own, built)
+			"the architecture is %s, and there is a bundle for %s only", own, built)
 	}
-	return failure(remedy.Textf("use hosts with a processor of the architecture %s", strings.Join(release.Architectures(), " or ")),
-		"the processor is %s, the bundle is for %s", orNone(own), built)
+	return failure(remedy.Textf("use hosts with architecture %s", strings.Join(release.Architectures(), " or ")),
+		"the architecture is %s, the bundle is for %s", orNone(own), built)
 }
 
 // minSystemd is the oldest that is accepted; Debian 11 has 247, Debian 12, which the tests run on, 252.
@@ -55,7 +55,7 @@ const minSystemd = 245
 func systemd(m machine) []Finding {
 	switch r := m.report; {
 	case r.Init != "systemd":
-		return failure("use a host that systemd runs; a container must start it as its first process", "process 1 is %s, not systemd", orNone(r.Init))
+		return failure("use a host that runs systemd; a container must start it as its first process", "process 1 is %s, not systemd", orNone(r.Init))
 	case r.Systemd < minSystemd:
 		return failure("upgrade the operating system", "systemd %d is too old: %d or newer is needed", r.Systemd, minSystemd)
 	}
@@ -78,7 +78,7 @@ func programs(m machine) []Finding {
 		return nil
 	}
 	return failure(m.install(need...),
-		"programs are missing: %s", strings.Join(need, ", "))
+		"required commands are missing: %s", strings.Join(need, ", "))
 }
 
 // appArmor: without the parser, containerd silently applies no profile (containerd, pkg/apparmor: hostSupports).
@@ -101,7 +101,7 @@ func runtimeClasses(m machine) []Finding {
 		}
 		if program := r.Program(); comes && program != "" && !slices.Contains(m.report.Programs, program) {
 			out = append(out, warning(remedy.Textf("install it, or name the hosts that have it in spec.runtimeClasses: nodeSelector of %s", r.Name),
-				"pods with runtimeClassName: %s cannot start: the program %s is missing", r.Name, program)...)
+				"pods with runtimeClassName: %s cannot start: the binary %s is missing", r.Name, program)...)
 		}
 	}
 	return out
@@ -156,8 +156,8 @@ func isRuntime(path string) bool {
 // distribution or Docker brought would lose its containers to ours.
 func runtimes(m machine) []Finding {
 	if len(m.report.Mirrors) > 0 { // containerd runs then, and nodes are never Ready (containerd, internal/cri/config: ValidateImageConfig)
-		return failure("name the mirrors in spec.registries, and remove them there",
-			"%s sets mirrors of registries in the way that containerd refuses", strings.Join(m.report.Mirrors, ", "))
+		return failure("move the mirrors from that file to spec.registries",
+			"%s sets mirrors in a deprecated format that containerd rejects", strings.Join(m.report.Mirrors, ", "))
 	}
 	if m.report.Identity.UID != "" || m.ours() {
 		return nil
@@ -167,8 +167,8 @@ func runtimes(m machine) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	return failure("remove the packages (containerd, containerd.io, docker-ce, docker.io) with their data in /var/lib/containerd, or take another host",
-		"the host has a container runtime of its own: %s", strings.Join(found, ", "))
+	return failure("remove the packages (containerd, containerd.io, docker-ce, docker.io) with their data in /var/lib/containerd, or use another host",
+		"the host already has a container runtime: %s", strings.Join(found, ", "))
 }
 
 // refusesV1 is the first Kubernetes whose kubelet does not start on cgroup v1 unless it is told to
@@ -186,7 +186,7 @@ func cgroupVersion(m machine) []Finding {
 	}
 	kubernetes := m.spec().Kubernetes.Version
 	if m.container() {
-		return warning("nothing to do for a try; production hosts should use cgroup v2", "cgroup v1: the kubelet is told to accept it")
+		return warning("no action needed for testing; production hosts should use cgroup v2", "cgroup v1: the kubelet is configured to accept it")
 	}
 	have, err := version.NewSemver(kubernetes)
 	if err == nil && have.Core().LessThan(version.Must(version.NewVersion(refusesV1))) {
@@ -201,7 +201,7 @@ func cgroupControllers(m machine) []Finding {
 	if len(missing) == 0 {
 		return nil
 	}
-	do := remedy.Text("switch them on at boot; for memory: cgroup_enable=memory on the kernel's command line")
+	do := remedy.Text("enable them at boot; for memory: cgroup_enable=memory on the kernel's command line")
 	if m.container() {
 		do = "give the container these controllers"
 	}

@@ -150,7 +150,7 @@ func (p *Provider) ensureBase(ctx context.Context, to event.Sink) (string, error
 	}
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("make the cache of base trees: %w", err)
+		return "", fmt.Errorf("create the base tree cache: %w", err)
 	}
 	lock, err := lockCache(ctx, dir, "the base tree", to)
 	if err != nil {
@@ -161,7 +161,7 @@ func (p *Provider) ensureBase(ctx context.Context, to event.Sink) (string, error
 		return path, nil
 	}
 	if err := r.build(ctx, path, lock, to); err != nil {
-		return "", fmt.Errorf("make the base tree of local hosts: %w", err)
+		return "", fmt.Errorf("build the base tree of local hosts: %w", err)
 	}
 	return path, nil
 }
@@ -184,7 +184,7 @@ func (r recipe) build(ctx context.Context, path string, lock *os.File, to event.
 	}
 	defer file.RemoveTree(tmp) // nothing is there any more after the rename
 	began := time.Now()
-	note(to, "", "making the base tree of local hosts with debootstrap, once")
+	note(to, "", "building the base tree of local hosts with debootstrap (first run only)")
 	if err := r.debootstrap(ctx, tmp, lock, to); err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (r recipe) build(ctx context.Context, path string, lock *os.File, to event.
 	if err := os.Rename(tmp, path); err != nil {
 		return err
 	}
-	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: phase, Text: "base tree of local hosts is made", Took: time.Since(began)})
+	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: phase, Text: "built the base tree of local hosts", Took: time.Since(began)})
 	return nil
 }
 

@@ -56,7 +56,7 @@ func killCgroup(ctx context.Context, name string) error {
 		return len(pids) == 0, err
 	})
 	if err != nil {
-		return fmt.Errorf("end the processes of cgroup %s: %w", name, err)
+		return fmt.Errorf("kill the processes of cgroup %s: %w", name, err)
 	}
 	return nil
 }

@@ -47,11 +47,11 @@ func (p *Provider) running(ctx context.Context, l layout, host string) (bool, er
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("look at host %s: %w", host, err)
+		return false, fmt.Errorf("inspect host %s: %w", host, err)
 	}
 	c, err := p.runtime(l).State(ctx, host)
 	if err != nil {
-		return false, fmt.Errorf("look at host %s: %w", host, errors.Join(ctx.Err(), err))
+		return false, fmt.Errorf("inspect host %s: %w", host, errors.Join(ctx.Err(), err))
 	}
 	if c.Status != "running" {
 		return false, nil

@@ -38,7 +38,7 @@ func (d disk) prepare(layers []string, address netip.Addr) ([]string, error) {
 	}
 	for _, name := range names {
 		if err := os.MkdirAll(d.path(name), 0o755); err != nil {
-			return nil, fmt.Errorf("make the disk %s: %w", d.dir, err)
+			return nil, fmt.Errorf("create the disk %s: %w", d.dir, err)
 		}
 	}
 	if err := writeFile(d.path("address"), []byte(address.String()), 0o600); err != nil {
@@ -54,7 +54,7 @@ func (d disk) prepare(layers []string, address netip.Addr) ([]string, error) {
 	noted := strings.Split(string(have), "\n")
 	for _, layer := range noted {
 		if !isDir(layer) {
-			return nil, remedy.With(fmt.Errorf("the disk %s stands on the tree %s, which is gone", d.dir, layer),
+			return nil, remedy.With(fmt.Errorf("the disk %s depends on the layer %s, which is gone", d.dir, layer),
 				"restore it, or remove the cluster: clusterctl down SPEC")
 		}
 	}

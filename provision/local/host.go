@@ -56,7 +56,7 @@ func (m maker) bring(ctx context.Context, h inventory.Host, verb provision.Verb)
 	d := m.disk(m.layout, h.Name)
 	if verb != provision.Keep {
 		if err := m.powerOff(ctx, m.layout, h.Name); err != nil {
-			return fmt.Errorf("clear what is left of host %s: %w", h.Name, err)
+			return fmt.Errorf("clean up host %s: %w", h.Name, err)
 		}
 		layers, err := d.prepare(m.layers, h.Address)
 		if err != nil {
@@ -159,7 +159,7 @@ func checkCgroups(mounts []*mountinfo.Info) error {
 		}
 	}
 	dir := filepath.Join(cgroupRoot, "systemd")
-	return remedy.With(errors.New("make local hosts: systemd finds no cgroups"), "run: mkdir -p %[1]s && mount -t cgroup -o none,name=systemd cgroup %[1]s", dir)
+	return remedy.With(errors.New("create local hosts: systemd's cgroup hierarchy is not mounted"), "run: mkdir -p %[1]s && mount -t cgroup -o none,name=systemd cgroup %[1]s", dir)
 }
 
 // console is a host's standard streams: nothing to read, and a file for what it says, so that

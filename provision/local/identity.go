@@ -129,7 +129,7 @@ func (p *Provider) hostKeyPath(host string) string {
 // ensureKeys reads the keys or makes those that are missing, and writes known_hosts.
 func (p *Provider) ensureKeys(inv inventory.Inventory) (keys, error) {
 	if err := os.MkdirAll(filepath.Join(p.sshDir(), "host-keys"), 0o700); err != nil {
-		return keys{}, fmt.Errorf("make the directory of SSH keys: %w", err)
+		return keys{}, fmt.Errorf("create the directory of SSH keys: %w", err)
 	}
 	k := keys{hosts: map[string]hostKeyPair{}}
 	_, login, err := ensureKey(p.loginKeyPath(), "clusterctl")

@@ -265,7 +265,7 @@ const (
 )
 
 // errEnded says that a host's init ended while its sshd was waited for.
-var errEnded = errors.New("the host's init ended")
+var errEnded = errors.New("the host's init process exited")
 
 // waitForSSH returns when a host's sshd says its version (RFC 4253, section 4.2), or with
 // errEnded when the host does not run any more.

@@ -91,8 +91,8 @@ func TestOtherRoutesToTheSubnet(t *testing.T) {
 	}{
 		{"10.0.0.0/8", true, ""}, // a VPN's
 		{"10.0.0.0/8", false, "; set spec.provider.local.subnet to a free range"},
-		{"10.89.7.0/24", true, "; remove that route while you use the cluster, such as by ending a VPN"},
-		{"10.89.7.11/32", true, "; remove that route while you use the cluster, such as by ending a VPN"},
+		{"10.89.7.0/24", true, "; remove that route while you use the cluster, for example by disconnecting a VPN"},
+		{"10.89.7.11/32", true, "; remove that route while you use the cluster, for example by disconnecting a VPN"},
 	} {
 		err := checkRoute(subnet, netip.MustParsePrefix(c.route), "tun0", c.exists)
 		if c.want != "" {

@@ -33,7 +33,7 @@ func (n namespace) close() {
 func openNamespace(name string) (namespace, error) {
 	if !isNamespace(name) {
 		if err := makeNamespace(name); err != nil {
-			return namespace{}, fmt.Errorf("make network namespace %s: %w", name, err)
+			return namespace{}, fmt.Errorf("create network namespace %s: %w", name, err)
 		}
 	}
 	fd, err := netns.GetFromName(name)

@@ -50,7 +50,7 @@ func ensureSwitch(l layout) error {
 		err = sw.link.LinkSetUp(bridge)
 	}
 	if err != nil {
-		return fmt.Errorf("make the bridge of network %s: %w", l.net, err)
+		return fmt.Errorf("create the bridge of network %s: %w", l.net, err)
 	}
 	own, err := ownNamespace()
 	if err != nil {
@@ -237,7 +237,7 @@ func checkRoute(subnet, route netip.Prefix, device string, exists bool) error {
 	}
 	err := fmt.Errorf("subnet %s overlaps with %s, which this machine reaches through %s", subnet, route, device)
 	if exists {
-		return remedy.With(err, "remove that route while you use the cluster, such as by ending a VPN")
+		return remedy.With(err, "remove that route while you use the cluster, for example by disconnecting a VPN")
 	}
 	return remedy.With(err, "set spec.provider.local.subnet to a free range")
 }

@@ -42,10 +42,10 @@ func (p *Provider) ownerPath(l layout) string  { return filepath.Join(p.clusterD
 // create makes a cluster's directory when it is missing, and claims it.
 func (p *Provider) create(ctx context.Context, l layout) (claim, error) {
 	if err := os.MkdirAll(dataDir, 0o755); err != nil {
-		return claim{}, fmt.Errorf("make the directory of local clusters: %w", err)
+		return claim{}, fmt.Errorf("create the directory of local clusters: %w", err)
 	}
 	if err := os.Mkdir(p.clusterDir(l), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return claim{}, fmt.Errorf("make the directory of cluster %s: %w", l.cluster, err)
+		return claim{}, fmt.Errorf("create the directory of cluster %s: %w", l.cluster, err)
 	}
 	c, err := p.claim(ctx, l)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -109,7 +109,7 @@ func (p *Provider) checkSubnet(l layout) error {
 	if err != nil || have == (owner{}) || have.Subnet == l.subnet.String() {
 		return err
 	}
-	return remedy.With(fmt.Errorf("the hosts of cluster %s were made on subnet %s and spec.provider.local.subnet says %s", l.cluster, have.Subnet, l.subnet),
+	return remedy.With(fmt.Errorf("the hosts of cluster %s were created on subnet %s and spec.provider.local.subnet says %s", l.cluster, have.Subnet, l.subnet),
 		"put %s back; to move the cluster, remove it before the spec is changed: clusterctl down SPEC", have.Subnet)
 }
 
