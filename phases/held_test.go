@@ -77,7 +77,7 @@ func TestAPodThatABudgetKeepsOnANodeThatLeavesStopsTheRun(t *testing.T) {
 		s.env.Kube = &kube.Client{Interface: api}
 		err := s.env.Evacuate(t.Context(), "worker-1", "leave", event.Discard)
 		if err == nil || !strings.HasSuffix(err.Error(), "; node worker-1 stays cordoned; relax the PodDisruptionBudgets or set spec.upgradePolicy.stuckBudget to delete, "+
-			"and run the same command again to continue there") {
+			"then run the same command again") {
 			t.Errorf("error %v", err)
 		}
 	})

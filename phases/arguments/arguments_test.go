@@ -56,7 +56,7 @@ func TestKnownArgumentsAreFine(t *testing.T) {
 
 func TestAProgramThatCannotBeStartedIsNoAnswer(t *testing.T) {
 	err := arguments.Check(t.Context(), []arguments.Vector{{Component: "etcd", Program: "/nonexistent/etcd"}})
-	if _, ok := errors.AsType[*arguments.UnknownError](err); err == nil || ok || !strings.Contains(err.Error(), "ask etcd") {
+	if _, ok := errors.AsType[*arguments.UnknownError](err); err == nil || ok || !strings.Contains(err.Error(), "validate the arguments of etcd") {
 		t.Errorf("error %v", err)
 	}
 }

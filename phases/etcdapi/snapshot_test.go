@@ -24,11 +24,11 @@ func TestOnlyAWholeSnapshotIsOne(t *testing.T) {
 		want string // empty: good
 	}{
 		"good":           {snapshot(4096), ""},
-		"cut off":        {snapshot(4096)[:2500], "cut off: 2500 bytes"},
+		"cut off":        {snapshot(4096)[:2500], "truncated at 2500 bytes"},
 		"cut at a page":  {snapshot(4096)[:2048+32], "checksum mismatch"},
 		"flipped byte":   {flipped, "checksum mismatch"},
 		"empty":          {nil, "empty"},
-		"without digest": {snapshot(4096)[:4096], "no digest"},
+		"without digest": {snapshot(4096)[:4096], "no checksum"},
 	} {
 		for _, r := range []io.Reader{bytes.NewReader(c.data), iotest.OneByteReader(bytes.NewReader(c.data)), iotest.DataErrReader(bytes.NewReader(c.data))} {
 			var out bytes.Buffer

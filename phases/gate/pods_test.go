@@ -19,7 +19,7 @@ func TestWhyAPodDoesNotServe(t *testing.T) {
 	}{
 		"no node has room": {corev1.PodStatus{Conditions: condition(corev1.PodScheduled, corev1.ConditionFalse, "Unschedulable", "0/4 nodes are available")}, "Unschedulable: 0/4 nodes are available"},
 		"no image":         {corev1.PodStatus{ContainerStatuses: waiting("ErrImagePull", "not found")}, "container coredns is waiting: ErrImagePull: not found"},
-		"is made":          {corev1.PodStatus{ContainerStatuses: waiting("ContainerCreating", "")}, "container coredns waits: ContainerCreating"},
+		"is made":          {corev1.PodStatus{ContainerStatuses: waiting("ContainerCreating", "")}, "container coredns is waiting: ContainerCreating"},
 		"probe fails":      {corev1.PodStatus{Conditions: condition(corev1.PodReady, corev1.ConditionFalse, "ContainersNotReady", "containers with unready status: [coredns]")}, "ContainersNotReady: containers with unready status: [coredns]"},
 		"well":             {corev1.PodStatus{Conditions: condition(corev1.PodReady, corev1.ConditionTrue, "", "")}, ""},
 	} {

@@ -275,7 +275,7 @@ func TestARunThatIsOverIsWaitedFor(t *testing.T) {
 	var told []string
 	o.Notice = func(host, text string) { told = append(told, host+" "+text) }
 	take(t, kim, o, p.from(t, "cp-1"))
-	if len(told) != 1 || !strings.Contains(told[0], "cp-1 holds the cluster's lock") {
+	if len(told) != 1 || !strings.Contains(told[0], "cp-1 still holds the cluster lock") {
 		t.Errorf("told %q", told)
 	}
 }
@@ -293,7 +293,7 @@ func TestMajorityOfControlPlanesIsEnough(t *testing.T) {
 	lost(t, ctx)
 	held.Release()
 	_, _, err := Take(t.Context(), hosts, kim, o)
-	if _, ok := errors.AsType[*host.UnreachableError](err); !ok || !strings.Contains(err.Error(), "1 of 3 control-plane hosts are reachable, 2 are needed") {
+	if _, ok := errors.AsType[*host.UnreachableError](err); !ok || !strings.Contains(err.Error(), "1 of 3 control-plane hosts are reachable, 2 required") {
 		t.Errorf("a minority is enough: %v", err)
 	}
 }

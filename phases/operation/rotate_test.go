@@ -282,7 +282,7 @@ func TestOnlyWhatWasAskedForIsRotated(t *testing.T) {
 		{rotation: rotation.Request{Only: []string{pki.APIServer}}, want: []string{pki.APIServer}},
 		{rotation: rotation.Request{Only: []string{worker}}, want: []string{pki.Flannel, pki.KubeProxy, pki.Kubelet, pki.KubeletServing, pki.Policies}},
 		{rotation: rotation.Request{Only: []string{pki.APIServer}, Within: 30 * 24 * time.Hour}},
-		{rotation: rotation.Request{Only: []string{"apisrver"}}, wrong: `is called "apisrver"; list the names: clusterctl certs check `},
+		{rotation: rotation.Request{Only: []string{"apisrver"}}, wrong: `is named "apisrver"; list the names: clusterctl certs check `},
 	} {
 		o, _, _ := living(t)
 		inv, err := o.Provider.Inventory(t.Context(), o.Spec)

@@ -135,7 +135,7 @@ func TestTokensInSecretsDoNotEndUnseen(t *testing.T) {
 	}
 	present := token("monitor")
 	err = tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(former, present)}, s, "dev.yaml")
-	if err == nil || !strings.Contains(err.Error(), "for good: ci/deployer; regenerate and redistribute each token: clusterctl kubectl dev.yaml -- patch secret ") {
+	if err == nil || !strings.Contains(err.Error(), "become invalid: ci/deployer; regenerate and redistribute each token: clusterctl kubectl dev.yaml -- patch secret ") {
 		t.Errorf("error %v", err)
 	}
 	if err := tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(present)}, s, "dev.yaml"); err != nil || s.Stage(pki.ServiceAccountKeys) != pki.Switched {

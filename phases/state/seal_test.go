@@ -79,9 +79,9 @@ func TestEncryptedSecretsAreReadWithTheKeyOnly(t *testing.T) {
 	wantSecrets(t, d, s)
 
 	for name, ids := range map[string]func() ([]age.Identity, error){
-		"is not set":            func() ([]age.Identity, error) { return nil, errors.New("CLUSTERCTL_AGE_IDENTITY is not set") },
-		"none of the private":   sealedFor(newAgeKey(t)).Identities,
-		"there is no private k": nil,
+		"is not set":                  func() ([]age.Identity, error) { return nil, errors.New("CLUSTERCTL_AGE_IDENTITY is not set") },
+		"none of the private":         sealedFor(newAgeKey(t)).Identities,
+		"no private key was provided": nil,
 	} {
 		d := reopen(d)
 		d.Sealed.Identities = ids

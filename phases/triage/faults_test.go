@@ -108,7 +108,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 1 Insufficient memory, 1 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "1 node: insufficient memory, 64Gi requested and at most 3677Mi available; 1 node: a taint",
+			seen:   "1 node: insufficient memory, 64Gi requested and at most 3677Mi available; 1 node: untolerated taint",
 			remedy: "lower the requests or add a worker; check current allocations: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"labels": {
@@ -137,7 +137,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			},
 			step: "scheduling", component: scheduler,
 			seen:   "node.kubernetes.io/unreachable",
-			remedy: "diagnose the hosts: clusterctl doctor dev.yaml",
+			remedy: "diagnose the cluster: clusterctl doctor dev.yaml",
 		},
 		"volume elsewhere": {
 			broken: func(s *shop) {
@@ -394,7 +394,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: podNetwork,
 			seen:   "cannot get an IP address",
-			remedy: "diagnose the hosts: clusterctl doctor dev.yaml",
+			remedy: "diagnose the cluster: clusterctl doctor dev.yaml",
 		},
 		"no sandbox": {
 			broken: func(s *shop) {
@@ -425,7 +425,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			broken: func(s *shop) { s.worker.Status.Conditions[0].Status = corev1.ConditionUnknown },
 			step:   "containers", component: kubelet,
 			seen:   "is on node worker-1, which is not ready",
-			remedy: "diagnose the hosts: clusterctl doctor dev.yaml",
+			remedy: "diagnose the cluster: clusterctl doctor dev.yaml",
 		},
 		"an init container that hangs": {
 			broken: func(s *shop) {
@@ -620,7 +620,7 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 		"service address": {
 			broken: func(s *shop) { s.closed = map[string]error{"cp-1 10.96.3.4:80": errRefused} },
 			step:   "network", component: proxy,
-			seen:   "port 80 of Service web is unreachable at 10.96.3.4 on cp-1, and its pods do",
+			seen:   "port 80 of Service web is unreachable at 10.96.3.4 from cp-1, although its pods are reachable",
 			remedy: "check whether other Services are reachable from that host: clusterctl status dev.yaml",
 		},
 		"name": {

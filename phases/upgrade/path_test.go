@@ -92,7 +92,7 @@ func TestWaysThatAreClosed(t *testing.T) {
 			"etcd cannot be downgraded to an older minor version; use the release that upgraded etcd"},
 		"etcd older patch":         {upgrade.Request{Running: live("v1.33.4", "v3.6.41"), To: of("v1.34.2", "v3.6.40")}, "etcd v3.6.40, an older patch"},
 		"etcd two minors":          {upgrade.Request{Running: live("v1.33.4", "v3.5.30"), To: of("v1.34.2", "v3.7.40")}, "etcd must be upgraded one minor version at a time"},
-		"etcd from an early 3.5":   {upgrade.Request{Running: live("v1.33.4", "v3.5.25"), To: of("v1.34.2", "v3.6.40")}, "can follow v3.5.26 or later"},
+		"etcd from an early 3.5":   {upgrade.Request{Running: live("v1.33.4", "v3.5.25"), To: of("v1.34.2", "v3.6.40")}, "requires v3.5.26 or later"},
 		"containerd that is older": {upgrade.Request{Running: with(base(), "w-1", "containerd", "v2.5.0"), To: of("v1.34.2", "v3.6.40")}, "containerd v2.4.40, which is older"},
 	} {
 		c.r.Spec = "f"
