@@ -198,6 +198,9 @@ func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 			return nil, err
 		}
 		conflists = append(conflists, f)
+		if slices.Contains(c.Bridges, h.Name) {
+			conflists = append(conflists, resource.Bridge{Host: h.Name})
+		}
 	}
 	return []engine.Wave{
 		{Resources: before},

@@ -40,6 +40,8 @@ type Fact struct {
 	Digest string // of what is there; for a unit, the inputs digest stamped at its last good start, Touched or OtherProgram
 	Active bool   // units: running; nodes: pods may come
 	Detail string // for people: version, mode, state
+	// Drift is set for a running unit if something that it writes only at startup is lost or stale. It says what.
+	Drift string
 	// Unknown: nobody could tell whether it is there, or whether it is as wanted. Detail says why.
 	Unknown bool
 	// Foreign is set for an object of the API that was there before we applied it, or that people have made theirs.

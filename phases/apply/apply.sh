@@ -95,6 +95,7 @@ while IFS=$tab read -r op a b c d; do
     installed) installed=$installed$a$tab$b$tab$c$nl paths=$paths$a$nl ;;
     module) modprobe "$a" || die "load kernel module $a" ;;
     sysctl) printf '%s' "$b" >"/proc/sys/$(printf %s "$a" | tr . /)" || die "set $a to $b" ;;
+    bridge) repair_bridge </dev/null || die "repair the pod bridge" ;;
     swap) swap_off "$a" ;;
     daemon) # the first stamp tells a removal that the daemon may have loaded the files
       stamp reloads "$a" begun && reload_daemon "$a" && stamp reloads "$a" "$b" || die "reload $a" ;;
@@ -112,6 +113,8 @@ while IFS=$tab read -r op a b c d; do
       stamp units "$a" "$b" || die "remember $a" ;;
     restart) as_planned "$c"
       start_unit restart "$a" "$d"
+      # A renewal that ran between new certificates and their new store has failed. Repeat it; status reports the result.
+      [ "$a" != clusterctl-renewal.timer ] || ! systemctl is-failed --quiet clusterctl-renewal.service || systemctl start clusterctl-renewal.service
       stamp units "$a" "$b" || die "remember $a" ;;
     stop) # systemd may not know the unit any more
       systemctl stop "$a" || [ "$(property "$a" LoadState)" = not-found ] || die "stop $a"

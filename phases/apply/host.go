@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"clusterctl/components"
+	"clusterctl/components/flannel"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
@@ -28,7 +29,7 @@ var (
 	applyScript string
 	//go:embed settings.sh
 	settingsScript string
-	script         = components.TreeScript + swapScript + settingsScript + applyScript
+	script         = components.TreeScript + flannel.StateScript + swapScript + settingsScript + applyScript
 )
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step
@@ -231,6 +232,8 @@ func operation(s plan.Step) (string, error) {
 		return fields("swap", observe.SwapServices), nil
 	case resource.Reload:
 		return fields("daemon", r.Daemon, r.Digest()), nil
+	case resource.Bridge:
+		return fields("bridge"), nil
 	case resource.Record:
 		return fields("record", strings.Join(r.Paths, " ")), nil // none of ours has a space
 	case resource.NoUnit:

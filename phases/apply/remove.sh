@@ -25,7 +25,7 @@ done
 if [ -r $state/installed ]; then paths=$paths$(grep '^/' $state/installed)$nl; fi
 for f in $(grep -ls '^ExecStart=/opt/clusterctl/' /etc/systemd/system/*.service); do units="$units ${f##*/}"; paths=$paths$f$nl; done
 paths=$paths$(find /usr/local/bin /opt/cni/bin -maxdepth 1 -type l -lname '/opt/clusterctl/*' 2>/dev/null)$nl
-stop() { systemctl disable --now --quiet "$1" 2>/dev/null; }
+stop() { systemctl disable --no-reload --quiet "$1"; systemctl stop "$1"; } 2>/dev/null
 # A directory that is a link or a mount point may be shared with other data: only the entries that we know go.
 shared() { [ -h "$1" ] || mounts_in "$(readlink -f "$1")" | grep -qxF -- "$(readlink -f "$1")"; }
 entries() ( # directory, patterns of known entries; prints real paths
@@ -58,7 +58,7 @@ pods() { find /sys/fs/cgroup/kubepods* /sys/fs/cgroup/*/kubepods* -name cgroup.p
 programs() { traces | sed -n 's/^process \([0-9]*\) .*/\1/p'; }
 stop kubelet.service
 if [ -S /run/containerd/containerd.sock ] && command -v crictl >/dev/null; then
-  timeout 60 crictl rmp --force --all >/dev/null 2>&1
+  timeout 60 crictl --timeout 30s rmp --force --all >/dev/null 2>&1
 fi
 for u in kube-scheduler.service kube-controller-manager.service kube-apiserver.service etcd.service clusterctl-balancer.service containerd.service $units; do stop $u; done
 for _ in 1 2 3 4 5 6 7 8 9 10; do # what is killed takes a moment to end
@@ -67,6 +67,7 @@ for _ in 1 2 3 4 5 6 7 8 9 10; do # what is killed takes a moment to end
   kill -9 $pids 2>/dev/null
   sleep 0.2
 done
+systemctl stop kubepods.slice 2>/dev/null
 for _ in 1 2 3; do # one mount may hide another
   mounts | while IFS= read -r m; do umount "$m" || umount -l "$m"; done 2>/dev/null
   mounted=$(mounts)

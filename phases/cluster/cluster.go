@@ -83,6 +83,7 @@ type Seen struct {
 	Foreign   []string                        // add-ons that others have installed, and that stay as they are
 	Demoted   []string                        // workers that have what they had as control planes: they are emptied first
 	Remade    []string                        // hosts whose node object is of a machine that is gone
+	Bridges   []string                        // hosts whose pod bridge needs repair
 	Unfounded bool                            // etcd never started: nowhere is a member or its data
 	Unknown   []string                        // hosts out of the spec of which nobody knows whether they founded etcd's cluster
 	Begun     state.Restore                   // a restore that has not ended: some hosts may have its data; zero: there is none

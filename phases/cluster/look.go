@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"clusterctl/components"
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
@@ -134,6 +136,7 @@ func (c *Cluster) Learn(out Observed) {
 	}
 	c.demote(out.Facts, out.Reports)
 	c.unregistered(out.Facts)
+	c.startupDrift(out)
 	c.Offline = map[string]bool{}
 	for name := range out.Reports { // of a host that is no node nobody asks
 		c.Offline[name] = !out.Facts[resource.Key{Host: name, Kind: resource.KindFile, Name: c.Network().ConfigPath}].Exists
@@ -268,6 +271,7 @@ type Observed struct {
 	Reports map[string]observe.Report
 	Errors  map[string]error // hosts that could not be asked
 	Away    map[string]error // likewise those that leave the cluster; one that only lets nobody in from here is in Errors
+	Nodes   *corev1.NodeList // nil if the API was not queried, or no kubelet runs
 	Dead    []kube.Webhook   // admission webhooks that refuse what runs do, since nobody answers for them
 
 	APIError  error // why API objects are unknown

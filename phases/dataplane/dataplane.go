@@ -160,7 +160,7 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
 	conn, err := h.Dial(ctx, "tcp", to.String())
 	if errors.Is(err, context.DeadlineExceeded) { // a refusal has come from there
-		return remedy.With(silence(ctx, err), "check that UDP port %d is open between the hosts", components.VXLANPort)
+		return remedy.With(tunnelTimeout{silence(ctx, err)}, "check that UDP port %d is open between the hosts", components.VXLANPort)
 	}
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
 	"clusterctl/components/bundle"
@@ -191,6 +192,13 @@ func askAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resource.
 	// Webhooks may have taken all of that time, and are what must be told of then.
 	brief, cancel = timescale.WithTimeout(ctx, limit)
 	defer cancel()
+	if e.Cluster.Running.Of("kubelet") != "" {
+		nodes, err := e.Kube.CoreV1().Nodes().List(brief, metav1.ListOptions{})
+		if err != nil {
+			return err
+		}
+		out.Nodes = nodes
+	}
 	out.Dead, err = kube.DeadWebhooks(brief, e.Kube, touched(want))
 	return err
 }

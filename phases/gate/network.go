@@ -88,6 +88,9 @@ func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]
 	for i, h := range hosts {
 		out[h.Name] = faults[i]
 	}
+	if err == nil {
+		err = dataplane.Diagnosis{API: e.Kube, Pool: e.Hosts, Hosts: hosts, Parallel: parallel, SpecPath: e.Cluster.Spec.Path}.Explain(ctx, out)
+	}
 	return out, err
 }
 

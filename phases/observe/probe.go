@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/components/flannel"
 	"clusterctl/components/linux"
 	"clusterctl/components/resource"
 	"clusterctl/provision/host"
@@ -22,7 +23,7 @@ var (
 	// TracesScript has the function traces, which names what of a cluster is at work on a host.
 	//go:embed traces.sh
 	TracesScript string
-	script       = TracesScript + probeScript
+	script       = TracesScript + flannel.StateScript + probeScript
 )
 
 // Host asks a host for the facts of the resources in want and, with report, for a description of

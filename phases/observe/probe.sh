@@ -143,6 +143,17 @@ forward() {
   done
 }
 
+# filled_tables lists the nftables tables, without those of ours that were emptied: nft flush table keeps the chains.
+filled_tables() {
+  listed=$(nft list tables 2>/dev/null) || return 0
+  printf '%s\n' "$listed" | while IFS=' ' read -r _ family name; do
+    case $name in kube-proxy) chain=nat-prerouting ;; flannel-ipv?) chain=postrtg ;; *) chain= ;; esac
+    [ -z "$chain" ] || case $(nft list chain "$family" "$name" $chain 2>/dev/null) in *jump* | *masquerade*) ;; *) continue ;; esac
+    printf 'table %s %s\n' "$family" "$name"
+  done
+  echo all
+}
+
 # advertised prints the devices whose default route the kernel has from router advertisements and drops once the host forwards.
 advertised() {
   ip -6 route show default proto ra 2>/dev/null | while read -r route; do
@@ -174,6 +185,7 @@ machine() {
     { read -r flags <$f/flags; } 2>/dev/null && [ $((flags & 1)) = 0 ] && printf '%s\n' "${f##*/}"
   done
   section address; ip -o addr show scope global 2>/dev/null
+  section flannel; flannel_state
   section advertised; advertised
   set --
   for d in / /var/lib /opt /etc /usr/local/bin /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log; do [ -d $d ] && set -- "$@" $d; done
@@ -241,7 +253,7 @@ facts() {
   grep -as '' /dev/null /proc/sys/kernel/random/boot_id /proc/swaps /etc/fstab /proc/filesystems /var/lib/clusterctl/units/* /var/lib/clusterctl/reloads/* /var/lib/clusterctl/artifacts/* /var/lib/clusterctl/installed $reads
   boot_swap
   if [ "$images" ] && [ -S /run/containerd/containerd.sock ]; then section image; ctr --namespace k8s.io images list 2>/dev/null; fi
-  if [ "$tables" ]; then section table; nft list tables 2>/dev/null && echo all; fi
+  if [ "$tables" ]; then section table; filled_tables; fi
   if [ "$owner" ]; then
     for f in /var/lib/etcd/member/wal/*.wal; do
       [ -f "$f" ] && { section wal; od -A n -v -t x1 -N 256 "$f"; break; }
@@ -264,7 +276,7 @@ if [ "$report" ]; then
   for f in /proc/1/comm /proc/cgroups /sys/fs/cgroup/cgroup.controllers \
     /proc/sys/kernel/ostype /proc/sys/kernel/osrelease /proc/sys/kernel/hostname /etc/machine-id /run/systemd/container \
     /proc/sys/fs/inotify/max_user_instances /proc/sys/fs/inotify/max_user_watches \
-    /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/os-release /etc/ufw/ufw.conf /sys/fs/selinux/enforce /sys/module/apparmor/parameters/enabled /run/flannel/subnet.env \
+    /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/os-release /etc/ufw/ufw.conf /sys/fs/selinux/enforce /sys/module/apparmor/parameters/enabled \
     /var/lib/kubelet/cpu_manager_state /var/lib/kubelet/memory_manager_state; do
     reads=$reads$f$nl
   done

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/flannel"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/policies"
 	"clusterctl/provision/spec"
@@ -77,6 +78,7 @@ type Report struct {
 	AppArmor          bool              // enabled in the kernel
 	NetworkManager    bool              // running
 	FirewalldPolicies bool              // the installed firewalld supports policies: 0.9 or newer
+	Flannel           *flannel.State    // nil if unknown
 
 	DropIns    []DropIn          // what is merged into units of ours
 	Mirrors    []string          // files of others that containerd reads, with mirrors in the way that it takes no more
@@ -88,7 +90,6 @@ type Report struct {
 	SysctlConf []Setting         // of /etc/sysctl.conf, which sysctl --system reads after all others
 	CNIConfigs []CNIConfig       // in the order of their names: the first one counts
 	Devices    []string          // network devices; only of hosts without an identity
-	PodNet     string            // this host's part of the pod network, 10.244.1.1/24, as flannel wrote it down
 	Policies   map[string]string // of a kubelet for processors and memory, by the file that keeps it
 	Services   string            // address range that the running API server gives services; empty where none runs
 	Pods       string            // range that the running controller manager gives pods
@@ -122,13 +123,9 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.Mirrors, rep.ProxyFiles, rep.Advertised = r.mirrors(), r.sections["proxy"], slices.Compact(r.sections["advertised"])
 	rep.DropIns, rep.Sysctls, rep.SysctlConf, rep.CNIConfigs = r.dropIns(), r.sysctls(), r.settings(sysctlConf), r.cniConfigs()
 	rep.Off, rep.NFTFlush, rep.Dropping, rep.Devices, rep.Policies = r.sections["off"], r.nftFlush(), r.dropping(), r.sections["device"], r.kubeletPolicies()
-	for _, line := range r.files["/run/flannel/subnet.env"] {
-		if value, ok := strings.CutPrefix(line, "FLANNEL_SUBNET="); ok {
-			rep.PodNet = value
-		}
-	}
 	rep.AppArmor, rep.FirewalldPolicies = r.first("/sys/module/apparmor/parameters/enabled") == "Y", r.section("firewalld") == "policies"
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
+	rep.Flannel = flannel.ParseState(r.sections["flannel"])
 	r.manager(&rep)
 	if words := strings.Fields(r.section("nft")); len(words) > 1 {
 		rep.NFT = strings.TrimPrefix(words[1], "v")

@@ -106,6 +106,8 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 		return Restart, "inputs changed since its last good start"
 	case fact.Detail == resource.Flushed || fact.Detail == resource.Unregistered:
 		return Restart, fact.Detail
+	case fact.Drift != "":
+		return Restart, fact.Drift
 	case fact.Detail == resource.NotReloaded:
 		return Start, fact.Detail
 	case fact.Detail != Enabled:

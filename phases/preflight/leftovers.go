@@ -71,10 +71,11 @@ func leftovers(m machine) []Finding {
 	return out
 }
 
-// bridge: the CNI plugin refuses each pod while its bridge has an address of another range.
+// bridge: the CNI plugin refuses each pod while its bridge has an address of another range. On a host of the cluster,
+// up repairs the bridge.
 func bridge(m machine) []Finding {
 	for _, n := range m.report.Nets {
-		if n.Interface == "cni0" && (!m.ours() || m.report.PodNet != "" && n.Prefix.String() != m.report.PodNet) {
+		if n.Interface == "cni0" && !m.ours() {
 			return failure("run on the host: ip link delete cni0",
 				"the bridge cni0 has the address %s of another pod network, and no pod could start", n.Prefix)
 		}

@@ -28,12 +28,6 @@ func TestLeftovers(t *testing.T) {
 	without := func(damage func(*Input)) func(*Input) {
 		return func(in *Input) { in.Spec.Spec.Network.CNI = "none"; damage(in) }
 	}
-	routed := func(podNet string) func(*Input) {
-		return member(func(in *Input) {
-			device("cni0", "10.244.1.1/24")(in)
-			onW1(func(r *observe.Report) { r.PodNet = podNet })(in)
-		})
-	}
 	policy := func(file, name string) func(*Input) {
 		return onW1(func(r *observe.Report) { r.Policies = map[string]string{file: name} })
 	}
@@ -41,8 +35,7 @@ func TestLeftovers(t *testing.T) {
 	runCases(t, []checkCase{
 		{"the last cluster's bridge", device("cni0", "10.42.0.1/24"),
 			w1Error("leftovers", "cni0", "10.42.0.1/24", "run on the host: ip link delete cni0")},
-		{"our own bridge", routed("10.244.1.1/24"), nil},
-		{"a bridge of an earlier range", routed("10.244.3.1/24"), w1Error("leftovers", "10.244.1.1/24", "ip link delete cni0")},
+		{"our own bridge", member(device("cni0", "10.244.1.1/24")), nil},
 		{"a network over the services'", device("weave", "10.96.0.1/12"),
 			w1Error("leftovers", "weave", "10.96.0.0/12", "ip link delete weave; or, if it is needed, choose another spec.network.serviceCIDR")},
 		{"the hosts' own network", func(in *Input) {

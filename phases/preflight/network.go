@@ -242,6 +242,9 @@ func podNetwork(m machine) []Finding {
 	for _, device := range m.report.Off {
 		out = append(out, failure(remedy.Textf("run on the host: ip link set %s up; and keep NetworkManager and the like from managing it", device),
 			"the pods' network device %s is switched off", device)...)
+		if m.ours() && pods.Brought() { // up repairs it
+			out[len(out)-1].Severity = SeverityWarning
+		}
 	}
 	for _, c := range m.report.CNIConfigs {
 		if !pods.Overruled(c.Path) {

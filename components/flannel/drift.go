@@ -1,0 +1,122 @@
+package flannel
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"clusterctl/provision/inventory"
+)
+
+// Drift says how a host's pod network differs from the Node objects. An empty reason means no difference.
+type Drift struct {
+	Daemon string // why flanneld must restart
+	Bridge string // why repair_bridge must run
+}
+
+// lease is what a Node object says about the pod network (flannel, pkg/subnet/kube, AcquireLease).
+type lease struct {
+	subnet      netip.Prefix
+	tunnel      Tunnel
+	published   bool // flanneld's annotations are complete
+	overridden  bool // the operator has chosen the tunnel address by an annotation
+	unavailable bool
+}
+
+func leaseOf(n corev1.Node) lease {
+	annotation := func(name string) string { return n.Annotations["flannel.alpha.coreos.com/"+name] }
+	var l lease
+	l.subnet, _ = netip.ParsePrefix(n.Spec.PodCIDR) // invalid until one is assigned
+	data, address := "backend-data", "public-ip"
+	if l.subnet.Addr().Is6() {
+		data, address = "backend-v6-data", "public-ipv6"
+	}
+	var backend struct{ VtepMAC string }
+	dataErr := json.Unmarshal([]byte(annotation(data)), &backend)
+	remote, addressErr := netip.ParseAddr(annotation(address))
+	l.tunnel = Tunnel{backend.VtepMAC, remote}
+	l.published = l.subnet.IsValid() && dataErr == nil && addressErr == nil && annotation("kube-subnet-manager") == "true" && annotation("backend-type") == "vxlan"
+	l.overridden = annotation(address+"-overwrite") != "" || annotation("node-"+address) != ""
+	l.unavailable = slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeNetworkUnavailable && c.Status == corev1.ConditionTrue
+	})
+	return l
+}
+
+// Compare returns the drift of each host that has some. A host without a state is unknown and has none.
+func Compare(hosts []inventory.Host, states map[string]*State, nodes []corev1.Node) map[string]Drift {
+	leases := make(map[string]lease, len(nodes))
+	for _, n := range nodes {
+		leases[n.Name] = leaseOf(n)
+	}
+	out := map[string]Drift{}
+	for _, h := range hosts {
+		s := states[h.Name]
+		if s == nil {
+			continue
+		}
+		d := Drift{Daemon: s.ownDrift(h, leases[h.Name]), Bridge: s.bridgeDrift(leases[h.Name].subnet)}
+		for _, peer := range hosts {
+			if d.Daemon == "" && peer.Name != h.Name {
+				d.Daemon = s.peerDrift(peer.Name, leases[peer.Name], states[peer.Name])
+			}
+		}
+		if d != (Drift{}) {
+			out[h.Name] = d
+		}
+	}
+	return out
+}
+
+func (s *State) ownDrift(h inventory.Host, l lease) string {
+	switch {
+	case !l.published:
+		return "the Node has no flannel annotations"
+	case !l.overridden && l.tunnel.Address != h.Address:
+		return fmt.Sprintf("the Node advertises tunnel address %s instead of %s", l.tunnel.Address, h.Address)
+	case l.unavailable:
+		return "the Node has the NetworkUnavailable condition"
+	case s.Subnet != l.subnet:
+		return fmt.Sprintf("flannel's subnet file does not have the Node's pod CIDR %s", l.subnet)
+	case s.MAC == "":
+		return "the VXLAN device is missing"
+	case s.MAC != l.tunnel.MAC:
+		return fmt.Sprintf("the Node advertises VXLAN MAC address %s instead of %s", l.tunnel.MAC, s.MAC)
+	case !s.Partial && !slices.ContainsFunc(s.Addresses, func(p netip.Prefix) bool { return p.Addr() == l.subnet.Addr() }):
+		return "the VXLAN device is down or has lost its address"
+	}
+	return ""
+}
+
+func (s *State) peerDrift(name string, l lease, peer *State) string {
+	switch {
+	case s.Partial:
+	case l.published && s.Tunnels[l.subnet] != l.tunnel:
+		return fmt.Sprintf("the tunnel to %s is missing or out of date", name)
+	case !l.subnet.IsValid() && peer != nil && peer.MAC != "" && s.Tunnels[peer.Subnet].MAC == peer.MAC:
+		// flanneld has not seen the deletion yet. If the Node returns first, flanneld ignores its new pod CIDR, because it
+		// compares only annotations (flannel, pkg/subnet/kube, handleUpdateLeaseEvent).
+		return fmt.Sprintf("the tunnel to %s belongs to a deleted Node", name)
+	}
+	return ""
+}
+
+func (s *State) bridgeDrift(subnet netip.Prefix) string {
+	_, routedAway := s.Tunnels[subnet]
+	switch {
+	case !subnet.IsValid() && (len(s.Bridge) > 0 || len(s.Tunnels) > 0):
+		return "the Node will be assigned a new pod CIDR"
+	case len(s.Bridge) > 0 && !slices.ContainsFunc(s.Bridge, func(p netip.Prefix) bool { return p.Masked() == subnet }):
+		return fmt.Sprintf("cni0 has address %s, but the Node's pod CIDR is %s", s.Bridge[0], subnet)
+	case routedAway:
+		return fmt.Sprintf("the Node's pod CIDR %s is routed to another host", subnet)
+	case s.Detached > 0:
+		return "pods are not attached to cni0"
+	case s.Attached > 0 && (s.BridgeDown || !s.Partial && len(s.Bridge) == 0):
+		return "cni0 is down or has lost its address"
+	}
+	return ""
+}

@@ -1,0 +1,44 @@
+package cluster
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"clusterctl/components/flannel"
+	"clusterctl/components/resource"
+)
+
+// startupDrift marks running units that must restart because something that they write only at startup is lost or stale,
+// for example after an etcd restore. It also finds the pod bridges that need repair.
+func (c *Cluster) startupDrift(seen Observed) {
+	c.Bridges = nil
+	if seen.Nodes == nil {
+		return
+	}
+	restart := func(host, unit, why string) {
+		key := resource.Unit{Host: host, Name: unit}.Key()
+		if fact := seen.Facts[key]; fact.Active {
+			fact.Drift = why
+			seen.Facts[key] = fact
+		}
+	}
+	for _, n := range seen.Nodes.Items {
+		if n.Labels[corev1.LabelHostname] == "" {
+			restart(n.Name, "kubelet.service", "the Node has lost the label "+corev1.LabelHostname)
+		}
+	}
+	const daemon = "flanneld.service"
+	hosts, states := c.Inventory.Nodes(), map[string]*flannel.State{}
+	for _, h := range hosts {
+		if seen.Facts[resource.Unit{Host: h.Name, Name: daemon}.Key()].Exists {
+			states[h.Name] = seen.Reports[h.Name].Flannel
+		}
+	}
+	drift := flannel.Compare(hosts, states, seen.Nodes.Items)
+	for _, h := range hosts {
+		restart(h.Name, daemon, drift[h.Name].Daemon)
+		if why := drift[h.Name].Bridge; why != "" {
+			c.Bridges = append(c.Bridges, h.Name)
+			seen.Facts[resource.Bridge{Host: h.Name}.Key()] = resource.Fact{Exists: true, Detail: why}
+		}
+	}
+}
