@@ -77,7 +77,7 @@ func parse(name string, data []byte) (*validator, error) {
 	}
 	root, problems := parseDocument(data)
 	if root == nil {
-		return nil, &Error{Path: name, Problems: sortProblems(problems)}
+		return nil, &Error{Path: name, Problems: withTypos(problems, data)}
 	}
 	r := newReader()
 	c := &Cluster{}
@@ -89,10 +89,11 @@ func parse(name string, data []byte) (*validator, error) {
 	v := &validator{c: c, read: r}
 	decoded := len(problems) == 0
 	problems = append(problems, v.validate()...)
+	c.Spec.ControlPlane.CertSANs = withoutRepeats(c.Spec.ControlPlane.CertSANs) // after validation, which reports by index
 	sum := sha256.Sum256(data)
 	c.File, c.Path, c.Hash = name, remedy.Word(name), hex.EncodeToString(sum[:])
 	if len(problems) > 0 {
-		invalid := &Error{Path: name, Problems: sortProblems(problems)}
+		invalid := &Error{Path: name, Problems: withTypos(problems, data)}
 		if decoded {
 			invalid.cluster = c
 		}
@@ -187,7 +188,12 @@ func (c *Cluster) normalize() {
 	if s := c.Spec.Provider.SSH; s != nil && s.Bastion != nil {
 		s.Bastion.Address = normalAddress(s.Bastion.Address)
 	}
+	if s := c.Spec.Provider.VSphere; s != nil && strings.HasSuffix(s.Server, ".") { // existing stacks keep their spelling
+		s.Server = normalDNSName(s.Server)
+	}
+	normalizeZones(c.Spec.Addons.DNS.Zones)
 	n := &c.Spec.Network
+	n.ClusterDomain = normalDNSName(n.ClusterDomain)
 	n.PodCIDR, n.ServiceCIDR = normalPrefix(n.PodCIDR), normalPrefix(n.ServiceCIDR)
 	for i, s := range n.UpstreamDNS {
 		n.UpstreamDNS[i] = normalAddress(s)
@@ -233,7 +239,7 @@ func normalAddress(s string) string {
 	if a, err := netip.ParseAddr(s); err == nil {
 		return a.String()
 	}
-	return strings.ToLower(s)
+	return normalDNSName(s)
 }
 
 // normalPrefix gives the addresses of a range their canonical text; host bits stay.

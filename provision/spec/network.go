@@ -295,7 +295,7 @@ func checkHostname(s string) error {
 	if a, err := netip.ParseAddr(s); err == nil {
 		return checkAddress(a)
 	}
-	name := strings.ToLower(s)
+	name := normalDNSName(s)
 	label := name[strings.LastIndex(name, ".")+1:]
 	if strings.Trim(label, "0123456789") == "" || len(content.IsDNS1123Subdomain(name)) > 0 {
 		return fmt.Errorf("must be a host name or an IP address, got %q", s)

@@ -61,7 +61,7 @@ func TestFileThatIsNoSpec(t *testing.T) {
 		"comment":    {"# nothing\n", []string{"1" + empty}},
 		"separators": {"---\n---\n", []string{"2" + empty}},
 		"not YAML":   {"a: [\n", []string{"1: invalid YAML: did not find expected node content"}},
-		"tab":        {"a:\n\tb: c\n", []string{"2: invalid YAML: found character that cannot start any token"}},
+		"tab":        {"a:\n\tb: c\n", []string{"2: the line is indented with a tab; indent with spaces"}},
 		"too large":  {strings.Repeat("#", spec.MaxSize+1), []string{fmt.Sprintf("1: the file is larger than %d bytes", spec.MaxSize)}},
 	})
 }

@@ -359,8 +359,8 @@ func TestUpstreamDNSMustNotLoop(t *testing.T) {
 		"name": {local("  network: {upstreamDNS: [dns.example.com]}\n"),
 			[]string{`9: spec.network.upstreamDNS[0]: must be an IP address, with or without port, got "dns.example.com"`}},
 		"with ports": {local("  network: {upstreamDNS: ['192.0.2.53:5353', '2001:db8::53', '[2001:db8::53]:5353']}\n"), nil},
-		"domain": {local("  network: {clusterDomain: Cluster.Local.}\n"),
-			[]string{`9: spec.network.clusterDomain: must be a DNS name such as cluster.local, got "Cluster.Local."; write cluster.local`}},
+		"domain": {local("  network: {clusterDomain: .cluster.local}\n"),
+			[]string{`9: spec.network.clusterDomain: must be a DNS name such as cluster.local, got ".cluster.local"; write cluster.local`}},
 	})
 }
 

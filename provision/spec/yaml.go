@@ -246,8 +246,14 @@ func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 
 // free reads a mapping whose content is somebody else's, as YAML has it.
 func (r *reader) free(path *field.Path, n *yaml.Node, v reflect.Value) {
-	if err := n.Decode(v.Addr().Interface()); err != nil {
+	switch err := n.Decode(v.Addr().Interface()); {
+	case err == nil:
+	case n.Kind != yaml.MappingNode:
 		r.reject(path, positionOf(n), "expected a mapping, found "+describe(n), "")
+	case strings.Contains(err.Error(), "excessive aliasing"): // the YAML library has no error type for it
+		r.reject(path, positionOf(n), "aliases expand too far", "write the values out")
+	default:
+		r.reject(path, positionOf(n), strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "yaml: ")), " "), "")
 	}
 }
 
@@ -316,8 +322,8 @@ func (r *reader) number(path *field.Path, n *yaml.Node, v reflect.Value, f field
 func (r *reader) boolean(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind == yaml.ScalarNode && n.Style == 0 {
 		switch n.Value {
-		case "true", "false":
-			v.SetBool(n.Value == "true")
+		case "true", "True", "TRUE", "false", "False", "FALSE": // YAML 1.2, core schema
+			v.SetBool(strings.EqualFold(n.Value, "true"))
 			return
 		}
 	}
