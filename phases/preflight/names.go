@@ -70,6 +70,9 @@ func resolver(m machine) []Finding {
 	if !ok && len(m.spec().Network.UpstreamDNS) == 0 {
 		out = unusable(file, observe.Servers(lines))
 	}
+	if ok && len(m.spec().Network.UpstreamDNS) == 0 {
+		out = unreachableServers(m, file, observe.Servers(lines))
+	}
 	if n := len(observe.Servers(lines)); n > maxNameservers {
 		out = append(out, warning("list at most three name servers", "%s names %d name servers; only the first %d are used", file, n, maxNameservers)...)
 	}

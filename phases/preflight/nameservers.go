@@ -1,0 +1,28 @@
+package preflight
+
+import (
+	"net/netip"
+	"strings"
+)
+
+// unreachableServers warns about name servers that the host can use and its pods cannot. An IPv4 link-local server, as
+// clouds have, is reachable through the host's masquerading.
+func unreachableServers(m machine, file string, servers []string) []Finding {
+	var reasons []string
+	for _, server := range servers[:min(len(servers), maxNameservers)] {
+		a, err := netip.ParseAddr(server)
+		switch a = a.Unmap(); {
+		case err != nil:
+		case a.Is6() && a.IsLinkLocalUnicast():
+			reasons = append(reasons, server+" is link-local")
+		case a.Is6() && !m.in.Spec.IsIPv6():
+			reasons = append(reasons, server+" is IPv6, and pods have only IPv4")
+		case a.Is4() && m.in.Spec.IsIPv6():
+			reasons = append(reasons, server+" is IPv4, and pods have only IPv6")
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return warning("set spec.network.upstreamDNS to name servers that pods can reach", "pods cannot use a name server in %s: %s", file, strings.Join(reasons, "; "))
+}
