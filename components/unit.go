@@ -175,6 +175,7 @@ type Timer struct {
 	Description string
 	Command     string // as in ExecStart; further settings of the service may follow, a line each
 	After       string // unit; empty: none
+	Wants       string // units that start with the timer; empty: none
 	When        string // lines of systemd.timer(5)
 
 	mode fs.FileMode // of the unit files; set by On
@@ -191,7 +192,11 @@ func (t Timer) Resources(host string, reads ...resource.Resource) []resource.Res
 		return resource.File{Host: host, Path: UnitDir + "/" + t.Name + suffix, Mode: cmp.Or(t.mode, 0o600), Content: []byte(about + text)}
 	}
 	service := file(".service", after+"\n[Service]\nType=oneshot\nLimitCORE=0\nExecStart="+t.Command+"\n")
-	timer := file(".timer", "\n[Timer]\n"+t.When+"\n\n[Install]\nWantedBy=timers.target\n")
+	wants := ""
+	if t.Wants != "" {
+		wants = "Wants=" + t.Wants + "\n"
+	}
+	timer := file(".timer", wants+"\n[Timer]\n"+t.When+"\n\n[Install]\nWantedBy=timers.target\n")
 	unit := resource.Unit{Host: host, Name: t.Name + ".timer", Reads: []resource.Read{{Path: timer.Path, SHA256: resource.Sum(timer.Content)}}}
 	for _, r := range append([]resource.Resource{timer, service}, reads...) {
 		unit.Inputs = append(unit.Inputs, r.Digest())

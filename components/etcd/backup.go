@@ -3,6 +3,7 @@ package etcd
 import (
 	_ "embed"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -47,11 +48,11 @@ func backups(n components.Node) ([]res.Resource, error) {
 	}
 	members := n.Inventory.Members()
 	i := slices.IndexFunc(members, func(h inventory.Host) bool { return h.Name == n.Host.Name })
-	first := every * time.Duration(i+1) / time.Duration(len(members)+1)
+	first := firstBackup(n.Host.Name, every*time.Duration(i+1)/time.Duration(len(members)+1))
 	save := res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(strings.Replace(script, "ETCDCTL", components.Etcdctl, 1))}
 	prove := res.File{Host: n.Host.Name, Path: drillScript, Mode: 0o755, Content: []byte(Drill)}
 	return slices.Concat(
-		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnActiveSec=%ds\nOnUnitActiveSec=%ds", int(first.Seconds()), int(every.Seconds()))),
+		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
 		scheduled(n, prove, drillUnit, "Proof of a backup of etcd", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
 	), nil
 }
@@ -67,9 +68,14 @@ func nights(i, n int) string {
 	return strings.Join(out, ",")
 }
 
-// scheduled is a script that a timer runs.
-func scheduled(n components.Node, script res.File, name, what, args, when string) []res.Resource {
-	return append([]res.Resource{script}, components.Timer{
+// scheduled is a script that a timer runs. The unit files in wants start with the timer.
+func scheduled(n components.Node, script res.File, name, what, args, when string, wants ...res.Resource) []res.Resource {
+	var units []string
+	for _, file := range wants {
+		units = append(units, path.Base(file.Key().Name))
+	}
+	return slices.Concat([]res.Resource{script}, wants, components.Timer{
 		Name: name, Description: what, Command: "/bin/sh " + script.Path + " " + args + "\nNice=10\nIOSchedulingClass=idle", After: "etcd.service", When: when,
-	}.On(n).Resources(script.Host)...)
+		Wants: strings.Join(units, " "),
+	}.On(n).Resources(script.Host, wants...))
 }

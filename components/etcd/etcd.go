@@ -184,6 +184,7 @@ func Left(host string) (stopped, gone []res.Resource) {
 		components.Certificates[pki.EtcdServer].Path, components.Certificates[pki.EtcdPeer].Path, startPath,
 		components.UnitDir + "/" + unitName + ".service", patiencePath,
 		components.UnitDir + "/" + backupUnit + ".service", components.UnitDir + "/" + backupUnit + ".timer", backupScript, BackupReport,
+		components.UnitDir + "/" + firstBackupUnit,
 		components.UnitDir + "/" + drillUnit + ".service", components.UnitDir + "/" + drillUnit + ".timer", drillScript, DrillReport, keysPath,
 		components.LinkDir + "/etcdctl", components.LinkDir + "/etcdutl",
 	} {

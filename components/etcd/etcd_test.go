@@ -50,17 +50,20 @@ func TestControlPlanesShareTheTimeBetweenTwoBackups(t *testing.T) {
 	for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
 		n.Inventory.Hosts = append(n.Inventory.Hosts, inventory.Host{Name: name, Role: inventory.ControlPlane})
 	}
-	for i, want := range []string{"OnActiveSec=900s Mon,Thu,Sun", "OnActiveSec=1800s Tue,Fri", "OnActiveSec=2700s Wed,Sat"} {
+	for i, want := range []string{"900 Mon,Thu,Sun", "1800 Tue,Fri", "2700 Wed,Sat"} {
 		want, nights, _ := strings.Cut(want, " ")
 		n.Host = n.Inventory.Hosts[i]
 		kept, err := backups(n)
-		if err != nil || len(kept) != 8 {
+		if err != nil || len(kept) != 9 {
 			t.Fatal(kept, err)
 		}
-		if timer := string(kept[2].(resource.File).Content); !strings.Contains(timer, want+"\nOnUnitActiveSec=3600s\n") {
+		if first := string(kept[1].(resource.File).Content); !strings.Contains(first, "sleep "+want+" ") {
+			t.Errorf("%s: %s", n.Host.Name, first)
+		}
+		if timer := string(kept[3].(resource.File).Content); !strings.Contains(timer, "Wants=etcd-backup-first.service\n\n[Timer]\nOnUnitActiveSec=3600s\n") {
 			t.Errorf("%s: %s", n.Host.Name, timer)
 		}
-		if timer := string(kept[6].(resource.File).Content); !strings.Contains(timer, "\nOnCalendar="+nights+" 02:30:00\n") {
+		if timer := string(kept[7].(resource.File).Content); !strings.Contains(timer, "\nOnCalendar="+nights+" 02:30:00\n") {
 			t.Errorf("%s: %s", n.Host.Name, timer)
 		}
 		if script := string(kept[0].(resource.File).Content); strings.Contains(script, "ETCDCTL") || !strings.Contains(script, components.Etcdctl+" snapshot save") {
