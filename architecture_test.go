@@ -109,7 +109,7 @@ var layers = []struct {
 	{"phases/gate", append(below, "phases/cluster", "phases/dataplane", "phases/engine", "phases/health", "phases/kube", "phases/observe")},
 	{"phases/check", append(below, "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
 		"phases/gate", "phases/kube", "phases/observe", "phases/plan", "phases/state", "phases/triage", "phases/upgrade")},
-	{"phases/backup", append(below, "phases/cluster", "phases/engine", "phases/etcdapi", "phases/state")},
+	{"phases/backup", append(below, "phases/cluster", "phases/engine", "phases/etcdapi", "phases/observe", "phases/state")},
 	{"phases/defrag", append(below, "phases/engine", "phases/etcdapi", "phases/gate")},
 	{"phases/rotation", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/kube", "phases/state")},
 	{"phases/teardown", append(below, "phases/engine", "phases/health", "phases/kube")},

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -15,6 +16,7 @@ import (
 
 // contents summarizes an etcd database.
 type contents struct {
+	revision   int64            // the highest one stored
 	kubernetes bool             // it contains Kubernetes objects
 	keys       sets.Set[string] // names of the encryption keys that any stored revision uses
 }
@@ -38,6 +40,9 @@ func scan(path string) (out contents, err error) {
 		revisions := tx.Bucket([]byte("key"))
 		if revisions == nil {
 			return nil
+		}
+		if last, _ := revisions.Cursor().Last(); len(last) >= 8 { // keys start with the revision
+			out.revision = int64(binary.BigEndian.Uint64(last))
 		}
 		return revisions.ForEach(func(_, value []byte) error { return out.add(value) })
 	})

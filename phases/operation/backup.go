@@ -226,6 +226,16 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 
 func (o *Operation) choose(ctx context.Context, from string) (backup.Kept, error) {
 	_, missing := os.Stat(from)
+	if from == backup.Members && missing != nil {
+		err := o.withCluster(ctx, func(e *engine.Env) (err error) {
+			from, err = backup.FromMembers(ctx, e, o.State)
+			return err
+		})
+		if err != nil {
+			return backup.Kept{}, err
+		}
+		return backup.Read(from)
+	}
 	if host, name, remote := strings.Cut(from, ":"); remote && missing != nil {
 		return o.fetch(ctx, host, name)
 	}
