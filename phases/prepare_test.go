@@ -269,7 +269,7 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 		}
 	}
 	for moved, want := range map[int]string{2: "", 3: "cp-1 from https://192.0.2.11:2380, cp-2 from https://192.0.2.12:2380, cp-3 from https://192.0.2.13:2380; " +
-		"revert the address of one member on the host and in the spec, or restore a backup: clusterctl etcd restore spec.yaml --from cp-1:latest"} {
+		"rebuild etcd from the members' current data: clusterctl etcd restore spec.yaml --from members; or give one host its previous address, also in the spec"} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 		nextRun(t, st, text, hold)
 		now := text

@@ -13,7 +13,7 @@ const firstBackupUnit = backupUnit + "-first.service"
 // firstBackup starts the first backup some time after the timer has started; the timer counts from that backup on.
 // OnActiveSec= cannot do this, because each daemon-reload restarts its countdown.
 func firstBackup(host string, delay time.Duration) res.File {
-	return res.File{Host: host, Path: components.UnitDir + "/" + firstBackupUnit, Mode: 0o600, Content: fmt.Appendf(nil, `[Unit]
+	return res.File{Host: host, Path: components.UnitDir + "/" + firstBackupUnit, Mode: 0o644, Content: fmt.Appendf(nil, `[Unit]
 Description=First etcd backup after the timer starts
 PartOf=%[1]s.timer
 

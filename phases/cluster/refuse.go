@@ -66,7 +66,7 @@ func (c *Cluster) scattered() []finding.Finding {
 		moved = append(moved, h.Name+" from "+url)
 	}
 	return []finding.Finding{finding.Refusal(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "), remedy.Textf(
-		"revert the address of one member on the host and in the spec, or restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup()))}
+		"rebuild etcd from the members' current data: clusterctl etcd restore %s --from members; or give one host its previous address, also in the spec", c.Spec.Path))}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.

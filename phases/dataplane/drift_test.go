@@ -20,7 +20,7 @@ func TestDriftIsReportedInsteadOfFirewall(t *testing.T) {
 	h.Handle(hosttest.Print("[subnet]\n"), "sh")
 	inv := inventory.Inventory{Hosts: []inventory.Host{{Name: "w-1"}}}
 	d := Diagnosis{API: fake.NewClientset(), Pool: host.NewPool(inv, func(inventory.Host) host.Host { return h }), Hosts: inv.Hosts, Parallel: 1, SpecPath: "spec.yaml"}
-	faults := map[string][]error{"w-1": {about("w-2", tunnelTimeout{context.DeadlineExceeded})}}
+	faults := map[string][]error{"w-1": {about(t.Context(), "w-2", tunnelTimeout{context.DeadlineExceeded})}}
 	if err := d.Explain(t.Context(), faults); err != nil {
 		t.Fatal(err)
 	}
