@@ -7,6 +7,9 @@ KUBERNETES ?= v1.37.3
 FORMER     ?= v1.36.8
 SPEC       ?= examples/local.yaml
 CLI        := bin/clusterctl
+# The release tag, or else a version that sorts by commit time.
+VERSION    ?= $(shell git describe --tags --exact-match --match 'v*' 2>/dev/null || TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd.g%h 2>/dev/null || echo v0.0.0-unknown)
+BUILD_FLAGS = -tags recipes -ldflags '-s -w -X clusterctl/components/release.toolVersion=$(VERSION)'
 # A make of its own in a bare environment still needs a place for Go's cache.
 export HOME ?= /root
 # Tests run ip, nft and sysctl, which are not on the PATH of an ordinary Debian user.
@@ -21,7 +24,7 @@ export GOFLAGS := -trimpath -gcflags=all=-dwarf=false$(shell git rev-parse 2>/de
 
 # What a bare Debian machine lacks: a C compiler and libseccomp for runc, debootstrap for local
 # hosts, a real sshd, sudo and csh for the tests of the transport, an HSM in software for those of authorities.
-PACKAGES := ca-certificates csh debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps softhsm2 sudo
+PACKAGES := ca-certificates csh debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps qemu-user softhsm2 sudo
 
 # With an empty cache Go compiles for minutes: of the packages that it names, every 500th is told of.
 COUNTED := awk 'NF == 1 && /^[^:]+$$/ { if (++n % 500 == 0) print n " packages compiled"; fflush(); next } { print } { fflush() }'
@@ -50,25 +53,23 @@ deps: ## Install the missing OS packages that building and local hosts need (Deb
 	@$(call INSTALL,$(PACKAGES))
 	@command -v go >/dev/null || { echo "Go is not installed: put Go 1.26 or newer on PATH (https://go.dev/dl)" >&2; exit 1; }
 
+.PHONY: recipes
+recipes: $(if $(filter install dist,$(MAKECMDGOALS)),,deps)
+	@go run ./cmd/packaging/recipes
+
 .PHONY: build
-build: deps ## Build bin/clusterctl
+build: recipes ## Build bin/clusterctl
 	@mkdir -p bin
-	@$(WITH_HUGE_PAGES) go build -v -ldflags '-s -w' -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
+	@$(WITH_HUGE_PAGES) go build -v $(BUILD_FLAGS) -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
 
 .PHONY: bundle
 bundle: build ## Build the bundles of both versions that upgrades are tested with (unchanged components are kept)
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,conformance
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
 
-PULUMI     := github.com/pulumi/pulumi
-# Where clusterctl looks for the CLI and keeps plugins.
-PULUMI_DIR  = $${CLUSTERCTL_CACHE:-$${XDG_CACHE_HOME:-$$HOME/.cache}/clusterctl}/pulumi
-
 .PHONY: pulumi
-pulumi: deps ## Build the Pulumi CLI, which hosts in a cloud need, from its pinned module
-	@$(WITH_HUGE_PAGES) go build -C provision/cloud/engine/build -v \
-	  -ldflags "-s -w -X $(PULUMI)/sdk/v3/go/common/version.Version=$$(go list -C provision/cloud/engine/build -m -f '{{.Version}}' $(PULUMI)/pkg/v3)" \
-	  -o "$(PULUMI_DIR)/bin/pulumi" $(PULUMI)/pkg/v3/cmd/pulumi 2>&1 | $(COUNTED)
+pulumi: build ## Build the Pulumi CLI for the cloud providers
+	@$(WITH_HUGE_PAGES) $(CLI) bundle pulumi
 
 .PHONY: check-machine
 check-machine: ## If SPEC uses the local provider, check that this machine can run it

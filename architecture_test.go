@@ -74,7 +74,8 @@ var layers = []struct {
 
 	{"pki", []string{"provision/fanout", "provision/spec", "provision/inventory"}},
 	// Pure: what runs on a host.
-	{"components/bundle", []string{"components/release", "provision/event", "provision/file"}},
+	{"components/bundle/recipes", []string{"components/release", "provision/file"}},
+	{"components/bundle", []string{"components/bundle/notices", "components/bundle/recipes", "components/release", "provision/event", "provision/file"}},
 	{"components/bundle/transport", []string{"components/bundle", "components/release", "provision/file"}},
 	{"components/addon/source", []string{"components/resource", "provision/file", "provision/spec"}},
 	{"components*", []string{"self", "templates", "pki", "provision/spec", "provision/inventory", "components/resource", "components/release"}},
@@ -222,7 +223,8 @@ func TestPurePackagesReadNoClock(t *testing.T) {
 
 func TestOnlyViewPrints(t *testing.T) {
 	view := func(p pkg) bool {
-		return !slices.Contains([]string{"cmd/internal/view", "cmd/clusterctl", "components/release/versions"}, p.path()) && !fits("e2e*", p.path())
+		return !slices.Contains([]string{"cmd/internal/view", "cmd/clusterctl", "components/release/versions"}, p.path()) && !fits("e2e*", p.path()) &&
+			!fits("cmd/packaging*", p.path())
 	}
 	eachSelector(t, view, func(where, selector string) {
 		switch selector {

@@ -45,7 +45,7 @@ func TestRefusals(t *testing.T) {
 			args: []string{"up", "--yes"}, code: 3, says: []string{"apiServerArgs[secure-port]", "itself"},
 		},
 		"NoBundle": {
-			spec: example, args: []string{"up", "--yes"}, env: []string{"CLUSTERCTL_CACHE=" + t.TempDir()}, code: 1,
+			spec: example, args: []string{"up"}, env: []string{"CLUSTERCTL_CACHE=" + t.TempDir()}, code: 1,
 			says: []string{"clusterctl bundle build --kubernetes " + kubernetesVersion},
 		},
 		"NobodyToAsk": {

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/components/bundle/notices"
 	"clusterctl/components/release"
 	"clusterctl/provision/file"
 
@@ -22,18 +23,19 @@ import (
 
 // Options say what Build makes, and where.
 type Options struct {
-	Root       string      // source checkout: the directory that holds components/
+	Root       string      // checkout or extracted recipes: the directory that holds components/
 	Dir        string      // the bundle store
 	Kubernetes string      // version, see release.Supported
 	OS, Arch   string      // as GOOS and GOARCH
 	Progress   func(Event) // called from several goroutines; may be nil
 	With       []string    // parts that only some clusters need, see release.Parts; what the bundle has of them stays
+	Extend     bool        // only add the parts in With to the existing bundle, and keep its artifacts
 	Parallel   int         // artifacts built at the same time; go build is parallel itself. 0 is 1
 }
 
 // Build makes the bundle of a Kubernetes version. What was built before from
-// the same inputs is taken from the store. Every program that this machine can
-// run is asked for its version; a wrong answer is a *VersionError, and the
+// the same inputs is taken from the store. Every program
+// is asked for its version; a wrong answer is a *VersionError, and the
 // bundle stays as it was. Several builders may share a store, and a killed one
 // leaves nothing that a later one takes for finished.
 func Build(ctx context.Context, o Options) (*Bundle, error) {
@@ -45,26 +47,11 @@ func Build(ctx context.Context, o Options) (*Bundle, error) {
 }
 
 func build(ctx context.Context, r release.Release, o Options) (*Bundle, error) {
-	if o.OS != "linux" {
-		return nil, fmt.Errorf("operating system %q is not supported: hosts run linux", o.OS)
-	}
-	dir, err := filepath.Abs(o.Dir)
+	b, err := newBuilder(ctx, r, o)
 	if err != nil {
 		return nil, err
 	}
-	tools, err := findToolchain(ctx, o.OS, o.Arch)
-	if err != nil {
-		return nil, err
-	}
-	b := &builder{store: store(dir), tools: tools, options: o}
-	r.Components = b.wanted(r)
-	for _, c := range r.Components { // a missing compiler is told before minutes of compiling, and not after it
-		for _, a := range c.Artifacts {
-			if _, _, err := tools.inputs(ctx, a); err != nil {
-				return nil, fmt.Errorf("build the bundle of Kubernetes %s: %w", r.Kubernetes, err)
-			}
-		}
-	}
+	r = b.release
 	var records []*record
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, o.Parallel))
@@ -98,23 +85,39 @@ type builder struct {
 	store   store
 	tools   toolchain
 	options Options
+	release release.Release // with only the components to build
+	base    *Bundle         // the bundle to extend, or nil
 }
 
 // record is what a finished build leaves beside its blob, under its key.
 type record struct {
-	Artifact  Artifact        `json:"artifact"`
-	Go        string          `json:"go"`
-	Modules   []*debug.Module `json:"modules"`             // linked into the program, with their checksums
-	Libraries []library       `json:"libraries,omitempty"` // so are these, in C
+	Artifact  Artifact         `json:"artifact"`
+	Go        string           `json:"go"`
+	Modules   []*debug.Module  `json:"modules"`             // linked into the program, with their checksums
+	Libraries []library        `json:"libraries,omitempty"` // so are these, in C
+	Notices   []notices.Notice `json:"notices,omitempty"`
 }
 
 // artifact gives the record of a, from the store or by building it.
 func (b *builder) artifact(ctx context.Context, c release.Component, a release.Artifact) (record, error) {
 	t := &track{event: Event{Component: c.Name, Artifact: a.Name}, started: time.Now(), report: b.options.Progress}
-	dir := filepath.Join(b.options.Root, filepath.FromSlash(c.Dir))
 	inputs, linked, err := b.tools.inputs(ctx, a)
 	if err != nil {
 		return record{}, err
+	}
+	dir := b.recipe(c)
+	if b.unpinned(c) {
+		t.step(StepResolve)
+		err := t.long(ctx, func(ctx context.Context) (err error) {
+			dir, err = b.retarget(ctx, c, dir)
+			return err
+		})
+		if err != nil {
+			return record{}, err
+		}
+	}
+	if hasBaseFiles(a) {
+		inputs = append(inputs, sha256Hex(publicRoots()))
 	}
 	key, err := buildKey(dir, a, append(inputs, c.Name, c.Version), b.tools.goos, b.tools.goarch)
 	if err != nil {
@@ -126,15 +129,23 @@ func (b *builder) artifact(ctx context.Context, c release.Component, a release.A
 		return record{}, err
 	}
 	defer unlock()
-	if r, ok := b.built(key); ok {
+	r, ok := b.built(key)
+	if ok && r.Notices != nil {
 		t.step(StepReuse)
 		return r, nil
 	}
-	r, err := b.make(ctx, t, c, a, dir, b.store.scratch(key))
-	if err != nil {
-		return record{}, err
+	if !ok || r.describe(ctx, b.store.blob(r.Artifact.SHA256)) != nil { // an earlier release's binary lacks only its notices
+		if r, err = b.make(ctx, t, c, a, dir, b.store.scratch(key)); err != nil {
+			return record{}, err
+		}
 	}
-	r.Libraries = linked
+	if r.Libraries = linked; hasBaseFiles(a) {
+		r.Libraries = append(r.Libraries, library{rootsNotice.Name, rootsNotice.Version})
+		r.Notices = append(r.Notices, rootsNotice)
+	}
+	for _, l := range linked {
+		r.Notices = append(r.Notices, notices.OfPackage(l.Name, l.Version))
+	}
 	data, err := encode(r)
 	if err != nil {
 		return record{}, err
@@ -163,7 +174,7 @@ func (b *builder) built(key string) (record, bool) {
 // builder's alone (it holds the key's lock); what a killed one left is removed.
 func (b *builder) make(ctx context.Context, t *track, c release.Component, a release.Artifact, dir, scratch string) (r record, err error) {
 	if err := errors.Join(file.RemoveTree(scratch), os.MkdirAll(scratch, 0o755)); err != nil {
-		return record{}, fmt.Errorf("make room in the bundle store: %w", err)
+		return record{}, fmt.Errorf("create the build directory: %w", err)
 	}
 	defer file.RemoveTree(scratch)
 	program := filepath.Join(scratch, "program")
@@ -177,25 +188,41 @@ func (b *builder) make(ctx context.Context, t *track, c release.Component, a rel
 		return record{}, err
 	}
 	t.step(StepPack)
-	info, err := buildinfo.ReadFile(program)
-	if err != nil {
+	if err := r.describe(ctx, program); err != nil {
 		return record{}, fmt.Errorf("artifact %s: read its build information: %w", a.Name, err)
 	}
-	entry, err := b.pack(c, a, program, filepath.Join(scratch, "image.tar"))
+	r.Artifact, err = b.pack(ctx, c, a, program, filepath.Join(scratch, "image.tar"))
 	if err != nil {
 		return record{}, fmt.Errorf("artifact %s: %w", a.Name, err)
 	}
-	return record{Artifact: entry, Go: info.GoVersion, Modules: info.Deps}, nil
+	return r, nil
+}
+
+// describe records the modules that are linked into a binary, and their licence notices.
+func (r *record) describe(ctx context.Context, binary string) error {
+	info, err := buildinfo.ReadFile(binary)
+	if err != nil {
+		return err
+	}
+	r.Go, r.Modules = info.GoVersion, info.Deps
+	if info.Main.Sum != "" { // the main package is upstream's
+		r.Modules = append(r.Modules, &info.Main)
+	}
+	r.Notices, err = notices.OfBinary(ctx, info)
+	return err
 }
 
 // pack stores a program, or the image made of it.
-func (b *builder) pack(c release.Component, a release.Artifact, program, image string) (Artifact, error) {
+func (b *builder) pack(ctx context.Context, c release.Component, a release.Artifact, program, image string) (Artifact, error) {
 	entry := Artifact{Name: a.Name, Component: c.Name, Version: c.Version, Kind: a.Kind, Links: a.Links, Reference: a.Image.Reference}
 	file := program
-	var err error
+	base, err := b.tools.baseFiles(ctx, a)
+	if err != nil {
+		return Artifact{}, err
+	}
 	if a.Kind == release.Image {
 		file = image
-		if entry.ImageDigest, err = packImage(program, a.Image, b.tools.goos, b.tools.goarch, image); err != nil {
+		if entry.ImageDigest, err = packImage(program, a.Image, b.tools.goos, b.tools.goarch, image, base...); err != nil {
 			return Artifact{}, err
 		}
 	} else if entry.CompressedSize, err = compressedSize(program); err != nil {
@@ -236,13 +263,21 @@ func (c *counter) Write(p []byte) (int, error) {
 // finish writes SBOM and manifest. The manifest comes last: it makes the bundle.
 func (b *builder) finish(r release.Release, records []*record) (*Bundle, error) {
 	m := Manifest{Schema: Schema, Kubernetes: r.Kubernetes, OS: b.tools.goos, Arch: b.tools.goarch}
+	var kept sbomContent
+	if b.base != nil {
+		var err error
+		if kept, err = b.base.readSBOM(); err != nil {
+			return nil, err
+		}
+		m = b.base.Manifest
+	}
 	for _, c := range r.Components {
 		m.Components = append(m.Components, Component{Name: c.Name, Version: c.Version})
 	}
 	for _, rec := range records {
 		m.Artifacts = append(m.Artifacts, rec.Artifact)
 	}
-	sbom, err := billOfMaterials(m, records)
+	sbom, err := billOfMaterials(m, kept, records)
 	if err != nil {
 		return nil, fmt.Errorf("write the bill of materials: %w", err)
 	}

@@ -51,6 +51,9 @@ func Open(dir, kubernetes, goos, goarch string) (*Bundle, error) {
 	return b, err
 }
 
+// Describe returns a bundle that is known only from its manifest. Check reports each artifact that the store lacks.
+func Describe(dir string, m Manifest) *Bundle { return &Bundle{Manifest: m, store: store(dir)} }
+
 func read(s store, name string) (*Bundle, error) {
 	path := filepath.Join(s.bundle(name), manifestFile)
 	data, err := os.ReadFile(path)
@@ -67,8 +70,8 @@ func read(s store, name string) (*Bundle, error) {
 		err = fmt.Errorf("it is the manifest of %s", got)
 	}
 	if err != nil {
-		parts := strings.SplitN(name, "-", 3) // version, system, architecture
-		return nil, remedy.With(fmt.Errorf("read %s: %w", path, err), "build it again: %s", buildCommand(string(s), parts[0], parts[2]))
+		parts := strings.Split(name, "-") // version, which may have a pre-release suffix, system, architecture
+		return nil, remedy.With(fmt.Errorf("read %s: %w", path, err), "build it again: %s", buildCommand(string(s), strings.Join(parts[:len(parts)-2], "-"), parts[len(parts)-1]))
 	}
 	return b, nil
 }

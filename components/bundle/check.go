@@ -11,10 +11,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"clusterctl/components/release"
@@ -31,7 +29,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("component %s, artifact %s: %q answers %q, want %q: the linker's -X path or the pinned version is wrong",
+	return fmt.Sprintf("component %s, artifact %s: %q reports %q, want %q: the linker's -X path or the pinned version is wrong",
 		e.Component, e.Artifact, e.Question, e.Got, e.Want)
 }
 
@@ -43,9 +41,13 @@ func (e *ArchError) Error() string {
 }
 
 // checkProgram asks the program at path all questions of its release entry. A
-// program for another machine is asked too when this one can run it.
+// program for another machine is run under qemu-user.
 func checkProgram(ctx context.Context, component string, a release.Artifact, path, goos, goarch string) error {
 	if err := checkELF(a.Name, path, goarch); err != nil {
+		return err
+	}
+	qemu, err := emulator(goos, goarch)
+	if err != nil {
 		return err
 	}
 	dir, err := os.MkdirTemp("", "clusterctl-check-")
@@ -58,10 +60,7 @@ func checkProgram(ctx context.Context, component string, a release.Artifact, pat
 		return err
 	}
 	for _, c := range a.Checks {
-		answer, err := ask(ctx, dir, path, c)
-		if errors.Is(err, syscall.ENOEXEC) && (goos != runtime.GOOS || goarch != runtime.GOARCH) {
-			return nil
-		}
+		answer, err := ask(ctx, dir, qemu, path, c)
 		if err != nil {
 			return fmt.Errorf("component %s, artifact %s: %w", component, a.Name, err)
 		}
@@ -78,7 +77,7 @@ func checkProgram(ctx context.Context, component string, a release.Artifact, pat
 
 // ask starts the program by the name that the check wants, in an empty
 // directory and an environment of its own, and gives what it said.
-func ask(ctx context.Context, dir, path string, c release.Check) (string, error) {
+func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	link := filepath.Join(dir, c.Args[0])
@@ -98,6 +97,9 @@ func ask(ctx context.Context, dir, path string, c release.Check) (string, error)
 		}
 	}
 	cmd := exec.CommandContext(ctx, link, args...)
+	if qemu != "" {
+		cmd = exec.CommandContext(ctx, qemu, cmd.Args...)
+	}
 	cmd.Dir, cmd.Env = dir, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -110,7 +112,7 @@ func ask(ctx context.Context, dir, path string, c release.Check) (string, error)
 	case agent := <-agents:
 		return agent, nil
 	default:
-		return "", fmt.Errorf("run %q: it asked no server", strings.Join(c.Args, " "))
+		return "", fmt.Errorf("run %q: it sent no request", strings.Join(c.Args, " "))
 	}
 }
 

@@ -29,7 +29,7 @@ func findToolchain(ctx context.Context, goos, goarch string) (toolchain, error) 
 	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=local")
 	out, err := cmd.Output()
 	if err != nil {
-		return toolchain{}, fmt.Errorf("ask go for its version (a Go toolchain must be in PATH): %w", err)
+		return toolchain{goos: goos, goarch: goarch}, &remedy.Error{Err: fmt.Errorf("building requires Go: %w", err), Remedy: installGo}
 	}
 	return toolchain{goos: goos, goarch: goarch, version: strings.TrimSpace(string(out))}, nil
 }
@@ -51,7 +51,7 @@ func (t toolchain) inputs(ctx context.Context, a release.Artifact) ([]string, []
 		return []string{t.version}, nil, nil
 	}
 	if t.goarch != runtime.GOARCH {
-		return nil, nil, remedy.With(fmt.Errorf("%s has C in it", a.Name), "build for %s on a machine that is one", t.goarch)
+		return t.crossInputs(ctx, a)
 	}
 	inputs := []string{t.version}
 	for _, args := range [][]string{
@@ -114,8 +114,9 @@ func (t toolchain) environment(dir string, cgo bool) []string {
 	if cgo {
 		enabled = "1"
 	}
-	return append(env, "GOFLAGS=-mod=readonly", "GOWORK=off", "GOTOOLCHAIN=local", "GOOS="+t.goos, "GOARCH="+t.goarch,
+	env = append(env, "GOFLAGS=-mod=readonly", "GOWORK=off", "GOTOOLCHAIN=local", "GOOS="+t.goos, "GOARCH="+t.goarch,
 		"GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED="+enabled, "CGO_CFLAGS=-g -O2", "CGO_LDFLAGS=-g -O2", "CC=gcc", "PWD="+dir)
+	return append(env, t.crossEnvironment()...)
 }
 
 func lastLines(s string, n int) string {

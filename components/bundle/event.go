@@ -11,12 +11,13 @@ type Step string
 // The steps in their order. An artifact that was built before goes from
 // StepWait to StepReuse.
 const (
-	StepWait  Step = "wait"  // for another builder of the same artifact
-	StepBuild Step = "build" // go build runs; repeated every heartbeat
-	StepCheck Step = "check" // the program is asked for its version
-	StepPack  Step = "pack"  // image and digest are made
-	StepDone  Step = "done"
-	StepReuse Step = "reuse" // nothing to do: the same inputs were built before
+	StepResolve Step = "resolve" // the dependencies of an unpinned Kubernetes patch are selected
+	StepWait    Step = "wait"    // for another builder of the same artifact
+	StepBuild   Step = "build"   // go build runs; repeated every heartbeat
+	StepCheck   Step = "check"   // the program is asked for its version
+	StepPack    Step = "pack"    // image and digest are made
+	StepDone    Step = "done"
+	StepReuse   Step = "reuse" // nothing to do: the same inputs were built before
 )
 
 // Event tells of progress.

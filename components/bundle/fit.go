@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"clusterctl/components/release"
 )
@@ -57,9 +58,9 @@ func (b *Bundle) mark(a Artifact) (mark string, old bool, err error) {
 	if err != nil {
 		return "", false, err
 	}
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return "", false, nil
+	var stat unix.Stat_t
+	if err := unix.Stat(b.Path(a), &stat); err != nil {
+		return "", false, err
 	}
 	changed := time.Unix(stat.Ctim.Unix())
 	mark = fmt.Sprintln(a.Kind, b.OS, b.Arch, info.Size(), stat.Ino, info.ModTime().UnixNano(), changed.UnixNano())

@@ -30,10 +30,10 @@ const nameAnnotation = "io.containerd.image.name"
 var epoch = time.Unix(0, 0).UTC()
 
 // packImage writes an OCI layout tar (image-spec v1, image-layout.md) to out: one layer
-// with the program and a minimal /etc/passwd. It gives the digest of the
+// with the program, the base files and a minimal /etc/passwd. It gives the digest of the
 // image's manifest, which a runtime shows for it.
-func packImage(program string, spec release.ImageSpec, goos, goarch, out string) (digest string, err error) {
-	layer, err := programLayer(program, spec)
+func packImage(program string, spec release.ImageSpec, goos, goarch, out string, base ...tarFile) (digest string, err error) {
+	layer, err := programLayer(program, spec, base)
 	if err != nil {
 		return "", err
 	}
@@ -72,7 +72,7 @@ func packImage(program string, spec release.ImageSpec, goos, goarch, out string)
 const zstdLevel = 7
 
 // programLayer compresses with zstd: a fifth smaller than gzip at its fastest level, and unpacked several times as fast.
-func programLayer(program string, spec release.ImageSpec) (v1.Layer, error) {
+func programLayer(program string, spec release.ImageSpec, base []tarFile) (v1.Layer, error) {
 	data, err := os.ReadFile(program)
 	if err != nil {
 		return nil, err
@@ -83,11 +83,11 @@ func programLayer(program string, spec release.ImageSpec) (v1.Layer, error) {
 		passwd += fmt.Sprintf("nonroot:x:%s:%s:nonroot:/:/sbin/nologin\n", uid, gid)
 	}
 	var content bytes.Buffer
-	err = writeTar(&content, []tarFile{
+	err = writeTar(&content, append([]tarFile{
 		{name: "etc/", mode: 0o755},
 		{name: "etc/passwd", mode: 0o644, data: []byte(passwd)},
 		{name: strings.TrimPrefix(spec.Entrypoint, "/"), mode: 0o755, data: data},
-	})
+	}, base...))
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package bundle
 import (
 	"archive/tar"
 	"bytes"
+	"crypto/x509"
 	"encoding/json"
 	"io"
 	"maps"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/klauspost/compress/zstd"
@@ -43,7 +45,15 @@ func TestImageIsAnOCILayoutThatNamesItself(t *testing.T) {
 	check(t, err)
 	content, err := io.ReadAll(layer)
 	check(t, err)
-	if names := slices.Sorted(maps.Keys(untar(t, content))); !slices.Equal(names, []string{"etc/passwd", "fake"}) {
+	inside := untar(t, content)
+	_, err = time.LoadLocationFromTZData("Europe/Berlin", inside["usr/share/zoneinfo/Europe/Berlin"])
+	check(t, err)
+	const roots = "etc/ssl/certs/ca-certificates.crt"
+	if !x509.NewCertPool().AppendCertsFromPEM(inside[roots]) {
+		t.Error("the image has no CA certificates")
+	}
+	maps.DeleteFunc(inside, func(name string, _ []byte) bool { return strings.HasPrefix(name, "usr/share/zoneinfo/") })
+	if names := slices.Sorted(maps.Keys(inside)); !slices.Equal(names, []string{"etc/passwd", roots, "fake"}) {
 		t.Errorf("layer holds %v", names)
 	}
 	for name, data := range files {

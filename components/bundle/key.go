@@ -9,13 +9,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"clusterctl/components/bundle/recipes"
 	"clusterctl/components/release"
 )
 
-// recipes change when this package makes another file of the same inputs.
-var recipes = map[release.Kind]string{release.Binary: "2", release.Image: "3"}
+// packVersions change when this package makes another file of the same inputs.
+var packVersions = map[release.Kind]string{release.Binary: "2", release.Image: "3"}
 
 // buildKey names everything that a build's result depends on: the nested
 // module's sources (go.sum holds the digests of all others), the artifact's
@@ -26,7 +26,7 @@ func buildKey(dir string, a release.Artifact, tools []string, goos, goarch strin
 	if err != nil {
 		return "", err
 	}
-	for _, part := range append([]string{recipes[a.Kind], goos, goarch, string(description)}, tools...) {
+	for _, part := range append([]string{packVersions[a.Kind], goos, goarch, string(description)}, tools...) {
 		fmt.Fprintf(h, "%d %s\n", len(part), part)
 	}
 	if err := hashSources(h, dir); err != nil {
@@ -41,8 +41,7 @@ func hashSources(h io.Writer, dir string) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		name := entry.Name()
-		if strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go") || name == "go.mod" || name == "go.sum" {
+		if recipes.IsSource(entry.Name()) {
 			files = append(files, path)
 		}
 		return nil

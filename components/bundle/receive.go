@@ -8,8 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-
-	"clusterctl/components/release"
 )
 
 // Files gives the manifest and the bill of materials as they were written.
@@ -21,22 +19,6 @@ func (b *Bundle) Files() (manifest, sbom []byte, err error) {
 	}
 	sbom, err = os.ReadFile(filepath.Join(dir, b.SBOM.Name))
 	return manifest, sbom, err
-}
-
-// Whole reports whether the bundle has all that its release has by now, in its versions, but for what only some clusters need.
-func (b *Bundle) Whole() bool {
-	r, err := release.For(b.Kubernetes)
-	if err != nil {
-		return false
-	}
-	for _, c := range r.Components {
-		for _, a := range c.Artifacts {
-			if have, ok := b.Artifact(a.Name); c.Part == "" && !c.Optional && (!ok || have.Version != c.Version) {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 // Origin is the digest under which the bundle was received; empty: it was built here, or nobody has said it.
@@ -59,7 +41,7 @@ func Receive(ctx context.Context, dir string, manifest, sbom []byte, open func(A
 	}
 	name := bundleName(m.Kubernetes, m.OS, m.Arch)
 	if m.Schema != Schema || m.SBOM.Name != sbomFile || !filepath.IsLocal(name) || filepath.Base(name) != name {
-		return nil, fmt.Errorf("it is no bundle of the schema %s", Schema)
+		return nil, fmt.Errorf("invalid bundle: expected schema %s", Schema)
 	}
 	if sha256Hex(sbom) != m.SBOM.SHA256 {
 		return nil, errors.New("the bill of materials is not the one of the manifest")
@@ -84,7 +66,7 @@ func (s store) receive(ctx context.Context, a Artifact, open func(Artifact) (io.
 		return err
 	}
 	if len(a.SHA256) != len(sha256Hex(nil)) || filepath.Base(a.SHA256) != a.SHA256 {
-		return fmt.Errorf("%q is no digest", a.SHA256)
+		return fmt.Errorf("%q is not a valid digest", a.SHA256)
 	}
 	if s.holds(a.SHA256, a.Size) == nil {
 		return nil

@@ -14,10 +14,22 @@ import (
 // billOfMaterials lists every artifact and every Go module and C library linked
 // into one, in CycloneDX 1.6 JSON. It has no serial number and no time: the same bundle has
 // the same bill. A module's checksum is the h1 sum of go.sum.
-func billOfMaterials(m Manifest, records []*record) ([]byte, error) {
+func billOfMaterials(m Manifest, kept sbomContent, records []*record) ([]byte, error) {
 	libraries := map[string]cdx.Component{}
 	dependencies := map[string][]string{}
 	var components []cdx.Component
+	for _, c := range kept.Components {
+		if c.Type == cdx.ComponentTypeLibrary {
+			libraries[c.BOMRef] = c
+		} else {
+			components = append(components, c)
+		}
+	}
+	for _, d := range kept.Dependencies {
+		if strings.HasPrefix(d.Ref, "artifact:") && d.Dependencies != nil {
+			dependencies[d.Ref] = *d.Dependencies
+		}
+	}
 	for _, r := range records {
 		ref := "artifact:" + r.Artifact.Name
 		components = append(components, artifactComponent(ref, r.Artifact))
@@ -29,7 +41,7 @@ func billOfMaterials(m Manifest, records []*record) ([]byte, error) {
 			linked = append(linked, libraryComponent(l))
 		}
 		for _, c := range linked {
-			libraries[c.BOMRef] = c
+			libraries[c.BOMRef] = withNotice(c, r.Notices)
 			dependencies[ref] = append(dependencies[ref], c.BOMRef)
 		}
 	}

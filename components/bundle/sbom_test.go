@@ -11,19 +11,18 @@ import (
 	"clusterctl/components/release"
 )
 
-// TestProgramsWithCNeedAMachineOfTheirKindAndItsCompiler.
-func TestProgramsWithCNeedAMachineOfTheirKindAndItsCompiler(t *testing.T) {
+func TestProgramsWithCNeedTheTargetsCompiler(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	other := map[string]string{"amd64": "arm64"}[runtime.GOARCH]
 	if other == "" {
 		other = "amd64"
 	}
 	for goarch, want := range map[string]string{
-		other:          "runc has C in it; build for " + other + " on a machine that is one",
+		other:          "; install the cross toolchain: dpkg --add-architecture " + other,
 		runtime.GOARCH: "; install them: apt-get install libseccomp-dev gcc pkg-config",
 	} {
 		_, _, err := toolchain{goarch: goarch}.inputs(t.Context(), release.Artifact{Name: "runc", Cgo: "libseccomp"})
-		if err == nil || !strings.HasSuffix(err.Error(), want) {
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", goarch, err, want)
 		}
 	}
@@ -42,7 +41,7 @@ func TestBillOfMaterialsListsLibrariesInC(t *testing.T) {
 	if want := []string{"go1.26.0", "12.2.0\nx86_64-linux-gnu", "2.5.4", "glibc 2.36"}; err != nil || !slices.Equal(inputs, want) {
 		t.Fatalf("inputs %q, %v; want %q", inputs, err, want)
 	}
-	bill, err := billOfMaterials(Manifest{Kubernetes: "v9.9.9"}, []*record{{Artifact: Artifact{Name: "runc"}, Go: "go1.26.0", Libraries: linked}})
+	bill, err := billOfMaterials(Manifest{Kubernetes: "v9.9.9"}, sbomContent{}, []*record{{Artifact: Artifact{Name: "runc"}, Go: "go1.26.0", Libraries: linked}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,6 +20,7 @@ import (
 //	builds/<key>.json, .lock        which inputs gave which blob
 //	origins/<hex>                   the digest under which a bundle was received, by its own
 //	checked/<hex>                   the file in which a blob was found right
+//	recipes/                        extracted build modules, and their copies for unpinned patches
 //	tmp/<key>/                      a build in progress
 //
 // A file gets its final name by rename after its content is on disk, so a

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"clusterctl/components/release"
 )
@@ -18,10 +20,10 @@ type Finding struct {
 
 // Verify reads every blob again and asks every binary that this machine can
 // run for its version. A bundle without findings is what its manifest says,
-// and answers with the versions of its release. The program in an image was
+// and answers with the versions in it, whichever clusterctl built it. The program in an image was
 // asked when it was built; the digest holds it since.
 func Verify(ctx context.Context, b *Bundle) []Finding {
-	r, err := release.For(b.Kubernetes)
+	r, err := release.Nearest(b.Kubernetes)
 	if err != nil {
 		return []Finding{{Artifact: manifestFile, Problem: err.Error()}}
 	}
@@ -42,8 +44,8 @@ func verify(ctx context.Context, b *Bundle, r release.Release) []Finding {
 	}
 	for _, c := range r.Components {
 		for _, a := range c.Artifacts {
-			if !listed[a.Name] && c.Part == "" && !c.Optional {
-				found(a.Name, errors.New("it is in the release, but not in the bundle"))
+			if !listed[a.Name] && slices.Contains(release.Essential(), a.Name) {
+				found(a.Name, errors.New("the bundle lacks this required artifact"))
 			}
 		}
 	}
@@ -54,22 +56,25 @@ func (b *Bundle) verifyArtifact(ctx context.Context, a Artifact, r release.Relea
 	if err := b.store.fits(a, b.OS, b.Arch); err != nil {
 		return err
 	}
-	c, want, ok := findArtifact(r, a.Name)
-	if !ok {
-		return errors.New("it is not in the release")
-	}
-	if a.Version != c.Version {
-		return fmt.Errorf("it has version %s, the release has %s", a.Version, c.Version)
-	}
 	if a.Kind == release.Binary {
+		c, want, ok := findArtifact(r, a.Name)
+		if !ok || b.Runnable() != nil { // see Unchecked
+			return nil
+		}
+		want.Checks = slices.Clone(want.Checks)
+		for i, check := range want.Checks {
+			if prefix, isVersion := strings.CutSuffix(check.Want, strings.TrimPrefix(c.Version, "v")); isVersion {
+				want.Checks[i].Want = prefix + strings.TrimPrefix(a.Version, "v")
+			}
+		}
 		return checkProgram(ctx, c.Name, want, b.Path(a), b.OS, b.Arch)
 	}
 	image, err := readImage(b.Path(a))
 	if err != nil {
 		return err
 	}
-	if image.reference != want.Image.Reference || image.digest != a.ImageDigest {
-		return fmt.Errorf("it holds the image %s@%s, want %s@%s", image.reference, image.digest, want.Image.Reference, a.ImageDigest)
+	if image.reference != a.Reference || image.digest != a.ImageDigest {
+		return fmt.Errorf("it holds the image %s@%s, want %s@%s", image.reference, image.digest, a.Reference, a.ImageDigest)
 	}
 	return nil
 }
@@ -106,4 +111,21 @@ func (b *Bundle) verifyFiles() []Finding {
 		findings = append(findings, Finding{Artifact: b.SBOM.Name, Problem: fmt.Sprintf("its digest is %s, want %s", sha, b.SBOM.SHA256)})
 	}
 	return findings
+}
+
+// Unchecked returns the binaries whose version Verify cannot check, each with the reason.
+func Unchecked(b *Bundle) []Finding {
+	r, _ := release.Nearest(b.Kubernetes) // Verify reports an invalid version
+	cannotRun := b.Runnable()
+	var out []Finding
+	for _, a := range b.Manifest.Artifacts {
+		switch _, _, known := findArtifact(r, a.Name); {
+		case a.Kind != release.Binary:
+		case cannotRun != nil:
+			out = append(out, Finding{a.Name, cannotRun.Error()})
+		case !known:
+			out = append(out, Finding{a.Name, "this version of clusterctl does not know the artifact"})
+		}
+	}
+	return out
 }

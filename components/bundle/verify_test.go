@@ -31,19 +31,19 @@ func TestVerifyFindsWhatIsWrong(t *testing.T) {
 		"changed bill of materials": {func(t *testing.T, l *lab, _ *Bundle) {
 			write(t, filepath.Join(l.options.Dir, bundleName("v9.9.9", "linux", l.options.Arch), sbomFile), "{}")
 		}, sbomFile, "its digest is"},
-		"wrong version": {func(_ *testing.T, l *lab, _ *Bundle) {
-			l.release.Components[0].Artifacts[0].Checks[0].Want = "v1.2.4"
-		}, "fake", `answers "v1.2.3", want "v1.2.4"`},
-		"wrong image name": {func(_ *testing.T, l *lab, _ *Bundle) {
-			l.release.Components[0].Artifacts[1].Image.Reference = "registry.example/other:v1"
+		"wrong version": {func(_ *testing.T, _ *lab, b *Bundle) {
+			b.Manifest.Artifacts[0].Version = "v1.2.4"
+		}, "fake", `reports "v1.2.3", want "v1.2.4"`},
+		"wrong image name": {func(_ *testing.T, _ *lab, b *Bundle) {
+			b.Manifest.Artifacts[1].Reference = "registry.example/other:v1"
 		}, "fake-image", "want registry.example/other:v1"},
 		"wrong architecture": {func(_ *testing.T, _ *lab, b *Bundle) {
 			b.Arch = map[string]string{"amd64": "arm64", "arm64": "amd64"}[b.Arch]
 		}, "fake", "is EM_"},
 		"artifact missing": {func(_ *testing.T, l *lab, _ *Bundle) {
 			c := &l.release.Components[0]
-			c.Artifacts = append(c.Artifacts, release.Artifact{Name: "new", Kind: release.Binary})
-		}, "new", "not in the bundle"},
+			c.Artifacts = append(c.Artifacts, release.Artifact{Name: "etcd", Kind: release.Binary})
+		}, "etcd", "lacks this required artifact"},
 	}
 	good := newLab(t)
 	good.mustBuild()

@@ -3,13 +3,7 @@
 // It is data; package bundle builds it, packages under components configure it.
 package release
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-
-	"clusterctl/provision/remedy"
-)
+import "slices"
 
 // Image references. The bundle's images carry these names, and whatever asks
 // a runtime for an image (containerd's sandbox setting, manifests) must use
@@ -35,6 +29,7 @@ const (
 // Release is one Kubernetes version and everything beside it.
 type Release struct {
 	Kubernetes string // with v: v1.37.3
+	Pinned     string // the patch that the recipes of its minor version pin
 	Components []Component
 	Former     *Release // what the cluster came from, while its control plane emulates that; nil: nothing is emulated
 }
@@ -103,15 +98,11 @@ type ImageSpec struct {
 	User       string // numeric uid:gid
 }
 
-// Supported gives the Kubernetes versions that For knows, newest first.
-func Supported() []string { return []string{"v1.37.3", "v1.36.8"} }
-
 // Architectures are those of processors that bundles can be built for, as Go names them; the first is the one that
 // releases are tested on.
 func Architectures() []string { return []string{"amd64", "arm64"} }
 
-// ArchitecturesFrom returns Architectures with own first, where it is one of them: that of a machine, whose own bundle is
-// the only one that it can build.
+// ArchitecturesFrom returns Architectures with own first, where it is one of them.
 func ArchitecturesFrom(own string) []string {
 	all := Architectures()
 	if i := slices.Index(all, own); i > 0 {
@@ -120,28 +111,10 @@ func ArchitecturesFrom(own string) []string {
 	return all
 }
 
-// For gives the release of a Kubernetes version (with or without v). The
-// error for an unknown one names the supported ones.
-func For(kubernetes string) (Release, error) {
-	version := "v" + strings.TrimPrefix(kubernetes, "v")
-	r := Release{Kubernetes: version}
-	switch version {
-	case "v1.37.3":
-		r.Components = []Component{kubernetesOf(version, "2026-11-25T10:39:40Z"), etcdOf("v3.7.4"), awsCloud("v1.37.1"), conformance(version), ginkgo("v2.32.0", "1.37")}
-	case "v1.36.8":
-		r.Components = []Component{kubernetesOf(version, "2026-12-08T22:09:26Z"), etcdOf("v3.6.17"), awsCloud("v1.36.2"), conformance(version), ginkgo("v2.28.1", "1.36")}
-	default:
-		err := fmt.Errorf("no release for Kubernetes %q: supported are %s", kubernetes, strings.Join(Supported(), ", "))
-		for _, known := range Supported() {
-			if minor := known[:strings.LastIndex(known, ".")+1]; strings.HasPrefix(version, minor) {
-				err = remedy.With(err, "write %s, another patch release of the same minor version: the cluster keeps what it runs until the next up", known)
-			}
-		}
-		return Release{}, err
-	}
-	r.Components = append(r.Components, containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"), Netfilter(),
-		metricsServer(), localPath(), traefik(), conformanceTools())
-	return r, nil
+// sharedComponents are the same for all Kubernetes versions.
+func sharedComponents() []Component {
+	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"), Netfilter(),
+		metricsServer(), localPath(), traefik(), conformanceTools()}
 }
 
 // Component gives the component of that name.

@@ -10,8 +10,9 @@ import (
 
 func TestForKnowsEverySupportedVersion(t *testing.T) {
 	want := map[string]string{ // Kubernetes to etcd
-		"v1.37.3": "v3.7.4",
-		"v1.36.8": "v3.6.17",
+		"v1.37.3":  "v3.7.4",
+		"v1.36.8":  "v3.6.17",
+		"v1.35.12": "v3.6.17",
 	}
 	if len(Supported()) != len(want) {
 		t.Errorf("Supported() = %v", Supported())
@@ -35,7 +36,7 @@ func TestForKnowsEverySupportedVersion(t *testing.T) {
 }
 
 func TestUnknownVersionNamesTheSupportedOnes(t *testing.T) {
-	for _, version := range []string{"", "v1.37", "v1.37.1", "latest", "vv1.37.2"} {
+	for _, version := range []string{"", "v1.37", "v1.34.1", "v1.99.0", "v1.37.01", "v1.37.1.2", "v1.37.1+x", "latest", "vv1.37.2"} {
 		_, err := For(version)
 		if err == nil || !strings.Contains(err.Error(), "v1.37.3, v1.36.8") {
 			t.Errorf("For(%q): error %v", version, err)
@@ -43,7 +44,6 @@ func TestUnknownVersionNamesTheSupportedOnes(t *testing.T) {
 	}
 }
 
-// TestAFormerPatchReleaseIsSentToTheNext: whoever has a new clusterctl needs it at night, too.
 func TestTheArchitectureOfAMachineComesFirst(t *testing.T) {
 	for own, want := range map[string]string{"amd64": "amd64 arm64", "arm64": "arm64 amd64", "riscv64": "amd64 arm64"} {
 		if got := strings.Join(ArchitecturesFrom(own), " "); got != want {
@@ -52,10 +52,20 @@ func TestTheArchitectureOfAMachineComesFirst(t *testing.T) {
 	}
 }
 
-func TestAFormerPatchReleaseIsSentToTheNext(t *testing.T) {
-	_, err := For("v1.37.1")
-	if err == nil || !strings.HasSuffix(err.Error(), "; write v1.37.3, another patch release of the same minor version: the cluster keeps what it runs until the next up") {
-		t.Errorf("error %v", err)
+func TestEveryPatchOfASupportedMinorHasARelease(t *testing.T) {
+	for version, pinned := range map[string]string{"v1.37.0": "v1.37.3", "v1.37.0-rc.1": "v1.37.3", "v1.36.99": "v1.36.8", "v1.35.0": "v1.35.12"} {
+		r, err := For(version)
+		if err != nil || r.Pinned != pinned || r.Version("kubernetes") != version || r.Version("conformance") != version || Tested(version) {
+			t.Errorf("%s: pinned %s, Kubernetes %s, tested %v, error %v", version, r.Pinned, r.Version("kubernetes"), Tested(version), err)
+		}
+	}
+}
+
+func TestAnUnsupportedMinorIsDescribedByTheClosestOne(t *testing.T) {
+	for version, pinned := range map[string]string{"v1.30.2": "v1.35.12", "v1.99.0": "v1.37.3"} {
+		if r, err := Nearest(version); err != nil || r.Pinned != pinned || r.Version("kubernetes") != version {
+			t.Errorf("%s: pinned %s, error %v", version, r.Pinned, err)
+		}
 	}
 }
 

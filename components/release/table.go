@@ -36,8 +36,10 @@ func kubernetesOf(version, date string) Component {
 		Check{Args: client, Pattern: `"gitVersion": "(.*)"`, Want: version},
 		Check{Args: client, Pattern: `"major": "(.*)"`, Want: major},
 		Check{Args: client, Pattern: `"minor": "(.*)"`, Want: minor},
-		Check{Args: client, Pattern: `"buildDate": "(.*)"`, Want: date},
 		Check{Args: []string{"kubectl", "--server", ServerArg, "get", "--raw", "/"}, Server: true, Pattern: `^kubectl/(\S+) `, Want: version})
+	if date != "" {
+		checks = append(checks, Check{Args: client, Pattern: `"buildDate": "(.*)"`, Want: date})
+	}
 	return Component{Name: "kubernetes", Module: "k8s.io/kubernetes", Version: version, Dir: "components/kubernetes/build/" + major + "." + minor,
 		Artifacts: []Artifact{{Name: "kubernetes", Kind: Binary, Package: ".", Links: append(servers, "kubectl"), Stamps: stamps, Checks: checks}}}
 }

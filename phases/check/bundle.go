@@ -83,7 +83,7 @@ func Vectors(c *cluster.Cluster, paths map[string]string) ([]arguments.Vector, e
 // have: it says so only when it starts, and etcd, which never goes back, is upgraded before. Only the newest release is
 // judged: its APIs are those that this program knows.
 func UnknownAPIs(c *cluster.Cluster) error {
-	if c.Release.Kubernetes != release.Supported()[0] {
+	if c.Release.Pinned != release.Supported()[0] {
 		return nil
 	}
 	var reasons []string

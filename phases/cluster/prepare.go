@@ -61,7 +61,7 @@ type Prepared struct {
 // Prepare makes the cluster value: secrets are read, or made when there are none, and every
 // certificate of the table is issued. It writes nothing; Save does.
 func Prepare(ctx context.Context, src Sources) (Prepared, error) {
-	rel, err := release.For(src.Spec.Spec.Kubernetes.Version)
+	rel, err := releaseOf(src)
 	if err != nil {
 		return Prepared{}, err
 	}
@@ -188,6 +188,9 @@ func (p Prepared) Save(dir *state.Dir) error {
 		id.Restore = nil
 	}
 	id.Format = p.Cluster.Format
+	if records := p.Cluster.bundleRecords(); records != nil {
+		id.Bundles = records
+	}
 	id.EtcdRan = id.EtcdRan || p.Cluster.Members.Alive() > 0
 	return dir.SaveIdentity(id)
 }

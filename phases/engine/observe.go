@@ -321,10 +321,11 @@ func (e *Env) emulate() (changed bool, err error) {
 	if former == nil {
 		return true, nil
 	}
-	for arch := range c.Programs {
+	for _, arch := range slices.Sorted(maps.Keys(c.Programs)) {
 		if c.FormerPrograms[arch], err = e.Bundle(former.Kubernetes, arch); err != nil {
 			return true, fmt.Errorf("upgradePolicy.emulate requires the rollback version %s: %w", former.Kubernetes, err)
 		}
+		*former = cluster.BundledRelease(*former, c.FormerPrograms[arch])
 	}
 	return true, nil
 }

@@ -259,7 +259,7 @@ func TestSystem(t *testing.T) {
 		}),
 			w1Warning("os", "not tested on Rocky Linux 9.4", "try a non-production host first")},
 		{"other processor", onW1(func(r *observe.Report) { r.Arch = "aarch64" }),
-			w1Error("architecture", "arm64", "amd64", "build one on a machine of that kind: clusterctl bundle build --kubernetes v1.37.3 --arch arm64")},
+			w1Error("architecture", "arm64", "amd64", "build one for this architecture: clusterctl bundle build --kubernetes v1.37.3 --arch arm64")},
 		{"a processor that nothing is built for", onW1(func(r *observe.Report) { r.Arch = "riscv64" }),
 			w1Error("architecture", "riscv64", "use hosts with architecture amd64 or arm64")},
 		{"same processor by its other name", func(in *Input) {

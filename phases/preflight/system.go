@@ -42,7 +42,7 @@ func architecture(m machine) []Finding {
 	}
 	built := strings.Join(m.in.Archs, " and ")
 	if own != "" && slices.Contains(release.Architectures(), own) {
-		return failure(remedy.Textf("build one on a machine of that kind: clusterctl bundle build --kubernetes %s --arch %s", m.in.Spec.Spec.Kubernetes.Version, own),
+		return failure(remedy.Textf("build one for this architecture: clusterctl bundle build --kubernetes %s --arch %s", m.in.Spec.Spec.Kubernetes.Version, own),
 			"the architecture is %s, and there is a bundle for %s only", own, built)
 	}
 	return failure(remedy.Textf("use hosts with architecture %s", strings.Join(release.Architectures(), " or ")),

@@ -30,7 +30,8 @@ type Identity struct {
 	EtcdRan       bool     `json:"etcdRan,omitempty"`    // it had a quorum once; earlier versions did not write it down
 	Restore       *Restore `json:"restore,omitempty"`
 
-	Format release.Format `json:"format,omitzero"`
+	Format  release.Format `json:"format,omitzero"`
+	Bundles []BundleRecord `json:"bundles,omitempty"`
 	// RestoredAt is when the last restore started. It is cleared when up has deleted the Nodes that the backup brought back.
 	RestoredAt time.Time `json:"restoredAt,omitzero"`
 }

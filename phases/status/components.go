@@ -31,8 +31,9 @@ func (s *Status) readComponents(c *cluster.Cluster, note func(finding.Finding)) 
 	if c.Release.Former != nil {
 		s.Former = c.Release.Former.Kubernetes
 	}
+	wanted := runningPatches(c.Release, s.Hosts)
 	for i, h := range s.Hosts {
-		s.Hosts[i].Components = componentVersions(h.answer, c.Release)
+		s.Hosts[i].Components = componentVersions(h.answer, wanted)
 	}
 }
 

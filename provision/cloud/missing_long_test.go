@@ -42,7 +42,7 @@ func TestWhatIsNotInstalledIsNamed(t *testing.T) {
 			if err := os.Remove(filepath.Join(b.dir, "cache", "pulumi", "bin", "pulumi")); err != nil {
 				t.Fatal(err)
 			}
-			refused("the Pulumi CLI is neither on PATH nor at "+filepath.Join(b.dir, "cache", "pulumi", "bin", "pulumi"), "make pulumi")
+			refused("the Pulumi CLI is neither on PATH nor at "+filepath.Join(b.dir, "cache", "pulumi", "bin", "pulumi"), "clusterctl bundle pulumi")
 			_, err := b.Preview(t.Context(), s)
 			if _, ok := errors.AsType[*engine.MissingError](err); !ok {
 				t.Errorf("got %v", err)

@@ -134,6 +134,9 @@ func isLocked(f *os.File, locks string) (bool, error) {
 		return false, err
 	}
 	list, err := os.Open(locks)
+	if errors.Is(err, fs.ErrNotExist) { // macOS has no such list
+		return errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB), unix.EWOULDBLOCK), nil
+	}
 	if err != nil {
 		return false, err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/bundle"
+	"clusterctl/components/bundle/recipes"
 	"clusterctl/components/release"
 	"clusterctl/provision/remedy"
 )
@@ -29,9 +30,9 @@ func newBundleCommand(s Streams) *cobra.Command {
 		Long: "A bundle contains the binaries and images for one Kubernetes version and architecture. It is built\n" +
 			"from pinned Go modules. Building requires Go and, for runc, a C compiler and libseccomp.",
 	}
-	cmd.PersistentFlags().StringVar(&o.dir, "bundle-dir", "", "bundle directory (default $CLUSTERCTL_CACHE/bundles or the user cache)")
+	cmd.PersistentFlags().StringVar(&o.dir, "bundle-dir", "", "bundle directory (default in $CLUSTERCTL_CACHE or the user cache)")
 	cmd.AddCommand(o.buildCommand(), o.verifyCommand(), o.listCommand(), o.diffCommand(),
-		o.pushCommand(), o.pullCommand(), o.exportCommand(), o.importCommand())
+		o.pushCommand(), o.pullCommand(), o.exportCommand(), o.importCommand(), o.licensesCommand(), o.pulumiCommand())
 	return cmd
 }
 
@@ -58,8 +59,8 @@ func (o *bundleOptions) buildCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.build(cmd.Context()) },
 	}
 	o.addTarget(cmd)
-	cmd.Flags().StringVar(&o.source, "source", "", "clusterctl source checkout (default: the current directory or a parent)")
-	cmd.Flags().StringSliceVar(&o.with, "with", nil, "optional `parts` to include; later builds keep them: "+strings.Join(release.Parts(), ", "))
+	o.addSource(cmd)
+	cmd.Flags().StringSliceVar(&o.with, "with", nil, "optional `parts` to add: "+strings.Join(release.Parts(), ", "))
 	cmd.Flags().IntVar(&o.parallel, "parallel", 1, "number of components to build in parallel")
 	return cmd
 }
@@ -88,8 +89,12 @@ func (o *bundleOptions) listCommand() *cobra.Command {
 	return cmd
 }
 
+func (o *bundleOptions) addSource(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&o.source, "source", "", "use the recipes in this `checkout` instead of the built-in ones")
+}
+
 func (o *bundleOptions) addTarget(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.kubernetes, "kubernetes", o.kubernetes, "Kubernetes `version`: "+strings.Join(release.Supported(), " or "))
+	cmd.Flags().StringVar(&o.kubernetes, "kubernetes", o.kubernetes, "Kubernetes `version`: any patch of "+strings.Join(release.Minors(), ", "))
 	o.addArch(cmd)
 }
 
@@ -100,7 +105,7 @@ func (o *bundleOptions) addArch(cmd *cobra.Command) {
 
 // checkTarget makes what a person mistyped a usage error.
 func (o *bundleOptions) checkTarget() error {
-	if _, err := release.For(o.kubernetes); err != nil {
+	if _, err := release.Nearest(o.kubernetes); err != nil {
 		return &UsageError{err}
 	}
 	if !slices.Contains(release.Architectures(), o.arch) {
@@ -113,6 +118,9 @@ func (o *bundleOptions) build(ctx context.Context) error {
 	if err := o.checkTarget(); err != nil {
 		return err
 	}
+	if _, err := release.For(o.kubernetes); err != nil {
+		return &UsageError{err}
+	}
 	for _, part := range o.with {
 		if !slices.Contains(release.Parts(), part) {
 			return usagef("invalid --with %q: valid values are %s", part, strings.Join(release.Parts(), ", "))
@@ -122,9 +130,12 @@ func (o *bundleOptions) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	source, err := sourceRoot(o.source)
+	source, err := sourceRoot(o.source, dir)
 	if err != nil {
 		return err
+	}
+	if !release.Tested(o.tag()) {
+		fmt.Fprintln(o.streams.Err, untested(o.tag()))
 	}
 	b, err := bundle.Build(ctx, bundle.Options{
 		Root: source, Dir: dir, Kubernetes: o.kubernetes, OS: "linux", Arch: o.arch,
@@ -171,14 +182,19 @@ func (o *bundleOptions) verify(ctx context.Context) error {
 }
 
 func (o *bundleOptions) writeFindings(b *bundle.Bundle, findings []bundle.Finding) error {
+	unchecked := bundle.Unchecked(b)
 	if o.format == view.JSON {
 		return view.NewOutput(o.streams.Out, o.format).JSON(struct {
-			Digest   string           `json:"digest"`
-			Findings []bundle.Finding `json:"findings"`
-		}{b.Digest(), append([]bundle.Finding{}, findings...)})
+			Digest    string           `json:"digest"`
+			Findings  []bundle.Finding `json:"findings"`
+			Unchecked []bundle.Finding `json:"unchecked,omitempty"`
+		}{b.Digest(), append([]bundle.Finding{}, findings...), unchecked})
+	}
+	for _, f := range unchecked {
+		fmt.Fprintf(o.streams.Err, "%s: version not checked: %s\n", f.Artifact, f.Problem)
 	}
 	if len(findings) == 0 {
-		_, err := fmt.Fprintf(o.streams.Out, "%s %s/%s: verified the digests and versions of %d artifacts.\n", b.Kubernetes, b.OS, b.Arch, len(b.Artifacts()))
+		_, err := fmt.Fprintf(o.streams.Out, "%s %s/%s: %d artifacts match the manifest.\n", b.Kubernetes, b.OS, b.Arch, len(b.Artifacts()))
 		return err
 	}
 	for _, f := range findings {
@@ -198,15 +214,15 @@ func (o *bundleOptions) list() error {
 	rows, items := [][]string{}, []bundleItem{}
 	for _, b := range bundles {
 		raw, compressed := b.Size()
-		rows = append(rows, []string{b.Kubernetes, b.OS + "/" + b.Arch, megabytes(raw), megabytes(compressed), b.Digest()[:12]})
-		items = append(items, bundleItem{b.Kubernetes, b.OS, b.Arch, raw, compressed, b.Digest()})
+		rows = append(rows, []string{b.Kubernetes, b.OS + "/" + b.Arch, megabytes(raw), megabytes(compressed), b.Digest()[:12], support(b.Kubernetes)})
+		items = append(items, bundleItem{b.Kubernetes, b.OS, b.Arch, raw, compressed, b.Digest(), support(b.Kubernetes)})
 	}
 	if o.format == view.JSON {
 		err = view.NewOutput(o.streams.Out, o.format).JSON(struct {
 			Bundles []bundleItem `json:"bundles"`
 		}{items})
 	} else {
-		err = view.Table(o.streams.Out, []string{"KUBERNETES", "PLATFORM", "SIZE", "COMPRESSED", "DIGEST"}, rows)
+		err = view.Table(o.streams.Out, []string{"KUBERNETES", "PLATFORM", "SIZE", "COMPRESSED", "DIGEST", "SUPPORT"}, rows)
 	}
 	return errors.Join(err, broken)
 }
@@ -219,6 +235,22 @@ type bundleItem struct {
 	Size           int64  `json:"size"`
 	CompressedSize int64  `json:"compressedSize"`
 	Digest         string `json:"digest"`
+	Support        string `json:"support"`
+}
+
+// support labels a Kubernetes version as tested, untested or unsupported.
+func support(kubernetes string) string {
+	if _, err := release.For(kubernetes); err != nil {
+		return "unsupported"
+	}
+	if release.Tested(kubernetes) {
+		return "tested"
+	}
+	return "untested"
+}
+
+func progressLine(e bundle.Event) string {
+	return fmt.Sprintf("%-24s %-7s %6s", e.Artifact, e.Step, e.Elapsed.Round(time.Second/10))
 }
 
 // progressLines writes one line for each artifact that was built, and one a minute during a long build.
@@ -232,7 +264,7 @@ func progressLines(s Streams) func(bundle.Event) {
 			return
 		}
 		printed = time.Now()
-		fmt.Fprintf(s.Err, "%-24s %-6s %6s\n", e.Artifact, e.Step, e.Elapsed.Round(time.Second/10))
+		fmt.Fprintln(s.Err, progressLine(e))
 	}
 }
 
@@ -251,9 +283,9 @@ func bundleDir(flag string) (string, error) {
 	return filepath.Join(cache, "clusterctl", "bundles"), nil
 }
 
-// sourceRoot is the directory that holds the component modules: the flag, else
-// the nearest one at or above the working directory.
-func sourceRoot(flag string) (string, error) {
+// sourceRoot is the directory that holds the component modules: the flag, else the recipes in this binary,
+// extracted into the bundle store, else the nearest one at or above the working directory.
+func sourceRoot(flag, store string) (string, error) {
 	holds := func(dir string) bool {
 		info, err := os.Stat(filepath.Join(dir, "components", "kubernetes", "build"))
 		return err == nil && info.IsDir()
@@ -264,6 +296,13 @@ func sourceRoot(flag string) (string, error) {
 		}
 		return filepath.Abs(flag)
 	}
+	if archive := recipes.Embedded(); archive != nil {
+		root, err := recipes.Unpack(archive, bundle.RecipeDir(store))
+		if err != nil {
+			return "", err
+		}
+		return filepath.Abs(root)
+	}
 	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
@@ -271,7 +310,8 @@ func sourceRoot(flag string) (string, error) {
 	for !holds(dir) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", &UsageError{remedy.With(errors.New("no clusterctl source checkout found in the current directory or its parents"), "specify the checkout with --source")}
+			return "", &UsageError{remedy.With(errors.New("this binary was compiled without build recipes, and the working directory is not in a checkout"),
+				"run it in a checkout, or install a complete binary: make install")}
 		}
 		dir = parent
 	}

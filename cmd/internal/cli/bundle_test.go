@@ -38,7 +38,7 @@ func TestBundleListOfAnEmptyStore(t *testing.T) {
 		t.Errorf("list -o json: %q, %q, %v", out, errOut, err)
 	}
 	out, _, err = runBundle(t, "list", "--bundle-dir", dir)
-	if err != nil || out != "KUBERNETES  PLATFORM  SIZE  COMPRESSED  DIGEST\n" {
+	if err != nil || out != "KUBERNETES  PLATFORM  SIZE  COMPRESSED  DIGEST  SUPPORT\n" {
 		t.Errorf("list: %q, %v", out, err)
 	}
 }
@@ -93,7 +93,7 @@ func TestBundleVerifyReportsFindingsAndFails(t *testing.T) {
 	dir := t.TempDir()
 	writeManifest(t, dir, "v1.37.3-linux-amd64", `{"schema":"clusterctl/bundle/v1","kubernetes":"v1.37.3","os":"linux","arch":"amd64","artifacts":[]}`)
 	out, _, err := runBundle(t, "verify", "--bundle-dir", dir, "--arch", "amd64")
-	if err == nil || !strings.Contains(out, "kubernetes: it is in the release, but not in the bundle") {
+	if err == nil || !strings.Contains(out, "kubernetes: the bundle lacks this required artifact") {
 		t.Errorf("verify: %q, %v", out, err)
 	}
 }
@@ -152,11 +152,11 @@ func TestSourceRootIsTheNearestAbove(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(deep)
-	if got, err := sourceRoot(""); got != root || err != nil {
+	if got, err := sourceRoot("", t.TempDir()); got != root || err != nil {
 		t.Errorf("sourceRoot = %q, %v; want %q", got, err, root)
 	}
 	t.Chdir(t.TempDir())
-	if _, err := sourceRoot(""); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; specify the checkout with --source") {
+	if _, err := sourceRoot("", t.TempDir()); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; run it in a checkout, or install a complete binary: make install") {
 		t.Errorf("outside of a checkout: %v", err)
 	}
 }

@@ -33,12 +33,19 @@ func (o *clusterOptions) localBundle(kubernetes, arch string) (*bundle.Bundle, e
 // fetched from where the spec says.
 func (o *clusterOptions) bundlesOf(c *spec.Cluster) func(kubernetes, arch string) (*bundle.Bundle, error) {
 	return func(kubernetes, arch string) (*bundle.Bundle, error) {
+		if err := checkRelease(c); err != nil {
+			return nil, err
+		}
 		b, err := o.localBundle(kubernetes, arch)
 		_, missing := errors.AsType[*bundle.NotBuiltError](err)
 		if c.Spec.Bundle == nil || err != nil && !missing {
 			return b, err
 		}
-		if !missing && b.Whole() && (c.Spec.Bundle.Digest == "" || b.Origin() == c.Spec.Bundle.Digest) {
+		lacks, invalid := cluster.MissingArtifacts(c, b)
+		if invalid != nil {
+			return nil, invalid
+		}
+		if len(lacks) == 0 && (c.Spec.Bundle.Digest == "" || b.Origin() == c.Spec.Bundle.Digest) {
 			return b, nil
 		}
 		fetched, why := o.fetchBundle(c, kubernetes, arch)
@@ -46,6 +53,26 @@ func (o *clusterOptions) bundlesOf(c *spec.Cluster) func(kubernetes, arch string
 			return nil, errors.Join(err, why) // still one that is missing, where it was
 		}
 		return fetched, nil
+	}
+}
+
+// allowRecordedBundle lets a command that installs nothing compare hosts with the digests in the state if this machine
+// lacks the bundle.
+func (s *session) allowRecordedBundle() {
+	open := s.Bundle
+	s.Bundle = func(kubernetes, arch string) (*bundle.Bundle, error) {
+		b, err := open(kubernetes, arch)
+		missing, ok := errors.AsType[*bundle.NotBuiltError](err)
+		if !ok {
+			return b, err
+		}
+		id, _, unreadable := s.State.Identity()
+		m, ok := cluster.RecordedManifest(id, kubernetes, arch)
+		if !ok || s.Spec.Spec.Bundle != nil { // a failed download or signature check must not be hidden
+			return nil, errors.Join(err, unreadable)
+		}
+		s.notice("", fmt.Sprintf("this machine has no Kubernetes %s bundle for %s; comparing hosts with the bundle that was last applied", kubernetes, arch))
+		return bundle.Describe(missing.Dir, m), nil
 	}
 }
 

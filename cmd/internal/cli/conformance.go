@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"time"
 
@@ -107,6 +108,9 @@ func (s *session) conformance(ctx context.Context, o conformanceOptions) error {
 
 // suite prepares a run on this machine: its programs, and the images that it starts.
 func (s *session) suite(ctx context.Context, o conformanceOptions, programs conformance.Programs) (run conformance.Run, images conformance.Images, err error) {
+	if err := requireLinux("the conformance suite", runtime.GOOS); err != nil {
+		return run, images, err
+	}
 	b, err := s.OpenBundle()
 	if err != nil {
 		return run, images, err

@@ -68,6 +68,7 @@ func (s *session) benchmark(ctx context.Context) error {
 }
 
 func (s *session) doctor(ctx context.Context) error {
+	s.allowRecordedBundle()
 	found, err := s.Doctor(ctx)
 	if err != nil {
 		return err

@@ -37,13 +37,9 @@ func newKubectlCommand(o *clusterOptions) *cobra.Command {
 }
 
 func (s *session) kubectl(ctx context.Context, args []string) error {
-	b, err := s.OpenBundle()
+	kubectl, err := s.kubectlPath()
 	if err != nil {
 		return err
-	}
-	a, ok := b.Artifact("kubernetes")
-	if !ok {
-		return remedy.With(fmt.Errorf("bundle for %s has no kubernetes binary", b.Kubernetes), "build it again: %s", b.BuildCommand())
 	}
 	kubeconfig, err := s.AdminKubeconfig(ctx)
 	if err != nil {
@@ -55,7 +51,7 @@ func (s *session) kubectl(ctx context.Context, args []string) error {
 	}
 	defer pool.Close()
 	err = throughTunnel(ctx, e.DialAPI, func(ctx context.Context, address string) *exec.Cmd {
-		c := exec.CommandContext(ctx, b.Path(a), append([]string{"--server=https://" + address}, args...)...)
+		c := exec.CommandContext(ctx, kubectl, append([]string{"--server=https://" + address}, args...)...)
 		c.Args[0] = "kubectl"
 		c.Env = append(c.Environ(), "KUBECONFIG="+kubeconfig)
 		c.Stdin, c.Stdout, c.Stderr = s.streams.In, s.streams.Out, s.streams.Err

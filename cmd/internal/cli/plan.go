@@ -38,6 +38,7 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 // plan shows what up would do, or why it would do nothing.
 func (s *session) plan(ctx context.Context, full, detailed bool) error {
 	out := view.NewOutput(s.streams.Out, s.format)
+	s.allowRecordedBundle()
 	v, err := s.Look(ctx)
 	if err != nil && s.format == view.Markdown { // a comment has no other place for it
 		err = errors.Join(err, out.Clusters(view.ClusterTable{}, []view.ClusterResult{{Cluster: s.Spec.Metadata.Name, Error: err.Error()}}))

@@ -2,12 +2,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,6 +38,9 @@ func Execute(ctx context.Context, args []string, s Streams) int {
 	report(s, cmd, err, code)
 	return code
 }
+
+// Commands returns the command tree, for generating man pages and shell completions.
+func Commands() *cobra.Command { return newRootCommand(Streams{Out: io.Discard, Err: io.Discard}) }
 
 func newRootCommand(s Streams) *cobra.Command {
 	level := new(slog.LevelVar)
@@ -292,7 +297,8 @@ func newVersionCommand(s Streams, supported func() []string) *cobra.Command {
 		RunE: func(*cobra.Command, []string) error {
 			info, _ := debug.ReadBuildInfo() // nil in a binary built without module support
 			v := versionOf(info)
-			v.Kubernetes = supported()
+			v.Version, v.Format = cmp.Or(release.ToolVersion(), v.Version), release.CurrentFormat
+			v.Kubernetes, v.Untested = supported(), slices.DeleteFunc(supported(), release.Tested)
 			return view.NewOutput(s.Out, format).Version(v)
 		},
 	}

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
-	"runtime"
 
 	"github.com/spf13/cobra"
 
@@ -24,11 +23,9 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/operation"
 	"clusterctl/phases/state"
-	"clusterctl/provision"
 	"clusterctl/provision/cloud"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshhost"
-	"clusterctl/provision/local"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/static"
@@ -93,8 +90,8 @@ func (o *clusterOptions) on(path string, do func(*session) error) error {
 
 // session begins the work on a cluster of a spec that was read.
 func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
-	if err := checkRelease(c); err != nil {
-		return nil, err
+	for _, warning := range c.ResolveLoginPaths() {
+		o.notice("", "warning: "+warning)
 	}
 	timescale.Raise(o.ctx, c.Spec.Host.TimeoutScale)
 	dir, err := o.openState(o.ctx, c)
@@ -116,7 +113,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	return s, s.chooseProvider()
 }
 
-// checkRelease refuses a spec whose Kubernetes version has no release.
+// checkRelease refuses a spec whose Kubernetes version cannot be installed.
 func checkRelease(c *spec.Cluster) error {
 	if _, err := release.For(c.Spec.Kubernetes.Version); err != nil {
 		return &UsageError{fmt.Errorf("%s: spec.kubernetes.version: %w", c.Path, err)}
@@ -165,18 +162,7 @@ func (s *session) chooseProvider() error {
 		s.Provider, s.Endpoint = p, p.Endpoint
 		return nil
 	}
-	provider := func() *local.Provider {
-		opts := local.Options{StateDir: s.State.Path(), CacheDir: cache, Log: s.log}
-		if b, err := s.localBundle(s.Spec.Spec.Kubernetes.Version, runtime.GOARCH); err == nil {
-			if a, ok := b.Artifact("runc"); ok {
-				opts.Runc = b.Path(a)
-			}
-		}
-		return local.New(opts)
-	}
-	s.Provider = provider()
-	s.Preload = func(programs []provision.Program) provision.Provider { return provider().WithPrograms(programs) } // the bundle may have come since
-	return nil
+	return s.chooseLocalProvider(cache)
 }
 
 // holder says who works here, for the one who meets a lock.

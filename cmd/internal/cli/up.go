@@ -67,6 +67,9 @@ func phaseNames() string {
 
 // up makes a cluster what its spec says, and tells how that went.
 func (s *session) up(ctx context.Context) error {
+	if err := s.buildMissing(ctx); err != nil {
+		return err
+	}
 	return s.told(s.Up(ctx))
 }
 

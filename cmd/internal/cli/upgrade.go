@@ -113,6 +113,9 @@ func (o *clusterOptions) upgrade(ctx context.Context, path string, f *upgradeFla
 	if !f.chain {
 		return s.up(ctx)
 	}
+	if err := s.buildMissing(ctx); err != nil {
+		return err
+	}
 	v, err := s.Look(ctx)
 	if err != nil {
 		return err
@@ -152,6 +155,9 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 		c.Spec.UpgradePolicy.StuckBudget = f.stuck
 	}
 	if err := f.check(c); err != nil {
+		return nil, err
+	}
+	if err := checkRelease(c); err != nil {
 		return nil, err
 	}
 	s, err := o.session(c)

@@ -118,7 +118,9 @@ type Version struct {
 	Commit     string   `json:"commit,omitempty"`   // Git commit that it was built from
 	Modified   bool     `json:"modified,omitempty"` // with changes that were not committed
 	Go         string   `json:"go,omitempty"`       // version of the Go toolchain
-	Kubernetes []string `json:"kubernetes"`         // supported versions
+	Kubernetes []string `json:"kubernetes"`         // the pinned patch of each supported minor version
+	Untested   []string `json:"untested,omitempty"` // pinned patches that were not tested
+	Format     int      `json:"format,omitempty"`   // newest cluster format that this version can change
 }
 
 // Version writes v.
@@ -138,6 +140,12 @@ func (o Output) Version(v Version) error {
 			fmt.Fprintf(&b, " (commit %s)", v.Commit)
 		}
 		fmt.Fprintf(&b, "\nGo         %s\nKubernetes %s\n", v.Go, strings.Join(v.Kubernetes, ", "))
+		if len(v.Untested) > 0 {
+			fmt.Fprintf(&b, "Untested   %s\n", strings.Join(v.Untested, ", "))
+		}
+		if v.Format > 0 {
+			fmt.Fprintf(&b, "Format     %d\n", v.Format)
+		}
 		return b.String()
 	})
 }

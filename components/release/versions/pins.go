@@ -1,40 +1,19 @@
 package main
 
 import (
-	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 
 	"clusterctl/components/release"
 )
 
-const kubernetesModule = "k8s.io/kubernetes"
-
 // upstreamPins returns the version of each library that a Kubernetes release holds back on purpose.
 func upstreamPins(kubernetes string) (map[string]string, error) {
 	var source struct{ Dir string }
-	if err := ask(&source, "mod", "download", "-json", kubernetesModule+"@"+kubernetes); err != nil {
+	if err := ask(&source, "mod", "download", "-json", release.KubernetesModule+"@"+kubernetes); err != nil {
 		return nil, err
 	}
-	path := filepath.Join(source.Dir, "hack", "unwanted-dependencies.json")
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	var policy struct {
-		Spec struct {
-			PinnedModules map[string]struct{ Version string }
-		}
-	}
-	if err := json.Unmarshal(text, &policy); err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	pins := map[string]string{}
-	for library, pin := range policy.Spec.PinnedModules {
-		pins[library] = pin.Version
-	}
-	return pins, nil
+	return release.UpstreamPins(os.DirFS(source.Dir))
 }
 
 // violatedPins returns the pins that the modules which build Kubernetes do not obey, by module directory.
@@ -42,7 +21,7 @@ func upstreamPins(kubernetes string) (map[string]string, error) {
 func violatedPins(root string, r release.Release, pins map[string]string) (map[string]map[string]string, error) {
 	out := map[string]map[string]string{}
 	for _, c := range r.Components {
-		if c.Module != kubernetesModule {
+		if c.Module != release.KubernetesModule {
 			continue
 		}
 		libraries, err := required(filepath.Join(root, c.Dir, "go.mod"))

@@ -32,7 +32,7 @@ func TestEveryMinorObeysUpstreamPins(t *testing.T) {
 
 func TestARaisedPinIsReportedOnlyForKubernetes(t *testing.T) {
 	root := t.TempDir()
-	r := release.Release{Components: []release.Component{{Module: kubernetesModule, Dir: "kubernetes"}, {Module: "example.com/runtime", Dir: "runtime"}}}
+	r := release.Release{Components: []release.Component{{Module: release.KubernetesModule, Dir: "kubernetes"}, {Module: "example.com/runtime", Dir: "runtime"}}}
 	for _, c := range r.Components {
 		if err := os.Mkdir(filepath.Join(root, c.Dir), 0o755); err != nil {
 			t.Fatal(err)

@@ -39,7 +39,7 @@ type MissingError struct{ Built string }
 
 func (e *MissingError) Error() string {
 	return fmt.Sprintf("the Pulumi CLI is neither on PATH nor at %s; %s", e.Built,
-		remedy.Text("build it in a source checkout: make pulumi; or install it (https://www.pulumi.com/docs/install)"))
+		remedy.Text("build the pinned version: clusterctl bundle pulumi; or install it (https://www.pulumi.com/docs/install)"))
 }
 
 // findCommand takes the CLI that was built for us, or else the one on PATH.
@@ -59,7 +59,7 @@ func findCommand(ctx context.Context, built string, env []string) (*command, err
 		return nil, fmt.Errorf("ask %s for its version: it says %q", path, strings.TrimSpace(out))
 	}
 	if c.version.Major != 3 {
-		return nil, remedy.With(fmt.Errorf("%s has version %s, need 3", path, c.version), "build it in a source checkout: make pulumi")
+		return nil, remedy.With(fmt.Errorf("%s has version %s, need 3", path, c.version), "build the pinned version: clusterctl bundle pulumi")
 	}
 	return c, nil
 }

@@ -88,14 +88,14 @@ func TestAMachineWithoutTheEngineIsToldHowToGetIt(t *testing.T) {
 	t.Setenv("PATH", dir)
 	built := filepath.Join(dir, "built")
 	_, err := findCommand(t.Context(), built, nil)
-	if err == nil || !strings.HasSuffix(err.Error(), "; build it in a source checkout: make pulumi; or install it (https://www.pulumi.com/docs/install)") {
+	if err == nil || !strings.HasSuffix(err.Error(), "; build the pinned version: clusterctl bundle pulumi; or install it (https://www.pulumi.com/docs/install)") {
 		t.Errorf("without one: %v", err)
 	}
 	if err := os.WriteFile(built, []byte("#!/bin/sh\necho v2.25.2\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	_, err = findCommand(t.Context(), built, nil)
-	if err == nil || !strings.HasSuffix(err.Error(), "has version 2.25.2, need 3; build it in a source checkout: make pulumi") {
+	if err == nil || !strings.HasSuffix(err.Error(), "has version 2.25.2, need 3; build the pinned version: clusterctl bundle pulumi") {
 		t.Errorf("with an old one: %v", err)
 	}
 }

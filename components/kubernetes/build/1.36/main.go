@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+	_ "time/tzdata" // CronJob time zones on hosts without a zone database
 
 	"github.com/spf13/cobra"
+	_ "k8s.io/client-go/plugin/pkg/client/auth" // auth-provider entries in kubeconfigs
 	"k8s.io/client-go/transport"
 	"k8s.io/component-base/cli"
 	_ "k8s.io/component-base/logs/json/register"          // --logging-format=json

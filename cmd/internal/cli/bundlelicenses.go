@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"errors"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"clusterctl/cmd/internal/view"
+	"clusterctl/components/bundle"
+	"clusterctl/components/bundle/notices"
+	"clusterctl/provision/remedy"
+)
+
+func (o *bundleOptions) licensesCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "licenses",
+		Short:   "Print the licence notices of the third-party code in a bundle",
+		Example: "  clusterctl bundle licenses > THIRD-PARTY-NOTICES",
+		RunE:    func(*cobra.Command, []string) error { return o.licenses() },
+	}
+	o.addTarget(cmd)
+	return cmd
+}
+
+func (o *bundleOptions) licenses() error {
+	if err := o.checkTarget(); err != nil {
+		return err
+	}
+	dir, err := bundleDir(o.dir)
+	if err != nil {
+		return err
+	}
+	b, err := bundle.Open(dir, o.kubernetes, "linux", o.arch)
+	if err != nil {
+		return err
+	}
+	all, err := b.Notices()
+	if err != nil {
+		return err
+	}
+	if len(all) == 0 {
+		return remedy.With(errors.New("the bundle was built without licence notices"), "build it again: %s", b.BuildCommand())
+	}
+	if o.format == view.JSON {
+		return view.NewOutput(o.streams.Out, o.format).JSON(struct {
+			Notices []notices.Notice `json:"notices"`
+		}{all})
+	}
+	_, err = io.WriteString(o.streams.Out, notices.Render(all))
+	return err
+}

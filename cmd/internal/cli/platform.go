@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"runtime"
+
+	"clusterctl/components/bundle"
+	"clusterctl/provision/remedy"
+)
+
+// requireLinux returns an error for a feature that needs Linux on the machine that runs clusterctl.
+func requireLinux(feature, goos string) error {
+	if goos == "linux" {
+		return nil
+	}
+	return remedy.With(fmt.Errorf("%s is not available on %s", feature, goos), "run this command in a Linux virtual machine")
+}
+
+// nativeBundle opens the spec's bundle for this machine's platform, so that its binaries can run here.
+func (s *session) nativeBundle() (*bundle.Bundle, error) {
+	if err := requireLinux("the bundled kubectl", runtime.GOOS); err != nil {
+		return nil, err
+	}
+	if b, err := s.localBundle(s.Spec.Spec.Kubernetes.Version, runtime.GOARCH); err == nil && s.Spec.Spec.Bundle == nil {
+		return b, nil // even if its minor version is no longer supported
+	}
+	return s.Bundle(s.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
+}
+
+// kubectlPath returns the bundle's kubectl, or the one on PATH if this machine has no bundle that it can run.
+func (s *session) kubectlPath() (string, error) {
+	b, err := s.nativeBundle()
+	if err == nil {
+		if a, ok := b.Artifact("kubernetes"); ok {
+			return b.Path(a), nil
+		}
+		err = remedy.With(fmt.Errorf("the bundle for %s has no kubectl", b.Kubernetes), "build it again: %s", b.BuildCommand())
+	}
+	path, notFound := exec.LookPath("kubectl")
+	if notFound != nil {
+		return "", errors.Join(err, errors.New("kubectl was not found on PATH either"))
+	}
+	return path, nil
+}

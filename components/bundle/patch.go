@@ -1,0 +1,158 @@
+package bundle
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+	"golang.org/x/mod/module"
+
+	"clusterctl/components/bundle/recipes"
+	"clusterctl/components/release"
+	"clusterctl/provision/remedy"
+)
+
+// upstream is what the go command reports about one version of a module.
+type upstream struct{ Version, Time, GoVersion, Dir string }
+
+// run runs the go command in dir and returns its standard output.
+func (t toolchain) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, t.environment(dir, false), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go %s: %w\n%s", strings.Join(args, " "), errors.Join(ctx.Err(), err), lastLines(string(out)+stderr.String(), 10))
+	}
+	return out, nil
+}
+
+// query runs a go command that describes one module version, outside any module.
+func (t toolchain) query(ctx context.Context, args ...string) (found upstream, err error) {
+	out, err := t.run(ctx, "/", args...)
+	if err == nil {
+		err = json.Unmarshal(out, &found)
+	}
+	return found, err
+}
+
+// lookUpPatch checks that a Kubernetes patch exists and that this toolchain can build it.
+func (t toolchain) lookUpPatch(ctx context.Context, r release.Release) (upstream, error) {
+	found, err := t.query(ctx, "list", "-m", "-json", release.KubernetesModule+"@"+r.Kubernetes)
+	if err != nil {
+		return found, fmt.Errorf("version %s of Kubernetes does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
+			remedy.Textf("choose a published patch, such as %s", r.Pinned), err)
+	}
+	return found, t.checkGo("Kubernetes "+r.Kubernetes, found.GoVersion)
+}
+
+// checkSumDB refuses to download a patch that neither a recipe's go.sum nor Go's checksum database would verify.
+func (t toolchain) checkSumDB(ctx context.Context, r release.Release) error {
+	out, err := t.run(ctx, "/", "env", "GOSUMDB", "GONOSUMDB")
+	if err != nil {
+		return err
+	}
+	database, exempt, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+	if database != "off" && !module.MatchPrefixPatterns(exempt, release.KubernetesModule) {
+		return nil
+	}
+	return remedy.With(fmt.Errorf("the sources of Kubernetes %s cannot be verified because Go's checksum database is disabled", r.Kubernetes),
+		"enable it (GOSUMDB, GONOSUMDB, GOPRIVATE), or choose the pinned patch %s", r.Pinned)
+}
+
+// retarget returns a copy of a component's recipe that builds c.Version instead of the pinned patch.
+// The copy stays in the store with its go.mod and go.sum, so later builds use the same dependencies.
+func (b *builder) retarget(ctx context.Context, c release.Component, recipe string) (string, error) {
+	sum := sha256.New()
+	if err := hashSources(sum, recipe); err != nil {
+		return "", err
+	}
+	dir := filepath.Join(RecipeDir(string(b.store)), fmt.Sprintf("%s-%s-%.8x", c.Name, c.Version, sum.Sum(nil)))
+	return dir, recipes.CreateOnce(dir, func(pending string) error {
+		source, err := b.tools.query(ctx, "mod", "download", "-json", c.Module+"@"+c.Version)
+		if err != nil {
+			return err
+		}
+		if err := os.CopyFS(pending, os.DirFS(recipe)); err != nil {
+			return err
+		}
+		if err := rewriteModule(pending, source); err != nil {
+			return err
+		}
+		if _, err := b.tools.run(ctx, pending, "mod", "tidy"); err != nil {
+			return err
+		}
+		// The linker sets the version that the binaries report, so running them would not reveal another source.
+		selected, err := requiredVersion(pending, c.Module)
+		if err == nil && selected != c.Version {
+			err = fmt.Errorf("the recipe needs %s %s and cannot build %s", c.Module, selected, c.Version)
+		}
+		return err
+	})
+}
+
+// rewriteModule points the go.mod in dir at another Kubernetes patch, with that patch's staging modules and pins.
+func rewriteModule(dir string, source upstream) error {
+	ours, err := readModule(dir)
+	if err != nil {
+		return err
+	}
+	theirs, err := readModule(source.Dir)
+	if err != nil {
+		return err
+	}
+	versions, err := release.UpstreamPins(os.DirFS(source.Dir))
+	if err != nil {
+		return err
+	}
+	for _, r := range theirs.Replace {
+		if strings.HasPrefix(r.New.Path, "./staging/") { // published as v0.X.Y
+			versions[r.Old.Path] = "v0" + strings.TrimPrefix(source.Version, "v1")
+		}
+	}
+	err = ours.AddRequire(release.KubernetesModule, source.Version)
+	for _, path := range slices.Sorted(maps.Keys(versions)) {
+		err = errors.Join(err, ours.AddReplace(path, "", path, versions[path]))
+	}
+	if err != nil {
+		return err
+	}
+	ours.Cleanup()
+	return os.WriteFile(filepath.Join(dir, "go.mod"), modfile.Format(ours.Syntax), 0o644)
+}
+
+func readModule(dir string) (*modfile.File, error) {
+	path := filepath.Join(dir, "go.mod")
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return modfile.Parse(path, text, nil)
+}
+
+// requiredVersion returns the version of a dependency of the module in dir.
+func requiredVersion(dir, path string) (string, error) {
+	m, err := readModule(dir)
+	if err != nil {
+		return "", err
+	}
+	for _, r := range m.Require {
+		if r.Mod.Path == path {
+			return r.Mod.Version, nil
+		}
+	}
+	return "", fmt.Errorf("the module in %s does not require %s", dir, path)
+}
+
+// RecipeDir returns the directory of a bundle store that holds extracted and rewritten recipes.
+func RecipeDir(store string) string { return filepath.Join(store, "recipes") }

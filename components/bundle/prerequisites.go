@@ -1,0 +1,137 @@
+package bundle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"go/version"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/components/release"
+	"clusterctl/provision/remedy"
+)
+
+// CheckBuild reports every missing prerequisite of Build, without compiling or writing to the store.
+// It returns a rough estimate of the build time with an empty Go cache.
+func CheckBuild(ctx context.Context, o Options) (time.Duration, error) {
+	r, err := release.For(o.Kubernetes)
+	if err != nil {
+		return 0, err
+	}
+	b, err := newBuilder(ctx, r, o)
+	if err != nil {
+		return 0, err
+	}
+	var work time.Duration
+	for _, c := range b.release.Components {
+		work += max(compileTime[c.Name], 15*time.Second)
+	}
+	return wallTime(work), nil
+}
+
+// compileTime is the approximate CPU time of the large components.
+var compileTime = map[string]time.Duration{
+	"kubernetes": 14 * time.Minute, "etcd": time.Minute, "containerd": 2 * time.Minute, "conformance": 6 * time.Minute,
+	"aws-cloud-controller-manager": 8 * time.Minute, "traefik": 10 * time.Minute, "pulumi": 10 * time.Minute,
+}
+
+// wallTime assumes that downloads and linking keep a build from using more than eight CPUs.
+func wallTime(cpu time.Duration) time.Duration { return cpu / time.Duration(min(runtime.NumCPU(), 8)) }
+
+// newBuilder selects the components to build and checks all their prerequisites.
+func newBuilder(ctx context.Context, r release.Release, o Options) (*builder, error) {
+	if o.OS != "linux" {
+		return nil, fmt.Errorf("operating system %q is not supported: hosts run linux", o.OS)
+	}
+	if err := checkBuildOS(runtime.GOOS); err != nil {
+		return nil, err
+	}
+	dir, err := filepath.Abs(o.Dir)
+	if err != nil {
+		return nil, err
+	}
+	tools, noGo := findToolchain(ctx, o.OS, o.Arch)
+	b := &builder{store: store(dir), tools: tools, options: o, release: r}
+	b.release.Components = b.wanted(r)
+	if o.Extend {
+		if b.base, err = Open(dir, r.Kubernetes, o.OS, o.Arch); err != nil {
+			return nil, err
+		}
+		b.release.Components = slices.DeleteFunc(b.release.Components, func(c release.Component) bool {
+			return !slices.Contains(o.With, c.Part) || slices.ContainsFunc(b.base.Components, func(have Component) bool { return have.Name == c.Name })
+		})
+	}
+	_, noEmulator := emulator(o.OS, o.Arch)
+	problems := []error{noGo, noEmulator}
+	var modules []string
+	for _, c := range b.release.Components {
+		modules = append(modules, b.recipe(c))
+		for _, a := range c.Artifacts {
+			_, _, err := tools.inputs(ctx, a)
+			problems = append(problems, err)
+		}
+	}
+	if noGo == nil {
+		problems = append(problems, tools.checkModules("the bundle", modules...), b.checkPatch(ctx))
+	}
+	return b, errors.Join(problems...)
+}
+
+func checkBuildOS(goos string) error {
+	if goos == "linux" {
+		return nil
+	}
+	return remedy.With(fmt.Errorf("bundles cannot be built on %s", goos),
+		"build the bundle on Linux, then set spec.bundle or import the exported file")
+}
+
+func (b *builder) recipe(c release.Component) string {
+	return filepath.Join(b.options.Root, filepath.FromSlash(c.Dir))
+}
+
+// unpinned reports whether a component is built from another Kubernetes patch than its recipe pins.
+func (b *builder) unpinned(c release.Component) bool {
+	return c.Module == release.KubernetesModule && c.Version != b.release.Pinned
+}
+
+// checkPatch checks an unpinned patch and records its release date.
+func (b *builder) checkPatch(ctx context.Context) error {
+	if !slices.ContainsFunc(b.release.Components, b.unpinned) {
+		return nil
+	}
+	if err := b.tools.checkSumDB(ctx, b.release); err != nil {
+		return err
+	}
+	found, err := b.tools.lookUpPatch(ctx, b.release)
+	b.release = b.release.WithDate(found.Time)
+	return err
+}
+
+// checkModules checks the toolchain against the newest Go version that any of the modules requires.
+func (t toolchain) checkModules(subject string, dirs ...string) error {
+	need := ""
+	for _, dir := range dirs {
+		m, err := readModule(dir)
+		if err != nil {
+			return err
+		}
+		if m.Go != nil && version.Compare("go"+m.Go.Version, "go"+need) > 0 {
+			need = m.Go.Version
+		}
+	}
+	return t.checkGo(subject, need)
+}
+
+const installGo remedy.Text = "install a current Go toolchain from https://go.dev/dl"
+
+func (t toolchain) checkGo(subject, need string) error {
+	have, _, _ := strings.Cut(t.version, " ") // distributions append their own text
+	if !version.IsValid(have) || version.Compare(have, "go"+need) >= 0 {
+		return nil
+	}
+	return &remedy.Error{Err: fmt.Errorf("%s requires Go %s or later, but PATH has %s", subject, need, have), Remedy: installGo}
+}

@@ -1,0 +1,5 @@
+//go:build !recipes
+
+package recipes
+
+var embedded []byte

@@ -1,0 +1,122 @@
+package release
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-version"
+)
+
+// KubernetesModule is the Go module that Kubernetes is built from.
+const KubernetesModule = "k8s.io/kubernetes"
+
+// series is a supported Kubernetes minor version.
+type series struct {
+	pinned, date      string // the patch that the recipes pin, and its release time in RFC 3339
+	etcd, aws, ginkgo string
+	tested            bool // clusters of the pinned patch have been created and upgraded
+}
+
+// allSeries lists the newest minor version first.
+var allSeries = []series{
+	{pinned: "v1.37.3", date: "2026-11-25T10:39:40Z", etcd: "v3.7.4", aws: "v1.37.1", ginkgo: "v2.32.0", tested: true},
+	{pinned: "v1.36.8", date: "2026-12-08T22:09:26Z", etcd: "v3.6.17", aws: "v1.36.2", ginkgo: "v2.28.1", tested: true},
+	{pinned: "v1.35.12", date: "2026-12-08T22:10:19Z", etcd: "v3.6.17", aws: "v1.35.3", ginkgo: "v2.27.2"},
+}
+
+// Supported returns the pinned patch of each supported minor version, newest first. For accepts their other patches too.
+func Supported() []string {
+	var out []string
+	for _, s := range allSeries {
+		out = append(out, s.pinned)
+	}
+	return out
+}
+
+// Minors returns the supported minor versions, such as 1.37, newest first.
+func Minors() []string {
+	var out []string
+	for _, s := range allSeries {
+		out = append(out, minorName(s.pinned))
+	}
+	return out
+}
+
+// Tested reports whether this clusterctl was tested with exactly that Kubernetes version.
+func Tested(kubernetes string) bool {
+	return slices.ContainsFunc(allSeries, func(s series) bool { return s.tested && s.pinned == kubernetes })
+}
+
+// For returns the release of any patch of a supported minor version, written with or without v.
+// It works offline, so it cannot tell whether that patch exists.
+func For(kubernetes string) (Release, error) {
+	r, err := Nearest(kubernetes)
+	if err == nil && minorName(r.Kubernetes) != minorName(r.Pinned) {
+		return Release{}, unsupported(kubernetes)
+	}
+	return r, err
+}
+
+// Nearest is For, but describes an unsupported minor version with the components of the closest supported one.
+// That is enough to inspect, back up or delete a cluster, but not to install one.
+func Nearest(kubernetes string) (Release, error) {
+	text := "v" + strings.TrimPrefix(kubernetes, "v")
+	v, err := version.NewSemver(text)
+	if err != nil || "v"+v.String() != text || len(v.Segments()) != 3 || v.Metadata() != "" {
+		return Release{}, unsupported(kubernetes)
+	}
+	var s series
+	for _, s = range allSeries {
+		if Minor(version.Must(version.NewSemver(s.pinned))) <= Minor(v) {
+			break
+		}
+	}
+	if text != s.pinned {
+		s.date = ""
+	}
+	specific := []Component{kubernetesOf(text, s.date), etcdOf(s.etcd), awsCloud(s.aws), conformance(text), ginkgo(s.ginkgo, minorName(s.pinned))}
+	return Release{Kubernetes: text, Pinned: s.pinned, Components: append(specific, sharedComponents()...)}, nil
+}
+
+func unsupported(kubernetes string) error {
+	return fmt.Errorf("unsupported Kubernetes version %q: supported are %s and the other patches of these minor versions",
+		kubernetes, strings.Join(Supported(), ", "))
+}
+
+func minorName(text string) string {
+	major, minor := majorMinor(text)
+	return major + "." + minor
+}
+
+// WithDate returns the release with the build date that Kubernetes reports, in RFC 3339.
+// For a patch that is not pinned, only its module knows the date.
+func (r Release) WithDate(date string) Release {
+	r.Components = slices.Clone(r.Components)
+	for i, c := range r.Components {
+		if c.Name == "kubernetes" {
+			r.Components[i] = kubernetesOf(c.Version, date)
+		}
+	}
+	return r
+}
+
+// WithVersions returns the release with the component versions of a bundle, which another clusterctl may have built.
+// versionOf returns "" for an artifact that the bundle lacks.
+func (r Release) WithVersions(versionOf func(artifact string) string) Release {
+	r.Components = slices.Clone(r.Components)
+	for i, c := range r.Components {
+		for _, a := range c.Artifacts {
+			if v := versionOf(a.Name); v != "" {
+				r.Components[i].Version = v
+			}
+		}
+	}
+	return r
+}
+
+// Essential returns the artifacts that the bundles of all clusterctl releases contain. The list must never grow.
+func Essential() []string {
+	return []string{"kubernetes", "etcd", "containerd", "containerd-shim-runc-v2", "runc", "cni-bridge", "cni-loopback", "cni-host-local",
+		"cni-portmap", "cni-flannel", "flanneld", "crictl", "coredns-image", "pause-image", "clusterctl-balancer"}
+}
