@@ -166,3 +166,41 @@ schema: ## Write the JSON Schema of the spec again
 .PHONY: docs
 docs: schema ## Regenerate the schema and the reference pages
 	go test ./cmd/internal/cli -run TestReferenceIsCurrent -update
+
+PREFIX     ?= /usr/local
+PLATFORMS  ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
+MAINTAINER ?= clusterctl maintainers
+NATIVE     := $(shell go env GOHOSTOS GOHOSTARCH 2>/dev/null | paste -sd- -)
+NFPM       := go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+STAGE      := bin/stage
+
+# stage-OS-ARCH assembles one platform's files in the layout of a prefix.
+stage-%: recipes
+	@rm -rf $(STAGE)/$*
+	@umask 022; GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) \
+	  go build -v $(BUILD_FLAGS) -o $(STAGE)/$*/bin/clusterctl ./cmd/clusterctl 2>&1 | $(COUNTED)
+	@umask 022; go run $(BUILD_FLAGS) ./cmd/packaging/assets $(STAGE)/$*
+	@gzip -9n $(STAGE)/$*/share/man/man1/*.1
+	@install -d $(STAGE)/$*/share/doc/clusterctl/examples
+	@install -m 644 examples/*.yaml $(STAGE)/$*/share/doc/clusterctl/examples
+
+.PHONY: install
+install: stage-$(NATIVE) ## Install the binary, man pages and completions below DESTDIR and PREFIX
+	@umask 022; for file in $$(cd $(STAGE)/$(NATIVE) && find bin share -type f); do \
+	  mode=644; [ $$file != bin/clusterctl ] || mode=755; \
+	  mkdir -p "$(DESTDIR)$(PREFIX)/$${file%/*}"; install -m $$mode $(STAGE)/$(NATIVE)/$$file "$(DESTDIR)$(PREFIX)/$$file"; \
+	done
+	@echo "installed clusterctl $(VERSION) as $(DESTDIR)$(PREFIX)/bin/clusterctl"
+
+.PHONY: dist
+dist: $(addprefix stage-,$(PLATFORMS)) ## Write archives, .deb and .rpm packages and checksums for PLATFORMS to dist/
+	@rm -rf dist; mkdir dist
+	@for platform in $(PLATFORMS); do \
+	  tar -czf dist/clusterctl-$(VERSION)-$$platform.tar.gz --sort=name --owner=0 --group=0 -C $(STAGE)/$$platform bin share; \
+	  [ $${platform%-*} = linux ] || continue; \
+	  for packager in deb rpm; do \
+	    (cd $(STAGE)/$$platform; ARCH=$${platform#*-} VERSION=$(VERSION) MAINTAINER='$(MAINTAINER)' \
+	      $(NFPM) package --config "$(CURDIR)/cmd/packaging/nfpm.yaml" --packager $$packager --target "$(CURDIR)/dist"); \
+	  done; \
+	done
+	@cd dist; sha256sum clusterctl* | tee SHA256SUMS

@@ -140,8 +140,8 @@ func (b *builder) artifact(ctx context.Context, c release.Component, a release.A
 		}
 	}
 	if r.Libraries = linked; hasBaseFiles(a) {
-		r.Libraries = append(r.Libraries, library{rootsNotice.Name, rootsNotice.Version})
-		r.Notices = append(r.Notices, rootsNotice)
+		r.Libraries = append(r.Libraries, library{notices.MozillaRoots.Name, notices.MozillaRoots.Version})
+		r.Notices = append(r.Notices, notices.MozillaRoots)
 	}
 	for _, l := range linked {
 		r.Notices = append(r.Notices, notices.OfPackage(l.Name, l.Version))

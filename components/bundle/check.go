@@ -152,7 +152,7 @@ func checkELF(name, path, goarch string) error {
 		return &ArchError{Artifact: name, Want: "for Linux", Got: f.OSABI.String()}
 	}
 	if slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
-		return &ArchError{Artifact: name, Want: "static", Got: "linked to a libc of this machine"}
+		return &ArchError{Artifact: name, Want: "static", Got: "dynamically linked"}
 	}
 	return nil
 }

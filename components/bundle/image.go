@@ -39,7 +39,7 @@ func packImage(program string, spec release.ImageSpec, goos, goarch, out string,
 	}
 	image, err := mutate.AppendLayers(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), layer)
 	if err != nil {
-		return "", fmt.Errorf("make the image %s: %w", spec.Reference, err)
+		return "", fmt.Errorf("create the image %s: %w", spec.Reference, err)
 	}
 	config, err := image.ConfigFile()
 	if err != nil {
@@ -52,7 +52,7 @@ func packImage(program string, spec release.ImageSpec, goos, goarch, out string,
 		config.History[i].Created = v1.Time{Time: epoch}
 	}
 	if image, err = mutate.ConfigFile(image, config); err != nil {
-		return "", fmt.Errorf("make the image %s: %w", spec.Reference, err)
+		return "", fmt.Errorf("create the image %s: %w", spec.Reference, err)
 	}
 	hash, err := image.Digest()
 	if err != nil {

@@ -13,15 +13,11 @@ import (
 
 	roots "golang.org/x/crypto/x509roots/fallback/bundle"
 
-	"clusterctl/components/bundle/notices"
 	"clusterctl/components/release"
 )
 
 // hasBaseFiles reports whether an artifact gets CA certificates and time zones. Like upstream's, the pause image has neither.
 func hasBaseFiles(a release.Artifact) bool { return a.Kind == release.Image && a.Name != "pause-image" }
-
-var rootsNotice = notices.Notice{Name: "mozilla-ca-certificates", Version: "nss", Text: "The CA certificates in images come from Mozilla's NSS root store, " +
-	"through golang.org/x/crypto/x509roots.\nThey are subject to the Mozilla Public License 2.0: https://mozilla.org/MPL/2.0/\n"}
 
 // publicRoots returns Mozilla's root CAs as PEM. They come from a pinned module, so a build machine's private CAs never
 // reach an image. Roots with a distrust date are omitted, because PEM cannot express one.

@@ -23,7 +23,7 @@ import (
 )
 
 // upstream is what the go command reports about one version of a module.
-type upstream struct{ Version, Time, GoVersion, Dir string }
+type upstream struct{ Version, Time, GoMod, Dir string }
 
 // run runs the go command in dir and returns its standard output.
 func (t toolchain) run(ctx context.Context, dir string, args ...string) ([]byte, error) {
@@ -53,7 +53,15 @@ func (t toolchain) lookUpPatch(ctx context.Context, r release.Release) (upstream
 		return found, fmt.Errorf("version %s of Kubernetes does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
 			remedy.Textf("choose a published patch, such as %s", r.Pinned), err)
 	}
-	return found, t.checkGo("Kubernetes "+r.Kubernetes, found.GoVersion)
+	text, err := os.ReadFile(found.GoMod) // go list omits the required Go version if it is too new
+	if err != nil {
+		return found, fmt.Errorf("download the go.mod of Kubernetes %s: %w", r.Kubernetes, err)
+	}
+	m, err := modfile.ParseLax(found.GoMod, text, nil)
+	if err != nil || m.Go == nil {
+		return found, err
+	}
+	return found, t.checkGo("Kubernetes "+r.Kubernetes, m.Go.Version)
 }
 
 // checkSumDB refuses to download a patch that neither a recipe's go.sum nor Go's checksum database would verify.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/components/bundle/notices"
 	"clusterctl/components/release"
 )
 
@@ -109,7 +110,7 @@ func TestANewerToolVerifiesAndExtendsABundleWithoutRebuildingIt(t *testing.T) {
 		t.Errorf("SBOM dependencies %v, error %v", sbom.Dependencies, err)
 	}
 	all, err := after.Notices()
-	if err != nil || len(all) != 2 || all[0] != rootsNotice || !strings.Contains(all[1].Text, "The Go Authors") {
+	if err != nil || len(all) != 2 || all[0] != notices.MozillaRoots || !strings.Contains(all[1].Text, "The Go Authors") {
 		t.Errorf("notices %v, error %v", all, err)
 	}
 }

@@ -44,7 +44,7 @@ func Receive(ctx context.Context, dir string, manifest, sbom []byte, open func(A
 		return nil, fmt.Errorf("invalid bundle: expected schema %s", Schema)
 	}
 	if sha256Hex(sbom) != m.SBOM.SHA256 {
-		return nil, errors.New("the bill of materials is not the one of the manifest")
+		return nil, errors.New("the SBOM does not match the manifest")
 	}
 	s := store(dir)
 	for _, a := range m.Artifacts {
@@ -93,7 +93,7 @@ func (s store) receive(ctx context.Context, a Artifact, open func(Artifact) (io.
 		return err
 	}
 	if sha != a.SHA256 || size != a.Size {
-		return fmt.Errorf("%d bytes with the digest %s came, want %d with %s", size, sha, a.Size, a.SHA256)
+		return fmt.Errorf("received %d bytes with the digest %s, want %d with %s", size, sha, a.Size, a.SHA256)
 	}
 	_, _, err = s.add(f.Name(), a.mode())
 	return err

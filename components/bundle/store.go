@@ -39,7 +39,7 @@ func (s store) lockfile(key string) string { return filepath.Join(string(s), "bu
 // its holder, however that dies.
 func (s store) lock(ctx context.Context, key string) (unlock func(), err error) {
 	if err := os.MkdirAll(filepath.Join(string(s), "builds"), 0o755); err != nil {
-		return nil, fmt.Errorf("make the bundle store: %w", err)
+		return nil, fmt.Errorf("create the bundle store: %w", err)
 	}
 	f, err := file.Lock(ctx, s.lockfile(key), "", func(string) error { return nil })
 	if err != nil {
@@ -62,7 +62,7 @@ func (s store) add(path string, mode os.FileMode) (sha string, size int64, err e
 	}
 	final := s.blob(sha)
 	if err := os.MkdirAll(filepath.Dir(final), 0o755); err != nil {
-		return "", 0, fmt.Errorf("make the bundle store: %w", err)
+		return "", 0, fmt.Errorf("create the bundle store: %w", err)
 	}
 	if err := os.Rename(path, final); err != nil {
 		return "", 0, fmt.Errorf("store %s: %w", filepath.Base(path), err)

@@ -74,7 +74,7 @@ func (b *Bundle) verifyArtifact(ctx context.Context, a Artifact, r release.Relea
 		return err
 	}
 	if image.reference != a.Reference || image.digest != a.ImageDigest {
-		return fmt.Errorf("it holds the image %s@%s, want %s@%s", image.reference, image.digest, a.Reference, a.ImageDigest)
+		return fmt.Errorf("the archive holds the image %s@%s, want %s@%s", image.reference, image.digest, a.Reference, a.ImageDigest)
 	}
 	return nil
 }

@@ -165,7 +165,11 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 		title: title, missing: missing,
 		check: func(root string) (time.Duration, error) {
 			options.Root = root
-			return bundle.CheckBuild(ctx, options)
+			estimate, err := bundle.CheckBuild(ctx, options)
+			if p, ok := s.Provider.(interface{ CheckPrerequisites() error }); ok {
+				err = errors.Join(err, p.CheckPrerequisites())
+			}
+			return estimate, err
 		},
 		run: func(root string) error {
 			options.Root = root

@@ -25,6 +25,10 @@ type Notice struct {
 	Text    string `json:"text"`
 }
 
+// MozillaRoots is the notice of the CA certificates in images.
+var MozillaRoots = Notice{Name: "mozilla-ca-certificates", Version: "nss", Text: "The CA certificates in images come from Mozilla's NSS root store, " +
+	"through golang.org/x/crypto/x509roots.\nThey are subject to the Mozilla Public License 2.0: https://mozilla.org/MPL/2.0/\n"}
+
 // notFound makes a missing licence file visible to whoever redistributes the binary.
 const notFound = "No licence file was found on the build machine. See the project's source distribution.\n"
 

@@ -32,14 +32,14 @@ const Scheme = "oci://"
 func At(text, tag string) (Place, error) {
 	bare, ok := strings.CutPrefix(text, Scheme)
 	if !ok {
-		return Place{}, fmt.Errorf("%q: a place in a registry begins with %s", text, Scheme)
+		return Place{}, fmt.Errorf("%q: a registry reference must begin with %s", text, Scheme)
 	}
 	reference, err := registry.ParseReference(bare)
 	if err != nil {
 		return Place{}, fmt.Errorf("%q: %w", text, err)
 	}
 	if reference.Repository == "" {
-		return Place{}, fmt.Errorf("%q: %w", text, errors.New("it names no repository"))
+		return Place{}, fmt.Errorf("%q: %w", text, errors.New("the repository name is missing"))
 	}
 	p := Place{Reference: reference.Reference}
 	if p.Reference == "" {
@@ -67,7 +67,7 @@ func (p Place) TrustAuthority(authority []byte) error {
 		return err
 	}
 	if !known.AppendCertsFromPEM(authority) {
-		return errors.New("the authority of the registry is no certificate in PEM")
+		return errors.New("the registry's CA is not a PEM certificate")
 	}
 	wire := http.DefaultTransport.(*http.Transport).Clone()
 	wire.TLSClientConfig = &tls.Config{RootCAs: known}

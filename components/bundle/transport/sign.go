@@ -100,14 +100,14 @@ func stated(b *bundle.Bundle, manifest digest.Digest) statement {
 func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, errors.New("it is no PEM file")
+		return nil, errors.New("the key is not a PEM file")
 	}
 	if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {
 		return key, nil
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
-		return nil, fmt.Errorf("it is no private key without a password: %w", err)
+		return nil, fmt.Errorf("expected an unencrypted private key: %w", err)
 	}
 	switch key := key.(type) {
 	case *ecdsa.PrivateKey:
@@ -115,17 +115,17 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 	case ed25519.PrivateKey:
 		return key, nil
 	}
-	return nil, fmt.Errorf("a key of the kind %T does not sign bundles", key)
+	return nil, fmt.Errorf("keys of type %T cannot sign bundles", key)
 }
 
 // ParsePublicKey reads the key that signatures are checked with, as PEM ("openssl pkey -pubout").
 func ParsePublicKey(text []byte) (crypto.PublicKey, error) {
 	block, _ := pem.Decode(text)
 	if block == nil {
-		return nil, errors.New("it is no PEM file")
+		return nil, errors.New("the key is not a PEM file")
 	}
 	if strings.HasSuffix(block.Type, "PRIVATE KEY") {
-		return nil, remedy.With(errors.New("it is a private key"), "give the public one: openssl pkey -in FILE -pubout")
+		return nil, remedy.With(errors.New("expected a public key, got a private key"), "extract the public key: openssl pkey -in FILE -pubout")
 	}
 	return x509.ParsePKIXPublicKey(block.Bytes)
 }

@@ -84,7 +84,7 @@ func indexAt(ctx context.Context, at oras.ReadOnlyTarget, tag string) (ocispec.I
 		return index, nil
 	}
 	if err == nil && root.MediaType != ocispec.MediaTypeImageIndex {
-		err = fmt.Errorf("%s has something that is no bundle: %s", tag, root.MediaType)
+		err = fmt.Errorf("%s is not a bundle: %s", tag, root.MediaType)
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &index)
@@ -252,7 +252,7 @@ type NoneForError struct {
 }
 
 func (e *NoneForError) Error() string {
-	return fmt.Sprintf("it has no bundle for %s, only for %s", e.Arch, strings.Join(e.There, ", "))
+	return fmt.Sprintf("there is no bundle for %s, only for %s", e.Arch, strings.Join(e.There, ", "))
 }
 
 // checkSignatures looks for one of the key.
@@ -285,9 +285,9 @@ func checkSignatures(ctx context.Context, from oras.ReadOnlyGraphTarget, manifes
 		}
 	}
 	if found == 0 {
-		return errors.New("nobody has signed it")
+		return errors.New("the bundle is not signed")
 	}
-	return errors.New("it was signed with another key")
+	return errors.New("the bundle was signed with another key")
 }
 
 // receive takes a bundle whose manifest is trusted: that has the digests of all else.
@@ -306,12 +306,12 @@ func receive(ctx context.Context, from oras.ReadOnlyTarget, manifest ocispec.Des
 		}
 	}
 	if is.Arch != want.Arch || want.Kubernetes != "" && is.Kubernetes != want.Kubernetes {
-		return nil, fmt.Errorf("it is Kubernetes %s for %s, and not what was asked for: %s for %s", is.Kubernetes, is.Arch, want.Kubernetes, want.Arch)
+		return nil, fmt.Errorf("the bundle has Kubernetes %s for %s, expected %s for %s", is.Kubernetes, is.Arch, want.Kubernetes, want.Arch)
 	}
 	return bundle.Receive(ctx, dir, config, sbom, func(a bundle.Artifact) (io.ReadCloser, error) {
 		l, ok := layers[a.Name]
 		if !ok {
-			return nil, errors.New("it is missing")
+			return nil, errors.New("its layer is missing")
 		}
 		return open(ctx, from, l)
 	})
@@ -324,7 +324,7 @@ func read(ctx context.Context, from content.Fetcher, manifest ocispec.Descriptor
 		err = json.Unmarshal(text, &m)
 	}
 	if err == nil && m.ArtifactType != artifactType {
-		err = fmt.Errorf("it is no bundle, but %q", m.ArtifactType)
+		err = fmt.Errorf("expected a bundle, got artifact type %q", m.ArtifactType)
 	}
 	if err == nil {
 		config, err = content.FetchAll(ctx, from, m.Config)

@@ -142,11 +142,11 @@ func TestWhatNobodyVouchesForIsRefused(t *testing.T) {
 		trust              Trust
 		want               string // empty: it is taken
 	}{
-		"without a signature":      {"unsigned", version, "amd64", Trust{Key: key.Public()}, "nobody has signed it"},
-		"of somebody else":         {"foreign", version, "arm64", Trust{Key: key.Public()}, "it was signed with another key"},
+		"without a signature":      {"unsigned", version, "amd64", Trust{Key: key.Public()}, "the bundle is not signed"},
+		"of somebody else":         {"foreign", version, "arm64", Trust{Key: key.Public()}, "the bundle was signed with another key"},
 		"of whom it is":            {"foreign", version, "arm64", Trust{Key: other.Public()}, ""},
-		"for another architecture": {"unsigned", version, "arm64", Trust{Digest: root}, "it has no bundle for arm64, only for amd64"},
-		"of another version":       {"unsigned", "v1.36.8", "amd64", Trust{Digest: root}, "it is Kubernetes v1.37.3 for amd64"},
+		"for another architecture": {"unsigned", version, "arm64", Trust{Digest: root}, "there is no bundle for arm64, only for amd64"},
+		"of another version":       {"unsigned", "v1.36.8", "amd64", Trust{Digest: root}, "the bundle has Kubernetes v1.37.3 for amd64"},
 		"with its digest":          {"unsigned", version, "amd64", Trust{Digest: root}, ""},
 		"that is not what it was":  {"foreign", version, "arm64", Trust{Digest: root}, "has the digest"},
 		"that is not there":        {"nowhere", version, "amd64", Trust{Digest: root}, "not found"},
@@ -196,7 +196,7 @@ func TestAPrivateKeyInThePlaceOfThePublicOneIsNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = ParsePublicKey(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
-	if err == nil || err.Error() != "it is a private key; give the public one: openssl pkey -in FILE -pubout" {
+	if err == nil || err.Error() != "expected a public key, got a private key; extract the public key: openssl pkey -in FILE -pubout" {
 		t.Errorf("error %v", err)
 	}
 }
