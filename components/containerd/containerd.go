@@ -48,7 +48,7 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		RegistriesDir                                      string
 		Runtimes                                           []spec.RuntimeClass
 	}{
-		Sandbox: release.PauseImage, CNIBinDir: components.CNIBinDir, CNIConfDir: components.CNIConfDir,
+		Sandbox: n.Format.ImageName(release.PauseImage), CNIBinDir: components.CNIBinDir, CNIConfDir: components.CNIConfDir,
 		ShimPath: shim.Path, RuncPath: runc.Path,
 		RestrictOOMScoreAdj: !n.Facts.SysResource, SystemdCgroup: n.Facts.CgroupV2,
 		RegistriesDir: RegistriesDir, Runtimes: n.Spec.Spec.RuntimeClasses,
@@ -95,9 +95,13 @@ func Images(n components.Node, names ...string) ([]resource.Resource, error) {
 			return nil, err
 		}
 		archive := b.At(n.Host.Name, components.Install("images", b.Version, name+".tar"), false)
-		out = append(out, archive, resource.Image{
-			Host: n.Host.Name, Reference: b.Reference, ImageDigest: b.ImageDigest, Archive: archive.Path,
-		})
+		image := resource.Image{Host: n.Host.Name, Reference: n.Format.ImageName(b.Reference), ImageDigest: b.ImageDigest, Archive: archive.Path}
+		image.Renamed = image.Reference != b.Reference
+		out = append(out, archive, image)
+		if image.Renamed && b.Reference == release.PauseImage { // no registry serves this tag, so pods that use it need ours
+			image.Reference, image.Renamed = b.Reference, false
+			out = append(out, image)
+		}
 	}
 	return out, nil
 }

@@ -7,7 +7,7 @@ import "slices"
 
 // Image references. The bundle's images carry these names, and whatever asks
 // a runtime for an image (containerd's sandbox setting, manifests) must use
-// the same constant: a second spelling is pulled from the internet.
+// the same constant, through Format.ImageName: a second spelling is pulled from the internet.
 const (
 	PauseImage           = "registry.k8s.io/pause:1.0.0"
 	CoreDNSImage         = "registry.k8s.io/coredns/coredns:v1.15.0"

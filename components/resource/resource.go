@@ -168,6 +168,7 @@ type Image struct {
 	Host, Reference string
 	ImageDigest     string // sha256:... of the manifest
 	Archive         string // path on the host of the OCI archive to import
+	Renamed         bool   // the archive has another name for it, which is not imported
 }
 
 func (i Image) Key() Key       { return Key{i.Host, KindImage, i.Reference} }

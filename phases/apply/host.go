@@ -249,6 +249,9 @@ func operation(s plan.Step) (string, error) {
 	case resource.Aside:
 		return fields("aside", r.Key().Name, "etcd.service"), nil
 	case resource.Image:
+		if r.Renamed {
+			return fields("image-as", r.Archive, r.Reference, r.ImageDigest), nil
+		}
 		return fields("image", r.Archive, r.Reference), nil
 	case resource.Unit:
 		verb := "start"

@@ -159,7 +159,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		},
 		Seen: seen,
 	}
-	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id}, nil
+	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id}, c.NameImages()
 }
 
 // Found stores the keys of a new cluster, before anything is made for it. Of runs that found the same

@@ -59,6 +59,9 @@ func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) 
 		return out, err
 	}
 	e.Cluster.Learn(out)
+	if err := e.Cluster.NameImages(); err != nil {
+		return out, err
+	}
 	return out, nil
 }
 

@@ -51,7 +51,7 @@ func run(dir string, args ...string) error {
 // rewrite tells whether a file named one of the former versions. Checksums are left to the go command.
 func rewrite(name string, raises []raise) (bool, error) {
 	info, err := os.Lstat(name)
-	if err != nil || !info.Mode().IsRegular() || path.Base(name) == "go.sum" || strings.HasPrefix(name, "e2e/compat/") { // records of earlier releases
+	if err != nil || !info.Mode().IsRegular() || path.Base(name) == "go.sum" || strings.HasPrefix(name, "cmd/internal/compat/testdata/") { // records of earlier releases
 		return false, err
 	}
 	old, err := os.ReadFile(name)
