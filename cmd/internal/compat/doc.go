@@ -1,0 +1,8 @@
+// Package compat tests the compatibility promises in docs/reference/compatibility.md. It needs no cluster.
+//
+// testdata/interface.txt lists the released interface and may only grow.
+//
+// Each directory in testdata/releases was written by the code of the commit that it is named after, and must never be
+// edited. It holds that release's example specs, the state of one cluster in each form, backup metadata and a bundle
+// manifest. The keys belong to no real cluster. The snapshot and the artifact digests are placeholders.
+package compat

@@ -1,0 +1,44 @@
+# A cluster whose etcd has hosts of its own, as large clusters want it: three control planes, three
+# hosts for etcd and two workers, reached over SSH. Control planes then serve the API alone, and
+# nothing else writes to etcd's disks. docs/etcd.md says what it means, and how a cluster that runs
+# moves its etcd here and back.
+#
+#   clusterctl plan examples/etcd-hosts.yaml
+#   clusterctl up examples/etcd-hosts.yaml
+apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata:
+  name: large
+spec:
+  kubernetes:
+    version: v1.37.3
+
+  provider:
+    ssh: {}
+
+  controlPlane:
+    hosts:
+      - name: cp-1
+        address: 192.0.2.11
+      - name: cp-2
+        address: 192.0.2.12
+      - name: cp-3
+        address: 192.0.2.13
+
+  etcd:
+    # One, three or five. With provider local write a number instead: replicas: 3.
+    hosts:
+      - name: etcd-1
+        address: 192.0.2.31
+      - name: etcd-2
+        address: 192.0.2.32
+      - name: etcd-3
+        address: 192.0.2.33
+
+  workers:
+    - name: default
+      hosts:
+        - name: worker-1
+          address: 192.0.2.21
+        - name: worker-2
+          address: 192.0.2.22
