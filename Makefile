@@ -25,6 +25,8 @@ export GOFLAGS := -trimpath -gcflags=all=-dwarf=false$(shell git rev-parse 2>/de
 # What a bare Debian machine lacks: a C compiler and libseccomp for runc, debootstrap for local
 # hosts, a real sshd, sudo and csh for the tests of the transport, an HSM in software for those of authorities.
 PACKAGES := ca-certificates csh debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps qemu-user softhsm2 sudo
+# Tests check cloud requests against botocore's API models and cloud-init, which needs these libraries.
+PACKAGES += $(addprefix python3-,botocore configobj jinja2 jsonpatch jsonschema netifaces requests serial yaml)
 
 # With an empty cache Go compiles for minutes: of the packages that it names, every 500th is told of.
 COUNTED := awk 'NF == 1 && /^[^:]+$$/ { if (++n % 500 == 0) print n " packages compiled"; fflush(); next } { print } { fflush() }'
@@ -74,6 +76,8 @@ pulumi: build ## Build the Pulumi CLI for the cloud providers
 .PHONY: check-machine
 check-machine: ## If SPEC uses the local provider, check that this machine can run it
 	@if grep -qE '^[^#]*\blocal:( |$$)' $(SPEC); then provision/local/check-machine.sh; fi
+
+include $(wildcard e2e/*/targets.mk)
 
 .PHONY: up
 up: check-machine build ## Bring SPEC up and show its nodes and pods; BUNDLE is where its bundle comes from, BUNDLE_KEY who has signed it

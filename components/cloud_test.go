@@ -128,3 +128,43 @@ func TestBundleWithoutTheCloudControllerSaysHowToBuildIt(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestKubeletFindsTheECRCredentialProvider(t *testing.T) {
+	n := inCloud(t, awsProvider+"}, ecr: true", awsPlace())[1]
+	rs, err := kubernetes.Kubelet{}.Resources(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := 0
+	for _, r := range rs {
+		path := strings.TrimSuffix(r.Key().Name, "/ecr-credential-provider")
+		for _, arg := range kubernetes.KubeletArgs(n) {
+			if arg == "--image-credential-provider-config="+path || arg == "--image-credential-provider-bin-dir="+path {
+				found++
+			}
+		}
+	}
+	if found != 2 {
+		t.Errorf("%d arguments name an installed file, want 2", found)
+	}
+	delete(n.Binaries, "ecr-credential-provider") // an older bundle
+	for _, n.Spec.Spec.Provider.AWS.ECR = range []bool{false, true} {
+		if _, err := (kubernetes.Kubelet{}).Resources(n); (err != nil) != n.Spec.Spec.Provider.AWS.ECR {
+			t.Errorf("ecr: %v: error %v", n.Spec.Spec.Provider.AWS.ECR, err)
+		}
+	}
+}
+
+func TestCustomIssuerSignsAndOthersStayAccepted(t *testing.T) {
+	n := inCloud(t, awsProvider+"}", awsPlace())[0]
+	n.Spec.Spec.Kubernetes.ServiceAccountIssuer = spec.ServiceAccountIssuer{URL: "https://b", Accepted: []string{"https://a", "https://b"}}
+	got := ""
+	for _, arg := range kubernetes.APIServerArgs(n) {
+		if issuer, ok := strings.CutPrefix(arg, "--service-account-issuer=https://"); ok {
+			got += issuer + " "
+		}
+	}
+	if got != "b kubernetes.default.svc.cluster.local a " {
+		t.Errorf("issuers: %s", got)
+	}
+}

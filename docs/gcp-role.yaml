@@ -50,6 +50,7 @@ includedPermissions:
 - compute.instances.detachDisk
 - compute.instances.get
 - compute.instances.setLabels
+- compute.instances.setMachineType
 - compute.instances.setMetadata
 - compute.instances.setServiceAccount
 - compute.instances.setTags

@@ -78,7 +78,8 @@ func gcpSpec(t *testing.T) string {
 
 func vsphereSpec(t *testing.T) string {
 	t.Helper()
-	return replace(t, example(t, "vsphere"), "        hostCIDR: 192.0.2.64/26\n        subnet: 192.0.2.0/24\n        gateway: 192.0.2.1\n",
+	out := replace(t, example(t, "vsphere"), "vcenter.example.com", "127.0.0.1:1") // no vCenter: its preflight checks are skipped
+	return replace(t, out, "        hostCIDR: 192.0.2.64/26\n        subnet: 192.0.2.0/24\n        gateway: 192.0.2.1\n",
 		"        hostCIDR: 10.91.4.64/26\n        subnet: "+vpc+"\n        gateway: 10.91.0.1\n")
 }
 

@@ -1,13 +1,12 @@
-# A cluster on AWS: three control planes and three workers over three zones, in a VPC of its own.
-# docs/providers/aws.md says what is made, what it costs and which permissions it needs.
+# Three control-plane nodes and three workers in a new VPC. See docs/providers/aws.md.
 #
-#   export AWS_PROFILE=...                # or any other way the AWS tools take credentials from
-#   clusterctl plan examples/aws.yaml     # shows what would be made
+#   export AWS_PROFILE=...                # or any other standard credential source
+#   clusterctl plan examples/aws.yaml     # previews the changes
 #   clusterctl up examples/aws.yaml
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
-  # Part of the names of everything that is made.
+  # Prefix of all resource names.
   name: aws
 spec:
   kubernetes:
@@ -16,38 +15,35 @@ spec:
   provider:
     aws:
       region: eu-central-1
-      # The first host of a kind is in the first zone, the second in the second, round and round. Add
-      # new zones at the end: hosts that are there stay where they are.
+      # Hosts are distributed round-robin. Add new zones at the end.
       zones: [eu-central-1a, eu-central-1b, eu-central-1c]
 
       network:
-        # A VPC is made with this range. Each zone gets a private subnet for hosts and a small public
-        # one for the load balancer, the NAT gateway and the bastion.
+        # Each zone gets a private subnet for hosts and a small public subnet.
         cidr: 10.0.0.0/16
-        # perZone bears the loss of a zone; single costs a third; none: hosts reach nothing outside, and
-        # nothing but the cloud controller needs to.
+        # NAT gateways: perZone (survives a zone outage), single or none.
         nat: perZone
-        # An existing VPC instead of a new one. It is never changed or deleted:
+        # To use an existing VPC, replace cidr and nat with:
         # vpcID: vpc-0123456789abcdef0
         # subnets:
         #   - {id: subnet-0123456789abcdef0, zone: eu-central-1a, hostCIDR: 10.20.4.0/24}
         # edgeSubnetIDs: [subnet-0123456789abcdef1]
 
       access:
-        # Through a small machine with a public address. public: hosts have public addresses.
-        # private: you reach the hosts' private addresses (VPN, peering).
+        # bastion, public (hosts have public addresses) or private (VPN, peering).
         ssh: bastion
-        # A range for documentation (RFC 5737): replace it by the one that you work from.
+        # Replace this example with the range that you connect from.
         sshFrom: [198.51.100.0/24]
-        # Who may talk to the API's load balancer. The default is sshFrom.
+        # Clients of the API load balancer. Default: sshFrom.
         apiFrom: [198.51.100.0/24]
         # nodePortsFrom: [10.0.0.0/16]
         # internalAPI: true
-        # With network.cni: none, the ports that hosts reach each other at for your pod network:
+        # Let Prometheus scrape node exporters and kubelets:
+        # nodeToNodePorts: [tcp/9100, tcp/10250]
+        # With network.cni: none, the ports that your CNI plugin uses between nodes:
         # podNetworkPorts: [udp/4789]
 
-      # The newest image that fits is looked up once, when the cluster is made, and then stays the
-      # cluster's image. Give an id to decide it yourself.
+      # The newest matching image is pinned when the cluster is created.
       image:
         owner: "136693071363" # Debian
         name: debian-12-amd64-*
@@ -56,37 +52,36 @@ spec:
       controlPlane:
         instanceType: m6i.large
         rootDisk: {sizeGiB: 50}
-        # A disk of its own: what else the host writes does not slow etcd down.
+        # A dedicated disk isolates etcd from other I/O.
         etcdDisk: {sizeGiB: 20, iops: 3000, throughputMiB: 125}
-      # Hosts for etcd alone, where spec.etcd.replicas asks for them. What is not set is as in controlPlane:
+      # Dedicated etcd hosts (spec.etcd.replicas). Unset fields default to controlPlane:
       # etcd: {instanceType: m6i.xlarge}
       workers:
         instanceType: m6i.large
         rootDisk: {sizeGiB: 50}
-      # Pools with other machines than the rest:
+      # Overrides for individual pools:
       pools:
         - name: memory
           instanceType: r6i.large
 
-      # Kubernetes' cloud controller for AWS, on the control planes. It needs a way to AWS' services: a NAT
-      # gateway, public addresses, or endpoints in the VPC.
+      # The cloud controller manager needs a NAT gateway, public addresses or VPC endpoints.
       cloudController:
         enabled: true
-        # Where services are, if not at their public endpoints:
+        # Custom service endpoints:
         # endpoints:
         #   - {service: ec2, url: https://vpce-0123.ec2.eu-central-1.vpce.amazonaws.com}
         #   - {service: elasticloadbalancing, url: https://vpce-4567.elasticloadbalancing.eu-central-1.vpce.amazonaws.com}
 
-      # On everything that is made.
+      # Tags for created resources.
       tags:
         environment: test
 
-      # Where Pulumi keeps what it made. The default is the state directory beside this file.
+      # Pulumi state backend. Default: the state directory next to this file.
       # backend: s3://my-bucket
 
   controlPlane:
     replicas: 3
-    # A name of your own for the API's load balancer (make it a CNAME of the one that up prints at its end):
+    # Custom API host name. Create it as a CNAME of the load balancer:
     # endpoint: k8s.example.com:6443
 
   workers:

@@ -1,13 +1,12 @@
-# A cluster on GCP: three control planes and three workers over three zones, in a network of its
-# own. docs/providers/gcp.md says what is made, what it costs and which permissions it needs.
+# Three control-plane nodes and three workers in a new network. See docs/providers/gcp.md.
 #
-#   gcloud auth application-default login # or any other way that Google's tools take credentials from
-#   clusterctl plan examples/gcp.yaml     # shows what would be made
+#   gcloud auth application-default login # or any other standard credential source
+#   clusterctl plan examples/gcp.yaml     # previews the changes
 #   clusterctl up examples/gcp.yaml
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
-  # Part of the names of everything that is made.
+  # Prefix of all resource names.
   name: gcp
 spec:
   kubernetes:
@@ -17,34 +16,33 @@ spec:
     gcp:
       project: my-project
       region: europe-west3
-      # The first host of a kind is in the first zone, the second in the second, round and round. Add
-      # new zones at the end: hosts that are there stay where they are.
+      # Hosts are distributed round-robin. Add new zones at the end.
       zones: [europe-west3-a, europe-west3-b, europe-west3-c]
 
       network:
-        # A network is made with one subnetwork of this range.
+        # CIDR of the new subnetwork.
         cidr: 10.0.0.0/20
-        # Cloud NAT; none: hosts reach nothing outside, and need nothing there.
+        # Cloud NAT: auto or none.
         nat: auto
-        # An existing network instead of a new one. It is never changed or deleted:
+        # To use an existing network, replace cidr and nat with:
         # name: shared
         # subnetwork: shared-europe-west3
         # hostCIDR: 10.20.4.0/24
 
       access:
-        # Through a small machine with a public address. public: hosts have public addresses.
-        # private: you reach the hosts' private addresses (VPN, peering).
+        # bastion, public (hosts have public addresses) or private (VPN, peering).
         ssh: bastion
-        # A range for documentation (RFC 5737): replace it by the one that you work from.
+        # Replace this example with the range that you connect from.
         sshFrom: [198.51.100.0/24]
-        # Who may talk to the API's load balancer. The default is sshFrom.
+        # Clients of the API load balancer. Default: sshFrom.
         apiFrom: [198.51.100.0/24]
         # internalAPI: true
-        # With network.cni: none, the ports that hosts reach each other at for your pod network:
+        # Let Prometheus scrape node exporters and kubelets:
+        # nodeToNodePorts: [tcp/9100, tcp/10250]
+        # With network.cni: none, the ports that your CNI plugin uses between nodes:
         # podNetworkPorts: [udp/4789]
 
-      # The newest image of the family is looked up once, when the cluster is made, and then stays
-      # the cluster's image. Give a name to decide it yourself.
+      # The newest matching image is pinned when the cluster is created.
       image:
         project: debian-cloud
         family: debian-12
@@ -53,33 +51,32 @@ spec:
       controlPlane:
         machineType: n2-standard-2
         rootDisk: {sizeGiB: 50}
-        # A disk of its own (pd-ssd): what else the host writes does not slow etcd down.
+        # A dedicated disk isolates etcd from other I/O.
         etcdDisk: {sizeGiB: 20}
-      # Hosts for etcd alone, where spec.etcd.replicas asks for them. What is not set is as in controlPlane:
+      # Dedicated etcd hosts (spec.etcd.replicas). Unset fields default to controlPlane:
       # etcd: {machineType: n2-standard-4}
       workers:
         machineType: n2-standard-2
         rootDisk: {sizeGiB: 50}
-      # Pools with other machines than the rest:
+      # Overrides for individual pools:
       pools:
         - name: memory
           machineType: n2-highmem-2
 
-      # A cloud controller of your choice, for load balancers: as an image that hosts can pull, or as a file
-      # with all of its objects, beside this one. Nodes have their provider id, zone and region without it.
+      # Optional cloud controller manager, as an image or a manifest:
       # cloudController:
       #   image: registry.example.com/cloud-controller-manager:v1.37.0
       #   args: {v: 2}
       #   manifest: cloud-controller.yaml # instead of an image
 
-      # Let control planes manage disks, for Google's driver of persistent disks, which you install:
+      # Grant the permissions of the Persistent Disk CSI driver:
       # diskDriver: true
 
-      # Labels on everything that takes labels.
+      # Labels for created resources.
       tags:
         environment: test
 
-      # Where Pulumi keeps what it made. The default is the state directory beside this file.
+      # Pulumi state backend. Default: the state directory next to this file.
       # backend: gs://my-bucket
 
   controlPlane:

@@ -110,7 +110,7 @@ func APIServerArgs(n components.Node) []string {
 		"tls-cert-file":                    components.Certificates[pki.APIServer].Path,
 		"tls-private-key-file":             components.Certificates[pki.APIServer].Path,
 		"tls-cipher-suites":                strings.Join(components.CipherSuites(), ","),
-		"service-account-issuer":           n.Spec.ServiceAccountIssuer(),
+		"service-account-issuer":           n.Spec.ServiceAccountIssuers()[0],
 		"service-account-key-file":         components.ServicePubPath,
 		"service-account-signing-key-file": components.ServiceKeyPath,
 		// Tokens end when they say so. Clients read them again since client-go v0.15 (Kubernetes, KEP 1205).
@@ -152,7 +152,7 @@ func APIServerArgs(n components.Node) []string {
 	askOthers(n.Spec, own)
 	extra := maps.Clone(k.APIServerArgs)
 	delete(extra, "enable-admission-plugins") // they are among ours
-	return components.Flags(emulate(n, own), extra)
+	return append(components.Flags(emulate(n, own), extra), issuerArgs(n.Spec)...)
 }
 
 // shutdownDelay is how long an API server that stops serves still, so that balancers send nobody there any more when it

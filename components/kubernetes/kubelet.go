@@ -44,6 +44,11 @@ func (c Kubelet) Resources(n components.Node) ([]resource.Resource, error) {
 		return nil, err
 	}
 	reads := append(login, serving, config, components.Public(host, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA)))
+	ecr, err := ecrResources(n)
+	if err != nil {
+		return nil, err
+	}
+	reads = append(reads, ecr...)
 	binary, link, err := program(n, c.Name())
 	if err != nil {
 		return nil, err
@@ -73,6 +78,7 @@ func KubeletArgs(n components.Node) []string {
 	if n.Spec.Spec.Provider.CloudControlled() {
 		own["cloud-provider"] = "external" // the node begins with a taint, which the cloud controller takes off
 	}
+	maps.Copy(own, ecrArgs(n))
 	if id := n.Host.Place.ProviderID; id != "" {
 		own["provider-id"] = id
 	}

@@ -59,11 +59,14 @@ func etcdOf(version string) Component {
 // reaches, and one minor version older at most (Kubernetes, "Version Skew Policy", cloud-controller-manager).
 func awsCloud(version string) Component {
 	major, minor := majorMinor(version)
-	const name = "aws-cloud-controller-manager"
+	const name, ecr = "aws-cloud-controller-manager", "ecr-credential-provider"
 	return Component{Name: name, Module: "k8s.io/cloud-provider-aws", Version: version, Part: AWS, Dir: "components/cloudcontroller/build/" + major + "." + minor, Artifacts: []Artifact{
 		{Name: name, Kind: Binary, Package: "k8s.io/cloud-provider-aws/cmd/" + name, Links: []string{name},
 			Stamps: []Stamp{{"k8s.io/component-base/version.gitVersion", version}},
 			Checks: []Check{{Args: []string{name, "--version"}, Pattern: `^Kubernetes (\S+)\n$`, Want: version}}},
+		{Name: ecr, Kind: Binary, Package: "k8s.io/cloud-provider-aws/cmd/" + ecr, Links: []string{ecr},
+			Stamps: []Stamp{{"main.gitVersion", version}},
+			Checks: []Check{{Args: []string{ecr, "--version"}, Pattern: `version (\S+)\n$`, Want: version}}},
 	}}
 }
 

@@ -48,7 +48,7 @@ func (w *World) outputs(t Thing) map[string]any {
 // providers' documentation marks so ("Forces new resource"), of the types that are used.
 func forces(typ, field string) bool {
 	fields := map[string]string{
-		"aws:ec2/instance:Instance":                           "ami availabilityZone subnetId privateIp keyName rootBlockDevice ebsBlockDevices associatePublicIpAddress",
+		"aws:ec2/instance:Instance":                           "ami availabilityZone subnetId privateIp keyName associatePublicIpAddress",
 		"aws:ec2/vpc:Vpc":                                     "cidrBlock",
 		"aws:ec2/subnet:Subnet":                               "cidrBlock availabilityZone vpcId",
 		"aws:ec2/keyPair:KeyPair":                             "keyName publicKey",

@@ -128,7 +128,7 @@ func (c *cloud) Diff(_ context.Context, r plugin.DiffRequest) (plugin.DiffResult
 		return plugin.DiffResult{Changes: plugin.DiffNone}, nil
 	}
 	out := plugin.DiffResult{Changes: plugin.DiffSome, DeleteBeforeReplace: false}
-	ignored := map[string]bool{}
+	ignored := map[string]bool{"ebsBlockDevices": true} // the AWS provider does not detect changes of inline disks
 	for _, k := range r.IgnoreChanges {
 		ignored[k] = true
 	}

@@ -64,6 +64,7 @@ type Seen struct {
 	Services  string                          // address range that running API servers give services; empty: none runs
 	Pods      string                          // likewise, that controller managers give pods
 	NodeMask  int                             // the longest that running controller managers give a node; 0: none runs
+	Issuers   []string                        // of the tokens that running API servers issue
 	Domain    string                          // DNS domain in the tokens of running API servers; empty: none runs
 	Enforced  bool                            // a host has a running program of ours that enforces NetworkPolicies
 	Closed    map[string]bool                 // hosts that take no pods: unreachable, not Ready, or cordoned by a person

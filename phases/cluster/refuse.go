@@ -185,7 +185,7 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 // in their resolv.conf and in the tokens by which API servers know them. A shorter nodeMask makes blocks that hold the ranges of
 // several nodes, and the controller manager frees a block as a whole (kubernetes, pkg/controller/nodeipam/ipam/cidrset).
 func (c *Cluster) movedRanges() []finding.Finding {
-	var out []finding.Finding
+	out := c.droppedIssuers()
 	for _, r := range []struct{ field, runs, wanted string }{
 		{"serviceCIDR", c.Services, c.Spec.Spec.Network.ServiceCIDR}, {"podCIDR", c.Pods, c.Spec.Spec.Network.PodCIDR},
 		{"clusterDomain", c.Domain, c.Spec.Spec.Network.ClusterDomain},

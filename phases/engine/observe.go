@@ -120,11 +120,12 @@ func askHosts(ctx context.Context, e *Env, absent map[string]bool, parallel int)
 	}
 	e.Cluster.Facts, e.Cluster.Running, e.Cluster.Emulating = map[string]components.HostFacts{}, cluster.Versions{}, cluster.Versions{}
 	e.Cluster.Pinning, e.Cluster.Services, e.Cluster.Pods, e.Cluster.Domain, e.Cluster.Enforced = map[string]string{}, "", "", "", false
-	e.Cluster.NodeMask = 0
+	e.Cluster.NodeMask, e.Cluster.Issuers = 0, nil
 	for name, r := range out.Reports {
 		e.Cluster.Facts[name], e.Cluster.Running[name], e.Cluster.Emulating[name] = r.Facts(), r.Running, r.Emulating
 		e.Cluster.Pinning[name], e.Cluster.Enforced = r.Pinning, e.Cluster.Enforced || r.Enforces
 		e.Cluster.Services, e.Cluster.Pods = cmp.Or(r.Services, e.Cluster.Services), cmp.Or(r.Pods, e.Cluster.Pods)
+		e.Cluster.Issuers = append(e.Cluster.Issuers, r.Issuer)
 		e.Cluster.Domain, e.Cluster.NodeMask = cmp.Or(r.Domain, e.Cluster.Domain), max(r.NodeMask, e.Cluster.NodeMask)
 	}
 	return out, byHost[""], nil

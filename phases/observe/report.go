@@ -94,6 +94,7 @@ type Report struct {
 	Services   string            // address range that the running API server gives services; empty where none runs
 	Pods       string            // range that the running controller manager gives pods
 	NodeMask   int               // length of the part of it that a node gets; 0 where none runs
+	Issuer     string            // of the tokens that the running API server issues
 	Domain     string            // DNS domain in the tokens that the running API server issues and takes
 	Off        []string          // network devices of pods that are switched off
 	Advertised []string          // network devices whose default route is from router advertisements, until the host forwards
@@ -139,6 +140,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.Services = r.argument("kube-apiserver.service", "--service-cluster-ip-range=")
 	rep.Pods = r.argument("kube-controller-manager.service", "--cluster-cidr=")
 	rep.NodeMask = int(number(r.argument("kube-controller-manager.service", "--node-cidr-mask-size=")))
+	rep.Issuer = r.argument("kube-apiserver.service", "--service-account-issuer=")
 	rep.Domain = r.argument("kube-apiserver.service", "--service-account-issuer="+spec.IssuerPrefix)
 	rep.Pinning = kubernetes.Pinning(r.commandLine(r.units["kubelet.service"]))
 	rep.Enforces = policies.Enforces(r.commandLine(r.units["clusterctl-policies.service"]))

@@ -54,15 +54,24 @@ func (p *Provider) await(ctx context.Context, k known, inv inventory.Inventory, 
 		}
 	}
 	return fanout.Each(ctx, parallel, inv.Hosts, func(_ int, h inventory.Host) error {
-		if h.Role == inventory.Worker && keys.has(k.cluster.Seen.Machines[h.Name]) {
-			return nil // it has let us in before; one that is unreachable now keeps nobody from mending the others
-		}
+		visited := h.Role == inventory.Worker && keys.has(k.cluster.Seen.Machines[h.Name])
 		if err := p.learn(ctx, k, keys, h, fleet, to); err != nil {
 			return err
 		}
 		handle := fleet.Open(h)
 		defer handle.Close()
-		return until(ctx, h.Name, "can be worked on", to, func(ctx context.Context) error { return works(ctx, handle, h.Role) })
+		if visited && (!k.cluster.Seen.Boot[h.Name].Customized() || works(ctx, handle, h.Role) != nil) {
+			return nil // it has let us in before; one that is unreachable now keeps nobody from mending the others
+		}
+		if err := until(ctx, h.Name, "is ready for installation", to, func(ctx context.Context) error { return works(ctx, handle, h.Role) }); err != nil {
+			return err
+		}
+		if k.kind.disk != "" && h.Role != inventory.Worker { // such a disk is resized in place
+			if err := growEtcdDisk(ctx, h.Name, handle); err != nil {
+				return err
+			}
+		}
+		return awaitFirstBoot(ctx, k, h.Name, handle, to)
 	})
 }
 
@@ -241,9 +250,9 @@ func prove(key ssh.PublicKey, nonce, proofs string) error {
 		others = append(others, describe(proven))
 	}
 	if len(others) > 0 {
-		return fmt.Errorf("the machine's own are %s; somebody may be in between", strings.Join(others, ", "))
+		return fmt.Errorf("the machine's own are %s; the connection may be intercepted", strings.Join(others, ", "))
 	}
-	return errors.New("what answers does not know the machine's secret; somebody may be in between")
+	return errors.New("the server does not know the machine's secret; the connection may be intercepted")
 }
 
 func describe(key ssh.PublicKey) string { return key.Type() + " " + ssh.FingerprintSHA256(key) }

@@ -10,6 +10,8 @@ import (
 	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/common/resource/plugin"
 )
 
 // changes says the engine's steps in our words. A component is not a thing; a host
@@ -82,7 +84,7 @@ func detail(s engine.Step) string {
 	}
 	var out []string
 	for _, f := range slices.Sorted(slices.Values(fields)) {
-		out = append(out, change(f, s.Old, s.New))
+		out = append(out, change(f, leaves(s.Old), leaves(s.New)))
 	}
 	return strings.Join(out, ", ")
 }
@@ -93,7 +95,7 @@ func change(field string, old, new map[string]any) string {
 		switch v.(type) {
 		case string, float64, bool, int:
 			text := fmt.Sprint(v)
-			return text, len(text) <= 40
+			return text, len(text) <= 40 && text != plugin.UnknownStringValue
 		}
 		return "", false
 	}
@@ -135,14 +137,6 @@ func hostOf(s engine.Step) string {
 	return name
 }
 
-// RefusedError says that the spec asks for what would take hosts of the cluster away.
-type RefusedError struct{ Text string }
-
-func (e *RefusedError) Error() string { return e.Text }
-
-// ExitCode is the contract's code for a spec that cannot be followed.
-func (e *RefusedError) ExitCode() int { return 3 }
-
 // differing are the steps that would replace a machine of a host, stop it to change it, or replace a
 // disk of its own with what is on it. The engine would do so to all hosts at once, etcd members
 // among them.
@@ -159,9 +153,7 @@ func differing(k known, steps []engine.Step) []engine.Step {
 // stops says whether a step replaces a host's machine, or changes what it must be stopped for.
 func stops(k known, s engine.Step) bool {
 	harmless := func(field string) bool {
-		return slices.ContainsFunc(k.kind.harmless, func(h string) bool {
-			return field == h || strings.HasPrefix(field, h+".") || strings.HasPrefix(field, h+"[")
-		})
+		return slices.ContainsFunc(k.kind.harmless, func(h string) bool { return within(field, h) })
 	}
 	return isHost(k, s) && (s.Op == engine.Replace || s.Op == engine.Update && slices.ContainsFunc(s.Fields, func(f string) bool { return !harmless(f) }))
 }
@@ -175,8 +167,8 @@ func refuse(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return &RefusedError{fmt.Sprintf("up neither replaces hosts nor stops them, and this spec would: %s; %s", strings.Join(lines, ", "),
-		remedy.Textf("put the values back, or recreate the hosts one after the other: clusterctl replace %s HOST --force", k.cluster.Spec.Path))}
+	return remedy.Refuse("up does not replace or stop hosts, but the spec requires it for: %s; %s", strings.Join(lines, ", "),
+		remedy.Textf("revert the change, or replace the hosts one at a time: clusterctl replace %s HOST --force", k.cluster.Spec.Path))
 }
 
 // progress turns the engine's progress into events.

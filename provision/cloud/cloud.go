@@ -165,9 +165,12 @@ func (k *known) steps(ctx context.Context, ask []string) ([]engine.Step, error) 
 		}
 	}
 	leave := urns(gone)
-	steps, err := k.engine.Preview(ctx, k.preview, leave, ask)
+	steps, err := k.engine.Preview(ctx, k.preview, leave, ask, k.spot())
 	if err := k.told(err); err != nil {
 		return nil, err
+	}
+	for i, s := range steps {
+		steps[i] = k.refine(s)
 	}
 	return append(slices.DeleteFunc(steps, func(s engine.Step) bool { return slices.Contains(leave, s.URN) }), gone...), nil
 }
@@ -185,12 +188,23 @@ func (k *known) leaves(s engine.Step) bool {
 // shared are the things (URNs) that the cloud is asked for. What is a host's own is not among them. Volumes
 // come and go at machines with pods, and the plugins would detach them as changes by others. And a machine
 // that is gone must not be recreated in silence, with an empty disk for etcd, nor can it be given an
-// address: a host that does not answer is for "replace".
+// address: a host that does not answer is for "replace". Spot workers are the exception.
 func (k *known) shared() []string {
-	var out []string
+	out := k.spot()
 	for _, t := range k.state.Things {
 		s := deletion(t)
 		if t.ID != "" && hostOf(s) == "" && !strings.HasPrefix(t.Type, "pulumi:") {
+			out = append(out, t.URN)
+		}
+	}
+	return out
+}
+
+// spot lists the machines (URNs) that the cloud may have reclaimed.
+func (k *known) spot() []string {
+	var out []string
+	for _, t := range k.state.Things {
+		if t.Type == k.kind.machine && slices.ContainsFunc(k.cluster.Machines, func(m layout.Machine) bool { return m.Spot && m.Name == t.Name }) {
 			out = append(out, t.URN)
 		}
 	}
@@ -248,8 +262,16 @@ func (p *Provider) look(ctx context.Context, s *spec.Cluster, works bool) ([]pro
 		return nil, err
 	}
 	p.notes, k.notes = nil, &p.notes
+	if works {
+		if err := p.preflight(ctx, k.kind, k.cluster); err != nil {
+			return nil, err
+		}
+	}
 	k.ready(key)
 	steps, err := k.steps(ctx, k.shared())
+	if err == nil && works {
+		err = p.guard(ctx, k, steps)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -362,9 +384,10 @@ func urns(steps []engine.Step) []string {
 
 // turn is one use of up.
 type turn struct {
-	without string // host that is omitted; empty for none
-	mends   bool   // what others changed or deleted in the cloud is put right
-	judge   func(known, []engine.Step) (leave []string, err error)
+	without   string        // host that is omitted; empty for none
+	mends     bool          // what others changed or deleted in the cloud is put right
+	reclaimed []engine.Step // spot workers that are recreated, each with a new nonce
+	judge     func(known, []engine.Step) (leave []string, err error)
 }
 
 // up previews, lets the turn's judge say what is left alone or why nothing is done, and makes the rest.
@@ -379,6 +402,7 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	if err != nil {
 		return k, err
 	}
+	k.lose(t.reclaimed)
 	k.ready(key)
 	var ask []string
 	if t.mends {
@@ -388,11 +412,15 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	if err != nil {
 		return k, err
 	}
+	if err := p.guard(ctx, k, steps); err != nil {
+		return k, err
+	}
 	leave, err := t.judge(k, steps)
 	if err != nil {
 		return k, err
 	}
 	if drifted := slices.DeleteFunc(slices.Clone(steps), func(st engine.Step) bool { return !st.Drifted }); len(drifted) > 0 {
+		reclaimed := slices.DeleteFunc(slices.Clone(drifted), func(st engine.Step) bool { return !isHost(k, st) })
 		k.lose(drifted)
 		if err := p.forget(k); err != nil {
 			return k, err
@@ -400,7 +428,7 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 		if err := k.mend(ctx, drifted, to); err != nil {
 			return k, err
 		}
-		t.mends = false
+		t.mends, t.reclaimed = false, reclaimed
 		return p.up(ctx, s, t, to)
 	}
 	if len(k.state.Pending) == 0 && k.state.Exists && !slices.ContainsFunc(steps, func(st engine.Step) bool { return st.Op != engine.Same && !slices.Contains(leave, st.URN) }) {
@@ -440,7 +468,7 @@ func (k *known) mend(ctx context.Context, drifted []engine.Step, to event.Sink) 
 		return err
 	}
 	// What was changed is put back by the run that follows; it may have dependants that leave in that.
-	wanted := urns(slices.DeleteFunc(drifted, func(s engine.Step) bool { return s.Op != engine.Create }))
+	wanted := urns(slices.DeleteFunc(drifted, func(s engine.Step) bool { return s.Op != engine.Create || isHost(*k, s) }))
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -456,12 +484,12 @@ func (k *known) mend(ctx context.Context, drifted []engine.Step, to event.Sink) 
 
 // doubt says what becomes of a thing whose making was cut off.
 func doubt(kd kind, t engine.Thing) string {
-	begun := fmt.Sprintf("a run was cut off while it made %s %s: ", kd.word(t.Type), t.Name)
+	begun := fmt.Sprintf("a previous run was interrupted while creating %s %s: ", kd.word(t.Type), t.Name)
 	if kd.sought(t.Type) {
-		return begun + "it is looked for, and taken over if it is there"
+		return begun + "it is adopted if it exists"
 	}
-	return fmt.Sprintf("%s%s does not tell about it; %s", begun, kd.name,
-		remedy.Text("if this run fails because it is there already, delete it there and run again"))
+	return fmt.Sprintf("%s%s has no lookup for it; %s", begun, kd.name,
+		remedy.Text("if this run fails because the resource exists, delete it in the cloud and retry"))
 }
 
 // LeftError lists what could not be deleted, with ids.
@@ -471,7 +499,7 @@ type LeftError struct {
 }
 
 func (e *LeftError) Error() string {
-	return fmt.Sprintf("%v\nleft in the cloud:\n  %s\n%s", e.Err, strings.Join(e.Left, "\n  "), remedy.Text("delete it there, or run down again"))
+	return fmt.Sprintf("%v\nleft in the cloud:\n  %s\n%s", e.Err, strings.Join(e.Left, "\n  "), remedy.Text("delete these resources in the cloud, or run down again"))
 }
 
 func (e *LeftError) Unwrap() error { return e.Err }
@@ -507,7 +535,7 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 // tellVolumes names the volumes that stay.
 func (k known) tellVolumes(volumes []layout.Leftover, to event.Sink) {
 	for _, v := range volumes {
-		emit(to, event.Warning, "", fmt.Sprintf("%s stays in %s for what is on it; %s", v.Text, k.kind.name, remedy.Text("delete it there when nobody needs that")))
+		emit(to, event.Warning, "", fmt.Sprintf("%s stays in %s because it may contain data; %s", v.Text, k.kind.name, remedy.Text("delete it when the data is no longer needed")))
 	}
 }
 
@@ -574,7 +602,7 @@ func texts(v any) map[string]string {
 func (kd kind) seen(state engine.State) layout.Seen {
 	out := layout.Seen{
 		Founded: len(state.Things) > 0, Images: texts(state.Outputs["images"]), Machines: map[string]string{}, Taken: map[string]bool{},
-		Nonces:    map[string]string{},
+		Nonces: map[string]string{}, Boot: map[string]layout.BootSettings{},
 		Addresses: map[string]netip.Addr{}, Zones: map[string]string{}, Pending: map[string][]string{},
 	}
 	for _, t := range state.Things {
@@ -583,6 +611,7 @@ func (kd kind) seen(state engine.State) layout.Seen {
 			out.Images = texts(t.Inputs["images"])
 		} else if component(t.Type) {
 			out.Nonces[t.Name], _ = t.Inputs["nonce"].(string)
+			out.Boot[t.Name] = texts(t.Inputs["boot"])
 		}
 		if t.Type != kd.machine {
 			continue

@@ -95,7 +95,7 @@ func TestHostsAreNeverReplacedOrStopped(t *testing.T) {
 	} {
 		err := refuse(k, []engine.Step{s})
 		if err == nil || !strings.Contains(err.Error(), s.Name) || !strings.Contains(err.Error(), s.Fields[len(s.Fields)-1]) ||
-			!strings.HasSuffix(err.Error(), "; put the values back, or recreate the hosts one after the other: clusterctl replace ../../examples/aws.yaml HOST --force") {
+			!strings.HasSuffix(err.Error(), "; revert the change, or replace the hosts one at a time: clusterctl replace ../../examples/aws.yaml HOST --force") {
 			t.Errorf("%s %s: %v", s.Op, s.Name, err)
 		}
 	}
@@ -126,8 +126,8 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 	k := awsCluster(t)
 	left := k.refuseLeftovers([]layout.Leftover{{Text: "load balancer a1"}}).Error()
 	for _, want := range []string{
-		"; delete the Services of type LoadBalancer that have them, or the things themselves, or have them deleted: clusterctl down ../../examples/aws.yaml --delete-leftovers\n",
-		"\n  load balancer a1\ndelete it there, or run down again",
+		"; delete their LoadBalancer Services, or delete the resources with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers\n",
+		"\n  load balancer a1\ndelete these resources in the cloud, or run down again",
 	} {
 		if !strings.Contains(left, want) {
 			t.Errorf("%s\ndoes not say %s", left, want)
@@ -136,8 +136,8 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 	var told []string
 	k.tellVolumes([]layout.Leftover{{Text: "volume vol-1", Volume: true}}, event.Func(func(e event.Event) { told = append(told, e.Text) }))
 	told = append(told, doubt(k.kind, engine.Thing{Type: "aws:ec2/routeTableAssociation:RouteTableAssociation", Name: "dev-a"}))
-	for i, want := range []string{"volume vol-1 stays in AWS for what is on it; delete it there when nobody needs that",
-		"AWS does not tell about it; if this run fails because it is there already, delete it there and run again"} {
+	for i, want := range []string{"volume vol-1 stays in AWS because it may contain data; delete it when the data is no longer needed",
+		"AWS has no lookup for it; if this run fails because the resource exists, delete it in the cloud and retry"} {
 		if !strings.HasSuffix(told[i], want) {
 			t.Errorf("%q does not end in %q", told[i], want)
 		}

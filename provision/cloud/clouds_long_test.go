@@ -85,7 +85,7 @@ func vsphereCase() cloudCase {
 	return cloudCase{
 		pkg: "vsphere", version: vsphere.Version, machine: vsphere.MachineType, tokens: slices.Concat(vsphere.Types(), vsphere.Functions()),
 		settings: `
-      server: vcenter.example.com
+      server: 127.0.0.1:1
       datacenter: dc-1
       cluster: cluster-1
       datastore: datastore-1

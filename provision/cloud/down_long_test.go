@@ -27,7 +27,7 @@ func down(t *testing.T, b *bench) {
 	if err := os.Remove(filepath.Join(b.sshDir(), "id_ed25519")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.Preview(t.Context(), s); err == nil || !strings.Contains(err.Error(), "without it nobody can log in to the hosts") {
+	if _, err := b.Preview(t.Context(), s); err == nil || !strings.Contains(err.Error(), "it is required to log in to the hosts") {
 		t.Errorf("a plan without the login key: %v", err)
 	}
 	isWeb := func(c provision.Change) bool { return c.Kind == "host" && c.Name == "dev-web-1" }

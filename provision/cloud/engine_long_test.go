@@ -25,6 +25,7 @@ import (
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -281,7 +282,7 @@ func (b *bench) names(t *testing.T, s *spec.Cluster) {
 	namesake := add("aws:elb/loadBalancer:LoadBalancer", "a1", map[string]any{"name": "a1", "tags": owned, "subnets": []any{"subnet-elsewhere"}})
 	volume := add("aws:ebs/volume:Volume", "data", map[string]any{"tags": owned})
 	left, ok := errors.AsType[*LeftError](b.Destroy(t.Context(), s, event.Discard))
-	if want := []string{"load balancer a0", "network " + stray.ID + " (made by clusterctl, and not in its state)"}; !ok || !slices.Equal(left.Left, want) {
+	if want := []string{"load balancer a0", "network " + stray.ID + " (created by clusterctl but missing from its state)"}; !ok || !slices.Equal(left.Left, want) {
 		t.Fatalf("left: %v, want %q", left, want)
 	}
 	b.wantMachines("dev-cp-1", "dev-web-1")
@@ -353,7 +354,7 @@ func (b *bench) refuses(t *testing.T) {
 	}
 	for more, want := range b.of.refused {
 		_, err := b.Ensure(t.Context(), b.cluster(1, 2, more), event.Discard)
-		if _, ok := errors.AsType[*RefusedError](err); !ok || !strings.Contains(err.Error(), want) {
+		if _, ok := errors.AsType[*remedy.RefusedError](err); !ok || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
@@ -513,7 +514,7 @@ func between(t *testing.T, b *bench) {
 	b.opts.SSH.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, network, stranger.Addr().String())
 	}
-	if _, err := b.Ensure(t.Context(), s, event.Discard); err == nil || !strings.Contains(err.Error(), "somebody may be in between") {
+	if _, err := b.Ensure(t.Context(), s, event.Discard); err == nil || !strings.Contains(err.Error(), "the connection may be intercepted") {
 		t.Errorf("got %v", err)
 	}
 	if stranger.Execs() > 2 {

@@ -1,6 +1,7 @@
 package cloud
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -36,6 +37,16 @@ type kind struct {
 	program func(layout.Cluster) pulumi.RunFunc
 	// leftovers is a program that finds what would be left in the cloud; nil: nothing can be found.
 	leftovers func(c layout.Cluster, found *[]layout.Leftover) pulumi.RunFunc
+
+	field      string // path of the provider in the spec
+	access     spec.CloudAccess
+	createOnly []string // inputs of a machine whose changes the provider does not detect
+	identity   string   // input of a machine by which firewall rules select it; empty: none
+	keyPair    string   // type of the resource that holds the login key; empty: none
+	// The following functions are nil if they do not apply to the cloud.
+	permanent  func(cluster, typ, name string) bool
+	sshSources func(inputs map[string]any) []string
+	preflight  func(ctx context.Context, c layout.Cluster, getenv func(string) string) ([]string, error)
 }
 
 // hostType is the component around a machine that is a host, in every cloud's program.
@@ -50,17 +61,21 @@ func kindOf(s *spec.Cluster) (kind, error) {
 	switch p := s.Spec.Provider; {
 	case p.AWS != nil:
 		return kind{
-			name: "AWS", machine: aws.MachineType, zone: "availabilityZone", address: textOf("privateIp"), harmless: []string{"tags", "tagsAll", "volumeTags", "rootBlockDevice.tags", "vpcSecurityGroupIds"},
+			name: "AWS", machine: aws.MachineType, zone: "availabilityZone", address: textOf("privateIp"), harmless: aws.LiveFields(),
+			field: "spec.provider.aws", access: p.AWS.Access, createOnly: aws.CreateOnlyFields(), keyPair: aws.KeyPairType, permanent: aws.Permanent, sshSources: aws.SSHSources,
 			words: aws.Words(), sought: aws.Sought, program: aws.Program, place: aws.Place, leftovers: aws.Leftovers,
 		}, nil
 	case p.GCP != nil:
 		return kind{
-			name: "GCP", machine: gcp.MachineType, zone: "zone", disk: gcp.DiskType, address: textOf("networkInterfaces", 0, "networkIp"), harmless: []string{"labels", "tags"},
+			name: "GCP", machine: gcp.MachineType, zone: "zone", disk: gcp.DiskType, address: textOf("networkInterfaces", 0, "networkIp"), harmless: gcp.LiveFields(),
+			field: "spec.provider.gcp", access: p.GCP.Access, createOnly: []string{"scheduling.provisioningModel"}, identity: "serviceAccount.email",
+			permanent: gcp.Permanent, sshSources: gcp.SSHSources,
 			words: gcp.Words(), sought: gcp.Sought, program: gcp.Program, place: gcp.Place,
 		}, nil
 	case p.VSphere != nil:
 		return kind{
 			name: "vSphere", machine: vsphere.MachineType, address: vsphere.Address, taken: vsphere.Taken, harmless: []string{"annotation"},
+			field: "spec.provider.vsphere", preflight: vsphere.Preflight,
 			words: vsphere.Words(), sought: vsphere.Sought, program: vsphere.Program, place: vsphere.Place,
 		}, nil
 	}

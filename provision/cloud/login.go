@@ -45,7 +45,7 @@ func (p *Provider) publicKey(s *spec.Cluster, founded bool) (string, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) && s.Spec.Provider.Cloud().KeyPath == "" {
 		if founded {
-			return "", remedy.With(fmt.Errorf("the login key %s is gone, and without it nobody can log in to the hosts", path), "restore it from a backup")
+			return "", remedy.With(fmt.Errorf("the login key %s is missing, and it is required to log in to the hosts", path), "restore it from a backup")
 		}
 		return "ssh-ed25519 to-be-made clusterctl", nil
 	}
@@ -65,7 +65,7 @@ func publicHalf(path string, data []byte) (string, error) {
 	}
 	beside, err := os.ReadFile(path + ".pub")
 	if err != nil {
-		return "", fmt.Errorf("login key %s is encrypted or not a key, and its public half is not beside it: %w", path, err)
+		return "", fmt.Errorf("login key %s is encrypted or invalid, and has no .pub file: %w", path, err)
 	}
 	key, _, _, _, err := ssh.ParseAuthorizedKey(beside)
 	if err != nil {

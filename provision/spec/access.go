@@ -2,6 +2,7 @@ package spec
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -193,7 +194,7 @@ func (v *validator) checkIssuer(path *field.Path, i Issuer) {
 	if i.DiscoveryURL != "" {
 		v.checkURL(path.Child("discoveryURL"), i.DiscoveryURL, "https")
 	}
-	if own := v.c.ServiceAccountIssuer(); i.URL == own {
+	if slices.Contains(v.c.ServiceAccountIssuers(), i.URL) {
 		v.add(path.Child("url"), "is reserved for the cluster's service account issuer", "")
 	}
 	if i.URL != "" && i.URL == i.DiscoveryURL {

@@ -37,6 +37,7 @@ func (v *validator) checkAWS() {
 	v.checkAWSNetwork(path.Child("network"), a)
 	v.checkAccess(path.Child("access"), a.Access)
 	v.checkTags(path.Child("tags"), a.Tags)
+	v.checkAWSOptions(path, a)
 	v.checkBackend(path.Child("backend"), a.Backend)
 	v.checkAWSCloudController(path.Child("cloudController"), a.CloudController)
 	for name, machine := range map[string]AWSEtcdMachine{"controlPlane": a.ControlPlane, "etcd": a.Etcd} {
@@ -137,9 +138,10 @@ func (v *validator) checkAccess(path *field.Path, a CloudAccess) {
 			continue // apiFrom is sshFrom then
 		}
 		for i, text := range field.ranges {
-			v.checkRange(path.Child(field.name).Index(i), text)
+			v.checkSourceRange(path.Child(field.name).Index(i), text)
 		}
 	}
+	v.checkFirewall(path, a)
 	v.checkPodNetworkPorts(path.Child("podNetworkPorts"), a.PodNetworkPorts)
 	for i, text := range a.SSHFrom {
 		if p, err := netip.ParsePrefix(text); err == nil && p.Bits() == 0 && v.isSet(path.Child("sshFrom")) {

@@ -14,39 +14,47 @@ import (
 
 // CloudSettings is what all providers share that make hosts in a cloud.
 type CloudSettings struct {
-	// Login user of the hosts' image; it must be root or use sudo without a password. Default: that of the default image.
+	// Login user of the image. It must be root or have passwordless sudo. Default: the user of the default image.
 	User string `json:"user,omitempty"`
-	// SSH key that may log in: a private key file, or the public half of a key that the agent holds. ~ is expanded. Default: a key that is made in the state directory. Only the public half reaches the cloud.
+	// SSH login key: a private key file, or the public key of a key in the SSH agent. ~ is expanded. Default: a key generated in the state directory. Only the public key is sent to the cloud.
 	KeyPath string `json:"keyPath,omitempty"`
-	// Where Pulumi keeps what it made: file://, s3:// or gs:// URL, or https:// of a Pulumi service. Default: the state directory.
+	// Pulumi state backend: a file://, s3://, gs:// or https:// URL. Default: the state directory.
 	Backend string `json:"backend,omitempty"`
-	// Tags (GCP: labels) on everything that is made, besides those that say whose it is.
+	// Additional tags (labels on GCP) for created resources.
 	Tags map[string]string `json:"tags,omitempty"`
+	// OS packages to install on each host at first boot, with apt-get or dnf. Changing them requires replacing the hosts.
+	Packages []string `json:"packages,omitempty"`
+	// Script that runs as root on each host at first boot, after packages are installed. It must start with #!. The cloud stores it unencrypted. Changing it requires replacing the hosts.
+	UserData string `json:"userData,omitempty"`
 }
 
-// CloudAccess says who reaches the hosts and the API from outside.
+// CloudAccess controls network access to the hosts and the API.
 type CloudAccess struct {
-	// How hosts are reached over SSH: through a bastion that is made, at public addresses of their own, or at their private addresses (VPN, peering). Default bastion.
+	// How clusterctl connects to hosts: through a bastion, at public addresses, or at private addresses (VPN or peering). Default bastion.
 	SSH string `json:"ssh,omitempty" jsonschema:"enum=bastion,enum=public,enum=private,default=bastion"`
 	// Address ranges that SSH is allowed from.
 	SSHFrom []string `json:"sshFrom"`
-	// Address ranges that the API's load balancer takes connections from. Default: sshFrom.
+	// Address ranges that may connect to the API load balancer. Default: sshFrom.
 	APIFrom []string `json:"apiFrom,omitempty"`
 	// Address ranges that node ports (30000-32767) are open to. Default: none.
 	NodePortsFrom []string `json:"nodePortsFrom,omitempty"`
-	// Ports that hosts reach each other at for a pod network that you install, such as udp/4789 or tcp/4240-4245. Only with network.cni none.
+	// Ports to open between nodes for your own CNI plugin, such as udp/4789 or tcp/4240-4245. Requires network.cni: none.
 	PodNetworkPorts []string `json:"podNetworkPorts,omitempty"`
-	// The API's load balancer has addresses of the network only.
+	// Create an internal API load balancer. Cannot be changed later.
 	InternalAPI bool `json:"internalAPI,omitempty"`
+	// Ports that every node can reach on every host, such as tcp/9100 and tcp/10250 for monitoring, or icmp.
+	NodeToNodePorts []string `json:"nodeToNodePorts,omitempty"`
+	// Additional inbound firewall rules.
+	AdditionalRules []FirewallRule `json:"additionalRules,omitempty"`
 }
 
 // CloudDisk is a disk of a host.
 type CloudDisk struct {
 	// Size in GiB.
 	SizeGiB int `json:"sizeGiB,omitempty" jsonschema:"minimum=8,maximum=16384"`
-	// Operations per second that are paid for. Default: what the cloud gives.
+	// Provisioned IOPS. Default: the cloud's baseline.
 	IOPS int `json:"iops,omitempty" jsonschema:"minimum=100,maximum=160000"`
-	// Throughput in MiB/s that is paid for. Default: what the cloud gives.
+	// Provisioned throughput in MiB/s. Default: the cloud's baseline.
 	ThroughputMiB int `json:"throughputMiB,omitempty" jsonschema:"minimum=1,maximum=2000"`
 	// Disk type. AWS: gp3 (default), gp2, io1 or io2. GCP: pd-balanced, pd-ssd, pd-standard or hyperdisk-balanced; the default depends on the machine series.
 	Type string `json:"type,omitempty"`
@@ -54,27 +62,35 @@ type CloudDisk struct {
 	KMSKey string `json:"kmsKey,omitempty"`
 }
 
-// AWS makes hosts as EC2 instances.
+// AWS provisions hosts as EC2 instances.
 type AWS struct {
 	// Region, such as eu-central-1.
 	Region string `json:"region" jsonschema:"pattern=^[a-z]{2}(-[a-z]+)+-[0-9]$"`
-	// Availability zones that hosts are spread over: the first host of a kind is in the first zone, and so on, round and round. Hosts that are there stay in theirs: add new zones at the end.
+	// Availability zones. Hosts are distributed round-robin, and existing hosts never move. Add new zones at the end.
 	Zones []string `json:"zones"`
-	// The network: one that is made, or an existing one.
+	// Network to create, or an existing one.
 	Network AWSNetwork `json:"network,omitempty"`
-	// Who reaches the hosts and the API from outside.
+	// Network access to the hosts and the API.
 	Access CloudAccess `json:"access"`
 	// The hosts' image.
 	Image AWSImage `json:"image,omitempty"`
-	// Machines of the control planes.
+	// Control-plane machines.
 	ControlPlane AWSEtcdMachine `json:"controlPlane,omitempty"`
-	// Machines of hosts for etcd alone, see spec.etcd.replicas. What is not set is as in controlPlane.
+	// Dedicated etcd machines (spec.etcd.replicas). Unset fields default to controlPlane.
 	Etcd AWSEtcdMachine `json:"etcd,omitempty"`
-	// Machines of workers.
+	// Default worker machines.
 	Workers AWSMachine `json:"workers,omitempty"`
-	// Worker pools with machines of their own.
+	// Machine settings for individual worker pools.
 	Pools []AWSPool `json:"pools,omitempty"`
-	// Kubernetes' cloud controller for AWS: nodes get their zone and instance type, Services of type LoadBalancer a load balancer, and nodes go with their instances.
+	// Size of the bastion.
+	Bastion AWSBastion `json:"bastion,omitempty"`
+	// Existing security groups to attach to hosts, in addition to those that clusterctl creates.
+	AdditionalSecurityGroups AWSSecurityGroups `json:"additionalSecurityGroups,omitempty"`
+	// Additional IAM policies, or existing instance profiles.
+	IAM AWSIAM `json:"iam,omitempty"`
+	// Let nodes pull images from Amazon ECR with their IAM role. Requires a bundle built with --with aws. Default false.
+	ECR bool `json:"ecr,omitempty"`
+	// AWS cloud controller manager. It labels nodes, provisions load balancers for Services and deletes the nodes of terminated instances.
 	CloudController AWSCloudController `json:"cloudController,omitempty"`
 
 	CloudSettings `json:",inline"`
@@ -82,35 +98,35 @@ type AWS struct {
 
 // AWSNetwork is the VPC and its subnets.
 type AWSNetwork struct {
-	// Range of the VPC that is made, between /16 and /20. Default 10.0.0.0/16.
+	// CIDR of the new VPC, between /16 and /20. Default 10.0.0.0/16.
 	CIDR string `json:"cidr,omitempty"`
 	// How hosts without public addresses reach the internet: a NAT gateway in each zone, a single one, or not at all. Default perZone.
 	NAT string `json:"nat,omitempty" jsonschema:"enum=perZone,enum=single,enum=none,default=perZone"`
-	// Id of an existing VPC. It is used, and never changed or deleted.
+	// ID of an existing VPC. clusterctl does not modify or delete it.
 	VPCID string `json:"vpcID,omitempty"`
 	// Subnets for hosts in the existing VPC, one for each zone.
 	Subnets []AWSSubnet `json:"subnets,omitempty"`
-	// Ids of subnets for the load balancer and the bastion in the existing VPC, one for each zone.
+	// IDs of existing subnets for the load balancer and the bastion, one per zone.
 	EdgeSubnetIDs []string `json:"edgeSubnetIDs,omitempty"`
 }
 
 // AWSSubnet is an existing subnet.
 type AWSSubnet struct {
-	// Id of the subnet.
+	// Subnet ID.
 	ID string `json:"id" jsonschema:"pattern=^subnet-[0-9a-f]+$"`
-	// Availability zone that it is in.
+	// Availability zone of the subnet.
 	Zone string `json:"zone"`
-	// The part of the subnet that hosts take their addresses from; it is reserved for them.
+	// Address range reserved for this cluster's hosts. Nothing else may use it.
 	HostCIDR string `json:"hostCIDR"`
 }
 
-// AWSImage names a machine image: by its id, or the newest that fits when the cluster is made. What was found then stays the cluster's image.
+// AWSImage selects an AMI by ID or by name. A name is resolved once, when the cluster is created.
 type AWSImage struct {
-	// Id of the image.
+	// AMI ID.
 	ID string `json:"id,omitempty" jsonschema:"pattern=^ami-[0-9a-f]+$"`
 	// Account that owns the image. Default 136693071363, Debian's.
 	Owner string `json:"owner,omitempty" jsonschema:"default=136693071363"`
-	// Name of the image; * stands for anything. Default debian-12-amd64-*.
+	// Image name; * is a wildcard. Default debian-12-amd64-*.
 	Name string `json:"name,omitempty" jsonschema:"default=debian-12-amd64-*"`
 }
 
@@ -118,14 +134,18 @@ type AWSImage struct {
 type AWSMachine struct {
 	// Instance type. Default m6i.large.
 	InstanceType string `json:"instanceType,omitempty" jsonschema:"default=m6i.large"`
-	// The root disk, gp3 and encrypted. Default 50 GiB.
+	// Encrypted root disk. Default 50 GiB of gp3.
 	RootDisk CloudDisk `json:"rootDisk,omitempty"`
+	// Use spot instances. Workers only. "up" recreates an instance that the cloud has reclaimed. Default false; a pool inherits the setting of workers.
+	Spot *bool `json:"spot,omitempty"`
+	// Hop limit of the instance metadata service. With 2, every pod on the host can use its IAM role. Default 1; a pool inherits the setting of workers.
+	MetadataHopLimit int `json:"metadataHopLimit,omitempty" jsonschema:"minimum=1,maximum=64"`
 }
 
 // AWSEtcdMachine is an instance with a disk for etcd.
 type AWSEtcdMachine struct {
 	AWSMachine `json:",inline"`
-	// The disk that only etcd writes to, gp3 and encrypted. Default 20 GiB with 3000 IOPS.
+	// Dedicated, encrypted etcd disk. Default 20 GiB of gp3 with 3000 IOPS.
 	EtcdDisk CloudDisk `json:"etcdDisk,omitempty"`
 }
 
@@ -185,13 +205,13 @@ func (a *AWS) PoolImage(pool string) AWSImage {
 
 // AWSCloudController is Kubernetes' cloud controller for AWS, which runs on the control planes.
 type AWSCloudController struct {
-	// Run it. Default true.
+	// Run the cloud controller manager. Default true.
 	Enabled *bool `json:"enabled,omitempty"`
-	// Where it finds AWS' services, for networks without a way to the public ones: interface endpoints of the VPC, or a partition of your own. Services that are not named are found by the region.
+	// Custom service endpoints, such as VPC interface endpoints. Other services use their regional endpoints.
 	Endpoints []AWSEndpoint `json:"endpoints,omitempty"`
 }
 
-// AWSEndpoint is where a service of AWS is found.
+// AWSEndpoint is a custom endpoint of an AWS service.
 type AWSEndpoint struct {
 	// The service: ec2, elasticloadbalancing (load balancers of all kinds) or kms.
 	Service string `json:"service" jsonschema:"enum=ec2,enum=elasticloadbalancing,enum=kms"`
@@ -201,13 +221,13 @@ type AWSEndpoint struct {
 	SigningRegion string `json:"signingRegion,omitempty"`
 }
 
-// CloudController is a cloud controller that the tool does not bring: by its image, or by objects that make it run.
+// CloudController is a user-supplied cloud controller manager, as an image or a manifest.
 type CloudController struct {
-	// Image of the controller, such as registry.example.com/cloud-controller-manager:v1.37.0. It runs on the control planes with their network and all that a cloud controller may do in the cluster. Hosts must be able to pull it.
+	// Controller image, such as registry.example.com/cloud-controller-manager:v1.37.0. It runs on control-plane nodes with host networking.
 	Image string `json:"image,omitempty"`
 	// Additional arguments of the controller in the image, without leading dashes.
 	Args map[string]string `json:"args,omitempty"`
-	// File with the objects that make the controller run, as YAML. A relative path is beside this file.
+	// YAML manifest that deploys the controller, relative to the spec file.
 	Manifest string `json:"manifest,omitempty"`
 }
 

@@ -207,8 +207,10 @@ func (c *Cluster) setAWSDefaults(a *AWS) {
 	for i := range a.Pools {
 		p := &a.Pools[i]
 		p.InstanceType = cmp.Or(p.InstanceType, a.Workers.InstanceType)
+		p.MetadataHopLimit = cmp.Or(p.MetadataHopLimit, a.Workers.MetadataHopLimit)
 		p.RootDisk = cmp.Or(p.RootDisk, a.Workers.RootDisk)
 		p.RootDisk.SizeGiB = cmp.Or(p.RootDisk.SizeGiB, a.Workers.RootDisk.SizeGiB)
+		p.RootDisk.KMSKey = cmp.Or(p.RootDisk.KMSKey, a.Workers.RootDisk.KMSKey)
 		if p.Image == (AWSImage{}) {
 			p.Image = a.Image
 		}

@@ -12,31 +12,35 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// GCP makes hosts as Compute Engine instances.
+// GCP provisions hosts as Compute Engine instances.
 type GCP struct {
-	// Project that everything is made in.
+	// Project ID.
 	Project string `json:"project" jsonschema:"pattern=^[a-z][-a-z0-9]+[a-z0-9]$"`
 	// Region, such as europe-west3.
 	Region string `json:"region" jsonschema:"pattern=^[a-z]+-[a-z]+[0-9]+$"`
-	// Zones that hosts are spread over: the first host of a kind is in the first zone, and so on, round and round. Hosts that are there stay in theirs: add new zones at the end.
+	// Zones. Hosts are distributed round-robin, and existing hosts never move. Add new zones at the end.
 	Zones []string `json:"zones"`
-	// The network: one that is made, or an existing one.
+	// Network to create, or an existing one.
 	Network GCPNetwork `json:"network,omitempty"`
-	// Who reaches the hosts and the API from outside.
+	// Network access to the hosts and the API.
 	Access CloudAccess `json:"access"`
 	// The hosts' image.
 	Image GCPImage `json:"image,omitempty"`
-	// Machines of the control planes.
+	// Control-plane machines.
 	ControlPlane GCPEtcdMachine `json:"controlPlane,omitempty"`
-	// Machines of hosts for etcd alone, see spec.etcd.replicas. What is not set is as in controlPlane.
+	// Dedicated etcd machines (spec.etcd.replicas). Unset fields default to controlPlane.
 	Etcd GCPEtcdMachine `json:"etcd,omitempty"`
-	// Machines of workers.
+	// Default worker machines.
 	Workers GCPMachine `json:"workers,omitempty"`
-	// Worker pools with machines of their own.
+	// Machine settings for individual worker pools.
 	Pools []GCPPool `json:"pools,omitempty"`
-	// A cloud controller of your choice that initialises nodes. Default: none.
+	// Size of the bastion.
+	Bastion GCPBastion `json:"bastion,omitempty"`
+	// Additional IAM roles, or existing service accounts.
+	IAM GCPIAM `json:"iam,omitempty"`
+	// Cloud controller manager to deploy. Default: none.
 	CloudController *CloudController `json:"cloudController,omitempty"`
-	// Let control planes make, attach and delete disks, for Google's driver of persistent disks, which you install. Default false.
+	// Grant the control plane the permissions of the Persistent Disk CSI driver. Default false.
 	DiskDriver bool `json:"diskDriver,omitempty"`
 
 	CloudSettings `json:",inline"`
@@ -44,19 +48,19 @@ type GCP struct {
 
 // GCPNetwork is the network and its subnetwork.
 type GCPNetwork struct {
-	// Range of the subnetwork that is made. Default 10.0.0.0/20.
+	// CIDR of the new subnetwork. Default 10.0.0.0/20.
 	CIDR string `json:"cidr,omitempty"`
 	// How hosts without public addresses reach the internet: Cloud NAT, or not at all. Default auto.
 	NAT string `json:"nat,omitempty" jsonschema:"enum=auto,enum=none,default=auto"`
-	// Name of an existing network. It is used, and never changed or deleted.
+	// Name of an existing network. clusterctl does not modify or delete it.
 	Name string `json:"name,omitempty"`
 	// Name of the existing network's subnetwork in the region.
 	Subnetwork string `json:"subnetwork,omitempty"`
-	// The part of the existing subnetwork that hosts take their addresses from; nothing else may use it.
+	// Address range reserved for this cluster's hosts. Nothing else may use it.
 	HostCIDR string `json:"hostCIDR,omitempty"`
 }
 
-// GCPImage names an image: by its own name, or the newest of a family when the cluster is made. What was found then stays the cluster's image.
+// GCPImage selects an image by name or by family. A family is resolved once, when the cluster is created.
 type GCPImage struct {
 	// Name of the image.
 	Name string `json:"name,omitempty"`
@@ -70,14 +74,16 @@ type GCPImage struct {
 type GCPMachine struct {
 	// Machine type. Default n2-standard-2.
 	MachineType string `json:"machineType,omitempty" jsonschema:"default=n2-standard-2"`
-	// The boot disk, pd-balanced. Default 50 GiB.
+	// Boot disk. Default 50 GiB of pd-balanced, or hyperdisk-balanced if the machine series requires it.
 	RootDisk CloudDisk `json:"rootDisk,omitempty"`
+	// Use spot instances. Workers only. "up" recreates an instance that the cloud has reclaimed. Default false; a pool inherits the setting of workers.
+	Spot *bool `json:"spot,omitempty"`
 }
 
 // GCPEtcdMachine is an instance with a disk for etcd.
 type GCPEtcdMachine struct {
 	GCPMachine `json:",inline"`
-	// The disk that only etcd writes to: pd-ssd, or hyperdisk-balanced when its operations are set. Default 20 GiB.
+	// Dedicated etcd disk. Default 20 GiB of pd-ssd, or hyperdisk-balanced if iops is set or the machine series requires it.
 	EtcdDisk CloudDisk `json:"etcdDisk,omitempty"`
 }
 
@@ -134,6 +140,7 @@ func (c *Cluster) setGCPDefaults(g *GCP) {
 		p.MachineType = cmp.Or(p.MachineType, g.Workers.MachineType)
 		p.RootDisk = cmp.Or(p.RootDisk, g.Workers.RootDisk)
 		p.RootDisk.SizeGiB = cmp.Or(p.RootDisk.SizeGiB, g.Workers.RootDisk.SizeGiB)
+		p.RootDisk.KMSKey = cmp.Or(p.RootDisk.KMSKey, g.Workers.RootDisk.KMSKey)
 		if p.Image == (GCPImage{}) {
 			p.Image = g.Image
 		}
@@ -169,6 +176,7 @@ func (v *validator) checkGCP() {
 	v.checkGCPNetwork(path.Child("network"), g.Network)
 	v.checkAccess(path.Child("access"), g.Access)
 	v.checkLabelsOfGCP(path.Child("tags"), g.Tags)
+	v.checkGCPOptions(path, g)
 	v.checkBackend(path.Child("backend"), g.Backend)
 	v.checkCloudController(path.Child("cloudController"), g.CloudController)
 	for name, m := range map[string]GCPEtcdMachine{"controlPlane": g.ControlPlane, "etcd": g.Etcd} {

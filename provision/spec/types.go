@@ -95,6 +95,8 @@ type Kubernetes struct {
 	Encryption string `json:"encryption,omitempty" jsonschema:"enum=secretbox,enum=aescbc,enum=none,default=secretbox"`
 	// KMS v2 plugin that encrypts Secrets at rest instead of the cluster's encryption key.
 	KMS *KMS `json:"kms,omitempty"`
+	// Issuer of service account tokens, for IRSA and workload identity federation.
+	ServiceAccountIssuer ServiceAccountIssuer `json:"serviceAccountIssuer,omitempty"`
 }
 
 // BundleSource is an OCI repository of bundles and the key or digest that verifies them.

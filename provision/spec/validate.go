@@ -29,6 +29,7 @@ func (v *validator) validate() []Problem {
 	v.checkNames()
 	v.checkProvider()
 	v.checkSSH()
+	v.checkServiceAccountIssuer()
 	v.checkAWS()
 	v.checkGCP()
 	v.checkVSphere()

@@ -9,19 +9,19 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// VSphere makes hosts as virtual machines of a vCenter. User and password come from VSPHERE_USER and VSPHERE_PASSWORD.
+// VSphere provisions hosts as vCenter virtual machines. Credentials come from VSPHERE_USER and VSPHERE_PASSWORD.
 type VSphere struct {
-	// Host name or address of the vCenter.
+	// Host name or IP address of vCenter, with an optional port.
 	Server string `json:"server"`
 	// Do not check the vCenter's certificate. For test installations only.
 	AllowUnverifiedTLS bool `json:"allowUnverifiedTLS,omitempty"`
-	// Datacenter that everything is in.
+	// Datacenter name.
 	Datacenter string `json:"datacenter"`
-	// Cluster that the machines run in; its root resource pool is used unless resourcePool is set. Needed for several control planes or hosts for etcd unless allowSharedHosts is true.
+	// Compute cluster. Its root resource pool is used unless resourcePool is set. Required for anti-affinity rules.
 	Cluster string `json:"cluster,omitempty"`
 	// Resource pool that the machines run in, by name or path.
 	ResourcePool string `json:"resourcePool,omitempty"`
-	// Existing folder that the cluster's own folder is made in. Default: the datacenter's folder of machines.
+	// Existing parent of the cluster's folder. Default: the datacenter's VM folder.
 	Folder string `json:"folder,omitempty"`
 	// Datastore of the disks.
 	Datastore string `json:"datastore,omitempty"`
@@ -29,35 +29,37 @@ type VSphere struct {
 	DatastoreCluster string `json:"datastoreCluster,omitempty"`
 	// Network (port group) of the machines.
 	Network string `json:"network"`
-	// Template that machines are cloned from: a Linux with cloud-init and VMware's tools.
+	// Linux template with cloud-init and open-vm-tools.
 	Template string `json:"template"`
-	// The machines' addresses; they get them from cloud-init, not by DHCP.
+	// Static addresses, configured by cloud-init.
 	Addresses VSphereAddresses `json:"addresses"`
-	// Machines of the control planes.
+	// Control-plane machines.
 	ControlPlane VSphereEtcdMachine `json:"controlPlane,omitempty"`
-	// Machines of hosts for etcd alone, see spec.etcd.replicas. What is not set is as in controlPlane.
+	// Dedicated etcd machines (spec.etcd.replicas). Unset fields default to controlPlane.
 	Etcd VSphereEtcdMachine `json:"etcd,omitempty"`
-	// Machines of workers.
+	// Default worker machines.
 	Workers VSphereMachine `json:"workers,omitempty"`
-	// Worker pools with machines of their own.
+	// Machine settings for individual worker pools.
 	Pools []VSpherePool `json:"pools,omitempty"`
-	// A cloud controller of your choice that initialises nodes. Default: none.
+	// Cloud controller manager to deploy. Default: none.
 	CloudController *CloudController `json:"cloudController,omitempty"`
-	// Let control planes run on the same physical host, and hosts for etcd too. Default false: rules of the cluster keep them apart.
+	// Omit the anti-affinity rules that keep control-plane and etcd machines on separate ESXi hosts. Default false.
 	AllowSharedHosts bool `json:"allowSharedHosts,omitempty"`
+	// vCenter preflight checks to skip: guest-tools, datastore-space or privileges.
+	SkipChecks []string `json:"skipChecks,omitempty"`
 
 	CloudSettings `json:",inline"`
 }
 
 // VSphereAddresses says which addresses machines get.
 type VSphereAddresses struct {
-	// The part of the network that hosts take their addresses from; nothing else may use it.
+	// Address range reserved for this cluster's hosts. Nothing else may use it.
 	HostCIDR string `json:"hostCIDR"`
-	// Range of the whole network.
+	// CIDR of the network.
 	Subnet string `json:"subnet"`
 	// Gateway of the network.
 	Gateway string `json:"gateway"`
-	// Servers that resolve names.
+	// DNS servers.
 	Nameservers []string `json:"nameservers,omitempty"`
 }
 
@@ -67,14 +69,14 @@ type VSphereMachine struct {
 	CPUs int `json:"cpus,omitempty" jsonschema:"minimum=1,maximum=768"`
 	// Memory in GiB. Default 8.
 	MemoryGiB int `json:"memoryGiB,omitempty" jsonschema:"minimum=2,maximum=24576"`
-	// The root disk. Default 50 GiB; it is at least the template's.
+	// Root disk. It must be at least as large as the template's. Default 50 GiB.
 	RootDisk CloudDisk `json:"rootDisk,omitempty"`
 }
 
 // VSphereEtcdMachine is a machine with a disk for etcd.
 type VSphereEtcdMachine struct {
 	VSphereMachine `json:",inline"`
-	// The disk that only etcd writes to. Default 20 GiB.
+	// Dedicated etcd disk. Default 20 GiB.
 	EtcdDisk CloudDisk `json:"etcdDisk,omitempty"`
 }
 
@@ -145,6 +147,10 @@ func (v *validator) checkVSphere() {
 		v.add(path, "requires either datastore or datastoreCluster", "specify where the disks are stored")
 	}
 	v.checkVSphereAddresses(path.Child("addresses"), s.Addresses)
+	v.checkFirstBoot(path, s.CloudSettings)
+	for i, name := range s.SkipChecks {
+		v.checkCloudID(path.Child("skipChecks").Index(i), name, "guest-tools|datastore-space|privileges", "guest-tools, datastore-space or privileges")
+	}
 	v.checkBackend(path.Child("backend"), s.Backend)
 	v.checkCloudController(path.Child("cloudController"), s.CloudController)
 	if len(s.Tags) > 0 {

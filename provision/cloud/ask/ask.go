@@ -15,7 +15,6 @@ type Made struct {
 
 	Arn      pulumi.StringOutput `pulumi:"arn"`
 	Name     pulumi.StringOutput `pulumi:"name"`
-	KeyName  pulumi.StringOutput `pulumi:"keyName"`
 	PublicIp pulumi.StringOutput `pulumi:"publicIp"`
 	DnsName  pulumi.StringOutput `pulumi:"dnsName"`
 	SelfLink pulumi.StringOutput `pulumi:"selfLink"`

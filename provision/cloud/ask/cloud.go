@@ -44,8 +44,12 @@ func (c *Cloud) Look(function string, args map[string]any, out any) error {
 
 // Host gives the component around a host's machine and what belongs to it alone. The machine's nonce, if it has one, is
 // an input of it: so the state has the nonce before there is a machine, also that of one whose making was cut off.
-func (c *Cloud) Host(name, nonce string) (pulumi.Resource, error) {
-	return c.component(layout.HostType, name, withNonce(nonce))
+func (c *Cloud) Host(cluster layout.Cluster, name string) (pulumi.Resource, error) {
+	inputs := withNonce(cluster.Nonces[name])
+	if boot := cluster.BootSettings(name); len(boot) > 0 {
+		inputs["boot"] = pulumi.ToStringMap(boot)
+	}
+	return c.component(layout.HostType, name, inputs)
 }
 
 // Bastion has the state keep a bastion's nonce, as Host does with a host's. It returns what the bastion is told, which

@@ -57,7 +57,7 @@ func TestHostsForEtcdComeBesideWhatIsThere(t *testing.T) {
 
 // TestEveryInputIsOneThatTheProviderHas compares with the SDK's own source.
 func TestEveryInputIsOneThatTheProviderHas(t *testing.T) {
-	asked := run(t, parse(t, bastion)).Asked()
+	asked := run(t, customized(t)).Asked()
 	fields, err := standin.RealFields(t.Context(), "../../../e2e/standin/sdk", "aws", slices.Concat(Types(), Functions()))
 	if err != nil {
 		t.Fatal(err)
@@ -169,7 +169,7 @@ func TestImageStaysTheOneThatWasFound(t *testing.T) {
 	var notes []string
 	c.Notes = &notes
 	run(t, c)
-	if want := "there is a newer image, ami-00000000000000001; hosts have ami-0000000000000000a, "; len(notes) != 1 || !strings.HasPrefix(notes[0], want) || !strings.Contains(notes[0], "; to move to the newer one set spec.provider.aws.image.id to it, then recreate the hosts one after the other: clusterctl replace ") {
+	if want := "there is a newer image, ami-00000000000000001; hosts have ami-0000000000000000a, "; len(notes) != 1 || !strings.HasPrefix(notes[0], want) || !strings.Contains(notes[0], "; to use the newer image, set spec.provider.aws.image.id to it, then replace the hosts one at a time: clusterctl replace ") {
 		t.Errorf("the preview says %q, want one note: %s...", notes, want)
 	}
 	fixed := run(t, parse(t, bastion+"\n      image: {id: ami-0000000000000000c}"))
@@ -187,7 +187,7 @@ func TestMachinesWithoutStateAreNeverMadeAgain(t *testing.T) {
 		return empty(token, args)
 	}}
 	err := r.Run(Program(parse(t, bastion)))
-	if err == nil || !strings.Contains(err.Error(), "i-0a, i-0b") || !strings.Contains(err.Error(), "; restore the state directory from a backup, or delete them if they are of no use") {
+	if err == nil || !strings.Contains(err.Error(), "i-0a, i-0b") || !strings.Contains(err.Error(), "; restore the state directory from a backup, or delete the machines if they are unused") {
 		t.Errorf("got %v", err)
 	}
 	if asked := r.Asked(); len(asked) > 1 { // the provider
@@ -198,8 +198,8 @@ func TestMachinesWithoutStateAreNeverMadeAgain(t *testing.T) {
 // TestMachinesThatTheStateDoesNotKnowAreNamed: of a host there may be one, which is taken over; others are nobody's.
 func TestMachinesThatTheStateDoesNotKnowAreNamed(t *testing.T) {
 	for twice, want := range map[bool]string{
-		true:  "AWS has 2 things called dev-cp-1 with the tag " + clusterTag + "=dev: i-0a, i-0b; delete all but one",
-		false: "that the state of cluster dev does not know: i-0a, i-0b; delete them, or take the mark off",
+		true:  "AWS has 2 resources named dev-cp-1 with the tag " + clusterTag + "=dev: i-0a, i-0b; delete all but one",
+		false: "that the state of cluster dev does not know: i-0a, i-0b; delete them, or remove their cluster tag",
 	} {
 		c := parse(t, bastion)
 		c.Seen.Founded = true
@@ -283,7 +283,7 @@ func TestLeftoversAreWhatNobodyWouldDelete(t *testing.T) {
 		t.Errorf("left are %v, want %v", got, theirs)
 	}
 	c.Seen.Pending = nil
-	stray := layout.Leftover{Type: subnetType, ID: "subnet-stray", Text: "subnet subnet-stray (made by clusterctl, and not in its state)"}
+	stray := layout.Leftover{Type: subnetType, ID: "subnet-stray", Text: "subnet subnet-stray (created by clusterctl but missing from its state)"}
 	if got, want := left(c), append(theirs, stray); !slices.Equal(got, want) {
 		t.Errorf("left are %v, want %v", got, want)
 	}

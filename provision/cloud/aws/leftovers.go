@@ -130,7 +130,7 @@ func (b *builder) strays() ([]layout.Leftover, error) {
 		}
 		for _, id := range ids {
 			stray := left(typ, id)
-			stray.Text += " (made by clusterctl, and not in its state)"
+			stray.Text += " (created by clusterctl but missing from its state)"
 			out = append(out, stray)
 		}
 	}

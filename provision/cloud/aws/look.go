@@ -130,7 +130,7 @@ func (b *builder) find(by lookup, tags map[string]string, filters ...map[string]
 	}
 	var out map[string]any
 	if err := b.Look(by.token, args, &out); err != nil {
-		return nil, fmt.Errorf("look for what there is in AWS: %w", err)
+		return nil, fmt.Errorf("list AWS resources: %w", err)
 	}
 	var ids []string
 	list, _ := out[by.result].([]any)
@@ -148,7 +148,7 @@ func (b *builder) claim(kind, name string, ids []string) error {
 		b.Adopt[kind+" "+name] = ids[0]
 		return nil
 	}
-	return remedy.With(fmt.Errorf("AWS has %d things called %s with the tag %s=%s: %s", len(ids), name, clusterTag, b.name, strings.Join(ids, ", ")),
+	return remedy.With(fmt.Errorf("AWS has %d resources named %s with the tag %s=%s: %s", len(ids), name, clusterTag, b.name, strings.Join(ids, ", ")),
 		"delete all but one")
 }
 

@@ -18,8 +18,7 @@ const etcdDevice = "/dev/sdf"
 // shared is what the machines have in common.
 type shared struct {
 	images   map[string]string // by pool
-	key      *ask.Made
-	profiles map[inventory.Role]*ask.Made
+	profiles map[inventory.Role]pulumi.StringInput
 	targets  *ask.Made
 }
 
@@ -34,11 +33,13 @@ func (b *builder) machines() error {
 	if err := b.Remember(found); err != nil {
 		return err
 	}
-	if sh.key, err = b.Make(keyPairType, b.name, keyPairArgs{
+	key, err := b.Make(keyPairType, b.name, keyPairArgs{
 		KeyName: pulumi.String(b.name), PublicKey: pulumi.String(b.c.LoginKey), Tags: b.tags(b.name),
-	}); err != nil {
+	}, pulumi.DeleteBeforeReplace(true))
+	if err != nil {
 		return err
 	}
+	b.ready = append(b.ready, key) // instances use the literal name, so that a new key does not replace them
 	if sh.profiles, err = b.instanceProfiles(); err != nil {
 		return err
 	}
@@ -64,7 +65,7 @@ func (b *builder) machines() error {
 
 // machine makes one host, and gives its public address where it has one.
 func (b *builder) machine(sh shared, m layout.Machine) (pulumi.StringInput, error) {
-	around, err := b.Host(m.Name, b.c.Nonces[m.Name])
+	around, err := b.Host(b.c, m.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -97,10 +98,16 @@ func (b *builder) instance(sh shared, m layout.Machine) instanceArgs {
 	args := instanceArgs{
 		Ami: pulumi.String(sh.images[m.Pool]), InstanceType: pulumi.String(size.InstanceType), AvailabilityZone: pulumi.String(b.a.Zones[m.Zone]),
 		SubnetId: b.hosts[m.Zone], PrivateIp: pulumi.String(m.Address.String()), AssociatePublicIpAddress: pulumi.Bool(b.a.Access.SSH == "public"),
-		VpcSecurityGroupIds: pulumi.StringArray{b.groups[m.Peer()].ID()}, KeyName: sh.key.KeyName,
+		VpcSecurityGroupIds: pulumi.StringArray{b.groups[m.Peer()].ID()}, KeyName: pulumi.String(b.name),
 		MetadataOptions: imdsv2(), RootBlockDevice: b.rootDisk(size.RootDisk, m.Name),
-		UserData: ask.Secret(layout.CloudConfig(m, m.MayHoldEtcd(), "", b.c.Nonces[m.Name])),
+		UserData: ask.Secret(layout.CloudConfig(m, m.MayHoldEtcd(), "", b.c.Nonces[m.Name], b.c.FirstBoot(m.Name)...)),
 		Tags:     b.tags(m.Name),
+	}
+	args.MetadataOptions.HttpPutResponseHopLimit = pulumi.Int(max(size.MetadataHopLimit, 1))
+	groups := b.a.AdditionalSecurityGroups
+	args.VpcSecurityGroupIds = append(args.VpcSecurityGroupIds, pulumi.ToStringArray(layout.ByRole(m.Role, groups.ControlPlane, groups.Etcd, groups.Workers))...)
+	if m.Spot { // by default a one-time request, whose instance is terminated when it is reclaimed
+		args.InstanceMarketOptions = &marketOptions{MarketType: pulumi.String("spot")}
 	}
 	if m.MayHoldEtcd() {
 		args.EbsBlockDevices = []disk{b.etcdDisk(m.Name, size.EtcdDisk)}
@@ -108,7 +115,7 @@ func (b *builder) instance(sh shared, m layout.Machine) instanceArgs {
 	if m.Role == inventory.Etcd {
 		args.Tags = b.plainTags(m.Name)
 	} else {
-		args.IamInstanceProfile = sh.profiles[m.Role].Name
+		args.IamInstanceProfile = sh.profiles[m.Role]
 	}
 	return args
 }
@@ -148,7 +155,7 @@ func (b *builder) bastion(sh shared) error {
 	if b.a.Access.SSH != "bastion" {
 		return nil
 	}
-	name := b.long("bastion")
+	name, size := b.long("bastion"), b.a.BastionMachine()
 	var told pulumi.StringInput
 	if nonce := b.c.Nonces[name]; nonce != "" {
 		var err error
@@ -157,9 +164,9 @@ func (b *builder) bastion(sh shared) error {
 		}
 	}
 	made, err := b.Make(MachineType, name, instanceArgs{
-		Ami: pulumi.String(sh.images[""]), InstanceType: pulumi.String("t3.nano"), SubnetId: b.edges[0], KeyName: sh.key.KeyName,
+		Ami: pulumi.String(sh.images[""]), InstanceType: pulumi.String(size.InstanceType), SubnetId: b.edges[0], KeyName: pulumi.String(b.name),
 		VpcSecurityGroupIds: pulumi.StringArray{b.groups[layout.Bastion].ID()}, MetadataOptions: imdsv2(), UserData: told,
-		RootBlockDevice: b.rootDisk(spec.CloudDisk{SizeGiB: 8}, name), Tags: b.plainTags(name),
+		RootBlockDevice: b.rootDisk(size.RootDisk, name), Tags: b.plainTags(name),
 	}, pulumi.DependsOn(b.ready), asMade(), secretly())
 	if err != nil {
 		return err
@@ -169,32 +176,9 @@ func (b *builder) bastion(sh shared) error {
 		return err
 	}
 	b.Export("bastion", address.PublicIp)
-	return nil
-}
-
-// instanceProfiles let the cloud controller and the CSI driver on the hosts work without a key.
-func (b *builder) instanceProfiles() (map[inventory.Role]*ask.Made, error) {
-	out := map[inventory.Role]*ask.Made{}
-	for _, r := range []struct {
-		role   inventory.Role
-		part   string
-		policy document
-	}{{inventory.ControlPlane, "control-plane", controlPlanePolicy(b.name, b.a.Region)}, {inventory.Worker, "worker", workerPolicy()}} {
-		name := b.long(r.part)
-		global := b.global(r.part)
-		role, err := b.Make(roleType, name, roleArgs{Name: pulumi.String(global), AssumeRolePolicy: pulumi.String(assumedByInstances().text()), Tags: b.tags(name)})
-		if err != nil {
-			return nil, err
-		}
-		policy, err := b.Make(rolePolicyType, name, rolePolicyArgs{Name: pulumi.String("clusterctl"), Role: role.Name, Policy: pulumi.String(r.policy.text())})
-		if err != nil {
-			return nil, err
-		}
-		if out[r.role], err = b.Make(instanceProfileType, name, instanceProfileArgs{Name: pulumi.String(global), Role: role.Name, Tags: b.tags(name)}, pulumi.DependsOn([]pulumi.Resource{policy})); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
+	// With this resource, a stopped bastion is drift.
+	_, err = b.Make(powerType, name, powerArgs{InstanceId: made.ID(), State: pulumi.String("running")})
+	return err
 }
 
 // global is the name of a part in IAM, which has one set of names for all regions.
@@ -229,11 +213,4 @@ func (b *builder) balancer() (*ask.Made, error) {
 	})
 	b.Export("endpoint", made.DnsName)
 	return targets, err
-}
-
-func portText(r layout.Rule) string {
-	if r.First == r.Last {
-		return strconv.Itoa(r.First)
-	}
-	return strconv.Itoa(r.First) + "-" + strconv.Itoa(r.Last)
 }

@@ -212,12 +212,13 @@ func (b *builder) plainTags(name string) pulumi.StringMap {
 func (b *builder) rules() error {
 	parts := b.parts()
 	ranges := map[layout.Peer][]string{layout.SSHFrom: b.a.Access.SSHFrom, layout.APIFrom: b.a.Access.APIFrom, layout.NodePortsFrom: b.a.Access.NodePortsFrom}
+	seen := map[string]bool{}
 	for _, r := range layout.Rules(b.c.Spec, b.a.Access, true) {
 		args := ruleArgs{
 			SecurityGroupId: b.groups[r.To].ID(), IpProtocol: pulumi.String(r.Protocol), FromPort: pulumi.Int(r.First), ToPort: pulumi.Int(r.Last),
 			Description: pulumi.String(r.Why),
 		}
-		name := b.long(parts[r.To]) + "-" + r.Protocol + "-" + portText(r)
+		name := b.long(parts[r.To]) + "-" + r.Protocol + "-" + r.PortText()
 		if from, ok := b.groups[r.From]; ok {
 			args.ReferencedSecurityGroupId = from.ID()
 			if err := b.rule(name+"-from-"+parts[r.From], args); err != nil {
@@ -225,7 +226,11 @@ func (b *builder) rules() error {
 			}
 			continue
 		}
-		for _, cidr := range ranges[r.From] {
+		for _, cidr := range append(r.From.Range(), ranges[r.From]...) {
+			if seen[name+" "+cidr] {
+				continue // EC2 rejects duplicates
+			}
+			seen[name+" "+cidr] = true
 			args.CidrIpv4 = pulumi.String(cidr)
 			if err := b.rule(name+"-from-"+cidr, args); err != nil {
 				return err

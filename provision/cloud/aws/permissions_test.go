@@ -52,20 +52,25 @@ func TestPolicyFileIsWhatTheProgramNeeds(t *testing.T) {
 		rolePolicyType: {"iam:PutRolePolicy", "iam:GetRolePolicy", "iam:DeleteRolePolicy"},
 		instanceProfileType: {
 			"iam:CreateInstanceProfile", "iam:AddRoleToInstanceProfile", "iam:RemoveRoleFromInstanceProfile", "iam:DeleteInstanceProfile", "iam:GetInstanceProfile", "iam:TagInstanceProfile",
+			"iam:UntagInstanceProfile",
 		},
 		MachineType: {
 			"ec2:RunInstances", "ec2:TerminateInstances", "ec2:StartInstances", "ec2:StopInstances", "ec2:ModifyInstanceAttribute", "ec2:ModifyInstanceMetadataOptions", "iam:PassRole",
+			"ec2:AssociateIamInstanceProfile", "ec2:ReplaceIamInstanceProfileAssociation", "ec2:ModifyNetworkInterfaceAttribute", "ec2:ModifyVolume",
+			"ec2:CancelSpotInstanceRequests", "ec2:GetInstanceUefiData",
 		},
 		loadBalancerType: {
 			"elasticloadbalancing:CreateLoadBalancer", "elasticloadbalancing:DeleteLoadBalancer", "elasticloadbalancing:ModifyLoadBalancerAttributes", "elasticloadbalancing:SetSecurityGroups",
-			"elasticloadbalancing:SetSubnets", "elasticloadbalancing:AddTags", "elasticloadbalancing:RemoveTags", "iam:CreateServiceLinkedRole",
+			"elasticloadbalancing:SetSubnets", "elasticloadbalancing:AddTags", "elasticloadbalancing:RemoveTags", "iam:CreateServiceLinkedRole", "ec2:GetSecurityGroupsForVpc",
 		},
 		targetGroupType: {
 			"elasticloadbalancing:CreateTargetGroup", "elasticloadbalancing:DeleteTargetGroup", "elasticloadbalancing:ModifyTargetGroup", "elasticloadbalancing:ModifyTargetGroupAttributes",
 		},
-		listenerType: {"elasticloadbalancing:CreateListener", "elasticloadbalancing:DeleteListener", "elasticloadbalancing:ModifyListener"},
-		targetType:   {"elasticloadbalancing:RegisterTargets", "elasticloadbalancing:DeregisterTargets"},
-		classicType:  {"elasticloadbalancing:DeleteLoadBalancer"},
-		volumeType:   nil, // they are looked at, and never deleted
+		attachmentType: {"iam:AttachRolePolicy", "iam:DetachRolePolicy"},
+		powerType:      {"ec2:StartInstances"},
+		listenerType:   {"elasticloadbalancing:CreateListener", "elasticloadbalancing:DeleteListener", "elasticloadbalancing:ModifyListener"},
+		targetType:     {"elasticloadbalancing:RegisterTargets", "elasticloadbalancing:DeregisterTargets"},
+		classicType:    {"elasticloadbalancing:DeleteLoadBalancer"},
+		volumeType:     nil, // they are looked at, and never deleted
 	})
 }

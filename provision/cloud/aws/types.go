@@ -88,6 +88,10 @@ type (
 		Role   pulumi.StringInput `pulumi:"role"`
 		Policy pulumi.StringInput `pulumi:"policy"`
 	}
+	attachmentArgs struct {
+		Role      pulumi.StringInput `pulumi:"role"`
+		PolicyArn pulumi.StringInput `pulumi:"policyArn"`
+	}
 	instanceProfileArgs struct {
 		Name pulumi.StringInput `pulumi:"name"`
 		Role pulumi.StringInput `pulumi:"role"`
@@ -111,11 +115,19 @@ type (
 		EbsBlockDevices          []disk             `pulumi:"ebsBlockDevices"`
 		UserData                 pulumi.StringInput `pulumi:"userData"`
 		Tags                     pulumi.StringMap   `pulumi:"tags"`
+		InstanceMarketOptions    *marketOptions     `pulumi:"instanceMarketOptions"`
 	}
 	metadataOptions struct {
 		HttpEndpoint            pulumi.StringInput `pulumi:"httpEndpoint"`
 		HttpTokens              pulumi.StringInput `pulumi:"httpTokens"`
 		HttpPutResponseHopLimit pulumi.IntInput    `pulumi:"httpPutResponseHopLimit"`
+	}
+	marketOptions struct {
+		MarketType pulumi.StringInput `pulumi:"marketType"`
+	}
+	powerArgs struct {
+		InstanceId pulumi.StringInput `pulumi:"instanceId"`
+		State      pulumi.StringInput `pulumi:"state"`
 	}
 	disk struct {
 		DeviceName pulumi.StringInput `pulumi:"deviceName"` // not of root disks
@@ -196,6 +208,8 @@ const (
 	keyPairType               = "aws:ec2/keyPair:KeyPair"
 	roleType                  = "aws:iam/role:Role"
 	rolePolicyType            = "aws:iam/rolePolicy:RolePolicy"
+	attachmentType            = "aws:iam/rolePolicyAttachment:RolePolicyAttachment"
+	powerType                 = "aws:ec2transitgateway/instanceState:InstanceState"
 	instanceProfileType       = "aws:iam/instanceProfile:InstanceProfile"
 	loadBalancerType          = "aws:lb/loadBalancer:LoadBalancer"
 	targetGroupType           = "aws:lb/targetGroup:TargetGroup"
@@ -217,6 +231,7 @@ func Words() map[string]string {
 		securityGroupType: "security group", ingressType: "incoming rule", egressType: "outgoing rule", keyPairType: "key pair", roleType: "role",
 		rolePolicyType: "role's policy", instanceProfileType: "instance profile", loadBalancerType: "load balancer", targetGroupType: "target group",
 		listenerType: "load balancer's port", targetType: "load balancer's target", classicType: "load balancer", volumeType: "volume",
+		attachmentType: "policy attachment", powerType: "power state",
 	}
 }
 

@@ -158,8 +158,9 @@ func (e *Engine) stack(ctx context.Context, p place, program pulumi.RunFunc, mak
 
 // Preview gives the steps that Up would take, but for the things (URNs) that are omitted. The cloud is
 // asked for others, which are in the state: what was changed or deleted there behind our back is a step
-// with Drifted, and Up takes it after Refresh. Where there is no state yet none is made.
-func (e *Engine) Preview(ctx context.Context, program pulumi.RunFunc, leave, ask []string) ([]Step, error) {
+// with Drifted, and Up takes it after Refresh. Where there is no state yet none is made. For those of ask that
+// are also in exists, only a deletion is drift.
+func (e *Engine) Preview(ctx context.Context, program pulumi.RunFunc, leave, ask, exists []string) ([]Step, error) {
 	s, cleanup, err := e.look(ctx, program)
 	if err != nil {
 		return nil, err
@@ -172,6 +173,7 @@ func (e *Engine) Preview(ctx context.Context, program pulumi.RunFunc, leave, ask
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
+	drift = slices.DeleteFunc(drift, func(d Step) bool { return d.Op != Create && slices.Contains(exists, d.URN) })
 	return withDrift(steps, drift), nil
 }
 
@@ -200,7 +202,7 @@ func (e *Engine) Ask(ctx context.Context, program pulumi.RunFunc) error {
 	w := watch(nil)
 	_, err = s.Preview(ctx, optpreview.EventStreams(w.events))
 	_, problems := w.close()
-	return e.explain("look into the cloud", err, problems)
+	return e.explain("query the cloud", err, problems)
 }
 
 // look opens the cluster's stack, or one to throw away where there is none.
@@ -254,7 +256,7 @@ func (e *Engine) Up(ctx context.Context, program pulumi.RunFunc, limits Limits, 
 	_, err = s.Up(ctx, append(opts, optup.EventStreams(w.events))...)
 	_, problems := w.close()
 	if err != nil || len(limits.Only) > 0 {
-		return interrupted(ctx, e.explain("make the machines", err, problems))
+		return interrupted(ctx, e.explain("create cloud resources", err, problems))
 	}
 	return e.forgetPending(ctx, s)
 }
@@ -314,7 +316,7 @@ func (e *Engine) Destroy(ctx context.Context, to func(Progress)) error {
 	_, err = s.Destroy(ctx, optdestroy.Refresh(), optdestroy.EventStreams(w.events), optdestroy.SuppressOutputs(), optdestroy.SuppressProgress())
 	_, problems := w.close()
 	if err != nil {
-		return interrupted(ctx, e.explain("delete the machines", err, problems))
+		return interrupted(ctx, e.explain("delete cloud resources", err, problems))
 	}
 	if err := s.Workspace().RemoveStack(ctx, e.o.Stack); err != nil {
 		return e.explain("remove the cloud's state", err, nil)
@@ -339,7 +341,7 @@ func (e *Engine) unprotect(ctx context.Context, p place, what string) error {
 	}
 	_, stderr, _, err := e.cli.Run(ctx, p.work, nil, nil, nil, env, "state", "unprotect", what, "--yes", "--stack", e.o.Stack)
 	if err != nil {
-		return e.explain("take the protection off in the cloud's state", fmt.Errorf("%w\n%s", err, stderr), nil)
+		return e.explain("unprotect resources in the Pulumi state", fmt.Errorf("%w\n%s", err, stderr), nil)
 	}
 	return nil
 }
@@ -348,7 +350,7 @@ func (e *Engine) unprotect(ctx context.Context, p place, what string) error {
 // and recorded what it had begun.
 func interrupted(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("stopped; what was begun in the cloud is finished and recorded: %w", ctx.Err())
+		return fmt.Errorf("interrupted; cloud operations in progress were completed and recorded: %w", ctx.Err())
 	}
 	return err
 }

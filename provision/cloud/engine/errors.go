@@ -19,10 +19,10 @@ type PassphraseError struct {
 
 func (e *PassphraseError) Error() string {
 	if e.Missing {
-		return fmt.Sprintf("the cloud's state has a passphrase and %s is gone; %s", e.Path,
+		return fmt.Sprintf("the Pulumi state is encrypted and %s is missing; %s", e.Path,
 			remedy.Text("restore the file from a backup, or give the passphrase in PULUMI_CONFIG_PASSPHRASE"))
 	}
-	return fmt.Sprintf("the passphrase does not fit the cloud's state, and nothing was changed; %s",
+	return fmt.Sprintf("the passphrase of the Pulumi state is incorrect, and nothing was changed; %s",
 		remedy.Textf("restore %s from a backup, or give the right one in PULUMI_CONFIG_PASSPHRASE", e.Path))
 }
 
@@ -37,7 +37,7 @@ type PluginError struct {
 }
 
 func (e *PluginError) Error() string {
-	return fmt.Sprintf("Pulumi has no plugin for this cloud, and did not get it: %s\n%s", e.Text,
+	return fmt.Sprintf("Pulumi has no plugin for this cloud, and could not download it: %s\n%s", e.Text,
 		remedy.Textf("install it, with --file ARCHIVE where this machine cannot fetch it: PULUMI_HOME=%s %s plugin install resource %s %s",
 			e.Home, e.CLI, e.Name, e.Version))
 }
@@ -62,7 +62,7 @@ func (e *Engine) lacks(text string) (*PluginError, bool) {
 type CredentialsError struct{ Text string }
 
 func (e *CredentialsError) Error() string {
-	return fmt.Sprintf("the cloud refuses the credentials: %s; %s", e.Text, remedy.Text("renew them and run the same command again"))
+	return fmt.Sprintf("the cloud rejected the credentials: %s; %s", e.Text, remedy.Text("renew them and run the same command again"))
 }
 
 // ExitCode is the contract's code for a host, here the cloud, that refuses.

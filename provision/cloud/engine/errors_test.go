@@ -16,40 +16,40 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		problems []problem
 		want     string // of the type and the text
 	}{
-		"wrong passphrase": {err: "failed to load: error: incorrect passphrase", want: "*engine.PassphraseError: the passphrase does not fit the cloud's state, and nothing was changed; " +
+		"wrong passphrase": {err: "failed to load: error: incorrect passphrase", want: "*engine.PassphraseError: the passphrase of the Pulumi state is incorrect, and nothing was changed; " +
 			"restore /state/passphrase from a backup, or give the right one in PULUMI_CONFIG_PASSPHRASE"},
 		"no passphrase": {err: "error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE", want: "*engine.PassphraseError: "},
 		"no plugin": {
 			err:  "code: 1\nstderr: pulumi:providers:aws aws  error: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\n",
-			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and did not get it: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\ninstall it, with --file ARCHIVE where this machine cannot fetch it: PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
+			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and could not download it: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\ninstall it, with --file ARCHIVE where this machine cannot fetch it: PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
 		},
 		"plugin not fetched": {
 			err: "code: 1", problems: []problem{{text: "Could not automatically download and install resource plugin 'pulumi-resource-gcp' at version v9.6.0, install the plugin using `pulumi plugin install resource gcp v9.6.0`: failed all 5 attempts"}},
-			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and did not get it: Could not automatically download",
+			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and could not download it: Could not automatically download",
 		},
 		"credentials ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::aws:ec2/vpc:Vpc::dev", text: "ExpiredToken: the security token included in the request is expired"}},
-			want: "*engine.CredentialsError: the cloud refuses the credentials: ExpiredToken: the security token included in the request is expired; renew them and run the same command again",
+			want: "*engine.CredentialsError: the cloud rejected the credentials: ExpiredToken: the security token included in the request is expired; renew them and run the same command again",
 		},
 		"credentials of GCP ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::gcp:compute/network:Network::dev", text: "googleapi: Error 401: Request had invalid authentication credentials. Expected OAuth 2 access token, login cookie or other valid authentication credential., authError"}},
-			want: "*engine.CredentialsError: the cloud refuses the credentials: googleapi: Error 401: ",
+			want: "*engine.CredentialsError: the cloud rejected the credentials: googleapi: Error 401: ",
 		},
 		"session of vSphere ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::vsphere:index/folder:Folder::dev", text: "cannot locate folder: ServerFaultCode: The session is not authenticated."}},
-			want: "*engine.CredentialsError: the cloud refuses the credentials: cannot locate folder: ServerFaultCode: ",
+			want: "*engine.CredentialsError: the cloud rejected the credentials: cannot locate folder: ServerFaultCode: ",
 		},
 		"GCP forbids": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::gcp:compute/network:Network::dev", text: "googleapi: Error 403: Required 'compute.networks.create' permission"}},
-			want: "*engine.FailedError: make the machines: dev: googleapi: Error 403",
+			want: "*engine.FailedError: create cloud resources: dev: googleapi: Error 403",
 		},
 		"no credentials": {err: "stderr: error: missing google credentials: google: could not find default credentials.", want: "*engine.CredentialsError: "},
 		"one thing": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::aws:ec2/vpc:Vpc::dev", text: "VpcLimitExceeded"}},
-			want: "*engine.FailedError: make the machines: dev: VpcLimitExceeded",
+			want: "*engine.FailedError: create cloud resources: dev: VpcLimitExceeded",
 		},
-		"killed":       {err: "exit: signal: killed", want: "*remedy.Error: make the machines: the Pulumi CLI was killed; run the same command again to continue"},
-		"anything":     {err: "code: 1\nstdout: much\nerror: the disk is full\nmore", want: "*fmt.wrapError: make the machines: error: the disk is full"},
+		"killed":       {err: "exit: signal: killed", want: "*remedy.Error: create cloud resources: the Pulumi CLI was killed; run the same command again to continue"},
+		"anything":     {err: "code: 1\nstdout: much\nerror: the disk is full\nmore", want: "*fmt.wrapError: create cloud resources: error: the disk is full"},
 		"not an error": {want: "<nil>: <nil>"},
 	}
 	e := New(Options{Home: "/cache", Dir: "/state"})
@@ -60,7 +60,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 			if c.err != "" {
 				err = errors.New(c.err)
 			}
-			got := e.explain("make the machines", err, c.problems)
+			got := e.explain("create cloud resources", err, c.problems)
 			if text := fmt.Sprintf("%T: %v", got, got); !strings.HasPrefix(text, c.want) {
 				t.Errorf("got  %s\nwant %s", text, c.want)
 			}

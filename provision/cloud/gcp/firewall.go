@@ -2,8 +2,7 @@ package gcp
 
 import (
 	"fmt"
-	"slices"
-	"strconv"
+	"hash/crc32"
 
 	"clusterctl/provision/cloud/layout"
 
@@ -31,26 +30,25 @@ func (b *builder) firewall() error {
 		}
 		args := firewallArgs{
 			Network: b.network, Direction: pulumi.String("INGRESS"), Description: pulumi.String(r.Why),
-			Allows:                []allow{{Protocol: pulumi.String(r.Protocol), Ports: pulumi.StringArray{pulumi.String(ports(r))}}},
+			Allows:                []allow{{Protocol: pulumi.String(r.Protocol), Ports: pulumi.StringArray{pulumi.String(r.PortText())}}},
 			TargetServiceAccounts: pulumi.StringArray{b.accounts[to]},
 		}
 		if from, ok := b.accounts[r.From]; ok {
 			args.SourceServiceAccounts = pulumi.StringArray{from}
 		} else {
-			args.SourceRanges = pulumi.ToStringArray(slices.Clone(ranges[r.From]))
+			args.SourceRanges = pulumi.ToStringArray(append(r.From.Range(), ranges[r.From]...))
 		}
-		name := b.long(fmt.Sprintf("%s-%s-%s-%s", short[to], r.Protocol, ports(r), short[r.From]))
+		if r.Protocol == "icmp" {
+			args.Allows[0].Ports = nil
+		}
+		if r.From.Range() != nil { // a range is too long for a name
+			short[r.From] = fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(r.From)))
+		}
+		name := b.long(fmt.Sprintf("%s-%s-%s-%s", short[to], r.Protocol, r.PortText(), short[r.From]))
 		args.Name = pulumi.String(name)
 		if _, err := b.Make(firewallType, name, args); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func ports(r layout.Rule) string {
-	if r.First == r.Last {
-		return strconv.Itoa(r.First)
-	}
-	return strconv.Itoa(r.First) + "-" + strconv.Itoa(r.Last)
 }

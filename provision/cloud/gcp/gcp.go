@@ -95,6 +95,8 @@ func (b *builder) networks() error {
 	nat, err := b.Make(routerNatType, b.name, routerNatArgs{
 		Name: pulumi.String(b.name), Router: router.Name, Region: pulumi.String(b.g.Region), NatIpAllocateOption: pulumi.String("AUTO_ONLY"),
 		SourceSubnetworkIpRangesToNat: pulumi.String("ALL_SUBNETWORKS_ALL_IP_RANGES"),
+		// The static default of 64 ports per machine is too low for all the pods of a node.
+		EnableDynamicPortAllocation: pulumi.Bool(true), EnableEndpointIndependentMapping: pulumi.Bool(false),
 	})
 	b.ready = append(b.ready, nat)
 	return err
@@ -112,17 +114,17 @@ func (b *builder) parts() map[layout.Peer]string {
 // serviceAccounts are who the machines are, for the firewall and for Google's APIs. Those of control planes
 // may do what the spec's cloud controller and disk driver need, and the others nothing.
 func (b *builder) serviceAccounts() error {
-	made := map[layout.Peer]*ask.Made{}
+	ids := map[layout.Peer]pulumi.StringInput{}
 	for _, peer := range []layout.Peer{layout.ControlPlanes, layout.EtcdHosts, layout.Workers, layout.Bastion} {
 		part, ok := b.parts()[peer]
 		if !ok {
 			continue
 		}
-		account, err := b.Make(accountType, b.long(part), accountArgs{AccountId: pulumi.String(b.long(part)), DisplayName: pulumi.String("clusterctl: " + string(peer) + " of " + b.name)})
+		email, id, err := b.serviceAccount(peer, b.long(part))
 		if err != nil {
 			return err
 		}
-		b.accounts[peer], made[peer] = account.Email, account
+		b.accounts[peer], ids[peer] = email, id
 	}
 	if b.g.CloudController != nil {
 		if err := b.grant("controller", controllerPermissions()); err != nil {
@@ -138,13 +140,32 @@ func (b *builder) serviceAccounts() error {
 	// Whoever attaches a disk to a machine acts as the machine's account.
 	for _, peer := range []layout.Peer{layout.ControlPlanes, layout.Workers} {
 		_, err := b.Make(accountMemberType, b.long("cp-as-"+b.parts()[peer]), accountMemberArgs{
-			ServiceAccountId: made[peer].ID(), Role: pulumi.String("roles/iam.serviceAccountUser"), Member: b.controlPlanesAccount(),
+			ServiceAccountId: ids[peer], Role: pulumi.String("roles/iam.serviceAccountUser"), Member: b.controlPlanesAccount(),
 		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// serviceAccount creates the account of a peer with its additional roles, or uses the spec's existing account.
+func (b *builder) serviceAccount(peer layout.Peer, name string) (email, id pulumi.StringInput, err error) {
+	custom := map[layout.Peer]spec.GCPAccount{layout.ControlPlanes: b.g.IAM.ControlPlane, layout.Workers: b.g.IAM.Workers}[peer]
+	if custom.ServiceAccount != "" {
+		return pulumi.String(custom.ServiceAccount), pulumi.String("projects/" + b.g.Project + "/serviceAccounts/" + custom.ServiceAccount), nil
+	}
+	account, err := b.Make(accountType, name, accountArgs{AccountId: pulumi.String(name), DisplayName: pulumi.String("clusterctl: " + string(peer) + " of " + b.name)})
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, role := range custom.Roles {
+		args := memberArgs{Project: pulumi.String(b.g.Project), Role: pulumi.String(role), Member: pulumi.Sprintf("serviceAccount:%s", account.Email)}
+		if _, err := b.Make(memberType, name+"-"+role, args); err != nil {
+			return nil, nil, err
+		}
+	}
+	return account.Email, account.ID(), nil
 }
 
 func (b *builder) controlPlanesAccount() pulumi.StringInput {

@@ -45,7 +45,7 @@ func TestEveryInputIsOneThatTheProviderHas(t *testing.T) {
 	}
 	for _, c := range []layout.Cluster{
 		load(t, "", ""), load(t, "# internalAPI: true", "internalAPI: true"), load(t, "ssh: bastion", "ssh: public"),
-		controllers(t), hyperdisks(t),
+		controllers(t), hyperdisks(t), customized(t),
 	} {
 		for _, a := range run(t, c).Asked() {
 			if !strings.HasPrefix(a.Type, "gcp:") {
@@ -82,7 +82,7 @@ func TestInstancesAreShieldedAndHaveFewRights(t *testing.T) {
 // controllers has the example name a cloud controller, and let control planes manage disks.
 func controllers(t *testing.T) layout.Cluster {
 	t.Helper()
-	const next = "      # Labels on everything that takes labels.\n"
+	const next = "      # Labels for created resources.\n"
 	return load(t, next, "      cloudController: {image: registry.example.com/ccm:v1}\n      diskDriver: true\n"+next)
 }
 
@@ -111,7 +111,7 @@ func TestControlPlanesMayDoWhatTheirControllersDo(t *testing.T) {
 }
 
 func TestExistingNetworkIsOnlyUsed(t *testing.T) {
-	c := load(t, "        cidr: 10.0.0.0/20\n        # Cloud NAT; none: hosts reach nothing outside, and need nothing there.\n        nat: auto\n",
+	c := load(t, "        cidr: 10.0.0.0/20\n        # Cloud NAT: auto or none.\n        nat: auto\n",
 		"        name: shared\n        subnetwork: shared-1\n        hostCIDR: 10.20.4.0/24\n")
 	for _, a := range run(t, c).Asked() {
 		if slices.Contains([]string{networkType, subnetworkType, routerType, routerNatType}, a.Type) {
@@ -198,7 +198,7 @@ func TestMachinesOfOthersAreNeverTakenOver(t *testing.T) {
 		c := load(t, "", "")
 		c.Seen.Founded = true
 		err := r.Run(Program(c))
-		if err == nil || !strings.Contains(err.Error(), "are not its own: projects/my-project/zones/europe-west3-a/instances/gcp-default-1; give the cluster another name, or delete them") {
+		if err == nil || !strings.Contains(err.Error(), "do not belong to it: projects/my-project/zones/europe-west3-a/instances/gcp-default-1; give the cluster another name, or delete them") {
 			t.Errorf("labelled %v: %v", labels, err)
 		}
 	}

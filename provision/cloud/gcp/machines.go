@@ -42,7 +42,7 @@ func (b *builder) machines() error {
 
 // machine makes one host, with its public address where it has one.
 func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, error) {
-	around, err := b.Host(m.Name, b.c.Nonces[m.Name])
+	around, err := b.Host(b.c, m.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +64,11 @@ func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, e
 		// none where a node has no such tag (cloud-provider-gcp, providers/gce, computeHostTags).
 		args.Tags = pulumi.StringArray{pulumi.String(b.name)}
 	}
+	if m.Spot {
+		args.Scheduling = &scheduling{
+			ProvisioningModel: pulumi.String("SPOT"), Preemptible: pulumi.Bool(true), AutomaticRestart: pulumi.Bool(false), InstanceTerminationAction: pulumi.String("DELETE"),
+		}
+	}
 	if m.MayHoldEtcd() {
 		disk, err := b.etcdDisk(m.Name, zone, size, pulumi.Parent(around))
 		if err != nil {
@@ -72,7 +77,7 @@ func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, e
 		args.AttachedDisks = []attachedDisk{{Source: disk.SelfLink, DeviceName: pulumi.String("etcd")}}
 	}
 	// The agent in Google's images makes the host keys before sshd and startup scripts begin.
-	if script := layout.StartupScript(m.MayHoldEtcd(), b.c.Nonces[m.Name]); script != "" {
+	if script := layout.StartupScript(m.MayHoldEtcd(), b.c.Nonces[m.Name], b.c.FirstBoot(m.Name)...); script != "" {
 		args.Metadata["startup-script"] = ask.Secret(script)
 	}
 	made, err := b.Make(MachineType, m.Name, args,
@@ -93,7 +98,7 @@ func secretly() pulumi.ResourceOption { return pulumi.AdditionalSecretOutputs([]
 // instance is what all machines have in common: Shielded VM, login by our key alone, no rights at
 // Google beyond those of the service account.
 func (b *builder) instance(name, zone string, size spec.GCPMachine, image string, account pulumi.StringInput) instanceArgs {
-	iops, throughput := performance(size.RootDiskType(), size.RootDisk)
+	iops, throughput := b.performance(size.RootDiskType(), size.RootDisk)
 	return instanceArgs{
 		Name: pulumi.String(name), Zone: pulumi.String(zone), MachineType: pulumi.String(size.MachineType), Labels: b.labels(),
 		BootDisk: &bootDisk{AutoDelete: pulumi.Bool(true), KmsKeySelfLink: ask.OptionalString(size.RootDisk.KMSKey), InitializeParams: &initializeParams{
@@ -112,7 +117,7 @@ func (b *builder) instance(name, zone string, size spec.GCPMachine, image string
 func (b *builder) etcdDisk(host, zone string, size spec.GCPEtcdMachine, opts ...pulumi.ResourceOption) (*ask.Made, error) {
 	name, d := host+"-etcd", size.EtcdDisk
 	args := diskArgs{Name: pulumi.String(name), Zone: pulumi.String(zone), Type: pulumi.String(size.EtcdDiskType()), Size: pulumi.Int(d.SizeGiB), Labels: b.labels()}
-	args.ProvisionedIops, args.ProvisionedThroughput = performance(size.EtcdDiskType(), d)
+	args.ProvisionedIops, args.ProvisionedThroughput = b.performance(size.EtcdDiskType(), d)
 	if d.KMSKey != "" {
 		args.DiskEncryptionKey = &encryptionKey{KmsKeySelfLink: pulumi.String(d.KMSKey)}
 	}
@@ -120,8 +125,11 @@ func (b *builder) etcdDisk(host, zone string, size spec.GCPEtcdMachine, opts ...
 }
 
 // performance returns the provisioned performance of a disk. Only Hyperdisk has these settings.
-func performance(diskType string, d spec.CloudDisk) (iops, throughput pulumi.IntInput) {
+func (b *builder) performance(diskType string, d spec.CloudDisk) (iops, throughput pulumi.IntInput) {
 	if diskType != spec.Hyperdisk {
+		if d.IOPS > 0 || d.ThroughputMiB > 0 {
+			b.c.Note("iops and throughputMiB have no effect on " + diskType + " disks")
+		}
 		return nil, nil
 	}
 	return ask.OptionalInt(d.IOPS), ask.OptionalInt(d.ThroughputMiB)
@@ -142,14 +150,15 @@ func (b *builder) bastion(image string) error {
 	if err != nil {
 		return err
 	}
-	args := b.instance(name, b.g.Zones[0], spec.GCPMachine{MachineType: "e2-micro", RootDisk: spec.CloudDisk{SizeGiB: 10}}, image, b.accounts[layout.Bastion])
+	args := b.instance(name, b.g.Zones[0], b.g.BastionMachine(), image, b.accounts[layout.Bastion])
+	args.DesiredStatus, args.AllowStoppingForUpdate = pulumi.String("RUNNING"), pulumi.Bool(true) // a stopped bastion is drift
 	args.NetworkInterfaces = []networkInterface{{Subnetwork: b.subnetwork, AccessConfigs: []accessConfig{{NatIp: address}}}}
 	if nonce := b.c.Nonces[name]; nonce != "" {
 		if args.Metadata["startup-script"], err = b.Bastion(name, nonce, layout.StartupScript(false, nonce)); err != nil {
 			return err
 		}
 	}
-	_, err = b.Make(MachineType, name, args, pulumi.DependsOn(b.ready), asMade(), secretly())
+	_, err = b.Make(MachineType, name, args, pulumi.DependsOn(b.ready), pulumi.DeleteBeforeReplace(true), asMade(), secretly())
 	b.Export("bastion", address)
 	return err
 }

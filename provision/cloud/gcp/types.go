@@ -27,11 +27,13 @@ type (
 		Region  pulumi.StringInput `pulumi:"region"`
 	}
 	routerNatArgs struct {
-		Name                          pulumi.StringInput `pulumi:"name"`
-		Router                        pulumi.StringInput `pulumi:"router"`
-		Region                        pulumi.StringInput `pulumi:"region"`
-		NatIpAllocateOption           pulumi.StringInput `pulumi:"natIpAllocateOption"`
-		SourceSubnetworkIpRangesToNat pulumi.StringInput `pulumi:"sourceSubnetworkIpRangesToNat"`
+		Name                             pulumi.StringInput `pulumi:"name"`
+		Router                           pulumi.StringInput `pulumi:"router"`
+		Region                           pulumi.StringInput `pulumi:"region"`
+		NatIpAllocateOption              pulumi.StringInput `pulumi:"natIpAllocateOption"`
+		SourceSubnetworkIpRangesToNat    pulumi.StringInput `pulumi:"sourceSubnetworkIpRangesToNat"`
+		EnableDynamicPortAllocation      pulumi.BoolInput   `pulumi:"enableDynamicPortAllocation"`
+		EnableEndpointIndependentMapping pulumi.BoolInput   `pulumi:"enableEndpointIndependentMapping"`
 	}
 	firewallArgs struct {
 		Name                  pulumi.StringInput `pulumi:"name"`
@@ -146,6 +148,15 @@ type (
 		Labels                 pulumi.StringMap   `pulumi:"labels"`
 		Tags                   pulumi.StringArray `pulumi:"tags"`
 		DeletionProtection     pulumi.BoolInput   `pulumi:"deletionProtection"`
+		Scheduling             *scheduling        `pulumi:"scheduling"`
+		DesiredStatus          pulumi.StringInput `pulumi:"desiredStatus"`
+		AllowStoppingForUpdate pulumi.BoolInput   `pulumi:"allowStoppingForUpdate"`
+	}
+	scheduling struct {
+		ProvisioningModel         pulumi.StringInput `pulumi:"provisioningModel"`
+		Preemptible               pulumi.BoolInput   `pulumi:"preemptible"`
+		AutomaticRestart          pulumi.BoolInput   `pulumi:"automaticRestart"`
+		InstanceTerminationAction pulumi.StringInput `pulumi:"instanceTerminationAction"`
 	}
 	bootDisk struct {
 		AutoDelete       pulumi.BoolInput   `pulumi:"autoDelete"`

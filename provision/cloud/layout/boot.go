@@ -41,7 +41,7 @@ func HostKeyProof(nonce string, key ssh.PublicKey) string {
 // loginKey is the public key that may log in, where the cloud does not put it there. nonce is what the machine proves
 // its host keys with; empty: it does not. cloud-init runs commands last, long after it has made the host keys, and as
 // lines of a script that only root reads. It reads JSON, which is YAML.
-func CloudConfig(m Machine, etcdDisk bool, loginKey, nonce string) string {
+func CloudConfig(m Machine, etcdDisk bool, loginKey, nonce string, commands ...string) string {
 	type file struct {
 		Path        string `json:"path"`
 		Permissions string `json:"permissions"`
@@ -70,6 +70,7 @@ func CloudConfig(m Machine, etcdDisk bool, loginKey, nonce string) string {
 		config.Files = []file{{path, "0755", "b64", base64.StdEncoding.EncodeToString([]byte(EtcdDiskScript()))}}
 		config.Commands = append(config.Commands, path)
 	}
+	config.Commands = append(config.Commands, commands...)
 	text, err := json.MarshalIndent(config, "", "  ")
 	if err != nil { // texts and lists: cannot fail
 		panic(err)
@@ -78,11 +79,12 @@ func CloudConfig(m Machine, etcdDisk bool, loginKey, nonce string) string {
 }
 
 // StartupScript does what CloudConfig says, on images without cloud-init: at every boot. Empty: there is nothing to do.
-func StartupScript(etcdDisk bool, nonce string) string {
+func StartupScript(etcdDisk bool, nonce string, commands ...string) string {
 	out := ""
 	if nonce != "" {
 		out = "#!/bin/sh\n" + HostKeyScript(nonce)
 	}
+	out += strings.Join(commands, "") // before the disk script, which exits
 	if etcdDisk {
 		out += EtcdDiskScript()
 	}

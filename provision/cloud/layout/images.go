@@ -48,6 +48,6 @@ func (c Cluster) Images(from ImageSource) (byPool, found map[string]string, err 
 }
 
 func (c Cluster) noteNewer(has, newest, field string) {
-	*c.Notes = append(*c.Notes, fmt.Sprintf("there is a newer image, %s; hosts have %s, and new ones get it too; %s", newest, has,
-		remedy.Textf("to move to the newer one set %s to it, then recreate the hosts one after the other: clusterctl replace %s HOST --force", field, c.Spec.Path)))
+	*c.Notes = append(*c.Notes, fmt.Sprintf("there is a newer image, %s; hosts have %s, which new hosts also use; %s", newest, has,
+		remedy.Textf("to use the newer image, set %s to it, then replace the hosts one at a time: clusterctl replace %s HOST --force", field, c.Spec.Path)))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"slices"
 
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -28,6 +29,7 @@ type Machine struct {
 	Pool    string // of workers; empty for others
 	Zone    int    // index of its zone
 	Address netip.Addr
+	Spot    bool // the cloud may reclaim it
 }
 
 // MayHoldEtcd reports whether the machine has a disk for etcd, and is protected for what is on it. That is so with
@@ -64,6 +66,13 @@ type Cluster struct {
 	Notes *[]string
 }
 
+// Note adds a note to the preview, once.
+func (c Cluster) Note(text string) {
+	if c.Notes != nil && !slices.Contains(*c.Notes, text) {
+		*c.Notes = append(*c.Notes, text)
+	}
+}
+
 // Seen is what is known of a cluster that exists, wholly or in part.
 type Seen struct {
 	// Founded says that there is a state of this cluster.
@@ -76,6 +85,8 @@ type Seen struct {
 	Machines map[string]string
 	// Nonces are those that the state keeps, by machine.
 	Nonces map[string]string
+	// Boot holds the recorded first-boot settings, by host.
+	Boot map[string]BootSettings
 	// Taken says of which of them the state lacks what cannot be read back: they were taken over.
 	Taken map[string]bool
 	// Addresses are the machines' cluster addresses, by name.
@@ -93,7 +104,7 @@ func Machines(s *spec.Cluster, zones int) []Machine {
 	var out []Machine
 	add := func(role inventory.Role, pool, infix string, n int) {
 		for i := range n {
-			out = append(out, Machine{Name: s.HostName(infix, i+1), Role: role, Pool: pool, Zone: i % zones})
+			out = append(out, Machine{Name: s.HostName(infix, i+1), Role: role, Pool: pool, Zone: i % zones, Spot: role == inventory.Worker && s.Spec.Provider.Spot(pool)})
 		}
 	}
 	add(inventory.ControlPlane, "", spec.ControlPlanePool, s.Spec.ControlPlane.Replicas)

@@ -1,7 +1,9 @@
 package layout
 
 import (
+	"net/netip"
 	"slices"
+	"strconv"
 
 	"clusterctl/components/network"
 	"clusterctl/provision/spec"
@@ -25,7 +27,7 @@ const (
 // Rule lets connections through that nothing else lets through.
 type Rule struct {
 	From, To    Peer
-	Protocol    string // tcp or udp
+	Protocol    string // tcp, udp or icmp
 	First, Last int    // ports
 	Why         string
 }
@@ -66,7 +68,60 @@ func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 			out = append(out, Rule{NodePortsFrom, to, "tcp", 30000, 32767, "node ports, where the spec opens them"})
 		}
 	}
-	return out
+	return withCustomRules(out, access)
+}
+
+// Range returns the address range of a peer that an additional rule names, or nil for any other peer.
+func (p Peer) Range() []string {
+	if _, err := netip.ParsePrefix(string(p)); err != nil {
+		return nil
+	}
+	return []string{string(p)}
+}
+
+// withCustomRules appends the spec's own rules. Duplicates are omitted, because clouds reject them.
+func withCustomRules(rules []Rule, access spec.CloudAccess) []Rule {
+	add := func(from Peer, targets []Peer, ports []string, why string) {
+		for _, text := range ports {
+			p, err := spec.ParseFirewallPorts(text)
+			if err != nil {
+				continue // validation rejects it
+			}
+			for _, to := range targets {
+				rule := Rule{from, to, p.Protocol, p.First, p.Last, why}
+				if !slices.ContainsFunc(rules, func(r Rule) bool { r.Why = why; return r == rule }) {
+					rules = append(rules, rule)
+				}
+			}
+		}
+	}
+	for _, from := range []Peer{ControlPlanes, Workers} {
+		add(from, []Peer{ControlPlanes, EtcdHosts, Workers}, access.NodeToNodePorts, "access.nodeToNodePorts")
+	}
+	for _, rule := range access.AdditionalRules {
+		var targets []Peer
+		for _, role := range rule.To {
+			targets = append(targets, map[string]Peer{"controlPlane": ControlPlanes, "etcd": EtcdHosts, "workers": Workers}[role])
+		}
+		if len(targets) == 0 {
+			targets = []Peer{ControlPlanes, Workers}
+		}
+		for _, cidr := range rule.From {
+			add(Peer(cidr), targets, rule.Ports, "access.additionalRules")
+		}
+	}
+	return rules
+}
+
+// PortText formats the ports of a rule: 22, 30000-32767, or all.
+func (r Rule) PortText() string {
+	switch r.First {
+	case -1:
+		return "all"
+	case r.Last:
+		return strconv.Itoa(r.First)
+	}
+	return strconv.Itoa(r.First) + "-" + strconv.Itoa(r.Last)
 }
 
 // podNetwork lets hosts carry the packets of pods to each other: at the ports of the cluster's network, or at those that

@@ -148,8 +148,8 @@ func (b *builder) origin() error {
 		return fmt.Errorf("find template %s in the vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
-			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s is another one than hosts are cloned from; %s", b.v.Template, remedy.Textf("to move to it give it a name of its own "+
-				"and set spec.provider.vsphere.template to that, then recreate the hosts one after the other: clusterctl replace %s HOST --force", b.c.Spec.Path)))
+			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s differs from the template that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to move to it give it a name of its own "+
+				"and set spec.provider.vsphere.template to that, then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
 		}
 		b.template.Id = known
 	case b.template.Id == "":
@@ -239,13 +239,20 @@ func (b *builder) keepApart(part string, machines pulumi.StringArray) error {
 	return err
 }
 
+func machineSize(v *spec.VSphere, m layout.Machine) spec.VSphereEtcdMachine {
+	return layout.ByRole(m.Role, v.ControlPlane, v.Etcd, spec.VSphereEtcdMachine{VSphereMachine: v.Machine(m.Pool)})
+}
+
 // machine clones one host from the template.
 func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
-	around, err := b.Host(m.Name, b.c.Nonces[m.Name])
+	around, err := b.Host(b.c, m.Name)
 	if err != nil {
 		return nil, err
 	}
-	size := layout.ByRole(m.Role, b.v.ControlPlane, b.v.Etcd, spec.VSphereEtcdMachine{VSphereMachine: b.v.Machine(m.Pool)})
+	size := machineSize(b.v, m)
+	if max(size.RootDisk.IOPS, size.RootDisk.ThroughputMiB, size.EtcdDisk.IOPS, size.EtcdDisk.ThroughputMiB) > 0 {
+		b.c.Note("iops and throughputMiB have no effect on vSphere")
+	}
 	extra, err := b.guestinfo(m)
 	if err != nil {
 		return nil, err
@@ -330,7 +337,7 @@ func (b *builder) guestinfo(m layout.Machine) (pulumi.StringMap, error) {
 	encode := base64.StdEncoding.EncodeToString
 	return pulumi.StringMap{
 		"guestinfo.metadata": pulumi.String(encode(metadata)), "guestinfo.metadata.encoding": pulumi.String("base64"),
-		"guestinfo.userdata":          ask.Secret(encode([]byte(layout.CloudConfig(m, m.MayHoldEtcd(), b.c.LoginKey, b.c.Nonces[m.Name])))),
+		"guestinfo.userdata":          ask.Secret(encode([]byte(layout.CloudConfig(m, m.MayHoldEtcd(), b.c.LoginKey, b.c.Nonces[m.Name], b.c.FirstBoot(m.Name)...)))),
 		"guestinfo.userdata.encoding": pulumi.String("base64"),
 		AddressKey:                    pulumi.String(m.Address.String()),
 	}, nil

@@ -112,8 +112,8 @@ func TestTemplateStaysTheOneThatWasFound(t *testing.T) {
 	var notes []string
 	c.Notes = &notes
 	run(t, c)
-	if len(notes) != 1 || !strings.HasPrefix(notes[0], "template debian-12 is another one than hosts are cloned from; "+
-		"to move to it give it a name of its own and set spec.provider.vsphere.template to that, then recreate the hosts one after the other: clusterctl replace ") {
+	if len(notes) != 1 || !strings.HasPrefix(notes[0], "template debian-12 differs from the template that the hosts were cloned from; "+
+		"to use it, rename it and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace ") {
 		t.Errorf("the preview says %q", notes)
 	}
 }

@@ -1,11 +1,11 @@
-# A Kubernetes cluster on GCP, made by clusterctl.
+# A Kubernetes cluster on GCP, managed by clusterctl.
 #
 #   clusterctl plan FILE        shows what would be done
 #   clusterctl up FILE          builds it, and later changes it to what this file says
 #   clusterctl spec validate FILE
 #
 # Fields that are not written here have a default; "clusterctl spec schema" describes them all.
-# The address range is for documentation (RFC 5737): replace it by the one that you work from.
+# Replace the example address range with the range that you connect from.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
@@ -20,10 +20,10 @@ spec:
     gcp:
       project: my-project
       region: europe-west3
-      # Hosts are spread over these.
+      # Hosts are distributed across these zones.
       zones: [europe-west3-a, europe-west3-b, europe-west3-c]
       access:
-        # Who may open SSH connections, and talk to the API from outside.
+        # Ranges that may connect to SSH and to the API.
         sshFrom: [198.51.100.0/24]
       # controlPlane:
       #   machineType: n2-standard-2

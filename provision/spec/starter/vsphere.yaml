@@ -1,11 +1,11 @@
-# A Kubernetes cluster on vSphere, made by clusterctl.
+# A Kubernetes cluster on vSphere, managed by clusterctl.
 #
 #   clusterctl plan FILE        shows what would be done
 #   clusterctl up FILE          builds it, and later changes it to what this file says
 #   clusterctl spec validate FILE
 #
 # Fields that are not written here have a default; "clusterctl spec schema" describes them all.
-# The addresses are of a range for documentation (RFC 5737): replace them by your own.
+# Replace the example addresses.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata:
@@ -23,10 +23,10 @@ spec:
       cluster: cluster-1
       datastore: datastore-1
       network: VM Network
-      # A Linux with cloud-init and VMware's tools.
+      # A Linux template with cloud-init and open-vm-tools.
       template: debian-12
       addresses:
-        # The part of the network that only hosts of this cluster use.
+        # Reserved for this cluster's hosts.
         hostCIDR: 192.0.2.64/26
         subnet: 192.0.2.0/24
         gateway: 192.0.2.1

@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+
+	"clusterctl/phases/finding"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+)
+
+// droppedIssuers refuses a spec that would invalidate the tokens that API servers are issuing now.
+func (c *Cluster) droppedIssuers() []finding.Finding {
+	var out []finding.Finding
+	for _, issuer := range slices.Compact(slices.Sorted(slices.Values(c.Issuers))) {
+		if issuer != "" && !strings.HasPrefix(issuer, spec.IssuerPrefix) && !slices.Contains(c.Spec.ServiceAccountIssuers(), issuer) {
+			out = append(out, finding.Refusal(c.Spec.Path, "running pods have service account tokens from "+issuer+", which the spec no longer accepts",
+				remedy.Text("add that issuer to spec.kubernetes.serviceAccountIssuer.accepted")))
+		}
+	}
+	return out
+}

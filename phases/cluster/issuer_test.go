@@ -1,0 +1,22 @@
+package cluster
+
+import (
+	"testing"
+
+	"clusterctl/provision/spec"
+)
+
+func TestRunningIssuerMustStayAccepted(t *testing.T) {
+	c := &Cluster{}
+	c.Issuers = []string{"", "https://a.example.com", "https://a.example.com"}
+	c.Spec = &spec.Cluster{}
+	issuer := &c.Spec.Spec.Kubernetes.ServiceAccountIssuer
+	issuer.URL = "https://b.example.com"
+	if got := c.droppedIssuers(); len(got) != 1 || got[0].Remedy != "add that issuer to spec.kubernetes.serviceAccountIssuer.accepted" {
+		t.Errorf("got %+v", got)
+	}
+	issuer.Accepted = []string{"https://a.example.com"}
+	if got := c.droppedIssuers(); len(got) > 0 {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -1,0 +1,33 @@
+package aws
+
+import "slices"
+
+// KeyPairType is the resource that holds the login key.
+const KeyPairType = keyPairType
+
+// LiveFields are the inputs of an instance that can change while it runs.
+func LiveFields() []string {
+	return []string{
+		"tags", "tagsAll", "volumeTags", "rootBlockDevice.tags", "rootBlockDevice.tagsAll", "ebsBlockDevices[0].tags", "ebsBlockDevices[0].tagsAll",
+		"vpcSecurityGroupIds", "iamInstanceProfile", "metadataOptions",
+	}
+}
+
+// CreateOnlyFields are the inputs of an instance whose changes the provider does not detect.
+func CreateOnlyFields() []string {
+	const disk = "ebsBlockDevices[0]."
+	return []string{disk + "volumeSize", disk + "volumeType", disk + "iops", disk + "throughput", disk + "kmsKeyId", "instanceMarketOptions.marketType"}
+}
+
+// Permanent reports whether a resource cannot be replaced under a running cluster.
+func Permanent(_, typ, _ string) bool {
+	return slices.Contains([]string{loadBalancerType, targetGroupType, vpcType, subnetType}, typ)
+}
+
+// SSHSources returns the ranges from which a resource with these inputs allows SSH.
+func SSHSources(inputs map[string]any) []string {
+	if cidr, ok := inputs["cidrIpv4"].(string); ok && inputs["fromPort"] == 22.0 {
+		return []string{cidr}
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package cloud
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"clusterctl/provision/cloud/layout"
+	"clusterctl/provision/event"
+	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
+)
+
+// awaitFirstBoot waits until a host has installed the spec's packages and run its user data.
+func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to event.Sink) error {
+	if !k.cluster.Seen.Boot[name].Customized() {
+		return nil
+	}
+	dir, status := layout.FirstBootDir(k.cluster.Seen.Nonces[name]), ""
+	err := until(ctx, name, "has installed packages and run userData", to, func(ctx context.Context) error {
+		result, err := h.Run(ctx, host.Cmd{Args: []string{"cat", dir + "/status"}, Root: true})
+		status = strings.TrimSpace(string(result.Stdout))
+		return err
+	})
+	if err != nil || status == "0" {
+		return err
+	}
+	// The log is not shown: user data can print secrets.
+	return remedy.With(fmt.Errorf("%s: packages or userData failed with exit code %s", name, status),
+		"read %[1]s/log on the host, then fix the cause and execute %[1]s/run as root, or correct the spec and replace the host", dir)
+}
+
+// growEtcdDisk extends the mounted file system to the size of its disk. It does nothing if the sizes match.
+func growEtcdDisk(ctx context.Context, name string, h host.Host) error {
+	const script = `[ ! -e "$1" ] || resize2fs "$1"`
+	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script, "sh", "/dev/disk/by-label/etcd"}, Root: true}); err != nil {
+		return fmt.Errorf("grow the etcd file system on %s: %w", name, err)
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package cloud
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"clusterctl/provision/cloud/layout"
+	"clusterctl/provision/remedy"
+)
+
+// preflight runs the cloud's own checks for the machines of c that do not exist. If the checks cannot run, the plan
+// says so: the plugin has more ways to connect, and reports its own error if it fails too.
+func (p *Provider) preflight(ctx context.Context, kd kind, c layout.Cluster) error {
+	if kd.preflight == nil {
+		return nil
+	}
+	c.Notes = &p.notes
+	problems, err := kd.preflight(ctx, c, p.getenv)
+	if err != nil {
+		c.Note(fmt.Sprintf("the %s preflight checks were skipped: %v", kd.name, err))
+		return ctx.Err()
+	}
+	if len(problems) > 0 {
+		return remedy.Refuse("%s preflight checks failed:\n  %s", kd.name, strings.Join(problems, "\n  "))
+	}
+	return nil
+}
+
+// getenv reads the environment that plugins receive.
+func (p *Provider) getenv(name string) string {
+	for _, entry := range slices.Backward(p.opts.Env) {
+		if value, ok := strings.CutPrefix(entry, name+"="); ok {
+			return value
+		}
+	}
+	return os.Getenv(name)
+}

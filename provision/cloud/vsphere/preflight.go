@@ -1,0 +1,261 @@
+package vsphere
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/provision/cloud/layout"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+
+	"github.com/vmware/govmomi"
+	"github.com/vmware/govmomi/find"
+	"github.com/vmware/govmomi/object"
+	"github.com/vmware/govmomi/vim25/methods"
+	"github.com/vmware/govmomi/vim25/mo"
+	"github.com/vmware/govmomi/vim25/types"
+)
+
+const (
+	preflightTimeout = 2 * time.Minute
+	gib              = 1 << 30
+)
+
+// preflight collects the problems that would keep vCenter from creating machines.
+type preflight struct {
+	c        layout.Cluster
+	v        *spec.VSphere
+	machines []layout.Machine // to be created
+	client   *govmomi.Client
+	finder   *find.Finder
+	session  string
+	problems []string
+}
+
+// Preflight checks vCenter if machines must be created, and returns every problem with its spec field. It changes
+// nothing. An error means that the checks could not run.
+func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string) ([]string, error) {
+	p := &preflight{c: c, v: c.Spec.Spec.Provider.VSphere}
+	p.machines = slices.DeleteFunc(slices.Clone(c.Machines), func(m layout.Machine) bool { return c.Seen.Machines[m.Name] != "" })
+	if len(p.machines) == 0 {
+		return nil, nil
+	}
+	if getenv("VSPHERE_USER") == "" {
+		return nil, fmt.Errorf("log in to %s: VSPHERE_USER is not set", p.v.Server)
+	}
+	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
+	defer cancel()
+	var err error
+	if p.client, err = govmomi.NewClient(ctx, &url.URL{Scheme: "https", Host: p.v.Server, Path: "/sdk"}, p.v.AllowUnverifiedTLS); err != nil {
+		return nil, fmt.Errorf("connect to %s: %w", p.v.Server, err)
+	}
+	if err := p.client.Login(ctx, url.UserPassword(getenv("VSPHERE_USER"), getenv("VSPHERE_PASSWORD"))); err != nil {
+		return nil, fmt.Errorf("log in to %s: %w", p.v.Server, err)
+	}
+	defer func() { _ = p.client.Logout(ctx) }()
+	session, err := p.client.SessionManager.UserSession(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the session at %s: %w", p.v.Server, err)
+	}
+	if session != nil {
+		p.session = session.Key
+	}
+	p.run(ctx)
+	return p.problems, ctx.Err()
+}
+
+func (p *preflight) run(ctx context.Context) {
+	p.require(ctx, "server", p.client.ServiceContent.RootFolder, readStorageProfiles)
+	p.finder = find.NewFinder(p.client.Client)
+	datacenter, err := p.finder.Datacenter(ctx, p.v.Datacenter)
+	if !p.ok("datacenter", err) {
+		return
+	}
+	p.finder.SetDatacenter(datacenter)
+	if folder, err := p.finder.Folder(ctx, path.Join(datacenter.InventoryPath, "vm", p.v.Folder)); p.ok("folder", err) {
+		p.require(ctx, "folder", folder, folderPrivileges()...)
+	}
+	p.checkNetwork(ctx, p.checkCompute(ctx))
+	p.checkStorage(ctx, p.checkTemplate(ctx))
+}
+
+func (p *preflight) add(field, text string) {
+	if line := "spec.provider.vsphere." + field + ": " + text; !slices.Contains(p.problems, line) {
+		p.problems = append(p.problems, line)
+	}
+}
+
+func (p *preflight) ok(field string, err error) bool {
+	if err != nil {
+		p.add(field, err.Error())
+	}
+	return err == nil
+}
+
+func (p *preflight) skips(check string) bool { return slices.Contains(p.v.SkipChecks, check) }
+
+// require checks the user's privileges on an object.
+func (p *preflight) require(ctx context.Context, field string, on mo.Reference, privileges ...string) {
+	if p.skips("privileges") {
+		return
+	}
+	response, err := methods.HasPrivilegeOnEntities(ctx, p.client, &types.HasPrivilegeOnEntities{
+		This: *p.client.ServiceContent.AuthorizationManager, Entity: []types.ManagedObjectReference{on.Reference()}, SessionId: p.session, PrivId: privileges,
+	})
+	if !p.ok(field, err) {
+		return
+	}
+	var missing []string
+	for _, entity := range response.Returnval {
+		for _, privilege := range entity.PrivAvailability {
+			if !privilege.IsGranted {
+				missing = append(missing, privilege.PrivId)
+			}
+		}
+	}
+	if len(missing) > 0 {
+		p.add(field, "the user lacks the privileges "+strings.Join(missing, ", "))
+	}
+}
+
+// checkCompute returns the cluster, or nil if the spec names none or it cannot be read.
+func (p *preflight) checkCompute(ctx context.Context) *mo.ClusterComputeResource {
+	if p.v.ResourcePool != "" {
+		if pool, err := p.finder.ResourcePool(ctx, p.v.ResourcePool); p.ok("resourcePool", err) {
+			p.require(ctx, "resourcePool", pool, assignToPool)
+		}
+	}
+	if p.v.Cluster == "" {
+		return nil
+	}
+	var cluster mo.ClusterComputeResource
+	found, err := p.finder.ClusterComputeResource(ctx, p.v.Cluster)
+	if !p.ok("cluster", err) || !p.ok("cluster", p.client.RetrieveOne(ctx, found.Reference(), []string{"network"}, &cluster)) {
+		return nil
+	}
+	if p.v.ResourcePool == "" {
+		p.require(ctx, "cluster", found, assignToPool)
+	}
+	if s := p.c.Spec.Spec; !p.v.AllowSharedHosts && max(s.ControlPlane.Replicas, s.Etcd.Replicas) > 1 {
+		p.require(ctx, "cluster", found, editCluster)
+	}
+	return &cluster
+}
+
+func (p *preflight) checkNetwork(ctx context.Context, cluster *mo.ClusterComputeResource) {
+	networks, err := p.finder.NetworkList(ctx, p.v.Network)
+	if !p.ok("network", err) {
+		return
+	}
+	for _, network := range networks {
+		if cluster == nil || slices.Contains(cluster.Network, network.Reference()) {
+			p.require(ctx, "network", network, assignNetwork)
+			return
+		}
+	}
+	p.add("network", fmt.Sprintf("%s is not connected to cluster %s", p.v.Network, p.v.Cluster))
+}
+
+// findTemplate returns the template that is cloned: the one that the state records, or else the one in the spec.
+func (p *preflight) findTemplate(ctx context.Context) (mo.Reference, error) {
+	uuid := p.c.Seen.Images[p.v.Template]
+	if uuid == "" {
+		return p.finder.VirtualMachine(ctx, p.v.Template)
+	}
+	found, err := object.NewSearchIndex(p.client.Client).FindByUuid(ctx, nil, uuid, true, nil)
+	if err == nil && found == nil {
+		err = fmt.Errorf("the template %s that the cluster was created from (UUID %s) no longer exists", p.v.Template, uuid)
+	}
+	return found, err
+}
+
+// checkTemplate returns the bytes that the template occupies.
+func (p *preflight) checkTemplate(ctx context.Context) int64 {
+	var vm mo.VirtualMachine
+	found, err := p.findTemplate(ctx)
+	if !p.ok("template", err) || !p.ok("template", p.client.RetrieveOne(ctx, found.Reference(), []string{"config", "summary"}, &vm)) {
+		return 0
+	}
+	if vm.Config == nil {
+		p.add("template", p.v.Template+" is inaccessible")
+		return 0
+	}
+	privilege := cloneMachine
+	if vm.Config.Template {
+		privilege = deployTemplate
+	}
+	p.require(ctx, "template", found, privilege)
+	proven := len(p.c.Seen.Machines) > 0 && p.c.Seen.Images[p.v.Template] != ""
+	if (vm.Config.Tools == nil || vm.Config.Tools.ToolsVersion == 0) && !proven && !p.skips("guest-tools") {
+		p.add("template", fmt.Sprintf("vCenter reports no VMware Tools in %s; %s", p.v.Template,
+			remedy.Text("install open-vm-tools in the template, or set skipChecks: [guest-tools] if it has them and was never booted")))
+	}
+	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
+		p.c.Note(fmt.Sprintf("template %s has a vApp transport, so cloud-init may select its OVF datasource and ignore the host's configuration; %s", p.v.Template,
+			remedy.Text("disable the vApp options of the template, or list VMware first in its datasource_list")))
+	}
+	p.checkDisks(object.VirtualDeviceList(vm.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil)))
+	if vm.Summary.Storage == nil {
+		return 0
+	}
+	return vm.Summary.Storage.Committed
+}
+
+func (p *preflight) checkDisks(disks object.VirtualDeviceList) {
+	if len(disks) != 1 {
+		p.add("template", fmt.Sprintf("%s must have one disk, has %d", p.v.Template, len(disks)))
+		return
+	}
+	need := (disks[0].(*types.VirtualDisk).CapacityInKB*1024 + gib - 1) / gib
+	for _, m := range p.machines {
+		field := layout.ByRole(m.Role, "controlPlane", "etcd", "workers")
+		if i := slices.IndexFunc(p.v.Pools, func(pool spec.VSpherePool) bool { return pool.Name == m.Pool }); i >= 0 {
+			field = fmt.Sprintf("pools[%d]", i)
+		}
+		if have := machineSize(p.v, m).RootDisk.SizeGiB; int64(have) < need {
+			p.add(field+".rootDisk.sizeGiB", fmt.Sprintf("must be at least %d, the size of the template's disk, got %d", need, have))
+		}
+	}
+}
+
+// checkStorage requires space for what is allocated immediately: the template's data, the swap file and the thick etcd
+// disk. Thin root disks grow later.
+func (p *preflight) checkStorage(ctx context.Context, template int64) {
+	var need int64
+	for _, m := range p.machines {
+		size := machineSize(p.v, m)
+		need += template + int64(size.MemoryGiB+size.EtcdDisk.SizeGiB)*gib
+	}
+	field, free, err := p.freeSpace(ctx)
+	if p.ok(field, err) && free < need && !p.skips("datastore-space") {
+		p.add(field, fmt.Sprintf("has %d GiB free, but the new machines need %d GiB", free/gib, (need+gib-1)/gib))
+	}
+}
+
+// freeSpace also checks the privileges on the datastore or datastore cluster.
+func (p *preflight) freeSpace(ctx context.Context) (field string, free int64, err error) {
+	if p.v.Datastore != "" {
+		var store mo.Datastore
+		found, err := p.finder.Datastore(ctx, p.v.Datastore)
+		if err == nil {
+			p.require(ctx, "datastore", found, datastorePrivileges()...)
+			err = p.client.RetrieveOne(ctx, found.Reference(), []string{"summary"}, &store)
+		}
+		return "datastore", store.Summary.FreeSpace, err
+	}
+	var pod mo.StoragePod
+	found, err := p.finder.DatastoreCluster(ctx, p.v.DatastoreCluster)
+	if err == nil {
+		p.require(ctx, "datastoreCluster", found, append(datastorePrivileges(), applyRecommendation)...)
+		err = p.client.RetrieveOne(ctx, found.Reference(), []string{"summary"}, &pod)
+	}
+	if pod.Summary != nil {
+		free = pod.Summary.FreeSpace
+	}
+	return "datastoreCluster", free, err
+}

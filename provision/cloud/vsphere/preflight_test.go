@@ -1,0 +1,82 @@
+package vsphere
+
+import (
+	"crypto/tls"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/provision/cloud/layout"
+
+	"github.com/vmware/govmomi/object"
+	"github.com/vmware/govmomi/simulator"
+	"github.com/vmware/govmomi/vim25/methods"
+	"github.com/vmware/govmomi/vim25/soap"
+	"github.com/vmware/govmomi/vim25/types"
+)
+
+// restricted denies privileges. The simulator's own manager grants all of them.
+type restricted struct {
+	*simulator.AuthorizationManager
+	denied []string
+}
+
+func (r *restricted) HasPrivilegeOnEntities(req *types.HasPrivilegeOnEntities) soap.HasFault {
+	var granted []types.PrivilegeAvailability
+	for _, id := range req.PrivId {
+		granted = append(granted, types.PrivilegeAvailability{PrivId: id, IsGranted: !slices.Contains(r.denied, id)})
+	}
+	return &methods.HasPrivilegeOnEntitiesBody{Res: &types.HasPrivilegeOnEntitiesResponse{Returnval: []types.EntityPrivilege{{Entity: req.Entity[0], PrivAvailability: granted}}}}
+}
+
+func TestPreflight(t *testing.T) {
+	model := simulator.VPX()
+	t.Cleanup(model.Remove)
+	if err := model.Create(); err != nil {
+		t.Fatal(err)
+	}
+	model.Service.TLS, model.Service.Listen = new(tls.Config), &url.URL{User: url.UserPassword("test", "test")}
+	server := model.Service.NewServer()
+	t.Cleanup(server.Close)
+	template, store := model.Map().Any("VirtualMachine").(*simulator.VirtualMachine), model.Map().Any("Datastore").(*simulator.Datastore)
+	authorization := &restricted{AuthorizationManager: model.Map().Get(*model.ServiceContent.AuthorizationManager).(*simulator.AuthorizationManager)}
+	model.Map().Put(authorization)
+
+	c := load(t, "", "")
+	v := c.Spec.Spec.Provider.VSphere
+	v.Server, v.AllowUnverifiedTLS, v.Datacenter, v.Cluster, v.Folder = server.URL.Host, true, "DC0", "DC0_C0", ""
+	v.Datastore, v.Network, v.Template = store.Name, "DC0_DVPG0", template.Name
+	expect := func(want ...string) {
+		t.Helper()
+		c.Notes = new([]string)
+		problems, err := Preflight(t.Context(), c, func(string) string { return "test" })
+		if got := append(problems, *c.Notes...); err != nil || !slices.EqualFunc(got, want, strings.Contains) {
+			t.Errorf("error %v, got\n%s\nwant\n%s", err, strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+	}
+	template.Config.Tools, store.Summary.FreeSpace = &types.ToolsConfigInfo{ToolsVersion: 12352}, 1000*gib
+	expect()
+	if _, err := Preflight(t.Context(), c, func(string) string { return "wrong" }); err == nil || strings.Contains(err.Error(), "wrong") {
+		t.Errorf("wrong password: %v", err)
+	}
+
+	template.Config.Tools, store.Summary.FreeSpace = nil, 10*gib
+	template.Config.VAppConfig = &types.VmConfigInfo{OvfEnvironmentTransport: []string{"iso"}}
+	object.VirtualDeviceList(template.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil))[0].(*types.VirtualDisk).CapacityInKB = 60 << 20
+	authorization.denied, v.Network = []string{"StorageProfile.View", "VirtualMachine.Config.SwapPlacement"}, "missing"
+	const network, disk = "vsphere.network: network 'missing' not found", "vsphere.controlPlane.rootDisk.sizeGiB: must be at least 60"
+	const vApp = "; disable the vApp options of the template, or list VMware first in its datasource_list"
+	expect("server: the user lacks the privileges StorageProfile.View", "folder: the user lacks the privileges VirtualMachine.Config.SwapPlacement", network,
+		"; install open-vm-tools in the template, or set skipChecks: [guest-tools] if it has them and was never booted", disk, "datastore: has 10 GiB free", vApp)
+
+	v.SkipChecks = []string{"guest-tools", "datastore-space", "privileges"}
+	c.Seen = layout.Seen{Images: map[string]string{v.Template: template.Config.Uuid}, Machines: map[string]string{}}
+	expect(network, disk, vApp)
+	c.Seen.Images[v.Template] = "deleted"
+	expect(network, "no longer exists")
+	for _, m := range c.Machines {
+		c.Seen.Machines[m.Name] = "exists"
+	}
+	expect()
+}

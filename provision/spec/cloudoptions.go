@@ -1,0 +1,275 @@
+package spec
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+// FirewallRule allows additional inbound traffic to hosts.
+type FirewallRule struct {
+	// Ports to open, such as tcp/443, udp/30000-32767 or icmp.
+	Ports []string `json:"ports"`
+	// Source IPv4 ranges.
+	From []string `json:"from"`
+	// Destination hosts: controlPlane, etcd or workers. Default: controlPlane and workers.
+	To []string `json:"to,omitempty"`
+}
+
+// AWSBastion is the size of the bastion.
+type AWSBastion struct {
+	// Instance type. Default t3.nano, or t4g.nano if the control plane uses Graviton instances.
+	InstanceType string `json:"instanceType,omitempty"`
+	// Root disk. Default: the size of the image.
+	RootDisk CloudDisk `json:"rootDisk,omitempty"`
+}
+
+// AWSSecurityGroups lists existing security groups by host role.
+type AWSSecurityGroups struct {
+	// Security group IDs for control-plane hosts.
+	ControlPlane []string `json:"controlPlane,omitempty"`
+	// Security group IDs for dedicated etcd hosts.
+	Etcd []string `json:"etcd,omitempty"`
+	// Security group IDs for workers.
+	Workers []string `json:"workers,omitempty"`
+}
+
+// AWSIAM customizes the IAM roles of nodes.
+type AWSIAM struct {
+	// Role of control-plane hosts.
+	ControlPlane AWSRole `json:"controlPlane,omitempty"`
+	// Role of workers.
+	Workers AWSRole `json:"workers,omitempty"`
+}
+
+// AWSRole extends or replaces the IAM role that clusterctl creates.
+type AWSRole struct {
+	// Name of an existing instance profile. If set, clusterctl creates no role.
+	InstanceProfile string `json:"instanceProfile,omitempty"`
+	// ARNs of managed policies to attach to the role.
+	PolicyARNs []string `json:"policyARNs,omitempty"`
+	// Additional IAM policy document, as JSON.
+	InlinePolicy string `json:"inlinePolicy,omitempty"`
+}
+
+// GCPBastion is the size of the bastion.
+type GCPBastion struct {
+	// Machine type. Default e2-micro, or the smallest standard type of the control plane's series if that is an Arm series.
+	MachineType string `json:"machineType,omitempty"`
+	// Boot disk. Default: the size of the image.
+	RootDisk CloudDisk `json:"rootDisk,omitempty"`
+}
+
+// GCPIAM customizes the service accounts of nodes.
+type GCPIAM struct {
+	// Service account of control-plane hosts.
+	ControlPlane GCPAccount `json:"controlPlane,omitempty"`
+	// Service account of workers.
+	Workers GCPAccount `json:"workers,omitempty"`
+}
+
+// GCPAccount extends or replaces the service account that clusterctl creates.
+type GCPAccount struct {
+	// Email of an existing service account that only these hosts use. Firewall rules select hosts by it, so it cannot change later.
+	ServiceAccount string `json:"serviceAccount,omitempty"`
+	// Project roles to grant to the created account, such as roles/artifactregistry.reader.
+	Roles []string `json:"roles,omitempty"`
+}
+
+// BastionMachine returns the bastion's size. The bastion boots the control plane's image, so it needs the same CPU
+// architecture. A disk size of zero is the size of the image.
+func (a *AWS) BastionMachine() AWSMachine {
+	m := AWSMachine{InstanceType: "t3.nano", RootDisk: a.Bastion.RootDisk}
+	if regexp.MustCompile(`^(a1|[a-z]+\d+g[a-z]*)[-.]`).MatchString(a.ControlPlane.InstanceType) {
+		m.InstanceType = "t4g.nano"
+	}
+	m.InstanceType = cmp.Or(a.Bastion.InstanceType, m.InstanceType)
+	if a.Image.ID == "" && a.Image.Owner == "136693071363" { // Debian
+		m.RootDisk.SizeGiB = cmp.Or(m.RootDisk.SizeGiB, 8)
+	}
+	return m
+}
+
+// BastionMachine returns the bastion's size, by the same rules as on AWS.
+func (g *GCP) BastionMachine() GCPMachine {
+	m := GCPMachine{MachineType: "e2-micro", RootDisk: g.Bastion.RootDisk}
+	if series, _, _ := strings.Cut(g.ControlPlane.MachineType, "-"); slices.Contains([]string{"t2a", "c4a", "n4a"}, series) {
+		m.MachineType = series + "-standard-1"
+	}
+	m.MachineType = cmp.Or(g.Bastion.MachineType, m.MachineType)
+	if g.Image.Project == "debian-cloud" {
+		m.RootDisk.SizeGiB = cmp.Or(m.RootDisk.SizeGiB, 10)
+	}
+	return m
+}
+
+// Spot reports whether the workers of a pool are spot instances.
+func (p Provider) Spot(pool string) bool {
+	var spot *bool
+	switch {
+	case p.AWS != nil:
+		spot = cmp.Or(p.AWS.Machine(pool).Spot, p.AWS.Workers.Spot)
+	case p.GCP != nil:
+		spot = cmp.Or(p.GCP.Machine(pool).Spot, p.GCP.Workers.Spot)
+	}
+	return spot != nil && *spot
+}
+
+// ParseFirewallPorts is ParsePorts that also accepts icmp, whose ports are -1.
+func ParseFirewallPorts(text string) (Ports, error) {
+	if text == "icmp" {
+		return Ports{Protocol: text, First: -1, Last: -1}, nil
+	}
+	return ParsePorts(text)
+}
+
+func (v *validator) checkFirewall(path *field.Path, a CloudAccess) {
+	checkPorts := func(path *field.Path, ports []string) {
+		for i, text := range ports {
+			if _, err := ParseFirewallPorts(text); err != nil {
+				v.add(path.Index(i), fmt.Sprintf("must be icmp, or tcp or udp with a port or range (tcp/9100), got %q", text), "")
+			}
+		}
+	}
+	checkPorts(path.Child("nodeToNodePorts"), a.NodeToNodePorts)
+	for i, rule := range a.AdditionalRules {
+		path := path.Child("additionalRules").Index(i)
+		v.checkNotEmpty(path.Child("ports"), rule.Ports)
+		v.checkNotEmpty(path.Child("from"), rule.From)
+		checkPorts(path.Child("ports"), rule.Ports)
+		for j, text := range rule.From {
+			v.checkSourceRange(path.Child("from").Index(j), text)
+		}
+		for j, role := range rule.To {
+			v.checkCloudID(path.Child("to").Index(j), role, "controlPlane|etcd|workers", "controlPlane, etcd or workers")
+		}
+	}
+}
+
+func (v *validator) checkNotEmpty(path *field.Path, list []string) {
+	if v.isSet(path) && len(list) == 0 {
+		v.add(path, "must not be empty", "")
+	}
+}
+
+func (v *validator) checkSourceRange(path *field.Path, text string) {
+	if p, ok := v.checkRange(path, text); ok && !p.Addr().Is4() {
+		v.add(path, fmt.Sprintf("must be an IPv4 range, got %s", p), "")
+	}
+}
+
+// maxFirstBoot keeps the encoded user data below EC2's limit of 16 KiB, the lowest of all clouds.
+const maxFirstBoot = 8000
+
+func (v *validator) checkFirstBoot(path *field.Path, c CloudSettings) {
+	for i, name := range c.Packages {
+		v.checkCloudID(path.Child("packages").Index(i), name, `[A-Za-z0-9][-A-Za-z0-9+._:=~]*`, "a package name")
+	}
+	if c.UserData != "" && !strings.HasPrefix(c.UserData, "#!") {
+		v.add(path.Child("userData"), "must be a script that starts with #!, such as #!/bin/sh", "")
+	}
+	if size := len(c.UserData) + len(strings.Join(c.Packages, " ")); size > maxFirstBoot {
+		v.add(path.Child("userData"), fmt.Sprintf("must have at most %d bytes together with packages, has %d", maxFirstBoot, size), "")
+	}
+}
+
+// checkMachineOptions rejects settings on machines that cannot have them.
+func (v *validator) checkMachineOptions(path *field.Path, a CloudAccess) {
+	for _, role := range []string{"controlPlane", "etcd"} {
+		if spot := path.Child(role, "spot"); v.isSet(spot) {
+			v.add(spot, "is supported only for workers", "")
+		}
+	}
+	if bastion := path.Child("bastion"); v.isSet(bastion) && a.SSH != "bastion" {
+		v.add(bastion, "requires access.ssh: bastion", "")
+	}
+}
+
+func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
+	v.checkFirstBoot(path, a.CloudSettings)
+	v.checkMachineOptions(path, a.Access)
+	v.checkNotEmpty(path.Child("zones"), a.Zones)
+	v.checkAWSDisk(path.Child("bastion", "rootDisk"), a.BastionMachine().RootDisk)
+	v.checkAWSTags(path.Child("tags"), a.Tags)
+	for prefix, resource := range map[string]string{"internal-": "load balancer", "sg-": "security group"} {
+		if strings.HasPrefix(v.c.Metadata.Name+"-", prefix) {
+			v.add(field.NewPath("metadata", "name"), fmt.Sprintf("AWS rejects %s names that start with %q", resource, prefix), "")
+		}
+	}
+	for _, arg := range []string{"image-credential-provider-config", "image-credential-provider-bin-dir"} {
+		if _, set := v.c.Spec.Kubernetes.KubeletArgs[arg]; set && a.ECR {
+			v.add(path.Child("ecr"), "cannot be used with the kubelet argument "+arg, "")
+		}
+	}
+	groups := a.AdditionalSecurityGroups
+	for role, ids := range map[string][]string{"controlPlane": groups.ControlPlane, "etcd": groups.Etcd, "workers": groups.Workers} {
+		for i, id := range ids {
+			v.checkCloudID(path.Child("additionalSecurityGroups", role).Index(i), id, `sg-[0-9a-f]+`, "a security group ID")
+		}
+	}
+	v.checkAWSRole(path.Child("iam", "controlPlane"), a.IAM.ControlPlane)
+	v.checkAWSRole(path.Child("iam", "workers"), a.IAM.Workers)
+}
+
+// checkAWSTags applies the limits of IAM and Elastic Load Balancing, which are stricter than those of EC2.
+func (v *validator) checkAWSTags(path *field.Path, tags map[string]string) {
+	const most = 50 - 4 // clusterctl sets up to four tags
+	if len(tags) > most {
+		v.add(path, fmt.Sprintf("must have at most %d tags, has %d", most, len(tags)), "")
+	}
+	const char = `^[\p{L}\p{Z}\p{N}_.:/=+\-@]`
+	key, value := regexp.MustCompile(char+`{1,128}$`), regexp.MustCompile(char+`{0,256}$`)
+	for _, k := range slices.Sorted(maps.Keys(tags)) {
+		if !key.MatchString(k) || !value.MatchString(tags[k]) {
+			v.add(path.Key(k), "AWS tags may contain only letters, digits, spaces and _.:/=+-@, up to 128 characters in a key and 256 in a value", "")
+		}
+	}
+}
+
+func (v *validator) checkAWSRole(path *field.Path, r AWSRole) {
+	v.checkCloudID(path.Child("instanceProfile"), r.InstanceProfile, `[\w+=,.@-]{1,128}`, "the name of an instance profile")
+	if r.InstanceProfile != "" && (len(r.PolicyARNs) > 0 || r.InlinePolicy != "") {
+		v.add(path.Child("instanceProfile"), "cannot be used with policyARNs or inlinePolicy", "")
+	}
+	policies := v.distinct()
+	for i, arn := range r.PolicyARNs {
+		policies.add(arn, path.Child("policyARNs").Index(i), "the policy %s")
+		v.checkCloudID(path.Child("policyARNs").Index(i), arn, `arn:aws[-a-z]*:iam::(aws|\d{12}):policy/[\w+=,.@/-]+`, "a policy ARN")
+	}
+	var policy struct{ Statement json.RawMessage }
+	if r.InlinePolicy != "" && (json.Unmarshal([]byte(r.InlinePolicy), &policy) != nil || policy.Statement == nil) {
+		v.add(path.Child("inlinePolicy"), "must be a JSON policy document with a Statement", "")
+	}
+}
+
+func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
+	v.checkFirstBoot(path, g.CloudSettings)
+	v.checkMachineOptions(path, g.Access)
+	v.checkNotEmpty(path.Child("zones"), g.Zones)
+	v.checkNotEmpty(path.Child("access", "sshFrom"), g.Access.SSHFrom)
+	bastion := g.BastionMachine()
+	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
+	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters with GCP: the service account %s-cp needs at least 6", name), "")
+	}
+	for role, account := range map[string]GCPAccount{"controlPlane": g.IAM.ControlPlane, "workers": g.IAM.Workers} {
+		path, roles := path.Child("iam", role), v.distinct()
+		v.checkCloudID(path.Child("serviceAccount"), account.ServiceAccount, `[-a-z0-9]+@[-.a-z0-9]+\.gserviceaccount\.com`, "the email of a service account")
+		if account.ServiceAccount != "" && len(account.Roles) > 0 {
+			v.add(path.Child("serviceAccount"), "cannot be used with roles", "")
+		}
+		for i, name := range account.Roles {
+			roles.add(name, path.Child("roles").Index(i), "the role %s")
+			v.checkCloudID(path.Child("roles").Index(i), name, `((projects|organizations)/[-\w]+/)?roles/[\w.]+`, "a role name such as roles/logging.logWriter")
+		}
+	}
+	if email := g.IAM.Workers.ServiceAccount; email != "" && email == g.IAM.ControlPlane.ServiceAccount {
+		v.add(path.Child("iam", "workers", "serviceAccount"), "must differ from the control plane's account: firewall rules select hosts by service account", "")
+	}
+}
