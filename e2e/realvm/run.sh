@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs the lifecycle of a one-node cluster on a full VM: "make real-vm". Logs stay in $VM_DIR/run.
+# To continue a failed run on its disk, pass the remaining steps as arguments.
 set -euo pipefail
 cd "$(dirname "$0")"
 export VM_DIR=${VM_DIR:-${CLUSTERCTL_CACHE:-$HOME/.cache/clusterctl}/real-vm} VM_PORT=${VM_PORT:-2222}
@@ -80,7 +81,7 @@ step_workload() {
   expect $((64 << 20)) in_pod read /sys/fs/cgroup/memory.max
   expect '*(enforce)' in_pod read /proc/self/attr/current
   service_answers
-  expect 10.0.2.53 in_pod resolve outside.test
+  eventually expect 10.0.2.53 in_pod resolve outside.test
 }
 
 step_plan() { expect '*No changes*' "$cli" plan "$spec"; }
@@ -115,11 +116,16 @@ finish() {
 }
 
 ./vm.sh kill # the VM of an interrupted run
-rm -rf "$work"
+if [ $# = 0 ]; then
+  rm -rf "$work"
+  set -- boot up workload plan reboot power_cut down
+else
+  ./vm.sh start
+fi
 mkdir -p "$work"
 exec 3>&2
 trap finish EXIT
-for step in boot up workload plan reboot power_cut down; do
+for step; do
   began=$SECONDS
   "step_$step" >"$work/$step.log" 2>&1 </dev/null
   printf 'ok   %-10s %4d s\n' $step $((SECONDS - began))

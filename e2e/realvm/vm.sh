@@ -86,15 +86,16 @@ create() {
 start() {
   local khz fast='mitigations=off init_on_alloc=0 nowatchdog norandmaps highres=off preempt=none'
   khz=$(awk -v slow="${VM_SLOW:-5}" '/^bogomips/ { printf "%d", $3 * 500 * slow; exit }' /proc/cpuinfo)
-  running || qemu-system-x86_64 -accel tcg -machine q35 -cpu qemu64 -smp 1 -m 4096 \
-    -nodefaults -display none -serial "file:$dir/console.log" -daemonize -pidfile "$dir/pid" \
+  ! running || return 0
+  qemu-system-x86_64 -accel tcg -machine q35 -cpu qemu64 -smp 1 -m 4096 \
+    -nodefaults -display none -serial "file:$dir/console.log" -pidfile "$dir/pid" \
     -kernel "$tree"/boot/vmlinuz-* -initrd "$tree"/boot/initrd.img-* \
     -append "root=/dev/vda ro console=ttyS0 quiet no_timer_check tsc=reliable tsc_early_khz=$khz $fast" \
     -drive "file=$dir/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$dir/swap,format=raw,if=virtio,cache=unsafe" \
     -device virtio-rng-pci -device virtio-net-pci,netdev=net,romfile= \
-    -netdev "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:$port-10.0.2.15:22"
+    -netdev "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:$port-10.0.2.15:22" </dev/null >"$dir/qemu.log" 2>&1 3>&- &
   until login true 2>/dev/null; do
-    running && [ $SECONDS -lt 900 ] || { echo "sshd did not start: see $dir/console.log" >&2; exit 1; }
+    [ -d /proc/$! ] && [ $SECONDS -lt 900 ] || { echo "sshd did not start: see $dir/console.log and qemu.log" >&2; exit 1; }
     sleep 1
   done
 }

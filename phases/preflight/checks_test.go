@@ -140,7 +140,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"login as root refused", "add the key"}}}},
 		{"answer cut short", lost("cp1", errors.New("cp1: the answer was cut short")), []found{{"cp1", "reachable", SeverityError, []string{"cut short"}}}},
 		{"nobody asked", func(in *Input) { delete(in.Reports, "cp1") },
-			[]found{{"cp1", "reachable", SeverityError, []string{"not asked", "check that the host is up and that ssh to it works"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"not probed", "check that the host is up and that ssh to it works"}}}},
 		{"sudo wants a password on all hosts at once", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, sudo)(in)

@@ -35,7 +35,7 @@ func staticPods(m machine) []Finding {
 	if len(files) == 0 {
 		return nil
 	}
-	found := failure(remedy.Textf("run the workload as a systemd unit or a DaemonSet, and move the file out of %s", path.Dir(files[0])),
+	found := failure(remedy.Textf("run the workload as a DaemonSet or, like keepalived, as a systemd unit, and move the file out of %s", path.Dir(files[0])),
 		"static pods are not supported, and nothing would start %s", strings.Join(files, ", "))
 	if m.ours() {
 		found[0].Severity = SeverityWarning
