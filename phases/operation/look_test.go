@@ -39,7 +39,7 @@ func TestMissingBastionDoesNotKeepUpFromMakingIt(t *testing.T) {
 		"the bastion is gone":          {bastion, away("cp-1", "w-1"), true},
 		"a rule is changed":            {provision.Change{Verb: provision.Update, Kind: "firewall rule", Name: "ssh"}, away("cp-1", "w-1"), true},
 		"a control plane answers":      {bastion, away("w-1"), false},
-		"run all health checks":        {bastion, nil, false},
+		"everything answers":           {bastion, nil, false},
 		"hosts are dead":               {provision.Change{Verb: provision.Keep, Kind: "machine", Name: "dev-bastion"}, away("cp-1", "w-1"), false},
 		"hosts are dead, one is to go": {provision.Change{Verb: provision.Delete, Kind: "host", Name: "w-2"}, away("cp-1", "w-1"), false},
 	}

@@ -210,7 +210,7 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "`snapshot` to restore: a file, latest (local), HOST:latest (automatic backup) or s3://latest (backup bucket)")
+	cmd.Flags().StringVar(&from, "from", "", "`snapshot` to restore: a file, latest (local), HOST:latest (automatic backup), s3://latest (backup bucket) or members (newest member database)")
 	cmd.Flags().BoolVar(&database, "database", false, "treat --from as a copy of member/snap/db, which has no checksum")
 	cmd.Flags().BoolVar(&verify, "verify-only", false, "test the restore in a temporary etcd without changing the cluster")
 	_ = cmd.MarkFlagRequired("from") // the error is for a flag that does not exist

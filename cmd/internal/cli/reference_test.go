@@ -99,7 +99,7 @@ func specReference(t *testing.T, p *referencePage) {
 		object := schema.Definitions[name]
 		p.paragraphs("## "+name, object.Description)
 		if location != "" {
-			p.text += "Used in " + inlineCode(location[1:]) + ".\n"
+			p.text += "Example location: " + inlineCode(location[1:]) + ".\n"
 		}
 		p.table("Field", "Type", "Description")
 		for field, property := range object.Properties.FromOldest() {
