@@ -97,11 +97,13 @@ func (o *Operation) cutOffRun(ctx context.Context, seen status.Status, there ope
 	return []finding.Finding{{Check: "status", Severity: finding.SeverityWarning, Message: "unfinished run: " + seen.UnfinishedRun}}
 }
 
-// checks returns the findings of the host and cluster checks. A worker that up would skip is an error for doctor.
+// checks returns the findings of the host and cluster checks. A worker that up would skip is an error for doctor,
+// and so is a full disk of a member while etcd is down.
 func (v View) checks() []finding.Finding {
-	out := slices.Concat(v.Findings, v.Refusals)
+	out, inv := slices.Concat(v.Findings, v.Refusals), v.Prepared.Cluster.Inventory
 	for i, f := range out {
-		if v.skip[f.Host] {
+		h, _ := inv.Get(f.Host)
+		if v.skip[f.Host] || v.observed.EtcdDown && f.Check == "disk" && inv.RunsEtcd(h) {
 			out[i].Severity = finding.SeverityError
 		}
 	}

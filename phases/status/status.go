@@ -226,7 +226,7 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 		out.OnDisk, out.Running = versions(out.answer)
 	}
 	out.readRenewal()
-	for _, f := range slices.Concat(problems(h, e.Cluster.Network(), out.answer), failed(e.Cluster.Spec.Path, h.Name, out.answer)) {
+	for _, f := range slices.Concat(etcdDisk(h.Name, out.answer), problems(h, e.Cluster.Network(), out.answer), failed(e.Cluster.Spec.Path, h.Name, out.answer)) {
 		note(f)
 	}
 	if err := engine.Restless(observe.ReadStarts(out.answer)); err != nil {

@@ -35,6 +35,8 @@ while IFS= read -r line; do
 done
 [ -z "$many" ] || restarted $many
 }
+# Free blocks, block size, free inodes and all inodes of etcd's file system.
+[ ! -d /var/lib/etcd/member ] || stat -f -c 'etcd-disk %a %S %d %c' /var/lib/etcd/member
 date '+now %s'
 ip -o addr show scope global 2>/dev/null
 for f in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist /etc/cni/net.d/*.json; do [ ! -f "$f" ] || printf 'cni %s\n' "$f"; done

@@ -79,6 +79,7 @@ func PreflightChecks() []PreflightCheck {
 		{"stored-versions", "custom resource definitions serve the versions that their objects are stored in"},
 		{"volumes", "no volume is attached to a node that does not exist"},
 		{"webhooks", "required admission webhooks are available"},
+		{"workloads", "doctor can query the workloads"},
 	}
 }
 
