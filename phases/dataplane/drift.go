@@ -23,8 +23,6 @@ import (
 // tunnelTimeout is a connection across the overlay that timed out.
 type tunnelTimeout struct{ error }
 
-func (e tunnelTimeout) Unwrap() error { return e.error }
-
 const stateTimeout = 10 * time.Second
 
 const stateScript = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; flannel_state"
