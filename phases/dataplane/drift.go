@@ -18,6 +18,7 @@ import (
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // tunnelTimeout is a connection across the overlay that timed out.
@@ -71,7 +72,7 @@ func (d Diagnosis) states(ctx context.Context) (map[string]*flannel.State, error
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+		ctx, cancel := timescale.WithTimeout(ctx, stateTimeout)
 		defer cancel()
 		if out, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", flannel.StateScript + stateScript}, Root: true}); err == nil && len(out.Stdout) > 0 {
 			mu.Lock()

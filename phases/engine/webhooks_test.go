@@ -28,7 +28,7 @@ func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := &Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Inventory: inv, Secrets: secrets}}}
+	e := &Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}, Inventory: inv, Secrets: secrets}}}
 	node, data := resource.Node{Host: "cp"}, resource.Aside{Host: "cp"}.Key()
 	for _, fact := range []resource.Fact{resource.Gone(), resource.Present("")} {
 		out := cluster.Observed{Facts: resource.Facts{data: fact}, Errors: map[string]error{}}

@@ -58,7 +58,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 		return failure(otherRemedy, "the host belongs to another cluster: %s", of)
 	case m.in.ClusterUID == "":
 		return failure(remedy.Textf("restore the state directory (%s) from a copy or from where up ran before; "+
-			"clusterctl never bootstraps over an existing cluster", path.Join(stateDir(m.in.Spec.File), name)),
+			"an existing cluster is never bootstrapped again", path.Join(stateDir(m.in.Spec.File), name)),
 			"state is missing: the host belongs to %s", of)
 	}
 	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; this one has uid %s", of, m.in.ClusterUID)

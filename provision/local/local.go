@@ -20,7 +20,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -177,8 +179,10 @@ func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, to event.Sink) (
 	if mk.keys, err = p.ensureKeys(p.withUnnamed(l)); err != nil {
 		return inventory.Inventory{}, err
 	}
-	if mk.layers, err = p.ensureLayers(ctx, to); err != nil {
-		return inventory.Inventory{}, err
+	if p.needsLayers(l) {
+		if mk.layers, err = p.ensureLayers(ctx, to); err != nil {
+			return inventory.Inventory{}, err
+		}
 	}
 	if err := p.ensureNetwork(l); err != nil {
 		return inventory.Inventory{}, err
@@ -187,6 +191,18 @@ func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, to event.Sink) (
 		return inventory.Inventory{}, err
 	}
 	return p.Inventory(ctx, s)
+}
+
+// needsLayers is false if every host has its layers, so that starting an older cluster downloads no new base tree.
+func (p *Provider) needsLayers(l layout) bool {
+	for _, h := range l.hosts.Hosts {
+		noted, err := os.ReadFile(p.disk(l, h.Name).path("base"))
+		if err != nil || slices.ContainsFunc(strings.Split(string(noted), "\n"), func(layer string) bool { return !isDir(layer) }) {
+			return true
+		}
+	}
+	base, err := p.previewBase()
+	return err != nil || !isDir(base)
 }
 
 // ensureNetwork makes what the hosts share, and records whose they are. A subnet that cannot be had is not recorded: the
