@@ -477,7 +477,7 @@ func TestClocks(t *testing.T) {
 		{"one host 10 minutes behind the others", onW1(off(-10 * time.Minute)),
 			w1Error("clock", "10m0s behind", "other hosts", "check that the time service can reach its servers on UDP port 123: timedatectl timesync-status, or with chrony")},
 		{"the same without a time service", onW1(func(r *observe.Report) { off(-10 * time.Minute)(r); r.TimeSync = false }), []found{
-			{"w1", "clock", SeverityError, []string{"enable time synchronization on the host: timedatectl set-ntp true"}}, {"w1", "time-sync", SeverityWarning, nil}}},
+			{"w1", "clock", SeverityError, []string{"enable time synchronization: timedatectl set-ntp true"}}, {"w1", "time-sync", SeverityWarning, nil}}},
 		{"host in 2012", onW1(func(r *observe.Report) {
 			r.Clock = time.Date(2012, 1, 1, 0, 0, 7, 0, time.UTC)
 			r.Offset = r.Clock.Sub(now)

@@ -27,7 +27,7 @@ func clockRemedy(m machine) remedy.Text {
 	if m.report.TimeSync {
 		return "check that the time service can reach its servers on UDP port 123: timedatectl timesync-status, or with chrony: chronyc sources"
 	}
-	return "enable time synchronization on the host: timedatectl set-ntp true"
+	return "enable time synchronization: timedatectl set-ntp true"
 }
 
 // clock compares each host with the operator's machine and with the other hosts. What the round

@@ -108,7 +108,7 @@ func TestAHostKeepsADefaultRouteFromAdvertisements(t *testing.T) {
 			t.Fatal(err)
 		}
 		runCases(t, []checkCase{{services, func(in *Input) {
-			in.Spec.Spec.Network.ServiceCIDR = services
+			in.Spec.Spec.Network.ServiceCIDR, in.Spec.Spec.Network.UpstreamDNS = services, []string{"2001:db8::53"}
 			onW1(func(r *observe.Report) { r.Advertised = report.Advertised })(in)
 		}, want}})
 	}
