@@ -4,6 +4,8 @@ go 1.26.3
 
 godebug default=go1.26
 
+require github.com/moby/sys/mountinfo v0.7.2
+
 require (
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/moby/sys/mountinfo"
 )
 
 // version is stamped by the linker.
@@ -45,7 +47,26 @@ func run(action, path string) error {
 		}
 		return nil
 	case "delete":
-		return os.RemoveAll(path)
+		return remove(path)
 	}
 	return fmt.Errorf("%q is no action: create or delete", action)
+}
+
+// remove deletes a volume, unless something is mounted in it: that data is not the volume's.
+func remove(path string) error {
+	parent, err := filepath.EvalSymlinks(filepath.Dir(path))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	mounts, err := mountinfo.GetMounts(mountinfo.PrefixFilter(filepath.Join(parent, filepath.Base(path))))
+	if err != nil {
+		return err
+	}
+	if len(mounts) > 0 {
+		return fmt.Errorf("cannot delete %s: a file system is mounted at %s", path, mounts[0].Mountpoint)
+	}
+	return os.RemoveAll(path)
 }
