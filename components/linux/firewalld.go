@@ -38,15 +38,16 @@ func Firewalld(n components.Node) []resource.Resource {
 type firewallRules struct{ peers, service, policy, zone []string }
 
 func (r firewallRules) resources(host string) []resource.Resource {
-	file := func(dir, root, attributes string, elements []string) resource.Resource {
+	file := func(name, root, attributes string, elements []string) resource.Resource {
 		lines := append([]string{"<" + root + attributes + ">", "<description>Written by clusterctl.</description>"}, elements...)
-		return components.Public(host, "/etc/firewalld/"+dir+"/clusterctl.xml", []byte(strings.Join(lines, "\n  ")+"\n</"+root+">\n"))
+		return components.Public(host, "/etc/firewalld/"+name+".xml", []byte(strings.Join(lines, "\n  ")+"\n</"+root+">\n"))
 	}
 	return reloaded(host, "firewalld",
-		file("ipsets", "ipset", ` type="hash:ip"`, r.peers),
-		file("services", "service", "", r.service),
-		file("zones", "zone", ` target="ACCEPT"`, r.zone),
-		file("policies", "policy", ` target="CONTINUE"`, r.policy), // last, because it refers to the others
+		file("ipsets/clusterctl", "ipset", ` type="hash:ip"`, r.peers),
+		file("services/clusterctl", "service", "", r.service),
+		file("zones/clusterctl", "zone", ` target="ACCEPT"`, r.zone),
+		// The policy comes last, because it refers to the others. It cannot share its name with a zone.
+		file("policies/clusterctl-input", "policy", ` target="CONTINUE"`, r.policy),
 	)
 }
 
