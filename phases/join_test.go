@@ -368,7 +368,7 @@ func TestALearnerThatVotesByNowStays(t *testing.T) {
 	etcd := &fakeEtcd{list: etcdapi.Members{{ID: 1, Name: "a", Voter: true, Alive: true}, {ID: 2, Name: "b", Voter: true, Alive: true}}}
 	r := resource.NoMember{Name: "b", Learner: true}
 	err := apply.Etcd(t.Context(), etcd, []plan.Step{{Key: r.Key(), Verb: plan.Delete, Want: r}}, func(plan.Step) {})
-	if err == nil || !strings.Contains(err.Error(), "votes by now, so it stays; run up again to continue") || len(etcd.list) != 2 {
+	if err == nil || !strings.Contains(err.Error(), "was already promoted and is kept; run up again to continue") || len(etcd.list) != 2 {
 		t.Errorf("error %v, members %v", err, etcd.list)
 	}
 }

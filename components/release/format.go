@@ -47,9 +47,9 @@ func (f Format) Check() error {
 	}
 	err := fmt.Errorf("the cluster has format %d, but this clusterctl can only change clusters up to format %d", f.Version, CurrentFormat)
 	if f.Tool == "" {
-		return remedy.With(err, "use a newer clusterctl that supports format %d", f.Version)
+		return remedy.With(err, "use a newer release that supports format %d", f.Version)
 	}
-	return remedy.With(err, "use clusterctl version %s or later", f.Tool)
+	return remedy.With(err, "upgrade this binary to version %s or later", f.Tool)
 }
 
 // toolVersion is set by the linker in packaged builds.

@@ -95,7 +95,7 @@ type Node struct {
 }
 
 // OtherMachine is the Detail of a node object whose provider id is another machine's than the host's.
-const OtherMachine = "it is of a machine that is gone"
+const OtherMachine = "its machine no longer exists"
 
 func (n Node) Key() Key { return Key{"", KindNode, n.Host} }
 func (n Node) Digest() string {

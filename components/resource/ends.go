@@ -44,7 +44,7 @@ type NoTree struct{ Host, Path string }
 
 func (n NoTree) Key() Key       { return Key{n.Host, KindNoTree, n.Path} }
 func (n NoTree) Digest() string { return gone }
-func (n NoTree) Title() string  { return n.Path + "/ with all that it holds" }
+func (n NoTree) Title() string  { return n.Path + "/ and its contents" }
 func (n NoTree) Ends() []Key    { return []Key{{n.Host, KindDir, n.Path}} }
 func (NoTree) resource()        {}
 
@@ -62,12 +62,14 @@ type Data struct {
 
 func (d Data) Key() Key       { return Key{d.Host, KindData, d.Path} }
 func (d Data) Digest() string { return d.Former }
-func (d Data) Title() string  { return d.Path + "; what it holds is kept as " + path.Base(d.Former) }
-func (Data) resource()        {}
+func (d Data) Title() string {
+	return d.Path + "; the previous contents are kept as " + path.Base(d.Former)
+}
+func (Data) resource() {}
 
 // HoldsData begins the Detail of an object with which more would go than what was applied; what that is follows it: what
 // is in a namespace or on a volume, the objects of a definition.
-const HoldsData = "data would go with it: "
+const HoldsData = "deleting it would destroy data: "
 
 // NoObject is an object of the API that this program made and that is there no more. What others made stays.
 type NoObject struct {

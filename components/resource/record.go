@@ -18,7 +18,7 @@ type Record struct {
 
 func (r Record) Key() Key       { return Key{r.Host, KindRecord, RecordPath} }
 func (r Record) Digest() string { return SumStrings(r.Paths...) }
-func (r Record) Title() string  { return "record of what is put on the host" }
+func (r Record) Title() string  { return "record of installed files" }
 func (Record) resource()        {}
 
 // Own tells whether a path is in a directory that goes as a whole.

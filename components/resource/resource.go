@@ -60,10 +60,10 @@ const Touched = "touched"
 const OtherProgram = "other program"
 
 // NotReloaded is the detail of a unit whose file is not the one that systemd has in memory.
-const NotReloaded = "its file is newer than what systemd read of it"
+const NotReloaded = "the unit file changed since systemd loaded it"
 
 // Flushed is the detail of a unit that runs while a table of its rules is gone.
-const Flushed = "its packet filter rules are gone: somebody has flushed them"
+const Flushed = "its packet filter rules are gone: they were flushed"
 
 // Unregistered is the detail of a kubelet whose node object somebody has deleted: it makes one only when it starts
 // (kubernetes, pkg/kubelet, registerWithAPIServer).

@@ -32,7 +32,7 @@ func Cluster(
 	ctx context.Context, api *kube.Client, phase string, steps []plan.Step, to event.Sink, done func(plan.Step),
 ) error {
 	if err := api.Record(ctx, made(steps)); err != nil {
-		return fmt.Errorf("list what is made: %w", err)
+		return fmt.Errorf("record managed objects: %w", err)
 	}
 	for _, s := range steps {
 		var err error
@@ -85,11 +85,11 @@ func released(ctx context.Context, api *kube.Client, o resource.NoObject, phase 
 		return err
 	}
 	if err != nil {
-		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Text: "the data of volumes stays where it is, and nothing deletes it any more: " + err.Error()})
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Text: "volume data was left behind and will not be deleted automatically: " + err.Error()})
 	}
 	used, err := api.Volumes(ctx, o.Class, corev1.VolumeBound)
 	if err == nil && len(used) > 0 {
-		err = remedy.With(fmt.Errorf("only this deletes the volumes of claims %s", strings.Join(used, ", ")), "delete the claims first, or put the storage back in the spec")
+		err = remedy.With(fmt.Errorf("this provisioner is needed to delete the volumes of PVCs %s", strings.Join(used, ", ")), "delete the claims first, or put the storage back in the spec")
 	}
 	return err
 }

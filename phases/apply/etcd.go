@@ -65,7 +65,7 @@ func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want res
 		m, ok := list.Find(r.Name, r.PeerURL)
 		switch {
 		case !ok:
-			return errors.New("etcd's member list does not have it")
+			return errors.New("not in the etcd member list")
 		case m.Voter:
 			return nil
 		}
@@ -84,7 +84,7 @@ func addMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want reso
 		return api.Update(ctx, m.ID, want.PeerURL)
 	}
 	if l, ok := list.Learner(); ok {
-		return fmt.Errorf("etcd member %s is a learner still: there is never a second one", l.Title())
+		return fmt.Errorf("etcd member %s is still a learner, and only one learner is allowed", l.Title())
 	}
 	return untilReady(ctx, func(ctx context.Context) error { return api.Add(ctx, want.PeerURL) })
 }
@@ -114,7 +114,7 @@ func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want r
 		return nil
 	}
 	if m.Voter && want.Learner {
-		return remedy.With(fmt.Errorf("etcd member %s votes by now, so it stays", m.Title()), "run up again to continue")
+		return remedy.With(fmt.Errorf("etcd member %s was already promoted and is kept", m.Title()), "run up again to continue")
 	}
 	if err := list.MayRemove(m.ID); err != nil {
 		return err

@@ -112,7 +112,7 @@ func removed(out string) (foreign []string, err error) {
 	case len(left) > 0:
 		err = fmt.Errorf("still there; %s:\n  %s", remedy.Text("remove it by hand and run the same command again"), strings.Join(left, "\n  "))
 	case !clean:
-		err = errors.New("remove: the answer was cut short")
+		err = errors.New("remove: the response was truncated")
 	}
 	return foreign, err
 }

@@ -26,7 +26,7 @@ func Keep(ctx context.Context, h host.Host, steps []plan.Step) error {
 		}
 		ops.WriteString(fields("kept", u.unit.Key.Name) + "\n")
 	}
-	return perform(ctx, h, &ops, "set aside what is replaced")
+	return perform(ctx, h, &ops, "save the previous files")
 }
 
 // Forget drops what Keep set aside: the units had a good start.
@@ -35,7 +35,7 @@ func Forget(ctx context.Context, h host.Host, steps []plan.Step) error {
 	for _, u := range interrupted(steps) {
 		ops.WriteString(fields("forget", u.unit.Key.Name) + "\n")
 	}
-	return perform(ctx, h, &ops, "drop what was replaced")
+	return perform(ctx, h, &ops, "delete the previous files")
 }
 
 // Revert brings back what Keep set aside and restarts the units with it: a unit file names the
@@ -57,7 +57,7 @@ func Revert(ctx context.Context, h host.Host, steps []plan.Step) error {
 		}
 		ops.WriteString(line + "\n")
 	}
-	return perform(ctx, h, &ops, "roll back what was replaced")
+	return perform(ctx, h, &ops, "restore the previous files")
 }
 
 // reader is a unit that is restarted or stopped, and the paths that are written for it: those before it, behind the

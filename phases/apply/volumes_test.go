@@ -19,7 +19,7 @@ func TestWhatDeletesVolumesStaysForThoseOfOthers(t *testing.T) {
 	provisioner := resource.NoObject{Name: "Deployment.apps/kube-system/local-path-provisioner", Class: "local-path"}
 	for phase, says := range map[corev1.PersistentVolumePhase]string{
 		corev1.VolumeReleased: "",
-		corev1.VolumeBound:    "only this deletes the volumes of claims shop/data; delete the claims first, or put the storage back in the spec",
+		corev1.VolumeBound:    "this provisioner is needed to delete the volumes of PVCs shop/data; delete the claims first, or put the storage back in the spec",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			api := &kube.Client{Interface: fake.NewClientset(&corev1.PersistentVolume{
@@ -33,7 +33,7 @@ func TestWhatDeletesVolumesStaysForThoseOfOthers(t *testing.T) {
 					told = append(told, e.Text)
 				}
 			}))
-			if says == "" && (err != nil || len(told) != 1 || !strings.Contains(told[0], "the data of volumes stays where it is")) {
+			if says == "" && (err != nil || len(told) != 1 || !strings.Contains(told[0], "volume data was left behind")) {
 				t.Errorf("error %v, told %q", err, told)
 			}
 			if says != "" && (err == nil || err.Error() != says) {

@@ -36,8 +36,8 @@ func Defragment(ctx context.Context, e *engine.Env, members []etcdapi.Health, to
 		return free(ctx, e, members, to)
 	}
 	if i := slices.IndexFunc(members, isDead); i >= 0 {
-		return nil, remedy.With(fmt.Errorf("%s: its etcd member does not answer, and another would not either while it works", members[i].Name),
-			"bring that one back first: clusterctl up %s", e.Cluster.Spec.Path)
+		return nil, remedy.With(fmt.Errorf("%s: the etcd member is unreachable, and defragmentation would take another member offline", members[i].Name),
+			"recover that member first: clusterctl up %s", e.Cluster.Spec.Path)
 	}
 	var out []Saved
 	for _, m := range slices.SortedStableFunc(slices.Values(members), leaderLast) {
@@ -71,7 +71,7 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 	for _, m := range members {
 		if isDead(m) {
 			skip[m.Name] = true
-			failed = append(failed, fmt.Errorf("%s: its etcd member does not answer", m.Name))
+			failed = append(failed, fmt.Errorf("%s: the etcd member is unreachable", m.Name))
 		}
 	}
 	e.Skip = skip
@@ -94,7 +94,7 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 	if err := onMember(ctx, e, out[0].Member, etcdapi.Disarm); err != nil || len(failed) == 0 {
 		return out, err
 	}
-	return out, remedy.With(fmt.Errorf("etcd takes writes again, but not all of its databases are smaller: %w", errors.Join(failed...)),
+	return out, remedy.With(fmt.Errorf("etcd accepts writes again, but some members were not defragmented: %w", errors.Join(failed...)),
 		"replace a member that is dead: clusterctl replace %s HOST; then run the same command again, or etcd may soon be full again", e.Cluster.Spec.Path)
 }
 

@@ -91,7 +91,7 @@ func (f fetching) fetch(ctx context.Context, files []host.File) map[string]bool 
 		defer cancel()
 		var err error
 		if f.from.way, err = f.from.Locate(ctx); err != nil {
-			f.from.Log.Info("hosts get their programs over SSH", "why", err)
+			f.from.Log.Info("uploading binaries to the hosts over SSH", "why", err)
 		}
 	})
 	way := f.from.way
@@ -107,7 +107,7 @@ func (f fetching) fetch(ctx context.Context, files []host.File) map[string]bool 
 	}
 	there, err := f.run(ctx, arch, wanted)
 	if err != nil {
-		f.from.Log.Info("the host gets its programs over SSH", "host", f.Name(), "why", err)
+		f.from.Log.Info("uploading binaries to this host over SSH", "host", f.Name(), "why", err)
 	}
 	return there
 }

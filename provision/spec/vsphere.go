@@ -51,7 +51,7 @@ type VSphere struct {
 	CloudSettings `json:",inline"`
 }
 
-// VSphereAddresses says which addresses machines get.
+// VSphereAddresses configures static addresses.
 type VSphereAddresses struct {
 	// Address range reserved for this cluster's hosts. Nothing else may use it.
 	HostCIDR string `json:"hostCIDR"`

@@ -60,7 +60,7 @@ func (o Output) upgradeText(u Upgrade) string {
 	}
 	b.WriteString(o.table([]string{"COMPONENT", "RUNNING", "DESIRED"}, rows))
 	b.WriteString("\n" + paint.bold("ORDER") + "\n")
-	b.WriteString("  1. backup: a verified snapshot of etcd\n  2. bundle: install the new binaries alongside the current ones\n")
+	b.WriteString("  1. backup: a verified snapshot of etcd\n  2. bundle: upload the new binaries alongside the current ones\n")
 	for i, s := range u.Stages {
 		fmt.Fprintf(&b, "  %d. %s\n", i+3, oneLine(s.text()))
 	}

@@ -20,7 +20,7 @@ etcd       v3.6.17, v3.7.4  v3.7.4
 
 ORDER
   1. backup: a verified snapshot of etcd
-  2. bundle: install the new binaries alongside the current ones
+  2. bundle: upload the new binaries alongside the current ones
   3. etcd: restart etcd on cp-1, then cp-3
   4. nodes: drain, then restart kubelet, kube-proxy on w-1 and w-2
 
