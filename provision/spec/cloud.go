@@ -25,7 +25,7 @@ type CloudSettings struct {
 	// OS packages to install on each host at first boot, with apt-get or dnf. Changing them requires replacing the hosts.
 	Packages []string `json:"packages,omitempty"`
 	// Script that runs as root on each host at first boot, after packages are installed. It must start with #!. The cloud stores it unencrypted. Changing it requires replacing the hosts.
-	UserData string `json:"userData,omitempty"`
+	UserData string `json:"userData,omitempty" jsonschema:"format=multiline"`
 }
 
 // CloudAccess controls network access to the hosts and the API.

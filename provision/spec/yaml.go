@@ -277,7 +277,7 @@ func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 		r.reject(path, positionOf(n), "expected text, found "+describe(n), "")
 		return
 	}
-	if strings.ContainsFunc(n.Value, func(c rune) bool { return unicode.IsControl(c) && !(f.multiline && c == '\n') }) {
+	if strings.ContainsFunc(n.Value, func(c rune) bool { return unicode.IsControl(c) && !(f.multiline && (c == '\n' || c == '\t')) }) {
 		r.reject(path, positionOf(n), "must not contain line breaks or other control characters", "write it on one line")
 		return
 	}
