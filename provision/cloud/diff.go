@@ -18,6 +18,11 @@ func (k *known) refine(s engine.Step) engine.Step {
 	}
 	changed := changedPaths(s.Old, s.New)
 	s.Fields, s.Forcing = expand(s.Fields, changed), expand(s.Forcing, changed)
+	// In an update, a provider also names blocks whose inputs are unchanged, because it recomputes their outputs.
+	s.Fields = slices.DeleteFunc(s.Fields, func(field string) bool {
+		_, block := s.New[field].(map[string]any)
+		return block && s.Op == engine.Update
+	})
 	missed := k.cluster.ChangedBootSettings(s.Name)
 	for _, path := range changed {
 		if slices.Contains(k.kind.createOnly, path) && !slices.Contains(s.Forcing, path) {

@@ -41,6 +41,7 @@ func TestHostDiffsAreRefined(t *testing.T) {
 	}
 	wantError(t, judge(engine.Update, inputs("prod", 50, 20), "rootBlockDevice", "tags", "tagsAll"), "")
 	wantError(t, judge(engine.Update, inputs("prod", 60, 20), "rootBlockDevice", "tags"), "rootBlockDevice.volumeSize 50 -> 60")
+	wantError(t, judge(engine.Update, inputs("test", 50, 20), "rootBlockDevice"), "")
 	wantError(t, judge(engine.Same, inputs("test", 50, 40)), "(ebsBlockDevices[0].volumeSize 20 -> 40)")
 	k.cluster.Spec.Spec.Provider.AWS.Packages = []string{"jq"}
 	wantError(t, judge(engine.Same, inputs("test", 50, 20)), "aws-cp-1 (packages)")
