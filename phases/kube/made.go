@@ -37,6 +37,7 @@ const recordName = "clusterctl-objects"
 // pods that a person or an autoscaler has chosen.
 func marked(o, live *unstructured.Unstructured) *unstructured.Unstructured {
 	o = o.DeepCopy()
+	dropPlaceholders(o)
 	if live != nil && scaled(live) {
 		unstructured.RemoveNestedField(o.Object, "spec", "replicas")
 	}
