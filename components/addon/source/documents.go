@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -93,14 +94,18 @@ func locateError(err error, document []byte, line int) error {
 
 // collect appends the object that a value is, or the items of a list.
 func collect(out []object, at string, value json.RawMessage) ([]object, error) {
-	var head metav1.PartialObjectMetadata
+	var head struct {
+		metav1.TypeMeta
+		metav1.ObjectMeta `json:"metadata"`
+		Items             json.RawMessage `json:"items"`
+	}
 	if err := kjson.Unmarshal(value, &head); err != nil && value[0] == '{' {
 		return nil, fmt.Errorf("%s: %w", at, err)
 	}
 	if head.APIVersion == "" || head.Kind == "" {
 		return nil, fmt.Errorf("%s: apiVersion or kind is missing", at)
 	}
-	if head.Name != "" {
+	if isList := head.Items != nil && strings.HasSuffix(head.Kind, "List"); head.Name != "" && !isList {
 		o := object{Unstructured: &unstructured.Unstructured{}, at: at}
 		return append(out, o), kjson.Unmarshal(value, &o.Object)
 	}

@@ -135,6 +135,7 @@ func TestFormsThatKubectlAccepts(t *testing.T) {
 		"indented":                  secret + "---\n  " + strings.ReplaceAll(factory, "\n", "\n  "),
 		"flow style":                "{apiVersion: v1, kind: Secret, metadata: {name: settings}}\n---\n" + factory,
 		"typed list":                "apiVersion: v1\nkind: SecretList\nitems: [{metadata: {name: settings}}]\n---\n" + factory,
+		"named list":                "apiVersion: v1\nkind: List\nmetadata: {name: a}\nitems: [{apiVersion: v1, kind: Secret, metadata: {name: settings}}]\n---\n" + factory,
 		"empty list":                plain + "---\napiVersion: v1\nkind: List\nitems:\n",
 	} {
 		objects, err := source.Objects("a.yaml", []byte(text))
