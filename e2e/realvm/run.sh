@@ -75,11 +75,11 @@ step_workload() {
     "$(sha256sum <"$work/layer.tar")" >"$work/config.json"
   echo '[{"Config":"config.json","RepoTags":["localhost/clusterctl-testpod:1"],"Layers":["layer.tar"]}]' >"$work/manifest.json"
   tar -C "$work" -c manifest.json config.json layer.tar | guest 'ctr --namespace k8s.io images import -'
-  guest 'tar -C /srv -x' <"$work/layer.tar"
+  guest 'tar -C /srv -xm' <"$work/layer.tar"
   kubectl apply --validate=false --filename - <workload.yaml
   kubectl rollout status deployment/web --timeout=20m
   expect $((64 << 20)) in_pod read /sys/fs/cgroup/memory.max
-  expect '*(enforce)' in_pod read /proc/self/attr/current
+  expect 'cri-containerd.apparmor.d (enforce)' in_pod read /proc/self/attr/current
   service_answers
   eventually expect 10.0.2.53 in_pod resolve outside.test
 }

@@ -21,7 +21,7 @@ packages+=,openssh-server,procps,sudo,systemd-resolved,systemd-sysv,udev
 put() { mkdir -p "$tree${1%/*}" && cat >"$tree$1"; }
 running() { [ -s "$dir/pid" ] && grep -qsF "$dir/disk" "/proc/$(cat "$dir/pid")/cmdline"; }
 login() {
-  ssh -F /dev/null -p "$port" -i "$dir/key" -o IdentitiesOnly=yes -o BatchMode=yes -o ConnectTimeout=120 \
+  ssh -F /dev/null -p "$port" -i "$dir/key" -o IdentitiesOnly=yes -o BatchMode=yes -o ConnectTimeout=45 \
     -o ServerAliveInterval=60 -o UserKnownHostsFile="$dir/known_hosts" admin@127.0.0.1 "sudo sh -ec $(printf %q "$1")"
 }
 
