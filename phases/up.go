@@ -147,7 +147,8 @@ func bootstrapObjects(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, err
 	if err != nil {
 		return nil, err
 	}
-	return []engine.Wave{{Resources: append(rs, cloud...)}}, nil
+	metrics, err := kubernetes.MetricsObjects(c.Spec, c.Inventory)
+	return []engine.Wave{{Resources: slices.Concat(rs, cloud, metrics)}}, err
 }
 
 // nodeWaves: the pod network's program begins and waits for its node, a kubelet registers it, then labels follow, and

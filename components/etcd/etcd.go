@@ -139,6 +139,9 @@ func Args(n components.Node) ([]string, error) {
 		"snapshot-count":              "10000",
 		"log-level":                   "info",
 	}
+	if n.Spec.Spec.ControlPlane.ExposeMetrics {
+		own["listen-metrics-urls"] += "," + components.URL("http", addr, components.EtcdMetricsPort)
+	}
 	return components.Flags(own, n.Spec.Spec.Etcd.Args), nil
 }
 

@@ -63,10 +63,17 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 	return slices.Concat(reads, []resource.Resource{lock}, unit), err
 }
 
+// Overhead is what flannel subtracts from the backend's MTU for VXLAN.
+const Overhead = 50
+
 func netConf(n components.Node) map[string]any {
+	backend := map[string]any{"Type": "vxlan", "Port": components.VXLANPort}
+	if mtu := n.Spec.Spec.Network.MTU; mtu > 0 {
+		backend["MTU"] = mtu + Overhead
+	}
 	conf := map[string]any{
 		"EnableNFTables": components.ServicesOf(n.Spec.Spec.Network).NFTables,
-		"Backend":        map[string]any{"Type": "vxlan", "Port": components.VXLANPort},
+		"Backend":        backend,
 	}
 	if n.Spec.IsIPv6() {
 		conf["EnableIPv4"], conf["EnableIPv6"], conf["IPv6Network"] = false, true, n.Spec.Spec.Network.PodCIDR

@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	apiserverv1 "k8s.io/apiserver/pkg/apis/apiserver/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	podsecurityv1 "k8s.io/pod-security-admission/admission/api/v1"
@@ -75,7 +76,7 @@ func apiServerFiles(n components.Node) ([]resource.Resource, error) {
 		}
 		out = append(out, f)
 	}
-	audit, err := n.YAML(auditPath, auditPolicy())
+	audit, err := auditFile(n)
 	if err != nil {
 		return nil, err
 	}
@@ -237,13 +238,17 @@ func auditPolicy() auditv1.Policy {
 // admissionFile sets the pod security level of namespaces that set none: what is refused, and what is only warned of and
 // logged. Events are limited where they would be written faster than anybody can read them.
 func admissionFile(n components.Node) (resource.File, error) {
-	level := n.Spec.Spec.Kubernetes.PodSecurity
+	level, exempt := n.Spec.Spec.Kubernetes.PodSecurity, n.Spec.Spec.Kubernetes.PodSecurityExemptions
 	security := podsecurityv1.PodSecurityConfiguration{
 		TypeMeta: metav1.TypeMeta{APIVersion: "pod-security.admission.config.k8s.io/v1", Kind: "PodSecurityConfiguration"},
 		Defaults: podsecurityv1.PodSecurityDefaults{
 			Enforce: level, EnforceVersion: "latest", Audit: "restricted", AuditVersion: "latest", Warn: "restricted", WarnVersion: "latest",
 		},
-		Exemptions: podsecurityv1.PodSecurityExemptions{Namespaces: []string{metav1.NamespaceSystem}},
+		Exemptions: podsecurityv1.PodSecurityExemptions{ // The API server rejects duplicates.
+			Namespaces:     sets.List(sets.New(exempt.Namespaces...).Insert(metav1.NamespaceSystem)),
+			Usernames:      sets.List(sets.New(exempt.Usernames...)),
+			RuntimeClasses: sets.List(sets.New(exempt.RuntimeClasses...)),
+		},
 	}
 	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&security)
 	if err != nil {

@@ -39,7 +39,11 @@ func (c Kubelet) Resources(n components.Node) ([]resource.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, err := n.YAML(kubeletConfig, kubeletConfiguration(n))
+	settings, err := mergedKubeletConfiguration(n)
+	if err != nil {
+		return nil, err
+	}
+	config, err := n.YAML(kubeletConfig, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -49,6 +53,7 @@ func (c Kubelet) Resources(n components.Node) ([]resource.Resource, error) {
 		return nil, err
 	}
 	reads = append(reads, ecr...)
+	reads = append(reads, shutdownFiles(host, settings)...)
 	binary, link, err := program(n, c.Name())
 	if err != nil {
 		return nil, err
@@ -82,6 +87,7 @@ func KubeletArgs(n components.Node) []string {
 	if id := n.Host.Place.ProviderID; id != "" {
 		own["provider-id"] = id
 	}
+	maps.Copy(own, pinningArgs(n))
 	return components.Flags(own, n.Spec.Spec.Kubernetes.KubeletArgs)
 }
 

@@ -23,6 +23,8 @@ done
 # What an earlier spec had here and this one does not name: the record, units that start our
 # programs, links to them.
 if [ -r $state/installed ]; then paths=$paths$(grep '^/' $state/installed)$nl; fi
+# The kubelet writes its own drop-in for graceful node shutdown.
+case $paths in */logind.conf.d/*) paths=$paths/etc/systemd/logind.conf.d/99-kubelet.conf$nl ;; esac
 for f in $(grep -ls '^ExecStart=/opt/clusterctl/' /etc/systemd/system/*.service); do units="$units ${f##*/}"; paths=$paths$f$nl; done
 paths=$paths$(find /usr/local/bin /opt/cni/bin -maxdepth 1 -type l -lname '/opt/clusterctl/*' 2>/dev/null)$nl
 stop() { systemctl disable --no-reload --quiet "$1"; systemctl stop "$1"; } 2>/dev/null
@@ -108,7 +110,7 @@ fi
 discard $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd /var/log/kubernetes
 # Directories that nobody else uses, deepest first; never a parent such as /opt.
 config_files -type d -print | sort -r | while IFS= read -r d; do rmdir -- "$d"; done 2>/dev/null
-rmdir /etc/containerd/certs.d/* /etc/containerd/certs.d 2>/dev/null
+rmdir /etc/systemd/logind.conf.d /etc/containerd/certs.d/* /etc/containerd/certs.d 2>/dev/null
 rmdir /etc/systemd/system/etcd.service.d /etc/kubernetes /etc/cni/net.d /etc/cni /etc/containerd /opt/clusterctl /opt/cni/bin /opt/cni /var/lib/etcd /var/lib/kubelet /var/lib/containerd 2>/dev/null
 (cd /usr/libexec 2>/dev/null && rmdir -p kubernetes/kubelet-plugins/volume/exec 2>/dev/null)
 systemctl daemon-reload

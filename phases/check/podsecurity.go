@@ -90,6 +90,10 @@ func remadePods(ctx context.Context, e *engine.Env) ([]corev1.Pod, error) {
 		return nil, err
 	}
 	return slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool {
+		exempt := e.Cluster.Spec.Spec.Kubernetes.PodSecurityExemptions
+		if class := p.Spec.RuntimeClassName; slices.Contains(exempt.Namespaces, p.Namespace) || class != nil && slices.Contains(exempt.RuntimeClasses, *class) {
+			return true
+		}
 		owner := metav1.GetControllerOf(&p)
 		return own[p.Namespace] || owner == nil || owner.Kind == "Node" || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
 	}), nil

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"clusterctl/components"
+	"clusterctl/components/kubernetes"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -42,6 +43,8 @@ func serves(field string, text []byte) error {
 		if _, err := cert.ParseCertsPEM(text); err != nil {
 			return remedy.With(errors.New("there is no certificate in the file"), "specify a PEM file with the CA certificate")
 		}
+	case "auditPolicyPath":
+		return kubernetes.CheckAuditPolicy(text)
 	case "configPath":
 		config, err := clientcmd.Load(text)
 		if err != nil {

@@ -173,7 +173,7 @@ func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
 	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: protocols}).HandshakeContext(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return remedy.With(errors.New("connections succeed but full-size packets are lost: the path MTU may be lower than the hosts' interface MTU"),
-			"permanently lower the interface MTU on all hosts and reboot them")
+			"lower spec.network.mtu or the MTU of all hosts, then reboot them")
 	}
 	return err
 }

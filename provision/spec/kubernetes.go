@@ -134,7 +134,7 @@ func (v *validator) checkArgs(path *field.Path, component string, args map[strin
 			v.add(p, fmt.Sprintf("must be the name of a %s flag, got %q", component, name), "")
 		}
 		if rule, ok := owner(component, plain); ok {
-			v.add(p, cmp.Or(rule.Why, fmt.Sprintf("this %s flag is managed by clusterctl", component)), rule.Instead)
+			v.add(p, cmp.Or(rule.Why, fmt.Sprintf("this %s flag is managed by clusterctl", component)+rule.reason()), rule.Instead)
 		}
 	}
 }
@@ -284,7 +284,7 @@ func OwnedArgs(component string) []OwnedArg {
 	case ControllerManager:
 		return append(clientOwned(), controllerManagerOwned()...)
 	case Scheduler:
-		return append(clientOwned(), owned("config", "secure-port", "bind-address", "leader-elect")...)
+		return append(clientOwned(), owned("config", "secure-port", "leader-elect")...)
 	case Kubelet:
 		return kubeletOwned()
 	case KubeProxy:
@@ -318,7 +318,7 @@ func owned(names ...string) []OwnedArg {
 func apiServerOwned() []OwnedArg {
 	return append(owned(
 		"advertise-address", "allow-privileged", "anonymous-auth", "api-audiences",
-		"audit-log-path", "audit-policy-file", "authentication-config",
+		"audit-log-path", "authentication-config",
 		"authentication-token-webhook-config-file", "authorization-config", "authorization-mode",
 		"bind-address", "client-ca-file", "egress-selector-config-file",
 		"enable-bootstrap-token-auth", "etcd-cafile", "etcd-certfile",
@@ -328,9 +328,10 @@ func apiServerOwned() []OwnedArg {
 		"service-account-max-token-expiration", "service-account-signing-*", "storage-backend", "tls-cert-file",
 		"tls-private-key-file", "token-auth-file",
 	),
-		OwnedArg{Name: "oidc-*",
+		OwnedArg{Name: "oidc-*", Instead: "set spec.authentication.jwt",
 			Why: "this kube-apiserver flag conflicts with the authentication configuration that clusterctl writes"},
 		OwnedArg{Name: "admission-control-config-file", Instead: "set spec.kubernetes.podSecurity"},
+		OwnedArg{Name: "audit-policy-file", Instead: "set spec.kubernetes.auditPolicyPath"},
 		OwnedArg{Name: "encryption-provider-config", Instead: "set spec.kubernetes.encryption"},
 		OwnedArg{Name: "encryption-provider-config-automatic-reload", Instead: "set spec.kubernetes.encryption"},
 		OwnedArg{Name: "service-cluster-ip-range", Instead: "set spec.network.serviceCIDR"},
@@ -343,12 +344,13 @@ var emulatedOwned = OwnedArg{Name: "emulated-version", Instead: "set spec.upgrad
 // clientOwned is what the controller manager and the scheduler have in common.
 func clientOwned() []OwnedArg {
 	return append(owned("authentication-kubeconfig", "authorization-kubeconfig", "client-ca-file",
-		"kubeconfig", "master", "requestheader-*", "tls-cert-file", "tls-private-key-file"), emulatedOwned)
+		"kubeconfig", "master", "requestheader-*", "tls-cert-file", "tls-private-key-file"), emulatedOwned,
+		OwnedArg{Name: "bind-address", Instead: "set spec.controlPlane.exposeMetrics"})
 }
 
 func controllerManagerOwned() []OwnedArg {
 	return append(owned(
-		"allocate-node-cidrs", "bind-address", "cluster-name", "cluster-signing-*",
+		"allocate-node-cidrs", "cluster-name", "cluster-signing-*",
 		"leader-elect", "root-ca-file", "secure-port", "service-account-private-key-file",
 		"use-service-account-credentials",
 	),
@@ -367,13 +369,15 @@ func kubeletOwned() []OwnedArg {
 	return append(owned(
 		"address", "anonymous-auth", "authentication-token-webhook", "authorization-mode",
 		"bootstrap-kubeconfig", "cert-dir", "cgroup-driver", "cgroups-per-qos", "client-ca-file",
-		"cloud-provider", "cluster-dns", "config", "config-dir", "container-runtime-endpoint",
+		"cloud-provider", "cluster-dns", "container-runtime-endpoint",
 		"containerd", "healthz-*", "hostname-override", "image-service-endpoint", "kubeconfig",
 		"node-ip", "pod-infra-container-image", "port", "provider-id", "read-only-port",
 		"resolv-conf", "root-dir", "rotate-certificates", "rotate-server-certificates",
 		"runtime-cgroups", "tls-cert-file", "tls-private-key-file",
 	),
 		OwnedArg{Name: "cluster-domain", Instead: "set spec.network.clusterDomain"},
+		OwnedArg{Name: "config", Instead: "set spec.kubernetes.kubeletConfig"},
+		OwnedArg{Name: "config-dir", Instead: "set spec.kubernetes.kubeletConfig"},
 		OwnedArg{Name: "fail-swap-on", Instead: "set spec.host.swap"},
 		OwnedArg{Name: "pod-cidr", Instead: "set spec.network.podCIDR"},
 		OwnedArg{Name: "pod-manifest-path", Instead: noStaticPods},
@@ -396,10 +400,11 @@ func etcdOwned() []OwnedArg {
 		"advertise-client-urls", "auto-tls", "cert-file", "client-cert-auth", "client-crl-file",
 		"config-file", "data-dir", "discovery*", "enable-grpc-gateway", "force-new-cluster",
 		"initial-advertise-peer-urls", "initial-cluster*", "key-file", "listen-client-http-urls",
-		"listen-client-urls", "listen-metrics-urls", "listen-peer-urls", "name", "peer-auto-tls",
+		"listen-client-urls", "listen-peer-urls", "name", "peer-auto-tls",
 		"peer-cert-*", "peer-client-cert-auth", "peer-crl-file", "peer-key-file",
 		"peer-trusted-ca-file", "trusted-ca-file", "wal-dir",
 	),
 		OwnedArg{Name: "quota-backend-bytes", Instead: "set spec.etcd.quota"},
+		OwnedArg{Name: "listen-metrics-urls", Instead: "set spec.controlPlane.exposeMetrics"},
 	)
 }

@@ -50,6 +50,12 @@ func (v *validator) checkNetwork() {
 	if n.DaemonSet != "" && strings.Count(n.DaemonSet, "/") != 1 {
 		v.add(at("network", "daemonSet"), fmt.Sprintf("must be a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), "")
 	}
+	if n.MTU > 0 && n.CNI == "none" {
+		v.add(at("network", "mtu"), "applies only to flannel", "configure the MTU in your CNI")
+	}
+	if n.MTU > 0 && n.MTU < 1280 && v.c.IsIPv6() {
+		v.add(at("network", "mtu"), "must be at least 1280 with IPv6", "")
+	}
 	v.checkDomain()
 	v.checkUpstreams()
 }

@@ -77,6 +77,7 @@ type namedText struct {
 func (c *Cluster) texts() []namedText {
 	var out []namedText
 	file := func(path string, field *field.Path) { out = append(out, namedText{Elsewhere{Path: path}, field}) }
+	file(c.Spec.Kubernetes.AuditPolicyPath, at("kubernetes", "auditPolicyPath"))
 	for i, j := range c.Spec.Authentication.JWT {
 		file(j.Issuer.CertificateAuthorityPath, at("authentication", "jwt").Index(i).Child("issuer", "certificateAuthorityPath"))
 	}

@@ -87,10 +87,16 @@ type Kubernetes struct {
 	SchedulerArgs map[string]string `json:"schedulerArgs,omitempty"`
 	// Extra kubelet flags.
 	KubeletArgs map[string]string `json:"kubeletArgs,omitempty"`
+	// KubeletConfiguration (kubelet.config.k8s.io/v1beta1) fields for all nodes, merged over the defaults.
+	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
 	// Extra kube-proxy flags. They are translated into the kube-proxy configuration file.
 	KubeProxyArgs map[string]string `json:"kubeProxyArgs,omitempty"`
 	// Pod security level enforced in namespaces that set none: privileged, baseline or restricted. Default baseline outside kube-system.
 	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted,default=baseline"`
+	// Namespaces, users and RuntimeClasses that are exempt from Pod Security admission.
+	PodSecurityExemptions PodSecurityExemptions `json:"podSecurityExemptions,omitempty"`
+	// File with an audit.k8s.io/v1 Policy that replaces the default audit policy. Relative to the spec file.
+	AuditPolicyPath string `json:"auditPolicyPath,omitempty"`
 	// Provider for encrypting Secrets at rest. After a change, existing Secrets stay readable and are re-encrypted on their next write. To rewrite all of them, run: kubectl get secrets -A -o json | kubectl replace -f -. Default secretbox.
 	Encryption string `json:"encryption,omitempty" jsonschema:"enum=secretbox,enum=aescbc,enum=none,default=secretbox"`
 	// KMS v2 plugin that encrypts Secrets at rest instead of the cluster's encryption key.
@@ -184,6 +190,10 @@ type ControlPlane struct {
 	CertSANs []string `json:"certSANs,omitempty"`
 	// Allow workloads on control-plane nodes. Default: true only if there are no workers.
 	Schedulable *bool `json:"schedulable,omitempty"`
+	// KubeletConfiguration fields for control-plane nodes, merged over kubernetes.kubeletConfig.
+	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
+	// Serve the metrics of etcd, the scheduler and the controller manager on the hosts' network, and create Services for discovery. Default false.
+	ExposeMetrics bool `json:"exposeMetrics,omitempty"`
 }
 
 // WorkerPool is a group of workers with the same configuration.
@@ -198,6 +208,8 @@ type WorkerPool struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Node taints.
 	Taints []Taint `json:"taints,omitempty"`
+	// KubeletConfiguration fields for this pool, merged over kubernetes.kubeletConfig.
+	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
 }
 
 // Taint is a Kubernetes node taint.
@@ -244,6 +256,8 @@ type Network struct {
 	ClusterDomain string `json:"clusterDomain,omitempty" jsonschema:"default=cluster.local"`
 	// Upstream name servers for CoreDNS. Default: the host's name servers.
 	UpstreamDNS []string `json:"upstreamDNS,omitempty"`
+	// MTU of pod interfaces with flannel. After a change, reboot the nodes. Default: the MTU of the host's interface minus 50.
+	MTU int `json:"mtu,omitempty" jsonschema:"minimum=576,maximum=65000"`
 }
 
 // Etcd configures the topology, settings and backups of etcd.

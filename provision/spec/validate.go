@@ -26,6 +26,8 @@ type validator struct {
 func (v *validator) validate() []Problem {
 	v.checkKubernetes()
 	v.checkArguments()
+	v.checkKubeletConfigs()
+	v.checkPodSecurityExemptions()
 	v.checkNames()
 	v.checkProvider()
 	v.checkSSH()

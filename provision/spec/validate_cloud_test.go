@@ -199,6 +199,6 @@ spec:
 		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; such as registry.example.com/cloud-controller-manager:v1.37.0`}},
 		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only with image; write the arguments into the manifest"}},
 		"our argument": {vsphere("{image: a, args: {leader-elect: false}}"),
-			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl"}},
+			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance may be active at a time"}},
 	})
 }

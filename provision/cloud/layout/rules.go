@@ -49,6 +49,12 @@ func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 		tcp(ControlPlanes, ControlPlanes, 10250, "API servers to kubelets"),
 		tcp(ControlPlanes, Workers, 10250, "API servers to kubelets"),
 	}
+	if s.Spec.ControlPlane.ExposeMetrics {
+		for _, from := range []Peer{ControlPlanes, Workers} {
+			out = append(out, tcp(from, ControlPlanes, 2381, "etcd metrics"), tcp(from, EtcdHosts, 2381, "etcd metrics"),
+				tcp(from, ControlPlanes, 10257, "controller manager metrics"), tcp(from, ControlPlanes, 10259, "scheduler metrics"))
+		}
+	}
 	if balanced {
 		out = append(out,
 			tcp(Balancer, ControlPlanes, 6443, "connections from outside, and health checks"),

@@ -1,0 +1,28 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+)
+
+// kubeletArgs warns about flags whose kubeletConfig equivalent would be rejected or completed.
+func kubeletArgs(_ context.Context, e *engine.Env) []finding.Finding {
+	var out []finding.Finding
+	warn := func(message string) {
+		out = append(out, finding.Finding{Check: "kubelet-args", Severity: finding.SeverityWarning,
+			Message: "spec.kubernetes.kubeletArgs" + message, Remedy: "set spec.kubernetes.kubeletConfig"})
+	}
+	args, most := e.Cluster.Spec.Spec.Kubernetes.KubeletArgs, e.Cluster.Spec.PodAddresses()
+	if pods, err := strconv.Atoi(args["max-pods"]); err == nil && pods > most {
+		warn(fmt.Sprintf("[max-pods] is %d, but a node has addresses for %d pods", pods, most))
+	}
+	if hard := args["eviction-hard"]; hard != "" && (!strings.Contains(hard, "memory.available") || !strings.Contains(hard, "nodefs.available")) {
+		warn("[eviction-hard] disables the eviction thresholds that it does not list")
+	}
+	return out
+}

@@ -1,0 +1,55 @@
+package spec
+
+import "slices"
+
+// reason explains a managed argument that no spec field replaces. It starts with a colon, or is empty.
+func (o OwnedArg) reason() string {
+	for _, r := range ownedReasons() {
+		if o.Instead == "" && slices.Contains(r.names, o.Name) {
+			return ": " + r.text
+		}
+	}
+	return ""
+}
+
+type ownedReason struct {
+	text  string
+	names []string
+}
+
+func ownedReasons() []ownedReason {
+	return []ownedReason{
+		{"other components and the health checks depend on this address", []string{
+			"address", "bind-address", "secure-port", "port", "healthz-*", "healthz-bind-address", "healthz-port", "master", "cluster-dns",
+			"listen-client-urls", "listen-client-http-urls", "listen-peer-urls", "enable-grpc-gateway", "egress-selector-config-file"}},
+		{"it is derived from the host's name and address", []string{
+			"advertise-address", "advertise-client-urls", "initial-advertise-peer-urls", "hostname-override", "node-ip", "name"}},
+		{"certificates and keys are issued and rotated according to spec.pki", []string{
+			"client-ca-file", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "kubelet-certificate-authority", "kubelet-client-*", "peer-ca-file",
+			"proxy-client-*", "requestheader-*", "service-account-key-file", "service-account-signing-*", "service-account-private-key-file",
+			"tls-cert-file", "tls-private-key-file", "kubeconfig", "authentication-kubeconfig", "authorization-kubeconfig", "cluster-signing-*",
+			"root-ca-file", "bootstrap-kubeconfig", "enable-bootstrap-token-auth", "cert-dir", "rotate-certificates", "rotate-server-certificates",
+			"auto-tls", "cert-file", "client-crl-file", "key-file", "peer-auto-tls", "peer-cert-*", "peer-crl-file", "peer-key-file",
+			"peer-trusted-ca-file", "trusted-ca-file"}},
+		{"every request must be authenticated and authorized", []string{
+			"anonymous-auth", "authentication-token-webhook", "authorization-mode", "read-only-port", "client-cert-auth", "peer-client-cert-auth",
+			"use-service-account-credentials"}},
+		{"it is derived from spec.authentication", []string{"authentication-config", "authentication-token-webhook-config-file", "token-auth-file"}},
+		{"it is derived from spec.authorization", []string{"authorization-config"}},
+		{"running pods and key rotation depend on the format of service account tokens", []string{
+			"api-audiences", "service-account-issuer", "service-account-jwks-uri", "service-account-max-token-expiration"}},
+		{"privileged pods are controlled by spec.kubernetes.podSecurity", []string{"allow-privileged"}},
+		{"it is derived from spec.etcd", []string{
+			"etcd-prefix", "etcd-servers", "etcd-servers-overrides", "storage-backend", "discovery*", "initial-cluster*", "force-new-cluster"}},
+		{"the path is fixed, but it can be a mount point", []string{"audit-log-path", "data-dir", "wal-dir", "root-dir"}},
+		{"a different configuration file would override the managed settings", []string{"config", "config-file"}},
+		{"only one instance may be active at a time", []string{"leader-elect"}},
+		{"it is derived from spec.network", []string{"allocate-node-cidrs"}},
+		{"it is derived from metadata.name", []string{"cluster-name"}},
+		{"it is derived from spec.provider", []string{"cloud-provider", "provider-id"}},
+		{"it must match the container runtime", []string{
+			"cgroup-driver", "cgroups-per-qos", "container-runtime-endpoint", "containerd", "image-service-endpoint", "pod-infra-container-image", "runtime-cgroups"}},
+		{"it is detected on each host, and spec.network.upstreamDNS selects other name servers", []string{"resolv-conf"}},
+		{"the process would exit instead of serving", []string{"cleanup", "init-only", "write-config-to"}},
+	}
+}
