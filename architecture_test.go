@@ -112,6 +112,7 @@ var layers = []struct {
 		"phases/gate", "phases/kube", "phases/observe", "phases/plan", "phases/state", "phases/triage", "phases/upgrade")},
 	{"phases/backup", append(below, "phases/cluster", "phases/engine", "phases/etcdapi", "phases/observe", "phases/state")},
 	{"phases/defrag", append(below, "phases/engine", "phases/etcdapi", "phases/gate")},
+	{"phases/reboot", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube", "phases/lock", "phases/plan", "phases/state")},
 	{"phases/rotation", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/kube", "phases/state")},
 	{"phases/teardown", append(below, "phases/engine", "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},

@@ -97,3 +97,9 @@ type Discarder interface {
 type Pruner interface {
 	Prune(ctx context.Context, s *spec.Cluster, to event.Sink) error
 }
+
+// Starter is a Provider whose hosts stay off when they are told to reboot.
+type Starter interface {
+	// PowerOn starts the cluster's stopped hosts if the named one is among them.
+	PowerOn(ctx context.Context, s *spec.Cluster, host string) error
+}

@@ -27,8 +27,16 @@ func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned)
 	for s := range engine.Each(planned) {
 		changes = changes || s.Verb == plan.Update && s.Key.Name == kubernetes.AdmissionPath
 	}
+	if !moves && !changes {
+		return nil
+	}
+	return inadmissible(ctx, e, moves)
+}
+
+// inadmissible reports running pods that Pod Security would reject. They are errors if the run moves pods.
+func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Finding {
 	judge, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
-	if !moves && !changes || err != nil {
+	if err != nil {
 		return nil
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)

@@ -63,9 +63,12 @@ func (o Options) withDefaults(hosts int) Options {
 
 // Held is a lock that is held.
 type Held struct {
-	need   int
-	holds  []*hold
-	cancel context.CancelCauseFunc
+	need    int
+	holds   []*hold
+	hosts   []host.Host
+	who     string
+	options Options
+	cancel  context.CancelCauseFunc
 
 	mu       sync.Mutex
 	alive    int
@@ -106,7 +109,7 @@ func Take(ctx context.Context, hosts []host.Host, who state.Holder, o Options) (
 		return nil, nil, fmt.Errorf("lock: %w", err)
 	}
 	work, cancel := context.WithCancelCause(ctx)
-	held := &Held{need: o.Need, cancel: cancel}
+	held := &Held{need: o.Need, cancel: cancel, hosts: hosts, who: string(text), options: o}
 	var away []error
 	for _, h := range hosts {
 		one, err := takeNext(ctx, h, string(text), o)

@@ -1,0 +1,54 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"clusterctl/phases/reboot"
+)
+
+type rebootHost struct {
+	Name  string   `json:"name"`
+	Role  string   `json:"role"`
+	Steps []string `json:"steps"`
+	Note  string   `json:"note,omitempty"`
+}
+
+// RebootPlan writes the hosts of a rolling reboot in order.
+func (o Output) RebootPlan(cluster string, p reboot.Plan) error {
+	var hosts []rebootHost
+	var rows [][]string
+	for _, t := range p.Targets {
+		h := rebootHost{Name: t.Name, Role: string(t.Role), Steps: []string{}, Note: t.Note}
+		for _, s := range t.Steps {
+			h.Steps = append(h.Steps, string(s))
+		}
+		hosts = append(hosts, h)
+		rows = append(rows, []string{h.Name, h.Role, cmp.Or(strings.Join(h.Steps, ", "), "-"), h.Note})
+	}
+	return o.write(struct {
+		Schema         string       `json:"schema"`
+		Cluster        string       `json:"cluster"`
+		Hosts          []rebootHost `json:"hosts"`
+		MaxUnavailable int          `json:"maxUnavailable"`
+		Notes          []string     `json:"notes"`
+	}{schema, cluster, orEmpty(hosts), p.MaxUnavailable, orEmpty(p.Notes)}, func() string {
+		text := o.table([]string{"HOST", "ROLE", "STEPS", "NOTE"}, rows) + fmt.Sprintf("At most %s at a time.\n", plural(p.MaxUnavailable, "worker"))
+		for _, note := range p.Notes {
+			text += "note: " + note + "\n"
+		}
+		return text
+	})
+}
+
+// Rebooted writes the result of a rolling reboot.
+func (o Output) Rebooted(cluster string, hosts []string) error {
+	return o.write(struct {
+		Schema   string   `json:"schema"`
+		Cluster  string   `json:"cluster"`
+		Rebooted []string `json:"rebooted"`
+	}{schema, cluster, orEmpty(hosts)}, func() string {
+		return fmt.Sprintf("Rebooted %s of cluster %q.\n", plural(len(hosts), "host"), cluster)
+	})
+}

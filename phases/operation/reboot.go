@@ -1,0 +1,75 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"clusterctl/phases/check"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/reboot"
+	"clusterctl/provision"
+	"clusterctl/provision/remedy"
+)
+
+// PlanReboot shows what Reboot would do, and returns an error if Reboot would refuse it.
+func (o *Operation) PlanReboot(ctx context.Context, want reboot.Request, show func(reboot.Plan) error) error {
+	return o.withRebootPlan(ctx, want, show, func(*reboot.Rollout, reboot.Plan) error { return nil })
+}
+
+// Reboot performs a rolling reboot and returns the hosts that were rebooted. It needs no bundle.
+func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(reboot.Plan) error) (rebooted []string, err error) {
+	err = o.withRebootPlan(ctx, want, show, func(rollout *reboot.Rollout, p reboot.Plan) error {
+		if len(p.With(reboot.Verify)) > 0 {
+			if err := o.Person.Confirm(ctx, fmt.Sprintf("Reboot these hosts of cluster %q?", o.Spec.Metadata.Name)); err != nil {
+				return err
+			}
+		}
+		return o.exclusively(ctx, rollout.Env.Cluster.Inventory, func(ctx context.Context, r *lockedRun) (err error) {
+			to := r.screen()
+			defer to.close()
+			rebooted, err = rollout.Apply(ctx, p, r.held, to, r.record)
+			return err
+		})
+	})
+	return rebooted, err
+}
+
+func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, show func(reboot.Plan) error, do func(*reboot.Rollout, reboot.Plan) error) error {
+	if _, err := o.keys(); err != nil {
+		return err
+	}
+	return o.withCluster(ctx, func(e *engine.Env) error {
+		if c := e.Cluster; !slices.Equal(c.Before.Names(), c.Inventory.Names()) || len(c.Recast) > 0 {
+			return remedy.Refuse("the hosts in the spec differ from those of the cluster; %s", remedy.Textf("apply the spec before rebooting: clusterctl up %s", o.Spec.Path))
+		}
+		rollout := &reboot.Rollout{Request: want, Env: e, State: o.State, Parallel: o.Parallel, PowerOn: o.powerOn}
+		to, stop := o.Person.Progress()
+		err := rollout.Load(ctx, to)
+		if stop(); err != nil {
+			return err
+		}
+		seen, err := engine.Observe(ctx, e, nil, o.Parallel)
+		if err != nil {
+			return err
+		}
+		p, err := rollout.Plan(ctx, seen)
+		if err != nil {
+			return err
+		}
+		found := check.Reboot(ctx, e, seen, p.With(reboot.Verify), p.With(reboot.Drain))
+		if err := errors.Join(show(p), o.Person.ShowFindings(found), finding.Verdict(found)); err != nil {
+			return err
+		}
+		return do(rollout, p)
+	})
+}
+
+func (o *Operation) powerOn(ctx context.Context, host string) error {
+	if starter, ok := o.Provider.(provision.Starter); ok {
+		return starter.PowerOn(ctx, o.Spec, host)
+	}
+	return nil
+}

@@ -1,0 +1,69 @@
+package reboot
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/phases/health"
+	"clusterctl/provision/host"
+)
+
+//go:embed host.sh
+var script string
+
+const (
+	codeRefused = 75 // host.sh: systemd refused the reboot
+	// orderTimeout ends the wait for a reply from a host that went down before it sent one.
+	orderTimeout = 30 * time.Second
+)
+
+// call runs a function of host.sh and returns its output.
+func (r *Rollout) call(ctx context.Context, name, stdin string, args ...string) (string, error) {
+	h, err := r.Env.Hosts.Get(name)
+	if err != nil {
+		return "", err
+	}
+	out, err := h.Run(ctx, host.Cmd{Args: append([]string{"sh", "-c", script, "clusterctl-reboot"}, args...), Stdin: strings.NewReader(stdin), Root: true})
+	return strings.TrimSpace(string(out.Stdout)), err
+}
+
+func (r *Rollout) runCommand(ctx context.Context, name string) error {
+	_, err := r.call(ctx, name, r.Command, "run", strconv.Itoa(len(r.Command)))
+	if exit, ok := errors.AsType[*host.ExitError](err); ok {
+		return fmt.Errorf("the command failed: %s", exit.Said())
+	}
+	return err
+}
+
+// order tells a host to end a boot. A broken connection is expected, and the wait for the next boot decides.
+func (r *Rollout) order(ctx context.Context, name, boot string) error {
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+	_, err := r.call(ctx, name, "", "restart", boot)
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == codeRefused {
+		return fmt.Errorf("systemctl reboot failed: %s", exit.Said())
+	}
+	return nil
+}
+
+// booted holds when the host responds in any boot other than previous.
+func (r *Rollout) booted(name, previous string) health.Condition {
+	return health.Condition{Name: "host booted", Host: name, Timeout: r.Timeout, Every: time.Second, Check: func(ctx context.Context) error {
+		if err := r.PowerOn(ctx, name); err != nil {
+			return err
+		}
+		boot, err := r.call(ctx, name, "", "boot")
+		if err == nil && boot == previous {
+			return errors.New("the host has not shut down yet")
+		}
+		if h, unknown := r.Env.Hosts.Get(name); err != nil && unknown == nil {
+			_ = h.Close() // The next attempt reconnects.
+		}
+		return err
+	}}
+}

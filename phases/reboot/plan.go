@@ -1,0 +1,188 @@
+// Package reboot plans and performs a rolling reboot of a cluster's hosts.
+package reboot
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/health"
+	"clusterctl/phases/plan"
+	"clusterctl/phases/state"
+	"clusterctl/provision/event"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// Request is what the user asked for.
+type Request struct {
+	Hosts     []string      // empty: all
+	IfNeeded  bool          // reboot only hosts whose operating system asks for it
+	Command   string        // shell command to run after the drain; empty: none
+	StartOver bool          // discard the progress of an unfinished run
+	Timeout   time.Duration // for a host to boot
+}
+
+func (r Request) digest() string {
+	return resource.SumStrings(append([]string{r.Command, strconv.FormatBool(r.IfNeeded)}, slices.Sorted(slices.Values(r.Hosts))...)...)
+}
+
+// Step is one thing that is done to a host.
+type Step string
+
+// The steps, in their order.
+const (
+	Drain          Step = "drain"
+	Run            Step = "run"
+	Reboot         Step = "reboot"
+	RebootIfNeeded Step = "reboot-if-needed"
+	Verify         Step = "verify"
+	Uncordon       Step = "uncordon"
+)
+
+// Target is a host with its steps. A host without steps is skipped.
+type Target struct {
+	inventory.Host
+	Steps []Step
+	Note  string
+}
+
+// Plan lists the selected hosts in order.
+type Plan struct {
+	Targets        []Target
+	MaxUnavailable int // workers
+	Notes          []string
+}
+
+// With returns the names of the hosts that have a step.
+func (p Plan) With(step Step) []string {
+	var out []string
+	for _, t := range p.Targets {
+		if slices.Contains(t.Steps, step) {
+			out = append(out, t.Name)
+		}
+	}
+	return out
+}
+
+// Load checks the request, reads the progress of an unfinished run, and waits for the hosts which that run left rebooting.
+func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
+	inv := r.Env.Cluster.Inventory
+	for _, name := range r.Hosts {
+		if _, ok := inv.Get(name); !ok {
+			return remedy.Refuse("unknown host %q: the cluster has %s", name, strings.Join(inv.Names(), ", "))
+		}
+	}
+	if r.progress, err = r.State.Reboot(); err != nil {
+		return err
+	}
+	if r.StartOver || r.progress.Request != r.digest() || r.progress.Hosts == nil {
+		r.progress = state.Reboot{Request: r.digest(), Started: time.Now(), Hosts: map[string]state.HostReboot{}}
+	}
+	var booting []health.Condition
+	for _, h := range inv.Hosts {
+		if p := r.progress.Hosts[h.Name]; p.Boot != "" && !p.Done {
+			booting = append(booting, r.booted(h.Name, ""))
+		}
+	}
+	return health.Wait(ctx, booting, phase, to)
+}
+
+// Plan decides what to do with each selected host of an observed cluster.
+func (r *Rollout) Plan(ctx context.Context, seen cluster.Observed) (Plan, error) {
+	c := r.Env.Cluster
+	r.networked = hasNetwork(c, seen)
+	hosts := slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool { return len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) })
+	slices.SortStableFunc(hosts, func(a, b inventory.Host) int { return cmp.Compare(r.rank(a), r.rank(b)) })
+	limit, err := plan.Unavailable(len(c.Inventory.Workers()), c.Spec.MaxUnavailable())
+	if err != nil {
+		return Plan{}, err
+	}
+	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limit}
+	if len(r.progress.Hosts) > 0 {
+		p.Notes = append(p.Notes, fmt.Sprintf("resuming the run that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
+	}
+	err = fanout.Each(ctx, r.Parallel, hosts, func(i int, h inventory.Host) (err error) {
+		if err := seen.Errors[h.Name]; err != nil {
+			return err
+		}
+		p.Targets[i], err = r.target(ctx, h)
+		return err
+	})
+	for _, t := range p.Targets {
+		single := t.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(t.Host) && len(c.Inventory.Members()) == 1
+		if single && len(t.Steps) > 0 {
+			p.Notes = append(p.Notes, fmt.Sprintf("the API is unavailable while %s reboots", t.Name))
+		}
+	}
+	return p, err
+}
+
+// rank puts hosts that an interrupted run had started first, then the control plane with the etcd leader last, then workers.
+func (r *Rollout) rank(h inventory.Host) int {
+	_, started := r.progress.Hosts[h.Name]
+	switch {
+	case started:
+		return 0
+	case h.Role == inventory.Worker:
+		return 3
+	case h.Name == r.Env.Cluster.Leader:
+		return 2
+	}
+	return 1
+}
+
+func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) {
+	t := Target{Host: h}
+	progress, started := r.progress.Hosts[h.Name]
+	if progress.Done {
+		t.Note = "already done"
+		return t, nil
+	}
+	finish := []Step{Verify, Uncordon}
+	if h.Role == inventory.Etcd {
+		finish = []Step{Verify}
+	}
+	if progress.Boot != "" {
+		if boot, err := r.call(ctx, h.Name, "", "boot"); err != nil || boot != progress.Boot {
+			return Target{h, finish, "already rebooted"}, err
+		}
+	}
+	if r.IfNeeded && r.Command == "" && !started {
+		reason, err := r.call(ctx, h.Name, "", "needed")
+		if t.Note = cmp.Or(reason, "no reboot needed"); err != nil || reason == "" {
+			return t, err
+		}
+	}
+	if r.onlySchedulable(h) {
+		t.Note = "not drained: no other node can run its pods"
+	} else if h.Role != inventory.Etcd {
+		t.Steps = append(t.Steps, Drain)
+	}
+	restart := Reboot
+	if r.Command != "" && progress.Boot == "" {
+		t.Steps = append(t.Steps, Run)
+		if r.IfNeeded {
+			restart = RebootIfNeeded
+		}
+	}
+	t.Steps = append(append(t.Steps, restart), finish...)
+	return t, nil
+}
+
+// onlySchedulable reports whether a host is the only node for workloads.
+func (r *Rollout) onlySchedulable(h inventory.Host) bool {
+	c := r.Env.Cluster
+	nodes := c.Inventory.Workers()
+	if *c.Spec.Spec.ControlPlane.Schedulable || len(nodes) == 0 {
+		nodes = c.Inventory.Nodes()
+	}
+	return len(nodes) == 1 && nodes[0].Name == h.Name
+}

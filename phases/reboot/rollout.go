@@ -1,0 +1,155 @@
+package reboot
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"clusterctl/phases/engine"
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
+	"clusterctl/phases/lock"
+	"clusterctl/phases/state"
+	"clusterctl/provision/event"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/inventory"
+)
+
+const phase = "reboot"
+
+// Rollout is one rolling reboot. Call Load, Plan and Apply in this order.
+type Rollout struct {
+	Request
+	Env      *engine.Env
+	State    *state.Dir
+	Parallel int
+	// PowerOn is called repeatedly while a host reboots, for providers whose hosts do not start by themselves.
+	PowerOn func(ctx context.Context, host string) error
+
+	networked bool // see hasNetwork
+
+	mu       sync.Mutex // guards progress and State
+	progress state.Reboot
+}
+
+// applier is a Rollout that holds the cluster lock.
+type applier struct {
+	*Rollout
+	held   *lock.Held
+	to     event.Sink
+	record engine.Record
+}
+
+// Apply carries out a plan and returns the hosts that were rebooted. It starts no further host after a failure.
+func (r *Rollout) Apply(ctx context.Context, p Plan, held *lock.Held, to event.Sink, record engine.Record) (rebooted []string, err error) {
+	a, began, total := applier{r, held, to, record}, time.Now(), 0
+	queue := slices.DeleteFunc(slices.Clone(p.Targets), func(t Target) bool { return len(t.Steps) == 0 })
+	for _, t := range queue {
+		total += len(t.Steps)
+	}
+	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: phase, Text: "drain, reboot and verify hosts", Total: total})
+	defer func() {
+		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: phase, Took: time.Since(began), Err: err})
+	}()
+	for len(queue) > 0 {
+		n, err := a.admit(ctx, queue, p.MaxUnavailable)
+		if err == nil {
+			err = fanout.Each(ctx, n, queue[:n], func(_ int, t Target) error { return a.host(ctx, t) })
+		}
+		if err != nil {
+			return nil, err
+		}
+		queue = queue[n:]
+	}
+	for _, t := range p.Targets {
+		if r.progress.Hosts[t.Name].Boot != "" {
+			rebooted = append(rebooted, t.Name)
+		}
+	}
+	return rebooted, r.State.FinishReboot()
+}
+
+// update stores a change of a host's progress.
+func (a applier) update(name string, change func(*state.HostReboot)) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p := a.progress.Hosts[name]
+	change(&p)
+	a.progress.Hosts[name] = p
+	return a.State.SaveReboot(a.progress)
+}
+
+func (a applier) host(ctx context.Context, t Target) error {
+	if err := a.update(t.Name, func(*state.HostReboot) {}); err != nil {
+		return err
+	}
+	for _, step := range t.Steps {
+		began := time.Now()
+		a.to.Emit(event.Event{Time: began, Kind: event.StepStart, Phase: phase, Host: t.Name, Text: string(step)})
+		err := a.step(ctx, t.Host, step)
+		a.to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: t.Name, Text: string(step), Took: time.Since(began), Err: err})
+		if err != nil {
+			a.record(phase, t.Name, string(step), "failed")
+			return fmt.Errorf("%s: %s: %w", t.Name, step, err)
+		}
+		a.record(phase, t.Name, string(step), "done")
+	}
+	return a.update(t.Name, func(p *state.HostReboot) { p.Done = true })
+}
+
+func (a applier) step(ctx context.Context, h inventory.Host, step Step) error {
+	switch step {
+	case Drain:
+		return a.Env.Evacuate(ctx, h.Name, phase, a.to)
+	case Run:
+		return a.runCommand(ctx, h.Name)
+	case RebootIfNeeded:
+		if reason, err := a.call(ctx, h.Name, "", "needed"); err != nil || reason == "" {
+			return err
+		}
+		return a.reboot(ctx, h)
+	case Reboot:
+		return a.reboot(ctx, h)
+	case Verify:
+		return a.wait(ctx, a.healthy(h)...)
+	case Uncordon:
+		return kube.Uncordon(ctx, a.Env.Kube, h.Name)
+	}
+	return fmt.Errorf("unknown step %q", step)
+}
+
+func (a applier) reboot(ctx context.Context, h inventory.Host) error {
+	if err := a.wait(ctx, a.canSpare(h)...); err != nil { // The drain and the command may have taken long.
+		return err
+	}
+	boot, err := a.call(ctx, h.Name, "", "boot")
+	if err != nil {
+		return err
+	}
+	err = a.update(h.Name, func(p *state.HostReboot) {
+		p.Boot = cmp.Or(p.Boot, boot) // The order of an interrupted run may have taken effect by now.
+		boot = p.Boot
+	})
+	if err != nil {
+		return err
+	}
+	err = a.held.Across(ctx, h.Name, func() error {
+		if err := a.order(ctx, h.Name, boot); err != nil {
+			return err
+		}
+		return a.wait(ctx, a.booted(h.Name, boot))
+	})
+	if err != nil {
+		return err
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.State.Unchanged()
+}
+
+func (a applier) wait(ctx context.Context, conditions ...health.Condition) error {
+	return health.Wait(ctx, conditions, phase, a.to)
+}
