@@ -52,6 +52,7 @@ var Certificates = map[string]Certificate{
 	pki.KubeProxy:                {Path: PKIDir + "/kube-proxy-client.pem"},
 	pki.Flannel:                  {Path: PKIDir + "/flannel-client.pem"},
 	pki.Policies:                 {Path: PKIDir + "/policies-client.pem"},
+	pki.VirtualIP:                {Path: PKIDir + "/vip-client.pem"},
 }
 
 // Address is where the program on a host shows the certificate; empty: nowhere.

@@ -203,13 +203,14 @@ func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 			conflists = append(conflists, resource.Bridge{Host: h.Name})
 		}
 	}
-	return []engine.Wave{
+	virtualIP, err := virtualIPWaves(c, skip)
+	return append([]engine.Wave{
 		{Resources: before},
 		{Resources: first},
 		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted},
 		{Resources: append(nodes, network...)},
 		{Resources: conflists, Entry: gate.PodNetwork},
-	}, nil
+	}, virtualIP...), err
 }
 
 // obsoleteWaves takes away what this program made in the cluster and the spec does not ask for any more. Where data
@@ -221,7 +222,7 @@ func obsoleteWaves(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, error)
 			gone = append(gone, o)
 		}
 	}
-	return []engine.Wave{{Resources: gone}}, nil
+	return []engine.Wave{{Resources: gone}, {Resources: c.Remnants}}, nil
 }
 
 // osWaves: first of all a host writes down what will be put on it, then come its own settings.

@@ -24,6 +24,7 @@ const (
 	SchedulerServing         = "scheduler-serving"
 	CloudController          = "cloud-controller"
 	CloudControllerServing   = "cloud-controller-serving"
+	VirtualIP                = "vip"
 	// On every node.
 	Kubelet        = "kubelet"
 	KubeletServing = "kubelet-serving"
@@ -156,6 +157,9 @@ func apiServerNames(s *spec.Cluster, h inventory.Host) *names {
 	loopback(n.addIP(s.APIServiceAddress()))
 	if host, _, ok := s.ControlPlaneEndpoint(); ok {
 		n.add(host)
+	}
+	if ip := s.VirtualIP(); ip.IsValid() {
+		n.addIP(ip)
 	}
 	return n.add(s.Spec.ControlPlane.CertSANs...)
 }

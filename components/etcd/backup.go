@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/offsite"
 	res "clusterctl/components/resource"
 	"clusterctl/provision/inventory"
 )
@@ -51,8 +52,13 @@ func backups(n components.Node) ([]res.Resource, error) {
 	first := firstBackup(n.Host.Name, every*time.Duration(i+1)/time.Duration(len(members)+1))
 	save := res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(strings.Replace(script, "ETCDCTL", components.Etcdctl, 1))}
 	prove := res.File{Host: n.Host.Name, Path: drillScript, Mode: 0o755, Content: []byte(Drill)}
+	upload, afterBackup, err := offsite.Upload(n, BackupDir)
+	if err != nil {
+		return nil, err
+	}
 	return slices.Concat(
-		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
+		upload,
+		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport+afterBackup, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
 		scheduled(n, prove, drillUnit, "Proof of a backup of etcd", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
 	), nil
 }

@@ -72,6 +72,9 @@ func peerPorts(n components.Node) []string {
 	var out []string
 	if n.Host.Role != inventory.Worker {
 		out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))
+		if n.Spec.Spec.ControlPlane.ExposeMetrics {
+			out = append(out, tcpPort(components.EtcdMetricsPort), tcpPort(components.ControllerManagerPort), tcpPort(components.SchedulerPort))
+		}
 	}
 	if n.Host.Role == inventory.Etcd {
 		return out

@@ -10,6 +10,7 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/policies"
 	"clusterctl/components/resource"
+	"clusterctl/components/vip"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -108,6 +109,11 @@ func Certificates(s *spec.Cluster, inv inventory.Inventory) []pki.Request {
 	for _, h := range inv.Nodes() {
 		if components.ServicesOf(s.Spec.Network).Proxied {
 			more = append(more, pki.ProxyClient(h))
+		}
+	}
+	for _, h := range inv.ControlPlanes() {
+		if s.VirtualIP().IsValid() {
+			more = append(more, vip.Certificate(h))
 		}
 	}
 	return pki.Table(s, inv, more)

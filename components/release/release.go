@@ -113,7 +113,7 @@ func ArchitecturesFrom(own string) []string {
 
 // sharedComponents are the same for all Kubernetes versions.
 func sharedComponents() []Component {
-	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"), Netfilter(),
+	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"), Netfilter(), optional("vip"), optional("offsite"),
 		metricsServer(), localPath(), traefik(), conformanceTools()}
 }
 

@@ -98,6 +98,9 @@ func used(n components.Node) iter.Seq2[string, pki.Leaf] {
 			if (name == pki.EtcdServer || name == pki.EtcdPeer) && !n.Inventory.RunsEtcd(n.Host) {
 				continue // of a member that moves, which is dropped when it has
 			}
+			if name == pki.VirtualIP && !n.Spec.VirtualIP().IsValid() {
+				continue // The state keeps it until the run ends.
+			}
 			if leaf, ok := n.Secrets.Leaf(n.Host.Name, name); ok && !yield(name, leaf) {
 				return
 			}

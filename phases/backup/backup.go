@@ -146,6 +146,8 @@ type Kept struct {
 	Path   string
 	Size   int64   // bytes
 	Record *Record // nil: nothing stands beside it, as with one that etcdctl wrote
+
+	withState bool // a copy in the bucket that includes the packed state
 }
 
 // List returns those of the state directory, the newest first.

@@ -8,7 +8,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"filippo.io/age"
 
 	"clusterctl/phases/state"
 )
@@ -28,9 +31,17 @@ type Copies interface {
 const about = ".json"
 
 // CopyTo copies a backup with all that stands beside it, and returns the name of the copy.
-func CopyTo(to Copies, file string) (string, error) {
+// With recipients, the copy is encrypted.
+func CopyTo(to Copies, file string, recipients ...age.Recipient) (string, error) {
 	name := filepath.Base(file)
-	for _, end := range []string{"", state.PackedSuffix, about} {
+	object, plain := name, []string{"", state.PackedSuffix, about}
+	if len(recipients) > 0 {
+		object, plain = name+encrypted, plain[1:]
+		if err := uploadEncrypted(to, object, file, recipients); err != nil {
+			return "", err
+		}
+	}
+	for _, end := range plain {
 		if _, err := os.Stat(file + end); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -38,7 +49,7 @@ func CopyTo(to Copies, file string) (string, error) {
 			return "", err
 		}
 	}
-	return to.String() + name, nil
+	return to.String() + object, nil
 }
 
 // CopiesIn returns the backups that were copied, the newest first by their names. The cluster's state may be in the same place.
@@ -54,7 +65,13 @@ func CopiesIn(from Copies) ([]Kept, error) {
 			continue
 		}
 		text, _, err := from.Read(name + about)
-		k := Kept{Path: from.String() + name}
+		if err == nil && len(text) == 0 {
+			continue // A host has just pruned it.
+		}
+		k := Kept{Path: from.String() + name, withState: slices.Contains(names, name+state.PackedSuffix)}
+		if slices.Contains(names, name+encrypted) {
+			k.Path += encrypted
+		}
 		if err == nil {
 			err = json.Unmarshal(text, &k.Record)
 		}
@@ -67,10 +84,15 @@ func CopiesIn(from Copies) ([]Kept, error) {
 	return out, nil
 }
 
+// copyName returns the name that all objects of a backup start with.
+func copyName(from Copies, k Kept) string {
+	return strings.TrimSuffix(strings.TrimPrefix(k.Path, from.String()), encrypted)
+}
+
 // RemoveCopy deletes one that CopiesIn returned.
 func RemoveCopy(from Copies, k Kept) error {
-	name := strings.TrimPrefix(k.Path, from.String())
-	for _, end := range []string{about, state.PackedSuffix, ""} {
+	name := copyName(from, k)
+	for _, end := range []string{about, state.PackedSuffix, encrypted, ""} {
 		if err := from.Remove(name + end); err != nil {
 			return err
 		}
@@ -80,6 +102,7 @@ func RemoveCopy(from Copies, k Kept) error {
 
 // BringBack copies a backup with all that stands beside it to this machine, and returns its path there.
 func BringBack(from Copies, name string, dir *state.Dir) (string, error) {
+	name = strings.TrimSuffix(name, encrypted)
 	names, err := from.List(name)
 	if err != nil {
 		return "", err
@@ -88,7 +111,12 @@ func BringBack(from Copies, name string, dir *state.Dir) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	found := false
+	found := slices.Contains(names, name+encrypted)
+	if found {
+		if err := downloadEncrypted(from, name+encrypted, file, dir); err != nil {
+			return "", err
+		}
+	}
 	for _, there := range names {
 		end := strings.TrimPrefix(there, name)
 		if end != "" && end != about && end != state.PackedSuffix {
@@ -101,6 +129,9 @@ func BringBack(from Copies, name string, dir *state.Dir) (string, error) {
 	}
 	if !found {
 		return "", fmt.Errorf("there is no backup %s%s", from, name)
+	}
+	if slices.Contains(names, name+encrypted) && !slices.Contains(names, name+state.PackedSuffix) {
+		return file, borrowState(from, file)
 	}
 	return file, nil
 }

@@ -28,7 +28,7 @@ func (s Store) Keep(path string, prune *time.Duration) (out []Kept, err error) {
 	out = append(out, here)
 	if err == nil && s.Copies != nil {
 		var copied string
-		copied, err = CopyTo(s.Copies, path)
+		copied, err = CopyTo(s.Copies, path, s.State.Sealed.Recipients...)
 		out = append(out, Kept{Path: copied, Size: here.Size, Record: here.Record})
 	}
 	if prune != nil {
@@ -52,8 +52,11 @@ func (s Store) Prune(keep time.Duration) error {
 		return err
 	}
 	kept, err = CopiesIn(s.Copies)
+	withState, _ := newestWithState(kept, uid) // Newer uploads from hosts depend on it.
 	for _, old := range Outlived(kept, uid, time.Now(), keep) {
-		err = errors.Join(err, RemoveCopy(s.Copies, old))
+		if old.Path != withState.Path {
+			err = errors.Join(err, RemoveCopy(s.Copies, old))
+		}
 	}
 	return err
 }

@@ -22,6 +22,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/components/renewal"
 	"clusterctl/components/resource"
+	"clusterctl/components/vip"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
@@ -81,6 +82,7 @@ type Seen struct {
 	Recast    []Recast                        // hosts of the spec that had another role
 	Obsolete  []resource.NoObject             // objects that this program made and that the spec does not ask for any more
 	Rendered  []addon.Addon                   // Addons with the hooks and objects of their Helm releases; nil: there is no release
+	Remnants  []resource.Resource             // removes optional components that the spec no longer asks for
 	Foreign   []string                        // add-ons that others have installed, and that stay as they are
 	Demoted   []string                        // workers that have what they had as control planes: they are emptied first
 	Remade    []string                        // hosts whose node object is of a machine that is gone
@@ -194,6 +196,9 @@ func (c *Cluster) componentsOf(h inventory.Host) []components.Component {
 	}
 	if h.Role == inventory.ControlPlane {
 		out = append(out, kubernetes.APIServer{}, kubernetes.ControllerManager{}, kubernetes.Scheduler{}, cloudcontroller.AWS{})
+		if c.Spec.VirtualIP().IsValid() {
+			out = append(out, vip.Component{})
+		}
 	}
 	out = append(out, containerd.Component{}, cni.Component{}, balancer.Component{}, kubernetes.Kubectl{}, kubernetes.Kubelet{}, kubernetes.Proxy{}, renewal.Component{})
 	for _, p := range c.Network().Programs {

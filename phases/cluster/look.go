@@ -110,6 +110,7 @@ func (c *Cluster) Learn(out Observed) {
 		}
 	}
 	c.Obsolete = obsolete(out.Facts)
+	c.Remnants = c.remnants(out.Facts)
 	c.Foreign = nil
 	for _, a := range c.Addons {
 		if a.Yields && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool { return out.Facts[r.Key()].Foreign }) {

@@ -19,6 +19,9 @@ import (
 // textsOf reads what a spec needs and does not hold. A missing one is an error that names the field; passwords are none
 // where hosts may keep what they have.
 func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components.Texts, error) {
+	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
+		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: your own access key would be stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
+	}
 	out := components.Texts{}
 	for e, field := range s.Elsewhere() {
 		if keep && e.Variable != "" && getenv(e.Variable) == "" {

@@ -74,7 +74,7 @@ func askHosts(ctx context.Context, e *Env, absent map[string]bool, parallel int)
 	}
 	out.Facts = make(resource.Facts, len(wants)) // of a thousand hosts: it does not grow on the way
 	byHost := map[string][]resource.Resource{}
-	for _, w := range slices.Concat(wants, cluster.DataOf(e.Cluster), cluster.Dropped(e.Cluster)) {
+	for _, w := range slices.Concat(wants, cluster.DataOf(e.Cluster), cluster.Dropped(e.Cluster), cluster.Disabled(e.Cluster)) {
 		where := w.Key().Host
 		if w.Key().Kind == resource.KindSchedule {
 			where = "" // the API knows

@@ -250,6 +250,7 @@ func NodeRestarted(e *engine.Env, h inventory.Host) []health.Condition {
 func Verify(e *engine.Env) []health.Condition {
 	out := append(append(Quorum(e), ControlPlane(e)...), hostGates(e, steadyGates)...)
 	out = append(append(out, writeGates(e)...), pathGate(e)...)
+	out = append(out, EachControlPlane(e, VirtualIP)...)
 	return append(out, bundledGates(e)...)
 }
 

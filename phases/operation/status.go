@@ -39,6 +39,7 @@ func (o *Operation) Status(ctx context.Context) (status.Status, error) {
 	if err != nil {
 		return seen, err
 	}
+	seen.OffSite, seen.Warnings = o.backups().OffSite(ctx, e, seen.At)
 	err = o.lastRun(ctx, &seen, openHosts{running(inv, e.Skip), pool})
 	return seen, err
 }

@@ -55,6 +55,8 @@ type Status struct {
 	Etcd          []Member
 	API           []Server
 	Problems      []finding.Finding
+	Warnings      []finding.Finding // do not affect the verdict
+	OffSite       time.Time         // when the newest backup in the bucket was taken; zero: none
 
 	unreachable error
 }

@@ -249,6 +249,9 @@ func aboutLogs(arg string) bool {
 // when the spec gives none. host has no brackets: join it with net.JoinHostPort.
 func (c *Cluster) ControlPlaneEndpoint() (host string, port int, ok bool) {
 	if c.Spec.ControlPlane.Endpoint == "" {
+		if ip := c.VirtualIP(); ip.IsValid() {
+			return ip.String(), DefaultAPIPort, true
+		}
 		return "", 0, false
 	}
 	host, port, err := parseEndpoint(c.Spec.ControlPlane.Endpoint)

@@ -78,6 +78,9 @@ func (c *Cluster) texts() []namedText {
 	var out []namedText
 	file := func(path string, field *field.Path) { out = append(out, namedText{Elsewhere{Path: path}, field}) }
 	file(c.Spec.Kubernetes.AuditPolicyPath, at("kubernetes", "auditPolicyPath"))
+	if u := c.Spec.Etcd.BackupUpload; u != nil {
+		file(u.SecretAccessKeyPath, at("etcd", "backupUpload", "secretAccessKeyPath"))
+	}
 	for i, j := range c.Spec.Authentication.JWT {
 		file(j.Issuer.CertificateAuthorityPath, at("authentication", "jwt").Index(i).Child("issuer", "certificateAuthorityPath"))
 	}

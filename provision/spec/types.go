@@ -188,6 +188,8 @@ type ControlPlane struct {
 	Endpoint string `json:"endpoint,omitempty"`
 	// Extra DNS names and IP addresses for the API server certificates.
 	CertSANs []string `json:"certSANs,omitempty"`
+	// Unused IPv4 address in the subnet of the control-plane hosts. One host with a ready API server holds it. Kubeconfigs use it unless endpoint is set. Not valid on AWS or GCP.
+	VirtualIP string `json:"virtualIP,omitempty"`
 	// Allow workloads on control-plane nodes. Default: true only if there are no workers.
 	Schedulable *bool `json:"schedulable,omitempty"`
 	// KubeletConfiguration fields for control-plane nodes, merged over kubernetes.kubeletConfig.
@@ -276,6 +278,8 @@ type Etcd struct {
 	BackupEvery string `json:"backupEvery,omitempty" jsonschema:"default=1h"`
 	// S3-compatible bucket that receives a copy of each "etcd backup".
 	BackupBucket *Bucket `json:"backupBucket,omitempty"`
+	// Upload each automatic backup to backupBucket, encrypted for state.ageRecipients.
+	BackupUpload *BackupUpload `json:"backupUpload,omitempty"`
 }
 
 // ExternalEtcd is an etcd cluster that clusterctl does not manage.

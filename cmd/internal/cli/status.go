@@ -45,6 +45,10 @@ func shownStatus(s status.Status) view.Status {
 	if !s.Proven.At.IsZero() {
 		out.ProvenRestore = &view.ProvenRestore{Host: s.Proven.Host, At: s.Proven.At.UTC(), Seconds: int(s.Proven.Took.Seconds()), Keys: s.Proven.Keys}
 	}
+	out.OffSiteBackup = s.OffSite.UTC()
+	for _, f := range s.Warnings {
+		out.Warnings = append(out.Warnings, f.Text())
+	}
 	for _, f := range s.Problems {
 		out.Problems = append(out.Problems, f.Text())
 	}

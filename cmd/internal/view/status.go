@@ -26,6 +26,10 @@ type Status struct {
 	Etcd          []EtcdMember   `json:"etcd"`
 	API           []APIServer    `json:"api"`
 	Problems      []string       `json:"problems"` // what a person should look at; empty when all is well
+	// OffSiteBackup is when the newest backup in the bucket was taken.
+	OffSiteBackup time.Time `json:"offSiteBackup,omitzero"`
+	// Warnings do not affect the exit code.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // ProvenRestore is a backup that a throw-away etcd began with.
@@ -124,6 +128,12 @@ func (o Output) statusText(s Status) string {
 		for _, name := range s.Rotations {
 			fmt.Fprintf(&b, "  %s\n", continues[name])
 		}
+	}
+	if !s.OffSiteBackup.IsZero() {
+		fmt.Fprintf(&b, "Newest off-site backup: %s.\n", humanDate(s.OffSiteBackup, s.At))
+	}
+	for _, warning := range s.Warnings {
+		fmt.Fprintf(&b, "%s %s\n", paint.yellow("warning:"), oneLine(warning))
 	}
 	if p := s.ProvenRestore; p != nil {
 		fmt.Fprintf(&b, "Last successful etcd restore test: %s, %d s for %d keys, on %s.\n", humanDate(p.At, s.At), p.Seconds, p.Keys, oneLine(p.Host))

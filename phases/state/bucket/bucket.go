@@ -8,14 +8,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
@@ -41,16 +39,14 @@ type Store struct {
 
 var _ state.Store = (*Store)(nil)
 
-// Open makes the store for one command; it asks nobody yet. Credentials come from the variables
-// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, from ~/.aws/credentials, or from
-// the role of the machine or pod.
+// Open makes the store for one command; it asks nobody yet. Credentials come from the AWS SDK's default chain.
 func Open(ctx context.Context, p Place) (*Store, error) {
 	u, err := url.Parse(p.Endpoint)
 	if err != nil {
 		return nil, fmt.Errorf("bucket: endpoint: %w", err)
 	}
 	client, err := minio.New(u.Host, &minio.Options{
-		Creds:      credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{Client: &http.Client{Timeout: 5 * time.Second}}}),
+		Creds:      newCredentials(ctx, p.Region),
 		Secure:     u.Scheme == "https",
 		Region:     p.Region,
 		MaxRetries: 3,

@@ -1,0 +1,63 @@
+// Package offsite configures the upload of a host's automatic etcd backups to the bucket.
+package offsite
+
+import (
+	"strings"
+	"time"
+
+	"clusterctl/components"
+	"clusterctl/components/resource"
+)
+
+const (
+	// ReportPath has the Prometheus metric of the host's last upload.
+	ReportPath = components.StampDir + "/etcd-offsite.prom"
+	// Metric is the time of the newest snapshot that the host uploaded.
+	Metric = "clusterctl_offsite_backup_timestamp_seconds"
+
+	name       = "clusterctl-offsite"
+	configPath = components.KubernetesDir + "/etcd-offsite.json"
+)
+
+// config is read by components/offsite/build.
+type config struct {
+	Endpoint, Region, Bucket, Prefix string
+	AccessKeyID, SecretAccessKey     string
+	Recipients                       []string
+	Host, Directory, Report          string
+	Timeout                          time.Duration
+	Record                           record
+}
+
+type record struct {
+	Cluster    string   `json:"cluster"`
+	ClusterUID string   `json:"clusterUID"`
+	Encryption []string `json:"encryptionKeys"`
+	Turns      int      `json:"turns"`
+}
+
+// Upload returns the uploader for the snapshots in dir, and the setting that runs it after the backup service. Both are
+// empty if the spec asks for no upload. A failed upload does not fail the service, and ends before the next backup is due.
+func Upload(n components.Node, dir string) (files []resource.Resource, setting string, err error) {
+	upload, bucket := n.Spec.Spec.Etcd.BackupUpload, n.Spec.Spec.Etcd.BackupBucket
+	if upload == nil {
+		return nil, "", nil
+	}
+	binary, err := n.Program(name, "offsite", name)
+	if err != nil {
+		return nil, "", err
+	}
+	file, err := components.JSON(n.Host.Name, configPath, config{
+		Endpoint: bucket.Endpoint, Region: bucket.Region, Bucket: bucket.Bucket, Prefix: bucket.Prefix,
+		AccessKeyID: upload.AccessKeyID, SecretAccessKey: strings.TrimSpace(string(n.Texts.File(upload.SecretAccessKeyPath))),
+		Recipients: n.Spec.Spec.State.AgeRecipients, Host: n.Host.Name, Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
+		Record: record{n.Spec.Metadata.Name, n.Secrets.ClusterUID(), n.Secrets.EncryptionNames(), n.Secrets.Turns()},
+	})
+	file.Mode, file.Secret = 0o600, true
+	return []resource.Resource{binary, file}, "\nExecStartPost=-" + binary.Path + " --config=" + configPath, err
+}
+
+// Absent returns what must be gone from a host that no longer uploads.
+func Absent(host string) []resource.Resource {
+	return []resource.Resource{resource.NoFile{Host: host, Path: configPath}, resource.NoFile{Host: host, Path: ReportPath}}
+}

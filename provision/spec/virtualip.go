@@ -1,0 +1,69 @@
+package spec
+
+import (
+	"fmt"
+	"net/netip"
+)
+
+// VirtualIP returns the API's virtual address, which is invalid if the spec has none.
+func (c *Cluster) VirtualIP() netip.Addr {
+	ip, _ := netip.ParseAddr(c.Spec.ControlPlane.VirtualIP)
+	return ip
+}
+
+// IsHostAddress reports whether an IPv4 subnet contains ip as neither its network nor its broadcast address.
+func IsHostAddress(subnet netip.Prefix, ip netip.Addr) bool {
+	return subnet.Contains(ip.Prev()) && subnet.Contains(ip.Next())
+}
+
+func (v *validator) checkVirtualIP() {
+	path, ip, provider := at("controlPlane", "virtualIP"), v.c.VirtualIP(), v.c.Spec.Provider
+	switch text := v.c.Spec.ControlPlane.VirtualIP; {
+	case text == "":
+		return
+	case provider.AWS != nil || provider.GCP != nil:
+		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", "remove it to use the provider's load balancer")
+		return
+	case !ip.Is4() || !ip.IsGlobalUnicast():
+		v.add(path, fmt.Sprintf("must be a unicast IPv4 address without port or prefix length, got %q", text), "")
+		return
+	case v.c.IsIPv6():
+		v.add(path, "is not supported in an IPv6 cluster", "")
+		return
+	}
+	for _, r := range v.ranges() {
+		if r.forHosts && !IsHostAddress(r.Prefix, ip) {
+			v.add(path, fmt.Sprintf("%s is not a host address in %s", ip, v.nameRange(r)), "")
+		}
+	}
+	for _, r := range v.occupied() {
+		if r.Contains(ip) {
+			v.add(path, fmt.Sprintf("%s is already in use by %s", ip, v.where(r.path)), "")
+		}
+	}
+}
+
+// occupied lists the addresses that the spec assigns to pods, Services, hosts and gateways.
+func (v *validator) occupied() []addressRange {
+	var out []addressRange
+	single := func(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) }
+	for _, r := range v.ranges() {
+		if !r.forHosts {
+			out = append(out, r)
+		} else if v.c.Spec.Provider.Local != nil {
+			out = append(out, addressRange{Prefix: single(r.Addr().Next()), path: at("provider", "local")})
+		}
+	}
+	for _, a := range v.usedAddresses() {
+		if a.path.String() != at("controlPlane", "endpoint").String() { // The endpoint may be the virtual IP.
+			out = append(out, addressRange{Prefix: single(a.Addr), path: a.path})
+		}
+	}
+	if s := v.c.Spec.Provider.VSphere; s != nil { // An invalid value contains no address.
+		hosts, _ := netip.ParsePrefix(s.Addresses.HostCIDR)
+		gateway, _ := netip.ParseAddr(s.Addresses.Gateway)
+		path := at("provider", "vsphere", "addresses")
+		out = append(out, addressRange{Prefix: hosts, path: path.Child("hostCIDR")}, addressRange{Prefix: single(gateway), path: path.Child("gateway")})
+	}
+	return out
+}
