@@ -45,6 +45,7 @@ var measurements = []measurement{
 	{"upgrade", "upgrade of examples/local-ha.yaml by one minor version, under writes", measureUpgrade},
 	{"rotation", "new certificates and keys on examples/local-ha.yaml, under writes", measureRotation},
 	{"backup", "save and restore of a gigabyte on examples/local-ha.yaml, under writes", measureBackup},
+	{"vip", "rolling reboot and virtual IP failover on examples/local-ha.yaml, under writes", measureVirtualIP},
 	{"resume", "up of examples/local.yaml, killed twenty times", measureResume},
 	{"links", "growth from 1 to 3 to 5 control planes and back, with the operator's link cut at random moments", measureLinks},
 	{"bundle", "size of the bundle", measureBundle},

@@ -1,0 +1,66 @@
+package kubernetes
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/components/release"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
+)
+
+func TestKubeletConfigOfAPoolOverridesTheClusters(t *testing.T) {
+	n := node(t, inventory.Worker, func(s *spec.Cluster) {
+		s.Spec.Kubernetes.KubeletConfig = map[string]any{"maxPods": 50, "evictionHard": map[string]string{"memory.available": "1Gi"}}
+		s.Spec.ControlPlane.KubeletConfig = map[string]any{"maxPods": 20}
+		s.Spec.Workers = []spec.WorkerPool{{Name: "default", KubeletConfig: map[string]any{
+			"maxPods": 200, "evictionHard": map[string]string{"nodefs.available": "5%"}, "cpuManagerPolicy": "static", "reservedSystemCPUs": "0",
+		}}}
+	})
+	got, err := mergedKubeletConfiguration(n)
+	if err != nil || got.MaxPods != 200 || got.EvictionHard["memory.available"] != "1Gi" || got.EvictionHard["nodefs.available"] != "5%" ||
+		!*got.MergeDefaultEvictionSettings || !*got.SeccompDefault {
+		t.Errorf("worker: %+v, %v", got, err)
+	}
+	if pinning := Pinning(KubeletArgs(n)); pinning != "cpu-manager-policy=static reserved-cpus=0" {
+		t.Errorf("pinning = %q", pinning)
+	}
+	n.Host.Role, n.Host.Pool = inventory.ControlPlane, ""
+	if got, err := mergedKubeletConfiguration(n); err != nil || got.MaxPods != 20 {
+		t.Errorf("control plane: maxPods %d, %v", got.MaxPods, err)
+	}
+}
+
+func TestGracefulShutdownIsTheDefaultOfNewClustersOnly(t *testing.T) {
+	for _, tt := range []struct {
+		format release.Format
+		config map[string]any
+		want   time.Duration
+	}{
+		{release.Format{}, nil, 0},
+		{release.Format{}, map[string]any{"shutdownGracePeriod": "6s"}, 6 * time.Second},
+		{release.NewFormat(), nil, 30 * time.Second},
+		{release.NewFormat(), map[string]any{"shutdownGracePeriod": "0s"}, 0},
+		{release.NewFormat(), map[string]any{"featureGates": map[string]bool{"GracefulNodeShutdown": false}}, 0},
+	} {
+		n := node(t, inventory.Worker, func(s *spec.Cluster) { s.Spec.Kubernetes.KubeletConfig = tt.config })
+		n.Format = tt.format
+		got, err := mergedKubeletConfiguration(n)
+		if err != nil || got.ShutdownGracePeriod.Duration != tt.want || got.ShutdownGracePeriodCriticalPods.Duration != tt.want/3 || (shutdownFiles("a", got) == nil) != (tt.want == 0) {
+			t.Errorf("%+v: got %v and %v, %v", tt, got.ShutdownGracePeriod, got.ShutdownGracePeriodCriticalPods, err)
+		}
+	}
+}
+
+func TestAuditPolicyIsValidated(t *testing.T) {
+	const valid = "apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: None, verbs: [get]}]\n"
+	if err := CheckAuditPolicy([]byte(valid)); err != nil {
+		t.Error(err)
+	}
+	for from, to := range map[string]string{"None": "Nothing", "verbs": "verb", "Policy": "Pod", "{level: None, verbs: [get]}": ""} {
+		if CheckAuditPolicy([]byte(strings.Replace(valid, from, to, 1))) == nil {
+			t.Errorf("accepted %q in place of %q", to, from)
+		}
+	}
+}

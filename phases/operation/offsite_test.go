@@ -1,0 +1,92 @@
+package operation
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"clusterctl/e2e/standin/buckettest"
+	"clusterctl/phases/backup"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/state"
+	"clusterctl/phases/state/bucket"
+	"clusterctl/provision/spec"
+)
+
+func requireErrorText(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Fatalf("error %v, want %q", err, want)
+	}
+}
+
+func offSiteWarning(t *testing.T, o *Operation, now time.Time) error {
+	return o.withCluster(t.Context(), func(e *engine.Env) error {
+		e.Skip = map[string]bool{} // Simulated hosts run no backup timer.
+		for _, name := range e.Cluster.Inventory.Names() {
+			e.Skip[name] = true
+		}
+		if _, found := o.backups().OffSite(t.Context(), e, now); len(found) > 0 {
+			return errors.New(found[0].Text())
+		}
+		return nil
+	})
+}
+
+func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("AWS_ACCESS_KEY_ID", "operator")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	o, _, _ := living(t)
+	store, err := bucket.Open(t.Context(), bucket.Place{Endpoint: buckettest.Start(t, "../../e2e/standin/s3"), Region: "us-east-1", Bucket: buckettest.Bucket, Prefix: "dev"})
+	must(err)
+	o.Copies, o.Getenv = store, os.Getenv
+	keys, err := o.keys()
+	must(err)
+	identity, err := age.GenerateX25519Identity()
+	must(err)
+	now := time.Now()
+	requireErrorText(t, offSiteWarning(t, o, now), "yet; set spec.etcd.backupUpload, or schedule: clusterctl etcd backup "+o.Spec.Path)
+
+	older, newer := filepath.Join(t.TempDir(), "a.db"), filepath.Join(t.TempDir(), "b.db")
+	must(os.WriteFile(older+state.PackedSuffix, []byte("state"), 0o600))
+	for path, taken := range map[string]time.Time{older: now.Add(-time.Hour), newer: now} {
+		snapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: keys.ClusterUID(), Taken: taken})
+		_, err := backup.CopyTo(store, path, identity.Recipient())
+		must(err)
+	}
+	must(offSiteWarning(t, o, now))
+	requireErrorText(t, offSiteWarning(t, o, now.Add(72*time.Hour)), "72h0m0s old")
+	if names, err := store.List("b."); err != nil || strings.Join(names, " ") != "b.db.age b.db.json" {
+		t.Errorf("objects %q, %v", names, err)
+	}
+
+	_, err = o.backups().Locate("s3://latest")
+	requireErrorText(t, err, "; set CLUSTERCTL_AGE_IDENTITY to a key that was a recipient when the backup was taken")
+	o.State.Sealed.Identities = func() ([]age.Identity, error) { return []age.Identity{identity}, nil }
+	path, err := o.backups().Locate("s3://latest")
+	must(err)
+	for downloaded, original := range map[string]string{path: newer, path + state.PackedSuffix: older + state.PackedSuffix} {
+		got, err := os.ReadFile(downloaded)
+		must(err)
+		if want, err := os.ReadFile(original); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s differs from %s, %v", downloaded, original, err)
+		}
+	}
+
+	o.Spec.Spec.Etcd.BackupUpload = &spec.BackupUpload{AccessKeyID: "operator"}
+	requireErrorText(t, offSiteWarning(t, o, now), "; check the upload log: clusterctl ssh "+o.Spec.Path+" HOST --root -- journalctl --unit etcd-backup")
+	_, err = o.Look(t.Context())
+	requireErrorText(t, err, "; create a separate key for uploads")
+}

@@ -1,0 +1,61 @@
+package reboot
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/state"
+	"clusterctl/provision/host"
+	"clusterctl/provision/host/hosttest"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
+)
+
+func TestResumedPlanRebootsNoHostTwice(t *testing.T) {
+	s, err := spec.Parse("spec.yaml", spec.Example("ssh"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}, Seen: cluster.Seen{Leader: "cp-0"}}
+	for i := range 3 {
+		c.Inventory.Hosts = append(c.Inventory.Hosts,
+			inventory.Host{Name: fmt.Sprint("cp-", i), Role: inventory.ControlPlane}, inventory.Host{Name: fmt.Sprint("w-", i), Role: inventory.Worker})
+	}
+	pool := host.NewPool(c.Inventory, func(h inventory.Host) host.Host {
+		fake := hosttest.NewFake(h.Name)
+		fake.Handle(hosttest.Print("current\n"), "sh")
+		return fake
+	})
+	r := &Rollout{Request: Request{Command: "true"}, Env: &engine.Env{Cluster: c, Hosts: pool}, Parallel: 1}
+	r.progress.Hosts = map[string]state.HostReboot{"cp-1": {Boot: "previous", Done: true}, "w-1": {Boot: "previous"}, "w-2": {Boot: "current"}}
+	p, err := r.Plan(t.Context(), cluster.Observed{})
+	var got []string
+	for _, target := range p.Targets {
+		got = append(got, fmt.Sprint(target.Name, target.Steps))
+	}
+	const all = "[drain run reboot verify uncordon]"
+	want := []string{"cp-1[]", "w-1[verify uncordon]", "w-2[drain reboot verify uncordon]", "cp-2" + all, "cp-0" + all, "w-0" + all}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
+func TestWorkersThatAreDownCountAsUnavailable(t *testing.T) {
+	var queue []Target
+	for _, name := range []string{"a", "b", "c"} {
+		queue = append(queue, Target{Host: inventory.Host{Name: name, Role: inventory.Worker}})
+	}
+	for _, tt := range []struct {
+		down []string
+		want int
+	}{{nil, 2}, {[]string{"x"}, 1}, {[]string{"x", "y"}, 0}, {[]string{"a", "x", "y"}, 1}} {
+		if got := batchSize(queue, sets.New(tt.down...), 2); got != tt.want {
+			t.Errorf("with %v down: %d workers, want %d", tt.down, got, tt.want)
+		}
+	}
+}
