@@ -2,6 +2,7 @@ package lock
 
 import (
 	"errors"
+	"os/exec"
 	"testing"
 
 	"clusterctl/phases/state"
@@ -12,8 +13,9 @@ func TestLockIsTakenAgainAfterAReboot(t *testing.T) {
 	h := p.from(t, "cp")
 	ctx, held := take(t, jo, p.options(), h)
 	reboot := func() error {
-		defer p.free(t)
-		return h.Close()
+		err := h.Close()
+		eventually(t, "the lock is free", func() bool { return exec.Command("flock", "--nonblock", p.file, "true").Run() == nil })
+		return err
 	}
 	for range 2 {
 		if err := errors.Join(held.Across(ctx, "cp", reboot), ctx.Err()); err != nil {
