@@ -99,6 +99,12 @@ func ingressServes(t *testing.T, c *cluster) {
 			return nil
 		})
 	}
+	cert := c.kubectl(t, "get", "secret", "shop-tls", "--output", `jsonpath={.data.tls\.crt}`)
+	got := c.sh(t, addonPlane, "echo "+cert+" | base64 -d >/tmp/shop.crt && curl --silent --show-error --max-time 10 --cacert /tmp/shop.crt "+
+		"--resolve ingress.example.com:443:"+worker.Address.String()+" https://ingress.example.com/hostname")
+	if !strings.HasPrefix(got, "shop-") {
+		t.Errorf("the response on port 443 is %.80q", got)
+	}
 }
 
 func policiesBlock(t *testing.T, c *cluster) {
@@ -130,7 +136,12 @@ func policiesBlock(t *testing.T, c *cluster) {
 
 func brokenChart(t *testing.T, c *cluster) {
 	password := c.kubectl(t, "get", "secret", "shop", "--output", "jsonpath={.data.password}")
-	c.edit(t, "values: {replicas: 1}", "values: {replicas: 1, image: localhost/nowhere:1}")
+	c.edit(t, "values: {replicas: 1}", "values: {replicas: 2, failMigration: true}")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, "pre-upgrade hooks failed", "migrate")
+	if got := c.kubectl(t, "get", "deployment", "shop", "--output", "jsonpath={.spec.replicas}"); got != "1" {
+		t.Errorf("the upgrade continued after its hook failed: %s replicas", got)
+	}
+	c.edit(t, "values: {replicas: 2, failMigration: true}", "values: {replicas: 1, image: localhost/nowhere:1}")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, "shop", "localhost/nowhere:1")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, "shop", "localhost/nowhere:1") // nothing is left to be applied
 	if got := c.exec(t, "keeper-0", "get", "http://shop.default.svc.cluster.local/hostname"); !strings.HasPrefix(got, "shop-") {

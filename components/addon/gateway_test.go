@@ -17,12 +17,12 @@ var update = flag.Bool("update", false, "write generated files again")
 // TestGatewayAPIIsThatOfItsController: the definitions are those of the module that traefik is built with.
 func TestGatewayAPIIsThatOfItsController(t *testing.T) {
 	cmd := exec.Command("go", "mod", "download", "-json", "sigs.k8s.io/gateway-api")
-	cmd.Dir = "../traefik/build/3.6"
+	cmd.Dir = "../traefik/build/3.7"
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	cmd = exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "sigs.k8s.io/gateway-api")
-	cmd.Dir = "../traefik/build/3.6"
+	cmd.Dir = "../traefik/build/3.7"
 	dir, err := cmd.Output()
 	if err != nil {
 		t.Fatal(err)
@@ -31,6 +31,8 @@ func TestGatewayAPIIsThatOfItsController(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no definitions in %s: %v", dir, err)
 	}
+	// The admission policy among them would forbid users to install the experimental channel.
+	files = slices.DeleteFunc(files, func(name string) bool { return strings.Contains(name, "_vap_") })
 	slices.Sort(files)
 	var want bytes.Buffer
 	for _, f := range files {

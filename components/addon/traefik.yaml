@@ -23,10 +23,10 @@ rules:
   resources: [ingresses/status]
   verbs: [update]
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [gatewayclasses, gateways, httproutes, grpcroutes, referencegrants, backendtlspolicies]
+  resources: [gatewayclasses, gateways, httproutes, grpcroutes, tlsroutes, referencegrants, backendtlspolicies]
   verbs: [get, list, watch]
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [gatewayclasses/status, gateways/status, httproutes/status, grpcroutes/status, backendtlspolicies/status]
+  resources: [gatewayclasses/status, gateways/status, httproutes/status, grpcroutes/status, tlsroutes/status, backendtlspolicies/status]
   verbs: [update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -76,11 +76,12 @@ spec:
         - {name: net.ipv4.ip_unprivileged_port_start, value: "0"}
       containers:
       - name: traefik
-        image: docker.io/library/traefik:v3.6.12
+        image: docker.io/library/traefik:v3.7.13
         imagePullPolicy: IfNotPresent
         args:
         - --entrypoints.web.address=:80
         - --entrypoints.websecure.address=:443
+        - --entrypoints.websecure.http.tls=true # spec.tls of an Ingress only supplies the certificate
         - --entrypoints.traefik.address=:8080
         - --ping
         - --providers.kubernetesingress

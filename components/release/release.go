@@ -14,7 +14,7 @@ const (
 	MetricsServerImage   = "registry.k8s.io/metrics-server/metrics-server:v0.8.1"
 	LocalPathImage       = "docker.io/rancher/local-path-provisioner:v0.0.37"
 	VolumeDirectoryImage = "clusterctl.local/volume-directory:v0.0.37"
-	TraefikImage         = "docker.io/library/traefik:v3.6.12"
+	TraefikImage         = "docker.io/library/traefik:v3.7.13"
 )
 
 // Kind is what an artifact is on a host.

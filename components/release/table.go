@@ -190,8 +190,8 @@ func localPath() Component {
 }
 
 func traefik() Component {
-	const version, module = "v3.6.12", "github.com/traefik/traefik/v3"
-	return Component{Name: "traefik", Module: module, Version: version, Part: Ingress, Dir: "components/traefik/build/3.6", Artifacts: []Artifact{
+	const version, module = "v3.7.13", "github.com/traefik/traefik/v3"
+	return Component{Name: "traefik", Module: module, Version: version, Part: Ingress, Dir: "components/traefik/build/3.7", Artifacts: []Artifact{
 		{Name: "traefik-image", Kind: Image, Package: module + "/cmd/traefik",
 			Stamps: []Stamp{{module + "/pkg/version.Version", version}},
 			Checks: []Check{{Args: []string{"traefik", "version"}, Pattern: `(?m)^Version:\s+(\S+)$`, Want: version}},

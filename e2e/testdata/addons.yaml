@@ -63,6 +63,8 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata: {name: shop}
 spec:
+  tls:
+  - {hosts: [ingress.example.com], secretName: shop-tls}
   rules:
   - host: ingress.example.com
     http:

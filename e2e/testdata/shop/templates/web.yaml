@@ -37,3 +37,13 @@ metadata:
   name: {{ .Release.Name }}
 stringData:
   password: {{ .Values.password | default (randAlphaNum 20) | quote }}
+---
+{{- $cert := genSelfSignedCert "ingress.example.com" nil (list "ingress.example.com") 1 }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ .Release.Name }}-tls
+type: kubernetes.io/tls
+data:
+  tls.crt: {{ b64enc $cert.Cert }}
+  tls.key: {{ b64enc $cert.Key }}
