@@ -106,6 +106,9 @@ step_down() {
   host_state | diff "$work/before" -
 }
 
+# Only the reboot can have run the hook: down stops the kubelet before the pods.
+step_pre_stop() { guest 'ls /srv/pre-stop'; }
+
 finish() {
   if [ $? != 0 ]; then
     echo "FAIL $step; logs are in $work" >&3
@@ -118,7 +121,7 @@ finish() {
 ./vm.sh kill # the VM of an interrupted run
 if [ $# = 0 ]; then
   rm -rf "$work"
-  set -- boot up workload plan reboot power_cut down
+  set -- boot up workload plan reboot power_cut down pre_stop
 else
   ./vm.sh start
 fi

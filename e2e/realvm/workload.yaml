@@ -23,3 +23,19 @@ spec:
   selector: {app: web}
   ports:
     - {port: 80, targetPort: 8080}
+---
+# Leaves a file on the host when the kubelet stops it gracefully. Pod Security admits hostPath in kube-system.
+apiVersion: v1
+kind: Pod
+metadata: {name: hook, namespace: kube-system}
+spec:
+  containers:
+    - name: hook
+      image: localhost/clusterctl-testpod:1
+      lifecycle:
+        preStop:
+          exec: {command: [/testpod, write, /srv/pre-stop]}
+      volumeMounts:
+        - {name: srv, mountPath: /srv}
+  volumes:
+    - {name: srv, hostPath: {path: /srv}}

@@ -20,6 +20,11 @@ func TestOnlyOlderClustersAreAdvisedToReserve(t *testing.T) {
 	if got := reservations(t.Context(), in); got != nil {
 		t.Errorf("after the remedy: %v", got)
 	}
+	c.Spec = &spec.Cluster{}
+	c.Spec.Spec.ControlPlane.KubeletConfig = map[string]any{"kubeReserved": map[string]string{"memory": "1Gi"}}
+	if got := reservations(t.Context(), in); got != nil {
+		t.Errorf("with kubeletConfig: %v", got)
+	}
 	c.Spec, c.Format = &spec.Cluster{}, release.NewFormat()
 	if got := reservations(t.Context(), in); got != nil {
 		t.Errorf("new cluster: %v", got)

@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/observe"
 	"clusterctl/provision/host"
 	"clusterctl/provision/spec"
+	"clusterctl/provision/timescale"
 )
 
 // arpTimeout covers two ARP requests.
@@ -82,7 +83,7 @@ func neighbour(ctx context.Context, h host.Host, ip netip.Addr) (string, error) 
 	if _, err := cache("flush"); err != nil {
 		return "", err
 	}
-	brief, cancel := context.WithTimeout(ctx, arpTimeout)
+	brief, cancel := timescale.WithTimeout(ctx, arpTimeout)
 	defer cancel()
 	if conn, err := h.Dial(brief, "tcp", components.HostPort(ip.String(), components.APIServerPort)); err == nil {
 		_ = conn.Close()

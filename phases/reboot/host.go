@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/phases/health"
 	"clusterctl/provision/host"
+	"clusterctl/provision/timescale"
 )
 
 //go:embed host.sh
@@ -42,7 +43,7 @@ func (r *Rollout) runCommand(ctx context.Context, name string) error {
 
 // order tells a host to end a boot. A broken connection is expected, and the wait for the next boot decides.
 func (r *Rollout) order(ctx context.Context, name, boot string) error {
-	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	ctx, cancel := timescale.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	_, err := r.call(ctx, name, "", "restart", boot)
 	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == codeRefused {
