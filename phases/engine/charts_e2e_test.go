@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
@@ -46,6 +48,7 @@ func TestHelmReleases(t *testing.T) {
 	for name, test := range map[string]func(*chartTest){
 		"hooks": hooksFollowHelm, "secrets": secretsFollowValues, "drift": driftIsRepaired, "data": dataNeedsPurge,
 		"crds": crdsAreUpgraded, "resume": interruptedReleasesResume, "adopt": releasesAreAdopted, "operator": operatorsStayWhileInUse,
+		"hook-data": hookVolumesSurvive, "url": passwordInURLSurvives, "pins": migratedSecretsStay, "aggregated": deadAPIsDoNotBlock,
 		"migrate":         func(c *chartTest) { objectsMigrate(c, 1) },
 		"migrate-upgrade": func(c *chartTest) { objectsMigrate(c, 2) },
 	} {
@@ -389,4 +392,70 @@ func objectsMigrate(c *chartTest, v int) {
 	if password := c.secretKey("app", "password"); after.UID != before.UID || after.Labels["old"] != "" || password != "8letters" {
 		c.Errorf("UID %s (was %s), labels %v, password %s", after.UID, before.UID, after.Labels, password)
 	}
+}
+
+func hookVolumesSurvive(c *chartTest) {
+	c.write("templates/a.yaml", "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data, annotations: {helm.sh/hook: 'pre-install,pre-upgrade'}}\n"+
+		"spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}")
+	var ids [2]types.UID
+	for i := range ids {
+		c.version(i)
+		c.up()
+		claim, err := c.api.CoreV1().PersistentVolumeClaims(c.namespace).Get(c.Context(), "data", metav1.GetOptions{})
+		noError(c.T, err)
+		ids[i] = claim.UID
+	}
+	if ids[0] != ids[1] {
+		c.Error("the upgrade recreated the PVC")
+	}
+	c.addons.Charts, c.purge = nil, true
+	c.plans("delete Release app", "delete PersistentVolumeClaim data")
+}
+
+func passwordInURLSurvives(c *chartTest) {
+	c.write("templates/a.yaml", secretOf("app", "url: 'postgres://u:{{ randAlphaNum 16 }}@db"+valueV+"'"))
+	c.up()
+	want := c.secretKey("app", "url") + "0"
+	c.version(10)
+	c.up()
+	if got := c.secretKey("app", "url"); got != want {
+		c.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func migratedSecretsStay(c *chartTest) {
+	const certificate = "-----BEGIN CERTIFICATE-----"
+	c.write("applied.yaml", secretOf("app", "hash: old, key: old, login: old"), secretOf("server", "ca: '"+certificate+"'"))
+	c.addons = spec.Addons{Manifests: []spec.Manifests{{Name: "app", Path: "applied.yaml", Namespace: c.namespace}}}
+	c.up()
+	withCA := func(name string) string {
+		return "apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\ndata: {ca: {{ b64enc $ca.Cert }} }"
+	}
+	c.write("templates/a.yaml", `{{ $ca := genCAWithKey "a" 1 (genPrivateKey "ecdsa") }}`, withCA("server"), ifVersion(3, withCA("client")),
+		secretOf("app", `hash: '{{ randAlphaNum 32 | sha256sum }}', key: {{ genPrivateKey "ecdsa" | quote }}, login: '{{ htpasswd "u" .Values.v }}'`))
+	for v := 1; v <= 3; v++ {
+		c.version(v)
+		c.up()
+		got := []bool{c.secretKey("app", "hash") == "old", c.secretKey("app", "key") == "old", c.secretKey("app", "login") == "old", c.secretKey("server", "ca") == certificate}
+		if want := []bool{true, true, v == 1, v < 3}; !slices.Equal(got, want) {
+			c.Errorf("v=%d: hash, key, login and CA kept: %v, want %v", v, got, want)
+		}
+	}
+	if c.secretKey("server", "ca") != c.secretKey("client", "ca") {
+		c.Error("the new client has another CA than the server")
+	}
+}
+
+func deadAPIsDoNotBlock(c *chartTest) {
+	c.write("templates/a.yaml", "apiVersion: apiregistration.k8s.io/v1\nkind: APIService\nmetadata: {name: v1.dead.example.com}\n"+
+		"spec: {group: dead.example.com, version: v1, groupPriorityMinimum: 1, versionPriority: 1, service: {namespace: default, name: missing}}")
+	c.up()
+	noError(c.T, wait.PollUntilContextTimeout(c.Context(), 100*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {
+		_, _, err := c.api.Discovery().ServerGroupsAndResources()
+		return err != nil, nil
+	}))
+	noError(c.T, c.api.RecordNames(c.Context(), "Site.dead.example.com/default/a"))
+	c.addons.Charts = nil
+	c.plans("delete Release app", "delete APIService v1.dead.example.com")
+	noError(c.T, c.apply())
 }

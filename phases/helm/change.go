@@ -72,13 +72,14 @@ func (r *renderer) decide(ctx context.Context) (c change, err error) {
 	if err != nil {
 		return c, err
 	}
+	if err := r.checkOwners(c.target, live); err != nil {
+		return c, err
+	}
 	switch {
 	case len(c.history) == 0 && appliedWithoutRelease(live):
 		err = r.migrate(ctx, &c, live)
-	case installed != nil && ours(installed) && installed.Labels[chartLabel] == unknownChart:
-		err = r.pin(ctx, &c, revision, live) // the upgrade of a migration has not succeeded yet
-	default:
-		err = r.checkOwners(c.target, live)
+	case installed != nil && installed.Labels[migratedLabel] != "":
+		err = r.pin(ctx, &c, revision, live)
 	}
 	return c, err
 }

@@ -27,6 +27,9 @@ const (
 	revisionLabel = "clusterctl/revision"
 	chartLabel    = "clusterctl/chart" // the start of the chart's digest, or unknownChart
 
+	// migratedLabel is on the first revision of a migrated release. Helm copies it to all later ones.
+	migratedLabel = "clusterctl/migrated"
+
 	// unknownChart marks a migrated revision whose objects came from another chart version or other values.
 	unknownChart = "unknown"
 )

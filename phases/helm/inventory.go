@@ -83,7 +83,8 @@ func objectOf(info *cliresource.Info) *unstructured.Unstructured {
 	return info.Object.(*unstructured.Unstructured)
 }
 
+// isHook is false for a hook such as a PVC. That is an ordinary object of the release, which no delete policy removes.
 func isHook(info *cliresource.Info) bool {
 	_, ok := objectOf(info).GetAnnotations()[release.HookAnnotation]
-	return ok
+	return ok && !kube.IsDataKind(objectOf(info))
 }

@@ -3,8 +3,6 @@ package helm
 import (
 	"bytes"
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"helm.sh/helm/v4/pkg/release/common"
@@ -12,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
-	"clusterctl/components/addon/source"
 	"clusterctl/components/resource"
 	"clusterctl/phases/kube"
 )
@@ -46,6 +43,7 @@ func (r *renderer) migrate(ctx context.Context, c *change, live liveObjects) err
 		Labels: revisionLabels(r.release, 1), ApplyMethod: string(release.ApplyMethodServerSideApply),
 		Info: &release.Info{FirstDeployed: now, LastDeployed: now, Status: common.StatusDeployed, Description: "Migrated by clusterctl"},
 	}
+	c.baseline.Labels[migratedLabel] = "true"
 	if same, err := r.unchanged(ctx, c.target, live); err != nil || same {
 		return err
 	}
@@ -111,77 +109,4 @@ func marshal(objects []resource.Manifest) (string, error) {
 		out.Write(text)
 	}
 	return out.String(), nil
-}
-
-// pins is a Helm post-renderer for migrations. It keeps the live value of each Secret field that differs between two
-// renderings, such as a certificate or a salted hash.
-type pins struct {
-	reader    source.Reader
-	namespace string
-	fields    map[resource.Key][]pinnedField
-}
-
-type pinnedField struct {
-	path  []string
-	value string
-}
-
-// pin finds the fields to keep and sets them in the target.
-func (r *renderer) pin(ctx context.Context, c *change, revision int, live liveObjects) error {
-	again, err := r.render(ctx, revision, c.passwords.replay())
-	if err != nil {
-		return err
-	}
-	c.pins = pins{r.reader, r.release.Namespace, map[resource.Key][]pinnedField{}}
-	others := again.all()
-	for _, m := range c.target.all() {
-		if !isSecret(m.Object) || live[m.Key()] == nil {
-			continue
-		}
-		if i := slices.Index(names(others), m.Key().Name); i >= 0 {
-			c.pins.fields[m.Key()] = volatileFields(m.Object, others[i].Object, live[m.Key()])
-		}
-	}
-	maps.DeleteFunc(c.pins.fields, func(_ resource.Key, fields []pinnedField) bool { return len(fields) == 0 })
-	if len(c.pins.fields) == 0 {
-		return nil
-	}
-	manifest, err := c.pins.Run(bytes.NewBufferString(c.target.manifest))
-	if err == nil {
-		c.target, err = r.parse(manifest.String(), c.target.hooks)
-	}
-	return err
-}
-
-func volatileFields(first, second, live *unstructured.Unstructured) []pinnedField {
-	var out []pinnedField
-	for _, path := range [][]string{{"data"}, {"stringData"}, {"metadata", "labels"}, {"metadata", "annotations"}} {
-		have, other := stringMap(live, path...), stringMap(second, path...)
-		if path[0] == "stringData" {
-			have = secretData(live)
-		}
-		for key, value := range stringMap(first, path...) {
-			if kept, ok := have[key]; ok && value != other[key] {
-				out = append(out, pinnedField{append(slices.Clone(path), key), kept})
-			}
-		}
-	}
-	return out
-}
-
-// Run sets the pinned fields in a manifest.
-func (p pins) Run(manifest *bytes.Buffer) (*bytes.Buffer, error) {
-	objects, err := p.reader.Rendered("rendered manifest", manifest.String(), p.namespace)
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range objects {
-		for _, field := range p.fields[m.Key()] {
-			if err := unstructured.SetNestedField(m.Object.Object, field.value, field.path...); err != nil {
-				return nil, err
-			}
-		}
-	}
-	text, err := marshal(objects)
-	return bytes.NewBufferString(text), err
 }

@@ -19,13 +19,17 @@ type passwords map[int]string
 
 // funcs returns the random functions for one rendering, which append their results to drawn.
 func (p passwords) funcs(drawn *[]string) template.FuncMap {
-	draw := func(value string) string {
+	return randomFuncs(func(value string) string {
 		if kept := p[len(*drawn)]; len(kept) == len(value) {
 			value = kept
 		}
 		*drawn = append(*drawn, value)
 		return value
-	}
+	})
+}
+
+// randomFuncs returns template functions that pass each random string through draw.
+func randomFuncs(draw func(string) string) template.FuncMap {
 	builtin := sprig.TxtFuncMap()
 	out := template.FuncMap{
 		"uuidv4": func() string { return draw(builtin["uuidv4"].(func() string)()) },
@@ -91,6 +95,13 @@ func (r *renderer) renderStable(ctx context.Context, revision int) (rendering, p
 // strings.
 func (p passwords) learn(drawn []string, rendered, live string) {
 	const distinctive = 6 // a shorter string can occur inside a value by coincidence
+	for call, value := range drawn {
+		if before, after, ok := strings.Cut(rendered, value); ok && len(value) >= distinctive {
+			if kept := between(live, before, after, len(value)); kept != "" {
+				p[call] = kept
+			}
+		}
+	}
 	if len(rendered) != len(live) {
 		return
 	}
@@ -104,6 +115,22 @@ func (p passwords) learn(drawn []string, rendered, live string) {
 	if rendered == live {
 		maps.Copy(p, found)
 	}
+}
+
+// between finds an alphanumeric password of length n in a live value, such as a URL, whose text changed on one side of it.
+func between(live, before, after string, n int) string {
+	if before == "" || after == "" {
+		return ""
+	}
+	for _, at := range []int{len(before), len(live) - len(after) - n} {
+		if at < 1 || at+n >= len(live) || live[:at] != before && live[at+n:] != after {
+			continue
+		}
+		if found := live[at : at+n]; live[at-1] == before[len(before)-1] && live[at+n] == after[0] && len(alphanumeric(found)) == n {
+			return found
+		}
+	}
+	return ""
 }
 
 func isSecret(o *unstructured.Unstructured) bool {

@@ -28,9 +28,12 @@ func (c *Client) RESTConfig() *rest.Config { return rest.CopyConfig(c.config) }
 func Owned(live *unstructured.Unstructured) bool { return made(live) }
 
 // MayHoldData reports whether deleting an object can destroy data that applying it again would not restore.
-func MayHoldData(o *unstructured.Unstructured) bool {
+func MayHoldData(o *unstructured.Unstructured) bool { return IsDataKind(o) || keptByPolicy(o) }
+
+// IsDataKind is MayHoldData without regard to annotations.
+func IsDataKind(o *unstructured.Unstructured) bool {
 	kinds := []string{"Namespace", "PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CustomResourceDefinition"}
-	return slices.Contains(kinds, o.GetKind()) || keptByPolicy(o)
+	return slices.Contains(kinds, o.GetKind())
 }
 
 func keptByPolicy(o *unstructured.Unstructured) bool {

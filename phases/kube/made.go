@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"clusterctl/components/resource"
 	"clusterctl/provision/fanout"
@@ -249,10 +250,14 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	if gone.IsRelease() {
 		return new(resource.Present("")), nil
 	}
+	kind, _, _ := gone.Object()
 	live, _, err := c.find(ctx, gone)
 	switch {
 	case apierrors.IsNotFound(err):
 		return new(resource.Present("already deleted, but still listed in ConfigMap " + recordName)), nil
+	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
+		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
+		return new(resource.Present(resource.HoldsData + "content that cannot be read (" + err.Error() + ")")), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}
@@ -272,7 +277,7 @@ func (c *Client) unserved(kind schema.GroupKind, name string) error {
 	}
 	for version, err := range failed {
 		if version.Group == kind.Group {
-			return fmt.Errorf("API %s is unavailable: %v", version, err)
+			return apierrors.NewServiceUnavailable(fmt.Sprintf("API %s is unavailable: %v", version, err))
 		}
 	}
 	return apierrors.NewNotFound(schema.GroupResource{Group: kind.Group, Resource: kind.Kind}, name)
