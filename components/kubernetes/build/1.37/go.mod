@@ -7,7 +7,7 @@ godebug default=go1.26
 require (
 	github.com/spf13/cobra v1.10.2
 	k8s.io/component-base v0.37.3
-	k8s.io/kubectl v0.0.0
+	k8s.io/kubectl v0.37.3
 	k8s.io/kubernetes v1.37.3
 )
 
