@@ -59,7 +59,7 @@ func (c *cluster) checkout(t *testing.T) *cluster {
 	}
 	inv := c.inventory(t)
 	first := inv.Hosts[0].SSH
-	out := replace(t, string(text), "    local: {}\n", fmt.Sprintf("    ssh:\n      user: %s\n      keyPath: %s\n      knownHostsPath: %s\n", first.User, first.KeyPath, first.KnownHostsPath))
+	out := replace(t, string(text), "    local: {}\n", fmt.Sprintf("    ssh:\n      user: %s\n      keyPath: %s\n      knownHostsPath: %s\n  host: {swap: allow}\n", first.User, first.KeyPath, first.KnownHostsPath))
 	out = replace(t, out, "    replicas: 3\n", hostList("    ", inv.ControlPlanes()))
 	out = replace(t, out, "      replicas: 2\n", hostList("      ", inv.Workers()))
 	other.write(t, out)

@@ -42,7 +42,7 @@ func TestRefusals(t *testing.T) {
 		},
 		"ArgumentThatTheToolOwns": {
 			spec: replace(t, example, "    version: "+kubernetesVersion+"\n", "    version: "+kubernetesVersion+"\n    apiServerArgs:\n      secure-port: \"8443\"\n"),
-			args: []string{"up", "--yes"}, code: 3, says: []string{"apiServerArgs[secure-port]", "itself"},
+			args: []string{"up", "--yes"}, code: 3, says: []string{"apiServerArgs[secure-port]", "managed by clusterctl"},
 		},
 		"NoBundle": {
 			spec: example, args: []string{"up"}, env: []string{"CLUSTERCTL_CACHE=" + t.TempDir()}, code: 1,
