@@ -137,8 +137,9 @@ func TestManualSpecsValidate(t *testing.T) {
 			if block[1] != "yaml" {
 				continue
 			}
-			var snippet map[string]any
-			err := yaml.Unmarshal([]byte(block[2]), &snippet)
+			var document any
+			err := yaml.Unmarshal([]byte(block[2]), &document)
+			snippet, _ := document.(map[string]any)
 			switch {
 			case err != nil:
 			case snippet["apiVersion"] == spec.APIVersion:
