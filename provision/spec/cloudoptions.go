@@ -55,7 +55,7 @@ type AWSRole struct {
 	// ARNs of managed policies to attach to the role.
 	PolicyARNs []string `json:"policyARNs,omitempty"`
 	// Additional IAM policy document, as JSON.
-	InlinePolicy string `json:"inlinePolicy,omitempty"`
+	InlinePolicy string `json:"inlinePolicy,omitempty" jsonschema:"format=multiline"`
 }
 
 // GCPBastion is the size of the bastion.

@@ -29,6 +29,7 @@ func TestValuesThatTheCloudRejects(t *testing.T) {
 		{aws(", additionalSecurityGroups: {workers: [web]}"), "workers[0]: must be a security group ID"},
 		{aws(", iam: {workers: {inlinePolicy: '{}'}}"), "inlinePolicy: must be a JSON policy"},
 		{aws(", iam: {workers: {instanceProfile: p, policyARNs: [x]}}"), "instanceProfile: cannot be used with"},
+		{aws(`, userData: "#!/bin/sh\n\ttrue\n", iam: {workers: {inlinePolicy: "{\n\"Statement\": []}\n"}}`), ""},
 		{aws(", packages: ['-o']"), "packages[0]: must be a package name"},
 		{aws(", userData: '#cloud-config'"), "userData: must be a script"},
 		{aws(", userData: '#!" + strings.Repeat("x", 8000) + "'"), "userData: must have at most 8000 bytes"},
