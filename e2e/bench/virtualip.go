@@ -45,9 +45,8 @@ func measureVirtualIP(ctx context.Context, b *bench) (out []row, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if out, err = c.rollingReboot(ctx); err != nil {
-		return out, err
-	}
+	out, err = c.rollingReboot(ctx)
+	errs := []error{err}
 	const units = " etcd kube-apiserver clusterctl-vip"
 	// The client can still reach a partitioned holder, so a second holder would do harm.
 	partition := fmt.Sprintf("nft 'add table ip bench; add chain ip bench in { type filter hook input priority 0; }; add rule ip bench in iif != lo ip saddr %s-%s drop'",
@@ -62,10 +61,10 @@ func measureVirtualIP(ctx context.Context, b *bench) (out []row, err error) {
 	} {
 		rows, err := c.failover(ctx, f.name, f.begin, f.end)
 		if out = append(out, rows...); err != nil {
-			return out, fmt.Errorf("%s: %w", f.name, err)
+			errs = append(errs, fmt.Errorf("%s: %w", f.name, err))
 		}
 	}
-	return out, nil
+	return out, errors.Join(errs...)
 }
 
 func (b *bench) upWithVirtualIP(ctx context.Context, path string) (c vipCluster, err error) {
@@ -177,16 +176,16 @@ func (c vipCluster) failover(ctx context.Context, name string, begin, end hostAc
 		return nil, err
 	}
 	began := time.Now()
-	if err := retry(ctx, func() error { return client.SteadySince(began) }); err != nil {
-		return nil, err
-	}
+	unsteady := retry(ctx, func() error { return client.SteadySince(began) })
 	seen, steady := client.End(), time.Since(began)
 	if end != nil {
 		if err = end(ctx, holders[0]); err == nil {
 			_, err = c.clusterctl(ctx, "up", c.spec.File, "--yes")
 		}
 	}
-	stop()
+	if stop(); unsteady != nil {
+		return nil, errors.Join(unsteady, err)
+	}
 	return []row{
 		figure("virtual IP failover after "+name, seen.Longest.Seconds(), "s", 10),
 		figure("until requests succeed for a second", steady.Seconds(), "s", 0),

@@ -74,6 +74,8 @@ func PreflightChecks() []PreflightCheck {
 		{"network-policies", "existing NetworkPolicies are enforced"},
 		{"outside-names", "cluster DNS resolves external names"},
 		{"pod-security", "Pod Security admission allows evicted pods to be recreated"},
+		{"kubelet-args", "kubelet flags fit the pod range and keep the eviction thresholds"},
+		{"offsite-backup", "the backup bucket has a recent backup"},
 		{"registered-apis", "aggregated APIs are available"},
 		{"reserved", "the kubelets reserve CPU and memory for the system"},
 		{"stored-versions", "custom resource definitions serve the versions that their objects are stored in"},
