@@ -62,6 +62,7 @@ func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) 
 	if err := e.Cluster.NameImages(); err != nil {
 		return out, err
 	}
+	recheckRecords(e.Cluster, out)
 	return out, nil
 }
 

@@ -354,17 +354,6 @@ func later(a, b string) bool {
 	return errX == nil && errY == nil && x > y
 }
 
-// record: a list that has more than is wanted is as good.
-func (r raw) record(want resource.Record) resource.Fact {
-	lines, there := r.files[resource.RecordPath]
-	for _, path := range want.Paths {
-		if !slices.Contains(lines, path) {
-			return resource.Fact{Exists: there, Detail: path + " is not in it"}
-		}
-	}
-	return resource.Fact{Exists: there, Digest: want.Digest()}
-}
-
 // vacancy: whatever is at work on a host that leaves must be stopped, but for another cluster or host that has it by now.
 func (r raw) vacancy(want resource.Vacant) resource.Fact {
 	seen := r.evidence()

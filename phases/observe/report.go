@@ -21,6 +21,8 @@ const capSysResource = 24
 
 // Report describes a machine as it was at the moment of the probe.
 type Report struct {
+	Recorded []string `json:"-"` // paths in the record of installed files
+
 	Evidence
 	Host        string
 	UID         string
@@ -119,7 +121,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 		InotifyWatches: int(number(r.first("/proc/sys/fs/inotify/max_user_watches"))),
 		TimeSync:       r.timeSync(), Firewall: r.firewall(), Wildcards: r.sections["wildcard"], OS: r.osRelease(), Swap: r.swap, Modules: r.modules, Blocked: r.replacedModules(),
 		ResolvConf: map[string][]string{}, Foreign: r.sections["foreign"], Evidence: r.evidence(),
-		Registries: r.sections["registry"], LinkedTools: r.linkedTools(),
+		Registries: r.sections["registry"], LinkedTools: r.linkedTools(), Recorded: r.recorded(),
 	}
 	rep.Mirrors, rep.ProxyFiles, rep.Advertised = r.mirrors(), r.sections["proxy"], slices.Compact(r.sections["advertised"])
 	rep.DropIns, rep.Sysctls, rep.SysctlConf, rep.CNIConfigs = r.dropIns(), r.sysctls(), r.settings(sysctlConf), r.cniConfigs()
