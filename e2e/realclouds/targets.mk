@@ -1,0 +1,14 @@
+REAL_CLOUDS          = $(TOOLS_DIR)real-clouds
+REAL_CLOUDS_PACKAGES = terraform-provider-aws=5.100.0 terraform-provider-google=7.11.0 moto=5.1.22
+
+.PHONY: real-clouds
+real-clouds: build pulumi ## Test AWS and GCP with the real Terraform providers and simulated APIs (needs root and micromamba)
+	@grep -qsxF '$(REAL_CLOUDS_PACKAGES)' "$(REAL_CLOUDS)/packages" || { \
+	  command -v micromamba >/dev/null || { echo "micromamba is not installed: it provides the Terraform providers and moto" >&2; exit 1; }; \
+	  micromamba create -q -y -p "$(REAL_CLOUDS)/env" -c conda-forge $(REAL_CLOUDS_PACKAGES); \
+	  echo '$(REAL_CLOUDS_PACKAGES)' >"$(REAL_CLOUDS)/packages"; }
+	$(CLI) bundle build --kubernetes $(KUBERNETES)
+	go build -C e2e/realclouds/bridge -ldflags '-s -w' -o "$(REAL_CLOUDS)/bridge" .
+	go mod download -C provision/cloud/engine/build google.golang.org/api
+	go test -tags realclouds -count=1 -run TestImageBoots ./e2e/realclouds
+	unshare --net sh -c 'ip link set lo up && go test -tags realclouds -count=1 -v -parallel 4 -timeout 60m -skip TestImageBoots ./e2e/realclouds'

@@ -1,0 +1,20 @@
+apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: dev}
+spec:
+  kubernetes: {version: v1.37.3}
+  controlPlane: {replicas: 1}
+  workers: [{name: web, replicas: 1}]
+  provider:
+    aws:
+      region: eu-central-1
+      zones: [eu-central-1a]
+      network: {cidr: 10.92.0.0/16}
+      access: {sshFrom: [10.92.0.0/24]}
+      controlPlane: {etcdDisk: {sizeGiB: 20}}
+      workers: {spot: true}
+      cloudController: {enabled: false}
+      tags: {environment: test}
+      userData: |
+        #!/bin/sh
+        echo "it's $(hostname)" >/etc/from-user-data
