@@ -99,7 +99,7 @@ test: check e2e ## Before you push: check, and end-to-end tests on real clusters
 .PHONY: vet
 vet: deps ## Formatting and go vet
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
-	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak ./...
+	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak,realclouds ./...
 
 # Tests that create network namespaces run in a user namespace unless make runs as root.
 AS_NAMESPACE_ROOT = $(if $(filter 0,$(shell id -u)),,-exec 'unshare --map-root-user')
