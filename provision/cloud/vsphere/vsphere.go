@@ -148,8 +148,8 @@ func (b *builder) origin() error {
 		return fmt.Errorf("find template %s in the vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
-			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s differs from the template that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to move to it give it a name of its own "+
-				"and set spec.provider.vsphere.template to that, then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
+			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s differs from the template that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to use it, rename it "+
+				"and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
 		}
 		b.template.Id = known
 	case b.template.Id == "":
