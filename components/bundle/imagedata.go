@@ -40,7 +40,7 @@ func (t toolchain) baseFiles(ctx context.Context, a release.Artifact) ([]tarFile
 	if err != nil {
 		return nil, err
 	}
-	var zones fs.FS = os.DirFS("/usr/share/zoneinfo") // some distributions remove the toolchain's copy
+	zones := os.DirFS("/usr/share/zoneinfo") // some distributions remove the toolchain's copy
 	if archive, err := zip.OpenReader(filepath.Join(strings.TrimSpace(string(goroot)), "lib", "time", "zoneinfo.zip")); err == nil {
 		defer func() { _ = archive.Close() }()
 		zones = archive

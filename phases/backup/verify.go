@@ -24,7 +24,7 @@ func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	size, sha, err := etcdapi.Verify(f)
 	if errors.Is(err, etcdapi.ErrBare) {
 		if bare {

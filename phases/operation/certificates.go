@@ -19,7 +19,7 @@ func (o *Operation) Certificates(ctx context.Context, warn time.Duration) (certs
 	if err != nil {
 		return certs.Report{}, err
 	}
-	defer end()
+	defer func() { _ = end() }()
 	return look(ctx)
 }
 
@@ -69,7 +69,7 @@ func (o *Operation) taken(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer end()
+	defer func() { _ = end() }()
 	to, stop := o.Person.Progress()
 	defer stop()
 	var report certs.Report

@@ -155,7 +155,7 @@ func (o *Rotator) course(ctx context.Context, m pki.Material, r Request) (*cours
 		}
 	}
 	c.turn = Changes(m)[stage]
-	if stage != pki.Idle && !(c.drop && stage == pki.Switched) {
+	if stage != pki.Idle && (!c.drop || stage != pki.Switched) {
 		c.turn = cluster.KeyChange{Notes: []string{fmt.Sprintf("%s: resuming the rotation", m)}} // hosts may lack what the last stage brought
 	}
 	if m == pki.Leaves {
