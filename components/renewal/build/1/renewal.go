@@ -71,6 +71,8 @@ type state struct {
 // there stays, and is an error: the store does not belong to it.
 func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger) state {
 	s := state{name: c.Name}
+	// The probe can take seconds, so it comes before the read. Otherwise a certificate that up writes meanwhile would be overwritten.
+	answered := shown(ctx, c.Address) != nil
 	former, err := os.ReadFile(c.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.err = fmt.Errorf("%s: %w", c.Name, err)
@@ -95,7 +97,6 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 			return s
 		}
 	}
-	answered := shown(ctx, c.Address) != nil
 	next := []byte(c.Turns[due].PEM)
 	if due != present {
 		if s.err = replace(c.Path, next, 0o600); s.err != nil {

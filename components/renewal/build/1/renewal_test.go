@@ -215,3 +215,23 @@ func TestErrorsHoldNoKey(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+func TestCertificateWrittenDuringTheProbeIsKept(t *testing.T) {
+	h, issued := newHost(t, ""), issue(t, noon.Add(200*day))
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	h.config.Certificates[0].Address = l.Addr().String()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			_ = os.WriteFile(h.path, []byte(issued), 0o600)
+			_ = conn.Close()
+		}
+	}()
+	_, _, _ = h.run(noon.Add(200 * day))
+	if got, err := os.ReadFile(h.path); err != nil || string(got) != issued {
+		t.Errorf("the new certificate was overwritten; error %v", err)
+	}
+}
