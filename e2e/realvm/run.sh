@@ -18,7 +18,7 @@ expect() {
 }
 
 eventually() {
-  local deadline=$((SECONDS + 1200))
+  local deadline=$((SECONDS + 900))
   until "$@"; do
     [ $SECONDS -lt $deadline ] || return 1
     sleep 20 # each attempt costs the emulated CPU a login
@@ -109,15 +109,6 @@ step_down() {
 # Only the reboot can have run the hook: down stops the kubelet before the pods.
 step_pre_stop() { guest 'ls /srv/pre-stop'; }
 
-finish() {
-  if [ $? != 0 ]; then
-    echo "FAIL $step; logs are in $work" >&3
-    tail -n 40 "$work/$step.log" >&3
-    guest 'journalctl --no-pager' >"$work/journal" 2>&1 || true
-  fi
-  ./vm.sh kill
-}
-
 ./vm.sh kill # the VM of an interrupted run
 if [ $# = 0 ]; then
   rm -rf "$work"
@@ -126,11 +117,21 @@ else
   ./vm.sh start
 fi
 mkdir -p "$work"
-exec 3>&2
-trap finish EXIT
+trap './vm.sh kill' EXIT
+set +e # up is expensive, so the steps after it all run, even if one fails
+result=PASS
 for step; do
   began=$SECONDS
-  "step_$step" >"$work/$step.log" 2>&1 </dev/null
-  printf 'ok   %-10s %4d s\n' $step $((SECONDS - began))
+  (set -e; "step_$step") >"$work/$step.log" 2>&1 </dev/null
+  if [ $? = 0 ]; then
+    printf 'ok   %-10s %4d s\n' "$step" $((SECONDS - began))
+    continue
+  fi
+  result=FAIL
+  echo "FAIL $step; logs are in $work"
+  tail -n 40 "$work/$step.log"
+  guest 'journalctl --no-pager' >"$work/$step.journal" 2>&1 </dev/null
+  case $step in boot | up) break ;; esac
 done
-echo "PASS in $SECONDS s"
+echo "$result in $SECONDS s"
+[ $result = PASS ]

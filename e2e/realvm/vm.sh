@@ -93,7 +93,7 @@ start() {
     -append "root=/dev/vda ro console=ttyS0 quiet no_timer_check tsc=reliable tsc_early_khz=$khz $fast" \
     -drive "file=$dir/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$dir/swap,format=raw,if=virtio,cache=unsafe" \
     -device virtio-rng-pci -device virtio-net-pci,netdev=net,romfile= \
-    -netdev "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:$port-10.0.2.15:22" </dev/null >"$dir/qemu.log" 2>&1 3>&- &
+    -netdev "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:$port-10.0.2.15:22" </dev/null >"$dir/qemu.log" 2>&1 &
   until login true 2>/dev/null; do
     [ -d /proc/$! ] && [ $SECONDS -lt 900 ] || { echo "sshd did not start: see $dir/console.log and qemu.log" >&2; exit 1; }
     sleep 1
