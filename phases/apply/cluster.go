@@ -41,6 +41,9 @@ func Cluster(
 			if err = served(ctx, api, r.Object, phase, to); err == nil {
 				err = manifest(ctx, api, r)
 			}
+			if o := r.Object; err == nil && s.Verb == plan.Create && o.GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("ServiceAccount") {
+				err = api.RenewTokens(ctx, o.GetNamespace(), o.GetName())
+			}
 		case resource.NoObject:
 			if err = released(ctx, api, r, phase, to); err != nil {
 				break

@@ -1,0 +1,41 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// RenewTokens starts a rolling restart of each workload that has a pod older than its ServiceAccount. The token of such a
+// pod names the UID of a deleted ServiceAccount, and the API server rejects it until the kubelet's next refresh.
+func (c *Client) RenewTokens(ctx context.Context, namespace, account string) error {
+	list, err := c.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{FieldSelector: "spec.serviceAccountName=" + account})
+	if err != nil {
+		return fmt.Errorf("list pods: %w", err)
+	}
+	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !readsTrust(p) || p.DeletionTimestamp != nil })
+	if len(pods) == 0 {
+		return nil
+	}
+	current, err := c.CoreV1().ServiceAccounts(namespace).Get(ctx, account, metav1.GetOptions{})
+	if err != nil {
+		return err
+	}
+	sets, err := c.AppsV1().ReplicaSets(namespace).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return fmt.Errorf("list replica sets: %w", err)
+	}
+	restarted := map[Workload]bool{}
+	for _, p := range pods {
+		if w := workloadOf(p, sets.Items); !restarted[w] && p.CreationTimestamp.Before(&current.CreationTimestamp) {
+			restarted[w] = true
+			if _, err := c.RestartPods(ctx, w, current.CreationTimestamp.UTC()); Deleted(err) != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
