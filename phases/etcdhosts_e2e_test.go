@@ -260,6 +260,7 @@ show) # --property NAME --value UNIT
   ActiveState) if runs; then echo active; else echo inactive; fi ;;
   esac ;;
 start | restart)
+  case $* in *etcd.service*) ;; *) exit 0 ;; esac # Starting a timer must not kill a member during its bootstrap.
   [ "$1" = start ] && runs && exit 0
   stop
   set -a
