@@ -3,11 +3,13 @@
 package e2e
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/components"
 )
@@ -120,9 +122,20 @@ func keyService(t *testing.T, c *cluster) {
 
 // flushedRules: what a reload of the distribution's own firewall service does.
 func flushedRules(t *testing.T, c *cluster) {
+	c.importImage(t, trueWorker)
+	c.kubectl(t, "run", "ported", "--namespace=kube-system", "--image=localhost/clusterctl-testpod:1", "--image-pull-policy=Never", "--override-type=strategic",
+		`--overrides={"spec":{"nodeName":"`+trueWorker+`","containers":[{"name":"ported","ports":[{"containerPort":8080,"hostPort":8088}]}]}}`)
+	c.kubectl(t, "wait", "--for=condition=Ready", "pod/ported", "--namespace=kube-system", "--timeout=60s")
+	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 	c.sh(t, trueWorker, "nft flush ruleset")
 	c.cli(t, "status", c.spec).exits(t, 1).says(t, trueWorker+": service address")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0).says(t, "rules are gone")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 0).says(t, "rules are gone", "host ports")
+	worker, _ := c.inventory(t).Get(trueWorker)
+	eventually(t, time.Minute, "the host port responds", func(ctx context.Context) error {
+		_, err := c.try(ctx, trueWorker, "curl --silent --max-time 2 http://"+worker.Address.String()+":8088")
+		return err
+	})
+	c.kubectl(t, "delete", "pod", "ported", "--namespace=kube-system", "--now")
 	c.well(t)
 }
 

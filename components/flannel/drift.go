@@ -115,6 +115,8 @@ func (s *State) bridgeDrift(subnet netip.Prefix) string {
 		return fmt.Sprintf("the Node's pod CIDR %s is routed to another host", subnet)
 	case s.Detached > 0:
 		return "pods are not attached to cni0"
+	case s.Unmapped:
+		return "pods have lost the rules for their host ports"
 	case s.Attached > 0 && (s.BridgeDown || !s.Partial && len(s.Bridge) == 0):
 		return "cni0 is down or has lost its address"
 	}

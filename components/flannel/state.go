@@ -25,7 +25,8 @@ type State struct {
 
 	Bridge             []netip.Prefix // addresses of cni0
 	BridgeDown         bool
-	Attached, Detached int // pods whose veth is, or is not, a port of the bridge
+	Attached, Detached int  // pods whose veth is, or is not, a port of the bridge
+	Unmapped           bool // a pod has lost the rules for its host ports
 }
 
 // Tunnel is the remote end of a VXLAN tunnel.
@@ -78,6 +79,8 @@ func (s *State) read(section string, f []string) {
 		s.Addresses = appendAddress(s.Addresses, f)
 	case "bridge":
 		s.Bridge = appendAddress(s.Bridge, f)
+	case "unmapped":
+		s.Unmapped = true
 	case "down":
 		s.BridgeDown = true
 	case "route":

@@ -6,6 +6,28 @@ pod_links() {
   done
 }
 
+# host_port_rules prints the rules of both backends of the portmap plugin. It fails if a query fails.
+host_port_rules() {
+  for tool in iptables ip6tables; do
+    ! command -v $tool >/dev/null || $tool -w 5 -t nat -S || [ ! -e /proc/net/if_inet6 -a $tool = ip6tables ] || return 1
+  done
+  command -v nft >/dev/null || return 0
+  listed=$(nft list tables) || return 1
+  for family in ip ip6; do
+    case $listed in *"table $family cni_hostport"*) nft list table $family cni_hostport || return 1 ;; esac
+  done
+}
+
+# unmapped_pods prints each sandbox that has host ports but no rules for them. portmap puts the sandbox ID in its comments.
+unmapped_pods() (
+  files=$(grep -sil '"hostPort":[1-9]' /var/lib/cni/results/cbr0-*)
+  [ "$files" ] && rules=$(host_port_rules) || exit 0
+  pod_links | while IFS=' ' read -r sandbox _; do
+    case $rules in *"$sandbox"*) continue ;; esac
+    case $files in *"$sandbox"*) echo "$sandbox" ;; esac
+  done
+)
+
 # flannel_state prints what flanneld and the bridge plugin have configured, for ParseState. A line "[NAME]" starts a
 # section, and "unknown" marks a section whose command failed.
 flannel_state() {
@@ -31,10 +53,11 @@ flannel_state() {
   [ ! -d /var/lib/cni/results ] || pod_links | while IFS=' ' read -r _ veth; do
     if [ -e "/sys/class/net/$veth/master" ]; then echo attached; elif [ -e "/sys/class/net/$veth" ]; then echo detached; fi
   done
+  [ ! -d /var/lib/cni/results ] || [ -z "$(unmapped_pods)" ] || printf '[unmapped]\nyes\n'
 } 2>/dev/null
 
-# repair_bridge makes cni0 match the subnet that flanneld holds, then stops each pod that is not attached to cni0. The
-# kubelet recreates those pods with new addresses. An interrupted repair can be repeated.
+# repair_bridge makes cni0 match the subnet that flanneld holds, then stops each pod that is not attached to cni0 or has
+# lost its host ports. The kubelet recreates those pods with new addresses. An interrupted repair can be repeated.
 repair_bridge() (
   gateway=$(sed -n 's/^FLANNEL_\(IPV6_\)\{0,1\}SUBNET=//p' /run/flannel/subnet.env) && [ "$gateway" ] || exit 1
   case $gateway in *:*) family=-6 dev=flannel-v6.1 ;; *) family=-4 dev=flannel.1 ;; esac
@@ -47,8 +70,9 @@ repair_bridge() (
       *) ip link delete cni0 ;;
     esac || exit 1
   fi
+  unmapped=$(unmapped_pods)
   pod_links | while IFS=' ' read -r sandbox veth; do
-    [ ! -e "/sys/class/net/$veth/master" ] || continue
+    case $unmapped in *"$sandbox"*) ;; *) [ ! -e "/sys/class/net/$veth/master" ] || continue ;; esac
     containers=$(crictl ps --quiet --pod "$sandbox")
     [ -z "$containers" ] || crictl stop --timeout 30 $containers
     crictl --timeout 1m stopp "$sandbox" || [ ! -e "/sys/class/net/$veth" ] || exit 1
