@@ -97,6 +97,9 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 			return s
 		}
 	}
+	if present >= 0 && due > present && now.After(pairs[due].Leaf.NotAfter) {
+		due = present // An expired successor is of no use, and certs recover may be writing this file.
+	}
 	next := []byte(c.Turns[due].PEM)
 	if due != present {
 		if s.err = replace(c.Path, next, 0o600); s.err != nil {

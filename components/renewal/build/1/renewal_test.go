@@ -235,3 +235,9 @@ func TestCertificateWrittenDuringTheProbeIsKept(t *testing.T) {
 		t.Errorf("the new certificate was overwritten; error %v", err)
 	}
 }
+
+func TestExpiredSuccessorIsNotInstalled(t *testing.T) {
+	if in, _, err := newHost(t, "").run(noon.Add(800 * day)); in != 0 || err != nil {
+		t.Errorf("certificate %d is installed; error %v", in, err)
+	}
+}
