@@ -68,7 +68,7 @@ spec:
 	kubelet := fmt.Sprintf("curl --silent --insecure --max-time 20 https://%s:10250", plane.Address)
 	root.sh(t, worker.Name, kubelet)
 	c.edit(t, pool, "")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
+	c.cli(t, "up", c.spec, "--yes", "--allow-remove-all-workers").exits(t, 0)
 	c.cli(t, "plan", c.spec).exits(t, 0).says(t, "No changes")
 	if _, err := root.try(t.Context(), worker.Name, kubelet); err == nil {
 		t.Error("the removed worker still reaches the control plane's kubelet")

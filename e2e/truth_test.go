@@ -123,7 +123,7 @@ func keyService(t *testing.T, c *cluster) {
 // flushedRules: what a reload of the distribution's own firewall service does.
 func flushedRules(t *testing.T, c *cluster) {
 	c.importImage(t, trueWorker)
-	c.kubectl(t, "run", "ported", "--namespace=kube-system", "--image=localhost/clusterctl-testpod:1", "--image-pull-policy=Never", "--override-type=strategic",
+	c.kubectl(t, "run", "ported", "--namespace=kube-system", "--image="+testImage, "--image-pull-policy=Never", "--override-type=strategic",
 		`--overrides={"spec":{"nodeName":"`+trueWorker+`","containers":[{"name":"ported","ports":[{"containerPort":8080,"hostPort":8088}]}]}}`)
 	c.kubectl(t, "wait", "--for=condition=Ready", "pod/ported", "--namespace=kube-system", "--timeout=60s")
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)

@@ -10,7 +10,9 @@ import (
 
 // networkManager marks the cluster's network devices as unmanaged. "+=" keeps the host's own list (NetworkManager.conf(5)).
 func networkManager(host string) []resource.Resource {
-	text := "# Written by clusterctl.\n[keyfile]\nunmanaged-devices+=interface-name:" + strings.Join(network.Left().Devices, ";interface-name:") + "\n"
+	// The bridge plugin names a pod's device "veth" and eight hex digits. NetworkManager would detach it from the bridge.
+	devices := append(network.Left().Devices, "veth????????")
+	text := "# Written by clusterctl.\n[keyfile]\nunmanaged-devices+=interface-name:" + strings.Join(devices, ";interface-name:") + "\n"
 	return reloaded(host, "NetworkManager", components.Public(host, "/etc/NetworkManager/conf.d/zz-clusterctl.conf", []byte(text)))
 }
 
