@@ -85,7 +85,9 @@ func (b bucket) uploadNewest(ctx context.Context) (time.Time, error) {
 }
 
 func (b bucket) put(ctx context.Context, name string, content io.Reader, size int64) error {
-	if _, err := b.client.PutObject(ctx, b.Bucket, name, content, size, minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true}); err != nil {
+	// Over HTTP, the client would sign each part in chunks, which not every server decodes. Content-MD5 covers the part.
+	options := minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true, DisableContentSha256: true}
+	if _, err := b.client.PutObject(ctx, b.Bucket, name, content, size, options); err != nil {
 		return fmt.Errorf("upload s3://%s/%s: %w", b.Bucket, name, err)
 	}
 	slog.Info("Uploaded", "object", name)
