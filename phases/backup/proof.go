@@ -24,7 +24,7 @@ type Proof struct {
 // member beside it may need the space.
 const receive = `find /var/tmp -maxdepth 1 -name 'etcd-backup.*' -mmin +1440 -exec rm -f {} +
 [ "$(df -kP /var/tmp | awk 'NR == 2 { print $4 }')" -gt $(($2 / 256)) ] || { echo "too little space in /var/tmp" >&2; exit 1; }
-f=$(mktemp /var/tmp/etcd-XXXXXX) && trap 'rm -f "$f"' EXIT && trap 'exit 1' HUP INT PIPE TERM && cat >"$f" && sh -c "$1" etcd-drill "$f"`
+f=$(mktemp /var/tmp/etcd-backup.XXXXXX) && trap 'rm -f "$f"' EXIT && trap 'exit 1' HUP INT PIPE TERM && cat >"$f" && sh -c "$1" etcd-drill "$f"`
 
 // Prove restores a backup on a control plane beside its member, reads it, and leaves nothing behind: content of size bytes,
 // or what the host has at path, where a directory stands for the newest in it.
