@@ -96,3 +96,13 @@ func (n NoObject) Object() (kind schema.GroupKind, namespace, name string) {
 	parts := append(strings.SplitN(n.Name, "/", 3), "", "")
 	return schema.ParseGroupKind(parts[0]), parts[1], parts[2]
 }
+
+// Holding is the fact of an obsolete object whose deletion would destroy data. An empty description means no data.
+func Holding(data string) Fact {
+	if data == "" {
+		return Present("")
+	}
+	fact := Present(HoldsData + data)
+	fact.Data = data
+	return fact
+}

@@ -42,6 +42,12 @@ type Fact struct {
 	Detail string // for people: version, mode, state
 	// Drift is set for a running unit if something that it writes only at startup is lost or stale. It says what.
 	Drift string
+	// NeedsReload is set for a unit whose file changed after systemd loaded it.
+	NeedsReload bool
+	// Rejected is set for an object that the API server rejects in its desired form. Detail says why.
+	Rejected bool
+	// Data describes what would be destroyed with an obsolete object. Such an object is deleted only with --purge.
+	Data string
 	// Unknown: nobody could tell whether it is there, or whether it is as wanted. Detail says why.
 	Unknown bool
 	// Foreign is set for an object of the API that was there before we applied it, or that people have made theirs.
@@ -59,13 +65,13 @@ const Touched = "touched"
 // replaced the command of the unit's own.
 const OtherProgram = "other program"
 
-// NotReloaded is the detail of a unit whose file is not the one that systemd has in memory.
+// NotReloaded is the reason to start a unit whose file is not the one that systemd has in memory.
 const NotReloaded = "the unit file changed since systemd loaded it"
 
-// Flushed is the detail of a unit that runs while a table of its rules is gone.
+// Flushed is the drift of a unit that runs while a table of its rules is gone.
 const Flushed = "its packet filter rules are gone: they were flushed"
 
-// Unregistered is the detail of a kubelet whose node object somebody has deleted: it makes one only when it starts
+// Unregistered is the drift of a kubelet whose node object somebody has deleted: it makes one only when it starts
 // (kubernetes, pkg/kubelet, registerWithAPIServer).
 const Unregistered = "its node object is gone"
 

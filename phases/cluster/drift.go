@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"cmp"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/components/flannel"
@@ -17,7 +19,7 @@ func (c *Cluster) startupDrift(seen Observed) {
 	restart := func(host, unit, why string) {
 		key := resource.Unit{Host: host, Name: unit}.Key()
 		if fact := seen.Facts[key]; fact.Active {
-			fact.Drift = why
+			fact.Drift = cmp.Or(fact.Drift, why)
 			seen.Facts[key] = fact
 		}
 	}

@@ -160,11 +160,7 @@ func obsolete(facts resource.Facts) []resource.NoObject {
 	var out []resource.NoObject
 	for k, fact := range facts {
 		if k.Kind == resource.KindNoObject && fact != resource.Gone() {
-			data, holds := strings.CutPrefix(fact.Detail, resource.HoldsData)
-			if !holds {
-				data = ""
-			}
-			out = append(out, resource.NoObject{Name: k.Name, Data: data})
+			out = append(out, resource.NoObject{Name: k.Name, Data: fact.Data})
 		}
 	}
 	withVolumes(out)
@@ -223,7 +219,7 @@ func (c *Cluster) unregistered(facts resource.Facts) {
 		kubelet := resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "kubelet.service"}
 		if _, there := facts[resource.Node{Host: h.Name}.Key()]; !there && facts[kubelet].Active {
 			fact := facts[kubelet]
-			fact.Detail = resource.Unregistered
+			fact.Drift = resource.Unregistered
 			facts[kubelet] = fact
 		}
 	}

@@ -2,7 +2,6 @@ package helm
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -74,7 +73,7 @@ func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
 	objects := slices.Concat(r.crds, r.all())
 	inUse := slices.IndexFunc(objects, func(m resource.Manifest) bool {
 		fact, leaves := facts[resource.NoObject{Name: m.Key().Name}.Key()]
-		return definedKind(m) != nil && (!leaves || strings.HasPrefix(fact.Detail, resource.HoldsData))
+		return definedKind(m) != nil && (!leaves || fact.Data != "")
 	})
 	if inUse < 0 {
 		return resource.Present("not in the spec; its delete hooks are " + strings.Join(hooks, ", "))
@@ -84,7 +83,7 @@ func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
 			delete(facts, resource.NoObject{Name: name}.Key())
 		}
 	}
-	return resource.Present(fmt.Sprintf("%sits delete hooks may remove the objects of %s", resource.HoldsData, objects[inUse].Title()))
+	return resource.Holding("its delete hooks may remove the objects of " + objects[inUse].Title())
 }
 
 // Uninstall runs a release's delete hooks and removes its history. Later steps of the plan delete its objects, so that

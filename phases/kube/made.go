@@ -257,15 +257,12 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 		return new(resource.Present("already deleted, but still listed in ConfigMap " + recordName)), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Present(resource.HoldsData + "content that cannot be read (" + err.Error() + ")")), nil
+		return new(resource.Holding("content that cannot be read (" + err.Error() + ")")), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}
 	detail, err := c.heldData(ctx, live, leaving)
-	if detail != "" {
-		detail = resource.HoldsData + detail
-	}
-	return new(resource.Present(detail)), err
+	return new(resource.Holding(detail)), err
 }
 
 // unserved explains a kind that discovery does not list: its objects are gone, unless its API server is unavailable.

@@ -22,12 +22,12 @@ const Refuses = "rejected by the API server: "
 func (c *Client) refusal(ctx context.Context, m resource.Manifest, missing error, defined map[string]bool) *resource.Fact {
 	if meta.IsNoMatchError(missing) {
 		if kind := m.Object.GroupVersionKind().GroupKind().String(); !defined[kind] {
-			return &resource.Fact{Detail: Refuses + "unknown kind " + kind}
+			return &resource.Fact{Rejected: true, Detail: Refuses + "unknown kind " + kind}
 		}
 		return nil
 	}
 	if _, err := c.apply(ctx, marked(m.Object, nil), managerOf(m, nil), []string{metav1.DryRunAll}); isWrong(err) {
-		return &resource.Fact{Detail: Refuses + Discreet(m, err).Error()}
+		return &resource.Fact{Rejected: true, Detail: Refuses + Discreet(m, err).Error()}
 	}
 	return nil
 }

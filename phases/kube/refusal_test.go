@@ -28,7 +28,7 @@ func TestARefusalShowsNoSecretValue(t *testing.T) {
 func TestAPlanSaysWhatTheAPIWouldRefuse(t *testing.T) {
 	s, c := connect(t)
 	s.refusal = apierrors.NewInvalid(schema.GroupKind{Kind: "ConfigMap"}, "x", field.ErrorList{field.Invalid(field.NewPath("dta"), "a", "no such field")})
-	if f := factOf(t, c, configMap(t, "a")); f.Exists || !strings.HasPrefix(f.Detail, Refuses) || !strings.Contains(f.Detail, "no such field") {
+	if f := factOf(t, c, configMap(t, "a")); f.Exists || !f.Rejected || !strings.HasPrefix(f.Detail, Refuses) || !strings.Contains(f.Detail, "no such field") {
 		t.Errorf("fact %+v", f)
 	}
 	m, err := resource.ManifestOf(object{"apiVersion": "example.com/v1", "kind": "Shop", "metadata": object{"name": "a"}})

@@ -283,10 +283,10 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 		Digest: r.stamp("units", name), Detail: u["UnitFileState"],
 	}
 	if u["NeedDaemonReload"] == "yes" {
-		fact.Detail = resource.NotReloaded
+		fact.NeedsReload = true
 	}
 	if fact.Active && r.flushed(want.Tables) {
-		fact.Detail = resource.Flushed
+		fact.Drift = resource.Flushed
 	}
 	start, known := r.paths[invocationPath(name)]
 	stamp := r.paths[stampPath("units", name)]

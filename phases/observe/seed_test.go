@@ -68,8 +68,8 @@ func TestAUnitThatSomebodyElseStartedIsKnownByWhatItRead(t *testing.T) {
 func TestAUnitFileThatSystemdHasNotReadIsSeen(t *testing.T) {
 	unit := resource.Unit{Host: "h", Name: "x.service"}
 	facts, _ := parse("@\tunit\nId=x.service\nActiveState=active\nUnitFileState=enabled\nNeedDaemonReload=yes\n").facts([]resource.Resource{unit})
-	if got := facts[unit.Key()].Detail; got != resource.NotReloaded {
-		t.Errorf("detail %q", got)
+	if got := facts[unit.Key()]; !got.NeedsReload {
+		t.Errorf("fact %+v", got)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
-	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/status"
@@ -131,7 +130,7 @@ func (v View) drift(spec string) []finding.Finding {
 			continue
 		case s.Verb == plan.Update && slices.Contains(sharedKeys, s.Key.Name):
 			differ[s.Key.Name] = append(differ[s.Key.Name], s.Key.Host)
-		case s.Verb == plan.Delete, strings.HasPrefix(s.Why, kube.Refuses):
+		case s.Verb == plan.Delete, s.Have.Rejected:
 			title += " (" + s.Why + ")" // what holds it, where something does
 		}
 		todo[s.Key.Host] = append(todo[s.Key.Host], string(s.Verb)+" "+title)

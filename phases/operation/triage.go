@@ -17,24 +17,25 @@ func (o *Operation) Triage(ctx context.Context, t triage.Target) (out triage.Rep
 	if _, err := o.keys(); err != nil {
 		return out, err
 	}
+	redact, hideLogs := o.hidden(t.Namespace)
 	err = o.withCluster(ctx, func(e *engine.Env) error {
 		pods := e.Cluster.Network()
 		out, err = triage.Walk{
 			API: e.Kube, Network: network{e}, Guarded: pods.Enforces || !pods.Brought(),
-			Spec: o.Spec.Path, Now: time.Now(),
+			Spec: o.Spec.Path, Now: time.Now(), HideLogs: hideLogs,
 		}.To(ctx, t)
 		if err != nil {
 			return remedy.With(err, "check the cluster's health: clusterctl status %s", o.Spec.Path)
 		}
 		return nil
 	})
-	out.Hide(o.hidden(t.Namespace))
+	out.Hide(redact)
 	return out, err
 }
 
 // hidden returns what takes secret values of charts out of a text. Where one is not known here, whole lines of programs in its
 // chart's namespace go: they may hold it.
-func (o *Operation) hidden(namespace string) func(string) string {
+func (o *Operation) hidden(namespace string) (func(string) string, bool) {
 	var known []string
 	blind := false
 	for _, c := range o.Spec.Spec.Addons.Charts {
@@ -46,13 +47,7 @@ func (o *Operation) hidden(namespace string) func(string) string {
 			blind = blind || value == "" && c.Namespace == namespace
 		}
 	}
-	replace := strings.NewReplacer(known...)
-	return func(text string) string {
-		if said, _, quotes := strings.Cut(text, triage.LastLines); quotes && blind {
-			text = said + "; log lines are hidden because they may contain a secret value"
-		}
-		return replace.Replace(text)
-	}
+	return strings.NewReplacer(known...).Replace, blind
 }
 
 // network is the cluster's, as its hosts reach it.

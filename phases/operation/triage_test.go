@@ -49,19 +49,17 @@ func TestAWorkloadsAddressesAreAskedFromHosts(t *testing.T) {
 func TestWhatAProgramSaysShowsNoSecretValue(t *testing.T) {
 	o := about(t, "local")
 	o.Spec.Spec.Addons.Charts = []spec.Chart{{Name: "shop", Namespace: "shop", SecretValues: map[string]string{"password": "SHOP_PASSWORD"}}}
-	const said = "it has ended" + triage.LastLines + "unknown word geheim"
-	for value, want := range map[string]string{
-		"geheim": "it has ended" + triage.LastLines + "unknown word $SHOP_PASSWORD",
-		"":       "it has ended; log lines are hidden because they may contain a secret value",
-	} {
-		o.Getenv = func(string) string { return value }
-		r := triage.Report{Steps: []triage.Step{{Seen: said}}, Fault: &triage.Fault{Text: said}}
-		if r.Hide(o.hidden("shop")); r.Steps[0].Seen != want || r.Fault.Text != want {
-			t.Errorf("with %q: %q, %q", value, r.Steps[0].Seen, r.Fault.Text)
-		}
+	const said, want = "unknown word geheim", "unknown word $SHOP_PASSWORD"
+	o.Getenv = func(string) string { return "geheim" }
+	r := triage.Report{Steps: []triage.Step{{Seen: said}}, Fault: &triage.Fault{Text: said}}
+	redact, hideLogs := o.hidden("shop")
+	if r.Hide(redact); hideLogs || r.Steps[0].Seen != want || r.Fault.Text != want {
+		t.Errorf("logs hidden: %v, %q, %q", hideLogs, r.Steps[0].Seen, r.Fault.Text)
 	}
 	o.Getenv = func(string) string { return "" }
-	if got := o.hidden("other")(said); got != said {
-		t.Errorf("elsewhere: %q", got)
+	for namespace, want := range map[string]bool{"shop": true, "other": false} {
+		if _, hideLogs := o.hidden(namespace); hideLogs != want {
+			t.Errorf("logs in %s hidden: %v, want %v", namespace, hideLogs, want)
+		}
 	}
 }

@@ -104,12 +104,10 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 		return Restart, "it runs " + fact.Detail + ", which differs from its unit file"
 	case fact.Digest != r.Digest():
 		return Restart, "inputs changed since its last good start"
-	case fact.Detail == resource.Flushed || fact.Detail == resource.Unregistered:
-		return Restart, fact.Detail
 	case fact.Drift != "":
 		return Restart, fact.Drift
-	case fact.Detail == resource.NotReloaded:
-		return Start, fact.Detail
+	case fact.NeedsReload:
+		return Start, resource.NotReloaded
 	case fact.Detail != Enabled:
 		return Start, "not enabled at boot"
 	}

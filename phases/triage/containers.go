@@ -138,10 +138,15 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 	if strings.HasPrefix(probe.Message, "Liveness") || strings.HasPrefix(probe.Message, "Startup") {
 		text += "; the kubelet restarts it: " + strings.TrimSpace(probe.Message)
 	}
-	if log := p.lastLines(ctx, pod, s.Name, previous); log != "" {
-		text += LastLines + log
+	log := p.lastLines(ctx, pod, s.Name, previous)
+	switch {
+	case log == "":
+	case p.HideLogs:
+		text += "; log lines are hidden because they may contain a secret value"
+	default:
+		text += "\nlast log lines:\n" + log
 	}
-	if lacksToken(pod, s.Name, text) {
+	if lacksToken(pod, s.Name, text+log) {
 		return faultf(itself, remedy.Textf("set automountServiceAccountToken: true in the pod template: clusterctl kubectl %s -- %s",
 			p.Spec, p.edit(pod)), "%s", text)
 	}

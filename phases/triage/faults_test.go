@@ -258,6 +258,12 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			seen:   "container web has exited 7 times, last with exit code 1 (Error)\nlast log lines:\nfake logs",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
+		"crash loop with hidden logs": {
+			broken: func(s *shop) { crash("Error", 1)(s); s.hideLogs = true },
+			step:   "containers", component: itself,
+			seen:   "exit code 1 (Error); log lines are hidden because they may contain a secret value",
+			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
+		},
 		"out of memory": {
 			broken: crash("OOMKilled", 137),
 			step:   "containers", component: itself,

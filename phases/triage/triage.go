@@ -128,9 +128,6 @@ type Report struct {
 	Fault  *Fault // nil: everything answers
 }
 
-// LastLines stands before what a container said last.
-const LastLines = "\nlast log lines:\n"
-
 // Hide has all texts pass through a function that takes out what nobody may see.
 func (r *Report) Hide(hide func(string) string) {
 	for i := range r.Steps {
@@ -166,6 +163,8 @@ type Walk struct {
 	Guarded bool   // somebody enforces NetworkPolicies
 	Spec    string // path of the cluster's spec, for commands
 	Now     time.Time
+	// HideLogs omits container logs, which may contain a secret that the caller cannot redact.
+	HideLogs bool
 }
 
 // path is a walk on its way: each step finds what the next ones look at.

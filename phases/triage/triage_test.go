@@ -26,6 +26,8 @@ func before(d time.Duration) metav1.Time { return metav1.NewTime(now.Add(-d)) }
 
 // shop is a namespace as the API shows it where everything answers; tests break one thing.
 type shop struct {
+	hideLogs bool
+
 	control, worker *corev1.Node
 	web             *appsv1.Deployment
 	pod             *corev1.Pod
@@ -148,7 +150,7 @@ func (s *shop) walk(t *testing.T, target string) Report {
 	if err := to.Set(target); err != nil {
 		t.Fatal(err)
 	}
-	out, err := Walk{API: fake.NewClientset(objects...), Network: s, Guarded: true, Spec: "dev.yaml", Now: now}.To(t.Context(), to)
+	out, err := Walk{API: fake.NewClientset(objects...), Network: s, Guarded: true, Spec: "dev.yaml", Now: now, HideLogs: s.hideLogs}.To(t.Context(), to)
 	if err != nil {
 		t.Fatal(err)
 	}
