@@ -44,6 +44,14 @@ func TestRefusals(t *testing.T) {
 			spec: replace(t, example, "    version: "+kubernetesVersion+"\n", "    version: "+kubernetesVersion+"\n    apiServerArgs:\n      secure-port: \"8443\"\n"),
 			args: []string{"up", "--yes"}, code: 3, says: []string{"apiServerArgs[secure-port]", "managed by clusterctl"},
 		},
+		"ArgumentsThatTheComponentsReject": {
+			spec: replace(t, example, "    version: "+kubernetesVersion+"\n", "    version: "+kubernetesVersion+`
+    apiServerArgs: {enable-admission-plugins: "NodeRestriction,PodSecurityPolicy"}
+    kubeletArgs: {container-runtime: remote}
+`),
+			args: []string{"up", "--yes"}, code: 1,
+			says: []string{`has no admission plugin "PodSecurityPolicy"`, "does not accept --container-runtime=remote", "correct or remove the argument"},
+		},
 		"NoBundle": {
 			spec: example, args: []string{"up"}, env: []string{"CLUSTERCTL_CACHE=" + t.TempDir()}, code: 1,
 			says: []string{"clusterctl bundle build --kubernetes " + kubernetesVersion},

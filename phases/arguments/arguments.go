@@ -56,8 +56,11 @@ func Check(ctx context.Context, vectors []Vector) error {
 // names the first alone.
 func check(ctx context.Context, v Vector) ([]string, error) {
 	whole, err := ask(ctx, v, v.Args)
-	if err != nil || whole == "" {
+	if err != nil {
 		return nil, err
+	}
+	if whole == "" {
+		return unknownPlugins(ctx, v)
 	}
 	var reasons []string
 	for _, arg := range v.Own {

@@ -59,6 +59,11 @@ func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.F
 // the bundle that stand at paths on this machine, by artifact. Those of one host stand for all:
 // only addresses differ.
 func Vectors(c *cluster.Cluster, paths map[string]string) ([]arguments.Vector, error) {
+	out, err := componentVectors(c, paths)
+	return append(out, gates(out)...), err
+}
+
+func componentVectors(c *cluster.Cluster, paths map[string]string) ([]arguments.Vector, error) {
 	n := c.Node(c.Inventory.ControlPlanes()[0])
 	member, err := etcd.Args(n)
 	if err != nil {
@@ -76,7 +81,7 @@ func Vectors(c *cluster.Cluster, paths map[string]string) ([]arguments.Vector, e
 		{Component: "kube-proxy", Program: program, Version: version, Args: own(k.KubeProxyArgs), Own: own(k.KubeProxyArgs), Field: field + "kubeProxyArgs"},
 	}
 	out = slices.DeleteFunc(out, func(v arguments.Vector) bool { return c.Release.Of(v.Component).Kubernetes != version }) // it stays as it is
-	return append(out, gates(out)...), nil
+	return out, nil
 }
 
 // UnknownAPIs returns an *arguments.UnknownError where the spec switches versions of APIs that the new API server does not

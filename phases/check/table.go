@@ -82,6 +82,9 @@ func Checks() []Check {
 		{Code: "local-volumes", Blocks: reconcile,
 			Doc: "No bound PersistentVolume exists only on a host to remove.",
 			Run: plain(localVolumes)},
+		{Code: "arguments", Blocks: always, Needs: keepsVersion,
+			Doc: "The components that the run starts accept the spec's arguments. This check needs a bundle that runs on your machine.",
+			Run: startedArguments},
 		{Code: "upgrade-arguments", Blocks: reconcile, Needs: upgrades,
 			Doc: "The new binaries accept the component arguments.",
 			Run: tryArguments},
@@ -135,6 +138,11 @@ func etcdDown(in Input) bool { return in.Observed.EtcdDown && len(in.Cluster.Hal
 // upgrades is false for a damaged bundle, whose binaries must not be run.
 func upgrades(in Input) bool {
 	return len(in.Path.Stops) > 0 && len(Unsendable(in.Planned, in.Bundles...)) == 0
+}
+
+// keepsVersion is false for an upgrade and for a damaged bundle.
+func keepsVersion(in Input) bool {
+	return len(in.Path.Stops) == 0 && len(Unsendable(in.Planned, in.Bundles...)) == 0
 }
 
 // plain adapts a check that returns no error.

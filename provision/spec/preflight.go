@@ -62,6 +62,7 @@ func PreflightChecks() []PreflightCheck {
 		{"access", "the roles in spec.access exist"},
 		{"addons", "the manifests and charts in the spec are healthy"},
 		{"api", "the API is reachable for upgrade checks"},
+		{"arguments", "the components accept the arguments in the spec"},
 		{"budgets", "PodDisruptionBudgets allow nodes to be drained"},
 		{"certificates", "no certificate is about to expire without being renewed"},
 		{"deprecated-apis", "no client uses an API that the target version removes"},
