@@ -77,7 +77,7 @@ func (b *builder) wanted(r release.Release) []release.Component {
 	before, err := read(b.store, bundleName(r.Kubernetes, b.tools.goos, b.tools.goarch))
 	return slices.DeleteFunc(slices.Clone(r.Components), func(c release.Component) bool {
 		had := err == nil && slices.ContainsFunc(before.Components, func(old Component) bool { return old.Name == c.Name })
-		return c.Part != "" && !had && !slices.Contains(b.options.With, c.Part) || !canPackage(c, b.tools.goarch)
+		return c.Part != "" && !had && !slices.Contains(b.options.With, c.Part) || !canPackage(c)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"clusterctl/components/release"
+	"clusterctl/provision/file"
 )
 
 // checkTimeout bounds one question to a program.
@@ -54,7 +55,7 @@ func checkProgram(ctx context.Context, component string, a release.Artifact, pat
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer file.RemoveTree(dir)
 	path, err = filepath.Abs(path)
 	if err != nil {
 		return err

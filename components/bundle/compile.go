@@ -44,7 +44,7 @@ type library struct {
 // program with C it also finds out that compiler and libraries are there.
 func (t toolchain) inputs(ctx context.Context, a release.Artifact) ([]string, []library, error) {
 	if a.Payload != nil {
-		p, err := readPayload(ctx, *a.Payload)
+		p, err := t.payload(ctx, *a.Payload)
 		return []string{t.version, sha256Hex(p.archive), fmt.Sprint(p.packages)}, p.packages, err
 	}
 	if a.Cgo == "" {
@@ -98,7 +98,7 @@ func (t toolchain) compile(ctx context.Context, dir string, a release.Artifact, 
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("go build %s in %s: %w\n%s", a.Package, dir, errors.Join(ctx.Err(), err), lastLines(output.String(), 20))
 	}
-	return appendPayload(ctx, a, out)
+	return t.appendPayload(ctx, a, out)
 }
 
 // environment is the caller's, without what would change the result. GOFLAGS

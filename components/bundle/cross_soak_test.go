@@ -3,6 +3,10 @@
 package bundle
 
 import (
+	"archive/zip"
+	"bytes"
+	"os"
+	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -53,6 +57,31 @@ func TestOtherPatchesAndTheOldestMinorResolve(t *testing.T) {
 					t.Errorf("%s of %s is not built from %s", c.Name, version, want)
 				}
 			}
+		}
+	}
+}
+
+func TestNetfilterToolsForARM64Run(t *testing.T) {
+	qemu, err := emulator("linux", "arm64")
+	if enabled, _ := exec.CommandContext(t.Context(), "dpkg", "--print-foreign-architectures").Output(); err != nil || !bytes.Contains(enabled, []byte("arm64")) {
+		t.Skip("requires qemu-user and dpkg --add-architecture arm64")
+	}
+	p, err := toolchain{goarch: "arm64"}.payload(t.Context(), *release.Netfilter().Artifacts[0].Payload)
+	if err != nil {
+		t.Fatal(err)
+	}
+	archive, err := zip.NewReader(bytes.NewReader(p.archive), int64(len(p.archive)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(t.TempDir())
+	if err := os.CopyFS(".", archive); err != nil {
+		t.Fatal(err)
+	}
+	for _, tool := range []string{"nft", "xtables-nft-multi", "ipset"} { // qemu-user has no netfilter sockets, so only link them
+		out, err := exec.CommandContext(t.Context(), qemu, "lib/ld.so", "--library-path", "lib", "--list", "bin/"+tool).CombinedOutput()
+		if err != nil || !bytes.Contains(out, []byte("=> lib/libmnl")) || bytes.Contains(out, []byte("=> /")) {
+			t.Errorf("%s: %v\n%s", tool, err, out)
 		}
 	}
 }

@@ -27,14 +27,13 @@ var libraryLayouts = map[string]struct{ dir, loader string }{
 	"arm64": {"/usr/lib/aarch64-linux-gnu", "ld-linux-aarch64.so.1"},
 }
 
-// canPackage reports whether this machine can supply a component's payloads. That requires the target's architecture
-// and a distribution of the Debian family.
-func canPackage(c release.Component, goarch string) bool {
+// canPackage reports whether this machine can supply a component's payloads. That requires the Debian family.
+func canPackage(c release.Component) bool {
 	if !slices.ContainsFunc(c.Artifacts, func(a release.Artifact) bool { return a.Payload != nil }) {
 		return true
 	}
 	_, err := os.Stat("/etc/debian_version")
-	return err == nil && goarch == runtime.GOARCH
+	return err == nil
 }
 
 // payload is the content of a release.Payload on this machine.
@@ -45,7 +44,7 @@ type payload struct {
 
 // readPayload collects the files of p, the libraries that they need and the packages' copyright notices.
 func readPayload(ctx context.Context, p release.Payload) (payload, error) {
-	files, err := payloadFiles(p)
+	files, err := payloadFiles(p, "", runtime.GOARCH)
 	if err != nil {
 		return payload{}, remedy.With(fmt.Errorf("collect the bundle's host tools: %w", err),
 			"install their packages: apt-get install %s", strings.Join(p.Packages, " "))
@@ -54,8 +53,13 @@ func readPayload(ctx context.Context, p release.Payload) (payload, error) {
 	if err != nil {
 		return payload{}, err
 	}
+	return newPayload("", files, packages)
+}
+
+// newPayload archives files with the copyright notices of their packages, which are installed below root.
+func newPayload(root string, files map[string]string, packages []library) (payload, error) {
 	for _, pkg := range packages {
-		notice := "/usr/share/doc/" + pkg.Name + "/copyright"
+		notice := root + "/usr/share/doc/" + pkg.Name + "/copyright"
 		if _, err := os.Stat(notice); err == nil { // some container images omit /usr/share/doc
 			files["copyright/"+pkg.Name] = notice
 		}
@@ -64,12 +68,15 @@ func readPayload(ctx context.Context, p release.Payload) (payload, error) {
 	return payload{archive, packages}, err
 }
 
-// payloadFiles maps names in the archive to paths on this machine.
-func payloadFiles(p release.Payload) (map[string]string, error) {
-	layout := libraryLayouts[runtime.GOARCH]
+// payloadFiles maps names in the archive to paths below root.
+func payloadFiles(p release.Payload, root, goarch string) (map[string]string, error) {
+	layout := libraryLayouts[goarch]
+	layout.dir = root + layout.dir
+	var binaries []string
 	files := map[string]string{"lib/ld.so": filepath.Join(layout.dir, layout.loader)}
 	for _, path := range p.Binaries {
-		files["bin/"+filepath.Base(path)] = path
+		files["bin/"+filepath.Base(path)] = root + path
+		binaries = append(binaries, root+path)
 	}
 	plugins, err := filepath.Glob(filepath.Join(layout.dir, p.Plugins))
 	if err != nil {
@@ -78,7 +85,7 @@ func payloadFiles(p release.Payload) (map[string]string, error) {
 	for _, path := range plugins {
 		files["plugins/"+filepath.Base(path)] = path
 	}
-	for queue := slices.Concat(p.Binaries, plugins); len(queue) > 0; queue = queue[1:] {
+	for queue := slices.Concat(binaries, plugins); len(queue) > 0; queue = queue[1:] {
 		f, err := elf.Open(queue[0])
 		if err != nil {
 			return nil, err
@@ -156,11 +163,11 @@ func zipFiles(files map[string]string) ([]byte, error) {
 }
 
 // appendPayload appends an artifact's payload, if it has one, to its compiled binary.
-func appendPayload(ctx context.Context, a release.Artifact, binary string) error {
+func (t toolchain) appendPayload(ctx context.Context, a release.Artifact, binary string) error {
 	if a.Payload == nil {
 		return nil
 	}
-	p, err := readPayload(ctx, *a.Payload)
+	p, err := t.payload(ctx, *a.Payload)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestBundledNetfilterToolsUseOnlyTheirOwnLibraries(t *testing.T) {
-	if !canPackage(release.Netfilter(), runtime.GOARCH) {
+	if !canPackage(release.Netfilter()) {
 		t.Skip("requires a distribution of the Debian family")
 	}
 	r := release.Release{Kubernetes: "v1.0.0", Components: []release.Component{release.Netfilter()}}
@@ -58,6 +58,16 @@ func TestBundledNetfilterToolsUseOnlyTheirOwnLibraries(t *testing.T) {
 func TestMissingPayloadNamesItsPackages(t *testing.T) {
 	_, err := readPayload(t.Context(), release.Payload{Binaries: []string{"/usr/sbin/absent"}, Packages: []string{"absent"}})
 	if err == nil || !strings.Contains(err.Error(), "install their packages: apt-get install absent") {
+		t.Errorf("error = %v", err)
+	}
+}
+
+func TestPayloadOfADisabledArchitectureNamesTheRemedy(t *testing.T) {
+	if !canPackage(release.Netfilter()) {
+		t.Skip("requires a distribution of the Debian family")
+	}
+	_, err := toolchain{goarch: "m68k"}.payload(t.Context(), *release.Netfilter().Artifacts[0].Payload)
+	if err == nil || !strings.Contains(err.Error(), "enable the architecture: dpkg --add-architecture m68k && apt-get update") {
 		t.Errorf("error = %v", err)
 	}
 }

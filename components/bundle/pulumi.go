@@ -54,7 +54,7 @@ func BuildPulumi(ctx context.Context, root, path string, progress func(Event)) e
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(scratch) }()
+	defer func() { _ = file.RemoveTree(scratch) }()
 	binary := filepath.Join(scratch, "binary")
 	a := release.Artifact{Package: pulumiModule + "/cmd/pulumi", Stamps: []release.Stamp{{Symbol: "github.com/pulumi/pulumi/sdk/v3/go/common/version.Version", Value: version}}}
 	t := &track{event: Event{Component: "pulumi", Artifact: "pulumi"}, started: time.Now(), report: progress}

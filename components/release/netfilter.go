@@ -12,7 +12,6 @@ type Payload struct {
 // versions of the packages.
 func Netfilter() Component {
 	c := own("netfilter")
-	c.Optional = true
 	c.Artifacts[0].Payload = &Payload{
 		Binaries: []string{"/usr/sbin/nft", "/usr/sbin/xtables-nft-multi", "/usr/sbin/ipset"},
 		Plugins:  "xtables/lib[xi]*.so",

@@ -42,7 +42,6 @@ type Component struct {
 	Version   string // as upstream writes it in a Go module version: v3.7.4
 	Dir       string // directory of the nested module below the source root, with slashes
 	Part      string // empty: in every bundle; else in those that were built with the part
-	Optional  bool   // a bundle is usable without it
 	Artifacts []Artifact
 }
 
@@ -113,7 +112,7 @@ func ArchitecturesFrom(own string) []string {
 
 // sharedComponents are the same for all Kubernetes versions.
 func sharedComponents() []Component {
-	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"), Netfilter(), optional("vip"), optional("offsite"),
+	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), own("fetch"), Netfilter(), own("vip"), own("offsite"),
 		metricsServer(), localPath(), traefik(), conformanceTools()}
 }
 

@@ -210,13 +210,6 @@ func own(name string) Component {
 	}}
 }
 
-// optional is a binary of this project that only some specs need, and that older bundles lack.
-func optional(name string) Component {
-	c := own(name)
-	c.Optional = true
-	return c
-}
-
 // conformance is Kubernetes' own end-to-end suite, what runs its specs side by side, and what runs in its containers.
 func conformance(version string) Component {
 	const pkg = "k8s.io/component-base/version"

@@ -18,6 +18,7 @@ import (
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/conformance"
 	"clusterctl/provision/event"
+	"clusterctl/provision/file"
 )
 
 // conformanceOptions say what of the suite runs, and where its results go.
@@ -80,7 +81,7 @@ func (s *session) conformance(ctx context.Context, o conformanceOptions) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer file.RemoveTree(dir)
 	run, images, err := s.suite(ctx, o, conformance.Programs(dir))
 	if err != nil {
 		return err

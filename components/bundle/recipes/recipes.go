@@ -93,7 +93,7 @@ func CreateOnce(dir string, fill func(pending string) error) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(pending) }()
+	defer func() { _ = file.RemoveTree(pending) }()
 	if err := errors.Join(os.Chmod(pending, 0o755), fill(pending)); err != nil {
 		return err
 	}

@@ -361,7 +361,7 @@ func Export(ctx context.Context, b *bundle.Bundle, path string, key crypto.Signe
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer file.RemoveTree(dir)
 	layout := filepath.Join(dir, "layout")
 	to, err := oci.New(layout)
 	if err != nil {

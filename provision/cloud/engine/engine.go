@@ -91,7 +91,7 @@ func passing() (place, func(), error) {
 	}
 	p := place{work: filepath.Join(dir, "work"), backend: "file://" + dir, passphrase: filepath.Join(dir, "passphrase")}
 	err = errors.Join(os.Mkdir(p.work, 0o700), os.WriteFile(p.passphrase, []byte("preview"), 0o600))
-	return p, func() { os.RemoveAll(dir) }, err
+	return p, func() { file.RemoveTree(dir) }, err
 }
 
 // ensurePassphrase makes the passphrase once, before there is anything that it protects.
