@@ -47,7 +47,7 @@ func (r raw) disks(rep *Report) {
 			all[dir], free[dir], mounts[dir] = number(f[1]), number(f[3]), f[5]
 		}
 	}
-	for _, dir := range []string{"/", "/var/lib", "/opt", "/etc", "/usr/local/bin", components.EtcdDataDir, ImageDir, KubeletDir, LogDir} {
+	for _, dir := range []string{"/", "/var/lib", "/opt", "/etc", "/usr/local/bin", components.EtcdDataDir, ImageDir, KubeletDir, LogDir, components.InstallDir} {
 		near := dir
 		for mounts[near] == "" && near != "/" {
 			near = path.Dir(near)

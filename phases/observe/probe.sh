@@ -188,7 +188,7 @@ machine() {
   section flannel; flannel_state
   section advertised; advertised
   set --
-  for d in / /var/lib /opt /etc /usr/local/bin /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log; do [ -d $d ] && set -- "$@" $d; done
+  for d in / /var/lib /opt /etc /usr/local/bin /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log /opt/clusterctl; do [ -d $d ] && set -- "$@" $d; done
   section dirs; printf '%s\n' "$@"
   section registry; grep -ls '^# Written by clusterctl' /etc/containerd/certs.d/*/hosts.toml | while IFS= read -r f; do f=${f%/*}; printf '%s\n' "${f##*/}"; done
   section disk; df -Pk "$@" 2>/dev/null

@@ -63,7 +63,7 @@ func diskSpeed(m machine) []Finding {
 }
 
 func noexec(m machine) []Finding {
-	return mounted(m, "noexec", "mount it without noexec, now and in /etc/fstab", "/opt", "/var/lib")
+	return mounted(m, "noexec", "mount it without noexec, now and in /etc/fstab", slices.Compact([]string{"/opt", m.installDir(), "/var/lib"})...)
 }
 
 // selinux: files in /opt have a type from which the policy moves no service into a domain that may do what it must

@@ -441,6 +441,9 @@ func TestCapacity(t *testing.T) {
 			free(1024)(r)
 			r.DiskMount = map[string]string{"/var/lib": "/var", "/opt": "/opt"}
 		}), []found{{"w1", "disk", SeverityError, []string{"/opt on /opt"}}, {"w1", "disk", SeverityError, []string{"/var/lib on /var"}}}},
+		{"small file system for the binaries", onW1(func(r *observe.Report) {
+			r.DiskMount["/opt/clusterctl"], r.DiskFreeKiB["/opt/clusterctl"] = "/mnt/binaries", 1024
+		}), w1Error("disk", "1 MiB free for /opt/clusterctl on /mnt/binaries")},
 		{"too full for pods", pressed(14<<20, ""), w1Error("disk", "13.6 GiB of 100.0 GiB left on /", "15%", "15.0 GiB", "DiskPressure")},
 		{"too full for pods later", pressed(14<<20, "uid"), w1Warning("disk", "14.0 GiB of 100.0 GiB", "DiskPressure")},
 		{"just enough for pods", pressed(15<<20, "uid"), nil},

@@ -26,7 +26,7 @@ type fileSystem struct {
 // fileSystems groups the host's directories by mount point. Installing needs a fifth more than the bundle's size, because
 // the old version stays until the new one works, and room for images and logs.
 func (m machine) fileSystems() []fileSystem {
-	dirs := []string{"/opt", "/var/lib"}
+	dirs := []string{m.installDir(), "/var/lib"}
 	if m.member() {
 		dirs = append(dirs, components.EtcdDataDir)
 	}
@@ -48,6 +48,14 @@ func (m machine) fileSystems() []fileSystem {
 		}
 	}
 	return out
+}
+
+// installDir is the directory whose file system receives the binaries.
+func (m machine) installDir() string {
+	if mount, known := m.report.DiskMount[components.InstallDir]; known && mount != m.report.DiskMount["/opt"] {
+		return components.InstallDir
+	}
+	return "/opt"
 }
 
 // disk checks free space and inodes on each file system that holds the cluster's data.
@@ -95,7 +103,7 @@ func (f fileSystem) blocks(m machine) bool {
 	if !m.ours() {
 		return true
 	}
-	target := slices.Contains(f.dirs, "/opt") || slices.Contains(f.dirs, observe.ImageDir)
+	target := slices.Contains(f.dirs, m.installDir()) || slices.Contains(f.dirs, observe.ImageDir)
 	return target && (m.in.Installs == nil || m.in.Installs(m.host))
 }
 
