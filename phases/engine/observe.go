@@ -149,6 +149,8 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 		err = errors.New("etcd has no quorum")
 	case runs:
 		err = askAPI(ctx, e, out, want)
+	case slices.ContainsFunc(e.Cluster.Inventory.ControlPlanes(), func(h inventory.Host) bool { return out.Errors[h.Name] != nil }):
+		err = errors.New("no API server is running on a reachable host")
 	}
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()

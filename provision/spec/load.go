@@ -77,7 +77,10 @@ func parse(name string, data []byte) (*validator, error) {
 	}
 	root, problems := parseDocument(data)
 	if root == nil {
-		return nil, &Error{Path: name, Problems: withTypos(problems, data)}
+		if causes := typos(data); len(causes) > 0 { // the parser often blames a neighboring line
+			problems = causes
+		}
+		return nil, &Error{Path: name, Problems: problems}
 	}
 	r := newReader()
 	c := &Cluster{}

@@ -1,6 +1,7 @@
 package spec_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -74,6 +75,15 @@ spec:
 	for _, bad := range []string{".", "api.test..", "192.0.2.7."} {
 		if _, err := spec.Parse("spec.yaml", []byte(strings.Replace(text, "API.example.test", bad, 1))); err == nil {
 			t.Errorf("%q is accepted", bad)
+		}
+	}
+}
+
+func TestATypoReplacesTheParserError(t *testing.T) {
+	for text, want := range map[string]int{"a:\n  b: c\n\td: e\n": 1, "~~~yaml\n" + local("") + "~~~\n": 2} {
+		_, err := spec.Parse("spec.yaml", []byte(text))
+		if invalid, ok := errors.AsType[*spec.Error](err); !ok || len(invalid.Problems) != want {
+			t.Errorf("want %d problems, got: %v", want, err)
 		}
 	}
 }
