@@ -23,27 +23,6 @@ type cloudPart struct {
 	run  func(*testing.T, *datacenter, *cluster)
 }
 
-// TestCloud takes the example's cluster on AWS through its life: with the real engine, in a cloud
-// whose instances are machines of this one.
-func TestCloud(t *testing.T) {
-	d := newDatacenter(t, onAWS(), "e2e-aws")
-	d.balance(t)
-	d.amazon(t)
-	d.live(t, awsSpec(t),
-		cloudPart{"UpGoesOnAfterAFault", upAfterFault},
-		cloudPart{"PodsAnswerAndTheBalancerToo", cloudWorks},
-		cloudPart{"NodesKnowTheirInstances", nodesKnowTheirInstances},
-		cloudPart{"ServiceHasALoadBalancer", serviceHasALoadBalancer},
-		cloudPart{"SecretsStayOutOfTheCloud", secretsStayOut},
-		cloudPart{"UpAgainChangesNothing", upAgainInTheCloud},
-		cloudPart{"WorkerWhoseAnswerWasLostIsAdopted", scaleAfterOrphan},
-		cloudPart{"UpNamesADeadControlPlane", upWithoutAControlPlane},
-		cloudPart{"DeadControlPlaneIsMadeAnew", replaceControlPlane},
-		cloudPart{"DownStopsAtWhatIsLeft", leftInTheCloud},
-		cloudPart{"DownLeavesNothing", downInTheCloud},
-	)
-}
-
 // live takes a cluster through its life, until a part fails.
 func (d *datacenter) live(t *testing.T, text string, life ...cloudPart) {
 	t.Helper()

@@ -207,3 +207,24 @@ func leaveTheCloud(t *testing.T, d *datacenter, c *cluster) {
 	c.well(t)
 	d.balances(t, "cp-1", "default-1")
 }
+
+// TestCloud takes the example's cluster on AWS through its life: with the real engine, in a cloud
+// whose instances are machines of this one.
+func TestCloud(t *testing.T) {
+	d := newDatacenter(t, onAWS(), "e2e-aws")
+	d.balance(t)
+	d.amazon(t)
+	d.live(t, awsSpec(t),
+		cloudPart{"UpGoesOnAfterAFault", upAfterFault},
+		cloudPart{"PodsAnswerAndTheBalancerToo", cloudWorks},
+		cloudPart{"NodesKnowTheirInstances", nodesKnowTheirInstances},
+		cloudPart{"ServiceHasALoadBalancer", serviceHasALoadBalancer},
+		cloudPart{"SecretsStayOutOfTheCloud", secretsStayOut},
+		cloudPart{"UpAgainChangesNothing", upAgainInTheCloud},
+		cloudPart{"WorkerWhoseAnswerWasLostIsAdopted", scaleAfterOrphan},
+		cloudPart{"UpNamesADeadControlPlane", upWithoutAControlPlane},
+		cloudPart{"DeadControlPlaneIsMadeAnew", replaceControlPlane},
+		cloudPart{"DownStopsAtWhatIsLeft", leftInTheCloud},
+		cloudPart{"DownLeavesNothing", downInTheCloud},
+	)
+}

@@ -35,3 +35,5 @@ func TestStateInGoogleCloudStorage(t *testing.T) {
 	}
 	newBench(t, gcpCase()).livesIn(t, "gs://"+buckettest.Bucket+"/engine", put)
 }
+
+func TestOnAWS(t *testing.T) { goThrough(t, awsCase()) }

@@ -206,8 +206,6 @@ var trials = []trial{
 	{"DownGoesOn", down},
 }
 
-func TestOnAWS(t *testing.T) { goThrough(t, awsCase()) }
-
 // goThrough runs all trials in a cloud, side by side.
 func goThrough(t *testing.T, of cloudCase) {
 	for _, tr := range trials {
