@@ -27,7 +27,9 @@ func TestHostsWithFirewalldAndNetworkManager(t *testing.T) {
 		root.sh(t, h.Name, `set -e; mkdir -p /etc/systemd/system/NetworkManager.service.d
 printf '[Service]\nReadOnlyPaths=/sys\n' >/etc/systemd/system/NetworkManager.service.d/container.conf
 printf '[main]\ndns=none\n[keyfile]\nunmanaged-devices=interface-name:eth0\n' >/etc/NetworkManager/conf.d/site.conf
-systemctl daemon-reload; systemctl restart NetworkManager; systemctl start firewalld; ip link add other0 type bridge; ip link set other0 up`)
+systemctl daemon-reload; systemctl restart NetworkManager; systemctl start firewalld
+# NetworkManager ignores a foreign bridge that has neither an address nor a port.
+ip link add other0 type bridge; ip address add 192.0.2.1/32 dev other0; ip link set other0 up`)
 		before[h.Name] = state(h.Name)
 	}
 	pool := fmt.Sprintf("  workers: [{name: default, hosts: [{name: %s, address: %s}]}]\n", worker.Name, worker.Address)
