@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -22,7 +21,7 @@ func startAWS(t *testing.T) *simulator {
 	t.Helper()
 	s := startSimulator(t, "aws")
 	s.installPlugin(t, "aws", aws.Version, "aws", aws.Types(), aws.Functions())
-	s.env = append(s.env, "AWS_ENDPOINT_URL="+s.url, "AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test", "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=2")
+	s.env = append(s.env, "AWS_ENDPOINT_URL="+s.url, "AWS_ACCESS_KEY_ID=operator", "AWS_SECRET_ACCESS_KEY=test", "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=2")
 	return s
 }
 
@@ -32,7 +31,7 @@ func (s *simulator) query(t *testing.T, service, action, element string) string 
 	t.Helper()
 	out, err := s.call(http.MethodPost, "/", "Action="+action, http.Header{
 		"Content-Type":  {"application/x-www-form-urlencoded"},
-		"Authorization": {"AWS4-HMAC-SHA256 Credential=test/20260101/eu-central-1/" + service + "/aws4_request, SignedHeaders=host, Signature=0"},
+		"Authorization": {"AWS4-HMAC-SHA256 Credential=admin/20260101/eu-central-1/" + service + "/aws4_request, SignedHeaders=host, Signature=0"},
 	})
 	must(t, err)
 	m := regexp.MustCompile("<" + element + ">([^<]+)").FindSubmatch(out)
@@ -42,31 +41,23 @@ func (s *simulator) query(t *testing.T, service, action, element string) string 
 	return string(m[1])
 }
 
-// checkAWSRequests checks every request against botocore's models and the actions of the documented policy.
+// checkAWSRequests checks every request against botocore's models and the IAM policy of its caller.
 func checkAWSRequests(t *testing.T, s *simulator) {
 	requests, err := s.requests()
 	must(t, err)
-	policy, err := os.ReadFile("../../docs/aws-policy.json")
+	iam := exec.Command(tool(t, "env/bin/python"), "testdata/iam.py", "../../docs/aws-policy.json", path.Join(s.dir, "requests.json"))
+	iam.Env, iam.Stderr = s.env, t.Output()
+	denials, err := iam.Output()
 	must(t, err)
-	allowed := regexp.MustCompile(`\w+:[A-Z][\w*]+`).FindAllString(string(policy), -1)
 	models := map[string]*apicheck.AWSModel{}
 	for version, service := range map[string]string{"2016-11-15": "ec2", "2015-12-01": "elbv2", "2012-06-01": "elb", "2010-05-08": "iam", "2011-06-15": "sts"} {
 		models[version] = apicheck.LoadAWS(t, tool(t, "env/lib/python3*/site-packages/botocore/data"), service)
 	}
 	t.Logf("checking %d requests", len(requests))
-	var problems []string
+	problems := strings.FieldsFunc(string(denials), func(r rune) bool { return r == '\n' })
 	for _, r := range requests {
-		switch {
-		case r.Service == "tagging": // a JSON API with another prefix in IAM
-			r.Service = "tag"
-		case r.Version == "":
-			continue
-		default:
+		if r.Version != "" { // the Query protocol
 			problems = append(problems, models[r.Version].Check(r.Action, r.Params)...)
-		}
-		action := r.Service + ":" + r.Action
-		if !slices.ContainsFunc(allowed, func(pattern string) bool { ok, _ := path.Match(pattern, action); return ok }) {
-			problems = append(problems, "aws-policy.json lacks "+action)
 		}
 	}
 	report(t, problems)
@@ -78,6 +69,7 @@ func TestAWSCluster(t *testing.T) {
 	s := startAWS(t)
 	defer checkAWSRequests(t, s)
 	before, f := s.account(t).Resources, newSpec(t, s.dir, "aws.yaml")
+	startECR(t, s)
 	ctx := runInstances(t, s)
 	cli := func(code int, want, command string, args ...string) string {
 		t.Helper()
@@ -99,7 +91,10 @@ func TestAWSCluster(t *testing.T) {
 	cli(0, "", "up", "--yes")
 	ready("dev-cp-1", "dev-web-1")
 	cli(0, "it's dev-web-1", "ssh", "dev-web-1", "--", "cat", "/etc/from-user-data")
+	cli(0, "created", "kubectl", "--", "run", "from-ecr", "--image", ecrImage)
 	cli(0, "No changes", "plan", "--detailed-exitcode")
+	cli(0, "condition met", "kubectl", "--", "wait", "--for=condition=Ready", "--timeout=3m", "pod/from-ecr")
+	cli(0, "deleted", "kubectl", "--", "delete", "pod/from-ecr")
 
 	t.Log("changed tag, one more worker, reclaimed spot worker, new service account issuer")
 	token, review := regexp.MustCompile(`eyJ\S+`).FindString(cli(0, "", "kubectl", "--", "create", "token", "default")), path.Join(s.dir, "review.yaml")

@@ -4,7 +4,6 @@ package realclouds
 
 import (
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -26,11 +25,9 @@ func startGCP(t *testing.T) *simulator {
 	return s
 }
 
-// checkGCPRequests checks every request against the discovery documents and the documented role.
-func checkGCPRequests(t *testing.T, s *simulator) {
+// checkGCPRequests checks every request against the discovery documents, and returns the permissions that they need.
+func checkGCPRequests(t *testing.T, s *simulator) (permissions []string) {
 	requests, err := s.requests()
-	must(t, err)
-	role, err := os.ReadFile("../../docs/gcp-role.yaml")
 	must(t, err)
 	t.Logf("checking %d requests", len(requests))
 	var problems []string
@@ -40,9 +37,7 @@ func checkGCPRequests(t *testing.T, s *simulator) {
 			method, found := discovery.Find(r.Method, r.Path)
 			if found {
 				problems = append(problems, discovery.CheckRequest(method, r.Body)...)
-				if !strings.Contains(string(role), "\n- "+method.Permission()+"\n") {
-					problems = append(problems, "gcp-role.yaml lacks "+method.Permission())
-				}
+				permissions = append(permissions, requiredPermissions(t, method, r)...)
 			}
 			return found
 		})
@@ -52,12 +47,21 @@ func checkGCPRequests(t *testing.T, s *simulator) {
 	}
 	// The provider sends this field of its own with every Cloud NAT.
 	report(t, slices.DeleteFunc(problems, func(p string) bool { return p == "compute.routers.patch.nats[].initialNatIps: unknown field" }))
+	return permissions
 }
 
 func TestGCP(t *testing.T) {
 	t.Parallel()
-	s := startGCP(t)
-	defer checkGCPRequests(t, s)
+	var permissions []string
+	for _, scenario := range []func(*testing.T, *simulator){gcpLifecycle, gcpExistingNetwork} {
+		s := startGCP(t)
+		scenario(t, s)
+		permissions = append(permissions, checkGCPRequests(t, s)...)
+	}
+	checkGCPRole(t, permissions)
+}
+
+func gcpLifecycle(t *testing.T, s *simulator) {
 	i := newInfrastructure(t, s, newSpec(t, s.dir, "gcp.yaml"))
 	i.converge(t)
 	i.refuses(t, "internalAPI: false", "internalAPI: true", "dev-api")
@@ -84,10 +88,7 @@ func TestGCP(t *testing.T) {
 	s.wantResources(t, []string{})
 }
 
-func TestGCPExistingNetwork(t *testing.T) {
-	t.Parallel()
-	s := startGCP(t)
-	defer checkGCPRequests(t, s)
+func gcpExistingNetwork(t *testing.T, s *simulator) {
 	newInfrastructure(t, s, newSpec(t, s.dir, "gcp.yaml",
 		"{nat: auto}", "{name: shared, subnetwork: hosts, hostCIDR: 10.20.4.0/24}", "internalAPI: false", "internalAPI: true",
 		"roles: [roles/artifactregistry.reader]", "serviceAccount: workers@my-project.iam.gserviceaccount.com")).converge(t)

@@ -76,7 +76,9 @@ func startSimulator(t *testing.T, cloud string) *simulator {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	must(t, free.Close())
-	s := &simulator{dir: t.ArtifactDir(), url: "http://" + free.Addr().String()}
+	dir, err := os.MkdirTemp(t.ArtifactDir(), cloud)
+	must(t, err)
+	s := &simulator{dir: dir, url: "http://" + free.Addr().String()}
 	s.env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "CLUSTERCTL_CACHE=" + apicheck.CacheDir(t), "PULUMI_PARALLEL=32",
 		"PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION=true", "CHECKPOINT_DISABLE=1", "GOGC=400", "PULUMI_HOME=" + filepath.Join(s.dir, "pulumi"),

@@ -7,8 +7,8 @@ real-clouds: build pulumi ## Test AWS and GCP with the real Terraform providers 
 	  command -v micromamba >/dev/null || { echo "micromamba is not installed: it provides the Terraform providers and moto" >&2; exit 1; }; \
 	  micromamba create -q -y -p "$(REAL_CLOUDS)/env" -c conda-forge $(REAL_CLOUDS_PACKAGES); \
 	  echo '$(REAL_CLOUDS_PACKAGES)' >"$(REAL_CLOUDS)/packages"; }
-	$(CLI) bundle build --kubernetes $(KUBERNETES)
+	$(CLI) bundle build --kubernetes $(KUBERNETES) --with aws
 	go build -C e2e/realclouds/bridge -ldflags '-s -w' -o "$(REAL_CLOUDS)/bridge" .
 	go mod download -C provision/cloud/engine/build google.golang.org/api
-	go test -tags realclouds -count=1 -run TestImageBoots ./e2e/realclouds
-	unshare --net sh -c 'ip link set lo up && go test -tags realclouds -count=1 -v -parallel 4 -timeout 60m -skip TestImageBoots ./e2e/realclouds'
+	go test -vet=off -tags realclouds -count=1 -run TestImageBoots ./e2e/realclouds
+	unshare --net sh -c 'ip link set lo up && go test -vet=off -tags realclouds -count=1 -v -parallel 4 -timeout 60m -skip TestImageBoots ./e2e/realclouds'

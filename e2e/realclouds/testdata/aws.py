@@ -107,8 +107,11 @@ def serve(environ, start_response):
     body = environ["wsgi.input"].read(int(environ.get("CONTENT_LENGTH") or 0))
     environ["wsgi.input"] = io.BytesIO(body)
     params = dict(parse_qsl(body.decode()))
+    caller, region, service = re.search(r"Credential=(\w+)/\d+/([\w-]+)/([\w-]+)/", environ["HTTP_AUTHORIZATION"]).groups()
     request = {
-        "Service": re.search(r"/([\w-]+)/aws4_request", environ["HTTP_AUTHORIZATION"])[1],
+        "Caller": caller,
+        "Region": region,
+        "Service": service,
         "Action": params.pop("Action", environ.get("HTTP_X_AMZ_TARGET", "").split(".")[-1]),
         "Version": params.pop("Version", ""),
         "Params": params,

@@ -5,6 +5,8 @@ spec:
   kubernetes: {version: v1.37.3}
   controlPlane: {replicas: 1}
   workers: [{name: web, replicas: 1}]
+  registries:
+    - {name: 123456789012.dkr.ecr.eu-central-1.amazonaws.com, serversOnly: true, servers: [{url: "http://10.92.0.1:5000"}]}
   provider:
     aws:
       region: eu-central-1
@@ -14,6 +16,7 @@ spec:
       controlPlane: {etcdDisk: {sizeGiB: 20}}
       workers: {spot: true}
       cloudController: {enabled: false}
+      ecr: true
       tags: {environment: test}
       userData: |
         #!/bin/sh

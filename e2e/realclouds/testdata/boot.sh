@@ -9,6 +9,9 @@ printf '{"instance-id": "%s", "public-keys": ["%s"]}\n' "$1" "$2" >$seed/meta-da
 # Local hosts have these packages, and the cloud image does not.
 dpkg --force-unsafe-io --purge conntrack ipset libipset13 nftables libnftables1 zstd
 
+# These variables replace the instance's role for the ECR credential provider.
+systemctl set-environment AWS_ENDPOINT_URL=http://10.92.0.1:5000 AWS_ACCESS_KEY_ID=node AWS_SECRET_ACCESS_KEY=test AWS_EC2_METADATA_DISABLED=true
+
 # The local provider owns the network, the disks and the host keys.
 cat >/etc/cloud/cloud.cfg.d/99-local.cfg <<END
 datasource_list: [NoCloud]

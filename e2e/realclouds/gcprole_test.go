@@ -1,0 +1,66 @@
+//go:build realclouds
+
+package realclouds
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/e2e/apicheck"
+
+	"github.com/google/go-cmp/cmp"
+	"sigs.k8s.io/yaml"
+)
+
+// requiredPermissions returns the permission of a method, and those that the fields of its request add.
+func requiredPermissions(t *testing.T, method apicheck.Method, r request) []string {
+	t.Helper()
+	body, err := json.Marshal(r.Body)
+	must(t, err)
+	byField := map[string]map[string]string{
+		"compute.addresses.insert":             {"INTERNAL": "compute.addresses.createInternal", "subnetwork": "compute.subnetworks.use"},
+		"compute.disks.insert":                 {"labels": "compute.disks.setLabels"},
+		"compute.firewalls.insert":             {"network": "compute.networks.updatePolicy"},
+		"compute.instanceGroups.addInstances":  {"instance": "compute.instances.use"},
+		"compute.regionBackendServices.insert": {"group": "compute.instanceGroups.use", "healthChecks": "compute.regionHealthChecks.useReadOnly"},
+		"compute.routers.insert":               {"network": "compute.networks.updatePolicy"},
+		"compute.subnetworks.insert":           {"network": "compute.networks.updatePolicy"},
+		"compute.forwardingRules.insert": {
+			"EXTERNAL": "compute.addresses.use", "INTERNAL": "compute.addresses.useInternal", "backendService": "compute.regionBackendServices.use",
+			"network": "compute.networks.use", "subnetwork": "compute.subnetworks.use",
+		},
+		"compute.instances.insert": {
+			"accessConfigs": "compute.subnetworks.useExternalIp", "email": "iam.serviceAccounts.actAs", "initializeParams": "compute.disks.create",
+			"labels": "compute.instances.setLabels", "metadata": "compute.instances.setMetadata", "natIP": "compute.addresses.use",
+			"serviceAccounts": "compute.instances.setServiceAccount", "source": "compute.disks.use", "sourceImage": "compute.images.useReadOnly",
+			"subnetwork": "compute.subnetworks.use", "tags": "compute.instances.setTags",
+		},
+	}
+	out := []string{method.Permission()}
+	for field, permission := range byField[method.ID] {
+		if strings.Contains(string(body), `"`+field+`"`) {
+			out = append(out, permission)
+		}
+	}
+	return out
+}
+
+// checkGCPRole requires that the documented role consists of the recorded permissions and those in gcp-unrecorded.yaml.
+func checkGCPRole(t *testing.T, recorded []string) {
+	t.Helper()
+	read := func(path string) []string {
+		var role struct{ IncludedPermissions []string }
+		text, err := os.ReadFile(path)
+		must(t, err)
+		must(t, yaml.Unmarshal(text, &role))
+		return role.IncludedPermissions
+	}
+	derived := slices.Concat(recorded, read("testdata/gcp-unrecorded.yaml"))
+	slices.Sort(derived)
+	if diff := cmp.Diff(slices.Compact(derived), read("../../docs/gcp-role.yaml")); diff != "" {
+		t.Errorf("gcp-role.yaml (-derived +documented):\n%s", diff)
+	}
+}
