@@ -59,6 +59,13 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	if o.alive(v, name) {
 		return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace", name)
 	}
+	if p, ok := o.Provider.(provision.ReplacementChecker); ok && o.discards(&v) {
+		notes, err := p.CheckReplacement(ctx, o.Spec, name)
+		if err != nil {
+			return nil, err
+		}
+		v.Notes = append(v.Notes, notes...)
+	}
 	return o.CarryOut(ctx, v)
 }
 

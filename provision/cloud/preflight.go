@@ -7,9 +7,25 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/provision"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
+
+var _ provision.ReplacementChecker = (*Provider)(nil)
+
+// CheckReplacement runs the cloud's preflight checks as if the host had been deleted.
+func (p *Provider) CheckReplacement(ctx context.Context, s *spec.Cluster, host string) ([]string, error) {
+	k, err := p.read(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	k.cluster.Replacing = host
+	reported := len(p.notes)
+	err = p.preflight(ctx, k.kind, k.cluster)
+	return p.notes[reported:], err
+}
 
 // preflight runs the cloud's own checks for the machines of c that do not exist. If the checks cannot run, the plan
 // says so: the plugin has more ways to connect, and reports its own error if it fails too.

@@ -62,6 +62,8 @@ type Cluster struct {
 	Unprotected bool
 	// Seen is what the cloud's state had of the cluster before this run.
 	Seen Seen
+	// Replacing names an existing machine that preflight checks treat as one to be created.
+	Replacing string
 	// Notes takes what a reader of a preview should know besides the changes; nil: nobody reads.
 	Notes *[]string
 }

@@ -41,7 +41,7 @@ type preflight struct {
 // nothing. An error means that the checks could not run.
 func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string) ([]string, error) {
 	p := &preflight{c: c, v: c.Spec.Spec.Provider.VSphere}
-	p.machines = slices.DeleteFunc(slices.Clone(c.Machines), func(m layout.Machine) bool { return c.Seen.Machines[m.Name] != "" })
+	p.machines = slices.DeleteFunc(slices.Clone(c.Machines), func(m layout.Machine) bool { return c.Seen.Machines[m.Name] != "" && m.Name != c.Replacing })
 	if len(p.machines) == 0 {
 		return nil, nil
 	}
@@ -226,7 +226,7 @@ func (p *preflight) checkDisks(disks object.VirtualDeviceList) {
 // checkStorage requires space for what is allocated immediately: the template's data, the swap file and the thick etcd
 // disk. Thin root disks grow later.
 func (p *preflight) checkStorage(ctx context.Context, template int64) {
-	var need int64
+	need := -p.reclaimed(ctx)
 	for _, m := range p.machines {
 		size := machineSize(p.v, m)
 		need += template + int64(size.MemoryGiB+size.EtcdDisk.SizeGiB)*gib
@@ -235,6 +235,20 @@ func (p *preflight) checkStorage(ctx context.Context, template int64) {
 	if p.ok(field, err) && free < need && !p.skips("datastore-space") {
 		p.add(field, fmt.Sprintf("has %d GiB free, but the new machines need %d GiB", free/gib, (need+gib-1)/gib))
 	}
+}
+
+// reclaimed returns the bytes that the machine being replaced occupies, or 0 if vCenter does not report them.
+func (p *preflight) reclaimed(ctx context.Context) int64 {
+	uuid := p.c.Seen.Machines[p.c.Replacing]
+	if uuid == "" {
+		return 0
+	}
+	var vm mo.VirtualMachine
+	found, err := object.NewSearchIndex(p.client.Client).FindByUuid(ctx, nil, uuid, true, nil)
+	if err != nil || found == nil || p.client.RetrieveOne(ctx, found.Reference(), []string{"summary"}, &vm) != nil || vm.Summary.Storage == nil {
+		return 0
+	}
+	return vm.Summary.Storage.Committed
 }
 
 // freeSpace also checks the privileges on the datastore or datastore cluster.

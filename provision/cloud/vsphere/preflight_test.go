@@ -79,4 +79,9 @@ func TestPreflight(t *testing.T) {
 		c.Seen.Machines[m.Name] = "exists"
 	}
 	expect()
+
+	c.Replacing, v.SkipChecks = c.Machines[0].Name, []string{"privileges"}
+	expect(network, "no longer exists", "datastore: has 10 GiB free")
+	c.Seen.Machines[c.Replacing], template.Summary.Storage.Committed = template.Config.Uuid, 100*gib
+	expect(network, "no longer exists")
 }
