@@ -80,10 +80,13 @@ unit_failed() {
   systemctl show --property=Result,ExecMainStatus "$1" >&2 2>/dev/null
   exit 1
 }
-# start_unit waits for a start. When the wait ends, systemd continues to start the unit.
+# start_unit waits for a start, and again while the unit is busy. When the wait ends, systemd continues to start the unit.
 start_unit() { # verb unit [seconds]
   timeout --foreground "${3:-0}" systemctl "$1" "$2" && return
-  [ $? != 124 ] || printf '%s was not ready after %s s; if the host is slow, raise spec.host.timeoutScale\n' "$2" "$3" >&2
+  if [ $? = 124 ]; then
+    unit_busy "$2" $(($3 / 2)) && start_unit start "$2" "$3" && return # joins the job, which TimeoutStartSec limits
+    printf '%s was not ready after %s s; if the host is slow, raise spec.host.timeoutScale\n' "$2" "$3" >&2
+  fi
   unit_failed "$2"
 }
 while IFS=$tab read -r op a b c d; do

@@ -23,7 +23,7 @@ const UnitTimeout = 2 * time.Minute
 
 // HTTPS holds when a unit answers path on its host with 200, with a certificate of the cluster's authority.
 func (e *Env) HTTPS(name, unit, state string, port int, path string) health.Condition {
-	return health.Condition{Name: unit + " " + state, Host: name, Timeout: UnitTimeout, Explain: e.LastLines(name, unit), Check: func(ctx context.Context) error {
+	return health.Condition{Name: unit + " " + state, Host: name, Timeout: UnitTimeout, Busy: e.Busy(name, unit), Explain: e.LastLines(name, unit), Check: func(ctx context.Context) error {
 		h, err := e.Hosts.Get(name)
 		if err != nil {
 			return err
@@ -34,7 +34,7 @@ func (e *Env) HTTPS(name, unit, state string, port int, path string) health.Cond
 
 // HTTP holds when a unit answers path on its host with 200.
 func (e *Env) HTTP(name, unit, state string, port int, path string) health.Condition {
-	return health.Condition{Name: unit + " " + state, Host: name, Timeout: UnitTimeout, Explain: e.LastLines(name, unit), Check: func(ctx context.Context) error {
+	return health.Condition{Name: unit + " " + state, Host: name, Timeout: UnitTimeout, Busy: e.Busy(name, unit), Explain: e.LastLines(name, unit), Check: func(ctx context.Context) error {
 		h, err := e.Hosts.Get(name)
 		if err != nil {
 			return err

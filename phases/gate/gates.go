@@ -32,7 +32,7 @@ const (
 
 // EtcdMember: the member answers, knows a leader, and belongs to the cluster that was decided.
 func EtcdMember(e *engine.Env, h inventory.Host) []health.Condition {
-	return []health.Condition{{Name: "etcd member healthy", Host: h.Name, Timeout: engine.UnitTimeout, Explain: e.LastLines(h.Name, "etcd"), Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "etcd member healthy", Host: h.Name, Timeout: engine.UnitTimeout, Busy: e.Busy(h.Name, "etcd"), Explain: e.LastLines(h.Name, "etcd"), Check: func(ctx context.Context) error {
 		st, err := e.EtcdMember(ctx, h.Name)
 		if err != nil {
 			return err
@@ -106,6 +106,7 @@ func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
 		}
 		return nil
 	}}
+	registered.Busy = e.Busy(h.Name, kubelet, "kube-controller-manager")
 	registered.Explain = e.ExplainRegistration(h.Name)
 	return []health.Condition{e.HTTP(h.Name, "kubelet", "healthy", components.KubeletHealthPort, "/healthz"), registered}
 }
@@ -158,7 +159,7 @@ func nodeReadyGates(e *engine.Env, h inventory.Host) []health.Condition {
 func nodeReadyGate(e *engine.Env, h inventory.Host) health.Condition {
 	return health.Condition{
 		Name: "node Ready", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, cluster.Units(e.Cluster, h)),
-		Explain: e.LastLines(h.Name, "kubelet"),
+		Busy: e.Busy(h.Name, kubelet), Explain: e.LastLines(h.Name, "kubelet"),
 		Check: func(ctx context.Context) error {
 			_, err := askNode(ctx, e, h, kubelet)
 			return err

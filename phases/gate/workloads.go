@@ -236,17 +236,18 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 			good++
 		}
 	}
+	steps := int(max(w.want-w.newest, 0) + w.former + max(w.want-good, 0))
 	switch {
 	case !w.seen:
 		return errors.New("its controller has not seen the change yet")
 	case w.want == 0 || w.everywhere && w.want <= lost:
 		return nil
 	case w.newest < w.want-lost:
-		return fmt.Errorf("%d of %d pods are updated%s", w.newest, w.want, trouble)
+		return health.Remaining(steps, fmt.Errorf("%d of %d pods are updated%s", w.newest, w.want, trouble))
 	case w.former > lost:
-		return fmt.Errorf("old pods still running: %d%s", w.former, trouble)
+		return health.Remaining(steps, fmt.Errorf("old pods still running: %d%s", w.former, trouble))
 	case good < max(1, w.want-lost):
-		return fmt.Errorf("%d of %d pods ready%s", good, w.want, trouble)
+		return health.Remaining(steps, fmt.Errorf("%d of %d pods ready%s", good, w.want, trouble))
 	}
 	return nil
 }

@@ -25,6 +25,8 @@ type Condition struct {
 	Steady  time.Duration // how long it must hold without a break; zero: once is enough
 	// GiveUp tells why it is of no use to wait on, when the condition has not held for a while. May be nil.
 	GiveUp func(ctx context.Context) error
+	// Busy reports, when the timeout expires, whether the component is still working. If so, the timeout restarts. May be nil.
+	Busy func(ctx context.Context) bool
 	// Ignored tells, of an error, whether the condition counts no more: it is dropped then. May be nil.
 	Ignored func(err error) bool
 	// Explain says more when the time is over, such as a unit's last log lines. May be nil.
@@ -67,6 +69,7 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 	defer ticker.Stop()
 	last, told, good, doubted := "", time.Time{}, time.Time{}, began
 	var reason error
+	var made progress
 	for {
 		err := check(ctx, c.Check, deadline)
 		switch {
@@ -88,7 +91,7 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 			return nil
 		}
 		if err != nil {
-			good = time.Time{}
+			good, deadline = time.Time{}, made.extend(ctx, c, err, deadline)
 			if over := c.over(ctx, err, &doubted, deadline); over != nil {
 				return &Error{Condition: c, Waited: time.Since(began), Err: explained(ctx, c, over)}
 			}
