@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 
 	"clusterctl/provision/timescale"
 )
@@ -74,6 +75,12 @@ type Status struct {
 // endpoint is a member as its own host reaches it.
 const endpoint = "https://127.0.0.1:2379"
 
+// reconnect notices a starting member sooner than gRPC's default, which waits a second before its first retry.
+var reconnect = grpc.ConnectParams{
+	Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.3, Jitter: 0.2, MaxDelay: time.Second},
+	MinConnectTimeout: 20 * time.Second,
+}
+
 // connect gives a client of the member that listens behind dial. It must be closed.
 func connect(ctx context.Context, dial Dial, cred Credentials) (*clientv3.Client, error) {
 	config, err := cred.config()
@@ -85,7 +92,7 @@ func connect(ctx context.Context, dial Dial, cred Credentials) (*clientv3.Client
 		TLS: config,
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return dial(ctx, "tcp", "127.0.0.1:2379")
-		})},
+		}), grpc.WithConnectParams(reconnect)},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("etcd client: %w", err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"time"
 
@@ -201,7 +202,7 @@ func askNode(ctx context.Context, e *engine.Env, h inventory.Host, units ...stri
 	}
 	starts, err := observe.Starts(ctx, handle, units...)
 	if err == nil {
-		err = readySince(n, starts[kubelet])
+		err = readySince(n, starts[kubelet], e.Cluster.Running[h.Name]["kubelet"])
 	}
 	if err != nil && starts[kubelet].Active && renewsLease(ctx, e, h.Name, starts[kubelet]) {
 		return starts, nil
@@ -226,13 +227,16 @@ const stable = 5 * time.Second
 // readySince: the kubelet that runs now has said that the node is Ready. What the one before it said stays in the
 // API when the next one crashes. Kubelets write the time by their host's clock, in whole seconds
 // (kubernetes, pkg/kubelet/nodestatus, ReadyCondition).
-func readySince(n *corev1.Node, kubelet observe.Start) error {
+// Within the second of the start, an upgraded kubelet is identified by its version, which differs from the previous one.
+func readySince(n *corev1.Node, kubelet observe.Start, previous string) error {
 	if !kubelet.Active {
 		return errors.New("the kubelet is not running")
 	}
 	i := slices.IndexFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
 	began, said := kubelet.At.Truncate(time.Second), n.Status.Conditions[i].LastHeartbeatTime.Time
-	if said.After(began) || said.Equal(began) && kubelet.For > stable {
+	reported := n.Status.NodeInfo.KubeletVersion
+	upgraded := previous != "" && reported != previous && reported == path.Base(path.Dir(kubelet.Binary))
+	if said.After(began) || said.Equal(began) && (kubelet.For > stable || upgraded) {
 		return nil
 	}
 	return fmt.Errorf("the kubelet started at %s and has not yet reported the node as Ready", began.UTC().Format(time.TimeOnly))

@@ -28,7 +28,30 @@ func TestReadyCountsOnlySinceTheKubeletWasStarted(t *testing.T) {
 		"said by this one, which has ended now": {observe.Start{At: said.Add(-time.Minute), For: 2 * time.Minute}, false},
 		"never started":                         {observe.Start{}, false},
 	} {
-		if err := readySince(n, c.kubelet); (err == nil) != c.good {
+		if err := readySince(n, c.kubelet, ""); (err == nil) != c.good {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestAnUpgradedKubeletIsIdentifiedByItsVersion(t *testing.T) {
+	now := time.Date(2026, 12, 1, 12, 0, 30, 0, time.UTC)
+	for name, c := range map[string]struct {
+		previous, running, reported string
+		ready                       bool
+	}{
+		"upgraded":                 {"v1", "v2", "v2", true},
+		"status of the old binary": {"v1", "v2", "v1", false},
+		"rolled back":              {"v1", "v1", "v2", false},
+		"restarted":                {"v1", "v1", "v1", false},
+		"not observed":             {"", "v1", "v1", false},
+	} {
+		n := &corev1.Node{Status: corev1.NodeStatus{
+			NodeInfo:   corev1.NodeSystemInfo{KubeletVersion: c.reported},
+			Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: metav1.NewTime(now)}},
+		}}
+		start := observe.Start{At: now.Add(time.Second / 2), For: time.Second, Active: true, Binary: "/opt/clusterctl/kubernetes/" + c.running + "/kubernetes"}
+		if err := readySince(n, start, c.previous); (err == nil) != c.ready {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

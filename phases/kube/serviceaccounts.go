@@ -12,7 +12,8 @@ import (
 // RenewTokens starts a rolling restart of each workload that has a pod older than its ServiceAccount. The token of such a
 // pod names the UID of a deleted ServiceAccount, and the API server rejects it until the kubelet's next refresh.
 func (c *Client) RenewTokens(ctx context.Context, namespace, account string) error {
-	list, err := c.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{FieldSelector: "spec.serviceAccountName=" + account})
+	// A consistent list waits up to 100 ms for the watch cache. The cache already has the pods that predate the account.
+	list, err := c.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{ResourceVersion: "0", FieldSelector: "spec.serviceAccountName=" + account})
 	if err != nil {
 		return fmt.Errorf("list pods: %w", err)
 	}

@@ -15,7 +15,8 @@ type Start struct {
 	At       time.Time     // when systemd started it last, by its host's clock; zero between two starts, and where it never ran
 	For      time.Duration // of the host's passing time, whatever its clock was set to; zero likewise
 	Active   bool
-	Restarts int // by systemd itself, since somebody started the unit
+	Restarts int    // by systemd itself, since somebody started the unit
+	Binary   string // path of the running binary; empty if unknown
 }
 
 // StartsScript prints for [ReadStarts] the properties of the units that it is given, when each was started last, and the
@@ -23,7 +24,7 @@ type Start struct {
 // starttime): a container may have another /proc/uptime, and systemd's own times leave out that a machine slept.
 const StartsScript = `systemctl show --property=Id,ActiveState,NRestarts,MainPID -- "$@" | while read -r line; do
   echo "$line"
-  case $line in MainPID=[1-9]*) echo "Began=$(cut -d ' ' -f 22 "/proc/${line#*=}/stat")" ;; esac
+  case $line in MainPID=[1-9]*) echo "Began=$(cut -d ' ' -f 22 "/proc/${line#*=}/stat")"; echo "Binary=$(readlink "/proc/${line#*=}/exe")" ;; esac
 done
 echo "ticks=$(cut -d ' ' -f 22 /proc/self/stat)"
 find /run/systemd/units -name 'invocation:*' -printf '%f=%T@\n'
@@ -54,7 +55,7 @@ func ReadStarts(text string) map[string]Start {
 	out := map[string]Start{}
 	for name, u := range units(lines) {
 		restarts, _ := strconv.Atoi(u["NRestarts"]) // systemd before 235 does not count
-		s := Start{Active: u["ActiveState"] == "active" || u["ActiveState"] == "reloading", Restarts: restarts}
+		s := Start{Active: u["ActiveState"] == "active" || u["ActiveState"] == "reloading", Restarts: restarts, Binary: u["Binary"]}
 		if began := number(u["Began"]); began > 0 {
 			s.For = time.Duration(int64(times["ticks"])-began) * tick
 		}
