@@ -105,7 +105,7 @@ func newSpecValidateCommand(streams Streams) *cobra.Command {
 		Short: "Validate spec files",
 		Long: "Validates spec files, or all specs in a directory, and reports every problem. Clusters that list\n" +
 			"each other in spec.peers must not have overlapping pod, Service or host addresses. Exits with 3 if a\n" +
-			"spec is invalid. Does not connect to hosts.",
+			"spec or a file in spec.addons.manifests is invalid. Does not connect to hosts or render charts.",
 		Example: "  clusterctl spec validate cluster.yaml\n  clusterctl spec validate clusters/ -o json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -153,6 +153,10 @@ func checkSpec(l spec.Loaded) (SpecFileCheck, error) {
 	if err != nil {
 		check.Problems = append(check.Problems, spec.Problem{Message: err.Error()})
 		return check, err
+	}
+	if problems := manifestProblems(l.Cluster); len(problems) > 0 {
+		check.Problems = problems
+		return check, &spec.Error{Path: l.Path, Problems: problems}
 	}
 	check.Valid, check.Cluster, check.Version = true, l.Cluster.Metadata.Name, l.Cluster.Spec.Kubernetes.Version
 	return check, nil

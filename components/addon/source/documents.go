@@ -54,8 +54,12 @@ func documents(name string, text []byte) ([]object, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, locateError(err, document, line))
 		}
+		place := object{at: fmt.Sprintf("%s: line %d", name, first)}
+		if len(values) == 1 {
+			place.origin = origin{file: name, document: document, line: line}
+		}
 		for _, value := range values {
-			if out, err = collect(out, fmt.Sprintf("%s: line %d", name, first), value); err != nil {
+			if out, err = collect(out, place, value); err != nil {
 				return nil, err
 			}
 		}
@@ -92,21 +96,22 @@ func locateError(err error, document []byte, line int) error {
 	return fmt.Errorf("line %d: %w", line, err)
 }
 
-// collect appends the object that a value is, or the items of a list.
-func collect(out []object, at string, value json.RawMessage) ([]object, error) {
+// collect appends the object that a value is, or the items of a list. o has the position of the value.
+func collect(out []object, o object, value json.RawMessage) ([]object, error) {
+	at := o.at
 	var head struct {
 		metav1.TypeMeta
 		metav1.ObjectMeta `json:"metadata"`
 		Items             json.RawMessage `json:"items"`
 	}
 	if err := kjson.Unmarshal(value, &head); err != nil && value[0] == '{' {
-		return nil, fmt.Errorf("%s: %w", at, err)
+		return nil, o.explain(head.Kind+" "+head.Name, value, err)
 	}
 	if head.APIVersion == "" || head.Kind == "" {
 		return nil, fmt.Errorf("%s: apiVersion or kind is missing", at)
 	}
 	if isList := head.Items != nil && strings.HasSuffix(head.Kind, "List"); head.Name != "" && !isList {
-		o := object{Unstructured: &unstructured.Unstructured{}, at: at}
+		o.Unstructured = &unstructured.Unstructured{}
 		return append(out, o), kjson.Unmarshal(value, &o.Object)
 	}
 	if head.GenerateName != "" {
@@ -120,7 +125,9 @@ func collect(out []object, at string, value json.RawMessage) ([]object, error) {
 	for i, item := range list.Items {
 		text, err := json.Marshal(item.Object)
 		if err == nil {
-			out, err = collect(out, fmt.Sprintf("%s, item %d", at, i+1), text)
+			place := object{at: fmt.Sprintf("%s, item %d", at, i+1), origin: o.origin}
+			place.origin.prefix += fmt.Sprintf("items[%d].", i)
+			out, err = collect(out, place, text)
 		}
 		if err != nil {
 			return nil, err
@@ -142,7 +149,7 @@ func validate(objects []object) error {
 			_, err = runtime.Decode(strict, text)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %s %s: %w", o.at, o.GetKind(), o.GetName(), err)
+			return o.explain(o.GetKind()+" "+o.GetName(), text, err)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -45,14 +46,14 @@ func kustomized(dir string) ([]object, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", dir, err)
 		}
-		objects, err := documents(dir, text)
-		if err != nil {
+		if out, err = collect(out, object{at: dir}, text); err != nil {
 			return nil, err
 		}
-		out = append(out, objects...)
 	}
 	return out, nil
 }
+
+var errNotLocal = errors.New("is not a local file, and remote resources are not fetched")
 
 // disk is that of this machine. A kustomization that names something else cannot be read from it: kustomize would
 // fetch whatever is there on that day, with git or over HTTP.
@@ -71,7 +72,7 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 		if strings.Contains(name, "\n") || d.Exists(beside(filepath.Dir(path), name)) {
 			continue // it is written out, or a file
 		}
-		d.refusal = remedy.With(fmt.Errorf("%s: %s is not a local file, and remote resources are not fetched", path, name),
+		d.refusal = remedy.With(fmt.Errorf("%s: %s %w", path, name, errNotLocal),
 			"copy it next to the kustomization and reference the copy")
 		return nil, d.refusal
 	}

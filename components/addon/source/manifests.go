@@ -29,6 +29,18 @@ func (r Reader) Manifests(m spec.Manifests) ([]resource.Resource, error) {
 	return r.finish(objects, m.Namespace)
 }
 
+// Check reports invalid content in the files of m. It ignores missing files, which a pipeline may generate before it plans.
+func (r Reader) Check(m spec.Manifests) error {
+	objects, err := manifests(beside(r.Dir, m.Path))
+	if err == nil {
+		err = validate(objects)
+	}
+	if err == nil || errors.Is(err, os.ErrNotExist) || errors.Is(err, errNotLocal) {
+		return nil
+	}
+	return Quiet(err)
+}
+
 // beside returns the path that a file in dir names.
 func beside(dir, name string) string {
 	if filepath.IsAbs(name) {

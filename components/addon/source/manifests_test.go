@@ -28,6 +28,7 @@ func refused(t *testing.T, files map[string]string, says string) {
 }
 
 func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
+	const pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec:\n  containers:\n  - name: a\n"
 	const unnamed = "apiVersion: v1\nkind: Secret\n"
 	for name, c := range map[string]struct{ text, says string }{
 		"no YAML": {secret + "---\n\nkind: [\n", "a.yaml: yaml: line 6: did not find expected node content"},
@@ -39,10 +40,18 @@ func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
 		"item": {"apiVersion: v1\nkind: List\nitems: [{kind: A}]\n",
 			"a.yaml: line 1, item 1: apiVersion or kind is missing"},
 		"numeric label": {secret + "---\napiVersion: example.com/v1\nkind: A\nmetadata: {name: a, labels: {a: b, c: 4711}}\n",
-			"a.yaml: line 5: json: cannot unmarshal number into Go struct field ObjectMeta.metadata.labels of type string"},
+			"a.yaml: line 7: A a: metadata.labels.c must be a string, not a number; put the value in quotes"},
+		"annotation of an item": {"apiVersion: v1\nkind: List\nitems:\n- apiVersion: v1\n  kind: Secret\n  metadata:\n    name: a\n    annotations:\n      a: b\n      a.io/scrape: true\n",
+			"a.yaml: line 10: Secret a: metadata.annotations.a.io/scrape must be a string, not a boolean; put the value in quotes"},
+		"numeric variable": {pod + "    env:\n    - {name: A, value: a}\n    - {name: B, value: 80}\n",
+			"a.yaml: line 9: Pod a: spec.containers[0].env[1].value must be a string, not a number; put the value in quotes"},
+		"quoted port":      {pod + "    ports: [{containerPort: '80'}]\n", "line 7: Pod a: spec.containers[0].ports[0].containerPort must be a number, not a string"},
+		"map for a list":   {pod + "    env: {A: a}\n", "line 7: Pod a: spec.containers[0].env must be a list, not a map"},
+		"fractional port":  {pod + "    livenessProbe: {tcpSocket: {port: 1.5}}\n", "tcpSocket.port is not a valid int32"},
+		"numeric password": {secret + "data: {pin: 1234}\n", "line 4: Secret settings: data.pin must be a base64 string, not a number"},
 		"boolean value": {secret + "stringData: {a: yes}\n",
-			"a.yaml: line 1: Secret settings: json: cannot unmarshal bool into Go struct field Secret.stringData of type string"},
-		"unknown field":          {secret + "dta: {}\n", `a.yaml: line 1: Secret settings: strict decoding error: unknown field "dta"`},
+			"a.yaml: line 4: Secret settings: stringData.a must be a string, not a boolean; put the value in quotes"},
+		"unknown field":          {secret + "dta: {}\n", `a.yaml: line 4: Secret settings: strict decoding error: unknown field "dta"`},
 		"text after a separator": {secret + "---" + factory, "a.yaml: line 4: only a comment may follow the document separator"},
 		"twice":                  {secret + "---\n" + secret, "a.yaml: line 1; keep one of the two"},
 		"nothing":                {"---\n# nothing\n---\n", ": no objects found"},

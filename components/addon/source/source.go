@@ -36,9 +36,10 @@ type Reader struct {
 // object is an object of the API on its way to a resource.
 type object struct {
 	*unstructured.Unstructured
-	at    string // file or template with its line, for people
-	turn  int    // orders objects before their kinds do
-	spare bool   // where another object has its name, that counts
+	at     string // file or template with its line, for people
+	origin origin
+	turn   int  // orders objects before their kinds do
+	spare  bool // where another object has its name, that counts
 }
 
 // foundation is the turn of what all other objects may need; theirs is 0.
