@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // addonPods warns about workloads and hooks of the spec's add-ons whose pods Pod Security admission would reject.
@@ -47,11 +48,30 @@ func addonPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 			if result := evaluate(level); !result.Allowed {
 				out = append(out, finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
 					Message: fmt.Sprintf("add-on %s: Pod Security level %s rejects the pods of %s: %s", a.Title, level, m.Title(), result.ForbiddenReason()),
-					Remedy:  remedy.Textf("change the pods, or set namespace: %s and podSecurity: %s on the add-on", m.Object.GetNamespace(), needed)})
+					Remedy:  podSecurityRemedy(in.Cluster.Spec.Spec.Addons, a.Title, m.Object.GetNamespace(), needed)})
 			}
 		}
 	}
 	return out, nil
+}
+
+// podSecurityRemedy says how to set the level of a namespace. An add-on's podSecurity applies only to its own namespace.
+func podSecurityRemedy(addons spec.Addons, name, namespace string, level api.Level) remedy.Text {
+	own := metav1.NamespaceDefault
+	for _, m := range addons.Manifests {
+		if m.Name == name {
+			own = m.Namespace
+		}
+	}
+	for _, c := range addons.Charts {
+		if c.Name == name {
+			own = c.Namespace
+		}
+	}
+	if own == namespace {
+		return remedy.Textf("change the pods, or set podSecurity: %s on the add-on", level)
+	}
+	return remedy.Textf("change the pods, or define Namespace %s in spec.addons.manifests with the label %s: %s", namespace, api.EnforceLevelLabel, level)
 }
 
 // podTemplate returns the pod that a built-in workload creates.

@@ -18,7 +18,7 @@ import (
 func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 	const agent = "{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent, namespace: shop}, spec: {template: {spec: {hostNetwork: true}}}}\n---\n"
 	const warning = "add-on shop: Pod Security level baseline rejects the pods of DaemonSet shop/agent: host namespaces; " +
-		"change the pods, or set namespace: shop and podSecurity: privileged on the add-on"
+		"change the pods, or set podSecurity: privileged on the add-on"
 	for _, c := range []struct{ planned, live, want string }{
 		{"", "", warning}, {"privileged", "", ""}, {"", "privileged", ""}, {"baseline", "privileged", warning},
 	} {
@@ -29,6 +29,7 @@ func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 		}
 		in := Input{Env: withPolicy(spec.Network{})}
 		in.Cluster.Spec.Spec.Kubernetes.PodSecurity = "baseline"
+		in.Cluster.Spec.Spec.Addons.Charts = []spec.Chart{{Name: "shop", Namespace: "shop"}}
 		in.Cluster.Addons = []addon.Addon{{Title: "shop", Own: true, Objects: objects}}
 		in.Observed.Facts = resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "kube-apiserver.service"}: {Active: true}}
 		in.Kube = &kube.Client{Interface: fake.NewClientset(&corev1.Namespace{
@@ -42,5 +43,13 @@ func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 		if err != nil || got != c.want {
 			t.Errorf("%+v: got %q, error %v", c, got, err)
 		}
+	}
+}
+
+func TestPodSecurityRemedyDoesNotMoveTheAddon(t *testing.T) {
+	addons := spec.Addons{Manifests: []spec.Manifests{{Name: "shop", Namespace: "shop"}}}
+	const want = "change the pods, or define Namespace agents in spec.addons.manifests with the label pod-security.kubernetes.io/enforce: privileged"
+	if got := podSecurityRemedy(addons, "shop", "agents", api.LevelPrivileged); got != want {
+		t.Errorf("got %q", got)
 	}
 }
