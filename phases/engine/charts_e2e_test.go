@@ -49,6 +49,7 @@ func TestHelmReleases(t *testing.T) {
 		"hooks": hooksFollowHelm, "secrets": secretsFollowValues, "drift": driftIsRepaired, "data": dataNeedsPurge,
 		"crds": crdsAreUpgraded, "resume": interruptedReleasesResume, "adopt": releasesAreAdopted, "operator": operatorsStayWhileInUse,
 		"hook-data": hookVolumesSurvive, "url": passwordInURLSurvives, "pins": migratedSecretsStay, "aggregated": deadAPIsDoNotBlock,
+		"manual":          ownershipSurvivesHelm,
 		"migrate":         func(c *chartTest) { objectsMigrate(c, 1) },
 		"migrate-upgrade": func(c *chartTest) { objectsMigrate(c, 2) },
 	} {
@@ -367,6 +368,24 @@ func releasesAreAdopted(c *chartTest) {
 	c.addons.Charts = nil
 	c.up()
 	c.holds("app", "")
+}
+
+func ownershipSurvivesHelm(c *chartTest) {
+	c.write("templates/a.yaml", configMap("app", valueV), configMap("repaired", valueV), configMap("released", valueV))
+	c.up()
+	configMaps := c.api.CoreV1().ConfigMaps(c.namespace)
+	noError(c.T, configMaps.Delete(c.Context(), "repaired", metav1.DeleteOptions{}))
+	c.up()
+	c.patch("released", `{"metadata": {"labels": {"clusterctl/owned": null}}}`)
+	for _, name := range []string{"app", "repaired", "released"} { // as helm upgrade applies them
+		_, err := configMaps.Patch(c.Context(), name, types.ApplyPatchType, []byte(configMap(name, "2")), metav1.PatchOptions{FieldManager: kube.HelmManager})
+		noError(c.T, err)
+	}
+	c.addons.Charts = nil
+	c.up()
+	c.holds("app", "")
+	c.holds("repaired", "")
+	c.holds("released", "2")
 }
 
 // objectsMigrate starts from a chart whose objects and hooks were applied as plain manifests, with v=1.

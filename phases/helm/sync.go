@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/event"
+	"clusterctl/provision/fanout"
 )
 
 // Installer changes releases. Its caller holds the cluster lock.
@@ -47,6 +48,7 @@ func (in Installer) Sync(ctx context.Context, r resource.Release, before []resou
 		err = in.apply(ctx, r, slices.DeleteFunc(slices.Clone(c.target.objects), selfDeleting))
 	} else {
 		err = in.run(ctx, r, c)
+		in.pinLabels(ctx, r, c.target.objects) // also after a failure, which a manual rollback often follows
 	}
 	if err != nil {
 		return nil, redact(r, err)
@@ -120,6 +122,24 @@ func (in Installer) run(ctx context.Context, r resource.Release, c change) error
 	}
 	_, err = a.RunWithContext(ctx, r.Name, chart, values)
 	return err
+}
+
+// pinLabels protects the ownership labels from the Helm CLI. A failure is only a warning: a webhook that the chart has
+// just installed may reject updates until its pods are ready.
+func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects []resource.Manifest) {
+	errs := make([]error, len(objects))
+	_ = fanout.Each(ctx, 8, objects, func(i int, m resource.Manifest) error { // one failure must not stop the others
+		live, err := find(ctx, in.API, m.Object)
+		if live != nil {
+			err = in.API.PinLabel(ctx, live)
+		}
+		errs[i] = err
+		return nil
+	})
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
+		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase, Err: redact(r, errs[i]),
+			Text: fmt.Sprintf("cannot protect the label %s of %s from a manual helm upgrade", kube.MadeLabel, objects[i].Title())})
+	}
 }
 
 // apply applies objects of a release without a new revision.

@@ -87,8 +87,10 @@ func (c *Client) Apply(ctx context.Context, m resource.Manifest) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.apply(ctx, o, managerOf(m, nil), nil)
-	return err
+	if live, err = c.apply(ctx, o, managerOf(m, nil), nil); err != nil || !m.Helm {
+		return err
+	}
+	return c.PinLabel(ctx, live)
 }
 
 // Prepare makes way for an object that is about to be applied, and returns what to send. live is nil if it is new.

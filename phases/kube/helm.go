@@ -57,6 +57,25 @@ func (c *Client) Adopt(ctx context.Context, live *unstructured.Unstructured) err
 	return c.patchMetadata(ctx, live, metav1.ObjectMeta{Labels: map[string]string{MadeLabel: "true"}})
 }
 
+// labelManager owns only MadeLabel. The API server removes a field when its last manager stops applying it, and the
+// Helm CLI never applies the label.
+const labelManager = FieldManager + "-label"
+
+// PinLabel makes MadeLabel survive a manual Helm upgrade or rollback. It does not add a missing label.
+func (c *Client) PinLabel(ctx context.Context, live *unstructured.Unstructured) error {
+	if !made(live) || appliedBy(live, labelManager) >= 0 {
+		return nil
+	}
+	o := &unstructured.Unstructured{}
+	o.SetGroupVersionKind(live.GroupVersionKind())
+	o.SetNamespace(live.GetNamespace())
+	o.SetName(live.GetName())
+	o.SetUID(live.GetUID()) // never recreate a deleted object
+	o.SetLabels(map[string]string{MadeLabel: live.GetLabels()[MadeLabel]})
+	_, err := c.apply(ctx, o, labelManager, nil)
+	return err
+}
+
 // managerOf returns the field manager that applies m. An object that is about to move into a release still has ours.
 func managerOf(m resource.Manifest, live *unstructured.Unstructured) string {
 	if !m.Helm || live != nil && appliedBy(live, FieldManager) >= 0 && appliedBy(live, HelmManager) < 0 {
