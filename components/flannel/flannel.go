@@ -84,14 +84,18 @@ func netConf(n components.Node) map[string]any {
 }
 
 // Conflist is the CNI configuration. Version 0.4.0 is the newest that the flannel plugin of
-// containernetworking/plugins v0.9.1 knows.
-func Conflist() map[string]any {
+// containernetworking/plugins v0.9.1 knows. The plugins in first run before a pod gets its interface.
+func Conflist(first ...string) map[string]any {
+	var plugins []map[string]any
+	for _, name := range first {
+		plugins = append(plugins, map[string]any{"type": name})
+	}
 	return map[string]any{
 		"name": "cbr0", "cniVersion": "0.4.0",
-		"plugins": []map[string]any{
+		"plugins": append(plugins, []map[string]any{
 			{"type": "flannel", "delegate": map[string]any{"hairpinMode": true, "isDefaultGateway": true}},
 			{"type": "portmap", "capabilities": map[string]any{"portMappings": true}},
-		},
+		}...),
 	}
 }
 

@@ -50,18 +50,21 @@ type Leftovers struct {
 
 // Of returns the network of a spec.
 func Of(n spec.Network) Network {
-	for _, known := range all() {
+	for _, known := range all(n.EnforcesPolicies()) {
 		if known.Name == n.CNI {
-			known.Enforces = n.EnforcesPolicies()
 			return known
 		}
 	}
 	return Network{}
 }
 
-func all() []Network { return []Network{overFlannel()} }
+func all(enforce bool) []Network { return []Network{overFlannel(enforce)} }
 
-func overFlannel() Network {
+func overFlannel(enforce bool) Network {
+	config := flannel.Conflist()
+	if enforce {
+		config = flannel.Conflist(policies.GatePlugin)
+	}
 	return Network{
 		Name: "flannel",
 		Programs: []Program{
@@ -73,7 +76,8 @@ func overFlannel() Network {
 		HostPorts:  []spec.Ports{{Protocol: "udp", First: components.VXLANPort, Last: components.VXLANPort}},
 		Carrier:    "VXLAN",
 		ConfigPath: flannel.ConflistPath,
-		Config:     flannel.Conflist(),
+		Config:     config,
+		Enforces:   enforce,
 		Leftovers: Leftovers{
 			Devices: []string{"flannel.1", "flannel-v6.1"},
 			Tables:  []string{flannel.Table, flannel.Table6, policies.Table},
@@ -122,7 +126,7 @@ func Certificates(s *spec.Cluster, inv inventory.Inventory) []pki.Request {
 // Dropped returns the units by which other specs connect pods and serve services, and this one does not, with their files of
 // CNI configuration.
 func Dropped(n spec.Network) (units, configs []string) {
-	for _, other := range all() {
+	for _, other := range all(false) {
 		if other.Name == n.CNI {
 			continue
 		}
@@ -145,7 +149,7 @@ func Left() Leftovers {
 		Chains:  []string{"CNI-", "KUBE-"},
 		Paths:   []string{"/var/lib/cni/results/cni-loopback-*"}, // others have theirs beside it
 	}
-	for _, n := range all() {
+	for _, n := range all(false) {
 		out.Devices = slices.Concat(out.Devices, n.Leftovers.Devices)
 		out.Tables = slices.Concat(out.Tables, n.Leftovers.Tables)
 		out.Chains = slices.Concat(out.Chains, n.Leftovers.Chains)

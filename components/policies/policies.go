@@ -60,7 +60,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		Args: args, StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY once it has seen all policies
 	}.On(n).Resources(host, reads...)
-	return append(reads, unit...), err
+	return slices.Concat(reads, []resource.Resource{gate(host)}, unit), err
 }
 
 // Enforces reports whether the program does so that runs with these arguments; the first is its path, empty where none runs.
