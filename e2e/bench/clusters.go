@@ -26,12 +26,38 @@ func measureLocal(ctx context.Context, b *bench) ([]row, error) {
 	), err
 }
 
+func measureSingle(ctx context.Context, b *bench) ([]row, error) {
+	path, err := b.copySpec("local", "single")
+	if err != nil {
+		return nil, err
+	}
+	text := "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: bench-single}\n" +
+		"spec: {kubernetes: {version: " + kubernetesVersion + "}, provider: {local: {}}, controlPlane: {replicas: 1}}\n"
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		return nil, err
+	}
+	c, err := b.coldUp(ctx, path)
+	return rows(c.relative("cold up of one local host", "cold", 0.7)), err
+}
+
 func measureHA(ctx context.Context, b *bench) ([]row, error) {
-	cold, again, err := b.cluster(ctx, "local-ha", "")
-	return rows(
-		figure("cold up of local-ha.yaml", cold.Seconds(), "s", 35),
-		figure("up again, 5 hosts", again.Seconds(), "s", 2),
-	), err
+	path, err := b.copySpec("local-ha", "local-ha")
+	if err != nil {
+		return nil, err
+	}
+	c, err := b.coldUp(ctx, path)
+	return rows(c.relative("cold up of local-ha.yaml", "cold", 0.75), c.absolute("up again, 5 hosts", "no-op", "s", 2)), err
+}
+
+// coldUp creates and deletes a cluster repeatedly. The median discards a first run that has to build the hosts' base tree.
+func (b *bench) coldUp(ctx context.Context, path string) (comparison, error) {
+	return b.paired(ctx, b.runs, func(b *bench, into samples) (err error) {
+		defer b.down(ctx, path, &err)
+		if err := b.timed(ctx, into, "cold", "up", path, "--yes"); err != nil {
+			return err
+		}
+		return b.timed(ctx, into, "no-op", "up", path, "--yes")
+	})
 }
 
 // rows omits what was not measured.

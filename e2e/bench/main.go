@@ -40,15 +40,20 @@ type measurement struct {
 // (getrusage(2), ru_maxrss), and the simulated hosts and the engine make this process large.
 var measurements = []measurement{
 	{"cli", "size and start-up of the program", measureCLI},
+	{"single", "cold up of one local host", measureSingle},
 	{"local", "up of examples/local.yaml, cold and again", measureLocal},
 	{"ha", "up of examples/local-ha.yaml, cold and again", measureHA},
 	{"upgrade", "upgrade of examples/local-ha.yaml by one minor version, under writes", measureUpgrade},
+	{"slow-link", "first up of 2 SSH hosts over 100 Mbit/s", measureSlowLink},
+	{"fast-link", "first up of 2 SSH hosts over an unlimited link", measureFastLink},
+	{"bastion", "first up of 5 SSH hosts through a bastion, and no-op up with an 80 ms round trip", measureBastion},
 	{"rotation", "new certificates and keys on examples/local-ha.yaml, under writes", measureRotation},
 	{"backup", "save and restore of a gigabyte on examples/local-ha.yaml, under writes", measureBackup},
 	{"vip", "rolling reboot and virtual IP failover on examples/local-ha.yaml, under writes", measureVirtualIP},
 	{"resume", "up of examples/local.yaml, killed twenty times", measureResume},
 	{"links", "growth from 1 to 3 to 5 control planes and back, with the operator's link cut at random moments", measureLinks},
 	{"bundle", "size of the bundle", measureBundle},
+	{"scaling", "plan for 100 and 1,000 simulated SSH hosts", measureScaling},
 	{"plan", "plan for 1,000 SSH hosts, as a model", measurePlan},
 	{"hosts", "plan and up without changes with 1,000 simulated SSH hosts", measureHosts},
 	{"cloud", "Pulumi's engine with 50 machines of a stand-in", measureCloud},
@@ -65,6 +70,9 @@ type bench struct {
 	maxRSS  int64         // bytes, of all runs of the program
 	maxRun  string        // the run that took so much
 	cpu     time.Duration // of the last run of the program, on all processors
+
+	baseline string // see the flag
+	runs     int    // repetitions for a median
 }
 
 func main() {
@@ -85,8 +93,13 @@ func run(ctx context.Context) error {
 	verbose := flags.Bool("v", false, "show what the program says")
 	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()), "repeat the moments that chance picked with this `number`")
 	cuts := flags.Int("cuts", 30, "`how often` the operator's link is cut, for links")
+	baseline := flags.String("baseline", os.Getenv("CLUSTERCTL_PREVIOUS_BIN"), "`path` of the "+baselineCommit+" binary to compare with, or none (default: built from the Git history)")
+	runs := flags.Int("runs", 3, "`number` of repetitions for each median")
 	if err := flags.Parse(os.Args[1:]); err != nil {
 		return err
+	}
+	if *runs < 1 {
+		return errors.New("-runs must be at least 1")
 	}
 	wanted, err := choose(*only)
 	if err != nil {
@@ -99,6 +112,7 @@ func run(ctx context.Context) error {
 		return err
 	}
 	b.verbose, b.seed, b.cuts = *verbose, *seed, *cuts
+	b.baseline, b.runs = *baseline, *runs
 	defer os.RemoveAll(b.work)
 	var rows []row
 	var errs []error

@@ -20,24 +20,53 @@ const formerVersion = "v1.36.8"
 
 // measureUpgrade moves local-ha from the former minor version to the examples', while a client writes and reads through a
 // worker's balancer.
-func measureUpgrade(ctx context.Context, b *bench) (out []row, err error) {
+func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
+	c, err := b.paired(ctx, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
+	if len(c.current) == 0 {
+		return nil, err
+	}
+	failed := row{"failed reads and writes, all runs", fmt.Sprintf("%.0f of %.0f", c.current.sum("failed"), c.current.sum("requests")), "0", "ok"}
+	if c.current.sum("failed") > 0 {
+		failed.verdict = "MISSED"
+	}
+	return []row{
+		c.relative("upgrade of local-ha.yaml, "+formerVersion+" to "+kubernetesVersion, "upgrade", 0.8), failed,
+		figure("longest gap between requests, all runs", slices.Max(c.current["gap"]), "s", 1),
+	}, err
+}
+
+func (b *bench) upgrade(ctx context.Context, into samples) (err error) {
 	path, err := b.copySpec("local-ha", "upgrade")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer b.down(ctx, path, &err)
+	defer func() {
+		if b.down(ctx, path, &err); err == nil {
+			err = os.RemoveAll(filepath.Dir(path)) // down keeps the upgrade's snapshot
+		}
+	}()
 	if err := edit(path, kubernetesVersion, formerVersion); err != nil {
-		return nil, err
+		return err
 	}
 	if _, err := b.clusterctl(ctx, "up", path, "--yes"); err != nil {
-		return nil, err
+		return err
 	}
 	if err := edit(path, formerVersion, kubernetesVersion); err != nil {
-		return nil, err
+		return err
 	}
-	return b.underWrites(ctx, state.Open(path, "bench-upgrade"), []step{
-		{"upgrade of local-ha.yaml, " + formerVersion + " to " + kubernetesVersion, 150, []string{"upgrade", path, "--yes"}},
-	})
+	took, seen, err := b.serving(ctx, state.Open(path, "bench-upgrade"), "upgrade", path, "--yes")
+	if err != nil {
+		return err
+	}
+	if seen.Failures > 0 {
+		fmt.Fprintln(os.Stderr, "a request failed:", seen.Err)
+	}
+	into.add("upgrade", took.Seconds())
+	into.add("requests", float64(seen.Requests))
+	into.add("retried", float64(seen.Retried))
+	into.add("failed", float64(seen.Failures))
+	into.add("gap", seen.Longest.Seconds())
+	return nil
 }
 
 // measureRotation replaces certificates and keys of local-ha while a client writes and reads.

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"clusterctl/e2e/sim"
+)
+
+// measureScaling compares plan for 100 and 1,000 simulated hosts.
+func measureScaling(ctx context.Context, b *bench) ([]row, error) {
+	const factor = 10
+	var out []row
+	var results []samples
+	for _, hosts := range []int{manyHosts / factor, manyHosts} {
+		s, err := b.simulatedPlans(ctx, hosts)
+		if err != nil {
+			return out, err
+		}
+		results = append(results, s)
+		out = append(out, figure(fmt.Sprintf("plan time, %d simulated hosts", hosts), s.median("time"), "s", 0),
+			figure(fmt.Sprintf("plan memory, %d simulated hosts", hosts), s.median("memory"), "MB", 0))
+	}
+	for _, quantity := range []string{"time", "memory"} {
+		out = append(out, figure("growth of plan "+quantity, results[1].median(quantity)/results[0].median(quantity), "times", factor))
+	}
+	return out, nil
+}
+
+func (b *bench) simulatedPlans(ctx context.Context, hosts int) (samples, error) {
+	simulated, err := sim.Listen(ctx, hosts)
+	if err != nil {
+		return nil, err
+	}
+	defer simulated.Close()
+	path, err := b.simulatedSpec(simulated, hosts)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(filepath.Dir(path)) }()
+	if err := b.simulate(ctx, simulated, path); err != nil {
+		return nil, err
+	}
+	out, own := samples{}, *b
+	for range b.runs {
+		own.maxRSS = 0
+		if err := own.timed(ctx, out, "time", "plan", path, "--detailed-exitcode"); err != nil {
+			return nil, err
+		}
+		out.add("memory", float64(own.maxRSS)/1e6)
+	}
+	return out, nil
+}
