@@ -99,7 +99,7 @@ var layers = []struct {
 	{"phases/apply", append(below, "phases/etcdapi", "phases/health", "phases/kube", "phases/observe", "phases/plan")},
 	{"phases/cluster", append(below, "phases/etcdapi", "phases/kube", "phases/observe", "phases/state", "phases/upgrade")},
 	{"phases/engine", append(below, "phases/apply", "phases/cluster", "phases/drain", "phases/etcdapi", "phases/health", "phases/kube",
-		"phases/helm", "phases/observe", "phases/plan")},
+		"phases/fetch", "phases/helm", "phases/observe", "phases/plan")},
 	{"phases/dataplane", append(below, "phases/kube")},
 	{"phases/drain", append(below, "phases/health", "phases/kube")},
 	{"phases/lock", append(below, "phases/state")},

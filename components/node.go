@@ -55,6 +55,7 @@ const (
 	PoliciesHealthPort    = 10242
 	DNSCacheHealthPort    = 10243
 	DNSCacheReadyPort     = 10244
+	TransferPort          = 10245
 )
 
 // Component turns a node into the resources that must be there.

@@ -69,7 +69,7 @@ func peers(n components.Node) []string {
 // peerPorts lists the ports that only the cluster's hosts may reach. A control plane keeps etcd's ports open, because its
 // member still runs while etcd moves to dedicated hosts.
 func peerPorts(n components.Node) []string {
-	var out []string
+	out := []string{tcpPort(components.TransferPort)}
 	if n.Host.Role != inventory.Worker {
 		out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))
 		if n.Spec.Spec.ControlPlane.ExposeMetrics {

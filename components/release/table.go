@@ -200,8 +200,9 @@ func traefik() Component {
 }
 
 // own is a program of this project that runs on hosts.
-func own(name string) Component {
-	const version = "v1.0.0"
+func own(name string) Component { return ownAt(name, "v1.0.0") }
+
+func ownAt(name, version string) Component {
 	program := "clusterctl-" + name
 	return Component{Name: name, Version: version, Dir: "components/" + name + "/build/1", Artifacts: []Artifact{
 		{Name: program, Kind: Binary, Package: ".", Links: []string{program},

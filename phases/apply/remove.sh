@@ -39,7 +39,7 @@ entries() ( # directory, patterns of known entries; prints real paths
 kubelet_data() { entries /var/lib/kubelet 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state'; }
 runtime_data() { entries /var/lib/containerd 'io.containerd.* tmpmounts'; }
 installed=$({ printf %s "$paths"; cat $state/artifacts/* 2>/dev/null; } | sed -n 's|^/opt/clusterctl/\([a-z0-9][^/ ]*\)/.*|\1|p' | sort -u)
-binaries() { entries /opt/clusterctl "$installed"; }
+binaries() { entries /opt/clusterctl "$installed clusterctl-fetch"; }
 # Mounts of pods and volumes, deepest first.
 mounts() (
   set -- /run/netns/cni*
@@ -100,6 +100,7 @@ unrestored=$(restore_settings)
 stuck=$stuck${unrestored:+$unrestored$nl}
 # Half of a file that was on its way here, or back.
 config_files \( -name '.*.clusterctl-*' -o -name '*.former' \) -type f -exec rm -f -- {} +
+rm -f /opt/clusterctl/.clusterctl-fetch.clusterctl-*
 rmdir /var/lib/cni/networks /var/lib/cni/results /var/lib/cni 2>/dev/null # podman and others have theirs there
 if [ "${2:-}" = keep ]; then # member and backups
   for d in /var/lib/etcd/member /var/lib/etcd/backups; do [ ! -e $d ] || mv -T $d "$d.$(date -u +%Y%m%dT%H%M%SZ)"; done

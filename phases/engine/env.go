@@ -14,6 +14,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/apply"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/fetch"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
@@ -40,6 +41,8 @@ type Env struct {
 	left  map[string]error // hosts that this run continued without, and why
 	// applied has the objects of the API that this run has changed.
 	applied map[resource.Key]bool
+
+	transfers *fetch.Distributor // see Distribute; may be nil
 }
 
 // Changed reports whether this run has changed any of these objects.

@@ -285,7 +285,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 			for n < len(steps) && steps[n].Key.Kind != resource.KindSchedule {
 				n++
 			}
-			err = apply.Host(ctx, h, steps[:n], done)
+			err = apply.Host(ctx, e.transfers.On(h), steps[:n], done)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)

@@ -1,15 +1,11 @@
-// Package fetch has hosts get programs and images from a registry by themselves, where they reach it: what goes through the
-// link of this machine goes once for each host.
+// Package fetch transfers artifacts to hosts: from a registry, from another host, or over SSH.
 package fetch
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"io/fs"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -112,24 +108,15 @@ func (f fetching) fetch(ctx context.Context, files []host.File) map[string]bool 
 	return there
 }
 
-// run sends the host the program, which is there for as long as it works.
+// run installs the helper and has it download the files.
 func (f fetching) run(ctx context.Context, arch string, wanted order) (map[string]bool, error) {
 	program, err := f.from.Program(arch)
 	if err != nil {
 		return nil, err
 	}
-	text, err := json.Marshal(wanted)
-	if err != nil {
+	if err := installHelper(ctx, f.Host, program); err != nil {
 		return nil, err
 	}
-	const path = components.InstallDir + "/clusterctl-fetch"
-	if err := f.Host.Put(ctx, host.File{Path: path, Mode: 0o700, Size: program.Size, SHA256: program.SHA256, Open: program.Open}); err != nil {
-		return nil, err
-	}
-	out, err := f.Run(ctx, host.Cmd{Args: []string{"sh", "-c", `umask 022; "$0"; code=$?; rm -f -- "$0"; exit $code`, path}, Stdin: bytes.NewReader(text), Root: true})
 	there := map[string]bool{}
-	for line := range strings.Lines(string(out.Stdout)) {
-		there[strings.TrimSpace(line)] = true
-	}
-	return there, err
+	return there, runHelper(ctx, f.Host, "pull", wanted, nil, func(path string) { there[path] = true })
 }

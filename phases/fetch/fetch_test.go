@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"log"
 	"log/slog"
@@ -13,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,45 +27,6 @@ import (
 	"clusterctl/provision/host"
 )
 
-// machine is a host below a directory of this one. sent are the files that came over its link.
-type machine struct {
-	host.Host
-	dir  string
-	sent []string
-}
-
-func (m *machine) Name() string { return "worker-1" }
-
-func (m *machine) Put(_ context.Context, files ...host.File) error {
-	for _, f := range files {
-		content, err := f.Open()
-		if err != nil {
-			return err
-		}
-		data, err := io.ReadAll(content)
-		path := filepath.Join(m.dir, f.Path)
-		if err := errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, data, f.Mode)); err != nil {
-			return err
-		}
-		m.sent = append(m.sent, f.Path)
-	}
-	return nil
-}
-
-// Run runs the program that was sent; the paths of its order are below the directory.
-func (m *machine) Run(ctx context.Context, c host.Cmd) (host.Result, error) {
-	order, err := io.ReadAll(c.Stdin)
-	if err != nil {
-		return host.Result{}, err
-	}
-	args := append([]string{}, c.Args...)
-	args[len(args)-1] = filepath.Join(m.dir, args[len(args)-1])
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Stdin = bytes.NewReader(bytes.ReplaceAll(order, []byte(`"path":"`), []byte(`"path":"`+m.dir)))
-	out, err := cmd.Output()
-	return host.Result{Stdout: bytes.ReplaceAll(out, []byte(m.dir), nil)}, err
-}
-
 // program builds clusterctl-fetch.
 func program(t *testing.T) components.Binary {
 	t.Helper()
@@ -77,7 +38,7 @@ func program(t *testing.T) components.Binary {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return components.Binary{Size: int64(len(data)), SHA256: resource.Sum(data), Open: opener(data)}
+	return components.Binary{Version: "v1.1.0", Size: int64(len(data)), SHA256: resource.Sum(data), Open: opener(data)}
 }
 
 func opener(data []byte) func() (io.ReadCloser, error) {
@@ -129,7 +90,7 @@ func TestAHostGetsProgramsFromTheRegistry(t *testing.T) {
 		{Path: "/opt/pause.tar", Mode: 0o644, Lazy: true, Size: 8, SHA256: resource.Sum(contents["pause-image"]), Open: opener(contents["pause-image"])},
 		{Path: "/opt/own", Mode: 0o755, Lazy: true, Size: 3, SHA256: resource.Sum([]byte("own")), Open: opener([]byte("own"))},
 	}
-	for name, want := range map[string]string{"reached": "/opt/clusterctl/clusterctl-fetch /opt/own", "not reached": "/opt/clusterctl/clusterctl-fetch /opt/kubernetes /opt/pause.tar /opt/own"} {
+	for name, want := range map[string]string{"reached": "own", "not reached": "kubernetes pause.tar own"} {
 		from := &fetch.Registry{
 			Log: slog.New(slog.DiscardHandler), Program: func(string) (components.Binary, error) { return tool, nil },
 			Locate: func(ctx context.Context) (fetch.Way, error) {
@@ -144,7 +105,11 @@ func TestAHostGetsProgramsFromTheRegistry(t *testing.T) {
 			},
 		}
 		m := &machine{dir: t.TempDir()}
-		if err := from.On(m).Put(t.Context(), files...); err != nil {
+		local := slices.Clone(files)
+		for i := range local {
+			local[i].Path = filepath.Join(m.dir, local[i].Path)
+		}
+		if err := from.On(m).Put(t.Context(), local...); err != nil {
 			t.Fatal(err)
 		}
 		if got := strings.Join(m.sent, " "); got != want {
@@ -157,8 +122,12 @@ func TestAHostGetsProgramsFromTheRegistry(t *testing.T) {
 				t.Errorf("%s: %s is not as wanted: %v", name, f.Path, err)
 			}
 		}
-		if _, err := os.Stat(filepath.Join(m.dir, components.InstallDir, "clusterctl-fetch")); err == nil {
-			t.Errorf("%s: the program is left", name)
+		// In a run, the registry comes before peers, and peers come before further uploads.
+		run := newFleet(t, tool, large)
+		for i, m := range run.machines {
+			run.plan.Peers[i].Host = from.On(m)
 		}
+		run.must(run.put(0, 0, 1, 2))
+		run.expect(map[string]int{"reached": 0, "not reached": 1}[name], "")
 	}
 }

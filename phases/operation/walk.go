@@ -33,7 +33,12 @@ func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen
 
 // applyPhases records workers that were skipped in the view instead of failing.
 func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, planned []engine.Planned, to *screen) error {
-	err := engine.Apply(ctx, e, planned, r.Parallel, to, r.record)
+	stop, err := e.Distribute(ctx, planned, v.observed.Facts, r.Parallel, to)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	err = engine.Apply(ctx, e, planned, r.Parallel, to, r.record)
 	if left, only := err.(*engine.LeftError); only {
 		v.left = append(v.left, left)
 		return nil

@@ -13,6 +13,7 @@ const (
 	StepStart  Kind = "step-start"  // a step begins on Host
 	StepEnd    Kind = "step-end"    // a step is over on Host; Err when it went wrong
 	Wait       Kind = "wait"        // a gate is not good yet; Text is the condition, Err its last error
+	Transfer   Kind = "transfer"    // artifacts are being transferred; Text is the progress, repeated every second
 	Note       Kind = "note"        // something worth a line
 	Warning    Kind = "warning"     // something a person should look at
 )

@@ -110,7 +110,13 @@ const waitFresh = 15 * time.Second
 
 // work is what is in progress, built from events.
 type work struct {
-	phases []*phaseWork // in the order of their start
+	phases   []*phaseWork // in the order of their start
+	transfer event.Event  // the latest
+}
+
+// transferring reports whether the latest transfer event is still current.
+func (w *work) transferring(now time.Time) bool {
+	return w.transfer.Text != "" && now.Sub(w.transfer.Time) < 1500*time.Millisecond
 }
 
 // phaseWork is a phase that runs.
@@ -154,6 +160,8 @@ func (w *work) apply(e event.Event) (phase *phaseWork, started time.Time) {
 	case event.Wait:
 		phase = w.phase(e)
 		phase.wait(e)
+	case event.Transfer:
+		w.transfer = e
 	}
 	return phase, started
 }
@@ -285,6 +293,9 @@ func firstThenIndented(text string) string { return strings.Join(lines(text), "\
 // they are more than height the last one says how many are omitted.
 func (p *liveProgress) region(now time.Time, height int) []string {
 	var out []string
+	if p.work.transferring(now) {
+		out = append(out, "  "+p.work.transfer.Text)
+	}
 	for _, phase := range p.work.phases {
 		out = append(out, p.phaseLine(phase, now))
 		for _, w := range phase.freshWaits(now) {

@@ -56,6 +56,9 @@ func (p *plainProgress) event(e event.Event) {
 }
 
 func (p *plainProgress) tick(now time.Time) {
+	if p.work.transferring(now) {
+		p.line(now, p.work.transfer.Text)
+	}
 	for _, phase := range p.work.phases {
 		if now.Sub(phase.start) < time.Second {
 			continue // its start has just been told
@@ -148,7 +151,7 @@ const (
 type ProgressLine struct {
 	Schema string    `json:"schema"` // v1
 	Time   time.Time `json:"time"`
-	// phase-start, phase-end, step-start, step-end, wait, note, warning, finding or error
+	// phase-start, phase-end, step-start, step-end, wait, transfer, note, warning, finding or error
 	Kind  event.Kind `json:"kind"`
 	Phase string     `json:"phase,omitempty"`
 	Host  string     `json:"host,omitempty"` // omitted for the cluster as a whole

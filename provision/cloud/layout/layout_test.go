@@ -150,7 +150,7 @@ func TestOnlyControlPlanesReachEtcdAndKubelets(t *testing.T) {
 			switch {
 			case r.First <= 2379 && r.Last >= 2379 && r.From != ControlPlanes,
 				r.First <= 2380 && r.Last >= 2380 && (r.From == Workers || r.To == Workers),
-				r.To == EtcdHosts && r.First != 2379 && r.First != 2380 && r.First != 22,
+				r.To == EtcdHosts && r.First != 2379 && r.First != 2380 && r.First != 22 && (r.First != 10245 || r.From != EtcdHosts),
 				r.First <= 10250 && r.Last >= 10250 && r.From != ControlPlanes,
 				r.First <= 22 && r.Last >= 22 && r.From != SSHFrom && r.From != Bastion:
 				t.Errorf("%s: %+v", ssh, r)

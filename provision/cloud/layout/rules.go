@@ -49,6 +49,9 @@ func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 		tcp(ControlPlanes, ControlPlanes, 10250, "API servers to kubelets"),
 		tcp(ControlPlanes, Workers, 10250, "API servers to kubelets"),
 	}
+	for _, pair := range [][2]Peer{{ControlPlanes, ControlPlanes}, {ControlPlanes, Workers}, {Workers, ControlPlanes}, {Workers, Workers}, {EtcdHosts, EtcdHosts}} {
+		out = append(out, tcp(pair[0], pair[1], 10245, "artifact transfer between hosts (optional)"))
+	}
 	if s.Spec.ControlPlane.ExposeMetrics {
 		for _, from := range []Peer{ControlPlanes, Workers} {
 			out = append(out, tcp(from, ControlPlanes, 2381, "etcd metrics"), tcp(from, EtcdHosts, 2381, "etcd metrics"),

@@ -2,18 +2,14 @@ package main
 
 import (
 	"context"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -70,23 +66,7 @@ func (f file) install(ctx context.Context, client *http.Client, authorization st
 		return err
 	}
 	defer content.Close()
-	if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
-		return err
-	}
-	part, err := os.CreateTemp(filepath.Dir(f.Path), "."+filepath.Base(f.Path)+".clusterctl-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(part.Name()) // gone already when all went well
-	sum := sha256.New()
-	size, err := io.Copy(io.MultiWriter(part, sum, alive{patience}), io.LimitReader(content, f.Size+1))
-	if err := errors.Join(err, part.Chmod(f.Mode), part.Close()); err != nil {
-		return err
-	}
-	if got := hex.EncodeToString(sum.Sum(nil)); size != f.Size || got != f.SHA256 {
-		return fmt.Errorf("%d bytes with the digest %s came, want %d with %s", size, got, f.Size, f.SHA256)
-	}
-	return os.Rename(part.Name(), f.Path)
+	return f.write(io.TeeReader(content, alive{patience, stall}))
 }
 
 func (f file) open(ctx context.Context, client *http.Client, authorization string) (io.ReadCloser, error) {
@@ -115,10 +95,13 @@ func (f file) open(ctx context.Context, client *http.Client, authorization strin
 }
 
 // alive sets its timer back with every write.
-type alive struct{ *time.Timer }
+type alive struct {
+	*time.Timer
+	limit time.Duration
+}
 
 func (a alive) Write(b []byte) (int, error) {
-	a.Reset(stall)
+	a.Reset(a.limit)
 	return len(b), nil
 }
 

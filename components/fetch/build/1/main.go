@@ -1,6 +1,10 @@
-// Command clusterctl-fetch installs files on the host where it runs, each as a registry has it. It reads an order from
-// standard input and prints the path of every file that is in its place. Where not even the first can be had it ends with
-// 1 at once: nobody waits for a registry that this host does not reach.
+// Command clusterctl-fetch transfers artifacts on the host where it runs. It reads a JSON request from standard input and
+// prints the path of each file that it has verified and installed. Its argument is one of:
+//
+//	pull     download from a registry (default); exits with 1 at once if the first file fails
+//	receive  read the files from the rest of standard input
+//	copy     download from another host
+//	serve    serve the listed files to other hosts until standard input ends
 package main
 
 import (
@@ -8,6 +12,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"sync"
@@ -37,15 +42,41 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	var o order
-	err := json.NewDecoder(os.Stdin).Decode(&o)
-	if err == nil {
-		err = o.carryOut(ctx, func(path string) { fmt.Println(path) })
-	}
-	if err != nil {
+	if err := run(ctx, flag.Arg(0)); err != nil {
 		fmt.Fprintln(os.Stderr, "clusterctl-fetch:", err)
 		os.Exit(1)
 	}
+}
+
+func run(ctx context.Context, command string) error {
+	stdin, feed := io.Pipe() // unlike os.Stdin, a signal can interrupt it
+	context.AfterFunc(ctx, func() { _ = feed.CloseWithError(ctx.Err()) })
+	go func() {
+		_, err := io.Copy(feed, os.Stdin)
+		_ = feed.CloseWithError(err)
+	}()
+	input := json.NewDecoder(stdin)
+	if command == "serve" {
+		var o offer
+		if err := input.Decode(&o); err != nil {
+			return err
+		}
+		return o.serve(ctx, stdin)
+	}
+	var o order
+	if err := input.Decode(&o); err != nil {
+		return err
+	}
+	done := func(path string) { fmt.Println(path) }
+	switch command {
+	case "", "pull":
+		return o.carryOut(ctx, done)
+	case "receive":
+		return o.receive(io.MultiReader(input.Buffered(), stdin), done)
+	case "copy":
+		return o.copyFromPeer(ctx, done)
+	}
+	return fmt.Errorf("unknown command %q", command)
 }
 
 // carryOut tells of each file that is in its place. Its error is that of the first file; what goes wrong later is told on
