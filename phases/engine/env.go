@@ -78,6 +78,13 @@ func (e *Env) logIn(as pki.Leaf) (err error) {
 	return err
 }
 
+// ReuseAPI takes over the API connection of an earlier Env with the same hosts, if it has the same cluster and credentials.
+func (e *Env) ReuseAPI(earlier *Env) {
+	if earlier.Cluster == e.Cluster && slices.Equal(earlier.login.CertPEM, e.login.CertPEM) {
+		e.Kube = earlier.Kube
+	}
+}
+
 // glassLife is how long a run may take that founds a cluster, or gives it back its access rules. The certificate is in this
 // process alone.
 const glassLife = 12 * time.Hour
@@ -122,13 +129,17 @@ func (e *Env) DialAPI(ctx context.Context) (net.Conn, error) {
 		return e.dial(ctx, name, components.APIServerPort)
 	}
 	conn, err := e.first(ctx, func(ctx context.Context, name string) (net.Conn, error) {
+		brief, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		ready := make(chan error, 1)
+		go func() { ready <- e.ready(brief, name, admitting) }()
 		conn, err := connect(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		brief, cancel := timescale.WithTimeout(ctx, readiness)
-		defer cancel()
-		if err := e.ready(brief, name, admitting); err != nil {
+		// The time limit starts after the SSH login.
+		defer time.AfterFunc(timescale.Of(ctx, readiness), func() { cancel(context.DeadlineExceeded) }).Stop()
+		if err := <-ready; err != nil {
 			_ = conn.Close()
 			return nil, fmt.Errorf("%w: %w", errNotReady, err)
 		}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -49,6 +51,9 @@ func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) 
 	}
 	if err != nil {
 		return out, err
+	}
+	if cluster.Runs(e.Cluster, out.Facts, "kube-apiserver.service") {
+		go e.Kube.Preload() // not awaited: without a quorum, the API is not queried
 	}
 	lost, err := observeEtcd(ctx, e, &out)
 	if err != nil {
@@ -188,26 +193,32 @@ func askAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resource.
 	const limit = 20 * time.Second
 	brief, cancel := timescale.WithTimeout(ctx, limit)
 	defer cancel()
+	var nodes *corev1.NodeList
+	var dead []kube.Webhook
+	var others errgroup.Group
+	if e.Cluster.Running.Of("kubelet") != "" {
+		others.Go(func() (err error) {
+			if nodes, err = e.Kube.CoreV1().Nodes().List(brief, metav1.ListOptions{}); err != nil {
+				nodes = nil
+			}
+			return err
+		})
+	}
+	others.Go(func() (err error) {
+		dead, err = kube.DeadWebhooks(brief, e.Kube, touched(want))
+		return err
+	})
 	facts, err := e.Kube.Facts(brief, want)
 	if err == nil {
 		err = helm.PlanRemovals(e.Kube, facts, e.Cluster.Purge)
 	}
+	othersErr := others.Wait()
 	if err != nil {
 		return err
 	}
 	maps.Copy(out.Facts, facts)
-	// Webhooks may have taken all of that time, and are what must be told of then.
-	brief, cancel = timescale.WithTimeout(ctx, limit)
-	defer cancel()
-	if e.Cluster.Running.Of("kubelet") != "" {
-		nodes, err := e.Kube.CoreV1().Nodes().List(brief, metav1.ListOptions{})
-		if err != nil {
-			return err
-		}
-		out.Nodes = nodes
-	}
-	out.Dead, err = kube.DeadWebhooks(brief, e.Kube, touched(want))
-	return err
+	out.Nodes, out.Dead = nodes, dead
+	return othersErr
 }
 
 // founded reports whether etcd may have data: a host where a member may be has some, or does not say. An external one

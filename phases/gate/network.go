@@ -156,16 +156,25 @@ func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (
 		return t, nil
 	}
 	t.Service, t.DNS = c.APIServiceAddress(), c.DNSAddress()
-	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return t, err
-	}
-	pods, err := e.Kube.CoreV1().Pods(coredns.Namespace).List(ctx, metav1.ListOptions{LabelSelector: coredns.Selector})
-	if err != nil {
-		return t, err
-	}
-	guarded, err := DNSGuarded(ctx, e)
-	if err != nil {
+	var (
+		nodes   *corev1.NodeList
+		pods    *corev1.PodList
+		guarded bool
+		queries errgroup.Group
+	)
+	queries.Go(func() (err error) {
+		nodes, err = e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+		return err
+	})
+	queries.Go(func() (err error) {
+		pods, err = e.Kube.CoreV1().Pods(coredns.Namespace).List(ctx, metav1.ListOptions{LabelSelector: coredns.Selector})
+		return err
+	})
+	queries.Go(func() (err error) {
+		guarded, err = DNSGuarded(ctx, e)
+		return err
+	})
+	if err := queries.Wait(); err != nil {
 		return t, err
 	}
 	if guarded {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
@@ -62,16 +63,23 @@ func NewWithTimeout(dial Dial, cred Credentials, timeout time.Duration) (*Client
 		UserAgent:       FieldManager,
 		WarningHandler:  rest.NoWarnings{},
 	}
-	set, err := kubernetes.NewForConfig(cfg)
+	shared, err := rest.HTTPClientFor(cfg) // a second connection would cost four more round trips
 	if err != nil {
 		return nil, fmt.Errorf("kubernetes client: %w", err)
 	}
-	dyn, err := dynamic.NewForConfig(cfg)
+	set, err := kubernetes.NewForConfigAndClient(cfg, shared)
+	if err != nil {
+		return nil, fmt.Errorf("kubernetes client: %w", err)
+	}
+	dyn, err := dynamic.NewForConfigAndClient(cfg, shared)
 	if err != nil {
 		return nil, fmt.Errorf("kubernetes client: %w", err)
 	}
 	return &Client{Interface: set, config: cfg, dynamic: dyn, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(set.Discovery()))}, nil
 }
+
+// Preload connects and fills the discovery cache. A failure is not cached: the next request tries again and reports it.
+func (c *Client) Preload() { _, _ = c.mapper.RESTMapping(schema.GroupKind{Kind: "Node"}) }
 
 // Apply applies an object on the server. It is ours from then on, unless it was there before. One that is made once stays
 // as it is. The work of a Job cannot be changed, nor begun again: one of ours is deleted, and made again.

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -31,7 +33,13 @@ func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.
 		return nil, err
 	}
 	defined := definedBy(want)
-	err = fanout.Each(ctx, 8, want, func(i int, w resource.Resource) error {
+	var facts resource.Facts
+	var inventory errgroup.Group
+	inventory.Go(func() (err error) {
+		facts, err = c.obsolete(ctx, want)
+		return err
+	})
+	err = fanout.Each(ctx, 48, want, func(i int, w resource.Resource) error {
 		switch r := w.(type) {
 		case resource.Node:
 			if n, ok := nodes[r.Host]; ok {
@@ -57,11 +65,7 @@ func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.
 		}
 		return nil // each fact has its own reason
 	})
-	if err != nil {
-		return nil, err
-	}
-	facts, err := c.obsolete(ctx, want)
-	if err != nil {
+	if err := cmp.Or(err, inventory.Wait()); err != nil {
 		return nil, err
 	}
 	for name, n := range nodes {

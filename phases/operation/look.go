@@ -120,7 +120,7 @@ func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
 	if err != nil {
 		return err
 	}
-	o.looked = &openHosts{v.Prepared.Cluster.Known(), pool}
+	o.looked, o.lookEnv = &openHosts{v.Prepared.Cluster.Known(), pool}, e
 	e.Skip = v.absent
 	seen, err := engine.Observe(ctx, e, v.absent, o.Parallel)
 	if err != nil {

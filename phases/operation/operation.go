@@ -77,6 +77,7 @@ type Operation struct {
 
 	bundles []*bundle.Bundle // that were opened
 	looked  *openHosts       // from a look on, until they are used again or the operation is over
+	lookEnv *engine.Env      // of that look
 }
 
 // Request is what a command was asked for beside the spec.
@@ -196,12 +197,16 @@ func (o *Operation) preload(c *cluster.Cluster) error {
 // The pool must be closed.
 func (o *Operation) Env(run Run, c *cluster.Cluster) (*engine.Env, *host.Pool, error) {
 	pool := host.NewPool(c.Known(), o.Login)
+	var earlier *engine.Env
 	if o.looked != nil && reflect.DeepEqual(o.looked.inv, c.Known()) {
-		pool, o.looked = o.looked.pool, nil
+		pool, earlier, o.looked = o.looked.pool, o.lookEnv, nil
 	}
 	e, err := engine.NewEnv(c, pool, run.Runbook)
 	if err == nil {
 		e.Bundle = o.binaries
+		if earlier != nil {
+			e.ReuseAPI(earlier)
+		}
 	}
 	return e, pool, err
 }
