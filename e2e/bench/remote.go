@@ -38,6 +38,7 @@ func (b *bench) firstUp(ctx context.Context, bitsPerSecond float64) (comparison,
 
 // measureBastion creates one cluster for each binary, and repeats only the up that has nothing to do.
 func measureBastion(ctx context.Context, current *bench) ([]row, error) {
+	const near, far = 80 * time.Millisecond, 400 * time.Millisecond
 	c, err := current.paired(ctx, 1, func(b *bench, into samples) error {
 		s := &site{example: "local-ha", bastion: true}
 		if b == current { // the baseline sends the same bytes at any speed, and would take minutes
@@ -45,9 +46,17 @@ func measureBastion(ctx context.Context, current *bench) ([]row, error) {
 		}
 		return b.onSite(ctx, s, func(path string) error {
 			err := b.meteredUp(ctx, s, path, into)
-			s.link.roundTrip.Store(int64(80 * time.Millisecond))
+			s.link.roundTrip.Store(int64(near))
 			for i := 0; i < b.runs && err == nil; i++ {
 				err = b.timed(ctx, into, "no-op", "up", path, "--yes")
+			}
+			if err != nil {
+				return err
+			}
+			s.link.roundTrip.Store(int64(far))
+			took, err := b.clusterctl(ctx, "up", path, "--yes")
+			if err == nil {
+				into.add("round trips", (took.Seconds()-into.median("no-op"))/(far-near).Seconds())
 			}
 			return err
 		})
@@ -55,6 +64,7 @@ func measureBastion(ctx context.Context, current *bench) ([]row, error) {
 	return rows(
 		c.absolute("sent by the operator, 5 hosts (one run)", "sent", "MiB", 180),
 		c.absolute("no-op up, 5 hosts, bastion, 80 ms round trip", "no-op", "s", 3),
+		c.absolute("its serial round trips, from the slowdown at 400 ms", "round trips", "trips", 0),
 	), err
 }
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hashicorp/go-version"
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/mod/semver"
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
@@ -96,7 +96,10 @@ func (d *Distributor) newMember(peer Peer) *member {
 	return m
 }
 
-func (p Peer) outdated() bool { return semver.Compare(p.Helper.Version, peerVersion) < 0 }
+func (p Peer) outdated() bool {
+	v, err := version.NewVersion(p.Helper.Version)
+	return err != nil || v.LessThan(version.Must(version.NewVersion(peerVersion)))
+}
 
 func (d *Distributor) addMissing(artifacts []resource.Artifact) {
 	size := map[string]int64{}

@@ -50,6 +50,16 @@ func TestAClosedPortIsNotTriedByEveryHost(t *testing.T) {
 	}
 }
 
+func TestOnlyConsecutiveSlowWritesForceCompression(t *testing.T) {
+	var link linkGauge
+	for i, milliseconds := range []time.Duration{1, 900, 1, 80, 80, 80} {
+		link.observe(chunkSize, milliseconds*time.Millisecond)
+		if forced := link.compress.Load() > 0; forced != (i == 5) {
+			t.Errorf("after write %d: forced is %v", i, forced)
+		}
+	}
+}
+
 func TestProgressText(t *testing.T) {
 	const want = "transferring artifacts: 100 of 400 MiB, 25.0 MiB/s, 12s left"
 	if got := progressText(100<<20, 400<<20, 4*time.Second); got != want {
