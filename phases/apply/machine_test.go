@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -57,8 +58,12 @@ func newMachine(t *testing.T) machine {
 		t.Fatal("the machine did not start")
 	}
 	m := machine{hosttest.NewFake("w-1"), strconv.Itoa(cmd.Process.Pid)}
+	enter := []string{"--target", m.pid, "--mount", "--pid", "--net"}
+	if os.Geteuid() != 0 {
+		enter = append(enter, "--user", "--preserve-credentials")
+	}
 	m.Handle(func(ctx context.Context, c host.Cmd) (host.Result, error) {
-		cmd := exec.CommandContext(ctx, "nsenter", append([]string{"-a", "-t", m.pid, "--"}, c.Args...)...)
+		cmd := exec.CommandContext(ctx, "nsenter", slices.Concat(enter, []string{"--"}, c.Args)...)
 		cmd.Stdin = c.Stdin
 		cmd.Stderr = t.Output()
 		text, err := cmd.Output()

@@ -17,6 +17,9 @@ func ask(t *testing.T, want []resource.Resource, report bool) (raw, Report) {
 	t.Helper()
 	before := time.Now()
 	cmd := exec.Command("sh", "-c", script, "probe", SwapServices)
+	if report && os.Geteuid() != 0 { // the disk probe writes to /var/lib
+		cmd = exec.Command("unshare", append([]string{"--map-root-user", "--mount", "sh", "-c", `mount --bind "$0" /var/lib && exec "$@"`, t.TempDir()}, cmd.Args...)...)
+	}
 	cmd.Stdin = bytes.NewReader(request(want, report))
 	cmd.Stderr = t.Output()
 	out, err := cmd.Output()
