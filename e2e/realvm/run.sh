@@ -96,9 +96,12 @@ step_reboot() {
 }
 
 step_power_cut() {
+  # A power cut empties these files if a pod has just started. Do not leave that to timing.
+  guest 'truncate --no-create --size 0 /var/lib/cni/flannel/* && sync /var/lib/cni/flannel/*'
   ./vm.sh kill
   ./vm.sh start
   service_answers
+  expect '' guest 'find /var/lib/cni/networks -name "10.*" -empty'
 }
 
 step_down() {
