@@ -2,6 +2,8 @@
 package vip
 
 import (
+	"net/netip"
+
 	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,6 +22,8 @@ const (
 
 	user           = "clusterctl:vip"
 	kubeconfigPath = components.KubernetesDir + "/vip.conf"
+	// etcdConfigPath is the default of --etcd-config. The unit omits the flag, because the binary of an older bundle lacks it.
+	etcdConfigPath = components.KubernetesDir + "/vip-etcd.json"
 )
 
 // Component runs on every control-plane host of a cluster with a virtual IP.
@@ -38,6 +42,10 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
+	members, err := etcdConfig(n)
+	if err != nil {
+		return nil, err
+	}
 	reads := append([]resource.Resource{binary}, login...)
 	unit, err := components.Service{
 		Name: Name, Description: "Virtual IP of the Kubernetes API", Type: "notify",
@@ -47,7 +55,19 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 			"--node-ip=" + n.Address(), "--address=" + n.Spec.VirtualIP().String()},
 		Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 	}.On(n).Resources(n.Host.Name, reads...)
-	return append(reads, unit...), err
+	return append(append(reads, members), unit...), err
+}
+
+// etcdConfig lists the members that the service watches for the host's API server. The service rereads it without a restart.
+func etcdConfig(n components.Node) (resource.File, error) {
+	config := struct {
+		Members          []netip.AddrPort
+		CAFile, CertFile string
+	}{CAFile: components.EtcdCAPath, CertFile: components.EtcdClientPath}
+	for _, h := range n.Inventory.Members() {
+		config.Members = append(config.Members, netip.AddrPortFrom(h.Address, components.EtcdClientPort))
+	}
+	return components.JSON(n.Host.Name, etcdConfigPath, config)
 }
 
 // Absent returns what must be gone from a host after the virtual IP is removed from the spec.
@@ -56,6 +76,7 @@ func Absent(host string) []resource.Resource {
 		resource.NoUnit{Host: host, Name: Name + ".service"},
 		resource.NoFile{Host: host, Path: UnitPath},
 		resource.NoFile{Host: host, Path: kubeconfigPath},
+		resource.NoFile{Host: host, Path: etcdConfigPath},
 		resource.NoFile{Host: host, Path: components.Certificates[pki.VirtualIP].Path},
 	}
 }

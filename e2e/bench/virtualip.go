@@ -116,7 +116,11 @@ func (c vipCluster) rollingReboot(ctx context.Context) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
+	holders := c.holders(c.planes)
+	stop := load.Every(ctx, 200*time.Millisecond, func(context.Context) { holders = append(holders, c.holders(c.planes)...) })
 	took, err := c.clusterctl(ctx, "reboot", c.spec.File, "--yes")
+	stop()
+	moves := len(slices.CompactFunc(holders, func(a, b inventory.Host) bool { return a.Name == b.Name })) - 1
 	if err == nil {
 		ended := time.Now()
 		err = retry(ctx, func() error { return client.SteadySince(ended) })
@@ -129,6 +133,7 @@ func (c vipCluster) rollingReboot(ctx context.Context) ([]row, error) {
 		figure("rolling reboot of 3+2 hosts", took.Seconds(), "s", 0),
 		figure("longest gap at the virtual IP", seen.Longest.Seconds(), "s", 2),
 		{figure: fmt.Sprintf("failed of %d requests, without retries", seen.Requests), measured: fmt.Sprint(seen.Failures), target: "-"},
+		{figure: "moves of the virtual IP", measured: fmt.Sprint(moves), target: "-"},
 		mustBeZero("acknowledged writes lost", seen.Lost),
 	}, nil
 }
@@ -177,7 +182,7 @@ func (c vipCluster) failover(ctx context.Context, name string, begin, end hostAc
 	}
 	began := time.Now()
 	unsteady := retry(ctx, func() error { return client.SteadySince(began) })
-	seen, steady := client.End(), time.Since(began)
+	seen, steady := client.End(), time.Since(began)-time.Second // That second had no errors.
 	if end != nil {
 		if err = end(ctx, holders[0]); err == nil {
 			_, err = c.clusterctl(ctx, "up", c.spec.File, "--yes")
@@ -188,7 +193,7 @@ func (c vipCluster) failover(ctx context.Context, name string, begin, end hostAc
 	}
 	return []row{
 		figure("virtual IP failover after "+name, seen.Longest.Seconds(), "s", 10),
-		figure("until requests succeed for a second", steady.Seconds(), "s", 0),
+		figure("until requests succeed steadily", steady.Seconds(), "s", 10),
 		mustBeZero("samples with two holders", duplicates),
 	}, err
 }

@@ -24,13 +24,14 @@ import (
 var version = "unknown"
 
 type options struct {
-	kubeconfig, node, lease string
-	virtualIP, nodeIP       netip.Addr
+	kubeconfig, etcd, node, lease string
+	virtualIP, nodeIP             netip.Addr
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `file` for this host's API server")
+	flag.StringVar(&o.etcd, "etcd-config", "/etc/kubernetes/vip-etcd.json", "`file` that lists the etcd members to watch")
 	flag.StringVar(&o.node, "node-name", "", "`name` of this host")
 	flag.StringVar(&o.lease, "lease", "", "`name` of the Lease in kube-system")
 	flag.TextVar(&o.virtualIP, "address", netip.Addr{}, "virtual IPv4 `address`")
@@ -74,6 +75,7 @@ func run(ctx context.Context, o options) error {
 	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
 		return err
 	}
+	go watchEtcd(ctx, o.etcd)
 	lease := &resourcelock.LeaseLock{
 		LeaseMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: o.lease},
 		Client:    client, LockConfig: resourcelock.ResourceLockConfig{Identity: o.node},
