@@ -83,6 +83,7 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 	if r.progress, err = r.State.Reboot(); err != nil {
 		return err
 	}
+	r.discards = !r.StartOver && r.progress.Request != r.digest() && len(r.progress.Hosts) > 0
 	if r.StartOver || r.progress.Request != r.digest() || r.progress.Hosts == nil {
 		r.progress = state.Reboot{Request: r.digest(), Started: time.Now(), Hosts: map[string]state.HostReboot{}}
 	}
@@ -108,6 +109,9 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Observed) (Plan, error)
 	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limit}
 	if len(r.progress.Hosts) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("resuming the run that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
+	}
+	if r.discards {
+		p.Notes = append(p.Notes, "the unfinished reboot had different hosts or options: its progress is discarded, so hosts may reboot again")
 	}
 	err = fanout.Each(ctx, r.Parallel, hosts, func(i int, h inventory.Host) (err error) {
 		if err := seen.Errors[h.Name]; err != nil {

@@ -2,7 +2,9 @@ package reboot
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -10,6 +12,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/state"
+	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
@@ -56,6 +59,26 @@ func TestWorkersThatAreDownCountAsUnavailable(t *testing.T) {
 	}{{nil, 2}, {[]string{"x"}, 1}, {[]string{"x", "y"}, 0}, {[]string{"a", "x", "y"}, 1}} {
 		if got := batchSize(queue, sets.New(tt.down...), 2); got != tt.want {
 			t.Errorf("with %v down: %d workers, want %d", tt.down, got, tt.want)
+		}
+	}
+}
+
+func TestPlanSaysWhenItDiscardsProgress(t *testing.T) {
+	s, err := spec.Parse("spec.yaml", spec.Example("ssh"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
+	if err := dir.SaveReboot(state.Reboot{Request: Request{Command: "first"}.digest(), Hosts: map[string]state.HostReboot{"cp": {Done: true}}}); err != nil {
+		t.Fatal(err)
+	}
+	for command, want := range map[string]string{"first": "resuming the run", "second": "hosts may reboot again"} {
+		r := &Rollout{Request: Request{Command: command}, State: dir, Env: &engine.Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}}}, Parallel: 1}
+		if err := r.Load(t.Context(), event.Discard); err != nil {
+			t.Fatal(err)
+		}
+		if p, err := r.Plan(t.Context(), cluster.Observed{}); err != nil || len(p.Notes) != 1 || !strings.Contains(p.Notes[0], want) {
+			t.Errorf("--run %s: notes %q, error %v, want %q", command, p.Notes, err, want)
 		}
 	}
 }

@@ -30,6 +30,7 @@ type Rollout struct {
 	PowerOn func(ctx context.Context, host string) error
 
 	networked bool // see hasNetwork
+	discards  bool // the state has the progress of a different request
 
 	mu       sync.Mutex // guards progress and State
 	progress state.Reboot
