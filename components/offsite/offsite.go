@@ -14,8 +14,9 @@ const (
 	ReportPath = components.StampDir + "/etcd-offsite.prom"
 	// Metric is the time of the newest snapshot that the host uploaded.
 	Metric = "clusterctl_offsite_backup_timestamp_seconds"
+	// Name is the name of the binary.
+	Name = "clusterctl-offsite"
 
-	name       = "clusterctl-offsite"
 	configPath = components.KubernetesDir + "/etcd-offsite.json"
 )
 
@@ -43,7 +44,7 @@ func Upload(n components.Node, dir string) (files []resource.Resource, setting s
 	if upload == nil {
 		return nil, "", nil
 	}
-	binary, err := n.Program(name, "offsite", name)
+	binary, err := n.Program(Name, "offsite", Name)
 	if err != nil {
 		return nil, "", err
 	}

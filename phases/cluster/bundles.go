@@ -9,8 +9,10 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/cloudcontroller"
 	"clusterctl/components/network"
+	"clusterctl/components/offsite"
 	"clusterctl/components/release"
 	"clusterctl/components/renewal"
+	"clusterctl/components/vip"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
@@ -38,6 +40,12 @@ func MissingArtifacts(s *spec.Cluster, b *bundle.Bundle) ([]string, error) {
 	}
 	if s.Spec.Provider.OwnCloudController() {
 		needed = append(needed, cloudcontroller.AWSName)
+	}
+	if s.VirtualIP().IsValid() {
+		needed = append(needed, vip.Name)
+	}
+	if s.Spec.Etcd.BackupUpload != nil {
+		needed = append(needed, offsite.Name)
 	}
 	addons, err := addon.Of(s, 1)
 	for _, a := range addons {
