@@ -56,6 +56,8 @@ const (
 	DNSCacheHealthPort    = 10243
 	DNSCacheReadyPort     = 10244
 	TransferPort          = 10245
+	MetalLBGossipPort     = 7946
+	MetalLBHealthPort     = 17472
 )
 
 // Component turns a node into the resources that must be there.

@@ -62,12 +62,17 @@ func Of(c *spec.Cluster, hosts int) ([]Addon, error) {
 		}
 		out = append(out, b.addon)
 	}
+	loadBalancer, err := metalLB(a)
+	if err != nil {
+		return nil, err
+	}
+	out = append(out, loadBalancer...)
 	return out, balanced(c, out)
 }
 
-// balanced has the cloud make a load balancer for what serves Ingress, where a cloud controller does that.
+// balanced gives the ingress Service the type LoadBalancer if MetalLB or a cloud controller implements it.
 func balanced(c *spec.Cluster, addons []Addon) error {
-	if !c.Spec.Provider.CloudControlled() {
+	if !c.Spec.Provider.CloudControlled() && c.Spec.Addons.LoadBalancer == nil {
 		return nil
 	}
 	for _, a := range addons {
@@ -77,6 +82,9 @@ func balanced(c *spec.Cluster, addons []Addon) error {
 			}
 			fields := o.(resource.Manifest).Object.DeepCopy().Object
 			fields["spec"].(map[string]any)["type"] = "LoadBalancer"
+			if c.Spec.Addons.LoadBalancer != nil { // keeps client IPs, and sends no request to the pod of a failed node
+				fields["spec"].(map[string]any)["externalTrafficPolicy"] = "Local"
+			}
 			m, err := resource.ManifestOf(fields)
 			if err != nil {
 				return err

@@ -21,7 +21,7 @@ spec:
   kubernetes: {version: v1.37.3}
   provider: {local: {}}
   controlPlane: {replicas: 1}
-  addons: {storage: local-path, ingress: traefik, dns: {cache: node}}
+  addons: {storage: local-path, ingress: traefik, loadBalancer: {addresses: [192.0.2.9]}, dns: {cache: node}}
 `))
 	if err != nil {
 		t.Fatal(err)

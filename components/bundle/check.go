@@ -103,7 +103,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	}
 	cmd.Dir, cmd.Env = dir, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
-	if err != nil {
+	if err != nil && (c.ExitCode == 0 || cmd.ProcessState.ExitCode() != c.ExitCode) {
 		return "", fmt.Errorf("run %q: %w\n%s", strings.Join(c.Args, " "), err, lastLines(string(out), 10))
 	}
 	if !c.Server {

@@ -72,6 +72,8 @@ func proxyConfiguration(n components.Node) proxyv1.KubeProxyConfiguration {
 		HealthzBindAddress: components.HostPort(wildcard(n), components.KubeProxyHealthPort),
 		MetricsBindAddress: components.HostPort("127.0.0.1", components.KubeProxyMetricsPort),
 	}
+	// IPVS puts load balancer addresses on every node, and only MetalLB may answer ARP for them.
+	cfg.IPVS.StrictARP = net.KubeProxy == "ipvs" && n.Spec.Spec.Addons.LoadBalancer != nil
 	if n.Facts.Container {
 		// A container shares the machine's connection table and may not resize it.
 		cfg.Conntrack.MaxPerCore = ptr.To[int32](0)

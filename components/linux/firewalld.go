@@ -80,7 +80,7 @@ func peerPorts(n components.Node) []string {
 		return out
 	}
 	out = append(out, tcpPort(components.KubeletPort))
-	for _, p := range network.Of(n.Spec.Spec.Network).HostPorts {
+	for _, p := range network.NodePeerPorts(n.Spec.Spec.Network, n.Spec.Spec.Addons) {
 		protocol, ports, _ := strings.Cut(p.String(), "/")
 		out = append(out, port(protocol, ports))
 	}

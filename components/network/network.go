@@ -58,6 +58,17 @@ func Of(n spec.Network) Network {
 	return Network{}
 }
 
+// NodePeerPorts returns the ports on which nodes reach each other for the pod network and MetalLB.
+func NodePeerPorts(n spec.Network, a spec.Addons) []spec.Ports {
+	out := Of(n).HostPorts
+	if a.LoadBalancer != nil {
+		for _, protocol := range []string{"tcp", "udp"} {
+			out = append(out, spec.Ports{Protocol: protocol, First: components.MetalLBGossipPort, Last: components.MetalLBGossipPort})
+		}
+	}
+	return out
+}
+
 func all(enforce bool) []Network { return []Network{overFlannel(enforce)} }
 
 func overFlannel(enforce bool) Network {

@@ -48,14 +48,15 @@ type Component struct {
 // Parts of a bundle are what only some clusters need. AWS' would make the others larger by a fifth, and their first build
 // longer by half; that of Ingress likewise. Conformance has tests alone.
 const (
-	AWS         = "aws"
-	Storage     = "storage"
-	Ingress     = "ingress"
-	Conformance = "conformance"
+	AWS          = "aws"
+	Storage      = "storage"
+	Ingress      = "ingress"
+	LoadBalancer = "loadbalancer"
+	Conformance  = "conformance"
 )
 
 // Parts lists what a bundle may be built with.
-func Parts() []string { return []string{AWS, Storage, Ingress, Conformance} }
+func Parts() []string { return []string{AWS, Storage, Ingress, LoadBalancer, Conformance} }
 
 // Artifact is one file made from a component.
 type Artifact struct {
@@ -85,6 +86,8 @@ type Check struct {
 	// by its URL; Pattern is then matched with the User-Agent it was asked
 	// with. client-go has its own version, and shows it nowhere else.
 	Server bool
+	// ExitCode is the failure that is expected of a binary without a version flag.
+	ExitCode int `json:",omitzero"`
 }
 
 // ServerArg in Check.Args stands for the URL of the test server.
@@ -113,7 +116,7 @@ func ArchitecturesFrom(own string) []string {
 // sharedComponents are the same for all Kubernetes versions.
 func sharedComponents() []Component {
 	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), ownAt("fetch", "v1.1.0"), Netfilter(), own("vip"), own("offsite"),
-		metricsServer(), localPath(), traefik(), conformanceTools()}
+		metricsServer(), localPath(), traefik(), metalLB(), conformanceTools()}
 }
 
 // Component gives the component of that name.

@@ -142,6 +142,7 @@ func TestImagesAreNamedByTheConstantsAndTheirVersion(t *testing.T) {
 	want := map[string]string{
 		"coredns-image": CoreDNSImage, "pause-image": PauseImage, "metrics-server-image": MetricsServerImage,
 		"local-path-image": LocalPathImage, "volume-directory-image": VolumeDirectoryImage, "traefik-image": TraefikImage,
+		"metallb-controller-image": MetalLBControllerImage, "metallb-speaker-image": MetalLBSpeakerImage,
 	}
 	each(t, func(t *testing.T, c Component, a Artifact) {
 		if a.Image.Reference != want[a.Name] || (a.Kind == Image) != (a.Image.Reference != "") {

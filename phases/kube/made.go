@@ -354,6 +354,9 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 		return "", nil // it was never served
 	}
 	kind := schema.GroupVersionResource{Group: group, Version: stored[len(stored)-1], Resource: plural}
+	if group == "metallb.io" && slices.Contains([]string{"configurationstates", "servicel2statuses", "servicebgpstatuses"}, plural) {
+		return "", nil // status reports that are deleted with MetalLB's pods
+	}
 	const most = 3
 	list, err := c.dynamic.Resource(kind).List(ctx, metav1.ListOptions{Limit: int64(len(leaving)) + most + 1}) // so many are not
 	if err != nil {                                                                                            // its conversion webhook may be gone for good: the CRD stays, and the plan says why

@@ -68,17 +68,21 @@ func wantedPorts(m machine) []port {
 func addonPorts(m machine) []port {
 	var out []port
 	comes := func(daemonSet string) bool {
-		seen := m.in.Facts[resource.Key{Kind: resource.KindManifest, Name: "DaemonSet.apps/kube-system/" + daemonSet}]
+		seen := m.in.Facts[resource.Key{Kind: resource.KindManifest, Name: "DaemonSet.apps/" + daemonSet}]
 		return m.node() && (!m.ours() || !seen.Exists && !seen.Unknown)
 	}
-	if m.spec().Addons.DNS.Cache == "node" && comes("coredns-cache") {
+	if m.spec().Addons.DNS.Cache == "node" && comes("kube-system/coredns-cache") {
 		const cache = "the DNS cache" // beside systemd's resolver, which listens on 127.0.0.53
 		loopback := []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
 		out = append(out, port{components.DNSPort, cache, []netip.Addr{m.host.Address}},
 			port{components.DNSCacheHealthPort, cache, loopback}, port{components.DNSCacheReadyPort, cache, loopback})
 	}
+	if m.spec().Addons.LoadBalancer != nil && comes("metallb-system/speaker") {
+		out = append(out, port{components.MetalLBGossipPort, "MetalLB", []netip.Addr{m.host.Address}},
+			port{components.MetalLBHealthPort, "MetalLB", []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}})
+	}
 	tainted := len(kubernetes.RegistrationTaints(components.Node{Spec: m.in.Spec, Host: m.host})) > 0
-	if m.spec().Addons.Ingress == "traefik" && !tainted && comes("traefik") { // all that comes for these ports is passed on to its pod
+	if m.spec().Addons.Ingress == "traefik" && !tainted && comes("kube-system/traefik") { // all that comes for these ports is passed on to its pod
 		out = append(out, port{80, "traefik", nil}, port{443, "traefik", nil})
 	}
 	return out
@@ -208,6 +212,12 @@ func openPorts(m machine) []string {
 	if m.node() {
 		ports = append(ports, components.KubeletPort)
 	}
+	if m.member() && m.spec().ControlPlane.ExposeMetrics {
+		ports = append(ports, components.EtcdMetricsPort)
+	}
+	if m.controlPlane() && m.spec().ControlPlane.ExposeMetrics {
+		ports = append(ports, components.ControllerManagerPort, components.SchedulerPort)
+	}
 	var out []string
 	for _, p := range ports {
 		out = append(out, fmt.Sprintf("tcp %d", p))
@@ -215,7 +225,7 @@ func openPorts(m machine) []string {
 	if !m.node() {
 		return out
 	}
-	for _, p := range network.Of(m.spec().Network).HostPorts {
+	for _, p := range network.NodePeerPorts(m.spec().Network, m.spec().Addons) {
 		out = append(out, strings.Replace(p.String(), "/", " ", 1))
 	}
 	return out

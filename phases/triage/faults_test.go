@@ -575,7 +575,7 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 			broken: func(s *shop) { s.service.Spec.Type = corev1.ServiceTypeLoadBalancer },
 			step:   "services", component: theService,
 			seen: "Service web has no load balancer: EXTERNAL-IP is pending",
-			remedy: "install a load balancer controller, use spec.addons.ingress, or change the type to NodePort: " +
+			remedy: "set spec.addons.loadBalancer, install a load balancer controller, or change the type to NodePort: " +
 				"clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a load balancer that the cloud refuses": {

@@ -56,6 +56,9 @@ func (p *path) entered(ctx context.Context, s corev1.Service) error {
 	}
 	text := fmt.Sprintf("Service %s has no load balancer: EXTERNAL-IP is pending", s.Name)
 	e, err := p.lastEvent(ctx, "Service", s.Name, "SyncLoadBalancerFailed") // k8s.io/cloud-provider/controllers/service
+	if err == nil && e.Message == "" {
+		e, err = p.lastEvent(ctx, "Service", s.Name, "AllocationFailed") // MetalLB
+	}
 	if err != nil {
 		return err
 	}
@@ -63,7 +66,7 @@ func (p *path) entered(ctx context.Context, s corev1.Service) error {
 		return faultf(theService, p.describe("service/"+s.Name), "%s: %s", text, e.Message)
 	}
 	return faultf(theService,
-		remedy.Textf("install a load balancer controller, use spec.addons.ingress, or change the type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
+		remedy.Textf("set spec.addons.loadBalancer, install a load balancer controller, or change the type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
 			p.Spec, s.Name, s.Namespace), "%s", text)
 }
 

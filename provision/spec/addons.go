@@ -21,6 +21,8 @@ type Addons struct {
 	Storage string `json:"storage,omitempty" jsonschema:"enum=local-path,enum=none,default=none"`
 	// Ingress and Gateway API controller on ports 80 and 443 of the workers: traefik or none. Default none.
 	Ingress string `json:"ingress,omitempty" jsonschema:"enum=traefik,enum=none,default=none"`
+	// Addresses for Services of type LoadBalancer, announced by MetalLB. Not available on AWS and GCP.
+	LoadBalancer *LoadBalancerAddon `json:"loadBalancer,omitempty"`
 	// DNS settings for pods.
 	DNS DNS `json:"dns,omitempty"`
 	// Manifests and kustomizations to apply, in order.
@@ -136,6 +138,7 @@ func (v *validator) checkAddons() {
 		}
 	}
 	v.checkDNSZones(at("addons", "dns", "zones"), a.DNS.Zones)
+	v.checkLoadBalancerAddon()
 }
 
 func (v *validator) checkAddonLevel(path *field.Path, namespace, level string) {

@@ -76,6 +76,7 @@ func PreflightChecks() []PreflightCheck {
 		{"outside-names", "cluster DNS resolves external names"},
 		{"pod-security", "Pod Security admission allows evicted pods to be recreated"},
 		{"kubelet-args", "kubelet flags fit the pod range and keep the eviction thresholds"},
+		{"load-balancer", "the load balancer addresses are in a subnet of the hosts"},
 		{"offsite-backup", "the backup bucket has a recent backup"},
 		{"registered-apis", "aggregated APIs are available"},
 		{"reserved", "the kubelets reserve CPU and memory for the system"},

@@ -197,6 +197,8 @@ func portsReference(t *testing.T, p *referencePage) {
 	p.paragraphs("- Port 2380 between control-plane and etcd hosts is needed only while etcd migrates.\n"+
 		"- Without a bastion, `access.sshFrom` connects to port 22 of each host.\n"+
 		"- The VXLAN port is for flannel. For another CNI, set `access.podNetworkPorts`.\n"+
+		"- With `addons.loadBalancer`, nodes reach each other on TCP and UDP port 7946.\n"+
+		"- With `controlPlane.exposeMetrics`, nodes reach etcd on TCP port 2381, and control planes on 10257 and 10259.\n"+
 		"- Outbound traffic is not restricted. The AWS cloud controller calls EC2 and Elastic Load Balancing over HTTPS,\n"+
 		"  and opens node ports for the load balancers that it creates.",
 		"## Local ports", "These TCP ports must be free on the host. By default they need no firewall rule.")
@@ -214,4 +216,5 @@ func portsReference(t *testing.T, p *referencePage) {
 	local("kube-controller-manager", components.ControllerManagerPort)
 	local("AWS cloud controller", components.CloudControllerPort)
 	local("kube-scheduler", components.SchedulerPort)
+	local("MetalLB health", components.MetalLBHealthPort)
 }

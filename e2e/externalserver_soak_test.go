@@ -1,0 +1,48 @@
+//go:build soak
+
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// externalServer installs and runs a third-party server in a directory, for the duration of a test.
+type externalServer struct {
+	t   *testing.T
+	dir string
+}
+
+func (s externalServer) write(name, content string) {
+	s.t.Helper()
+	if err := os.WriteFile(filepath.Join(s.dir, name), []byte(content), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s externalServer) run(name string, args ...string) {
+	s.t.Helper()
+	cmd := exec.CommandContext(s.t.Context(), name, args...)
+	cmd.Dir = s.dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		s.t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+}
+
+func (s externalServer) start(name string, args ...string) {
+	s.t.Helper()
+	var log bytes.Buffer
+	cmd := exec.CommandContext(s.t.Context(), name, args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, &log, &log
+	if err := cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() {
+		if err := cmd.Wait(); s.t.Failed() {
+			s.t.Logf("%s: %v\n%s", name, err, &log)
+		}
+	})
+}
