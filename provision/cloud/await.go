@@ -90,7 +90,7 @@ func works(ctx context.Context, h host.Host, role inventory.Role) error {
 
 // until asks a condition again until it holds. The last reason why not is the error.
 func until(ctx context.Context, name, what string, to event.Sink, holds func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, bootTime, fmt.Errorf("not within %s", bootTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, bootTime, fmt.Errorf("timed out after %s", bootTime))
 	defer cancel()
 	tick := time.NewTicker(pause)
 	defer tick.Stop()
@@ -122,7 +122,7 @@ func (p *Provider) readHostKeys() (*hostKeys, error) {
 		return &hostKeys{}, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the hosts' keys: %w", err)
+		return nil, fmt.Errorf("read the SSH host keys: %w", err)
 	}
 	return &hostKeys{lines: strings.Split(strings.TrimSpace(string(data)), "\n")}, nil
 }
@@ -195,7 +195,7 @@ func (p *Provider) learn(
 	stranger := fleet.Meet(h)
 	defer stranger.Close()
 	var proofs beginning
-	err := until(ctx, h.Name, "proves its host key", to, func(ctx context.Context) error {
+	err := until(ctx, h.Name, "presents a verified host key", to, func(ctx context.Context) error {
 		proofs = nil
 		_, err := stranger.Run(ctx, host.Cmd{Args: []string{"cat", layout.ProofsPath}, Stdout: &proofs})
 		if isExit(err) && nonce == "" {
@@ -212,8 +212,8 @@ func (p *Provider) learn(
 	}
 	address := knownhosts.Normalize(net.JoinHostPort(h.SSH.Address, strconv.Itoa(h.SSH.Port)))
 	if err != nil {
-		return remedy.With(fmt.Errorf("%s shows the host key %s, which is not proven: %w", h.Name, describe(key), err),
-			"compare it with the one on the machine's console, and only if it is the same, accept it: echo '%s' >>'%s'",
+		return remedy.With(fmt.Errorf("%s presented the host key %s, which could not be verified: %w", h.Name, describe(key), err),
+			"if it matches the key on the machine's console, accept it: echo '%s' >>'%s'",
 			hostKeyLine(address, key, id), p.knownHostsPath())
 	}
 	p.opts.Log.Debug("host key learned", "host", h.Name, "key", ssh.FingerprintSHA256(key))
@@ -236,7 +236,7 @@ func isExit(err error) bool {
 // prove says why proofs, the content of a machine's layout.ProofsPath, do not hold for a host key.
 func prove(key ssh.PublicKey, nonce, proofs string) error {
 	if nonce == "" {
-		return errors.New("the machine was made by an older clusterctl, or elsewhere")
+		return errors.New("the machine was created by an older clusterctl or from another state directory")
 	}
 	var others []string
 	for line := range strings.Lines(proofs) {
@@ -250,7 +250,7 @@ func prove(key ssh.PublicKey, nonce, proofs string) error {
 		others = append(others, describe(proven))
 	}
 	if len(others) > 0 {
-		return fmt.Errorf("the machine's own are %s; the connection may be intercepted", strings.Join(others, ", "))
+		return fmt.Errorf("the machine's host keys are %s; the connection may be intercepted", strings.Join(others, ", "))
 	}
 	return errors.New("the server does not know the machine's secret; the connection may be intercepted")
 }

@@ -57,7 +57,7 @@ func (b *bench) livesIn(t *testing.T, bucket string, put func(name string, data 
 	b.release()
 	b.faults(nil)
 	b.waitFor("dev-web-1")
-	b.wantLocked(s, "; wait for it to end, or when it certainly runs no more: clusterctl unlock SPEC")
+	b.wantLocked(s, "; wait for that run to finish; if you are sure that it has stopped, release the lock: clusterctl unlock SPEC")
 	if err := b.Unlock(t.Context(), s, held); err != nil {
 		t.Fatal(err)
 	}

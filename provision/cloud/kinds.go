@@ -79,7 +79,7 @@ func kindOf(s *spec.Cluster) (kind, error) {
 			words: vsphere.Words(), sought: vsphere.Sought, program: vsphere.Program, place: vsphere.Place,
 		}, nil
 	}
-	return kind{}, errors.New("spec.provider names no cloud")
+	return kind{}, errors.New("spec.provider is not a cloud provider")
 }
 
 // textOf finds a text in inputs; a number in the path is an index of a list.

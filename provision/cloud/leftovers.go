@@ -58,7 +58,7 @@ func (k known) takeOver(ctx context.Context, holding []layout.Leftover, to event
 	}
 	var things []engine.Thing
 	for _, l := range holding {
-		emit(to, event.Warning, "", l.Text+" is deleted, too")
+		emit(to, event.Warning, "", l.Text+" will also be deleted")
 		things = append(things, engine.Thing{Type: l.Type, ID: l.ID, Name: l.ID})
 	}
 	return k.engine.TakeOver(ctx, things)

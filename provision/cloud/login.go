@@ -96,14 +96,14 @@ func (p *Provider) ensureKey(s *spec.Cluster, founded bool) (string, error) {
 // writeKnownHosts replaces the file of the hosts' keys.
 func (p *Provider) writeKnownHosts(lines []string) error {
 	if err := os.MkdirAll(p.sshDir(), 0o700); err != nil {
-		return fmt.Errorf("store the hosts' keys: %w", err)
+		return fmt.Errorf("store the SSH host keys: %w", err)
 	}
 	data := []byte(strings.Join(lines, "\n") + "\n")
 	if have, err := os.ReadFile(p.knownHostsPath()); err == nil && bytes.Equal(have, data) {
 		return nil
 	}
 	if err := file.Write(p.knownHostsPath(), data, 0o600); err != nil {
-		return fmt.Errorf("store the hosts' keys: %w", err)
+		return fmt.Errorf("store the SSH host keys: %w", err)
 	}
 	return nil
 }

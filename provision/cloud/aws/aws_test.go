@@ -199,7 +199,7 @@ func TestMachinesWithoutStateAreNeverMadeAgain(t *testing.T) {
 func TestMachinesThatTheStateDoesNotKnowAreNamed(t *testing.T) {
 	for twice, want := range map[bool]string{
 		true:  "AWS has 2 resources named dev-cp-1 with the tag " + clusterTag + "=dev: i-0a, i-0b; delete all but one",
-		false: "that the state of cluster dev does not know: i-0a, i-0b; delete them, or remove their cluster tag",
+		false: "that are not in the state of cluster dev: i-0a, i-0b; delete them, or remove their cluster tag",
 	} {
 		c := parse(t, bastion)
 		c.Seen.Founded = true

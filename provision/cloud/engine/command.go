@@ -53,13 +53,13 @@ func findCommand(ctx context.Context, built string, env []string) (*command, err
 	c := &command{path: path, env: env}
 	out, _, _, err := c.Run(ctx, "", nil, nil, nil, nil, "version")
 	if err != nil {
-		return nil, fmt.Errorf("ask %s for its version: %w", path, err)
+		return nil, fmt.Errorf("get the version of %s: %w", path, err)
 	}
 	if c.version, err = semver.ParseTolerant(strings.TrimSpace(out)); err != nil {
-		return nil, fmt.Errorf("ask %s for its version: it says %q", path, strings.TrimSpace(out))
+		return nil, fmt.Errorf("get the version of %s: unexpected output %q", path, strings.TrimSpace(out))
 	}
 	if c.version.Major != 3 {
-		return nil, remedy.With(fmt.Errorf("%s has version %s, need 3", path, c.version), "build the pinned version: clusterctl bundle pulumi")
+		return nil, remedy.With(fmt.Errorf("%s has version %s, but version 3 is required", path, c.version), "build the pinned version: clusterctl bundle pulumi")
 	}
 	return c, nil
 }

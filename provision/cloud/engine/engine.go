@@ -77,7 +77,7 @@ func (e *Engine) own() (place, error) {
 	p := place{work: filepath.Join(e.o.Dir, "work"), backend: cmp.Or(e.o.Backend, "file://"+e.stateDir()), passphrase: e.passphrasePath()}
 	for _, dir := range []string{e.o.Dir, e.stateDir(), p.work} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return place{}, fmt.Errorf("make a directory for the cloud's state: %w", err)
+			return place{}, fmt.Errorf("create the Pulumi state directory: %w", err)
 		}
 	}
 	return p, e.ensurePassphrase()
@@ -87,7 +87,7 @@ func (e *Engine) own() (place, error) {
 func passing() (place, func(), error) {
 	dir, err := os.MkdirTemp("", "clusterctl-preview-")
 	if err != nil {
-		return place{}, nil, fmt.Errorf("make a directory for a preview: %w", err)
+		return place{}, nil, fmt.Errorf("create a directory for the Pulumi preview: %w", err)
 	}
 	p := place{work: filepath.Join(dir, "work"), backend: "file://" + dir, passphrase: filepath.Join(dir, "passphrase")}
 	err = errors.Join(os.Mkdir(p.work, 0o700), os.WriteFile(p.passphrase, []byte("preview"), 0o600))
@@ -108,10 +108,10 @@ func (e *Engine) ensurePassphrase() error {
 	}
 	b := make([]byte, 24)
 	if _, err := rand.Read(b); err != nil {
-		return fmt.Errorf("make the passphrase of the cloud's state: %w", err)
+		return fmt.Errorf("generate the passphrase of the Pulumi state: %w", err)
 	}
 	if err := file.Write(path, []byte(hex.EncodeToString(b)+"\n"), 0o600); err != nil {
-		return fmt.Errorf("store the passphrase of the cloud's state: %w", err)
+		return fmt.Errorf("store the passphrase of the Pulumi state: %w", err)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (e *Engine) stack(ctx context.Context, p place, program pulumi.RunFunc, mak
 		return s, false, nil
 	}
 	if err != nil {
-		return s, false, e.explain("open the cloud's state", err, nil)
+		return s, false, e.explain("open the Pulumi state", err, nil)
 	}
 	return s, true, nil
 }
@@ -275,20 +275,20 @@ func (e *Engine) forgetPending(ctx context.Context, s auto.Stack) error {
 func (e *Engine) edit(ctx context.Context, s auto.Stack, change func(*apitype.DeploymentV3) (bool, error)) error {
 	exported, err := s.Export(ctx)
 	if err != nil {
-		return e.explain("read the cloud's state", err, nil)
+		return e.explain("read the Pulumi state", err, nil)
 	}
 	var d apitype.DeploymentV3
 	if err := json.Unmarshal(exported.Deployment, &d); err != nil {
-		return fmt.Errorf("read the cloud's state: %w", err)
+		return fmt.Errorf("read the Pulumi state: %w", err)
 	}
 	changed, err := change(&d)
 	if err != nil || !changed {
 		return err
 	}
 	if exported.Deployment, err = json.Marshal(d); err != nil {
-		return fmt.Errorf("write the cloud's state: %w", err)
+		return fmt.Errorf("write the Pulumi state: %w", err)
 	}
-	return e.explain("write the cloud's state", s.Import(ctx, exported), nil)
+	return e.explain("write the Pulumi state", s.Import(ctx, exported), nil)
 }
 
 // Destroy deletes everything in the state, and then the state. Nothing there is no error.
@@ -319,7 +319,7 @@ func (e *Engine) Destroy(ctx context.Context, to func(Progress)) error {
 		return interrupted(ctx, e.explain("delete cloud resources", err, problems))
 	}
 	if err := s.Workspace().RemoveStack(ctx, e.o.Stack); err != nil {
-		return e.explain("remove the cloud's state", err, nil)
+		return e.explain("remove the Pulumi state", err, nil)
 	}
 	return nil
 }

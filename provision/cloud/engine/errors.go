@@ -20,10 +20,10 @@ type PassphraseError struct {
 func (e *PassphraseError) Error() string {
 	if e.Missing {
 		return fmt.Sprintf("the Pulumi state is encrypted and %s is missing; %s", e.Path,
-			remedy.Text("restore the file from a backup, or give the passphrase in PULUMI_CONFIG_PASSPHRASE"))
+			remedy.Text("restore the file from a backup, or set PULUMI_CONFIG_PASSPHRASE"))
 	}
 	return fmt.Sprintf("the passphrase of the Pulumi state is incorrect, and nothing was changed; %s",
-		remedy.Textf("restore %s from a backup, or give the right one in PULUMI_CONFIG_PASSPHRASE", e.Path))
+		remedy.Textf("restore %s from a backup, or set the correct passphrase in PULUMI_CONFIG_PASSPHRASE", e.Path))
 }
 
 // ExitCode is the contract's code for what is refused.
@@ -38,7 +38,7 @@ type PluginError struct {
 
 func (e *PluginError) Error() string {
 	return fmt.Sprintf("Pulumi has no plugin for this cloud, and could not download it: %s\n%s", e.Text,
-		remedy.Textf("install it, with --file ARCHIVE where this machine cannot fetch it: PULUMI_HOME=%s %s plugin install resource %s %s",
+		remedy.Textf("install the plugin (add --file ARCHIVE if this machine is offline): PULUMI_HOME=%s %s plugin install resource %s %s",
 			e.Home, e.CLI, e.Name, e.Version))
 }
 

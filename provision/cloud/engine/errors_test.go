@@ -17,11 +17,11 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		want     string // of the type and the text
 	}{
 		"wrong passphrase": {err: "failed to load: error: incorrect passphrase", want: "*engine.PassphraseError: the passphrase of the Pulumi state is incorrect, and nothing was changed; " +
-			"restore /state/passphrase from a backup, or give the right one in PULUMI_CONFIG_PASSPHRASE"},
+			"restore /state/passphrase from a backup, or set the correct passphrase in PULUMI_CONFIG_PASSPHRASE"},
 		"no passphrase": {err: "error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE", want: "*engine.PassphraseError: "},
 		"no plugin": {
 			err:  "code: 1\nstderr: pulumi:providers:aws aws  error: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\n",
-			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and could not download it: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\ninstall it, with --file ARCHIVE where this machine cannot fetch it: PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
+			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and could not download it: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\ninstall the plugin (add --file ARCHIVE if this machine is offline): PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
 		},
 		"plugin not fetched": {
 			err: "code: 1", problems: []problem{{text: "Could not automatically download and install resource plugin 'pulumi-resource-gcp' at version v9.6.0, install the plugin using `pulumi plugin install resource gcp v9.6.0`: failed all 5 attempts"}},
@@ -78,7 +78,7 @@ func TestAStateWhosePassphraseIsGoneGetsNoNewOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := e.ensurePassphrase()
-	if err == nil || !strings.HasSuffix(err.Error(), "; restore the file from a backup, or give the passphrase in PULUMI_CONFIG_PASSPHRASE") {
+	if err == nil || !strings.HasSuffix(err.Error(), "; restore the file from a backup, or set PULUMI_CONFIG_PASSPHRASE") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -95,7 +95,7 @@ func TestAMachineWithoutTheEngineIsToldHowToGetIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = findCommand(t.Context(), built, nil)
-	if err == nil || !strings.HasSuffix(err.Error(), "has version 2.25.2, need 3; build the pinned version: clusterctl bundle pulumi") {
+	if err == nil || !strings.HasSuffix(err.Error(), "has version 2.25.2, but version 3 is required; build the pinned version: clusterctl bundle pulumi") {
 		t.Errorf("with an old one: %v", err)
 	}
 }

@@ -24,8 +24,8 @@ import (
 type LockedError struct{ Owner string }
 
 func (e *LockedError) Error() string {
-	return fmt.Sprintf("the cloud's state is locked by %s; %s", e.Owner,
-		remedy.Text("wait for it to end, or when it certainly runs no more: clusterctl unlock SPEC"))
+	return fmt.Sprintf("the Pulumi state is locked by %s; %s", e.Owner,
+		remedy.Text("wait for that run to finish; if you are sure that it has stopped, release the lock: clusterctl unlock SPEC"))
 }
 
 // ExitCode is the contract's code for a lock.
@@ -101,7 +101,7 @@ func (e *Engine) owners(ctx context.Context, s *auto.Stack) ([]Owner, error) {
 	if owners := ownersOf(err.Error()); len(owners) > 0 {
 		return owners, nil
 	}
-	return nil, e.explain("ask for the lock of the cloud's state", err, nil)
+	return nil, e.explain("check the lock of the Pulumi state", err, nil)
 }
 
 func ownersIn(dir, stack string) []Owner {
@@ -155,8 +155,8 @@ func (e *Engine) clearDeadLock(ctx context.Context, s *auto.Stack) error {
 			return lockedBy([]Owner{o})
 		}
 	}
-	e.o.Log.Info("clear the lock of a dead run", "owner", owners[0].String())
-	return e.explain("clear the lock of a dead run", s.Cancel(ctx), nil)
+	e.o.Log.Info("release a stale Pulumi lock", "owner", owners[0].String())
+	return e.explain("release a stale Pulumi lock", s.Cancel(ctx), nil)
 }
 
 // Unlock releases the lock of the state, of owners that were shown. A *LockedError names one that
@@ -175,7 +175,7 @@ func (e *Engine) Unlock(ctx context.Context, shown []Owner) error {
 			return lockedBy([]Owner{o})
 		}
 	}
-	return e.explain("release the lock of the cloud's state", s.Cancel(ctx), nil)
+	return e.explain("release the lock of the Pulumi state", s.Cancel(ctx), nil)
 }
 
 func (o Owner) is(other Owner) bool {

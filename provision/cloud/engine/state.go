@@ -35,7 +35,7 @@ func (e *Engine) State(ctx context.Context) (State, error) {
 	}
 	exported, err := s.Export(ctx)
 	if err != nil {
-		return State{}, e.explain("read the cloud's state", err, nil)
+		return State{}, e.explain("read the Pulumi state", err, nil)
 	}
 	return decode(exported)
 }
@@ -44,7 +44,7 @@ func decode(exported apitype.UntypedDeployment) (State, error) {
 	var d apitype.DeploymentV3
 	if len(exported.Deployment) > 0 {
 		if err := json.Unmarshal(exported.Deployment, &d); err != nil {
-			return State{}, fmt.Errorf("read the cloud's state: %w", err)
+			return State{}, fmt.Errorf("read the Pulumi state: %w", err)
 		}
 	}
 	out := State{Exists: true}

@@ -31,7 +31,7 @@ func (e *Engine) TakeOver(ctx context.Context, things []Thing) error {
 	}
 	// The rest of what is known of them comes from the cloud; what is there no more leaves the state.
 	_, err = s.Refresh(ctx, optrefresh.Target(urns), optrefresh.SuppressOutputs(), optrefresh.SuppressProgress())
-	return interrupted(ctx, e.explain("look at what is left in the cloud", err, nil))
+	return interrupted(ctx, e.explain("inspect leftover cloud resources", err, nil))
 }
 
 // add puts things into a state, and gives their URNs. They are where the cluster is, whatever the
@@ -44,7 +44,7 @@ func (e *Engine) add(d *apitype.DeploymentV3, things []Thing) (urns []string, er
 		}
 	}
 	if provider == "" {
-		return nil, errors.New("take over what is left in the cloud: the state does not say where the cluster is")
+		return nil, errors.New("import leftover cloud resources: the Pulumi state has no provider configuration")
 	}
 	for _, t := range things {
 		urn := resource.NewURN(tokens.QName(e.o.Stack), project, "", tokens.Type(t.Type), t.Name)

@@ -85,7 +85,7 @@ func (b *builder) lookForMachines() error {
 		return &layout.StrangersError{Cloud: "GCP", Cluster: b.name, IDs: foreign, Foreign: true}
 	}
 	if len(strangers) > 0 {
-		return &layout.StrangersError{Cloud: "GCP", Cluster: b.name, Mark: "named like its hosts", IDs: strangers}
+		return &layout.StrangersError{Cloud: "GCP", Cluster: b.name, Mark: "with the cluster's host names", IDs: strangers}
 	}
 	return nil
 }

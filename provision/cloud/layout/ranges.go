@@ -21,7 +21,7 @@ func Ranges(s *spec.Cluster) ([]netip.Prefix, error) {
 		r, err := netip.ParsePrefix(p.VSphere.Addresses.HostCIDR)
 		return []netip.Prefix{r}, err
 	}
-	return nil, errors.New("spec.provider names no cloud")
+	return nil, errors.New("spec.provider is not a cloud provider")
 }
 
 // Plan lists the machines of a spec with their addresses; those that were seen keep theirs, and their
@@ -107,7 +107,7 @@ func AWSSubnet(a *spec.AWS, zone string) (spec.AWSSubnet, error) {
 			return s, nil
 		}
 	}
-	return spec.AWSSubnet{}, fmt.Errorf("spec.provider.aws.network.subnets: there is none in zone %s", zone)
+	return spec.AWSSubnet{}, fmt.Errorf("spec.provider.aws.network.subnets: no subnet is in zone %s", zone)
 }
 
 // gcpRanges gives the same range for each zone, since a subnetwork is a region's: the second

@@ -197,7 +197,7 @@ func (b *builder) look() error {
 		}
 	}
 	if len(strangers) > 0 {
-		return &layout.StrangersError{Cloud: "the vCenter", Cluster: b.name, Mark: "named like its hosts", IDs: strangers}
+		return &layout.StrangersError{Cloud: "the vCenter", Cluster: b.name, Mark: "with the cluster's host names", IDs: strangers}
 	}
 	return nil
 }
