@@ -145,7 +145,7 @@ func (d disk) unmount() error {
 func (d disk) remove(grave string) error {
 	mounts, err := file.Mounts(d.dir)
 	if err == nil && len(mounts) > 0 {
-		err = fmt.Errorf("%d mounts are still on it, the first is %s", len(mounts), mounts[0])
+		err = fmt.Errorf("%d file systems are still mounted, including %s", len(mounts), mounts[0])
 	}
 	if err == nil {
 		err = file.RemoveTree(grave)

@@ -327,7 +327,7 @@ func TestClustersAreApart(t *testing.T) {
 	inv := ensure(t, q, r)
 
 	if _, err := q.Ensure(t.Context(), s, event.Discard); err == nil || !strings.Contains(err.Error(), "belongs to the state directory") ||
-		!strings.HasSuffix(err.Error(), "; use its spec, or give this one another metadata.name") {
+		!strings.HasSuffix(err.Error(), "; use that cluster's spec, or change metadata.name") {
 		t.Errorf("a cluster of another state directory: %v", err)
 	}
 	if err := q.Destroy(t.Context(), s, event.Discard); err == nil {
@@ -346,7 +346,7 @@ func TestClustersAreApart(t *testing.T) {
 	}
 	moved := newCluster("e2e-b", 0)
 	moved.Spec.Provider.Local.Subnet = s.Spec.Provider.Local.Subnet
-	if _, err := q.Ensure(t.Context(), moved, event.Discard); err == nil || !strings.HasSuffix(err.Error(), " back; to move the cluster, remove it before the spec is changed: clusterctl down SPEC") {
+	if _, err := q.Ensure(t.Context(), moved, event.Discard); err == nil || !strings.HasSuffix(err.Error(), "; to change the subnet, delete the cluster first: clusterctl down SPEC") {
 		t.Errorf("a cluster on another subnet: %v", err)
 	}
 	if err := third3.Destroy(t.Context(), third, event.Discard); err != nil {

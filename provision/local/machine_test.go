@@ -72,14 +72,14 @@ func TestAClusterBelongsToAStateDirectoryThatIsThere(t *testing.T) {
 	if err := first.recordOwner(l); err != nil {
 		t.Fatal(err)
 	}
-	wantEnd(t, moved.checkOwner(l), "; use its spec, or give this one another metadata.name")
+	wantEnd(t, moved.checkOwner(l), "; use that cluster's spec, or change metadata.name")
 	if err := os.Remove(first.opts.StateDir); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(moved.checkOwner(l), moved.recordOwner(l), os.Mkdir(first.opts.StateDir, 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	wantEnd(t, first.checkOwner(l), "; use its spec, or give this one another metadata.name")
+	wantEnd(t, first.checkOwner(l), "; use that cluster's spec, or change metadata.name")
 }
 
 func TestOtherRoutesToTheSubnet(t *testing.T) {
@@ -112,6 +112,6 @@ func TestHostsThatAnotherRunWorksOnAreWaitedForAWhile(t *testing.T) {
 		}
 		defer held.release()
 		_, err = lockDir(t.Context(), dir)
-		wantEnd(t, err, "locked by another process; wait for the other run to end")
+		wantEnd(t, err, "locked by another process; wait for the other run to finish")
 	})
 }

@@ -45,7 +45,7 @@ func Plan(s *spec.Cluster) (inventory.Inventory, error) {
 	return l.hosts, err
 }
 
-const ipv4Range = "give an IPv4 range such as 10.89.7.0/24"
+const ipv4Range = "use an IPv4 range such as 10.89.7.0/24"
 
 func newLayout(s *spec.Cluster) (layout, error) {
 	if s.Spec.Provider.Local == nil {
@@ -88,7 +88,7 @@ func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 		})
 	}
 	if n := s.Spec.Etcd.Replicas; n > maxEtcdHosts {
-		return nil, fmt.Errorf("spec.etcd.replicas: %d local hosts for etcd, at most %d are possible", n, maxEtcdHosts)
+		return nil, fmt.Errorf("spec.etcd.replicas: %d local etcd hosts, at most %d are possible", n, maxEtcdHosts)
 	}
 	for i := range s.Spec.Etcd.Replicas {
 		hosts = append(hosts, inventory.Host{Name: s.HostName(spec.EtcdPool, i+1), Role: inventory.Etcd, Address: addressAt(subnet, etcdOffset+i)})
@@ -138,7 +138,7 @@ func checkHosts(hosts []inventory.Host, subnet netip.Prefix) error {
 		}
 		seen[h.Name] = true
 		if !subnet.Contains(h.Address) || h.Address == lastAddress(subnet) {
-			return remedy.With(fmt.Errorf("spec.provider.local.subnet: %s has no address for host %s", subnet, h.Name), "give a larger range")
+			return remedy.With(fmt.Errorf("spec.provider.local.subnet: %s has no address for host %s", subnet, h.Name), "use a larger range")
 		}
 	}
 	return nil

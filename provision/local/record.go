@@ -49,7 +49,7 @@ func (p *Provider) create(ctx context.Context, l layout) (claim, error) {
 	}
 	c, err := p.claim(ctx, l)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = remedy.With(fmt.Errorf("cluster %s was destroyed at the same time", l.cluster), "run the same command again")
+		err = remedy.With(fmt.Errorf("cluster %s was deleted by another process", l.cluster), "run the same command again")
 	}
 	return c, err
 }
@@ -73,7 +73,7 @@ func lockDir(ctx context.Context, dir string) (claim, error) {
 	f, err := file.LockDir(ctx, dir, func() error {
 		killOrphans(dir)
 		if time.Since(began) > lockGrace {
-			return remedy.With(errors.New("locked by another process"), "wait for the other run to end")
+			return remedy.With(errors.New("locked by another process"), "wait for the other run to finish")
 		}
 		return nil
 	})
@@ -100,7 +100,7 @@ func (p *Provider) checkOwner(l layout) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("local cluster %s belongs to the state directory %s, not to %s", l.cluster, have.StateDir, p.opts.StateDir),
-		"use its spec, or give this one another metadata.name")
+		"use that cluster's spec, or change metadata.name")
 }
 
 // checkSubnet refuses to move a cluster to another subnet: its hosts keep their addresses.
@@ -109,8 +109,8 @@ func (p *Provider) checkSubnet(l layout) error {
 	if err != nil || have == (owner{}) || have.Subnet == l.subnet.String() {
 		return err
 	}
-	return remedy.With(fmt.Errorf("the hosts of cluster %s were created on subnet %s and spec.provider.local.subnet says %s", l.cluster, have.Subnet, l.subnet),
-		"put %s back; to move the cluster, remove it before the spec is changed: clusterctl down SPEC", have.Subnet)
+	return remedy.With(fmt.Errorf("the hosts of cluster %s were created on subnet %s, but spec.provider.local.subnet is %s", l.cluster, have.Subnet, l.subnet),
+		"revert to %s; to change the subnet, delete the cluster first: clusterctl down SPEC", have.Subnet)
 }
 
 // readOwner reads the record; without one it is empty.

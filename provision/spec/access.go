@@ -208,7 +208,7 @@ func (v *validator) checkIssuer(path *field.Path, i Issuer) {
 		audiences.add(a, path.Child("audiences").Index(n), "the audience %s")
 	}
 	if i.CertificateAuthority != "" && i.CertificateAuthorityPath != "" {
-		v.add(path.Child("certificateAuthorityPath"), "certificateAuthority is set, too", "remove one of them")
+		v.add(path.Child("certificateAuthorityPath"), "cannot be used with certificateAuthority", "remove one of them")
 	}
 }
 
@@ -252,7 +252,7 @@ func (v *validator) checkRoles() {
 	for i, a := range v.c.Spec.Access {
 		entry := at("access").Index(i)
 		if problems := path.IsValidPathSegmentName(a.Role); a.Role == "" || len(problems) > 0 {
-			v.add(entry.Child("role"), fmt.Sprintf("%q is not a valid ClusterRole name", a.Role), "kubectl get clusterroles lists them")
+			v.add(entry.Child("role"), fmt.Sprintf("%q is not a valid ClusterRole name", a.Role), "list the roles: kubectl get clusterroles")
 		}
 		if len(a.Users)+len(a.Groups) == 0 {
 			v.add(entry, "the role has no subjects", "add users or groups")

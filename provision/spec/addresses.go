@@ -277,7 +277,7 @@ func (v *validator) checkPeer(peer *validator) {
 	}
 	const suggestion = "choose ranges that do not overlap"
 	theirs := func(path *field.Path) string {
-		return fmt.Sprintf("of %s of its peer %s (%s)", path, peer.c.Metadata.Name, peer.placeOf(path))
+		return fmt.Sprintf("in %s of peer cluster %s (%s)", path, peer.c.Metadata.Name, peer.placeOf(path))
 	}
 	for _, a := range v.ranges() {
 		for _, b := range peer.ranges() {
@@ -306,7 +306,7 @@ func (v *validator) checkPeerHosts(peer *validator, theirs func(*field.Path) str
 	for a, at := range v.c.hosts() {
 		for b, there := range peer.c.hosts() {
 			if a.ClusterAddress().IsValid() && a.ClusterAddress() == b.ClusterAddress() {
-				v.add(at.Child("address"), fmt.Sprintf("%s is the address %s too", a.ClusterAddress(), theirs(there.Child("address"))),
+				v.add(at.Child("address"), fmt.Sprintf("%s is also the address %s", a.ClusterAddress(), theirs(there.Child("address"))),
 					"remove the host from one of the clusters")
 			}
 		}

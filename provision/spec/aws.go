@@ -118,7 +118,7 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 		}
 	}
 	if len(n.EdgeSubnetIDs) == 0 {
-		v.add(path.Child("edgeSubnetIDs"), "is required with vpcID", "name the subnets for the load balancer and the bastion")
+		v.add(path.Child("edgeSubnetIDs"), "is required with vpcID", "list the subnets for the load balancer and the bastion")
 	}
 }
 

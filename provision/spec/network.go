@@ -39,7 +39,7 @@ func (v *validator) checkNetwork() {
 		subnet, ok := v.checkRange(path, l.Subnet)
 		switch {
 		case ok && subnet.Addr().Is6():
-			v.add(path, "local hosts have IPv4 addresses only", "give a range such as 10.89.7.0/24")
+			v.add(path, "local hosts have IPv4 addresses only", "use a range such as 10.89.7.0/24")
 		case ok:
 			v.checkSubnetSize(subnet)
 		}

@@ -44,16 +44,16 @@ func TestPeersMustBeApart(t *testing.T) {
 		"strangers may overlap": {[]string{named("a", ""), named("b", "")}, nil, ""},
 		"peers apart":           {[]string{named("a", "  peers: [b]\n"), named("b", apart)}, nil, ""},
 		"defaults overlap": {[]string{named("a", "  peers: [b]\n"), named("b", "")}, []string{
-			"spec.network.podCIDR: 10.244.0.0/16 overlaps 10.244.0.0/16 of spec.network.podCIDR of its peer a",
-			"spec.network.serviceCIDR: 10.96.0.0/16 overlaps 10.96.0.0/16 of spec.network.serviceCIDR of its peer a"}, "choose ranges that do not overlap"},
+			"spec.network.podCIDR: 10.244.0.0/16 overlaps 10.244.0.0/16 in spec.network.podCIDR of peer cluster a",
+			"spec.network.serviceCIDR: 10.96.0.0/16 overlaps 10.96.0.0/16 in spec.network.serviceCIDR of peer cluster a"}, "choose ranges that do not overlap"},
 		"the later one names": {[]string{named("a", "  network: {podCIDR: 10.200.0.0/15, serviceCIDR: 10.98.0.0/16}\n"), named("b", "  peers: [A]\n"+apart)}, []string{
-			"spec.network.podCIDR: 10.200.0.0/16 overlaps 10.200.0.0/15", "spec.network.serviceCIDR: 10.201.0.0/16 overlaps 10.200.0.0/15 of spec.network.podCIDR"}, "choose ranges that do not overlap"},
+			"spec.network.podCIDR: 10.200.0.0/16 overlaps 10.200.0.0/15", "spec.network.serviceCIDR: 10.201.0.0/16 overlaps 10.200.0.0/15 in spec.network.podCIDR"}, "choose ranges that do not overlap"},
 		"host in the other's pods": {[]string{metal("a", "10.200.0.9", "  peers: [b]\n"), named("b", apart)}, []string{
-			"spec.network.podCIDR: 10.200.0.0/16 contains 10.200.0.9 of spec.controlPlane.hosts[0].address of its peer a"}, "choose ranges that do not overlap"},
+			"spec.network.podCIDR: 10.200.0.0/16 contains 10.200.0.9 in spec.controlPlane.hosts[0].address of peer cluster a"}, "choose ranges that do not overlap"},
 		"pods over the other's host": {[]string{named("a", apart), metal("b", "10.201.0.9", "  peers: [a]\n")}, []string{
-			"spec.controlPlane.hosts[0].address: 10.201.0.9 is inside 10.201.0.0/16 of spec.network.serviceCIDR of its peer a"}, "choose ranges that do not overlap"},
+			"spec.controlPlane.hosts[0].address: 10.201.0.9 is inside 10.201.0.0/16 in spec.network.serviceCIDR of peer cluster a"}, "choose ranges that do not overlap"},
 		"one host in both": {[]string{metal("a", "192.0.2.1", apart), metal("b", "192.0.2.1", "  peers: [a]\n")}, []string{
-			"spec.controlPlane.hosts[0].address: 192.0.2.1 is the address of spec.controlPlane.hosts[0].address of its peer a"}, "remove the host from one of the clusters"},
+			"spec.controlPlane.hosts[0].address: 192.0.2.1 is also the address in spec.controlPlane.hosts[0].address of peer cluster a"}, "remove the host from one of the clusters"},
 		"same name": {[]string{named("a", ""), named("A", apart)}, []string{"metadata.name: a is also the name of the cluster in"}, "give each cluster a unique name"},
 	} {
 		t.Run(name, func(t *testing.T) {

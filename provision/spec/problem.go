@@ -115,7 +115,7 @@ func elsewhere(name string, homes []string) remedy.Text {
 		}
 		places = append(places, h)
 	}
-	return remedy.Textf("did you mean %s of %s?", name, strings.Join(places, " or "))
+	return remedy.Textf("did you mean %s under %s?", name, strings.Join(places, " or "))
 }
 
 // suggestValue says which allowed value was probably meant, or lists all.

@@ -320,7 +320,7 @@ func (v *validator) checkPeers() {
 		case len(content.IsDNS1123Label(name)) != 0:
 			v.add(path, "is not a valid cluster name", "use the peer's metadata.name")
 		case name == v.c.Metadata.Name:
-			v.add(path, "is this cluster itself", "name other clusters only")
+			v.add(path, "is this cluster itself", "list only other clusters")
 		case seen[name]:
 			v.add(path, "is named twice", "remove one")
 		}

@@ -58,7 +58,7 @@ func TestAWS(t *testing.T) {
 		"SSH open to everybody": {strings.Replace(aws(""), "198.51.100.0/24", "0.0.0.0/0", 1),
 			[]string{"10: spec.provider.aws.access.sshFrom[0]: SSH would be open to the whole internet; specify the address range that you connect from"}},
 		"network made and named": {aws(", network: {cidr: 10.0.0.0/16, vpcID: vpc-1}"), []string{
-			"10: spec.provider.aws.network.edgeSubnetIDs: is required with vpcID; name the subnets for the load balancer and the bastion",
+			"10: spec.provider.aws.network.edgeSubnetIDs: is required with vpcID; list the subnets for the load balancer and the bastion",
 			"10: spec.provider.aws.network.subnets: requires one subnet in zone eu-central-1a",
 			"10: spec.provider.aws.network.cidr: is valid only for a new VPC; remove either this field or vpcID",
 		}},

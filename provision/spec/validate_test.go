@@ -115,10 +115,10 @@ func TestUnknownFieldsAreRefusedWithSuggestion(t *testing.T) {
 		"wrong case": {local("  network: {podCidr: 10.90.0.0/16}\n"),
 			[]string{"9: spec.network.podCidr: unknown field; did you mean podCIDR?"}},
 		"one level too deep": {ssh("name: a, address: 192.0.2.1, serviceCIDR: 10.90.0.0/16"),
-			[]string{"9: spec.controlPlane.hosts[0].serviceCIDR: unknown field; did you mean serviceCIDR of spec.network?"}},
-		"one level too high": {local("etcd: {}\n"), []string{"9: etcd: unknown field; did you mean etcd of spec?"}},
+			[]string{"9: spec.controlPlane.hosts[0].serviceCIDR: unknown field; did you mean serviceCIDR under spec.network?"}},
+		"one level too high": {local("etcd: {}\n"), []string{"9: etcd: unknown field; did you mean etcd under spec?"}},
 		"misspelled and misplaced": {local("  podCIRD: 10.90.0.0/16\n"),
-			[]string{"9: spec.podCIRD: unknown field; did you mean podCIDR of spec.network?"}},
+			[]string{"9: spec.podCIRD: unknown field; did you mean podCIDR under spec.network?"}},
 		"nothing near": {local("  network: {zzzzzzzz: 1}\n"),
 			[]string{"9: spec.network.zzzzzzzz: unknown field; valid fields: podCIDR, serviceCIDR, nodeMask, cni, daemonSet, networkPolicies, kubeProxy, clusterDomain, upstreamDNS, mtu"}},
 		"second document": {local("---\nkind: Cluster\n"),
@@ -444,7 +444,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 			"9: spec.authentication.jwt[0].claimMappings.username: needs a claim or an expression",
 			"9: spec.authentication.jwt[0].claimMappings.username.prefix: is valid only with claim"}},
 		"two places for the authority": {issuer(", certificateAuthority: x, certificateAuthorityPath: y}, claimMappings: {username: {claim: sub}}"), []string{
-			"9: spec.authentication.jwt[0].issuer.certificateAuthorityPath: certificateAuthority is set, too; remove one of them"}},
+			"9: spec.authentication.jwt[0].issuer.certificateAuthorityPath: cannot be used with certificateAuthority; remove one of them"}},
 		"tokens for anybody": {local("  authentication: {jwt: [{issuer: {url: 'https://login.example', audiences: []}, claimMappings: {username: {claim: sub}}}]}\n"), []string{
 			"9: spec.authentication.jwt[0].issuer.audiences: must not be empty: tokens for any client would be accepted; add the client ID registered with the issuer"}},
 		"the cluster's own issuer": {local("  authentication: {jwt: [{issuer: {url: 'https://kubernetes.default.svc.cluster.local', audiences: [k8s]}, claimMappings: {username: {claim: sub}}}]}\n"), []string{
@@ -454,7 +454,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 		"an attribute without a domain": {issuer("}, claimMappings: {username: {claim: sub}, extra: [{key: Team, valueExpression: claims.team}]}"), []string{
 			`9: spec.authentication.jwt[0].claimMappings.extra[0].key: must be a domain with a path in lower case, got "Team"; write corp.example/team`}},
 		"a role without a name": {local("  access: [{role: 'a/b', groups: [x]}]\n"), []string{
-			`9: spec.access[0].role: "a/b" is not a valid ClusterRole name; kubectl get clusterroles lists them`}},
+			`9: spec.access[0].role: "a/b" is not a valid ClusterRole name; list the roles: kubectl get clusterroles`}},
 		"a webhook that takes RBAC's place": {local("  authorization: {webhooks: [{name: rbac, configPath: w.yaml}]}\n"), []string{
 			"9: spec.authorization.webhooks[0].name: is reserved for a built-in authorizer; choose another name"}},
 		"a role for nobody": {local("  access: [{role: edit}]\n"), []string{
@@ -477,7 +477,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 			"9: spec.runtimeClasses[0].binaryPath: is supported only with the runc shim; remove type: io.containerd.runsc.v1"}},
 		"bundles that nobody vouches for": {local("  bundle: {registry: 'oci://registry.example/bundles:v1'}\n"), []string{
 			"9: spec.bundle: requires exactly one of keyPath and digest; set keyPath to the builder's public key, or digest to the output of bundle push",
-			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; the tag is the version of Kubernetes`}},
+			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; do not add a tag: clusterctl uses the Kubernetes version`}},
 		"runc again": {local("  runtimeClasses: [{name: runc}]\n"), []string{
 			"9: spec.runtimeClasses[0].name: is reserved for the default runtime; choose another name"}},
 	})

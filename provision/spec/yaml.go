@@ -227,7 +227,7 @@ func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value) {
 // texts reads a mapping with free keys and text values.
 func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		r.reject(path, positionOf(n), "expected a mapping of names to text, found "+describe(n), "")
+		r.reject(path, positionOf(n), "expected a mapping of strings, found "+describe(n), "")
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
@@ -235,7 +235,7 @@ func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 		p := path.Key(e.name)
 		r.at[pathText(p)] = positionOf(e.key)
 		if r.null(e.value) {
-			r.reject(p, positionOf(e.key), "has no value", `write "" for an empty one`)
+			r.reject(p, positionOf(e.key), "has no value", `write "" for an empty string`)
 			continue
 		}
 		text := reflect.New(v.Type().Elem()).Elem()

@@ -150,7 +150,7 @@ func (c *sshConfig) expand(keyword, value string, tokens map[byte]string) (strin
 		}
 		if !ok {
 			return "", remedy.With(fmt.Errorf("%s: %s %s has a token that is not supported", c.path, keyword, value),
-				"write the value out, or set it in the spec")
+				"use a literal value, or set it in the spec")
 		}
 		out.WriteString(text)
 	}

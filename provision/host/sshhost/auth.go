@@ -36,9 +36,9 @@ func (e *loginError) remedy() remedy.Text {
 		return "request a new certificate from your SSH CA"
 	}
 	if len(e.offered) > 1 {
-		return "name the right key with keyPath, or add one of these to the user's authorized_keys"
+		return "set keyPath to the correct key, or add one of the offered keys to the user's authorized_keys"
 	}
-	return remedy.Textf("add the key to %s's authorized_keys on the host, or name another with keyPath", e.user)
+	return remedy.Textf("add the key to %s's authorized_keys on the host, or set keyPath to another key", e.user)
 }
 
 // credentials is what one connecting may offer. Keys are offered in order, over several logins

@@ -264,7 +264,7 @@ func (h *Host) signal(ctx context.Context, w *wire, x execution, sig ssh.Signal)
 		err = nil // it is gone already
 	}
 	if err != nil {
-		h.log.Debug("end a cancelled command", "signal", string(sig), "error", err)
+		h.log.Debug("terminate a cancelled command", "signal", string(sig), "error", err)
 	}
 	return err
 }

@@ -46,7 +46,7 @@ func (h *Host) password() (secret, error) {
 	}
 	switch {
 	case err != nil:
-		h.sudo.err = &privilegeError{reason: fmt.Sprintf("ask for the sudo password: %v", err)}
+		h.sudo.err = &privilegeError{reason: fmt.Sprintf("read the sudo password: %v", err)}
 	case value == "":
 		h.sudo.err = &privilegeError{reason: "sudo needs a password and none was given",
 			next: "set CLUSTERCTL_SUDO_PASSWORD or run on a terminal"}

@@ -29,7 +29,7 @@ var startMark = regexp.MustCompile(`clusterctl-start:(\d+)\n`)
 // cancelled command can be ended with all its children, on both outputs: what came before is the login's
 // own. Then it becomes the command.
 const starter = `LC_ALL=C; export LC_ALL
-[ "$0" = clusterctl ] || { IFS= read -r m && [ "$m" = "$0" ]; } || { echo "its standard input was read before it began" >&2; exit 1; }
+[ "$0" = clusterctl ] || { IFS= read -r m && [ "$m" = "$0" ]; } || { echo "a shell startup file consumed the standard input" >&2; exit 1; }
 read -r a b c d g e </proc/$$/stat
 echo "clusterctl-start:$g"
 echo "clusterctl-start:$g" >&2

@@ -1,10 +1,10 @@
 # A Kubernetes cluster on GCP, managed by clusterctl.
 #
-#   clusterctl plan FILE        shows what would be done
-#   clusterctl up FILE          builds it, and later changes it to what this file says
+#   clusterctl plan FILE        previews the changes
+#   clusterctl up FILE          creates or updates the cluster
 #   clusterctl spec validate FILE
 #
-# Fields that are not written here have a default; "clusterctl spec schema" describes them all.
+# Omitted fields use their defaults; "clusterctl spec schema" describes them all.
 # Replace the example address range with the range that you connect from.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
