@@ -64,7 +64,7 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("without it etcd has no quorum; if the machine is permanently lost, delete its remains and create replacements "+
+		return remedy.Textf("without it etcd has no quorum; if the machine is permanently lost, delete its remaining resources and create replacements "+
 			"from a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case lost:
 		return remedy.Textf("without it etcd has no quorum; if the machine is permanently lost, replace it in the spec, "+
@@ -136,7 +136,7 @@ func forbidden(f observe.Forwarding) []Finding {
 		if at == "" {
 			at = "sshd_config"
 		}
-		return failure(remedy.Textf("write %s %s there and run: systemctl reload ssh || systemctl reload sshd", s[0], s[1]), message, fmt.Sprintf("%s %s (%s)", s[0], f.Value, at))
+		return failure(remedy.Textf("set %s %s in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd", s[0], s[1]), message, fmt.Sprintf("%s %s (%s)", s[0], f.Value, at))
 	}
 	if at == "" {
 		at = "authorized_keys, or the certificate"
@@ -158,11 +158,11 @@ func address(m machine) []Finding {
 		return failure("restore the host's address, or write the new one in the spec: up then reissues its certificates, updates etcd and the API servers, and restarts the affected components",
 			"the cluster address is gone: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
-		return failure("set privateAddress of the host in the spec to the address that the other hosts reach it by",
+		return failure("set the host's privateAddress to an address that the other hosts can reach",
 			"no interface has the cluster address: expected %s, has %s", want, m.report.Addresses)
 	case have.Dynamic && (m.controlPlane() || m.member()):
-		return warning("reserve the address in the DHCP server, or set it on the host",
-			"the cluster address %s of %s is leased (DHCP); when it changes the control plane is lost", want, have.Interface)
+		return warning("reserve the address in the DHCP server, or configure it statically",
+			"the cluster address %s of %s is leased (DHCP); this control-plane host fails if the address changes", want, have.Interface)
 	}
 	return nil
 }

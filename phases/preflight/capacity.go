@@ -28,7 +28,7 @@ func memory(m machine) []Finding {
 		least, role = controlPlaneMemory, "a control plane"
 	}
 	if !m.node() {
-		role = "a host for etcd"
+		role = "an etcd host"
 	}
 	have := m.report.MemoryKiB / 1024
 	if have >= least {

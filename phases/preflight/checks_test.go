@@ -119,7 +119,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}},
 			{"cp2", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}}}},
 		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"delete its remains and create replacements from a backup: clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"delete its remaining resources and create replacements from a backup: clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, down)(in)
@@ -138,7 +138,7 @@ func TestAccess(t *testing.T) {
 				}
 			}
 		}, []found{{"cp1", "reachable", SeverityError, []string{"login as root refused", "add the key"}}}},
-		{"answer cut short", lost("cp1", errors.New("cp1: the answer was cut short")), []found{{"cp1", "reachable", SeverityError, []string{"cut short"}}}},
+		{"answer cut short", lost("cp1", errors.New("cp1: the response was truncated")), []found{{"cp1", "reachable", SeverityError, []string{"truncated"}}}},
 		{"nobody asked", func(in *Input) { delete(in.Reports, "cp1") },
 			[]found{{"cp1", "reachable", SeverityError, []string{"not probed", "check that the host is up and that ssh to it works"}}}},
 		{"sudo wants a password on all hosts at once", func(in *Input) {
@@ -150,7 +150,7 @@ func TestAccess(t *testing.T) {
 			w1Error("privilege", "uid 1000", "log in as root, or let sudo run all commands")},
 		{"sshd forwards nothing", onW1(func(r *observe.Report) {
 			r.Forwarding = []observe.Forwarding{{Setting: "allowtcpforwarding", Value: "no", Where: "/etc/ssh/sshd_config.d/00-hard.conf:1"}}
-		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "write AllowTcpForwarding local there and run: systemctl reload ssh || systemctl reload sshd")},
+		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "set AllowTcpForwarding local in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd")},
 		{"the key is restricted", onW1(func(r *observe.Report) { r.Forwarding = []observe.Forwarding{{Setting: "key"}} }),
 			w1Error("forwarding", "the login key's options", "add port-forwarding after restrict")},
 		{"an API that is down is no host", func(in *Input) { in.Errors[""] = errors.New("query the API: refused") }, nil},
@@ -170,7 +170,7 @@ func TestIdentity(t *testing.T) {
 	runCases(t, []checkCase{
 		{"state lost, hosts alive", func(in *Input) { in.ClusterUID, in.EtcdClusterID = "", ""; as("w1", ours)(in) },
 			w1Error("identity", "state is missing", "cluster dev", "uid uid-1", "abc",
-				"restore the state directory (clusters/.clusterctl/dev) from a copy or from where up ran before")},
+				"restore the state directory (clusters/.clusterctl/dev) from a copy or from the machine that last ran up")},
 		{"another cluster's host", with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" }), w1Error("identity", "another cluster", "prod", "uid-9", "nothing on the host was touched")},
 		{"another cluster's host, no state", func(in *Input) {
 			in.ClusterUID = ""
@@ -180,7 +180,7 @@ func TestIdentity(t *testing.T) {
 		{"another host of ours", with(func(id *linux.IdentityFile) { id.Host = "cp1" }),
 			w1Error("identity", "host cp1 of cluster dev, not w1", "check the host's address in the spec")},
 		{"one that had left", with(func(id *linux.IdentityFile) { id.Host = "cp3" }),
-			w1Error("identity", "host cp3 of cluster dev, not w1", "to add that host again, use its previous name in the spec: cp3; else check the address")},
+			w1Error("identity", "host cp3 of cluster dev, not w1", "to add that host again, use its previous name in the spec: cp3; otherwise check the address")},
 		{"another etcd cluster", func(in *Input) {
 			as("w1", ours)(in)
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
@@ -230,7 +230,7 @@ func TestForeignData(t *testing.T) {
 	runCases(t, []checkCase{
 		{"another cluster's etcd member", holds("cdf818194e3a8c32", "/var/lib/etcd/member"), w1Error("foreign", "/var/lib/etcd/member", "cluster cdf818194e3a8c32", "was not touched")},
 		{"our own etcd member without the identity file", holds("abc", "/var/lib/etcd/member"), nil},
-		{"kubeadm", holds("", "/etc/kubernetes/manifests/kube-apiserver.yaml"), w1Error("foreign", "take the host out of the spec, or remove that cluster from it with its own tool (kubeadm reset")},
+		{"kubeadm", holds("", "/etc/kubernetes/manifests/kube-apiserver.yaml"), w1Error("foreign", "remove the host from the spec, or remove that cluster from it with its own tool (kubeadm reset")},
 		{"k3s", holds("", "/var/lib/rancher/k3s"), w1Error("foreign", "k3s")},
 		{"k0s", holds("", "/var/lib/k0s"), w1Error("foreign", "k0s")},
 		{"Docker", holds("", "/usr/lib/systemd/system/containerd.service", "/usr/lib/systemd/system/docker.service"),
@@ -251,7 +251,7 @@ func TestSystem(t *testing.T) {
 	runCases(t, []checkCase{
 		{"not Linux", onW1(func(r *observe.Report) { r.OSType = "FreeBSD" }),
 			w1Error("os", "FreeBSD", "use a Linux host with systemd")},
-		{"no distribution", onW1(func(r *observe.Report) { r.OS = nil }), w1Warning("os", "names none", "check that /etc/os-release exists")},
+		{"no distribution", onW1(func(r *observe.Report) { r.OS = nil }), w1Warning("os", "cannot identify", "check that /etc/os-release exists")},
 		{"unknown distribution", onW1(func(r *observe.Report) { r.OS = map[string]string{"ID": "void", "PRETTY_NAME": "Void Linux"} }), w1Warning("os", "Void Linux")},
 		{"derived distribution", onW1(func(r *observe.Report) { r.OS = map[string]string{"ID": "ubuntu", "ID_LIKE": "debian"} }), nil},
 		{"family that is not tested", onW1(func(r *observe.Report) {
@@ -314,7 +314,7 @@ func TestCgroups(t *testing.T) {
 			w1Error("cgroup", "missing: memory", "enable them at boot; for memory: cgroup_enable=memory")},
 		{"no memory controller in a container", onW1(func(r *observe.Report) {
 			r.Controllers, r.Container = []string{"cpu", "cpuset", "pids"}, "oci"
-		}), w1Error("cgroup", "missing: memory", "give the container these controllers")},
+		}), w1Error("cgroup", "missing: memory", "delegate these controllers to the container")},
 	})
 }
 
@@ -382,7 +382,7 @@ func TestModulesAndPrograms(t *testing.T) {
 				{Name: "second", Type: spec.RuncShim, BinaryPath: "/usr/sbin/runc"}, {Name: "plain", Type: spec.RuncShim}}
 			onW1(func(r *observe.Report) { r.Programs = append(slices.Clone(r.Programs), "/usr/sbin/runc") })(in)
 		}, []found{
-			{"w1", "runtime-classes", SeverityWarning, []string{"runtimeClassName: gvisor cannot start: the binary containerd-shim-runsc-v1 is missing; install it, or name the hosts that have it in spec.runtimeClasses: nodeSelector of gvisor"}},
+			{"w1", "runtime-classes", SeverityWarning, []string{"runtimeClassName: gvisor cannot start: the binary containerd-shim-runsc-v1 is missing; install it, or set a nodeSelector for gvisor in spec.runtimeClasses"}},
 			{"w2", "runtime-classes", SeverityWarning, []string{"gvisor"}}, {"w2", "runtime-classes", SeverityWarning, []string{"second cannot start: the binary /usr/sbin/runc"}},
 		}},
 		{"no ipset", network("flannel", "ipvs", without("ipset")),
@@ -530,7 +530,7 @@ func TestAddress(t *testing.T) {
 			r.Identity, r.IdentityText = linux.IdentityFile{Cluster: "dev", UID: "uid-1", Host: "w1"}, "{...}"
 		}), w1Error("address", "expected 192.0.2.12, has eth0 192.0.2.77/24", "restore the host's address")},
 		{"new host behind another address", onW1(moved),
-			w1Error("address", "expected 192.0.2.12", "set privateAddress of the host in the spec to the address that the other hosts reach it by")},
+			w1Error("address", "expected 192.0.2.12", "set the host's privateAddress to an address that the other hosts can reach")},
 		{"control plane by DHCP", on("cp1", leased),
 			[]found{{"cp1", "address", SeverityWarning, []string{"192.0.2.11", "reserve the address in the DHCP server"}}}},
 		{"worker by DHCP", onW1(leased), nil},

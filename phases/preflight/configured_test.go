@@ -63,7 +63,7 @@ func TestPodNetwork(t *testing.T) {
 	podman := observe.CNIConfig{Path: "/etc/cni/net.d/87-podman-bridge.conflist", Plugins: []string{"bridge"}}
 	runCases(t, []checkCase{
 		{"somebody switched the bridge off", onW1(func(r *observe.Report) { r.Off = []string{"cni0"} }),
-			w1Error("pod-network", "cni0 is switched off", "run on the host: ip link set cni0 up")},
+			w1Error("pod-network", "cni0 is down", "run on the host: ip link set cni0 up")},
 		{"the last cluster's", has("flannel", old, ours, podman),
 			w1Error("pod-network", old.Path, "calls oldnet, portmap", "before 10-flannel.conflist", "run on the host: mv "+old.Path)},
 		{"one that is broken", has("flannel", observe.CNIConfig{Path: "/etc/cni/net.d/00.conf"}), w1Error("pod-network", "cannot be read")},
@@ -85,7 +85,7 @@ func TestKernelSettingsAfterTheNextBoot(t *testing.T) {
 	}
 	const forward, all = "net.ipv4.ip_forward", "net.ipv4.conf.all.forwarding"
 	conf := []observe.Setting{{File: "/etc/sysctl.conf", Line: 28, Name: forward, Value: "0"}}
-	wins := func(words ...string) []found { return w1Error("sysctl", append(words, "must be 1, and is 0")...) }
+	wins := func(words ...string) []found { return w1Error("sysctl", append(words, "must be 1, but would be 0")...) }
 	// What the first nine lead to was seen with systemd-sysctl 252 and sysctl 4.0.2.
 	runCases(t, []checkCase{
 		{"a baseline that sorts behind", has(file("zzz-baseline.conf", "a.b", "2", forward, "0")),
@@ -124,6 +124,6 @@ func TestRulesThatEndAllOthers(t *testing.T) {
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
 			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "make the file flush only its own table")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
-			w1Warning("ruleset", "nftables.service says flush ruleset", "override its ExecReload= before you reload it")},
+			w1Warning("ruleset", "nftables.service contains flush ruleset", "override its ExecReload= before you reload it")},
 	})
 }

@@ -26,8 +26,8 @@ func identity(m machine) []Finding {
 		}
 		return failure(do, "%s", what)
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
-		return failure(remedy.Textf("if it is this cluster, restore its state (%s) from a copy; else take the host out of the spec; "+
-			"nothing on it was touched", path.Join(stateDir(m.in.Spec.File), name)),
+		return failure(remedy.Textf("if it is this cluster, restore its state (%s) from a copy; otherwise remove the host from the spec; "+
+			"the host was not changed", path.Join(stateDir(m.in.Spec.File), name)),
 			"the host runs a cluster whose keys are not in this state: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
 		return nil
@@ -36,13 +36,13 @@ func identity(m machine) []Finding {
 	case id.Host != m.host.Name:
 		do := remedy.Text("check the host's address in the spec: two hosts may have been swapped")
 		if _, named := m.in.Inventory.Get(id.Host); !named {
-			do = remedy.Textf("to add that host again, use its previous name in the spec: %s; else check the address", id.Host)
+			do = remedy.Textf("to add that host again, use its previous name in the spec: %s; otherwise check the address", id.Host)
 		}
 		return failure(do, "this machine is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
 		return failure("restore the state directory that matches this etcd cluster; nothing was touched",
-			"the host holds data of etcd cluster %s, this cluster's state says %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
+			"the host holds data of etcd cluster %s, but the state records %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 	case id.Cluster != name:
 		return failure(otherRemedy, "the host belongs to another cluster: %s", of)
 	case m.in.ClusterUID == "":
-		return failure(remedy.Textf("restore the state directory (%s) from a copy or from where up ran before; "+
+		return failure(remedy.Textf("restore the state directory (%s) from a copy or from the machine that last ran up; "+
 			"an existing cluster is never bootstrapped again", path.Join(stateDir(m.in.Spec.File), name)),
 			"state is missing: the host belongs to %s", of)
 	}
@@ -95,7 +95,7 @@ func foreign(m machine) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	return failure("take the host out of the spec, or remove that cluster from it with its own tool (kubeadm reset, k3s-uninstall.sh, ...); its data was not touched",
+	return failure("remove the host from the spec, or remove that cluster from it with its own tool (kubeadm reset, k3s-uninstall.sh, ...); its data was not touched",
 		"the host holds another cluster's data: %s", strings.Join(found, ", "))
 }
 

@@ -40,7 +40,7 @@ func sysctls(m machine) []Finding {
 			when, wins = "when sysctl --system runs next", winner(system, want.Name)
 		}
 		if wins.Value != want.Value {
-			out = append(out, failure(withoutSetting(wins), "%s must be %s, and is %s %s: line %d of %s wins over %s",
+			out = append(out, failure(withoutSetting(wins), "%s must be %s, but would be %s %s: line %d of %s overrides %s",
 				want.Name, want.Value, orNone(wins.Value), when, wins.Line, wins.File, linux.SysctlPath)...)
 		}
 	}
@@ -251,7 +251,7 @@ func limit(name string, have, need, better int) []Finding {
 	if have == 0 || have >= need {
 		return nil
 	}
-	return warning(remedy.Textf("raise it on the machine: sysctl -w %s=%d, and the same in /etc/sysctl.d for the next boot", name, better),
+	return warning(remedy.Textf("raise it on the machine: sysctl -w %s=%d, and persist the setting in /etc/sysctl.d", name, better),
 		"%s is %d, about %d are needed: programs would fail with \"too many open files\"", name, have, need)
 }
 

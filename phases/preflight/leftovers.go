@@ -65,7 +65,7 @@ func leftovers(m machine) []Finding {
 		have, want := m.report.Policies[file], cmp.Or(args[arg], "none")
 		if have != "" && !strings.EqualFold(have, want) {
 			out = append(out, failure(remedy.Textf("run on the host: rm %s", file),
-				"%s was written by a kubelet with %s=%s, and one with %s cannot start while the file exists", file, arg, have, want)...)
+				"%s was written by a kubelet with %s=%s, and a kubelet with %s cannot start while the file exists", file, arg, have, want)...)
 		}
 	}
 	return out

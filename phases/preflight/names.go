@@ -51,7 +51,7 @@ func shared(in Input, value func(machine) string, what string, do remedy.Text) [
 	for m := range in.machines() {
 		if v := value(m); v != "" && len(owners[v]) > 1 {
 			out = append(out, Finding{Host: m.host.Name, Severity: SeverityError, Remedy: do,
-				Message: fmt.Sprintf("the %s %s is not unique: %s have it", what, v, strings.Join(owners[v], ", "))})
+				Message: fmt.Sprintf("the %s %s is not unique: it is shared by %s", what, v, strings.Join(owners[v], ", "))})
 		}
 	}
 	return out
@@ -74,7 +74,7 @@ func resolver(m machine) []Finding {
 		out = unreachableServers(m, file, observe.Servers(lines))
 	}
 	if n := len(observe.Servers(lines)); n > maxNameservers {
-		out = append(out, warning("list at most three name servers", "%s names %d name servers; only the first %d are used", file, n, maxNameservers)...)
+		out = append(out, warning("list at most three name servers", "%s lists %d name servers; only the first %d are used", file, n, maxNameservers)...)
 	}
 	out = append(out, searchDomains(m, file, lines)...)
 	for _, domain := range m.report.Wildcards {
@@ -85,9 +85,9 @@ func resolver(m machine) []Finding {
 }
 
 func unusable(file string, servers []string) []Finding {
-	const do = "set spec.network.upstreamDNS to real name servers, or name them on the host"
+	const do = "set spec.network.upstreamDNS to real name servers, or configure them on the host"
 	if len(servers) == 0 {
-		return failure(do, "%s names no name server: cluster DNS would have no upstream server", file)
+		return failure(do, "%s lists no name server: cluster DNS would have no upstream server", file)
 	}
 	return failure(do, "the name servers are loopback addresses (%s in %s), and no other file has the real ones: cluster DNS would forward queries to itself",
 		strings.Join(servers, ", "), file)

@@ -138,7 +138,7 @@ func closedPorts(m machine) []Finding {
 		return warning(remedy.Textf("allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
 			"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
-	return warning(remedy.Textf("allow these ports from the cluster's hosts, and all from %s, the pods; or disable the firewall: systemctl disable --now %s",
+	return warning(remedy.Textf("allow these ports from the cluster's hosts and all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
 		m.spec().Network.PodCIDR, m.report.Firewall),
 		"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }
@@ -241,7 +241,7 @@ func ruleset(m machine) []Finding {
 	case observe.NFTUnit:
 		do = "override its ExecReload= before you reload it, as docs/guides/networking.md shows"
 	}
-	return warning(do, "%s says flush ruleset: a reload of nftables.service removes the rules for services and pods", m.report.NFTFlush)
+	return warning(do, "%s contains flush ruleset: a reload of nftables.service removes the rules for services and pods", m.report.NFTFlush)
 }
 
 // podNetwork: containerd takes the first network configuration by name, whoever wrote it, and the resets of other
@@ -250,8 +250,8 @@ func podNetwork(m machine) []Finding {
 	pods := network.Of(m.spec().Network)
 	var out []Finding
 	for _, device := range m.report.Off {
-		out = append(out, failure(remedy.Textf("run on the host: ip link set %s up; and keep NetworkManager and the like from managing it", device),
-			"the pods' network device %s is switched off", device)...)
+		out = append(out, failure(remedy.Textf("run on the host: ip link set %s up; and exclude the device from NetworkManager or other network managers", device),
+			"the pod network device %s is down", device)...)
 		if m.ours() && pods.Brought() { // up repairs it
 			out[len(out)-1].Severity = SeverityWarning
 		}
@@ -260,12 +260,12 @@ func podNetwork(m machine) []Finding {
 		if !pods.Overruled(c.Path) {
 			break
 		}
-		calls := "and it cannot be read"
+		calls := "which cannot be read"
 		if len(c.Plugins) > 0 {
 			calls = "which calls " + strings.Join(c.Plugins, ", ")
 		}
 		do := remedy.Textf("run on the host: mv %s %s.off", c.Path, c.Path)
-		out = append(out, failure(do, "pods get the network of %s, %s: it sorts before %s, and containerd uses the first file",
+		out = append(out, failure(do, "pods would use the CNI configuration %s, %s: it sorts before %s, and containerd uses the first file",
 			c.Path, calls, path.Base(pods.ConfigPath))...)
 	}
 	return out
@@ -280,12 +280,12 @@ func proxy(m machine) []Finding {
 		d.Units = slices.DeleteFunc(slices.Clone(d.Units), func(u string) bool { return u == "containerd.service" })
 		if path.Base(path.Dir(d.Path)) == "service.d" && len(d.Units) > 0 && slices.ContainsFunc(d.Settings, m.report.SetsProxy) {
 			out = append(out, failure(withoutDropIn(d),
-				"%s gives all services a web proxy, which the cluster's components would use to reach each other", d.Path)...)
+				"%s sets an HTTP proxy for all services, which the cluster's components would use to reach each other", d.Path)...)
 		}
 	}
 	if len(m.report.Proxies) == 0 || m.ours() {
 		return out
 	}
 	const do = "no action needed: containerd pulls images through the proxy, and the other components bypass it"
-	return append(out, warning(do, "systemd gives all services a web proxy: %s", strings.Join(m.report.Proxies, ", "))...)
+	return append(out, warning(do, "systemd sets an HTTP proxy for all services: %s", strings.Join(m.report.Proxies, ", "))...)
 }

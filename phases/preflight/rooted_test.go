@@ -60,7 +60,7 @@ func TestWhatOthersLeftOnAHostIsFoundThere(t *testing.T) {
 			[]string{"chain FORWARD of table ip filter"}},
 		{"proxy", "/etc/systemd/system/service.d/proxy.conf", "[Service]\nEnvironmentFile = -" + dir + "/we*",
 			"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/proxy.conf && systemctl daemon-reload",
-			[]string{"/etc/systemd/system/service.d/proxy.conf gives all services a web proxy"}},
+			[]string{"/etc/systemd/system/service.d/proxy.conf sets an HTTP proxy for all services"}},
 		{"static-pods", "/etc/kubernetes/manifests/vip.yaml", "kind: Pod\n", "", []string{"keepalived"}},
 	} {
 		files := maps.Clone(harmless)

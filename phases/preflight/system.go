@@ -29,7 +29,7 @@ func operatingSystem(m machine) []Finding {
 		name = m.report.OS["ID"]
 	}
 	if name == "" {
-		return warning("check that /etc/os-release exists", "the Linux distribution is not known: /etc/os-release names none")
+		return warning("check that /etc/os-release exists", "cannot identify the Linux distribution from /etc/os-release")
 	}
 	return warning("try a non-production host first; see docs/reference/support-matrix.md", "clusterctl is not tested on %s", name)
 }
@@ -100,7 +100,7 @@ func runtimeClasses(m machine) []Finding {
 			comes = len(kubernetes.RegistrationTaints(node)) == 0
 		}
 		if program := r.Program(); comes && program != "" && !slices.Contains(m.report.Programs, program) {
-			out = append(out, warning(remedy.Textf("install it, or name the hosts that have it in spec.runtimeClasses: nodeSelector of %s", r.Name),
+			out = append(out, warning(remedy.Textf("install it, or set a nodeSelector for %s in spec.runtimeClasses", r.Name),
 				"pods with runtimeClassName: %s cannot start: the binary %s is missing", r.Name, program)...)
 		}
 	}
@@ -203,7 +203,7 @@ func cgroupControllers(m machine) []Finding {
 	}
 	do := remedy.Text("enable them at boot; for memory: cgroup_enable=memory on the kernel's command line")
 	if m.container() {
-		do = "give the container these controllers"
+		do = "delegate these controllers to the container"
 	}
 	return failure(do, "cgroup controllers are missing: %s", strings.Join(missing, ", "))
 }
