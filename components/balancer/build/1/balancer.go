@@ -93,13 +93,13 @@ func (b *balancer) run(ctx context.Context) error {
 func (b *balancer) read() (config, bool) {
 	next, err := loadConfig(b.path)
 	if err != nil {
-		b.log.Error("The new configuration is not used", "err", err)
+		b.log.Error("Cannot reload the configuration; keeping the previous one", "err", err)
 		return config{}, false
 	}
 	if !next.sameListeners(b.config) {
 		b.log.Error("The listen addresses have changed: restart the balancer to use them")
 	}
-	b.log.Info("The configuration is read again", "backends", len(next.Backends))
+	b.log.Info("Reloaded the configuration", "backends", len(next.Backends))
 	return next, true
 }
 
@@ -140,7 +140,7 @@ func (b *balancer) listen(c config, failed chan<- error) (closers []func(), err 
 	b.tell("health", listener.Addr())
 	server := &http.Server{Handler: http.HandlerFunc(b.serveStatus), ReadHeaderTimeout: 5 * time.Second}
 	closers = append(closers, func() { server.Close() })
-	go func() { failed <- fmt.Errorf("the status page ended: %w", server.Serve(listener)) }()
+	go func() { failed <- fmt.Errorf("the status server stopped: %w", server.Serve(listener)) }()
 	return closers, nil
 }
 
@@ -196,7 +196,7 @@ func (b *balancer) serve(client net.Conn) {
 
 func (b *balancer) dial(ctx context.Context, network string, client net.Conn) (*member, *link, error) {
 	dialer := net.Dialer{Timeout: dialTimeout}
-	problems := []error{errors.New("no backend could be dialled")}
+	problems := []error{errors.New("no backend is reachable")}
 	for _, m := range b.pool.candidates() {
 		server, err := dialer.DialContext(ctx, network, m.Address)
 		if err != nil {
@@ -210,7 +210,7 @@ func (b *balancer) dial(ctx context.Context, network string, client net.Conn) (*
 		server.Close()
 	}
 	err := errors.Join(problems...)
-	b.log.Error("A client is refused", "err", err)
+	b.log.Error("Rejected a client connection", "err", err)
 	return nil, nil, err
 }
 

@@ -61,7 +61,7 @@ func (c *checker) check(ctx context.Context, address string) (verdict, error) {
 		return notReady, err
 	}
 	if response.StatusCode != http.StatusOK {
-		return notReady, fmt.Errorf("/readyz says %s", response.Status)
+		return notReady, fmt.Errorf("/readyz returned %s", response.Status)
 	}
 	return ready, nil
 }

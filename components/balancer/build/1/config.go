@@ -86,7 +86,7 @@ func (c config) validate() error {
 		if b.Name == "" {
 			report("%s.name: missing", field)
 		} else if names[b.Name] {
-			report("%s.name: %q is there twice", field, b.Name)
+			report("%s.name: %q is a duplicate", field, b.Name)
 		}
 		names[b.Name] = true
 		address(field+".address", b.Address)

@@ -25,7 +25,7 @@ func TestLoadConfigReportsAllProblems(t *testing.T) {
 		"text after":  {`{} {}`, []string{"text after"}},
 		"all missing": {`{}`, []string{"listen: no address", "backends: none"}},
 		"bad entries": {`{"listen":["x"],"health":"y","backends":[{"name":"a","address":"z"},{"name":"a","address":"h:1"},{"address":"h:2"}]}`,
-			[]string{"listen[0]: ", "health: ", "backends[0].address: ", `backends[1].name: "a" is there twice`, "backends[2].name: missing"}},
+			[]string{"listen[0]: ", "health: ", "backends[0].address: ", `backends[1].name: "a" is a duplicate`, "backends[2].name: missing"}},
 		"no CA file": {`{"listen":["h:1"],"caFile":"none.crt","backends":[{"name":"a","address":"h:1"}]}`, []string{"caFile: ", "no such file"}},
 		"empty CA":   {`{"listen":["h:1"],"caFile":"empty.crt","backends":[{"name":"a","address":"h:1"}]}`, []string{"holds no certificate"}},
 	}

@@ -42,7 +42,7 @@ func main() {
 		return err
 	}}
 	if err := b.run(ctx); err != nil {
-		log.Error("The balancer ends", "err", err)
+		log.Error("The balancer failed", "err", err)
 		os.Exit(1)
 	}
 }

@@ -40,7 +40,7 @@ func serveHealth(ctx context.Context, wg *sync.WaitGroup, address string) (ready
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 	wg.Go(func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			klog.ErrorS(err, "The health server ended")
+			klog.ErrorS(err, "The health server stopped")
 		}
 	})
 	context.AfterFunc(ctx, func() { server.Close() })

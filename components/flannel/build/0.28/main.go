@@ -45,7 +45,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, o); err != nil && ctx.Err() == nil {
-		klog.ErrorS(err, "flanneld ends")
+		klog.ErrorS(err, "flanneld failed")
 		klog.Flush()
 		os.Exit(1)
 	}
@@ -78,7 +78,7 @@ func parse(args []string) (options, error) {
 		o.ifaces = append(o.ifaces, s)
 		return nil
 	})
-	fs.BoolVar(&o.ipMasq, "ip-masq", false, "masquerade what leaves the pod network")
+	fs.BoolVar(&o.ipMasq, "ip-masq", false, "masquerade traffic that leaves the pod network")
 	fs.BoolVar(&o.forwardRules, "iptables-forward-rules", true, "accept forwarded traffic of the pod network")
 	fs.IntVar(&o.resync, "iptables-resync", 5, "`seconds` between two checks of the iptables rules")
 	fs.StringVar(&healthzIP, "healthz-ip", "0.0.0.0", "`address` of the health server")
@@ -183,5 +183,5 @@ func lookupInterface(ctx context.Context, sm subnet.Manager, config *subnet.Conf
 		}
 		last = err
 	}
-	return nil, fmt.Errorf("no interface between hosts found (--iface %q): %w", o.ifaces, last)
+	return nil, fmt.Errorf("no interface found for traffic between hosts (--iface %q): %w", o.ifaces, last)
 }

@@ -21,7 +21,7 @@ import (
 // has no such rules, so that is no reason to stop.
 func setRules(ctx context.Context, config *subnet.Config, own *lease.Lease, o options) error {
 	if err := newRules(!config.EnableNFTables).CleanUp(ctx); err != nil {
-		klog.InfoS("Cannot look for rules of the kind that is not used", "nftables", !config.EnableNFTables, "err", err)
+		klog.InfoS("Cannot check for stale rules of the unused packet filter backend", "nftables", !config.EnableNFTables, "err", err)
 	}
 	rules := newRules(config.EnableNFTables)
 	if err := rules.Init(ctx); err != nil {

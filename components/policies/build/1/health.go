@@ -49,7 +49,7 @@ func (h *health) serve(ctx context.Context, address string) error {
 	context.AfterFunc(ctx, func() { server.Close() })
 	go func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			klog.ErrorS(err, "The health server ended")
+			klog.ErrorS(err, "The health server stopped")
 		}
 	}()
 	return nil
@@ -64,7 +64,7 @@ func (h *health) serveReady(w http.ResponseWriter, _ *http.Request) {
 	case h.applied.IsZero():
 		http.Error(w, fmt.Sprintf("the rules are not in place yet: %v", h.problem), http.StatusServiceUnavailable)
 	default:
-		text := fmt.Sprintf("the rules are those of %s: %v", h.applied.Format(time.RFC3339), h.problem)
+		text := fmt.Sprintf("the rules were last updated at %s: %v", h.applied.Format(time.RFC3339), h.problem)
 		http.Error(w, text, http.StatusServiceUnavailable)
 	}
 }

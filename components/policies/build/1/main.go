@@ -28,9 +28,9 @@ const certificateEvery = 10 * time.Second
 func main() {
 	kubeconfig := flag.String("kubeconfig", "", "kubeconfig `file`")
 	node := flag.String("node-name", "", "`name` of this host's node")
-	ignore := flag.Bool("ignore", false, "leave policies without effect: remove the rules of a former run, but for those of --guard")
-	guard := flag.String("guard", "", "`address` that gives credentials to everybody on the host: pods may ask it for names alone")
-	healthz := flag.String("healthz-address", "", "`address` of /readyz and /metrics, as in 127.0.0.1:10242; empty: none")
+	ignore := flag.Bool("ignore", false, "disable enforcement and remove all rules except those for --guard")
+	guard := flag.String("guard", "", "`address` of a metadata server that pods may use only for DNS")
+	healthz := flag.String("healthz-address", "", "`address` of /readyz and /metrics, such as 127.0.0.1:10242 (default: disabled)")
 	showVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
 	if *showVersion {
@@ -43,7 +43,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	h := &health{problem: errors.New("the API server has not answered yet")}
+	h := &health{problem: errors.New("the API server has not responded yet")}
 	err := h.serve(ctx, *healthz)
 	switch {
 	case err != nil:

@@ -26,7 +26,7 @@ type table struct {
 // apply makes want the content of the table. After an error the next call looks at the kernel first.
 func (t *table) apply(ctx context.Context, want ruleset) error {
 	if _, err := dropped(); err != nil && t.have != nil {
-		klog.ErrorS(err, "The rules are recreated")
+		klog.ErrorS(err, "Recreating the rules")
 		t.have = nil
 	}
 	err := t.change(ctx, want)

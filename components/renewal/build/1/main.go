@@ -17,7 +17,7 @@ import (
 var version = "unstamped"
 
 func main() {
-	path := flag.String("config", "", "configuration `file` (JSON), with the certificates in store")
+	path := flag.String("config", "", "configuration `file` (JSON), with the pre-issued certificates")
 	showVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
 	if *showVersion {

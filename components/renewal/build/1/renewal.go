@@ -81,7 +81,7 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 	pairs, present, due := make([]tls.Certificate, len(c.Turns)), -1, 0
 	for i, t := range c.Turns {
 		if pairs[i], err = tls.X509KeyPair([]byte(t.PEM), []byte(t.PEM)); err != nil {
-			s.err = fmt.Errorf("%s: what is in store is damaged", c.Name) // the error may hold a part of a key
+			s.err = fmt.Errorf("%s: the pre-issued certificates are corrupt", c.Name) // the error may hold a part of a key
 			return s
 		}
 		if t.PEM == string(former) {
@@ -93,7 +93,7 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 	}
 	if file, err := tls.X509KeyPair(former, former); err == nil {
 		if s.end = file.Leaf.NotAfter; present < 0 {
-			s.err = fmt.Errorf("%s: %s has a certificate that is not in store: nothing follows it", c.Name, c.Path)
+			s.err = fmt.Errorf("%s: %s has an unknown certificate with no pre-issued renewal", c.Name, c.Path)
 			return s
 		}
 	}
@@ -105,10 +105,10 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 		if s.err = replace(c.Path, next, 0o600); s.err != nil {
 			return s
 		}
-		log.Info("The certificate is replaced", "name", c.Name, "until", pairs[due].Leaf.NotAfter)
+		log.Info("Renewed the certificate", "name", c.Name, "until", pairs[due].Leaf.NotAfter)
 	}
 	if answered && !taken(ctx, c.Address, pairs[due].Certificate[0]) {
-		s.err = fmt.Errorf("%s: its program at %s does not take the certificate of %s", c.Name, c.Address, c.Path)
+		s.err = fmt.Errorf("%s: the component at %s did not load the certificate from %s", c.Name, c.Address, c.Path)
 		if len(former) > 0 && due != present && now.Before(s.end) {
 			s.err = c.revert(former, next, s.err)
 		}
@@ -123,7 +123,7 @@ func (c certificate) revert(former, ours []byte, why error) error {
 	if now, err := os.ReadFile(c.Path); err != nil || !bytes.Equal(now, ours) {
 		return errors.Join(why, err)
 	}
-	return errors.Join(fmt.Errorf("%w: the former one is back", why), replace(c.Path, former, 0o600))
+	return errors.Join(fmt.Errorf("%w: the previous certificate was restored", why), replace(c.Path, former, 0o600))
 }
 
 // taken waits until a program shows the certificate.
@@ -181,11 +181,11 @@ func report(path string, now time.Time, states []state) error {
 	}
 	var out bytes.Buffer
 	gauge := func(name, help string) { fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name) }
-	gauge("clusterctl_unattended_until_timestamp_seconds", "When the first certificate ends for which this host has no other.")
+	gauge("clusterctl_unattended_until_timestamp_seconds", "Earliest expiration time of a certificate that has no further pre-issued renewal.")
 	fmt.Fprintf(&out, "clusterctl_unattended_until_timestamp_seconds %d\n", until.Unix())
-	gauge("clusterctl_certificate_renewal_timestamp_seconds", "When this host last looked after its certificates.")
+	gauge("clusterctl_certificate_renewal_timestamp_seconds", "Time of the last renewal check on this host.")
 	fmt.Fprintf(&out, "clusterctl_certificate_renewal_timestamp_seconds %d\n", now.Unix())
-	gauge("clusterctl_certificate_renewal_failed", "1 where a certificate could not be renewed, or its program does not show it.")
+	gauge("clusterctl_certificate_renewal_failed", "1 if a certificate could not be renewed or its component does not serve it.")
 	out.Write(failed.Bytes())
 	return replace(path, out.Bytes(), 0o644)
 }

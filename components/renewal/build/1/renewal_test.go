@@ -161,7 +161,7 @@ func TestAHostThatWasOffTakesTheLastThatIsDue(t *testing.T) {
 func TestAProgramThatDoesNotTakeItKeepsTheFormer(t *testing.T) {
 	h := newHost(t, "keeps")
 	in, report, err := h.run(noon.Add(181 * day))
-	if in != 0 || err == nil || !strings.Contains(err.Error(), "the former one is back") {
+	if in != 0 || err == nil || !strings.Contains(err.Error(), "the previous certificate was restored") {
 		t.Errorf("certificate %d, %v", in, err)
 	}
 	for _, want := range []string{"clusterctl_unattended_until_timestamp_seconds 1830340800\n", `clusterctl_certificate_renewal_failed{name="apiserver"} 1`} {
@@ -202,7 +202,7 @@ func TestWhatSomebodyElsePutThereStays(t *testing.T) {
 	h := newHost(t, "reloads")
 	h.certs = append(h.certs, issue(t, noon.Add(100*day)))
 	h.put(h.certs[3])
-	if in, report, err := h.run(noon.Add(181 * day)); in != 3 || err == nil || !strings.Contains(err.Error(), "not in store") || !strings.Contains(report, `{name="apiserver"} 1`) {
+	if in, report, err := h.run(noon.Add(181 * day)); in != 3 || err == nil || !strings.Contains(err.Error(), "unknown certificate") || !strings.Contains(report, `{name="apiserver"} 1`) {
 		t.Errorf("certificate %d, %v\n%s", in, err, report)
 	}
 }

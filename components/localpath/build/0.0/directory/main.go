@@ -19,8 +19,8 @@ var version = "unstamped"
 
 func main() {
 	path := flag.String("p", "", "path of the directory")
-	_ = flag.String("s", "", "size that was asked for, in bytes; it is not enforced")
-	_ = flag.String("m", "", "mode of the volume; a directory serves all")
+	_ = flag.String("s", "", "requested size in bytes (not enforced)")
+	_ = flag.String("m", "", "volume mode (ignored)")
 	action := flag.String("a", "", "create or delete")
 	show := flag.Bool("version", false, "print the version")
 	flag.Parse()
@@ -37,7 +37,7 @@ func main() {
 // run is done again after an answer that was lost: what is there stays, what is gone is gone.
 func run(action, path string) error {
 	if !filepath.IsAbs(path) || filepath.Dir(path) == "/" {
-		return fmt.Errorf("%q is no directory of a volume", path)
+		return fmt.Errorf("%q is not a volume directory", path)
 	}
 	switch action {
 	case "create":
@@ -49,7 +49,7 @@ func run(action, path string) error {
 	case "delete":
 		return remove(path)
 	}
-	return fmt.Errorf("%q is no action: create or delete", action)
+	return fmt.Errorf("%q is not a valid action: must be create or delete", action)
 }
 
 // remove deletes a volume, unless something is mounted in it: that data is not the volume's.
