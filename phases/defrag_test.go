@@ -134,7 +134,7 @@ func TestAFullEtcdTakesWritesAgainWithoutAMember(t *testing.T) {
 					t.Errorf("%v: does not say %q", err, part)
 				}
 			}
-			if c.alarm != "" && err != nil && !strings.HasSuffix(err.Error(), "; replace a member that is dead: clusterctl replace spec.yaml HOST; "+
+			if c.alarm != "" && err != nil && !strings.HasSuffix(err.Error(), "; replace any failed member: clusterctl replace spec.yaml HOST; "+
 				"then run the same command again, or etcd may soon be full again") {
 				t.Errorf("error %v", err)
 			}

@@ -48,7 +48,7 @@ func TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody(t *testing.T) {
 		}}
 		began := time.Now()
 		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil))
-		if _, ok := errors.AsType[*engine.LeftError](err); !ok || !strings.Contains(err.Error(), "held by example.test/hold; if no controller will remove its finalizers: clusterctl kubectl spec.yaml -- patch node worker-8 ") {
+		if _, ok := errors.AsType[*engine.LeftError](err); !ok || !strings.Contains(err.Error(), "blocked by example.test/hold; if no controller will remove its finalizers: clusterctl kubectl spec.yaml -- patch node worker-8 ") {
 			t.Errorf("error %v", err)
 		}
 		if took := time.Since(began); took < 20*time.Second || took > 22*time.Second {

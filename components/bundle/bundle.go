@@ -67,7 +67,7 @@ func read(s store, name string) (*Bundle, error) {
 	case b.Schema != Schema:
 		err = fmt.Errorf("schema %q, want %q", b.Schema, Schema)
 	case got != name:
-		err = fmt.Errorf("it is the manifest of %s", got)
+		err = fmt.Errorf("the manifest describes %s", got)
 	}
 	if err != nil {
 		parts := strings.Split(name, "-") // version, which may have a pre-release suffix, system, architecture

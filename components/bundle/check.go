@@ -121,7 +121,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 func listenForAgents(agents chan<- string) (url string, stop func(), err error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return "", nil, fmt.Errorf("listen for the program under test: %w", err)
+		return "", nil, fmt.Errorf("listen for the binary under test: %w", err)
 	}
 	server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		select {
@@ -139,7 +139,7 @@ func checkELF(name, path, goarch string) error {
 	machines := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
 	want, ok := machines[goarch]
 	if !ok {
-		return fmt.Errorf("architecture %q is not supported: amd64 or arm64", goarch)
+		return fmt.Errorf("architecture %q is not supported: must be amd64 or arm64", goarch)
 	}
 	f, err := elf.Open(path)
 	if err != nil {

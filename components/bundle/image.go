@@ -199,7 +199,7 @@ func readImage(path string) (imageFacts, error) {
 		return imageFacts{}, fmt.Errorf("read the manifest of the image: %w", err)
 	}
 	if err := json.Unmarshal(files["blobs/sha256/"+manifest.Config.Digest.Hex], &config); err != nil {
-		return imageFacts{}, fmt.Errorf("read the settings of the image: %w", err)
+		return imageFacts{}, fmt.Errorf("read the image configuration: %w", err)
 	}
 	return imageFacts{image.Annotations[nameAnnotation], image.Digest.String(), config.OS, config.Architecture}, nil
 }

@@ -69,7 +69,7 @@ const OtherProgram = "other program"
 const NotReloaded = "the unit file changed since systemd loaded it"
 
 // Flushed is the drift of a unit that runs while a table of its rules is gone.
-const Flushed = "its packet filter rules are gone: they were flushed"
+const Flushed = "its packet filter rules were flushed"
 
 // Unregistered is the drift of a kubelet whose node object somebody has deleted: it makes one only when it starts
 // (kubernetes, pkg/kubelet, registerWithAPIServer).

@@ -19,11 +19,11 @@ remember() { # all artifacts since the last other operation, by one process
   [ -n "$installed" ] || return 0
   read -r boot </proc/sys/kernel/random/boot_id
   [ -d "$state/artifacts" ] || mkdir -p "$state/artifacts"
-  seen=$(IFS=$nl; set -f; find $paths -maxdepth 0 -printf '%s %T@ %C@\n') || die "look at installed files"
+  seen=$(IFS=$nl; set -f; find $paths -maxdepth 0 -printf '%s %T@ %C@\n') || die "inspect the installed files"
   while IFS=$tab read -r path sum name; do
     [ -n "$path" ] || continue
     times=${seen%%"$nl"*} seen=${seen#*"$nl"}
-    printf '%s %s %s %s\n' "$path" "$sum" "$times" "$boot" >"$state/artifacts/$name" || die "remember $path"
+    printf '%s %s %s %s\n' "$path" "$sum" "$times" "$boot" >"$state/artifacts/$name" || die "record the state of $path"
   done <<LIST
 $installed
 LIST
@@ -53,7 +53,7 @@ keep_foreign() { # paths, separated by spaces
 as_planned() { # "SUM PATH SUM PATH ...", or "-" for no files
   read -r began _ </proc/uptime
   [ -z "${1#-}" ] || printf '%s  %s\n' $1 | sha256sum --check --quiet --strict >&2 ||
-    die "a file that $a reads was changed by somebody else during this run: nothing was started" 3
+    die "a file that $a reads was modified by another process during this run, so the unit was not started" 3
 }
 property() { systemctl show --property "$2" --value "$1"; }
 # replace has each rename whole, so it continues where it was cut off: while $3.part is there the rest is to be done.
@@ -93,7 +93,7 @@ while IFS=$tab read -r op a b c d; do
   line=$((line + 1))
   [ "$op" = installed ] || remember
   case $op in
-    dir) { [ -d "$a" ] || mkdir -p -- "$a"; } && chmod "$b" -- "$a" && has_user "${c%:*}" "$a" && chown "$c" -- "$a" || die "make directory $a" ;;
+    dir) { [ -d "$a" ] || mkdir -p -- "$a"; } && chmod "$b" -- "$a" && has_user "${c%:*}" "$a" && chown "$c" -- "$a" || die "create directory $a" ;;
     link) { [ -d "${a%/*}" ] || mkdir -p -- "${a%/*}"; } && ln -sfT -- "$b" "$a" || die "link $a" ;;
     installed) installed=$installed$a$tab$b$tab$c$nl paths=$paths$a$nl ;;
     module) modprobe "$a" || die "load kernel module $a" ;;
@@ -109,16 +109,16 @@ while IFS=$tab read -r op a b c d; do
       as_planned "$c"
       fresh "$a" "$b"
       systemctl $verb --no-block "$a" || die "start $a"
-      stamp units "$a" "$b" || die "remember $a" ;;
+      stamp units "$a" "$b" || die "record the state of $a" ;;
     start) as_planned "$c"
       fresh "$a" "$b"
       start_unit $verb "$a" "$d"
-      stamp units "$a" "$b" || die "remember $a" ;;
+      stamp units "$a" "$b" || die "record the state of $a" ;;
     restart) as_planned "$c"
       start_unit restart "$a" "$d"
       # A renewal that ran between new certificates and their new store has failed. Repeat it; status reports the result.
       [ "$a" != clusterctl-renewal.timer ] || ! systemctl is-failed --quiet clusterctl-renewal.service || systemctl start clusterctl-renewal.service
-      stamp units "$a" "$b" || die "remember $a" ;;
+      stamp units "$a" "$b" || die "record the state of $a" ;;
     stop) # systemd may not know the unit any more
       systemctl stop "$a" || [ "$(property "$a" LoadState)" = not-found ] || die "stop $a"
       [ -z "$(property "$a" UnitFileState)" ] || systemctl disable --quiet "$a" || die "disable $a"
@@ -126,17 +126,17 @@ while IFS=$tab read -r op a b c d; do
     former) # unit digest: what was kept counts while the unit's last good start is the same
       f=$state/former/$a had=
       [ -r "$f/digest" ] && read -r had <"$f/digest"
-      [ -d "$f" ] && [ "$had" = "$b" ] || { remove_tree "$f" && mkdir -p "$f" && printf '%s\n' "$b" >"$f/digest"; } || die "set aside for $a" ;;
+      [ -d "$f" ] && [ "$had" = "$b" ] || { remove_tree "$f" && mkdir -p "$f" && printf '%s\n' "$b" >"$f/digest"; } || die "create the rollback directory for $a" ;;
     keep) # unit path name: listed first and copied as a whole, so a run that is killed in between loses nothing
       f=$state/former/$a
       if [ ! -e "$f/$c" ] && [ ! -h "$f/$c" ] && [ ! -e "$f/$c.absent" ]; then
         printf '%s\t%s\n' "$c" "$b" >>"$f/paths" &&
-          if [ -e "$b" ] || [ -h "$b" ]; then cp -a --remove-destination -- "$b" "$f/$c.part" && mv -T -- "$f/$c.part" "$f/$c"; else : >"$f/$c.absent"; fi || die "set $b aside"
+          if [ -e "$b" ] || [ -h "$b" ]; then cp -a --remove-destination -- "$b" "$f/$c.part" && mv -T -- "$f/$c.part" "$f/$c"; else : >"$f/$c.absent"; fi || die "save $b for rollback"
       fi ;;
     kept) # on disk before anything is replaced
       set -- "$state/former/$a"
       for f in "$state/former/$a"/*; do [ -h "$f" ] || set -- "$@" "$f"; done
-      sync -- "$@" || die "set files aside for $a" ;;
+      sync -- "$@" || die "sync the rollback files of $a" ;;
     restore)
       f=$state/former/$a
       if [ -r "$f/paths" ]; then
@@ -146,31 +146,31 @@ while IFS=$tab read -r op a b c d; do
           fi || die "roll $path back" # without a copy it was never replaced
         done <"$f/paths"
       fi ;;
-    forget) remove_tree "$state/former/$a" || die "drop what was kept for $a" ;;
+    forget) remove_tree "$state/former/$a" || die "delete the rollback files of $a" ;;
     record) # what is put on the host, beside what was ever put there
       [ -d "$state" ] || mkdir -p "$state"
       save_settings || die "save the kernel settings"
-      keep_foreign "$a" || die "copy $path, which the cluster replaces"
+      keep_foreign "$a" || die "back up $path before replacing it"
       { printf '%s\n' $a
-        [ ! -f "$state/installed" ] || cat "$state/installed"; } | sort -u >"$state/installed.new" && mv "$state/installed.new" "$state/installed" || die "record what is put here" ;;
+        [ ! -f "$state/installed" ] || cat "$state/installed"; } | sort -u >"$state/installed.new" && mv "$state/installed.new" "$state/installed" || die "record the installed files" ;;
     remove) [ -d "$a" ] && [ ! -h "$a" ] || rm -f -- "$a" || die "remove $a" ;;
     tree) # what is mounted in it is an error, and named
       if [ -d "$a" ]; then
-        remove_tree "$a"/* "$a"/.[!.]* "$a"/..?* || die "remove what $a holds"
+        remove_tree "$a"/* "$a"/.[!.]* "$a"/..?* || die "remove the contents of $a"
         rmdir -- "$a" 2>/dev/null
       fi ;;
     data) # path next former unit
-      case $(property "$d" ActiveState) in inactive | failed) ;; *) die "$d runs and works with $a: nothing was moved" ;; esac
-      replace "$a" "$b" "$c" || die "put $b in the place of $a" ;;
+      case $(property "$d" ActiveState) in inactive | failed) ;; *) die "cannot replace $a while $d is running" ;; esac
+      replace "$a" "$b" "$c" || die "replace $a with $b" ;;
     restored) # path backup arguments revision: a backup that is damaged ends here, before anything that runs is touched
       if [ ! -e "$a" ]; then
         had=$(etcdutl snapshot status "$b" --write-out fields 2>/dev/null | sed -n 's/^"Revision" : //p') # or it crashes
-        [ -n "$had" ] || die "$b is damaged: nobody can read its revision"
+        [ -n "$had" ] || die "$b is damaged: its revision cannot be read"
         more=$((d - had))
         [ "$more" -gt 0 ] || more=1000000000 # a clock was ahead, or nothing was said: more than were written since
         c="$c --bump-revision $more --mark-compacted"
         remove_tree "$a.part" && etcdutl snapshot restore "$b" --data-dir "$a.part" $c >&2 && sync -f "$a.part" &&
-          mv -T -- "$a.part/member" "$a" && remove_tree "$a.part" || die "make data for etcd of $b"
+          mv -T -- "$a.part/member" "$a" && remove_tree "$a.part" || die "restore etcd data from $b"
       fi
       rm -f -- "$b" ;;
     aside) # what a unit wrote in an earlier life, under another name: nothing is deleted

@@ -213,7 +213,7 @@ func trim(err error) error {
 	lines := strings.SplitAfter(exit.Stdout, "\n")
 	short.Stdout = strings.Join(slices.DeleteFunc(lines, func(l string) bool { return strings.HasPrefix(l, "ok\t") }), "")
 	if exit.Code == codeChanged {
-		return remedy.With(&short, "run the same command again, which writes it again")
+		return remedy.With(&short, "run the same command again to restore the file")
 	}
 	return &short
 }

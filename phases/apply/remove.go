@@ -24,7 +24,7 @@ var removeScript string
 var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
-var ErrOther = errors.New("the machine is a host of another cluster or has another name in this one, and nothing on it was touched")
+var ErrOther = errors.New("the machine was not changed: it belongs to another cluster, or to this cluster under another name")
 
 // Remove takes the cluster off a host: units, files, pods, network devices, rules, data. It may be run again.
 // It returns nil when the host was seen to have nothing of the cluster any more, and the files of others that
@@ -110,7 +110,7 @@ func removed(out string) (foreign []string, err error) {
 	case len(mounted) > 0:
 		err = fmt.Errorf("cannot unmount volumes, so no files were deleted; %s:\n  %s", remedy.Text("unmount them and run the same command again"), strings.Join(mounted, "\n  "))
 	case len(left) > 0:
-		err = fmt.Errorf("still there; %s:\n  %s", remedy.Text("remove it by hand and run the same command again"), strings.Join(left, "\n  "))
+		err = fmt.Errorf("some items could not be removed; %s:\n  %s", remedy.Text("remove them manually and run the same command again"), strings.Join(left, "\n  "))
 	case !clean:
 		err = errors.New("remove: the response was truncated")
 	}

@@ -135,7 +135,7 @@ PATH=$PATH:/usr/lib/systemd:/lib/systemd systemd-sysctl --prefix=net.bridge --pr
 umask 022
 [ ! -d $state/foreign ] || left=$(cd $state/foreign && find . ! -type d | while IFS= read -r f; do
   f=${f#.}
-  mkdir -p "${f%/*}" && cp -a --remove-destination -- "$state/foreign$f" "$f" || printf 'left\t%s, which must return from %s\n' "$f" "$state/foreign$f"
+  mkdir -p "${f%/*}" && cp -a --remove-destination -- "$state/foreign$f" "$f" || printf 'left\t%s, which must be restored from %s\n' "$f" "$state/foreign$f"
 done)
 [ -z "$left" ] || { printf '%s\n' "$left"; exit 0; }
 rm -f $state/installed $state/*.new $state/*.prom

@@ -193,7 +193,7 @@ func TestAUnitIsStampedOnlyWithWhatItRead(t *testing.T) {
 			if (err == nil) != good || (stamped == nil) != good || started != good {
 				t.Errorf("%s a unit that wants %s: error %v, stamp %v, started %v", verb, content, err, stamped, started)
 			}
-			if !good && (!strings.Contains(err.Error(), config) || !strings.HasSuffix(err.Error(), "; run the same command again, which writes it again")) {
+			if !good && (!strings.Contains(err.Error(), config) || !strings.HasSuffix(err.Error(), "; run the same command again to restore the file")) {
 				t.Errorf("the error does not name the file and what helps: %v", err)
 			}
 		}

@@ -2,17 +2,17 @@
 # own ($1, separated by spaces), lines of fstab. What must be done to have it again is written down first.
 # A unit whose file the administrator wrote cannot be masked: its place is taken.
 swap_off() {
-  mkdir -p "$state/swap" || die "make directory $state/swap"
+  mkdir -p "$state/swap" || die "create directory $state/swap"
   for u in $(systemctl list-unit-files --state=generated,enabled,static --no-legend --plain '*.swap' $1 | cut -d' ' -f1); do
     off=mask on=unmask start=
     [ ! -e "/etc/systemd/system/$u" ] || off=disable on=enable
     ! systemctl is-active --quiet "$u" || start=start
-    [ -s "$state/swap/$u" ] || printf '%s %s\n' $on "$start" >"$state/swap/$u" || die "remember $u"
+    [ -s "$state/swap/$u" ] || printf '%s %s\n' $on "$start" >"$state/swap/$u" || die "record the state of $u"
     # Stop first: a masked swap unit no longer knows its device.
     [ -z "$start" ] || systemctl stop "$u" || die "stop $u: free enough memory for the swapped pages, or set spec.host.swap: allow"
     systemctl $off "$u" || die "$off $u"
   done
-  [ ! -f /etc/fstab ] || sed -i -E 's/^([^#]*[[:space:]]swap([[:space:]].*)?)$/#clusterctl# \1/' /etc/fstab || die "take swap out of /etc/fstab"
+  [ ! -f /etc/fstab ] || sed -i -E 's/^([^#]*[[:space:]]swap([[:space:]].*)?)$/#clusterctl# \1/' /etc/fstab || die "disable swap in /etc/fstab"
   swapoff -a || die "switch swap off"
 }
 # swap_on is the way back: what was on is on again, now and at the next boot.

@@ -23,7 +23,7 @@ type Proof struct {
 // receive has $2 bytes from standard input proven by the script $1, and leaves no file behind. It takes none where the
 // member beside it may need the space.
 const receive = `find /var/tmp -maxdepth 1 -name 'etcd-backup.*' -mmin +1440 -exec rm -f {} +
-[ "$(df -kP /var/tmp | awk 'NR == 2 { print $4 }')" -gt $(($2 / 256)) ] || { echo "too little space in /var/tmp" >&2; exit 1; }
+[ "$(df -kP /var/tmp | awk 'NR == 2 { print $4 }')" -gt $(($2 / 256)) ] || { echo "not enough free space in /var/tmp" >&2; exit 1; }
 f=$(mktemp /var/tmp/etcd-backup.XXXXXX) && trap 'rm -f "$f"' EXIT && trap 'exit 1' HUP INT PIPE TERM && cat >"$f" && sh -c "$1" etcd-drill "$f"`
 
 // Prove restores a backup on a control plane beside its member, reads it, and leaves nothing behind: content of size bytes,

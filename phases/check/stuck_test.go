@@ -34,7 +34,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if an operator such as Longhorn lifts it during a drain, cordon the node and wait by setting spec.host.ignorePreflight: [budgets]"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if an operator such as Longhorn lifts it during a drain, skip this check with spec.host.ignorePreflight: [budgets]"},
 		drain.Delete: {finding.SeverityWarning, "; it will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})

@@ -259,7 +259,7 @@ func (e *HeldError) Error() string {
 	if len(e.Finalizers) == 0 {
 		return "it is being deleted"
 	}
-	return "it is being deleted, and held by " + strings.Join(e.Finalizers, ", ")
+	return "its deletion is blocked by " + strings.Join(e.Finalizers, ", ")
 }
 
 func heldBy(n *corev1.Node) error {

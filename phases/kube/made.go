@@ -304,9 +304,9 @@ func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, 
 	case "Namespace":
 		claims, err := c.CoreV1().PersistentVolumeClaims(live.GetName()).List(ctx, metav1.ListOptions{})
 		if err != nil || len(claims.Items) == 0 {
-			return "all that is in it", err
+			return "everything in the namespace", err
 		}
-		return fmt.Sprintf("all that is in it, including the volumes of %d PVCs", len(claims.Items)), nil
+		return fmt.Sprintf("everything in the namespace, including the volumes of %d PVCs", len(claims.Items)), nil
 	case "PersistentVolumeClaim", "PersistentVolume":
 		return "the contents of the volume", nil
 	case "StorageClass.storage.k8s.io":

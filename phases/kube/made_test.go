@@ -78,7 +78,7 @@ func TestWhatWeMadeAndNobodyWantsIsFoundAndGoes(t *testing.T) {
 		t.Errorf("all are wanted, and there go %v", gone)
 	}
 	delete(s.objects[configMaps+"given-away"]["metadata"].(object), "labels")
-	want := map[string]string{"ConfigMap/kube-system/goes": "", "Namespace//shop": resource.HoldsData + "all that is in it"}
+	want := map[string]string{"ConfigMap/kube-system/goes": "", "Namespace//shop": resource.HoldsData + "everything in the namespace"}
 	if gone := obsoleteOf(t, c, all[0]); !maps.Equal(gone, want) {
 		t.Fatalf("there go %v, want %v", gone, want)
 	}
@@ -89,7 +89,7 @@ func TestWhatWeMadeAndNobodyWantsIsFoundAndGoes(t *testing.T) {
 	if want := []string{configMaps + recordName, configMaps + "given-away", configMaps + "stays", configMaps + "theirs", "/api/v1/namespaces/shop"}; !slices.Equal(left, want) {
 		t.Errorf("there is %q, want %q", left, want)
 	}
-	if err := c.RemoveObject(t.Context(), resource.NoObject{Name: "Namespace//shop", Data: "all that is in it"}); err != nil || s.objects["/api/v1/namespaces/shop"] != nil {
+	if err := c.RemoveObject(t.Context(), resource.NoObject{Name: "Namespace//shop", Data: "everything in the namespace"}); err != nil || s.objects["/api/v1/namespaces/shop"] != nil {
 		t.Errorf("error %v", err)
 	}
 	if list := s.objects[configMaps+recordName]["data"].(object); len(list) != 1 {
@@ -104,7 +104,7 @@ func TestAnObjectThatOthersHoldIsNotGone(t *testing.T) {
 	bring(t, c, m)
 	gone := resource.NoObject{Name: m.Key().Name}
 	s.objects[configMaps+"held"]["metadata"].(object)["finalizers"] = []string{"example.test/hold"}
-	if err := c.RemoveObject(t.Context(), gone); err == nil || !strings.Contains(err.Error(), "held by example.test/hold") {
+	if err := c.RemoveObject(t.Context(), gone); err == nil || !strings.Contains(err.Error(), "blocked by example.test/hold") {
 		t.Errorf("error %v", err)
 	}
 	delete(s.objects, configMaps+"held")

@@ -25,7 +25,7 @@ func (r raw) record(want resource.Record) resource.Fact {
 func RecordFact(recorded []string, want resource.Record) resource.Fact {
 	for _, path := range want.Paths {
 		if !slices.Contains(recorded, path) {
-			return resource.Fact{Exists: true, Detail: path + " is not in it"}
+			return resource.Fact{Exists: true, Detail: path + " is not recorded"}
 		}
 	}
 	return resource.Fact{Exists: true, Digest: want.Digest()}

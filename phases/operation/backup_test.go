@@ -223,7 +223,7 @@ func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 func TestAQuorumIsLostWhereNobodyKnowsALeader(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
 	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, nothing can be written", "3 members, 1 healthy: etcd has a leader, but the other members could not be checked",
-		"3 members, 2 healthy: none may fail", "3 members, 3 healthy: 1 may fail"} {
+		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: 1 may fail"} {
 		if got := quorum(list); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -255,7 +255,7 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 		}
 	}
 	differs := judgeDigests("dev.yaml", []digest{{"cp-1", 5, 1}, {"cp-2", 6, 2}, {"cp-3", 5, 3}})
-	if len(differs) != 1 || differs[0].Host != "cp-3" || differs[0].Remedy != "replace the one that differs from the others: clusterctl replace dev.yaml HOST --force" {
+	if len(differs) != 1 || differs[0].Host != "cp-3" || differs[0].Remedy != "replace the member that differs from the majority: clusterctl replace dev.yaml HOST --force" {
 		t.Errorf("findings %+v", differs)
 	}
 	if found := judgeMember("dev.yaml", etcdapi.Health{Name: cp, Bytes: 10, Quota: 100, SyncSeconds: 0.008, LeaderChanges: 1}, nil); len(found) > 0 {

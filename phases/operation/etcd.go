@@ -159,7 +159,7 @@ func quorum(l etcdapi.Members) string {
 	case spare < 0:
 		return fmt.Sprintf("%d members, %d healthy: etcd has a leader, but the other members could not be checked", voters, alive)
 	case spare == 0:
-		return fmt.Sprintf("%d members, %d healthy: none may fail", voters, alive)
+		return fmt.Sprintf("%d members, %d healthy: no failure can be tolerated", voters, alive)
 	}
 	return fmt.Sprintf("%d members, %d healthy: %d may fail", voters, alive, spare)
 }
@@ -217,7 +217,7 @@ func judgeDigests(spec string, seen []digest) []finding.Finding {
 			if a.from == b.from && a.hash != b.hash {
 				return []finding.Finding{{Host: a.member, Check: "etcd-members", Severity: finding.SeverityError,
 					Message: fmt.Sprintf("the member's data differs from that on %s", b.member),
-					Remedy:  remedy.Textf("replace the one that differs from the others: clusterctl replace %s HOST --force", spec)}}
+					Remedy:  remedy.Textf("replace the member that differs from the majority: clusterctl replace %s HOST --force", spec)}}
 			}
 		}
 	}

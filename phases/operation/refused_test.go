@@ -95,8 +95,8 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	o := about(t, "local")
 	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: o.Spec},
-		Seen: cluster.Seen{Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: "all that is in it"}}}}}}
-	if v.noteKept(); len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "deleting it would destroy data: all that is in it") {
+		Seen: cluster.Seen{Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: "everything in the namespace"}}}}}}
+	if v.noteKept(); len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "deleting it would destroy data: everything in the namespace") {
 		t.Fatalf("notes %q", v.Notes)
 	}
 	saysAt(t, o, v.Notes[0], "; to delete it: clusterctl up SPEC --purge")

@@ -84,7 +84,7 @@ func (v *View) noteLeavers(seen cluster.Observed) {
 		}
 	}
 	if err := seen.EtcdError; err != nil {
-		v.Notes = append(v.Notes, fmt.Sprintf("etcd's member list is not known: %v", err))
+		v.Notes = append(v.Notes, fmt.Sprintf("cannot read the etcd member list: %v", err))
 	}
 }
 

@@ -143,7 +143,7 @@ func (r Report) Verdict() error {
 	if r.Fault == nil {
 		return nil
 	}
-	return fmt.Errorf("%s does not answer", r.Target.String())
+	return fmt.Errorf("%s does not respond", r.Target.String())
 }
 
 // Network asks from hosts of the cluster.

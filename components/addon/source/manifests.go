@@ -65,7 +65,7 @@ func manifests(path string) ([]object, error) {
 	case slices.ContainsFunc(names, isKustomization):
 		return kustomized(dir)
 	case slices.Contains(names, "Chart.yaml"):
-		return nil, remedy.With(errors.New(dir+" is a Helm chart"), "name it in spec.addons.charts")
+		return nil, remedy.With(errors.New(dir+" is a Helm chart"), "list it in spec.addons.charts")
 	}
 	var out []object
 	for _, name := range names {

@@ -62,7 +62,7 @@ func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
 }
 
 func TestAChartAmongManifestsIsSentWhereItBelongs(t *testing.T) {
-	refused(t, map[string]string{"Chart.yaml": ""}, " is a Helm chart; name it in spec.addons.charts")
+	refused(t, map[string]string{"Chart.yaml": ""}, " is a Helm chart; list it in spec.addons.charts")
 }
 
 func TestAKustomizationIsBuilt(t *testing.T) {

@@ -173,7 +173,7 @@ func (r Reader) resources(objects []object) ([]resource.Resource, error) {
 			out = append(out, m)
 		case !o.spare && had.Digest() != m.Digest():
 			return nil, remedy.With(fmt.Errorf("%s: an earlier add-on also defines %s", o.at, m.Title()),
-				"keep one of the two, or name this add-on first")
+				"keep one of the two, or list this add-on first")
 		}
 	}
 	return out, nil

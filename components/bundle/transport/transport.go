@@ -201,7 +201,7 @@ func Fetch(ctx context.Context, from oras.ReadOnlyGraphTarget, reference string,
 		return nil, err
 	}
 	if trust.Digest != "" && root.Digest != trust.Digest {
-		return nil, fmt.Errorf("%s has the digest %s, and not %s", reference, root.Digest, trust.Digest)
+		return nil, fmt.Errorf("%s has the digest %s, expected %s", reference, root.Digest, trust.Digest)
 	}
 	manifest, err := platform(ctx, from, root, want.Arch)
 	if err != nil {
@@ -311,7 +311,7 @@ func receive(ctx context.Context, from oras.ReadOnlyTarget, manifest ocispec.Des
 	return bundle.Receive(ctx, dir, config, sbom, func(a bundle.Artifact) (io.ReadCloser, error) {
 		l, ok := layers[a.Name]
 		if !ok {
-			return nil, errors.New("its layer is missing")
+			return nil, errors.New("the OCI layer is missing")
 		}
 		return open(ctx, from, l)
 	})
