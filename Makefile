@@ -51,7 +51,7 @@ INSTALL = missing=""; for p in $(1); do dpkg-query -W -f='$${Status}' $$p 2>/dev
 	fi
 
 .PHONY: deps
-deps: ## Install the missing OS packages that building and local hosts need (Debian, Ubuntu)
+deps: ## Install the OS packages for builds and local clusters (Debian, Ubuntu)
 	@$(call INSTALL,$(PACKAGES))
 	@command -v go >/dev/null || { echo "Go is not installed: put Go 1.26 or newer on PATH (https://go.dev/dl)" >&2; exit 1; }
 
@@ -65,7 +65,7 @@ build: recipes ## Build bin/clusterctl
 	@$(WITH_HUGE_PAGES) go build -v $(BUILD_FLAGS) -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
 
 .PHONY: bundle
-bundle: build ## Build the bundles of both versions that upgrades are tested with (unchanged components are kept)
+bundle: build ## Build the bundles for the tests, reusing unchanged components
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,conformance
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
 
@@ -80,7 +80,7 @@ check-machine: ## If SPEC uses the local provider, check that this machine can r
 include $(wildcard e2e/*/targets.mk)
 
 .PHONY: up
-up: check-machine build ## Bring SPEC up and show its nodes and pods; BUNDLE is where its bundle comes from, BUNDLE_KEY who has signed it
+up: check-machine build ## Create the cluster in SPEC and list its nodes and pods; BUNDLE and BUNDLE_KEY select a prebuilt bundle and its public key
 	@$(WITH_HUGE_PAGES) $(if $(BUNDLE),$(CLI) bundle $(if $(filter oci://%,$(BUNDLE)),pull,import) $(BUNDLE) $(if $(BUNDLE_KEY),--key $(BUNDLE_KEY)),$(CLI) bundle build --kubernetes $(KUBERNETES))
 	$(CLI) up $(SPEC) --yes
 	@$(CLI) kubectl $(SPEC) -- get nodes -o wide
@@ -94,10 +94,10 @@ down: build ## Remove SPEC's cluster and its hosts
 check: vet lint unit ## Check formatting, vet, lint and run the unit tests
 
 .PHONY: test
-test: check e2e ## Before you push: check, and end-to-end tests on real clusters (as root)
+test: check e2e ## Run "make check" and the end-to-end tests (as root)
 
 .PHONY: vet
-vet: deps ## Formatting and go vet
+vet: deps ## Check formatting and run go vet
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
 	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak,realclouds ./...
 
@@ -110,7 +110,7 @@ lint: deps ## Run golangci-lint on all files that .ci/lint-exempt does not list
 
 # The vet target covers the main module. Vetting it again in go test would analyze every dependency a second time.
 .PHONY: unit
-unit: deps ## Unit tests; those of packages that have not changed are not run again
+unit: deps ## Run the unit tests
 	@$(WITH_HUGE_PAGES) go test -vet=off ./...
 	go test -C components/balancer/build/1 ./...
 	go test -C components/renewal/build/1 ./...
@@ -126,15 +126,15 @@ TAGGED = files="$$(grep -rl '^//go:build $(1)$$' --include='*_test.go' .)"; \
 	go test -vet=off -tags e2e,long,soak -count=1 -p 1 -v -timeout $(2) -run "^($$tests)$$" $$(dirname $$files | sort -u)
 
 .PHONY: e2e
-e2e: bundle ## End-to-end tests alone
+e2e: bundle ## Run only the end-to-end tests
 	@$(call TAGGED,e2e,80m)
 
 .PHONY: long
-long: bundle pulumi ## What a change must pass besides "make test": lost hosts, years off, new keys, a stand-in for AWS
+long: bundle pulumi ## Run the long tests: host failures, expired certificates, key rotation and simulated AWS
 	@$(call TAGGED,long,80m)
 
 .PHONY: soak
-soak: bundle pulumi ## Before a release: growth and shrinking, the way back to a minor version, every cloud, many kills, then "make bench"
+soak: bundle pulumi ## Run the release tests (scaling, minor version rollback, all clouds, interruptions), then "make bench"
 	@$(call TAGGED,soak,4h)
 	go run ./e2e/bench
 
@@ -145,11 +145,11 @@ real-vm: build ## Test up, a reboot, a power cut and down on an emulated Debian 
 	@KUBERNETES=$(KUBERNETES) e2e/realvm/run.sh
 
 .PHONY: bench
-bench: bundle pulumi ## Measure and print a table: cold up, up again, plan of 1,000 hosts, sizes
+bench: bundle pulumi ## Run the benchmarks
 	go run ./e2e/bench
 
 .PHONY: conformance
-conformance: bundle ## Kubernetes' own conformance tests, all of them, on a cluster of five hosts: an hour or two
+conformance: bundle ## Run the full Kubernetes conformance suite on five hosts (one to two hours)
 	$(CLI) up examples/local-ha.yaml --yes
 	$(CLI) conformance examples/local-ha.yaml; code=$$?; $(CLI) down examples/local-ha.yaml --yes; exit $$code
 
@@ -157,17 +157,17 @@ conformance: bundle ## Kubernetes' own conformance tests, all of them, on a clus
 MODULES ?= $(dir $(shell git ls-files '*go.mod'))
 
 .PHONY: vuln
-vuln: deps ## Name known vulnerabilities in what everything is built from; GOVULNDB is the URL of another database
+vuln: deps ## Scan all modules for known vulnerabilities; GOVULNDB overrides the database URL
 	@failed=; for module in $(MODULES); do echo "$$module"; \
 	  go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -scan package $${GOVULNDB:+-db "$$GOVULNDB"} -C "$$module" ./... || failed=1; done; [ -z "$$failed" ]
 
 .PHONY: versions
-versions: ## Raise every component to its newest patch release, wherever one is named; build and test follow
+versions: ## Update every component to its newest patch release
 	go run ./components/release/versions
 	go test ./components -update
 
 .PHONY: schema
-schema: ## Write the JSON Schema of the spec again
+schema: ## Regenerate the JSON Schema of the spec
 	go generate ./provision/spec
 
 .PHONY: docs

@@ -130,7 +130,7 @@ func wayTo(ctx context.Context, c *spec.Cluster) (fetch.Way, error) {
 		return fetch.Way{}, err
 	}
 	if at.PlainHTTP {
-		return fetch.Way{}, errors.New("the registry is on this machine's loopback")
+		return fetch.Way{}, errors.New("the registry has a loopback address, which hosts cannot reach")
 	}
 	out := fetch.Way{Proxy: c.Spec.Host.ImageProxy, CA: string(authority)}
 	if _, ok := serverOf(c, at.Repository.Reference.Host()); ok {

@@ -45,13 +45,13 @@ func TestDocumentedLinesAreWhatIsWritten(t *testing.T) {
 		{Kind: event.Wait, Phase: "etcd", Host: "cp-2", Text: "etcd member healthy", Err: errors.New("connection refused")},
 		{Kind: event.PhaseEnd, Phase: "etcd", Took: 1500 * time.Millisecond, Err: bind},
 		{Kind: event.Note, Text: "run again to continue from here"},
-		{Kind: event.Warning, Text: "the state directory was open to others"},
+		{Kind: event.Warning, Text: "the state directory had insecure permissions"},
 	} {
 		e.Time = noon
 		lines.event(e)
 	}
 	FindingLines(&b, []Finding{{Host: "cp-1", Check: "swap", Severity: "error", Message: "swap is on: /swapfile", Remedy: "set host.swap to allow"}})
-	ErrorLine(&b, errors.New("cp-1 is locked by jo@desk"), "wait for it to end", 5)
+	ErrorLine(&b, errors.New("cp-1 is locked by jo@desk"), "wait for that run to finish", 5)
 	got := regexp.MustCompile(`"time":"[^"]*"`).ReplaceAllString(b.String(), `"time":"2026-03-01T09:00:00Z"`)
 	_, example, _ := strings.Cut(readDoc(t), "```json\n")
 	example, _, _ = strings.Cut(example, "```")
@@ -123,7 +123,7 @@ func TestMarkdownOfAHugePlanFitsAComment(t *testing.T) {
 	}
 	p := Plan{Cluster: "dev", Phases: []PhasePlan{{Name: "nodes", Hosts: []HostPlan{{"w", steps}}}}}
 	got := Output{}.planMarkdown(p)
-	if len(got) > markdownSize || !strings.Contains(got, "the rest does not fit a comment; see all: clusterctl plan SPEC\n") || !strings.HasSuffix(got, "```\n\n</details>\n") {
+	if len(got) > markdownSize || !strings.Contains(got, "the rest exceeds the size limit of a comment; see all: clusterctl plan SPEC\n") || !strings.HasSuffix(got, "```\n\n</details>\n") {
 		t.Errorf("%d bytes, ends with %q", len(got), got[len(got)-200:])
 	}
 }
@@ -140,7 +140,7 @@ func TestMarkdownOfSeveralHugePlansFitsAComment(t *testing.T) {
 	}
 	got := clustersMarkdown(results)
 	if len(got) > markdownSize+len(results) || strings.Count(got, "### Cluster c") != 4 || strings.Count(got, "<details>") != 3 ||
-		strings.Count(got, "\nThe steps do not fit a comment; see all: clusterctl plan SPEC\n") != 1 {
+		strings.Count(got, "\nThe steps exceed the size limit of a comment; see all: clusterctl plan SPEC\n") != 1 {
 		t.Errorf("%d bytes, %d with steps", len(got), strings.Count(got, "<details>"))
 	}
 }
