@@ -60,9 +60,9 @@ func measureCloud(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	return []row{
-		figure(fmt.Sprintf("engine: make %d machines of a stand-in", cloudMachines), made, "s", 0),
-		figure("engine: plan of them without changes", plan, "s", 0),
-		figure("engine: up of them without changes, with a login to each", again, "s", 0),
+		figure(fmt.Sprintf("Pulumi: create %d mock machines", cloudMachines), made, "s", 0),
+		figure("Pulumi: no-op plan", plan, "s", 0),
+		figure("Pulumi: no-op up, including SSH logins", again, "s", 0),
 	}, nil
 }
 

@@ -21,7 +21,7 @@ func measureLocal(ctx context.Context, b *bench) ([]row, error) {
 	bare, _, err := b.cluster(ctx, "local", "\n  addons: {metrics: none}\n  network: {networkPolicies: ignore}\n")
 	return rows(
 		figure("cold up of local.yaml", cold.Seconds(), "s", 12),
-		figure("the same without its add-ons", bare.Seconds(), "s", 0),
+		figure("cold up without add-ons", bare.Seconds(), "s", 0),
 		figure("up again, 2 hosts", again.Seconds(), "s", 2),
 	), err
 }

@@ -55,13 +55,13 @@ func measureLinks(ctx context.Context, b *bench) (_ []row, err error) {
 		verdict = "MISSED"
 	}
 	out := []row{
-		{"cut links behind which the next up finished", fmt.Sprintf("%d of %d", l.finished, b.cuts), fmt.Sprintf("%d of %d", b.cuts, b.cuts), verdict},
-		{"objects that were there after each", fmt.Sprint(len(l.objects)), "all", verdict},
+		{"link failures that the next up recovered from", fmt.Sprintf("%d of %d", l.finished, b.cuts), fmt.Sprintf("%d of %d", b.cuts, b.cuts), verdict},
+		{"objects preserved after each failure", fmt.Sprint(len(l.objects)), "all", verdict},
 	}
 	for _, how := range slices.Sorted(maps.Keys(breaks)) {
-		out = append(out, figure("longest time from a cut to the end of the run, link "+how, l.longest[how].Seconds(), "s", 0))
+		out = append(out, figure("longest time from link failure to exit, link "+how, l.longest[how].Seconds(), "s", 0))
 	}
-	return append(out, figure("the same, time in all", time.Since(began).Seconds(), "s", 0)), err
+	return append(out, figure("total time", time.Since(began).Seconds(), "s", 0)), err
 }
 
 // links is one such measurement.
@@ -117,11 +117,11 @@ func (l *links) finish(ctx context.Context) error {
 			return err
 		}
 		if o.Code != unreachable {
-			return fmt.Errorf("up ended with %d:\n%s", o.Code, o.Text)
+			return fmt.Errorf("up exited with %d:\n%s", o.Code, o.Text)
 		}
-		fmt.Fprintf(os.Stderr, "a link broke by itself: %s", lastLine(o.Text))
+		fmt.Fprintf(os.Stderr, "unexpected link failure: %s", lastLine(o.Text))
 	}
-	return errors.New("links break by themselves: is the machine too busy?")
+	return errors.New("links fail unexpectedly: is the machine too busy?")
 }
 
 // disturb runs up with a link that breaks at some time, and looks at the cluster then.
@@ -144,15 +144,15 @@ func (l *links) disturb(ctx context.Context) error {
 		return nil
 	}
 	if !o.Disturbed && o.Code != unreachable {
-		return fmt.Errorf("up ended with %d before its link broke:\n%s", o.Code, o.Text)
+		return fmt.Errorf("up exited with %d before its link broke:\n%s", o.Code, o.Text)
 	}
 	if !o.Disturbed {
-		fmt.Fprintf(os.Stderr, "a link broke by itself: %s", lastLine(o.Text))
+		fmt.Fprintf(os.Stderr, "unexpected link failure: %s", lastLine(o.Text))
 		return l.look(ctx)
 	}
 	l.cut++
 	l.longest[how] = max(l.longest[how], o.Lasted)
-	fmt.Fprintf(os.Stderr, "cut %d of %d: %s %s of %d, in phase %s; %v later up ended with %d: %s",
+	fmt.Fprintf(os.Stderr, "cut %d of %d: %s %s of %d, in phase %s; %v later up exited with %d: %s",
 		l.cut, l.cuts, how, m, steps, o.Phase, o.Lasted.Round(time.Second/10), o.Code, lastLine(o.Text))
 	return l.look(ctx)
 }
@@ -186,7 +186,7 @@ func (l *links) add(ctx context.Context) error {
 
 // look finds all that there was, whatever became of the run. An API server may be starting still.
 func (l *links) look(ctx context.Context) error {
-	return health.Wait(ctx, []health.Condition{{Name: "the cluster has what it had", Timeout: time.Minute, Every: time.Second, Check: func(ctx context.Context) error {
+	return health.Wait(ctx, []health.Condition{{Name: "the cluster's data is intact", Timeout: time.Minute, Every: time.Second, Check: func(ctx context.Context) error {
 		now, err := l.list(ctx)
 		if lost := slices.DeleteFunc(slices.Clone(l.objects), func(o string) bool { return slices.Contains(now, o) }); err == nil && len(lost) > 0 {
 			err = fmt.Errorf("lost: %s", strings.Join(lost, ", "))

@@ -39,7 +39,7 @@ type measurement struct {
 // and this process small: a child's peak memory is never told as less than its parent's at the start
 // (getrusage(2), ru_maxrss), and the simulated hosts and the engine make this process large.
 var measurements = []measurement{
-	{"cli", "size and start-up of the program", measureCLI},
+	{"cli", "binary size and startup time", measureCLI},
 	{"single", "cold up of one local host", measureSingle},
 	{"local", "up of examples/local.yaml, cold and again", measureLocal},
 	{"ha", "up of examples/local-ha.yaml, cold and again", measureHA},
@@ -56,7 +56,7 @@ var measurements = []measurement{
 	{"scaling", "plan for 100 and 1,000 simulated SSH hosts", measureScaling},
 	{"plan", "plan for 1,000 SSH hosts, as a model", measurePlan},
 	{"hosts", "plan and up without changes with 1,000 simulated SSH hosts", measureHosts},
-	{"cloud", "Pulumi's engine with 50 machines of a stand-in", measureCloud},
+	{"cloud", "Pulumi's engine with 50 mock machines", measureCloud},
 }
 
 // bench is what all measurements share.
@@ -88,11 +88,11 @@ func main() {
 
 func run(ctx context.Context) error {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError) // Pulumi's SDK has put its own into flag's
-	only := flags.String("only", "", "comma-separated `names` of what to measure: "+names())
+	only := flags.String("only", "", "comma-separated `names` of the benchmarks to run: "+names())
 	limit := flags.Duration("timeout", 90*time.Minute, "give up after this `time`")
-	verbose := flags.Bool("v", false, "show what the program says")
-	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()), "repeat the moments that chance picked with this `number`")
-	cuts := flags.Int("cuts", 30, "`how often` the operator's link is cut, for links")
+	verbose := flags.Bool("v", false, "show clusterctl's output")
+	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()), "random `seed` for the timing of faults")
+	cuts := flags.Int("cuts", 30, "`number` of link failures in the links benchmark")
 	baseline := flags.String("baseline", os.Getenv("CLUSTERCTL_PREVIOUS_BIN"), "`path` of the "+baselineCommit+" binary to compare with, or none (default: built from the Git history)")
 	runs := flags.Int("runs", 3, "`number` of repetitions for each median")
 	if err := flags.Parse(os.Args[1:]); err != nil {
@@ -128,7 +128,7 @@ func run(ctx context.Context) error {
 		}
 	}
 	if b.maxRSS > 0 {
-		rows = append(rows, figure("memory of any run (most: "+b.maxRun+")", float64(b.maxRSS)/1e6, "MB", 150))
+		rows = append(rows, figure("peak memory of all runs (in "+b.maxRun+")", float64(b.maxRSS)/1e6, "MB", 150))
 	}
 	return errors.Join(append(errs, printTable(rows))...)
 }
@@ -149,7 +149,7 @@ func choose(only string) ([]measurement, error) {
 	for name := range strings.SplitSeq(only, ",") {
 		i := slices.IndexFunc(measurements, func(m measurement) bool { return m.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("-only %s: there are %s", name, names())
+			return nil, fmt.Errorf("-only %s: valid names are %s", name, names())
 		}
 		out = append(out, measurements[i])
 	}

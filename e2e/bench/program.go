@@ -79,7 +79,7 @@ func measureCLI(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	return []row{
-		figure("size of the program", float64(info.Size())/1e6, "MB", 150),
+		figure("binary size", float64(info.Size())/1e6, "MB", 150),
 		figure("clusterctl version", took.Seconds()*1000, "ms", 100),
 	}, nil
 }

@@ -47,7 +47,7 @@ func measureResume(ctx context.Context, b *bench) ([]row, error) {
 	}
 	return []row{
 		{"kill and resume of one bring-up", fmt.Sprintf("%d of %d", resumed, kills), fmt.Sprintf("%d of %d", kills, kills), verdict},
-		figure("the same, time in all", took.Seconds(), "s", 0),
+		figure("total time", took.Seconds(), "s", 0),
 	}, errors.Join(err, downErr)
 }
 

@@ -82,11 +82,11 @@ func measureRotation(ctx context.Context, b *bench) (out []row, err error) {
 	rotate := []string{"certs", "rotate", path, "--yes"}
 	return b.underWrites(ctx, state.Open(path, "bench-rotation"), []step{
 		{"rotation of all certificates", 30, rotate},
-		{"rotation of the front proxy's authority", 90, append(slices.Clone(rotate), "--ca", "front-proxy")},
-		{"rotation of etcd's authority", 90, append(slices.Clone(rotate), "--ca", "etcd")},
-		{"all trust a new authority of the cluster", 90, append(slices.Clone(rotate), "--ca", "cluster")},
-		{"API servers show certificates of it", 90, append(slices.Clone(rotate), "--ca", "cluster", "--restart-pods")},
-		{"rotation of both and of the keys of Secrets and tokens", 180, append(slices.Clone(rotate), "--ca", "etcd,front-proxy", "--encryption-key", "--service-account-key")},
+		{"rotation of the front proxy CA", 90, append(slices.Clone(rotate), "--ca", "front-proxy")},
+		{"rotation of the etcd CA", 90, append(slices.Clone(rotate), "--ca", "etcd")},
+		{"cluster CA rotation: distribute the new CA", 90, append(slices.Clone(rotate), "--ca", "cluster")},
+		{"cluster CA rotation: switch to the new CA", 90, append(slices.Clone(rotate), "--ca", "cluster", "--restart-pods")},
+		{"combined rotation of CAs, encryption key and token key", 180, append(slices.Clone(rotate), "--ca", "etcd,front-proxy", "--encryption-key", "--service-account-key")},
 	})
 }
 
@@ -104,12 +104,12 @@ func (b *bench) underWrites(ctx context.Context, dir *state.Dir, steps []step) (
 		if err != nil {
 			return out, err
 		}
-		failed := row{figure: fmt.Sprintf("failed of %d reads and writes, %d tried again", seen.Requests, seen.Retried), measured: fmt.Sprint(seen.Failures), target: "0", verdict: "ok"}
+		failed := row{figure: fmt.Sprintf("failed of %d reads and writes, %d retried", seen.Requests, seen.Retried), measured: fmt.Sprint(seen.Failures), target: "0", verdict: "ok"}
 		if seen.Failures > 0 {
 			failed.verdict = fmt.Sprintf("MISSED: %v", seen.Err)
 		}
 		out = append(out, figure(step.what, took.Seconds(), "s", step.target), failed,
-			figure("longest time without one, until "+seen.Ended.UTC().Format(time.TimeOnly), seen.Longest.Seconds(), "s", 1))
+			figure("longest request gap, until "+seen.Ended.UTC().Format(time.TimeOnly), seen.Longest.Seconds(), "s", 1))
 	}
 	return out, nil
 }

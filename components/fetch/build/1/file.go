@@ -40,7 +40,7 @@ func (o order) client() (*http.Client, error) {
 			return nil, err
 		}
 		if !known.AppendCertsFromPEM([]byte(o.CA)) {
-			return nil, errors.New("the authority is no certificate")
+			return nil, errors.New("the CA is not a PEM certificate")
 		}
 		t.TLSClientConfig = &tls.Config{RootCAs: known}
 	}
