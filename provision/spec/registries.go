@@ -121,7 +121,7 @@ func (v *validator) checkBundleSource() {
 	}
 	place, ok := strings.CutPrefix(b.Registry, "oci://")
 	if _, name, named := strings.Cut(place, "/"); !ok || !named || name == "" || strings.ContainsAny(name, "@: ") {
-		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "do not add a tag: clusterctl uses the Kubernetes version")
+		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "do not add a tag: the tag is always the Kubernetes version")
 	}
 	if (b.KeyPath == "") == (b.Digest == "") {
 		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the builder's public key, or digest to the output of bundle push")

@@ -477,7 +477,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 			"9: spec.runtimeClasses[0].binaryPath: is supported only with the runc shim; remove type: io.containerd.runsc.v1"}},
 		"bundles that nobody vouches for": {local("  bundle: {registry: 'oci://registry.example/bundles:v1'}\n"), []string{
 			"9: spec.bundle: requires exactly one of keyPath and digest; set keyPath to the builder's public key, or digest to the output of bundle push",
-			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; do not add a tag: clusterctl uses the Kubernetes version`}},
+			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; do not add a tag: the tag is always the Kubernetes version`}},
 		"runc again": {local("  runtimeClasses: [{name: runc}]\n"), []string{
 			"9: spec.runtimeClasses[0].name: is reserved for the default runtime; choose another name"}},
 	})
