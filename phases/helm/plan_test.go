@@ -214,7 +214,7 @@ func TestWhatTemplatesDoWrongIsSaidWithTheirNames(t *testing.T) {
 	)
 	for name, c := range map[string]struct{ template, says string }{
 		"no name":       {pod, at + "line 1: the Pod has no name"},
-		"numeric label": {pod + "metadata: {name: a, labels: {a: 1}}", at + "line 1: json: cannot unmarshal number"},
+		"numeric label": {pod + "metadata: {name: a, labels: {a: 1}}", at + "line 3: Pod a: metadata.labels.a must be a string, not a number"},
 		"refusal":       {`{{ fail (printf "no %s" .Values.password) }}`, "(web/templates/a.yaml:1:3): no $SPACED"},
 		"no template":   {"{{ if }}", "parse error at (web/templates/a.yaml:1): missing value for if"},
 	} {
