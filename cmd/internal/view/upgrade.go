@@ -136,7 +136,7 @@ func (o Output) BundleDiff(d BundleDiff) error {
 		}
 		var b strings.Builder
 		b.WriteString(o.table([]string{"ARTIFACT", "IN " + d.From, "IN " + d.To, "SIZE"}, rows))
-		fmt.Fprintf(&b, "\nA host that has %s receives %s.\n", d.From, humanSize(d.Bytes))
+		fmt.Fprintf(&b, "\nAn upgrade from %s transfers up to %s to each host.\n", d.From, humanSize(d.Bytes))
 		return b.String()
 	})
 }

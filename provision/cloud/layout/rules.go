@@ -61,20 +61,20 @@ func Rules(s *spec.Cluster, access spec.CloudAccess, balanced bool) []Rule {
 	if balanced {
 		out = append(out,
 			tcp(Balancer, ControlPlanes, 6443, "connections from outside, and health checks"),
-			tcp(APIFrom, Balancer, 6443, "people and programs outside the cluster"))
+			tcp(APIFrom, Balancer, 6443, "API clients outside the cluster"))
 	}
 	out = append(out, podNetwork(s, access, out)...)
 	login := SSHFrom
 	if access.SSH == "bastion" {
 		login = Bastion
-		out = append(out, tcp(SSHFrom, Bastion, 22, "clusterctl, on its way to the hosts"))
+		out = append(out, tcp(SSHFrom, Bastion, 22, "SSH from clusterctl to the bastion"))
 	}
 	for _, to := range []Peer{ControlPlanes, EtcdHosts, Workers} {
 		out = append(out, tcp(login, to, 22, "clusterctl"))
 	}
 	if len(access.NodePortsFrom) > 0 {
 		for _, to := range []Peer{ControlPlanes, Workers} {
-			out = append(out, Rule{NodePortsFrom, to, "tcp", 30000, 32767, "node ports, where the spec opens them"})
+			out = append(out, Rule{NodePortsFrom, to, "tcp", 30000, 32767, "NodePort Services"})
 		}
 	}
 	return withCustomRules(out, access)
