@@ -17,9 +17,9 @@ func TestFirewall(t *testing.T) {
 	on := func(r *observe.Report) { r.Firewall = "firewalld" }
 	runCases(t, []checkCase{
 		{"on a worker", onW1(on),
-			w1Warning("firewall", "firewalld is on", "tcp 10250, udp 8472 here", "allow these ports from the cluster's hosts and all traffic from the pod CIDR 10.244.0.0/16",
+			w1Warning("firewall", "firewalld is on", "tcp 10250, tcp 10245, udp 8472 here", "allow these ports from the cluster's hosts and all traffic from the pod CIDR 10.244.0.0/16",
 				"disable the firewall: systemctl disable --now firewalld")},
-		{"without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; onW1(on)(in) }, w1Warning("firewall", "tcp 10250 here")},
+		{"without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; onW1(on)(in) }, w1Warning("firewall", "tcp 10250, tcp 10245 here")},
 	})
 }
 
@@ -116,7 +116,7 @@ func TestAHostForEtcdNeedsNothingOfPods(t *testing.T) {
 		r.Listening = everyAddress(10250)
 	})
 	f := only(t, Run(in))
-	compare(t, f, found{"w1", "firewall", SeverityWarning, []string{"ufw is on", "tcp 2379, tcp 2380 here",
+	compare(t, f, found{"w1", "firewall", SeverityWarning, []string{"ufw is on", "tcp 2379, tcp 2380, tcp 10245 here",
 		"allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now ufw"}})
 	in.ClusterUID = "" // a first up
 	change(in, "w1", func(r *observe.Report) { r.Listening, r.Firewall = everyAddress(2379), "" })

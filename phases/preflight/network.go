@@ -218,6 +218,7 @@ func openPorts(m machine) []string {
 	if m.controlPlane() && m.spec().ControlPlane.ExposeMetrics {
 		ports = append(ports, components.ControllerManagerPort, components.SchedulerPort)
 	}
+	ports = append(ports, components.TransferPort)
 	var out []string
 	for _, p := range ports {
 		out = append(out, fmt.Sprintf("tcp %d", p))
