@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -87,6 +88,8 @@ func startSimulator(t *testing.T, cloud string) *simulator {
 	must(t, err)
 	cmd := exec.Command(tool(t, "env/bin/python"), "testdata/"+cloud+".py", strconv.Itoa(free.Addr().(*net.TCPAddr).Port), filepath.Join(s.dir, "requests.json"))
 	cmd.Env, cmd.Stderr = []string{"MOTO_AMIS_PATH=testdata/amis.json", "AWS_EC2_METADATA_DISABLED=true"}, output
+	// Pdeathsig fires when the parent thread exits, and the local provider discards the threads that it has used.
+	runtime.LockOSThread()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(t, cmd.Start())
 	t.Cleanup(func() { _, _, _ = cmd.Process.Kill(), cmd.Wait(), output.Close() })
