@@ -27,7 +27,10 @@ spec:
       #   user: jump
 
   controlPlane:
-    # A load balancer, virtual IP or DNS name for external API clients.
+    # An unused address in the subnet of these hosts. clusterctl moves it to a healthy API server.
+    # virtualIP: 192.0.2.10
+
+    # Your own load balancer or DNS name for external API clients.
     # Nodes do not need it: they fail over between API servers automatically.
     # endpoint: k8s.example.com:6443
     hosts:

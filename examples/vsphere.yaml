@@ -60,7 +60,7 @@ spec:
 
   controlPlane:
     replicas: 3
-    # No load balancer is created. For external clients, provide one or a virtual IP:
+    # No load balancer is created. For external clients, set virtualIP or provide your own:
     # endpoint: k8s.example.com:6443
 
   workers:

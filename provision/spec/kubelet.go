@@ -3,6 +3,7 @@ package spec
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"net/netip"
@@ -100,12 +101,15 @@ func (v *validator) checkKubeletLayer(path *field.Path, below, layer map[string]
 	for _, name := range slices.Sorted(maps.Keys(layer)) {
 		p, flag := path.Child(name), kubeletFlag(name)
 		_, err := KubeletLayers{{name: layer[name]}}.Over(kubeletv1.KubeletConfiguration{})
+		mismatch, mistyped := errors.AsType[*json.UnmarshalTypeError](err)
 		_, hasFlag := v.c.Spec.Kubernetes.KubeletArgs[flag]
 		switch rule, managed := owner(Kubelet, flag); {
 		case !slices.Contains(known, name):
 			v.add(p, "unknown field of KubeletConfiguration", suggestValue(name, known))
 		case managed:
 			v.add(p, "clusterctl manages this field"+rule.reason(), rule.Instead)
+		case mistyped:
+			v.add(p, fmt.Sprintf("invalid value: expected %s, found %s", mismatch.Type, mismatch.Value), "")
 		case err != nil:
 			v.add(p, "invalid value: "+strings.ReplaceAll(err.Error(), "\n", ", "), "")
 		case hasFlag && name != "featureGates": // The kubelet merges feature gates.

@@ -28,7 +28,7 @@ func TestSettingsOfTheKubelet(t *testing.T) {
 		"maxPod: 1":                 "spec.kubernetes.kubeletConfig.maxPod: unknown field",
 		"MaxPods: 1":                "MaxPods: unknown field",
 		"memorySwap: {behavior: x}": `unknown field "memorySwap.behavior"`,
-		"maxPods: many":             "maxPods: invalid value",
+		"maxPods: many":             "maxPods: invalid value: expected int32, found string",
 		"maxPods: 254":              "has addresses for 253 pods; lower it, or create the cluster with a shorter spec.network.nodeMask",
 		"clusterDNS: [10.0.0.1]":    "clusterDNS: clusterctl manages this field: other components",
 		"authentication: {anonymous: {enabled: true}}":                 "every request must be authenticated",

@@ -245,11 +245,11 @@ var told = []string{"aside", "member", "module", "no-member", "no-node", "no-pod
 
 // sorts are the words for what plans count, one and several.
 var sorts = map[string][2]string{
-	"artifact":  {"program", "programs"},
 	"directory": {"directory", "directories"},
 	"manifest":  {"object", "objects"},
 	"module":    {"kernel module", "kernel modules"},
-	"node":      {"node's labels", "nodes' labels"},
+	"node":      {"node label set", "node label sets"},
+	"record":    {"installation record", "installation records"},
 	"reload":    {"firewalld or NetworkManager reload", "firewalld and NetworkManager reloads"},
 	"seed":      {"file", "files"},
 	"swap":      {"swap setting", "swap settings"},
