@@ -191,12 +191,12 @@ ln -s /somewhere /usr/local/bin/crictl; echo theirs >/etc/containerd/config.toml
 		}
 	}
 	record("/usr/local/bin/kubectl", "/usr/local/bin/crictl")
-	m.sh(t, "mv /usr/local/bin/kubectl /tmp/k; ln -sfT /opt/clusterctl/kubectl /usr/local/bin/kubectl; ln -sfT /opt/clusterctl/crictl /usr/local/bin/crictl")
+	m.sh(t, "mv /usr/local/bin/kubectl /run/k; ln -sfT /opt/clusterctl/kubectl /usr/local/bin/kubectl; ln -sfT /opt/clusterctl/crictl /usr/local/bin/crictl")
 	record("/usr/local/bin/kubectl", "/usr/local/bin/crictl", "/etc/containerd/config.toml") // of a later spec
 	m.sh(t, "echo ours >/etc/containerd/config.toml; mkdir -p /var/lib/cni/networks/cbr0 /var/lib/cni/flannel; echo x >/var/lib/cni/networks/cbr0/10.244.0.2")
-	m.sh(t, "cp /var/lib/clusterctl/installed /tmp/installed")
+	m.sh(t, "cp /var/lib/clusterctl/installed /run/installed")
 	m.join(t, ours)
-	m.sh(t, "cat /tmp/installed >>/var/lib/clusterctl/installed; rm /usr/local/bin/kubelet")
+	m.sh(t, "cat /run/installed >>/var/lib/clusterctl/installed; rm /usr/local/bin/kubelet")
 	if _, err := Remove(t.Context(), m, vacant(ours)); err != nil {
 		t.Fatal(err)
 	}
