@@ -140,6 +140,9 @@ func collect(out []object, o object, value json.RawMessage) ([]object, error) {
 func validate(objects []object) error {
 	strict := serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
 	for _, o := range objects {
+		if err := o.checkLabels(); err != nil {
+			return err
+		}
 		if !scheme.Scheme.Recognizes(o.GroupVersionKind()) {
 			continue
 		}

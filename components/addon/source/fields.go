@@ -6,10 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/runtime"
 	strictjson "sigs.k8s.io/json"
 
@@ -38,6 +41,23 @@ func (o object) explain(title string, text []byte, err error) error {
 			path = field.FieldPath()
 		}
 	}
+	return o.locate(title, path, err)
+}
+
+// checkLabels rejects the labels that the API server rejects.
+func (o object) checkLabels() error {
+	labels := o.GetLabels()
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		if problems := append(content.IsLabelKey(key), content.IsLabelValue(labels[key])...); len(problems) > 0 {
+			path := "metadata.labels." + key
+			return o.locate(o.GetKind()+" "+o.GetName(), path, fmt.Errorf("%s: %s", path, problems[0]))
+		}
+	}
+	return nil
+}
+
+// locate prefixes err with the file, the line of the field at path, and the object's title.
+func (o object) locate(title, path string, err error) error {
 	if title = strings.TrimSpace(title); title != "" {
 		err = fmt.Errorf("%s: %w", title, err)
 	}
