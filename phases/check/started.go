@@ -30,14 +30,15 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 			}
 		}
 	}
-	if len(started) == 0 || len(paths) == 0 {
+	restores := in.Cluster.Restore != nil // A second run then applies the whole spec. It must not be refused with the API stopped.
+	if len(started) == 0 && !restores || len(paths) == 0 {
 		return nil, nil
 	}
 	vectors, err := componentVectors(in.Cluster, paths)
 	if err != nil {
 		return nil, err
 	}
-	vectors = slices.DeleteFunc(vectors, func(v arguments.Vector) bool { return len(v.Own) == 0 || !started[v.Component] })
+	vectors = slices.DeleteFunc(vectors, func(v arguments.Vector) bool { return len(v.Own) == 0 || !started[v.Component] && !restores })
 	for i, v := range vectors { // The other arguments hold addresses, which new cloud hosts do not have yet.
 		emulation := slices.DeleteFunc(slices.Clone(v.Args), func(a string) bool { return !strings.HasPrefix(a, "--emulated-version=") })
 		vectors[i].Args = append(emulation, v.Own...)

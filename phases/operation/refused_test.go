@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
@@ -96,6 +97,10 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	o := about(t, "local")
 	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: o.Spec},
 		Seen: cluster.Seen{Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: "everything in the namespace"}}}}}}
+	restore := View{Prepared: v.Prepared, run: Run{Operation: check.Restore}}
+	if restore.noteKept(); len(restore.Notes) > 0 {
+		t.Errorf("notes of a restore: %q", restore.Notes)
+	}
 	if v.noteKept(); len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "deleting it would destroy data: everything in the namespace") {
 		t.Fatalf("notes %q", v.Notes)
 	}

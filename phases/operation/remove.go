@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -90,6 +91,9 @@ func (v *View) noteLeavers(seen cluster.Observed) {
 
 // noteKept tells of objects that the spec does not ask for any more and that stay.
 func (v *View) noteKept() {
+	if v.run.Operation == check.Restore {
+		return // Its runbook has no objects, so all of them look obsolete.
+	}
 	for _, o := range v.Prepared.Cluster.Obsolete {
 		if kind, _, _ := o.Object(); o.Class != "" && kind.Kind != "StorageClass" {
 			continue // it goes with that
