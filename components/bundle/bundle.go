@@ -32,7 +32,7 @@ type NotBuiltError struct{ Dir, Kubernetes, OS, Arch string }
 
 func (e *NotBuiltError) Error() string {
 	return fmt.Sprintf("no bundle of Kubernetes %s for %s/%s in %s; %s",
-		e.Kubernetes, e.OS, e.Arch, e.Dir, remedy.Textf("build it: %s", buildCommand(e.Dir, e.Kubernetes, e.Arch)))
+		e.Kubernetes, e.OS, e.Arch, e.Dir, remedy.Textf("import an exported bundle, or build it: %s", buildCommand(e.Dir, e.Kubernetes, e.Arch)))
 }
 
 // buildCommand makes a bundle, or what is missing or damaged of it.

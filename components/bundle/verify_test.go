@@ -78,7 +78,7 @@ func TestOpenOfAMissingBundleSaysHowToBuildIt(t *testing.T) {
 	if !ok || missing.Kubernetes != "v1.37.3" {
 		t.Fatalf("error %#v", err)
 	}
-	if want := "clusterctl bundle build --kubernetes v1.37.3 --arch arm64"; !strings.Contains(err.Error(), "; build it: "+want) {
+	if want := "clusterctl bundle build --kubernetes v1.37.3 --arch arm64"; !strings.Contains(err.Error(), "; import an exported bundle, or build it: "+want) {
 		t.Errorf("error %q does not say %q", err, want)
 	}
 }

@@ -126,6 +126,9 @@ func (v View) drift(spec string) []finding.Finding {
 		title := s.Want.Title()
 		switch {
 		case s.Verb == plan.Check:
+			if s.Key.Host != "" {
+				title += " on " + s.Key.Host
+			}
 			unknown[s.Why] = append(unknown[s.Why], title)
 			continue
 		case s.Verb == plan.Update && slices.Contains(sharedKeys, s.Key.Name):

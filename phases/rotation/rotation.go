@@ -355,6 +355,10 @@ func together(open []*course) cluster.KeyChange {
 // Changes are the changes that lead on from each stage. What is at the last one is finished by any run of up that reaches
 // all hosts.
 func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
+	issuing := fmt.Sprintf("%s: creating a new key, which becomes active after all hosts trust it", m)
+	if m == pki.Leaves {
+		issuing = "reissuing certificates with new keys"
+	}
 	return map[pki.Stage]cluster.KeyChange{
 		pki.Idle: {
 			Apply: func(s *pki.Secrets, in cluster.Sources) error {
@@ -363,7 +367,7 @@ func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
 				}
 				return s.Promote(m, in.Now) // the former one can sign nothing, or vouches for it
 			},
-			Notes: []string{fmt.Sprintf("%s: issuing replacements; new keys become active after all hosts trust them", m)},
+			Notes: []string{issuing},
 		},
 		pki.Introduced: {
 			Apply: func(s *pki.Secrets, in cluster.Sources) error { return s.Promote(m, in.Now) },

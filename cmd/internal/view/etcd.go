@@ -64,7 +64,7 @@ func (o Output) Proof(p Proof) error {
 		Proof
 	}{schema, p}
 	return o.write(answer, func() string {
-		return fmt.Sprintf("The backup can be restored: revision %d, %d keys, %d Secrets, in %d s on %s.\n", p.Revision, p.Keys, p.Secrets, p.Seconds, p.Host)
+		return fmt.Sprintf("The backup can be restored: revision %d, %d keys, %s, in %d s on %s.\n", p.Revision, p.Keys, plural(p.Secrets, "Secret"), p.Seconds, p.Host)
 	})
 }
 

@@ -251,6 +251,8 @@ var sorts = map[string][2]string{
 	"node":      {"node label set", "node label sets"},
 	"record":    {"installation record", "installation records"},
 	"reload":    {"firewalld or NetworkManager reload", "firewalld and NetworkManager reloads"},
+	"data":      {"etcd data directory", "etcd data directories"},
+	"restored":  {"restored snapshot", "restored snapshots"},
 	"seed":      {"file", "files"},
 	"swap":      {"swap setting", "swap settings"},
 	"sysctl":    {"kernel setting", "kernel settings"},

@@ -180,6 +180,9 @@ func (w *work) phase(e event.Event) *phaseWork {
 
 func (p *phaseWork) begin(e event.Event) {
 	p.calm(e.Host)
+	if len(p.steps) == 0 { // The next batch starts only after the gates of the previous one have passed.
+		p.waits = nil
+	}
 	p.steps = append(p.steps, stepWork{e.Host, e.Text, e.Time})
 	slices.SortStableFunc(p.steps, func(a, b stepWork) int { return cmp.Compare(a.host, b.host) })
 }

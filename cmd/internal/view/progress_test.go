@@ -202,3 +202,13 @@ func TestNothingWrittenHidesTheCursor(t *testing.T) {
 		}
 	})
 }
+
+func TestTheNextBatchClearsPassedGates(t *testing.T) {
+	var w work
+	now := time.Now()
+	w.apply(event.Event{Time: now, Kind: event.Wait, Phase: "apiserver", Host: "cp-1", Text: "ready"})
+	phase, _ := w.apply(event.Event{Time: now, Kind: event.StepStart, Phase: "apiserver", Host: "cp-2", Text: "restart"})
+	if waits := phase.freshWaits(now); len(waits) > 0 {
+		t.Errorf("still waiting for %v", waits)
+	}
+}
