@@ -35,7 +35,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 		Use:   "rotate SPEC",
 		Short: "Rotate certificates, CAs or keys",
 		Long: "Reissues all certificates with new keys and verifies that each component serves its new certificate.\n" +
-			"Components reload certificates without a restart.\n\n" +
+			"Components reload certificates without a restart. Pending spec changes are applied too.\n\n" +
 			"With --ca, --service-account-key or --encryption-key, rotates those keys in stages: trust the new\n" +
 			"key, switch to it, then drop the previous key. Rotating the cluster CA takes two invocations, so\n" +
 			"that you can distribute new kubeconfigs in between.\n\n" +
