@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/api/validate/content"
+
 	"clusterctl/components/addon/source"
 	"clusterctl/e2e/golden"
 	"clusterctl/provision/spec"
@@ -42,7 +44,7 @@ func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
 		"numeric label": {secret + "---\napiVersion: example.com/v1\nkind: A\nmetadata: {name: a, labels: {a: b, c: 4711}}\n",
 			"a.yaml: line 7: A a: metadata.labels.c must be a string, not a number; put the value in quotes"},
 		"label with a space": {"apiVersion: example.com/v1\nkind: A\nmetadata: {name: a, labels: {a: b c}}\n",
-			"a.yaml: line 3: A a: metadata.labels.a: a valid label must be"},
+			"a.yaml: line 3: A a: metadata.labels.a: " + content.IsLabelValue("b c")[0]},
 		"annotation of an item": {"apiVersion: v1\nkind: List\nitems:\n- apiVersion: v1\n  kind: Secret\n  metadata:\n    name: a\n    annotations:\n      a: b\n      a.io/scrape: true\n",
 			"a.yaml: line 10: Secret a: metadata.annotations.a.io/scrape must be a string, not a boolean; put the value in quotes"},
 		"numeric variable": {pod + "    env:\n    - {name: A, value: a}\n    - {name: B, value: 80}\n",
