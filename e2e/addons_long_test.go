@@ -125,7 +125,10 @@ func policiesBlock(t *testing.T, c *cluster) {
 		}
 		return nil
 	})
-	c.sh(t, addonWorker, "systemctl restart clusterctl-policies") // what it wrote holds meanwhile
+	for _, name := range strings.Fields(c.kubectl(t, "get", "nodes", "--output=jsonpath={.items[*].metadata.name}")) {
+		c.sh(t, name, "systemctl stop clusterctl-policies")
+	}
+	c.cli(t, "up", c.spec, "--yes").exits(t, 0).says(t, "clusterctl-policies")
 	if ask() == nil {
 		t.Error("after a restart the policy blocks no longer")
 	}

@@ -67,7 +67,7 @@ type Seen struct {
 	NodeMask  int                             // the longest that running controller managers give a node; 0: none runs
 	Issuers   []string                        // of the tokens that running API servers issue
 	Domain    string                          // DNS domain in the tokens of running API servers; empty: none runs
-	Enforced  bool                            // a host has a running program of ours that enforces NetworkPolicies
+	Enforced  bool                            // a host's NetworkPolicy unit enforces policies, or would if it were running
 	Closed    map[string]bool                 // hosts that take no pods: unreachable, not Ready, or cordoned by a person
 	Offline   map[string]bool                 // hosts that lack the pod network's configuration: their nodes were never Ready
 	Blank     map[string]bool                 // hosts where a member may be and that hold no data of etcd

@@ -277,7 +277,8 @@ if [ "$report" ]; then
     /proc/sys/kernel/ostype /proc/sys/kernel/osrelease /proc/sys/kernel/hostname /etc/machine-id /run/systemd/container \
     /proc/sys/fs/inotify/max_user_instances /proc/sys/fs/inotify/max_user_watches \
     /etc/resolv.conf /run/systemd/resolve/resolv.conf /etc/os-release /etc/ufw/ufw.conf /sys/fs/selinux/enforce /sys/module/apparmor/parameters/enabled \
-    /var/lib/kubelet/cpu_manager_state /var/lib/kubelet/memory_manager_state; do
+    /var/lib/kubelet/cpu_manager_state /var/lib/kubelet/memory_manager_state \
+    /etc/systemd/system/kube-apiserver.service /etc/systemd/system/kube-controller-manager.service /etc/systemd/system/clusterctl-policies.service; do
     reads=$reads$f$nl
   done
 fi

@@ -62,7 +62,7 @@ type Report struct {
 	Emulating   map[string]string // of those, the minor versions that are emulated, such as 1.36
 	Forwarding  []Forwarding      // what keeps sshd from opening connections for us; empty: nothing
 	Pinning     string            // how the running kubelet pins pods, as kubernetes.Pinning says it
-	Enforces    bool              // the cluster's program for NetworkPolicies runs and enforces them
+	Enforces    bool              // the NetworkPolicy unit enforces policies, or would if it were running
 	Foreign     []string          // paths that another tool's cluster left
 
 	OSType         string // the kernel's name, "Linux"
@@ -139,13 +139,14 @@ func (r raw) report(name string, before, after time.Time) Report {
 		}
 	}
 	rep.Running, rep.Emulating = r.runningVersions()
-	rep.Services = r.argument("kube-apiserver.service", "--service-cluster-ip-range=")
-	rep.Pods = r.argument("kube-controller-manager.service", "--cluster-cidr=")
-	rep.NodeMask = int(number(r.argument("kube-controller-manager.service", "--node-cidr-mask-size=")))
-	rep.Issuer = r.argument("kube-apiserver.service", "--service-account-issuer=")
-	rep.Domain = r.argument("kube-apiserver.service", "--service-account-issuer="+spec.IssuerPrefix)
+	apiServer, controllers := r.startedArguments("kube-apiserver.service"), r.startedArguments("kube-controller-manager.service")
+	rep.Services = argument(apiServer, "--service-cluster-ip-range=")
+	rep.Pods = argument(controllers, "--cluster-cidr=")
+	rep.NodeMask = int(number(argument(controllers, "--node-cidr-mask-size=")))
+	rep.Issuer = argument(r.commandLine(r.units["kube-apiserver.service"]), "--service-account-issuer=")
+	rep.Domain = argument(apiServer, "--service-account-issuer="+spec.IssuerPrefix)
 	rep.Pinning = kubernetes.Pinning(r.commandLine(r.units["kubelet.service"]))
-	rep.Enforces = policies.Enforces(r.commandLine(r.units["clusterctl-policies.service"]))
+	rep.Enforces = policies.Enforces(r.arguments("clusterctl-policies.service"))
 	r.limits(&rep)
 	r.cgroups(&rep)
 	r.disks(&rep)
@@ -350,16 +351,6 @@ func goArch(machine string) string {
 // commandLine returns what the unit's process was started with: one empty word where there is none.
 func (r raw) commandLine(unit map[string]string) []string {
 	return strings.Split(r.first("/proc/"+unit["MainPID"]+"/cmdline"), "\x00")
-}
-
-// argument returns the value of an argument with which a unit's process was started, empty without it.
-func (r raw) argument(unit, flag string) string {
-	for _, arg := range r.commandLine(r.units[unit]) {
-		if value, ok := strings.CutPrefix(arg, flag); ok {
-			return value
-		}
-	}
-	return ""
 }
 
 // runningVersions reads from the command lines of our units' processes which program they run:
