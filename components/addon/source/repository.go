@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -151,6 +152,9 @@ func get(ctx context.Context, location string, user login) ([]byte, error) {
 	}
 	request.Header.Set("Accept-Encoding", "identity") // some servers label .tgz files as gzip-encoded
 	response, err := http.DefaultClient.Do(request)
+	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
+		return nil, remedy.With(err, "set SSL_CERT_FILE to the certificate of the repository's CA")
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package source_test
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -70,6 +71,15 @@ func TestChartRepository(t *testing.T) {
 		if (err != nil) != (c.says != "") || !strings.Contains(fmt.Sprint(err), c.says) || err == nil && got[0].(resource.Release).Chart != "app-1.0.0" {
 			t.Errorf("%+v: %v, error %v", c, got, err)
 		}
+	}
+}
+
+func TestRepositoryWithAPrivateCA(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	_, err := pull(t.Context(), t.TempDir(), spec.Chart{Repo: server.URL, Chart: "app", Version: "1.0.0"})
+	if want := "; set SSL_CERT_FILE to the certificate of the repository's CA"; !strings.HasSuffix(fmt.Sprint(err), want) {
+		t.Errorf("error %v, want %s", err, want)
 	}
 }
 
