@@ -19,7 +19,9 @@ type Manifest struct {
 	// Private is set where a field may hold what nobody else may see: then no value is shown.
 	Private bool
 	Helm    bool // it belongs to a Helm release, and is applied with Helm's field manager
-	json    []byte
+	// Source is the file and line that define the object. It is empty for objects that clusterctl or a chart generates.
+	Source string
+	json   []byte
 }
 
 func (m Manifest) Key() Key {

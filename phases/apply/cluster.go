@@ -41,6 +41,9 @@ func Cluster(
 			if err = served(ctx, api, r.Object, phase, to); err == nil {
 				err = manifest(ctx, api, r)
 			}
+			if err != nil && r.Source != "" {
+				err = fmt.Errorf("%s: %w", r.Source, err)
+			}
 			if o := r.Object; err == nil && s.Verb == plan.Create && o.GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("ServiceAccount") {
 				err = api.RenewTokens(ctx, o.GetNamespace(), o.GetName())
 			}
@@ -49,7 +52,7 @@ func Cluster(
 				break
 			}
 			err = health.Wait(ctx, []health.Condition{{
-				Name: r.Title() + " is gone", Timeout: goneTimeout, Every: 250 * time.Millisecond,
+				Name: "deletion of " + r.Title(), Timeout: goneTimeout, Every: 250 * time.Millisecond,
 				Check: func(ctx context.Context) error { return api.RemoveObject(ctx, r) },
 			}}, phase, to)
 		case resource.Node:

@@ -254,7 +254,7 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	live, _, err := c.find(ctx, gone)
 	switch {
 	case apierrors.IsNotFound(err):
-		return new(resource.Present("already deleted, but still listed in ConfigMap " + recordName)), nil
+		return new(resource.Present("does not exist, but is listed in ConfigMap " + recordName)), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
 		return new(resource.Holding("content that cannot be read (" + err.Error() + ")")), nil

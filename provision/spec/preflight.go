@@ -72,6 +72,7 @@ func PreflightChecks() []PreflightCheck {
 		{"external-ips", "no Service uses externalIPs, which are denied for new Services"},
 		{"local-volumes", "removing or recreating a host does not destroy local volumes"},
 		{"logins", "the API servers can reach OIDC issuers and authentication webhooks"},
+		{"manifests", "the API server accepts the spec's manifests in a dry run"},
 		{"network-policies", "existing NetworkPolicies are enforced"},
 		{"outside-names", "cluster DNS resolves external names"},
 		{"pod-security", "Pod Security admission allows evicted pods to be recreated"},

@@ -167,6 +167,7 @@ func (r Reader) resources(objects []object) ([]resource.Resource, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.at, err)
 		}
+		m.Source = o.at
 		had, there := before[m.Key()]
 		switch {
 		case !there, !o.spare && r.IsImplied(had):
