@@ -1,6 +1,7 @@
 package phases
 
 import (
+	"maps"
 	"slices"
 
 	"clusterctl/components/resource"
@@ -16,9 +17,23 @@ func Restore() []engine.Phase {
 	at := func(name string) int {
 		return slices.IndexFunc(up, func(p engine.Phase) bool { return p.Name == name })
 	}
+	up[at("runtime")].Waves = withoutWorkers(up[at("runtime")].Waves)
 	return slices.Concat(up[at("os"):at("etcd")], []engine.Phase{
 		{Name: "backup", Doc: "upload the snapshot, stop the control plane and replace the etcd data", Waves: backupWaves},
 	}, up[at("etcd"):at("ready")+1])
+}
+
+// withoutWorkers leaves the workers to the run that follows the restore. A failure on one of them must not keep the control
+// plane stopped.
+func withoutWorkers(waves func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error)) func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
+	return func(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
+		skipped := map[string]bool{}
+		maps.Copy(skipped, skip)
+		for _, h := range c.Inventory.Workers() {
+			skipped[h.Name] = true
+		}
+		return waves(c, skipped)
+	}
 }
 
 // backupWaves: each member's data is made of the backup, which proves it, before anything stops. Nobody writes any more

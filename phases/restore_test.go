@@ -3,6 +3,7 @@ package phases_test
 import (
 	"crypto/rand"
 	"errors"
+	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -69,6 +70,20 @@ func TestNothingStopsBeforeTheBackupIsProvenEverywhere(t *testing.T) {
 	}
 	if want := []int{3, 9, 3, 3, 3, 9}; !slices.Equal(counts, want) {
 		t.Errorf("%v of %v, want %v", counts, order, want)
+	}
+}
+
+func TestNoWorkerStepRunsWhileARestoreHasTheControlPlaneStopped(t *testing.T) {
+	c, facts := restoring(t)
+	worker, stopped := c.Inventory.Workers()[0].Name, false
+	maps.DeleteFunc(facts, func(k resource.Key, _ resource.Fact) bool { return k.Host == worker && k.Kind == resource.KindImage })
+	for s := range engine.Each(planOf(t, c, phases.Restore(), facts)) {
+		if stopped = stopped || s.Verb == plan.Stop; stopped && s.Key.Host == worker {
+			t.Errorf("%s %s on %s", s.Verb, s.Want.Title(), worker)
+		}
+	}
+	if !stopped {
+		t.Error("the plan stops nothing")
 	}
 }
 
