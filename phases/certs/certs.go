@@ -68,7 +68,7 @@ type Common struct {
 // Problem says that certificates are not as they should be.
 type Problem struct{ Count int }
 
-func (p *Problem) Error() string { return fmt.Sprintf("%d problems with certificates", p.Count) }
+func (p *Problem) Error() string { return fmt.Sprintf("certificate problems found: %d", p.Count) }
 
 // Warning says that nothing is wrong yet.
 type Warning struct{ Count int }

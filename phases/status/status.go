@@ -107,7 +107,7 @@ type Server struct{ Host, Readyz string }
 // Problem says that a status shows something that is not as it should be.
 type Problem struct{ Count int }
 
-func (p *Problem) Error() string { return fmt.Sprintf("%d problems", p.Count) }
+func (p *Problem) Error() string { return fmt.Sprintf("problems found: %d", p.Count) }
 
 // Verdict is nil when all is well, the transport's error when a host could not be reached, and a
 // *Problem otherwise.
