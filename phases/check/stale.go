@@ -12,31 +12,67 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/provision"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
-// StaleState reports cluster members that neither the spec nor the state contains. Another checkout added them, so this
-// one is out of date. Hosts in allowed may be removed anyway.
-func StaleState(ctx context.Context, e *engine.Env, facts resource.Facts, allowed []string) []finding.Finding {
-	c := e.Cluster
-	if len(c.HalfRestored()) > 0 {
+// staleState reports hosts that neither the spec nor the state contains. Another checkout added them, so this one is out of date.
+func staleState(ctx context.Context, in Input) []finding.Finding {
+	c, names := in.Cluster, unknownMembers(ctx, in)
+	do := func(name string) remedy.Text {
+		return remedy.Textf("update the spec and the state; to remove the host without a drain, run: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
+	}
+	if c.Restore != nil { // The API may be down, and the backup may predate the host. Only the provider knows it then.
+		names = append(names, unknownMachines(in)...)
+		do = func(string) remedy.Text { return "update the spec and the state, or add the host to the spec" }
+	}
+	slices.Sort(names)
+	var out []finding.Finding
+	for _, name := range slices.Compact(names) {
+		out = append(out, finding.Finding{Host: name, Check: finding.StaleState, Severity: finding.SeverityError, Remedy: do(name),
+			Message: "the host is a cluster member but is in neither the spec nor the state, so this checkout is out of date"})
+	}
+	return out
+}
+
+// unknownMembers returns the Nodes and etcd members that the state lacks, except those named with --allow-remove.
+func unknownMembers(ctx context.Context, in Input) []string {
+	c := in.Cluster
+	if len(c.HalfRestored()) > 0 || resumesRestore(in) { // The API may already list the Nodes of the backup.
 		return nil
 	}
-	var out []finding.Finding
+	var out []string
 	for _, l := range c.Leaving {
 		name := l.Host.Name
-		if l.Host.SSH.Address != "" || slices.Contains(allowed, name) {
+		if l.Host.SSH.Address != "" || slices.Contains(in.AllowRemove, name) {
 			continue
 		}
-		node := facts[resource.NoNode{Name: name}.Key()]
+		node := in.Observed.Facts[resource.NoNode{Name: name}.Key()]
 		registered := node.Exists && node != resource.Gone() && node.Detail == "" // A Node with a detail is terminating.
-		if member, _ := c.Members.Find(name, cluster.PeerURL(l.Host)); !member.Started && (!registered || onlyInBackup(ctx, e, name)) {
-			continue
+		if member, _ := c.Members.Find(name, cluster.PeerURL(l.Host)); member.Started || registered && !onlyInBackup(ctx, in.Env, name) {
+			out = append(out, name)
 		}
-		out = append(out, finding.Finding{Host: name, Check: finding.StaleState, Severity: finding.SeverityError,
-			Message: "the host is a cluster member but is in neither the spec nor the state, so this checkout is out of date",
-			Remedy:  remedy.Textf("update the spec and the state; to remove the host without a drain, run: clusterctl up %s --allow-remove %s", c.Spec.Path, name)})
+	}
+	return out
+}
+
+// resumesRestore reports whether the run is a restore that the state has recorded as started.
+func resumesRestore(in Input) bool {
+	if in.Cluster.Restore == nil {
+		return false
+	}
+	id, _, err := in.State.Identity()
+	return err == nil && id.Restore != nil
+}
+
+// unknownMachines returns the machines that the provider would delete and that the state lacks.
+func unknownMachines(in Input) []string {
+	var out []string
+	for _, change := range in.Provider {
+		if _, known := in.Cluster.Before.Get(change.Name); change.Kind == "host" && change.Verb == provision.Delete && !known {
+			out = append(out, change.Name)
+		}
 	}
 	return out
 }

@@ -14,11 +14,9 @@ func Checks() []Check {
 		{Code: "etcd-quorum", Needs: etcdDown,
 			Doc: "etcd has a quorum.",
 			Run: plain(lostQuorum)},
-		{Code: "stale-state", Blocks: reconcile,
+		{Code: "stale-state", Blocks: always,
 			Doc: "Every cluster member is in the spec or the state.",
-			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
-				return StaleState(ctx, in.Env, in.Observed.Facts, in.AllowRemove)
-			})},
+			Run: plain(staleState)},
 		{Code: "spec",
 			Doc: "The spec is valid. Commands that do not apply component arguments or add-ons only warn about errors in them.",
 			Run: plain(invalidSettings)},

@@ -66,7 +66,8 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	_, offSite := o.backups().OffSite(ctx, e, seen.At)
 	checks := append(v.checks(), offSite...)
 	cutOff := o.cutOffRun(ctx, seen, openHosts{running(e.Cluster.Inventory, e.Skip), pool})
-	if len(v.Prepared.Cluster.HalfRestored()) > 0 { // all else is for an up, which is refused until then
+	stale := slices.ContainsFunc(checks, func(f finding.Finding) bool { return f.Check == finding.StaleState })
+	if stale || len(v.Prepared.Cluster.HalfRestored()) > 0 { // all else is for an up, which is refused until then
 		return Checkup{v, seen.Unattended, append(cutOff, checks...)}, nil
 	}
 	taken := preflight.Taken(checks) // up does nothing there

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +15,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/e2e/sim"
+	"clusterctl/phases/backup"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"
@@ -81,6 +84,69 @@ func TestOutdatedCheckoutDoesNotRemoveANode(t *testing.T) {
 		if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
 			t.Errorf("Ready=%s with --allow-remove: %v", ready, err)
 		}
+	}
+}
+
+// withMachine is a provider that has a machine which the spec does not name.
+type withMachine struct {
+	provision.Provider
+	name string
+}
+
+func (p withMachine) Preview(ctx context.Context, c *spec.Cluster) ([]provision.Change, error) {
+	changes, err := p.Provider.Preview(ctx, c)
+	return append(changes, provision.Change{Verb: provision.Delete, Kind: "host", Name: p.name}), err
+}
+
+func TestOutdatedCheckoutDoesNotRestore(t *testing.T) {
+	for name, add := range map[string]func(*Operation, *sim.Cluster){
+		"the API has the Node":         func(_ *Operation, hosts *sim.Cluster) { hosts.AddNode("worker-2", corev1.ConditionTrue) },
+		"the provider has the machine": func(o *Operation, _ *sim.Cluster) { o.Provider = withMachine{o.Provider, "worker-2"} },
+	} {
+		o, p, hosts := living(t)
+		add(o, hosts)
+		p.answer = func(string) error { return errNo }
+		_, err := o.Restore(t.Context(), ownBackup(t, o), false)
+		if exitCode(err) != 5 || len(p.asked) > 0 {
+			t.Fatalf("%s: error %v, prompts %q", name, err, p.asked)
+		}
+		saysAt(t, o, err.Error(), "update the spec and the state, or add the host to the spec")
+	}
+}
+
+func TestNodesOfTheBackupDoNotBlockAnInterruptedRestore(t *testing.T) {
+	o, p, hosts := living(t)
+	hosts.AddNode("removed-long-ago", corev1.ConditionTrue)
+	id, _, err := o.State.Identity()
+	id.Restore = &state.Restore{ID: "interrupted"}
+	if err := errors.Join(err, o.State.SaveIdentity(id)); err != nil {
+		t.Fatal(err)
+	}
+	p.answer = func(string) error { return errNo }
+	if _, err := o.Restore(t.Context(), ownBackup(t, o), false); !errors.Is(err, errNo) {
+		t.Errorf("error %v, want the prompt", err)
+	}
+}
+
+// ownBackup writes a snapshot that fits the cluster and returns its path.
+func ownBackup(t *testing.T, o *Operation) string {
+	t.Helper()
+	stored, _, err := o.State.Secrets()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "copy.db")
+	snapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now(), Encryption: []string{stored.Encryption()[0].Name}})
+	return path
+}
+
+func TestDoctorDoesNotAdviseUpForAnOutdatedCheckout(t *testing.T) {
+	o, _, hosts := living(t)
+	hosts.AddNode("worker-2", corev1.ConditionTrue)
+	report, err := o.Doctor(t.Context())
+	errs := slices.DeleteFunc(report.Findings, func(f finding.Finding) bool { return !f.Blocks() })
+	if err != nil || len(errs) != 1 || errs[0].Check != finding.StaleState {
+		t.Errorf("errors %v, error %v", errs, err)
 	}
 }
 
