@@ -1,6 +1,7 @@
 package reboot
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -11,6 +12,7 @@ import (
 
 	"clusterctl/phases/health"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -36,9 +38,15 @@ func (r *Rollout) call(ctx context.Context, name, stdin string, args ...string) 
 func (r *Rollout) runCommand(ctx context.Context, name string) error {
 	_, err := r.call(ctx, name, r.Command, "run", strconv.Itoa(len(r.Command)))
 	if exit, ok := errors.AsType[*host.ExitError](err); ok {
-		return fmt.Errorf("the command failed: %s", exit.Said())
+		return commandError(exit)
 	}
 	return err
+}
+
+// commandError omits the exit code, which is that of systemd-run and not of the user's command.
+func commandError(exit *host.ExitError) error {
+	return remedy.With(fmt.Errorf("the command failed: %s", cmp.Or(exit.Said(), "it printed nothing")),
+		"fix the cause and run the same reboot command again to resume")
 }
 
 // order tells a host to end a boot. A broken connection is expected, and the wait for the next boot decides.
