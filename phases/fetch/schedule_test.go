@@ -65,4 +65,7 @@ func TestProgressText(t *testing.T) {
 	if got := progressText(100<<20, 400<<20, 4*time.Second); got != want {
 		t.Error(got)
 	}
+	if got := progressText(0, 400<<20, 4*time.Second); got != "transferring artifacts: 0 of 400 MiB" {
+		t.Error(got)
+	}
 }
