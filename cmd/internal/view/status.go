@@ -147,7 +147,11 @@ func (o Output) statusText(s Status) string {
 		}
 	}
 	if len(s.Problems) == 0 {
-		b.WriteString("\n" + paint.green("No problems.") + "\n")
+		b.WriteString("\n" + paint.green("No problems."))
+		if len(s.Warnings) > 0 || s.UnfinishedRun != "" {
+			b.WriteString(" " + paint.yellow("See the warnings above the tables."))
+		}
+		b.WriteString("\n")
 		return b.String()
 	}
 	b.WriteString("\n" + paint.bold("PROBLEMS") + "\n")
