@@ -37,8 +37,10 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 		if err != nil {
 			return errors.Join(err, finding.Verdict(e.Cluster.HalfRestored()))
 		}
-		out, err = o.backups().Keep(path, prune)
-		return err
+		if out, err = o.backups().Keep(path, prune); err != nil {
+			return fmt.Errorf("after saving the snapshot to %s: %w", path, err)
+		}
+		return nil
 	})
 	return out, err
 }

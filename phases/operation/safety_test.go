@@ -230,6 +230,17 @@ func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
 	}
 }
 
+func TestFailedUploadNamesTheLocalSnapshot(t *testing.T) {
+	o, _, hosts := living(t)
+	hosts.Snapshots()
+	o.Copies = refusing{}
+	_, err := o.Backup(t.Context(), nil)
+	local, _ := backup.List(o.State)
+	if !errors.Is(err, errNo) || len(local) != 1 || !strings.Contains(err.Error(), "after saving the snapshot to "+local[0].Path) {
+		t.Errorf("error %v, local backups %v", err, local)
+	}
+}
+
 func TestEmptyWorkerListNeedsExplicitConsent(t *testing.T) {
 	o, p, _ := living(t)
 	o.Spec.Spec.Workers, o.Remove.KeepWorkers = nil, true

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -139,11 +140,7 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 				if err := s.PruneBackups(time.Duration(keep)); err != nil {
 					return err
 				}
-				kept, err := s.Backups()
-				if err != nil {
-					return err
-				}
-				return s.showBackups(kept)
+				return s.showAllBackups()
 			})
 		},
 	}
@@ -162,16 +159,21 @@ func listBackups(o *clusterOptions, use string) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
-				kept, err := s.Backups()
-				if err != nil {
-					return err
-				}
-				return s.showBackups(kept)
+				return s.showAllBackups()
 			})
 		},
 	}
 	o.addFlags(cmd)
 	return cmd
+}
+
+// showAllBackups lists the local backups even if the bucket is unreachable. JSON output is either complete or an error.
+func (s *session) showAllBackups() error {
+	kept, err := s.Backups()
+	if err != nil && (len(kept) == 0 || s.format == view.JSON) {
+		return err
+	}
+	return errors.Join(s.showBackups(kept), err)
 }
 
 func (s *session) showBackups(kept []backup.Kept) error {
