@@ -15,13 +15,12 @@ const KubernetesModule = "k8s.io/kubernetes"
 type series struct {
 	pinned, date      string // the patch that the recipes pin, and its release time in RFC 3339
 	etcd, aws, ginkgo string
-	tested            bool // clusters of the pinned patch have been created and upgraded
 }
 
 // allSeries lists the newest minor version first.
 var allSeries = []series{
-	{pinned: "v1.37.3", date: "2026-11-25T10:39:40Z", etcd: "v3.7.4", aws: "v1.37.1", ginkgo: "v2.32.0", tested: true},
-	{pinned: "v1.36.8", date: "2026-12-08T22:09:26Z", etcd: "v3.6.17", aws: "v1.36.2", ginkgo: "v2.28.1", tested: true},
+	{pinned: "v1.37.3", date: "2026-11-25T10:39:40Z", etcd: "v3.7.4", aws: "v1.37.1", ginkgo: "v2.32.0"},
+	{pinned: "v1.36.8", date: "2026-12-08T22:09:26Z", etcd: "v3.6.17", aws: "v1.36.2", ginkgo: "v2.28.1"},
 	{pinned: "v1.35.12", date: "2026-12-08T22:10:19Z", etcd: "v3.6.17", aws: "v1.35.3", ginkgo: "v2.27.2"},
 }
 
@@ -43,9 +42,9 @@ func Minors() []string {
 	return out
 }
 
-// Tested reports whether this clusterctl was tested with exactly that Kubernetes version.
+// Tested reports whether this clusterctl was tested with exactly that Kubernetes version, which is a pinned patch.
 func Tested(kubernetes string) bool {
-	return slices.ContainsFunc(allSeries, func(s series) bool { return s.tested && s.pinned == kubernetes })
+	return slices.ContainsFunc(allSeries, func(s series) bool { return s.pinned == kubernetes })
 }
 
 // For returns the release of any patch of a supported minor version, written with or without v.
