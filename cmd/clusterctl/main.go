@@ -6,10 +6,8 @@ import (
 	"io"
 	"log"
 	"log/slog"
-	"math"
 	"os"
 	"os/signal"
-	"runtime/debug"
 	"syscall"
 
 	"k8s.io/klog/v2"
@@ -18,16 +16,9 @@ import (
 	"clusterctl/cmd/internal/view"
 )
 
-// softMemory is where garbage is collected sooner instead of letting the heap grow, in bytes: with it
-// a run with 1,000 hosts stays below 300 MB. GOMEMLIMIT says otherwise.
-const softMemory = 210 << 20
-
 func main() {
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // Kubernetes' clients return what goes wrong, and log it beside
 	log.SetOutput(io.Discard)                         // so does Helm
-	if debug.SetMemoryLimit(-1) == math.MaxInt64 {
-		debug.SetMemoryLimit(softMemory)
-	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a reader that is gone is an error of the write, and ends no run
 	errOut := view.NewConsole(os.Stderr)
 	signals := make(chan os.Signal, 2)
