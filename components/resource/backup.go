@@ -22,7 +22,7 @@ type Upload struct {
 
 func (u Upload) Key() Key       { return Key{u.Host, KindUpload, u.Path} }
 func (u Upload) Digest() string { return FileDigest(u.SHA256, 0o600, "") }
-func (u Upload) Title() string  { return fmt.Sprintf("%s (%d MB)", u.Path, u.Size>>20) }
+func (u Upload) Title() string  { return fmt.Sprintf("%s (%d MB)", u.Path, u.Size/1e6) }
 func (Upload) resource()        {}
 
 // Restored is the data that an etcd member starts with, made of a backup: a directory that takes its place as the Next

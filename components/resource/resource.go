@@ -134,7 +134,7 @@ type Artifact struct {
 
 func (a Artifact) Key() Key       { return Key{a.Host, KindArtifact, a.Path} }
 func (a Artifact) Digest() string { return FileDigest(a.SHA256, a.Mode, "root:root") }
-func (a Artifact) Title() string  { return fmt.Sprintf("%s (%s, %d MB)", a.Path, a.Version, a.Size>>20) }
+func (a Artifact) Title() string  { return fmt.Sprintf("%s (%s, %d MB)", a.Path, a.Version, a.Size/1e6) }
 func (Artifact) resource()        {}
 
 // Link is a symbolic link.
