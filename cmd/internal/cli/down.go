@@ -61,6 +61,8 @@ func (s *session) down(ctx context.Context) error {
 	err := s.Down(ctx)
 	if errors.Is(err, operation.ErrNothingLeft) {
 		_, err = fmt.Fprintf(s.streams.Err, "Nothing is left of cluster %s.\n", s.Spec.Metadata.Name)
+	} else if err == nil {
+		_, _ = fmt.Fprintf(s.streams.Err, "Cluster %s was deleted.\n", s.Spec.Metadata.Name) // a closed stream must not change the exit code
 	}
 	return err
 }

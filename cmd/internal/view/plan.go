@@ -176,6 +176,8 @@ func (o Output) planText(p Plan, much detail) string {
 	}
 	if s := p.Summary(); s.Total > 0 {
 		b.WriteString(paint.bold("Cluster "+oneLine(p.Cluster)+": ") + s.text() + ".\n")
+	} else if len(p.Errors) > 0 {
+		b.WriteString(paint.bold("Cluster "+oneLine(p.Cluster)+": ") + "No changes are planned, but there are errors.\n")
 	} else {
 		b.WriteString(paint.bold("Cluster "+oneLine(p.Cluster)+": ") + "No changes.\n")
 	}

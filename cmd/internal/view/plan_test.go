@@ -81,6 +81,13 @@ func TestPlanWithoutChanges(t *testing.T) {
 	goldens(t, "plan-empty", func(o Output) error { return o.Plan(p, false) }, "txt", "json")
 }
 
+func TestEmptyPlanMentionsItsErrors(t *testing.T) {
+	got := Output{}.planText(Plan{Cluster: "dev", Errors: []string{"the state is outdated"}}, counted)
+	if want := "Cluster dev: No changes are planned, but there are errors.\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestPlanFoldsManyHosts(t *testing.T) {
 	var hosts []HostPlan
 	for _, name := range strings.Fields("w-1 w-2 w-3 w-4 w-5 w-6 w-7 w-8") {
