@@ -25,8 +25,8 @@ func TestAnAPIServerOfAHostThatLeftIsNamed(t *testing.T) {
 	}{
 		{"192.0.2.11", "", true, ""},
 		{"192.0.2.19", "", false, ""}, // it has just been removed
-		{"192.0.2.19", "", true, says + "switch that machine off"},
-		{"192.0.2.19", "192.0.2.19", true, says + "switch that machine off, then delete its node: clusterctl kubectl spec.yaml -- delete node cp-9"},
+		{"192.0.2.19", "", true, says + "shut down that machine"},
+		{"192.0.2.19", "192.0.2.19", true, says + "shut down that machine, then delete its node: clusterctl kubectl spec.yaml -- delete node cp-9"},
 	} {
 		s := newStage(t)
 		s.fakes["cp-1"].HandleDial(func(_ context.Context, _, addr string) (net.Conn, error) {

@@ -54,7 +54,7 @@ func FingerprintPEM(data []byte) (string, error) {
 			return spki(key), nil
 		}
 	}
-	return "", errors.New("no certificate and no public key in the PEM")
+	return "", errors.New("the PEM data contains neither a certificate nor a public key")
 }
 
 // spki is empty for a key that cannot be encoded, which x509 would not have read.

@@ -287,7 +287,7 @@ func (s *Secrets) Drop(m Material) error {
 	case Idle:
 		return notRotated(m)
 	case Introduced:
-		return fmt.Errorf("drop the previous %s: it is still the signing key", m)
+		return fmt.Errorf("cannot drop the previous %s: it is still the signing key", m)
 	case Dropped:
 		return nil
 	}
@@ -299,7 +299,7 @@ func (s *Secrets) Drop(m Material) error {
 	default:
 		g := s.authorities[Authority(m)]
 		if left := s.issuedBy(g.previous, g.current); len(left) > 0 {
-			return fmt.Errorf("drop the previous %s: it signed %s", m, firstOf(left))
+			return fmt.Errorf("cannot drop the previous %s: it signed %s", m, firstOf(left))
 		}
 		g.drop(keyless(g.previous)...)
 	}
@@ -346,7 +346,7 @@ func (s *Secrets) Back(m Material) error {
 		s.encryption.withdraw(s.encryption.next...)
 	default:
 		if left := s.issuedBy(g.next, g.current); len(left) > 0 {
-			return fmt.Errorf("withdraw the new %s: it signed %s", m, firstOf(left))
+			return fmt.Errorf("cannot withdraw the new %s: it signed %s", m, firstOf(left))
 		}
 		g.withdraw(keyless(g.next)...)
 	}
@@ -362,11 +362,11 @@ func (s *Secrets) Finish(m Material) error {
 		return err
 	}
 	if stage := r.stage(); stage != Idle && stage != Dropped {
-		return fmt.Errorf("finish the rotation of %s: the previous generation is still trusted", m)
+		return fmt.Errorf("cannot finish the rotation of %s: the previous generation is still trusted", m)
 	}
 	if m == Leaves {
 		if left := s.titles(func(l Leaf) bool { return l.renew }); len(left) > 0 {
-			return fmt.Errorf("finish the rotation of %s: not yet reissued: %s", m, firstOf(left))
+			return fmt.Errorf("cannot finish the rotation of %s: not yet reissued: %s", m, firstOf(left))
 		}
 	}
 	r.finish()

@@ -100,7 +100,7 @@ type NoPods struct{ Node string }
 
 func (n NoPods) Key() Key       { return Key{"", KindNoPods, n.Node} }
 func (n NoPods) Digest() string { return gone }
-func (n NoPods) Title() string  { return "pods of node " + n.Node + "; they move to others" }
+func (n NoPods) Title() string  { return "pods of node " + n.Node + ", which are evicted" }
 func (n NoPods) Ends() []Key    { return nil }
 func (NoPods) resource()        {}
 
@@ -144,7 +144,7 @@ type Aside struct{ Host string }
 
 func (a Aside) Key() Key       { return Key{a.Host, KindAside, clusterEtcdData} }
 func (a Aside) Digest() string { return gone }
-func (a Aside) Title() string  { return "etcd's old data in " + clusterEtcdData + "; it is renamed" }
+func (a Aside) Title() string  { return "etcd's old data in " + clusterEtcdData + ", which is renamed and kept" }
 func (a Aside) Ends() []Key {
 	return []Key{{a.Host, KindUnit, "etcd.service"}}
 }

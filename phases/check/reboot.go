@@ -17,7 +17,7 @@ func Reboot(ctx context.Context, e *engine.Env, seen cluster.Observed, hosts, dr
 		h, _ := e.Cluster.Inventory.Get(name)
 		claim, report := e.Cluster.Node(h).Claim(), seen.Reports[name]
 		if report.Owner(claim) != observe.Ours || report.Successor(claim.UID, name) != "" {
-			out = append(out, finding.Refusal(name, "the machine at this address is not this member of the cluster", ""))
+			out = append(out, finding.Refusal(name, "the machine at this address is not the expected cluster member", ""))
 		}
 	}
 	out = slices.Concat(out, ForeseeStuck(ctx, e, drained))

@@ -46,10 +46,10 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 	}
 	var out []error
 	for _, address := range strange {
-		do := remedy.Text("switch that machine off")
+		do := remedy.Text("shut down that machine")
 		for _, n := range nodes.Items {
 			if slices.Contains(n.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: address}) {
-				do = remedy.Textf("switch that machine off, then delete its node: clusterctl kubectl %s -- delete node %s", e.Cluster.Spec.Path, n.Name)
+				do = remedy.Textf("shut down that machine, then delete its node: clusterctl kubectl %s -- delete node %s", e.Cluster.Spec.Path, n.Name)
 			}
 		}
 		out = append(out, &remedy.Error{Err: fmt.Errorf("an API server at %s serves the cluster from a host that is not in the spec", address), Remedy: do})

@@ -75,7 +75,7 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 		return []finding.Finding{c.lostEtcd()}
 	}
 	for _, name := range c.Unknown {
-		out = append(out, finding.Refusal(name, "this initial etcd member is unreachable, so it is unknown whether it bootstrapped etcd",
+		out = append(out, finding.Refusal(name, "cannot tell whether etcd was bootstrapped, because this initial member is unreachable",
 			"make the host reachable; if etcd never started, the control-plane hosts in the spec will bootstrap it"))
 	}
 	return out
@@ -209,7 +209,7 @@ type OlderError struct {
 }
 
 func (e *OlderError) Error() string {
-	return fmt.Sprintf("the state is outdated: the keys on %s were rotated %d times, but those in the state %d times; %s",
+	return fmt.Sprintf("the state is outdated: the keys on %s were rotated %d times, but the keys in the state only %d times; %s",
 		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the state from after the last rotation"))
 }
 

@@ -133,7 +133,7 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 	if err == nil && !slices.ContainsFunc(got, func(a netip.Addr) bool { return a.Unmap() == t.Service }) {
 		err = fmt.Errorf("resolved to %v, expected %s", got, t.Service)
 	}
-	return about(ctx, "name "+name+" by cluster DNS at "+addr, err)
+	return about(ctx, "name "+name+" through cluster DNS at "+addr, err)
 }
 
 func askPod(ctx context.Context, h host.Host, p Pod) error {
@@ -198,5 +198,5 @@ func LookUp(ctx context.Context, h host.Host, dns netip.Addr, name string) ([]ne
 	ctx, cancel := timescale.WithTimeout(ctx, patience)
 	defer cancel()
 	addrs, err := lookUp(ctx, h, dns, name)
-	return addrs, about(ctx, "name "+name+" by cluster DNS at "+dns.String(), err)
+	return addrs, about(ctx, "name "+name+" through cluster DNS at "+dns.String(), err)
 }

@@ -178,7 +178,7 @@ func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 		err = fmt.Errorf("%w\nkeys and state are kept; %s", err, do)
 		if len(clean) > 0 {
 			slices.Sort(clean)
-			err = fmt.Errorf("%w; nothing of the cluster is left on %s", err, strings.Join(clean, ", "))
+			err = fmt.Errorf("%w; the cluster was removed from %s", err, strings.Join(clean, ", "))
 		}
 		rest := e.Cluster.Known()
 		rest.Hosts = slices.DeleteFunc(rest.Hosts, func(h inventory.Host) bool {

@@ -179,7 +179,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	}
 	v.Notes = append(v.Notes, v.run.KeyChange.Notes...)
 	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil {
-		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of %v is not finished; %s", under, remedy.Textf("for the command that resumes it: clusterctl status %s", o.Spec.Path)))
+		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of %v is not finished; %s", under, remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
 	}
 	for _, name := range c.Foreign {
 		v.Notes = append(v.Notes, fmt.Sprintf("%s: keeping the existing installation, which clusterctl does not manage", name))

@@ -197,7 +197,7 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 		!p.warned("distribute new kubeconfigs (clusterctl kubeconfig "+o.Spec.Path+" --user NAME), then run: clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
 		t.Errorf("stage %q, %v, %v, events %+v", stage, err, unknown, p.events)
 	}
-	if v, err := o.Look(t.Context()); err != nil || !strings.Contains(strings.Join(v.Notes, "\n"), "the rotation of [ca] is not finished; for the command that resumes it: clusterctl status "+o.Spec.Path) {
+	if v, err := o.Look(t.Context()); err != nil || !strings.Contains(strings.Join(v.Notes, "\n"), "the rotation of [ca] is not finished; to see how to resume it: clusterctl status "+o.Spec.Path) {
 		t.Errorf("a plan says %q, %v", v.Notes, err)
 	}
 	stored, _, err := o.State.Secrets()
@@ -406,7 +406,7 @@ func TestTheAuthorityOfAnExternalEtcdIsNotOurs(t *testing.T) {
 func TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.AddServer("198.18.0.9")
-	const says = "an API server at 198.18.0.9 serves the cluster from a host that is not in the spec; switch that machine off"
+	const says = "an API server at 198.18.0.9 serves the cluster from a host that is not in the spec; shut down that machine"
 	for _, kms := range []*spec.KMS{nil, {Name: "vault", SocketPath: "/run/kms"}} { // which is what a rotation may be for
 		o.Spec.Spec.Kubernetes.KMS = kms
 		if _, err := o.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err == nil || err.Error() != says || len(hosts.Done()) > 0 {

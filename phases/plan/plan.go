@@ -99,11 +99,11 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	case !fact.Active:
 		return Start, "not running"
 	case fact.Digest == resource.Touched:
-		return Restart, "started outside clusterctl, and its files changed since its last good start"
+		return Restart, "started outside clusterctl, and its files changed since its last successful start"
 	case fact.Digest == resource.OtherProgram:
 		return Restart, "it runs " + fact.Detail + ", which differs from its unit file"
 	case fact.Digest != r.Digest():
-		return Restart, "inputs changed since its last good start"
+		return Restart, "inputs changed since its last successful start"
 	case fact.Drift != "":
 		return Restart, fact.Drift
 	case fact.NeedsReload:

@@ -156,7 +156,7 @@ func address(m machine) []Finding {
 	switch {
 	case !ok && m.ours():
 		return failure("restore the host's address, or write the new one in the spec: up then reissues its certificates, updates etcd and the API servers, and restarts the affected components",
-			"the cluster address is gone: expected %s, has %s", want, m.report.Addresses)
+			"the host has lost its cluster address: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
 		return failure("set the host's privateAddress to an address that the other hosts can reach",
 			"no interface has the cluster address: expected %s, has %s", want, m.report.Addresses)

@@ -397,8 +397,8 @@ func TestSwap(t *testing.T) {
 	const active, fstab, zram = "active /dev/sda2 partition 999 0 -2", "fstab UUID=1 none swap sw 0 0", "unit dev-zram0.swap"
 	runCases(t, []checkCase{
 		{"now and at boot", has("", active, fstab, zram),
-			w1Warning("swap", "now: /dev/sda2;", "next boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "no action needed: up disables swap")},
-		{"only at boot", has("", zram), w1Warning("swap", "now: none", "dev-zram0.swap")},
+			w1Warning("swap", "swap: /dev/sda2;", "next boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "no action needed: up disables swap")},
+		{"only at boot", has("", zram), w1Warning("swap", "swap: none", "dev-zram0.swap")},
 		{"a container cannot disable it", has("oci", active),
 			w1Error("swap", "/dev/sda2", "disable swap on the container's host machine (swapoff -a)")},
 		{"a container's fstab means nothing", has("oci", fstab), nil},

@@ -60,7 +60,7 @@ func clockOf(m machine, reference time.Duration, apart bool) []Finding {
 	distance := r.Offset - reference
 	switch {
 	case r.Clock.Year() < firstYear:
-		return failure(do, "the clock says %s: it was never set, and no certificate would be valid", r.Clock.UTC().Format(time.DateTime))
+		return failure(do, "the clock reads %s: it was never set, and no certificate would be valid", r.Clock.UTC().Format(time.DateTime))
 	case beyond(r.Offset, r.OffsetError, maxOffset):
 		return failure(do, "the clock is %s this machine's: the host would reject newly issued certificates", offset(r.Offset))
 	case apart && beyond(distance, r.OffsetError, maxSpread/2):
@@ -120,5 +120,5 @@ func timeSync(m machine) []Finding {
 	if m.report.TimeSync || m.container() {
 		return nil
 	}
-	return warning("install chrony, or enable systemd-timesyncd: timedatectl set-ntp true", "no time service runs: the clock will drift")
+	return warning("install chrony, or enable systemd-timesyncd: timedatectl set-ntp true", "no time service is running: the clock will drift")
 }

@@ -41,10 +41,10 @@ func dropIns(m machine) []Finding {
 		case len(hindered) == 0:
 		case m.running(d.Units):
 			out = append(out, warning(withoutDropIn(d),
-				"%s can keep %s from working: %s", file, units, strings.Join(hindered, ", "))...)
+				"%s can prevent %s from working: %s", file, units, strings.Join(hindered, ", "))...)
 		default:
-			out = append(out, failure(remedy.Textf("%s; or, if it does no harm, set "+ignoreField+": [drop-ins]", withoutDropIn(d)),
-				"%s can keep %s from starting: %s", file, units, strings.Join(hindered, ", "))...)
+			out = append(out, failure(remedy.Textf("%s; or, if it is harmless, set "+ignoreField+": [drop-ins]", withoutDropIn(d)),
+				"%s can prevent %s from starting: %s", file, units, strings.Join(hindered, ", "))...)
 		}
 	}
 	return out

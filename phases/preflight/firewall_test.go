@@ -17,9 +17,9 @@ func TestFirewall(t *testing.T) {
 	on := func(r *observe.Report) { r.Firewall = "firewalld" }
 	runCases(t, []checkCase{
 		{"on a worker", onW1(on),
-			w1Warning("firewall", "firewalld is on", "tcp 10250, tcp 10245, udp 8472 here", "allow these ports from the cluster's hosts and all traffic from the pod CIDR 10.244.0.0/16",
+			w1Warning("firewall", "firewalld is active", "tcp 10250, tcp 10245, udp 8472 on this host", "allow these ports from the cluster's hosts and all traffic from the pod CIDR 10.244.0.0/16",
 				"disable the firewall: systemctl disable --now firewalld")},
-		{"without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; onW1(on)(in) }, w1Warning("firewall", "tcp 10250, tcp 10245 here")},
+		{"without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; onW1(on)(in) }, w1Warning("firewall", "tcp 10250, tcp 10245 on this host")},
 	})
 }
 
@@ -99,7 +99,7 @@ func TestPodsAreLetThroughTheWayOfUFW(t *testing.T) {
 		runCases(t, []checkCase{{"ufw", onW1(func(r *observe.Report) { r.Firewall, r.Dropping = report.Firewall, report.Dropping }), want}})
 	}
 	const do = "ufw route allow from 10.244.0.0/16 && ufw route allow to 10.244.0.0/16"
-	on := found{"w1", "firewall", SeverityWarning, []string{"ufw is on"}}
+	on := found{"w1", "firewall", SeverityWarning, []string{"ufw is active"}}
 	look(found{"w1", "firewall", SeverityError, []string{"chain FORWARD of table ip filter", "run on the host: " + do}}, on)
 	if _, err := h.Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", "PATH=/usr/local/sbin:$PATH; " + do}}); err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestAHostForEtcdNeedsNothingOfPods(t *testing.T) {
 		r.Listening = everyAddress(10250)
 	})
 	f := only(t, Run(in))
-	compare(t, f, found{"w1", "firewall", SeverityWarning, []string{"ufw is on", "tcp 2379, tcp 2380, tcp 10245 here",
+	compare(t, f, found{"w1", "firewall", SeverityWarning, []string{"ufw is active", "tcp 2379, tcp 2380, tcp 10245 on this host",
 		"allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now ufw"}})
 	in.ClusterUID = "" // a first up
 	change(in, "w1", func(r *observe.Report) { r.Listening, r.Firewall = everyAddress(2379), "" })

@@ -252,7 +252,7 @@ func limit(name string, have, need, better int) []Finding {
 		return nil
 	}
 	return warning(remedy.Textf("raise it on the machine: sysctl -w %s=%d, and persist the setting in /etc/sysctl.d", name, better),
-		"%s is %d, about %d are needed: programs would fail with \"too many open files\"", name, have, need)
+		"%s is %d, but about %d are needed: processes would fail with \"too many open files\"", name, have, need)
 }
 
 // swap: with "disable" it is switched off now and for the next boot, which a container cannot do
@@ -272,12 +272,12 @@ func swap(m machine) []Finding {
 	switch {
 	case m.container() && len(now) > 0:
 		return failure("disable swap on the container's host machine (swapoff -a), or set spec.host.swap: allow",
-			"the machine's swap is on (%s), and a container cannot disable it", strings.Join(now, ", "))
+			"swap is enabled on the host machine (%s), and a container cannot disable it", strings.Join(now, ", "))
 	case m.container() || len(now)+len(boot) == 0:
 		return nil
 	}
 	return warning("no action needed: up disables swap, now and for the next boot; to keep it set spec.host.swap: allow",
-		"swap now: %s; at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
+		"active swap: %s; at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 
 func firstWord(s string) string {

@@ -123,7 +123,7 @@ func firewall(m machine) []Finding {
 	case m.report.Firewall == "", managed && (!m.node() || network.Of(m.spec().Network).Brought()):
 		return out
 	case managed:
-		return append(out, warning("open the ports of your CNI plugin between the nodes", "firewalld is on, and up opens only the ports of Kubernetes and etcd")...)
+		return append(out, warning("open the ports of your CNI plugin between the nodes", "firewalld is active, and up opens only the ports of Kubernetes and etcd")...)
 	}
 	found := closedPorts(m)
 	if manageable {
@@ -136,11 +136,11 @@ func firewall(m machine) []Finding {
 func closedPorts(m machine) []Finding {
 	if !m.node() {
 		return warning(remedy.Textf("allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
-			"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
+			"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
 	return warning(remedy.Textf("allow these ports from the cluster's hosts and all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
 		m.spec().Network.PodCIDR, m.report.Firewall),
-		"%s is on, and the other hosts must reach %s here", m.report.Firewall, strings.Join(openPorts(m), ", "))
+		"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }
 
 // forwarded: Docker, ufw and many scripts drop what a host passes on, and a packet must be accepted by each such

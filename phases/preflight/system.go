@@ -43,10 +43,10 @@ func architecture(m machine) []Finding {
 	built := strings.Join(m.in.Archs, " and ")
 	if own != "" && slices.Contains(release.Architectures(), own) {
 		return failure(remedy.Textf("build one for this architecture: clusterctl bundle build --kubernetes %s --arch %s", m.in.Spec.Spec.Kubernetes.Version, own),
-			"the architecture is %s, and there is a bundle for %s only", own, built)
+			"the host's architecture is %s, but bundles exist only for %s", own, built)
 	}
 	return failure(remedy.Textf("use hosts with architecture %s", strings.Join(release.Architectures(), " or ")),
-		"the architecture is %s, the bundle is for %s", orNone(own), built)
+		"the host's architecture is %s, but the bundle is for %s", orNone(own), built)
 }
 
 // minSystemd is the oldest that is accepted; Debian 11 has 247, Debian 12, which the tests run on, 252.
@@ -190,10 +190,10 @@ func cgroupVersion(m machine) []Finding {
 	}
 	have, err := version.NewSemver(kubernetes)
 	if err == nil && have.Core().LessThan(version.Must(version.NewVersion(refusesV1))) {
-		return warning("boot with systemd.unified_cgroup_hierarchy=1 before Kubernetes "+refusesV1, "cgroup v1 is used, which Kubernetes %s no longer accepts", refusesV1)
+		return warning("boot with systemd.unified_cgroup_hierarchy=1 before Kubernetes "+refusesV1, "the host uses cgroup v1, which Kubernetes %s no longer accepts", refusesV1)
 	}
 	return failure("boot the host with systemd.unified_cgroup_hierarchy=1, or accept v1 with "+ignoreField+": [cgroup]",
-		"cgroup v1 is used, and the kubelet of Kubernetes %s refuses it", kubernetes)
+		"the host uses cgroup v1, which the kubelet of Kubernetes %s rejects", kubernetes)
 }
 
 func cgroupControllers(m machine) []Finding {

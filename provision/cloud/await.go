@@ -252,7 +252,7 @@ func prove(key ssh.PublicKey, nonce, proofs string) error {
 	if len(others) > 0 {
 		return fmt.Errorf("the machine's host keys are %s; the connection may be intercepted", strings.Join(others, ", "))
 	}
-	return errors.New("the server does not know the machine's secret; the connection may be intercepted")
+	return errors.New("the server failed to prove that it is the machine that was created; the connection may be intercepted")
 }
 
 func describe(key ssh.PublicKey) string { return key.Type() + " " + ssh.FingerprintSHA256(key) }

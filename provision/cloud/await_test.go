@@ -112,9 +112,9 @@ func TestSomebodyInBetweenIsRefused(t *testing.T) {
 		},
 		"who makes up a proof": {
 			func(c *contact) string { return layout.HostKeyProof("", c.server.HostKeys()[0]) },
-			"does not know the machine's secret",
+			"failed to prove that it is the machine",
 		},
-		"who says anything": {func(*contact) string { return "yes\n" }, "does not know the machine's secret"},
+		"who says anything": {func(*contact) string { return "yes\n" }, "failed to prove that it is the machine"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, says := newContact(t, true, func(contact *contact) (string, bool) { return c.answer(contact), true }), c.says

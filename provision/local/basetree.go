@@ -161,7 +161,7 @@ func (p *Provider) ensureBase(ctx context.Context, to event.Sink) (string, error
 		return path, nil
 	}
 	if err := r.build(ctx, path, lock, to); err != nil {
-		return "", fmt.Errorf("build the base tree of local hosts: %w", err)
+		return "", fmt.Errorf("build the root file system of local hosts: %w", err)
 	}
 	return path, nil
 }
@@ -184,7 +184,7 @@ func (r recipe) build(ctx context.Context, path string, lock *os.File, to event.
 	}
 	defer file.RemoveTree(tmp) // nothing is there any more after the rename
 	began := time.Now()
-	note(to, "", "building the base tree of local hosts with debootstrap (first run only)")
+	note(to, "", "building the root file system of local hosts with debootstrap (first run only)")
 	if err := r.debootstrap(ctx, tmp, lock, to); err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (r recipe) build(ctx context.Context, path string, lock *os.File, to event.
 	if err := os.Rename(tmp, path); err != nil {
 		return err
 	}
-	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: phase, Text: "built the base tree of local hosts", Took: time.Since(began)})
+	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: phase, Text: "built the root file system of local hosts", Took: time.Since(began)})
 	return nil
 }
 

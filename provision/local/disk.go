@@ -71,7 +71,7 @@ func (d disk) checkAddress(h inventory.Host) error {
 		return fmt.Errorf("read the address of host %s: %w", h.Name, err)
 	}
 	if string(have) != h.Address.String() {
-		return remedy.With(fmt.Errorf("host %s has the address %s and the spec now gives it %s", h.Name, have, h.Address),
+		return remedy.With(fmt.Errorf("host %s has the address %s, but the spec now assigns %s", h.Name, have, h.Address),
 			"keep the order of spec.workers and add new pools at the end")
 	}
 	return nil
@@ -102,7 +102,7 @@ func (d disk) mount(layers []string) error {
 	}
 	options := "lowerdir=" + strings.Join(lower, ":") + ",upperdir=" + d.path("upper") + ",workdir=" + d.path("work")
 	if err := unix.Mount("overlay", d.rootfs(), "overlay", 0, options); err != nil {
-		return fmt.Errorf("mount the overlay of disk %s: %w; is %s on a file system that can be an overlay's upper layer?", d.dir, err, dataDir)
+		return fmt.Errorf("mount the overlay of disk %s: %w; %s must be on a file system that overlayfs supports as an upper layer", d.dir, err, dataDir)
 	}
 	return nil
 }

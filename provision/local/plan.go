@@ -74,7 +74,7 @@ func newLayout(s *spec.Cluster) (layout, error) {
 func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 	n := s.Spec.ControlPlane.Replicas
 	if n > maxControlPlanes {
-		return nil, fmt.Errorf("spec.controlPlane.replicas: %d local control planes, at most %d are possible", n, maxControlPlanes)
+		return nil, fmt.Errorf("spec.controlPlane.replicas: %d local control-plane hosts exceed the maximum of %d", n, maxControlPlanes)
 	}
 	hosts, err := named(s.Spec.ControlPlane.Hosts)
 	if err != nil {
@@ -88,14 +88,14 @@ func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 		})
 	}
 	if n := s.Spec.Etcd.Replicas; n > maxEtcdHosts {
-		return nil, fmt.Errorf("spec.etcd.replicas: %d local etcd hosts, at most %d are possible", n, maxEtcdHosts)
+		return nil, fmt.Errorf("spec.etcd.replicas: %d local etcd hosts exceed the maximum of %d", n, maxEtcdHosts)
 	}
 	for i := range s.Spec.Etcd.Replicas {
 		hosts = append(hosts, inventory.Host{Name: s.HostName(spec.EtcdPool, i+1), Role: inventory.Etcd, Address: addressAt(subnet, etcdOffset+i)})
 	}
 	for p, pool := range s.Spec.Workers {
 		if pool.Replicas > poolSize {
-			return nil, remedy.With(fmt.Errorf("spec.workers[%d].replicas: %d local hosts, at most %d are possible", p, pool.Replicas, poolSize),
+			return nil, remedy.With(fmt.Errorf("spec.workers[%d].replicas: %d local hosts exceed the maximum of %d", p, pool.Replicas, poolSize),
 				"add another pool at the end")
 		}
 		for i := range pool.Replicas {

@@ -114,8 +114,8 @@ func TestPlanRefuses(t *testing.T) {
 		"small subnet":           {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "10.0.0.0/28" }, "has no address for host dev-default-1; use a larger range"},
 		"broadcast address":      {func(s *spec.Cluster) { s.Spec.Workers[0].Replicas = 11; s.Spec.Provider.Local.Subnet = "10.0.0.0/27" }, "larger range"},
 		"end of IPv4":            {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "255.255.255.240/28" }, "larger range"},
-		"too many control":       {func(s *spec.Cluster) { s.Spec.ControlPlane.Replicas = 11 }, "at most 9"},
-		"too large a pool":       {func(s *spec.Cluster) { s.Spec.Workers[1].Replicas = 21 }, "spec.workers[1].replicas: 21 local hosts, at most 20 are possible; add another pool at the end"},
+		"too many control":       {func(s *spec.Cluster) { s.Spec.ControlPlane.Replicas = 11 }, "maximum of 9"},
+		"too large a pool":       {func(s *spec.Cluster) { s.Spec.Workers[1].Replicas = 21 }, "spec.workers[1].replicas: 21 local hosts exceed the maximum of 20; add another pool at the end"},
 		"a pool like the others": {func(s *spec.Cluster) { s.Spec.Workers[0].Name = "cp" }, "two hosts are called dev-cp-1; rename the worker pool"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -121,7 +121,7 @@ func TestHostsForEtcdAreLikeControlPlanes(t *testing.T) {
 func TestVSphereAddresses(t *testing.T) {
 	text := string(spec.Example("vsphere"))
 	for name, tt := range map[string]struct{ old, new, want string }{
-		"hosts outside":    {"192.0.2.64/26", "198.51.100.64/26", "hostCIDR: 198.51.100.64/26 is not a part of the subnet 192.0.2.0/24"},
+		"hosts outside":    {"192.0.2.64/26", "198.51.100.64/26", "hostCIDR: 198.51.100.64/26 is not within the subnet 192.0.2.0/24"},
 		"gateway in hosts": {"192.0.2.1\n", "192.0.2.65\n", "gateway: 192.0.2.65 is in the hosts' range 192.0.2.64/26"},
 		"gateway outside":  {"192.0.2.1\n", "198.51.100.1\n", "gateway: must be an address in the subnet 192.0.2.0/24"},
 		"no place":         {"      cluster: cluster-1\n", "", "requires cluster or resourcePool"},

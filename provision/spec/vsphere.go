@@ -177,7 +177,7 @@ func (v *validator) checkVSphereAddresses(path *field.Path, a VSphereAddresses) 
 		return
 	}
 	if hosts, err := netip.ParsePrefix(a.HostCIDR); err == nil && (!subnet.Contains(hosts.Addr()) || hosts.Bits() < subnet.Bits()) {
-		v.add(path.Child("hostCIDR"), fmt.Sprintf("%s is not a part of the subnet %s", hosts, subnet), "")
+		v.add(path.Child("hostCIDR"), fmt.Sprintf("%s is not within the subnet %s", hosts, subnet), "")
 	}
 	gateway, err := netip.ParseAddr(a.Gateway)
 	if err != nil || !subnet.Contains(gateway) {

@@ -20,7 +20,7 @@ type StrangersError struct {
 func (e *StrangersError) Error() string {
 	ids := strings.Join(e.IDs, ", ")
 	if e.Foreign {
-		return fmt.Sprintf("%s has machines with the host names of cluster %s that do not belong to it: %s; %s", e.Cloud, e.Cluster, ids,
+		return fmt.Sprintf("%s has other machines that use the host names of cluster %s: %s; %s", e.Cloud, e.Cluster, ids,
 			remedy.Text("give the cluster another name, or delete them"))
 	}
 	if !e.Founded {

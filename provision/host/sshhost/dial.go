@@ -39,7 +39,7 @@ func (h *Host) dialRaw(ctx context.Context, network, addr string) (net.Conn, err
 			return nil, ctx.Err()
 		case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
 			return nil, remedy.With(fmt.Errorf("dial %s from %s: %w: %w", addr, h.name, host.ErrForwarding, err),
-				"see AllowTcpForwarding, DisableForwarding and PermitOpen in its sshd_config, and the login key's options")
+				"check AllowTcpForwarding, DisableForwarding and PermitOpen in its sshd_config, and the login key's options")
 		case errors.As(err, &refused), !l.isGone():
 			return nil, fmt.Errorf("dial %s from %s: %w", addr, h.name, err)
 		}

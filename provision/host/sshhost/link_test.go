@@ -303,7 +303,7 @@ func TestBastionWithoutForwardingTellsWhatToDo(t *testing.T) {
 	inv := hosttest.NewServer(t, hosttest.ServerOptions{}).Inventory("h1")
 	jump := bastion.Inventory("").SSH
 	jump.KeyPath, inv.SSH.KeyPath, inv.SSH.Bastion = key, key, &jump
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "bastion 127.0.0.1", "; see AllowTcpForwarding, DisableForwarding and PermitOpen in its sshd_config")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "bastion 127.0.0.1", "; check AllowTcpForwarding, DisableForwarding and PermitOpen in its sshd_config")
 }
 
 func TestTargetBehindABastionIsTriedAgain(t *testing.T) {
