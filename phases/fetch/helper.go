@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -49,20 +50,24 @@ func installHelper(ctx context.Context, h host.Host, helper components.Binary) e
 	if missing, err := run(checkScript, nil); !missing {
 		return err
 	}
-	packed := produce(func(w io.Writer) error {
-		content, err := helper.Open()
-		if err != nil {
-			return err
-		}
-		z := gzip.NewWriter(w)
-		_, err = io.Copy(z, content)
-		return errors.Join(err, z.Close(), content.Close())
-	})
+	packed := produce(func(w io.Writer) error { return writeGzip(w, helper.Open) })
 	defer func() { _ = packed.Close() }()
 	if failed, err := run(unpackScript, packed); !failed {
 		return err
 	}
 	return h.Put(ctx, host.File{Path: helperPath, Mode: 0o700, Size: helper.Size, SHA256: helper.SHA256, Open: helper.Open})
+}
+
+// writeGzip buffers its output. The compressor writes about 240 bytes at a time, and each write would become an SSH packet.
+func writeGzip(w io.Writer, open func() (io.ReadCloser, error)) error {
+	content, err := open()
+	if err != nil {
+		return err
+	}
+	buffered := bufio.NewWriterSize(w, 256<<10)
+	z := gzip.NewWriter(buffered)
+	_, err = io.Copy(z, content)
+	return errors.Join(err, z.Close(), buffered.Flush(), content.Close())
 }
 
 // produce returns what write writes. Closing the result makes further writes fail.
