@@ -37,6 +37,9 @@ import (
 // hosts are asked again, for those.
 func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) (cluster.Observed, error) {
 	e.Cluster.Rendered = nil
+	warming, stop := context.WithCancel(ctx)
+	defer stop()
+	members := e.warmUp(warming, absent)
 	out, objects, err := askHosts(ctx, e, absent, parallel)
 	if err != nil {
 		return out, err
@@ -55,7 +58,7 @@ func Observe(ctx context.Context, e *Env, absent map[string]bool, parallel int) 
 	if cluster.Runs(e.Cluster, out.Facts, "kube-apiserver.service") {
 		go e.Kube.Preload() // not awaited: without a quorum, the API is not queried
 	}
-	lost, err := observeEtcd(ctx, e, &out)
+	lost, err := observeEtcd(ctx, e, &out, members)
 	if err != nil {
 		return out, err
 	}
@@ -268,7 +271,7 @@ func Remember(ctx context.Context, e *Env, facts resource.Facts, parallel int) e
 // observeEtcd asks etcd for its members where one runs, and they stay. A list that cannot be had is brought back
 // by the phase etcd. Members that refuse each other never get as far as to run.
 // For a restore nothing counts but lost: that the members have no quorum.
-func observeEtcd(ctx context.Context, e *Env, out *cluster.Observed) (lost bool, err error) {
+func observeEtcd(ctx context.Context, e *Env, out *cluster.Observed, early <-chan etcdapi.Members) (lost bool, err error) {
 	e.Cluster.Members, e.Cluster.Leader, e.Cluster.Expired = nil, "", false
 	runs := cluster.Runs(e.Cluster, out.Facts, "etcd.service") || moves(e.Cluster, *out)
 	if e.Cluster.Inventory.ExternalEtcd || !runs && !founded(e.Cluster, *out) {
@@ -276,7 +279,8 @@ func observeEtcd(ctx context.Context, e *Env, out *cluster.Observed) (lost bool,
 	}
 	list, err := etcdapi.Members(nil), errors.New("no etcd member is running")
 	if runs {
-		list, err = e.Etcd().List(ctx, EtcdPatience)
+		etcd := e.Etcd()
+		list, err = listMembers(ctx, func(ctx context.Context) (etcdapi.Members, error) { return etcd.List(ctx, EtcdPatience) }, early)
 	}
 	if e.Cluster.Restore != nil {
 		return list.Lost(), ctx.Err()

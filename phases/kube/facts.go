@@ -27,11 +27,9 @@ import (
 // Facts asks the API for the facts of manifests and nodes in want, and which nodes are ours. An object that
 // cannot be looked at is unknown, and says nothing about the others.
 func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.Facts, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	found := make([]*resource.Fact, len(want))
-	nodes, err := c.nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
 	defined := definedBy(want)
 	var facts resource.Facts
 	var inventory errgroup.Group
@@ -39,7 +37,22 @@ func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.
 		facts, err = c.obsolete(ctx, want)
 		return err
 	})
-	err = fanout.Each(ctx, 48, want, func(i int, w resource.Resource) error {
+	inventory.Go(func() error {
+		return fanout.Each(ctx, 48, want, func(i int, w resource.Resource) error {
+			if m, ok := w.(resource.Manifest); ok {
+				found[i] = c.manifestFact(ctx, m, defined)
+			}
+			return nil // each fact has its own reason
+		})
+	})
+	nodes, err := c.nodes(ctx)
+	if err != nil {
+		cancel()
+	}
+	if err := cmp.Or(err, inventory.Wait()); err != nil {
+		return nil, err
+	}
+	for i, w := range want {
 		switch r := w.(type) {
 		case resource.Node:
 			if n, ok := nodes[r.Host]; ok {
@@ -60,13 +73,7 @@ func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.
 			if !ok {
 				found[i] = new(resource.Gone())
 			}
-		case resource.Manifest:
-			found[i] = c.manifestFact(ctx, r, defined)
 		}
-		return nil // each fact has its own reason
-	})
-	if err := cmp.Or(err, inventory.Wait()); err != nil {
-		return nil, err
 	}
 	for name, n := range nodes {
 		if _, ours := n.Annotations[ownedAnnotation]; ours {
