@@ -2,6 +2,7 @@ package local
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -49,7 +51,7 @@ func (p *Provider) running(ctx context.Context, l layout, host string) (bool, er
 	if err != nil {
 		return false, fmt.Errorf("inspect host %s: %w", host, err)
 	}
-	c, err := p.runtime(l).State(ctx, host)
+	c, err := p.containerState(ctx, l, host)
 	if err != nil {
 		return false, fmt.Errorf("inspect host %s: %w", host, errors.Join(ctx.Err(), err))
 	}
@@ -65,6 +67,25 @@ func (p *Provider) running(ctx context.Context, l layout, host string) (bool, er
 	}
 	want, err := os.Stat(netnsPath(l.namespace(host)))
 	return err == nil && os.SameFile(have, want), nil
+}
+
+// containerState queries runc. If runc is not installed, it reads the init process from runc's record, so that a cluster
+// can be inspected and deleted without a bundle. The caller must check that this process still belongs to the host.
+func (p *Provider) containerState(ctx context.Context, l layout, host string) (*runc.Container, error) {
+	if _, err := exec.LookPath(cmp.Or(p.opts.Runc, runc.DefaultCommand)); err == nil {
+		return p.runtime(l).State(ctx, host)
+	}
+	data, err := os.ReadFile(filepath.Join(p.runtimeDir(l), host, "state.json"))
+	if err != nil {
+		return nil, err
+	}
+	var record struct {
+		Init int `json:"init_process_pid"`
+	}
+	if err := json.Unmarshal(data, &record); err != nil || record.Init == 0 {
+		return nil, errors.Join(errors.New("runc is not installed, and its state file names no process"), err)
+	}
+	return &runc.Container{ID: host, Pid: record.Init, Status: "running"}, nil
 }
 
 // boot writes a host's bundle and starts its init, which outlives this process. runc holds the

@@ -284,8 +284,9 @@ func TestWithoutRuncNoHostIsTakenForDead(t *testing.T) {
 	if _, err := broken.Ensure(t.Context(), s, event.Discard); err == nil {
 		t.Error("Ensure went well without runc")
 	}
-	if _, err := broken.Preview(t.Context(), s); err == nil {
-		t.Error("Preview went well without runc")
+	changes, err := broken.Preview(t.Context(), s)
+	if err != nil || slices.ContainsFunc(changes, func(c provision.Change) bool { return c.Verb != provision.Keep }) {
+		t.Errorf("Preview without runc: got %v and error %v, want no changes", changes, err)
 	}
 	run(t, inv.Hosts[0], "true")
 	if err := broken.Destroy(t.Context(), s, event.Discard); err != nil {
