@@ -77,7 +77,7 @@ func TestExternalEtcd(t *testing.T) {
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 	c.well(t, "10.89.203.1:23790")
 	c.cli(t, "certs", "check", c.spec).exits(t, 0)
-	c.cli(t, "etcd", "status", c.spec).says(t, "1 members, 1 healthy")
+	c.cli(t, "etcd", "status", c.spec).says(t, "1 member, 1 healthy")
 	c.cli(t, "etcd", "backup", c.spec).exits(t, 0)
 	c.cli(t, "etcd", "restore", c.spec, "--from", "latest", "--yes").exits(t, 3).says(t, "external")
 	c.edit(t, "      caFile", "      prefix: /elsewhere\n      caFile")

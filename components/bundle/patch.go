@@ -50,7 +50,7 @@ func (t toolchain) query(ctx context.Context, args ...string) (found upstream, e
 func (t toolchain) lookUpPatch(ctx context.Context, r release.Release) (upstream, error) {
 	found, err := t.query(ctx, "list", "-m", "-json", release.KubernetesModule+"@"+r.Kubernetes)
 	if err != nil {
-		return found, fmt.Errorf("version %s of Kubernetes does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
+		return found, fmt.Errorf("Kubernetes %s does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
 			remedy.Textf("choose a published patch, such as %s", r.Pinned), err)
 	}
 	text, err := os.ReadFile(found.GoMod) // go list omits the required Go version if it is too new

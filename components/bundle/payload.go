@@ -112,7 +112,7 @@ func packagesOf(ctx context.Context, paths []string) ([]library, error) {
 	}
 	found, err := exec.CommandContext(ctx, "dpkg-query", append([]string{"--search"}, candidates...)...).Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != 1) { // 1: some path is unknown
-		return nil, fmt.Errorf("dpkg-query --search: %w", err)
+		return nil, fmt.Errorf("find the packages of the host tools with dpkg-query: %w", err)
 	}
 	owners := map[string]string{}
 	for line := range strings.Lines(string(found)) {

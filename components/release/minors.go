@@ -63,7 +63,7 @@ func Nearest(kubernetes string) (Release, error) {
 	text := "v" + strings.TrimPrefix(kubernetes, "v")
 	v, err := version.NewSemver(text)
 	if err != nil || "v"+v.String() != text || len(v.Segments()) != 3 || v.Metadata() != "" {
-		return Release{}, unsupported(kubernetes)
+		return Release{}, fmt.Errorf("invalid Kubernetes version %q: expected a full version such as %s", kubernetes, strings.Join(Supported(), ", "))
 	}
 	var s series
 	for _, s = range allSeries {
@@ -79,7 +79,7 @@ func Nearest(kubernetes string) (Release, error) {
 }
 
 func unsupported(kubernetes string) error {
-	return fmt.Errorf("unsupported Kubernetes version %q: supported are %s and the other patches of these minor versions",
+	return fmt.Errorf("unsupported Kubernetes version %q: use %s or another patch of these minor versions",
 		kubernetes, strings.Join(Supported(), ", "))
 }
 

@@ -151,17 +151,20 @@ func readHealth(ctx context.Context, e *engine.Env, name string, list etcdapi.Me
 
 // quorum says how many members may fail.
 func quorum(l etcdapi.Members) string {
-	voters, alive := len(l.Voters()), l.Alive()
+	alive, members := l.Alive(), "1 member"
+	if voters := len(l.Voters()); voters != 1 {
+		members = fmt.Sprintf("%d members", voters)
+	}
 	spare := alive - l.Quorum()
 	switch {
 	case l.Lost():
-		return fmt.Sprintf("%d members, %d healthy: the quorum is lost, nothing can be written", voters, alive)
+		return fmt.Sprintf("%s, %d healthy: the quorum is lost, nothing can be written", members, alive)
 	case spare < 0:
-		return fmt.Sprintf("%d members, %d healthy: etcd has a leader, but the other members could not be checked", voters, alive)
+		return fmt.Sprintf("%s, %d healthy: etcd has a leader, but the other members could not be checked", members, alive)
 	case spare == 0:
-		return fmt.Sprintf("%d members, %d healthy: no failure can be tolerated", voters, alive)
+		return fmt.Sprintf("%s, %d healthy: no failure can be tolerated", members, alive)
 	}
-	return fmt.Sprintf("%d members, %d healthy: %d may fail", voters, alive, spare)
+	return fmt.Sprintf("%s, %d healthy: %d may fail", members, alive, spare)
 }
 
 // judgeMember judges what one member said; spec is the path of the spec.

@@ -75,7 +75,7 @@ func (o *clusterOptions) offer(ctx context.Context, store string, pending []pend
 		total, problems = total+estimate, errors.Join(problems, err)
 	}
 	if problems != nil {
-		return errors.Join(missing, problems)
+		return fmt.Errorf("cannot build %s:\n%w", strings.Join(titles, " and "), problems)
 	}
 	if !o.yes && !o.streams.IsTerminal() {
 		return remedy.With(missing, "or pass --yes to build automatically")
@@ -156,7 +156,7 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 		with = " --with " + strings.Join(options.With, ",")
 	}
 	if b != nil {
-		missing = remedy.With(fmt.Errorf("%s lacks %s", title, strings.Join(artifacts, ", ")), "build it again: %s", string(b.BuildCommand())+with)
+		missing = remedy.With(fmt.Errorf("%s lacks %s", title, strings.Join(artifacts, ", ")), "add the missing artifacts: %s", string(b.BuildCommand())+with)
 	}
 	if options.Extend {
 		title = strings.Join(options.With, ", ") + " support in " + title

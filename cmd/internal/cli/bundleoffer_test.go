@@ -17,7 +17,7 @@ func TestBuildsStartOnlyAfterAllChecksAndConsent(t *testing.T) {
 	}{
 		{yes: true, builds: 2, want: "building a and b (about 6 min"},
 		{want: "; or pass --yes to build automatically"},
-		{yes: true, problem: errors.New("no compiler"), want: "no compiler"},
+		{yes: true, problem: errors.New("no compiler"), want: "cannot build a and b:\nno compiler"},
 	} {
 		builds := 0
 		pending := func(title string, problem error) pendingBuild {
