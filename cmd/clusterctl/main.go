@@ -17,8 +17,8 @@ import (
 )
 
 func main() {
-	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // Kubernetes' clients return what goes wrong, and log it beside
-	log.SetOutput(io.Discard)                         // so does Helm
+	klog.SetSlogLogger(slog.New(slog.DiscardHandler))       // Kubernetes' clients return what goes wrong, and log it beside
+	log.SetOutput(io.Discard)                               // so does Helm
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a reader that is gone is an error of the write, and ends no run
 	errOut := view.NewConsole(os.Stderr)
 	signals := make(chan os.Signal, 2)

@@ -28,8 +28,12 @@ func (s Store) OffSite(ctx context.Context, e *engine.Env, now time.Time) (time.
 	}
 	if s.Spec.Spec.Etcd.BackupUpload != nil {
 		newest, err := newestUpload(ctx, e)
+		member := "HOST"
+		if members := e.Cluster.EtcdHosts(e.Skip); len(members) > 0 {
+			member = members[0].Name
+		}
 		return newest, judgeOffSite(newest, now, s.Spec.BackupEvery(), err,
-			remedy.Textf("check the upload log: clusterctl ssh %s HOST --root -- journalctl --unit etcd-backup", s.Spec.Path))
+			remedy.Textf("check the upload log: clusterctl ssh %s %s --root -- journalctl --unit etcd-backup", s.Spec.Path, member))
 	}
 	var newest time.Time
 	all, err := CopiesIn(s.Copies)

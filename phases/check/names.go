@@ -33,6 +33,6 @@ func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []find
 		return nil
 	}
 	return []finding.Finding{{Check: "outside-names", Severity: finding.SeverityWarning,
-		Message: "pods cannot resolve external names over TCP (UDP was not tested): " + err.Error(),
+		Message: "cluster DNS cannot resolve external names (tested over TCP): " + err.Error(),
 		Remedy:  remedy.Textf("list working name servers in spec.network.upstreamDNS, and run clusterctl up %s", c.Path)}}
 }

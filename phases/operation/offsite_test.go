@@ -86,7 +86,7 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	}
 
 	o.Spec.Spec.Etcd.BackupUpload = &spec.BackupUpload{AccessKeyID: "operator"}
-	requireErrorText(t, offSiteWarning(t, o, now), "; check the upload log: clusterctl ssh "+o.Spec.Path+" HOST --root -- journalctl --unit etcd-backup")
+	requireErrorText(t, offSiteWarning(t, o, now), "; check the upload log: clusterctl ssh "+o.Spec.Path+" cp-1 --root -- journalctl --unit etcd-backup")
 	_, err = o.Look(t.Context())
 	requireErrorText(t, err, "; create a separate key for uploads")
 }

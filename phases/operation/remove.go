@@ -76,12 +76,12 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Observed) {
 	for _, l := range v.Prepared.Cluster.Leaving {
-		why := "no connection details are known"
+		note := l.Host.Name + " is not in the state, so removing it from etcd and Kubernetes would not stop its services"
 		if err := seen.Away[l.Host.Name]; err != nil {
-			why = err.Error()
+			note = fmt.Sprintf("%s cannot be reached: it will be removed from etcd and Kubernetes, but its services will not be stopped: %v", l.Host.Name, err)
 		}
 		if l.Away && seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Detail == "" { // else only its node object is left, which the plan explains
-			v.Notes = append(v.Notes, fmt.Sprintf("%s cannot be reached: it will be removed from etcd and Kubernetes, but its services will not be stopped: %s", l.Host.Name, why))
+			v.Notes = append(v.Notes, note)
 		}
 	}
 	if err := seen.EtcdError; err != nil {
