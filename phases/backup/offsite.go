@@ -29,7 +29,7 @@ func (s Store) OffSite(ctx context.Context, e *engine.Env, now time.Time) (time.
 	if s.Spec.Spec.Etcd.BackupUpload != nil {
 		newest, err := newestUpload(ctx, e)
 		member := "HOST"
-		if members := e.Cluster.EtcdHosts(e.Skip); len(members) > 0 {
+		if members := e.Cluster.Inventory.Members(); len(members) > 0 {
 			member = members[0].Name
 		}
 		return newest, judgeOffSite(newest, now, s.Spec.BackupEvery(), err,
