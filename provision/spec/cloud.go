@@ -14,13 +14,13 @@ import (
 
 // CloudSettings is what all providers share that make hosts in a cloud.
 type CloudSettings struct {
-	// Login user of the image. It must be root or have passwordless sudo. Default: the user of the default image.
+	// Login user of the image. It must be root or have passwordless sudo. Default: admin on AWS, clusterctl on GCP, debian on vSphere.
 	User string `json:"user,omitempty"`
 	// SSH login key: a private key file, or the public key of a key in the SSH agent. ~ is expanded. Default: a key generated in the state directory. Only the public key is sent to the cloud.
 	KeyPath string `json:"keyPath,omitempty"`
 	// Pulumi state backend: a file://, s3://, gs:// or https:// URL. Default: the state directory.
 	Backend string `json:"backend,omitempty"`
-	// Additional tags (labels on GCP) for created resources.
+	// Additional tags (labels on GCP) for created resources. Not supported on vSphere.
 	Tags map[string]string `json:"tags,omitempty"`
 	// OS packages to install on each host at first boot, with apt-get or dnf. Changing them requires replacing the hosts.
 	Packages []string `json:"packages,omitempty"`
@@ -56,9 +56,9 @@ type CloudDisk struct {
 	IOPS int `json:"iops,omitempty" jsonschema:"minimum=100,maximum=160000"`
 	// Provisioned throughput in MiB/s. Default: the cloud's baseline.
 	ThroughputMiB int `json:"throughputMiB,omitempty" jsonschema:"minimum=1,maximum=2000"`
-	// Disk type. AWS: gp3 (default), gp2, io1 or io2. GCP: pd-balanced, pd-ssd, pd-standard or hyperdisk-balanced; the default depends on the machine series.
+	// Disk type. AWS: gp3 (default), gp2, io1 or io2. GCP: pd-balanced, pd-ssd, pd-standard or hyperdisk-balanced; the default depends on the machine series. Not supported on vSphere.
 	Type string `json:"type,omitempty"`
-	// Customer-managed encryption key. AWS: a key ARN. GCP: projects/P/locations/L/keyRings/R/cryptoKeys/K. Default: a key that the cloud manages.
+	// Customer-managed encryption key. AWS: a key ARN. GCP: projects/P/locations/L/keyRings/R/cryptoKeys/K. Default: a key that the cloud manages. Not supported on vSphere.
 	KMSKey string `json:"kmsKey,omitempty"`
 }
 

@@ -45,6 +45,7 @@ func (v *validator) checkAWSDisk(path *field.Path, d CloudDisk) {
 	v.checkDiskLimits(path, d.AWSType(), d, limits)
 	// EC2 reports the key ARN, so an alias or a key ID would differ in every plan.
 	v.checkCloudID(path.Child("kmsKey"), d.KMSKey, `arn:aws[-a-z]*:kms:[-a-z0-9]+:\d{12}:key/\S+`, "a KMS key ARN")
+	v.checkKeyRegion(path.Child("kmsKey"), d.KMSKey, v.c.Spec.Provider.AWS.Region)
 }
 
 // Hyperdisk is the GCP disk type whose IOPS and throughput can be provisioned.
@@ -101,6 +102,7 @@ func (v *validator) checkGCPDisk(machine *field.Path, name, machineType, diskTyp
 	}
 	v.checkDiskLimits(path, diskType, d, limits)
 	v.checkCloudID(path.Child("kmsKey"), d.KMSKey, `projects/[^/]+/locations/[^/]+/keyRings/[^/]+/cryptoKeys/[^/]+`, "a Cloud KMS key name")
+	v.checkKeyRegion(path.Child("kmsKey"), d.KMSKey, v.c.Spec.Provider.GCP.Region)
 }
 
 func (v *validator) checkVSphereDisk(path *field.Path) {
@@ -114,7 +116,7 @@ func (v *validator) checkVSphereDisk(path *field.Path) {
 // checkDiskLimits checks the settings that the disk type has. Settings that it lacks are an error only next to an
 // explicit type: existing specs have them without one, and plan reports that they have no effect.
 func (v *validator) checkDiskLimits(path *field.Path, diskType string, d CloudDisk, limits diskLimits) {
-	check := func(path *field.Path, value int, b bounds) {
+	check := func(path *field.Path, value int, b bounds, limitedBy string) {
 		switch {
 		case value == 0:
 		case b == bounds{}:
@@ -122,9 +124,13 @@ func (v *validator) checkDiskLimits(path *field.Path, diskType string, d CloudDi
 				v.add(path, "cannot be set for "+diskType+" disks", "")
 			}
 		case value < b.min || value > b.max:
-			v.add(path, fmt.Sprintf("must be between %d and %d for this %s disk, got %d", b.min, b.max, diskType, value), "")
+			text := fmt.Sprintf("must be between %d and %d for this %s disk, got %d", b.min, b.max, diskType, value)
+			if !v.isSet(path) {
+				text += " (the default)"
+			}
+			v.add(path, text+": the limits depend on "+limitedBy, "")
 		}
 	}
-	check(path.Child("iops"), d.IOPS, limits.iops)
-	check(path.Child("throughputMiB"), d.ThroughputMiB, limits.throughput)
+	check(path.Child("iops"), d.IOPS, limits.iops, "sizeGiB")
+	check(path.Child("throughputMiB"), d.ThroughputMiB, limits.throughput, "iops")
 }

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
@@ -86,7 +87,7 @@ type GCPAccount struct {
 // architecture. A disk size of zero is the size of the image.
 func (a *AWS) BastionMachine() AWSMachine {
 	m := AWSMachine{InstanceType: "t3.nano", RootDisk: a.Bastion.RootDisk}
-	if regexp.MustCompile(`^(a1|[a-z]+\d+g[a-z]*)[-.]`).MatchString(a.ControlPlane.InstanceType) {
+	if gravitonType.MatchString(a.ControlPlane.InstanceType) {
 		m.InstanceType = "t4g.nano"
 	}
 	m.InstanceType = cmp.Or(a.Bastion.InstanceType, m.InstanceType)
@@ -99,7 +100,7 @@ func (a *AWS) BastionMachine() AWSMachine {
 // BastionMachine returns the bastion's size, by the same rules as on AWS.
 func (g *GCP) BastionMachine() GCPMachine {
 	m := GCPMachine{MachineType: "e2-micro", RootDisk: g.Bastion.RootDisk}
-	if series, _, _ := strings.Cut(g.ControlPlane.MachineType, "-"); slices.Contains([]string{"t2a", "c4a", "n4a"}, series) {
+	if series, _, _ := strings.Cut(g.ControlPlane.MachineType, "-"); isGCPArmType(g.ControlPlane.MachineType) {
 		m.MachineType = series + "-standard-1"
 	}
 	m.MachineType = cmp.Or(g.Bastion.MachineType, m.MachineType)
@@ -133,7 +134,7 @@ func (v *validator) checkFirewall(path *field.Path, a CloudAccess) {
 	checkPorts := func(path *field.Path, ports []string) {
 		for i, text := range ports {
 			if _, err := ParseFirewallPorts(text); err != nil {
-				v.add(path.Index(i), fmt.Sprintf("must be icmp, or tcp or udp with a port or range (tcp/9100), got %q", text), "")
+				v.add(path.Index(i), fmt.Sprintf("must be icmp, or tcp or udp with a port or range within 1-65535 (tcp/9100), got %q", text), "")
 			}
 		}
 	}
@@ -197,6 +198,13 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	v.checkNotEmpty(path.Child("zones"), a.Zones)
 	v.checkAWSDisk(path.Child("bastion", "rootDisk"), a.BastionMachine().RootDisk)
 	v.checkAWSTags(path.Child("tags"), a.Tags)
+	v.checkAWSIdentifiers(path, a)
+	if a.IAM.ControlPlane.InstanceProfile == "" {
+		v.checkTagCase(path.Child("tags"), a.Tags)
+	}
+	if a.Access.SSH == "bastion" || len(a.Access.AdditionalRules)+len(a.AdditionalSecurityGroups.ControlPlane) == 0 { // nothing else opens SSH
+		v.checkNotEmpty(path.Child("access", "sshFrom"), a.Access.SSHFrom)
+	}
 	for prefix, resource := range map[string]string{"internal-": "load balancer", "sg-": "security group"} {
 		if strings.HasPrefix(v.c.Metadata.Name+"-", prefix) {
 			v.add(field.NewPath("metadata", "name"), fmt.Sprintf("AWS rejects %s names that start with %q", resource, prefix), "")
@@ -246,6 +254,10 @@ func (v *validator) checkAWSRole(path *field.Path, r AWSRole) {
 	if r.InlinePolicy != "" && (json.Unmarshal([]byte(r.InlinePolicy), &policy) != nil || policy.Statement == nil) {
 		v.add(path.Child("inlinePolicy"), "must be a JSON policy document with a Statement", "")
 	}
+	const maxInlinePolicy = 10240 // IAM does not count whitespace
+	if size := utf8.RuneCountInString(strings.Join(strings.Fields(r.InlinePolicy), "")); size > maxInlinePolicy {
+		v.add(path.Child("inlinePolicy"), fmt.Sprintf("must have at most %d characters without whitespace, has %d", maxInlinePolicy, size), "")
+	}
 }
 
 func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
@@ -253,6 +265,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	v.checkMachineOptions(path, g.Access)
 	v.checkNotEmpty(path.Child("zones"), g.Zones)
 	v.checkNotEmpty(path.Child("access", "sshFrom"), g.Access.SSHFrom)
+	v.checkGCPIdentifiers(path, g)
 	bastion := g.BastionMachine()
 	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {

@@ -217,10 +217,14 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 // checkLabelsOfGCP checks labels by Compute Engine's rules (Labeling resources, requirements).
 func (v *validator) checkLabelsOfGCP(path *field.Path, tags map[string]string) {
 	v.checkTags(path, tags)
+	const most = 64 - 1 // every resource has the cluster's label
+	if len(tags) > most {
+		v.add(path, fmt.Sprintf("must have at most %d labels, has %d", most, len(tags)), "")
+	}
 	key, value := regexp.MustCompile(`^[a-z][-_a-z0-9]{0,62}$`), regexp.MustCompile(`^[-_a-z0-9]{0,63}$`)
 	for k, text := range tags {
 		if !key.MatchString(k) || !value.MatchString(text) {
-			v.add(path.Key(k), "GCP labels must start with a letter and contain only lowercase letters, digits, - and _", "")
+			v.add(path.Key(k), "GCP labels must start with a letter and contain only lowercase letters, digits, - and _, up to 63 characters", "")
 		}
 	}
 }

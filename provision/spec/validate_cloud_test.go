@@ -63,7 +63,7 @@ func TestAWS(t *testing.T) {
 			"10: spec.provider.aws.network.cidr: is valid only for a new VPC; remove either this field or vpcID",
 		}},
 		"disks that there are not": {aws(", controlPlane: {etcdDisk: {iops: 16001}}") + "  etcd: {replicas: 1}\n",
-			[]string{"10: spec.provider.aws.controlPlane.etcdDisk.iops: must be between 3000 and 10000 for this gp3 disk, got 16001"}},
+			[]string{"10: spec.provider.aws.controlPlane.etcdDisk.iops: must be between 3000 and 10000 for this gp3 disk, got 16001: the limits depend on sizeGiB"}},
 		"small network": {aws(", network: {cidr: 10.0.0.0/24}"), []string{"10: spec.provider.aws.network.cidr: must be an IPv4 range between /16 and /20, got 10.0.0.0/24"}},
 		"network over the pods": {aws(", network: {cidr: 10.244.0.0/16}"),
 			[]string{"10: spec.provider.aws.network.cidr: 10.244.0.0/16 overlaps 10.244.0.0/16 of spec.network.podCIDR (the default); choose ranges that do not overlap"}},

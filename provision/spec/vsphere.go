@@ -144,7 +144,7 @@ func (v *validator) checkVSphere() {
 		v.add(path.Child("cluster"), "is required with resourcePool, for the anti-affinity rules of control-plane and etcd VMs", "set cluster, or set allowSharedHosts: true")
 	}
 	if (s.Datastore == "") == (s.DatastoreCluster == "") {
-		v.add(path, "requires either datastore or datastoreCluster", "specify where the disks are stored")
+		v.add(path, "requires exactly one of datastore and datastoreCluster", "specify where the disks are stored")
 	}
 	v.checkVSphereAddresses(path.Child("addresses"), s.Addresses)
 	v.checkFirstBoot(path, s.CloudSettings)
