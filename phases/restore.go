@@ -17,7 +17,9 @@ func Restore() []engine.Phase {
 	at := func(name string) int {
 		return slices.IndexFunc(up, func(p engine.Phase) bool { return p.Name == name })
 	}
-	up[at("runtime")].Waves = withoutWorkers(up[at("runtime")].Waves)
+	for i := at("bundle"); i <= at("ready"); i++ {
+		up[i].Waves = withoutWorkers(up[i].Waves)
+	}
 	return slices.Concat(up[at("os"):at("etcd")], []engine.Phase{
 		{Name: "backup", Doc: "upload the snapshot, stop the control plane and replace the etcd data", Waves: backupWaves},
 	}, up[at("etcd"):at("ready")+1])

@@ -87,6 +87,28 @@ func TestNoWorkerStepRunsWhileARestoreHasTheControlPlaneStopped(t *testing.T) {
 	}
 }
 
+// Hosts are probed for what a runbook wants before their versions are known. Anything that it wants only afterwards would
+// look absent and be installed again.
+func TestRunbooksProbeEverythingThatTheyPlan(t *testing.T) {
+	for name, runbook := range map[string][]engine.Phase{"up": phases.Up(), "restore": phases.Restore()} {
+		c, _ := restoring(t)
+		before, err := engine.Wants(c, runbook, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Running = cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.3"}}
+		after, err := engine.Wants(c, runbook, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range after {
+			if !slices.ContainsFunc(before, func(probed resource.Resource) bool { return probed.Key() == r.Key() }) {
+				t.Errorf("%s plans %s without probing it", name, r.Key())
+			}
+		}
+	}
+}
+
 // TestARestoreThatWasBegunIsContinuedAndNotForgotten: until it is over, up refuses to start members with what they have.
 func TestARestoreThatWasBegunIsContinuedAndNotForgotten(t *testing.T) {
 	c, _ := restoring(t)
