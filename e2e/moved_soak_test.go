@@ -37,6 +37,16 @@ func TestAllEtcdMembersMove(t *testing.T) {
 	c.kubectl(t, "get", "configmap", "last-write")
 	c.whole(t)
 
+	t.Run("OneMemberWithDataIsEnough", func(t *testing.T) {
+		c.kubectl(t, "create", "configmap", "before-the-loss")
+		for _, h := range inv.Hosts[:2] {
+			c.sh(t, h.Name, "systemctl stop etcd && rm -rf /var/lib/etcd/member")
+		}
+		c.cli(t, "etcd", "restore", c.spec, "--from", "members", "--yes").exits(t, 0).says(t, first.Name+" has no etcd data")
+		c.kubectl(t, "get", "configmap", "before-the-loss")
+		c.whole(t)
+	})
+
 	t.Run("BackupsContinueDuringDaemonReloads", func(t *testing.T) {
 		c.edit(t, "  addons:", "  etcd: {backupEvery: 1m}\n  addons:")
 		c.cli(t, "up", c.spec, "--yes").exits(t, 0)

@@ -567,7 +567,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "then run up again; if a majority is permanently lost, remove those hosts from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "then run up again; if a majority has lost its data, restore from the others: clusterctl etcd restore spec.yaml --from members; if a majority of hosts is gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
 				t.Errorf("refused %+v", r)
 			}
 		}

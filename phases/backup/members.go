@@ -20,15 +20,18 @@ import (
 // Members names the most recent data that any etcd member has on disk.
 const Members = "members"
 
-// copyScript prints the file $1. It exits with codeChanging if the file was written meanwhile.
+// copyScript prints the file $1. It exits with codeChanging if the file was written meanwhile, and with codeMissing if there is none.
 const (
-	copyScript   = `before=$(sha256sum <"$1") && cat "$1" || exit 1; [ "$(sha256sum <"$1")" = "$before" ] || exit 3`
+	copyScript   = `[ -e "$1" ] || exit 4; before=$(sha256sum <"$1") && cat "$1" || exit 1; [ "$(sha256sum <"$1")" = "$before" ] || exit 3`
 	codeChanging = 3
+	codeMissing  = 4
 )
 
+var errNoDatabase = errors.New("the member has no database")
+
 // FromMembers saves the member database with the highest revision as a backup and returns its path. It needs no quorum,
-// but it must read every member: the one that is missing could have the latest writes.
-func FromMembers(ctx context.Context, e *engine.Env, dir *state.Dir) (string, error) {
+// but it must read every member: the one that is missing could have the latest writes. It reports members without data to empty.
+func FromMembers(ctx context.Context, e *engine.Env, dir *state.Dir, empty func(member string)) (string, error) {
 	keys := e.Cluster.Secrets
 	record := Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: keys.ClusterUID(), Taken: time.Now().UTC(), Encryption: keys.EncryptionNames(), Turns: keys.Turns()}
 	var newest *state.Backup
@@ -39,6 +42,10 @@ func FromMembers(ctx context.Context, e *engine.Env, dir *state.Dir) (string, er
 		}
 		defer func() { _ = b.Cleanup() }() // no effect after Commit
 		revision, err := readMember(ctx, e, member, b)
+		if errors.Is(err, errNoDatabase) {
+			empty(member.Name)
+			continue
+		}
 		if err != nil {
 			return "", fmt.Errorf("read the etcd database of %s: %w", member.Name, err)
 		}
@@ -76,7 +83,11 @@ func readMember(ctx context.Context, e *engine.Env, member inventory.Host, to *s
 func copyDatabase(ctx context.Context, h host.Host, to io.Writer) error {
 	sum := sha256.New()
 	_, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", copyScript, "copy", components.EtcdMemberDir + "/snap/db"}, Stdout: io.MultiWriter(to, sum), Root: true})
-	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == codeChanging {
+	exit, exited := errors.AsType[*host.ExitError](err)
+	if exited && exit.Code == codeMissing {
+		return errNoDatabase
+	}
+	if exited && exit.Code == codeChanging {
 		return remedy.Refuse("etcd is still writing to it; %s", remedy.Text("take a regular backup, or stop etcd.service on every member first"))
 	}
 	if err == nil {

@@ -2,13 +2,28 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"io"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 )
+
+func TestMissingDatabaseIsNotAFailure(t *testing.T) {
+	h := hosttest.NewFake("cp-1")
+	h.Handle(func(ctx context.Context, c host.Cmd) (host.Result, error) {
+		cmd := exec.CommandContext(ctx, "sh", "-c", c.Args[2], "copy", filepath.Join(t.TempDir(), "db"))
+		_ = cmd.Run() // the exit code is the result
+		return host.Result{}, &host.ExitError{Code: cmd.ProcessState.ExitCode()}
+	}, "sh")
+	if err := copyDatabase(t.Context(), h, io.Discard); !errors.Is(err, errNoDatabase) {
+		t.Errorf("got error %v, want %v", err, errNoDatabase)
+	}
+}
 
 func TestDatabaseThatChangesDuringCopyIsRefused(t *testing.T) {
 	h := hosttest.NewFake("cp-1")

@@ -233,8 +233,9 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Cluster) regainQuorum() remedy.Text {
-	return remedy.Textf("start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*; then run up again; if a majority is permanently lost, remove those hosts "+
-		"from the spec and restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.backup())
+	return remedy.Textf("start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*; then run up again; "+
+		"if a majority has lost its data, restore from the others: clusterctl etcd restore %[1]s --from members; if a majority of hosts is gone, remove them "+
+		"from the spec and restore a backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.

@@ -230,7 +230,9 @@ func (o *Operation) choose(ctx context.Context, from string) (backup.Kept, error
 	_, missing := os.Stat(from)
 	if from == backup.Members && missing != nil {
 		err := o.withCluster(ctx, func(e *engine.Env) (err error) {
-			from, err = backup.FromMembers(ctx, e, o.State)
+			from, err = backup.FromMembers(ctx, e, o.State, func(member string) {
+				o.warn("backup", "%s has no etcd data; writes that had not reached the remaining members will be lost", member)
+			})
 			return err
 		})
 		if err != nil {
