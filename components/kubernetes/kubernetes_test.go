@@ -105,7 +105,7 @@ func TestAPIServerLetsNobodyInWithoutCredentials(t *testing.T) {
 	}
 	a := config.Anonymous
 	if !a.Enabled || len(a.Conditions) == 0 {
-		t.Fatal("without conditions anonymous requests reach every path")
+		t.Fatal("without conditions anonymous authentication is enabled for all API paths")
 	}
 	for _, c := range a.Conditions {
 		if c.Path != "/livez" && c.Path != "/readyz" && c.Path != "/healthz" {

@@ -110,7 +110,7 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"1.1.1":  {Result: Pass},
 		"1.1.7":  {Result: Fail, Evidence: "cp-1: /etc/systemd/system/etcd.service has mode 0644"},
 		"1.1.21": {Result: Fail, Evidence: "cp-1: /etc/kubernetes/pki/server.pem has mode 0640"},
-		"1.2.1":  {Result: Fail, Evidence: "cp-1: anonymous requests reach every path"},
+		"1.2.1":  {Result: Fail, Evidence: "cp-1: anonymous authentication is enabled for all API paths"},
 		"1.2.7":  {Result: Pass},
 		"1.2.11": {Result: None, Evidence: "system images come from the bundle and cannot be pulled"},
 		"1.2.17": {Result: Fail, Evidence: "cp-1: kube-apiserver has --audit-log-maxage=7, less than 30"},

@@ -155,7 +155,7 @@ func onlyHealth(h Host) string {
 	anonymous, _ := h.authentication["anonymous"].(map[string]any)
 	conditions, _ := anonymous["conditions"].([]any)
 	if anonymous["enabled"] == true && len(conditions) == 0 || anonymous == nil {
-		return "anonymous requests reach every path"
+		return "anonymous authentication is enabled for all API paths"
 	}
 	return ""
 }

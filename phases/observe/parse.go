@@ -332,7 +332,7 @@ func (r raw) noUnit(want resource.NoUnit) resource.Fact {
 	case over:
 		return resource.Gone()
 	case fact.Active:
-		fact.Detail = "it runs"
+		fact.Detail = "running"
 	case strings.HasPrefix(u["UnitFileState"], "enabled"):
 		fact.Detail = "it would start at the next boot"
 	default:

@@ -171,7 +171,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		return err
 	}
 	if err := seen.APIError; err != nil {
-		v.Notes = []string{fmt.Sprintf("API objects and nodes could not be compared, so up will reapply all of them: %v", err)}
+		v.Notes = []string{fmt.Sprintf("up will reapply all API objects, because they could not be compared: %v", err)}
 	}
 	v.Findings = preflight.Run(o.checked(v, seen))
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {

@@ -269,6 +269,7 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 	if err != nil {
 		return err
 	}
+	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "backup", Text: "saved an etcd snapshot to " + path})
 	if _, err := o.backups().Keep(path, nil); err != nil {
 		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved only locally, in " + path, Err: err})
 	}

@@ -575,7 +575,9 @@ func (s *Status) judge(ownEtcd bool, note func(finding.Finding)) {
 			leaders++
 		}
 	}
-	if leaders != 1 && ownEtcd {
+	if leaders == 0 && ownEtcd {
+		note(faultf("", "etcd has no leader"))
+	} else if leaders > 1 && ownEtcd {
 		note(faultf("", "etcd has %d leaders", leaders))
 	}
 	for _, h := range s.Hosts {

@@ -11,7 +11,8 @@ tell() {
   [ "$restarts" -lt 4 ] || many="$many UNIT=$id"
   if [ "$state" != active ]; then printf 'down %s %s%s\n' "$id" "$state" "$since"
   elif [ "$pid" -gt 0 ]; then
-    printf 'running %s %s\n' "${id%.service}" "$(readlink /proc/"$pid"/exe)"
+    binary=$(readlink /proc/"$pid"/exe)
+    printf 'running %s %s\n' "${id%.service}" "${binary% (deleted)}"
     emulated=$(tr '\0' '\n' </proc/"$pid"/cmdline | sed -n 's/^--emulated-version=//p')
     [ -z "$emulated" ] || printf 'emulating %s %s\n' "${id%.service}" "$emulated"
   fi

@@ -125,7 +125,7 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 // checkHostRange checks a range that only this cluster's hosts take addresses from.
 func (v *validator) checkHostRange(path *field.Path, text string) {
 	if p, ok := v.checkRange(path, text); ok && (!p.Addr().Is4() || p.Bits() > 28) {
-		v.add(path, fmt.Sprintf("must be an IPv4 range of /28 or shorter, got %s", p), "")
+		v.add(path, fmt.Sprintf("must be an IPv4 range with at least 16 addresses (/28), got %s", p), "")
 	}
 }
 

@@ -176,7 +176,7 @@ func (v *validator) checkFirstBoot(path *field.Path, c CloudSettings) {
 		v.add(path.Child("userData"), "must be a script that starts with #!, such as #!/bin/sh", "")
 	}
 	if size := len(c.UserData) + len(strings.Join(c.Packages, " ")); size > maxFirstBoot {
-		v.add(path.Child("userData"), fmt.Sprintf("must have at most %d bytes together with packages, has %d", maxFirstBoot, size), "")
+		v.add(path.Child("userData"), fmt.Sprintf("this field and packages must total at most %d bytes, got %d", maxFirstBoot, size), "")
 	}
 }
 

@@ -60,7 +60,7 @@ func parsePool(text string) (p AddressPool, err error) {
 	case !usable(p.First) || !usable(p.Last) || p.First.Is4() != p.Last.Is4():
 		return p, fmt.Errorf("must be a unicast address, a CIDR or a range such as 192.0.2.200-192.0.2.220, got %q", text)
 	case p.Last.Less(p.First):
-		return p, fmt.Errorf("%s ends before it starts", text)
+		return p, fmt.Errorf("the range %s ends before it starts", text)
 	case !p.Assigns(p.First) && !p.Assigns(p.First.Next()) && !p.Assigns(p.First.Next().Next()):
 		return p, fmt.Errorf("%s has no usable address: addresses that end in .0 or .255 are not assigned", text)
 	}

@@ -13,7 +13,7 @@ import (
 // the spec file. Earlier releases used the working directory, so that location is still accepted, with a warning.
 func (c *Cluster) ResolveLoginPaths() (warnings []string) {
 	useWorkingDirectory := func(path *string) {
-		warnings = append(warnings, fmt.Sprintf("%s is read from the working directory, which is deprecated; %s", *path,
+		warnings = append(warnings, fmt.Sprintf("reading %s relative to the working directory is deprecated; %s", *path,
 			remedy.Textf("write the path relative to the spec file %s", c.Path)))
 		*path = absolutePath(*path)
 	}

@@ -69,7 +69,7 @@ func PreflightChecks() []PreflightCheck {
 		{"etcd-members", "etcd has quorum"},
 		{"etcd-space", "etcd is within its quota and accepts writes"},
 		{"default-accounts", "no pod depends on an automounted token of a default service account"},
-		{"external-ips", "no Service uses externalIPs, which are denied for new Services"},
+		{"external-ips", "no existing Service uses externalIPs (new uses are rejected)"},
 		{"local-volumes", "removing or recreating a host does not destroy local volumes"},
 		{"logins", "the API servers can reach OIDC issuers and authentication webhooks"},
 		{"manifests", "the API server accepts the spec's manifests in a dry run"},

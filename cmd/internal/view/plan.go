@@ -169,7 +169,7 @@ func (o Output) planText(p Plan, much detail) string {
 		added = false
 	}
 	if hidden {
-		b.WriteString(paint.faint(fmt.Sprintf("  %s", remedy.Text("to list every step: clusterctl plan SPEC --full"))) + "\n\n")
+		b.WriteString(paint.faint(fmt.Sprintf("  %s", remedy.Text("to list every step of up: clusterctl plan SPEC --full"))) + "\n\n")
 	}
 	for _, note := range p.Notes {
 		b.WriteString(paint.yellow("note:") + " " + oneLine(note) + "\n")

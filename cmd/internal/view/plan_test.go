@@ -66,7 +66,7 @@ func TestThePlanOfANewClusterFitsAScreen(t *testing.T) {
 	goldens(t, "plan-new", func(o Output) error { return o.Plan(p, false) }, "txt")
 	for full, counts := range map[bool]bool{false: true, true: false} {
 		var b bytes.Buffer
-		if err := (Output{W: &b}).Plan(p, full); err != nil || strings.Contains(b.String(), "  to list every step: clusterctl plan SPEC --full\n") != counts {
+		if err := (Output{W: &b}).Plan(p, full); err != nil || strings.Contains(b.String(), "  to list every step of up: clusterctl plan SPEC --full\n") != counts {
 			t.Errorf("in full %t: error %v, text\n%s", full, err, b.String())
 		}
 	}

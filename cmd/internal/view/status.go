@@ -231,6 +231,10 @@ func (o Output) etcdTable(members []EtcdMember) string {
 		if !m.Healthy {
 			health = "unhealthy"
 		}
+		if !m.Healthy && m.RaftIndex == 0 { // the member's status is unknown
+			rows = append(rows, []string{m.Name, health, "-", "-", "-", "-", "-"})
+			continue
+		}
 		rows = append(rows, []string{
 			m.Name, health, role, dash(m.Version), fmt.Sprint(m.RaftIndex), databaseCell(m.DBSize, m.Quota), dash(strings.Join(m.Alarms, ", ")),
 		})

@@ -1,6 +1,7 @@
 package view
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -30,6 +31,13 @@ func exampleStatus() Status {
 
 func TestStatus(t *testing.T) {
 	goldens(t, "status", func(o Output) error { return o.Status(exampleStatus()) }, "txt", "80.txt", "120.txt", "color.txt", "json")
+}
+
+func TestSilentEtcdMemberShowsNoValues(t *testing.T) {
+	table := Output{}.etcdTable([]EtcdMember{{Name: "cp-1", Quota: 8 << 30}})
+	if got, want := strings.Join(strings.Fields(table), " "), "cp-1 unhealthy - - - - -"; !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want the row %q", got, want)
+	}
 }
 
 func TestProof(t *testing.T) {
