@@ -170,7 +170,7 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 		planned := planOf(t, s.env.Cluster, []engine.Phase{leave}, nil)
 		err := s.run(t.Context(), planned)
 		if err == nil || !strings.Contains(err.Error(), "still present: csi-1 of driver x.csi; the Node object is kept until they are detached; "+
-			"if the machine is permanently shut down, run this command and then up: clusterctl kubectl spec.yaml -- taint node worker-9 node.kubernetes.io/out-of-service=") {
+			"if the machine is permanently shut down, taint the node and then run up again: clusterctl kubectl spec.yaml -- taint node worker-9 node.kubernetes.io/out-of-service=") {
 			t.Errorf("error %v", err)
 		}
 		if _, err := api.CoreV1().Nodes().Get(t.Context(), "worker-9", metav1.GetOptions{}); err != nil {

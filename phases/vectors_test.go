@@ -39,7 +39,7 @@ func TestEveryComponentsArgumentsAreAsked(t *testing.T) {
 func TestAnAPIThatTheNewServerLacksIsRefusedBeforeEtcdMoves(t *testing.T) {
 	secrets := newSecrets(t)
 	for _, c := range []struct{ version, config, says string }{
-		{newVersion, "api/beta=false,scheduling.k8s.io/v1alpha2=true", "--runtime-config=scheduling.k8s.io/v1alpha2=true: it does not have scheduling.k8s.io/v1alpha2"},
+		{newVersion, "api/beta=false,scheduling.k8s.io/v1alpha2=true", "--runtime-config=scheduling.k8s.io/v1alpha2=true: unknown API version scheduling.k8s.io/v1alpha2"},
 		{newVersion, "api/all=true,scheduling.k8s.io/v1alpha3/podgroups=true,v1=true,example.test/v9=true", ""},
 		{oldVersion, "scheduling.k8s.io/v1alpha2=true", ""},
 	} {

@@ -182,7 +182,7 @@ func Decode(data []byte) (*Secrets, error) {
 		return nil, &NewerError{in.Format}
 	}
 	if in.Format < formatPlain {
-		return nil, errors.New("decode secrets: the format is missing")
+		return nil, errors.New("decode secrets: the format version is missing")
 	}
 	s, err := in.secrets()
 	if err != nil {
@@ -210,7 +210,7 @@ func (in storedSecrets) secrets() (*Secrets, error) {
 	}
 	for _, g := range in.Others {
 		if !slices.Contains(Materials(), g.Of) || g.Of == Leaves {
-			return nil, errors.New("key generation of an unknown type")
+			return nil, errors.New("a stored key has an unknown type")
 		}
 	}
 	s := &Secrets{uid: in.ClusterUID, etcdToken: in.EtcdToken, turns: in.Turns, tokensSince: in.TokensSince, announced: in.Announced, renewal: renewal(slices.Contains(in.Ending, Leaves))}

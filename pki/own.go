@@ -104,7 +104,7 @@ func maySign(c *x509.Certificate, now time.Time) error {
 	case now.After(c.NotAfter):
 		return fmt.Errorf("the CA expired on %s", c.NotAfter.Format(time.DateOnly))
 	case c.NotAfter.Sub(now) < leastCALife:
-		return fmt.Errorf("the CA expires on %s, and so would all its certificates", c.NotAfter.Format(time.DateOnly))
+		return fmt.Errorf("the CA expires on %s, which is too soon: all its certificates would expire with it", c.NotAfter.Format(time.DateOnly))
 	case now.Before(c.NotBefore):
 		return fmt.Errorf("the CA is not valid before %s", c.NotBefore.Format(time.DateOnly))
 	case algorithmOf(c.PublicKey) == "":

@@ -118,7 +118,7 @@ func TestOwnAuthority(t *testing.T) {
 		"for servers alone": {change: func(o *own) { o.template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }, key: encoded(t, "PRIVATE KEY", ec),
 			want: "both server and client authentication"},
 		"ended":     {change: func(o *own) { o.template.NotAfter = now.Add(-time.Hour) }, key: encoded(t, "PRIVATE KEY", ec), want: "expired on 2026-12-01"},
-		"ends soon": {change: func(o *own) { o.template.NotAfter = now.AddDate(0, 0, 29) }, key: encoded(t, "PRIVATE KEY", ec), want: "expires on 2026-12-30, and so would all its certificates"},
+		"ends soon": {change: func(o *own) { o.template.NotAfter = now.AddDate(0, 0, 29) }, key: encoded(t, "PRIVATE KEY", ec), want: "expires on 2026-12-30, which is too soon: all its certificates would expire with it"},
 		"too weak":  {change: func(o *own) { o.key = small }, key: encoded(t, "PRIVATE KEY", small), want: "1024 bits"},
 	} {
 		o := plain()

@@ -113,7 +113,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	case agent := <-agents:
 		return agent, nil
 	default:
-		return "", fmt.Errorf("run %q: it sent no request", strings.Join(c.Args, " "))
+		return "", fmt.Errorf("run %q: the binary sent no request", strings.Join(c.Args, " "))
 	}
 }
 

@@ -50,7 +50,7 @@ func (t toolchain) query(ctx context.Context, args ...string) (found upstream, e
 func (t toolchain) lookUpPatch(ctx context.Context, r release.Release) (upstream, error) {
 	found, err := t.query(ctx, "list", "-m", "-json", release.KubernetesModule+"@"+r.Kubernetes)
 	if err != nil {
-		return found, fmt.Errorf("Kubernetes %s does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
+		return found, fmt.Errorf("the Kubernetes version %s does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
 			remedy.Textf("choose a published patch, such as %s", r.Pinned), err)
 	}
 	text, err := os.ReadFile(found.GoMod) // go list omits the required Go version if it is too new
@@ -103,7 +103,7 @@ func (b *builder) retarget(ctx context.Context, c release.Component, recipe stri
 		// The linker sets the version that the binaries report, so running them would not reveal another source.
 		selected, err := requiredVersion(pending, c.Module)
 		if err == nil && selected != c.Version {
-			err = fmt.Errorf("the recipe needs %s %s and cannot build %s", c.Module, selected, c.Version)
+			err = fmt.Errorf("the build recipe resolves %s to %s, so it cannot build %s", c.Module, selected, c.Version)
 		}
 		return err
 	})

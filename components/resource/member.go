@@ -144,7 +144,9 @@ type Aside struct{ Host string }
 
 func (a Aside) Key() Key       { return Key{a.Host, KindAside, clusterEtcdData} }
 func (a Aside) Digest() string { return gone }
-func (a Aside) Title() string  { return "etcd's old data in " + clusterEtcdData + ", which is renamed and kept" }
+func (a Aside) Title() string {
+	return "etcd's old data in " + clusterEtcdData + ", which is renamed and kept"
+}
 func (a Aside) Ends() []Key {
 	return []Key{{a.Host, KindUnit, "etcd.service"}}
 }

@@ -58,7 +58,7 @@ func Cluster(
 		case resource.Node:
 			err = api.SetNode(ctx, r)
 		default:
-			err = fmt.Errorf("no operation for a %s", s.Key.Kind)
+			err = fmt.Errorf("unsupported resource kind %s", s.Key.Kind)
 		}
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", s.Verb, s.Want.Title(), err)

@@ -73,7 +73,7 @@ func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want res
 	case resource.NoMember:
 		return removeMember(ctx, api, list, r)
 	}
-	return fmt.Errorf("no operation for a %s", want.Key().Kind)
+	return fmt.Errorf("unsupported resource kind %s", want.Key().Kind)
 }
 
 func addMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want resource.Member) error {

@@ -267,7 +267,7 @@ func operation(s plan.Step) (string, error) {
 		}
 		return line, nil
 	}
-	return "", fmt.Errorf("%s: no operation for a %s", s.Key, s.Key.Kind)
+	return "", fmt.Errorf("%s: unsupported resource kind %s", s.Key, s.Key.Kind)
 }
 
 // sums is what the script holds a unit's files to: "SUM PATH SUM PATH ..."; none of ours has a space.

@@ -88,7 +88,7 @@ func copyDatabase(ctx context.Context, h host.Host, to io.Writer) error {
 		return errNoDatabase
 	}
 	if exited && exit.Code == codeChanging {
-		return remedy.Refuse("etcd is still writing to it; %s", remedy.Text("take a regular backup, or stop etcd.service on every member first"))
+		return remedy.Refuse("etcd is still writing to the database; %s", remedy.Text("take a regular backup, or stop etcd.service on every member first"))
 	}
 	if err == nil {
 		_, err = to.Write(sum.Sum(nil))

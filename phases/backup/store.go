@@ -139,7 +139,7 @@ func (s Store) UnpackState(from string) error {
 		err = s.State.Unpack(sealed)
 	}
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
-		return remedy.With(fmt.Errorf("open %s: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to the private key of one of spec.state.ageRecipients, or its file")
+		return remedy.With(fmt.Errorf("open %s: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to the private key of one of spec.state.ageRecipients, or to the path of that key")
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 	}
 	note := fmt.Sprintf("%s has no metadata file, so decryption of its Secrets can be confirmed only after the restore", k.Path)
 	if r := k.Record; r != nil {
-		note = fmt.Sprintf("the backup is from cluster %s, %s, %s ago: all later changes will be lost",
+		note = fmt.Sprintf("the backup of cluster %s was taken at %s, %s ago: all later changes will be lost",
 			r.Cluster, r.Taken.Format("2006-01-02 15:04:05 MST"), time.Since(r.Taken).Round(time.Second))
 		err = s.fits(k.Path, r, stored)
 	}
@@ -63,7 +63,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 		for _, name := range names {
 			if err := keys.Recall(name); err != nil {
 				return remedy.Refuse("Secrets in %s cannot be read: %v; %s", k.Path, err, remedy.Textf(
-					"use a copy of the state from that time, or a backup of this cluster: clusterctl etcd backups %s", s.Spec.Path))
+					"use a copy of the state from the time of the backup, or a backup of this cluster: clusterctl etcd backups %s", s.Spec.Path))
 			}
 		}
 		return nil
@@ -82,7 +82,7 @@ func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {
-		return remedy.Refuse("%s was written by Kubernetes %s, and %s may not read it; %s", path, r.Kubernetes,
+		return remedy.Refuse("%s was written by Kubernetes %s, and %s might not be able to read it; %s", path, r.Kubernetes,
 			s.Spec.Spec.Kubernetes.Version, remedy.Textf("restore with the same version: spec.kubernetes.version: %s", r.Kubernetes))
 	}
 	return nil

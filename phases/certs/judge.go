@@ -100,7 +100,7 @@ func (j *judge) host(name string, places []place, a answer) {
 		now := j.Now.Add(a.clock).UTC().Format(time.DateTime)
 		j.find(name, checkClock, finding.SeverityError,
 			"enable time synchronization: timedatectl set-ntp true",
-			"the host's clock reads %s, when these certificates are not valid: %s", now, strings.Join(invalid, ", "))
+			"the host's clock reads %s, which is outside the validity period of these certificates: %s", now, strings.Join(invalid, ", "))
 	}
 	j.drift(name)
 }

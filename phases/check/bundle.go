@@ -100,7 +100,7 @@ func UnknownAPIs(c *cluster.Cluster) error {
 		}
 		api := schema.GroupVersion{Group: parts[0], Version: parts[1]}
 		if scheme.Scheme.IsGroupRegistered(api.Group) && !scheme.Scheme.IsVersionRegistered(api) { // as k8s.io/apiserver, pkg/server/resourceconfig
-			reasons = append(reasons, fmt.Sprintf("spec.kubernetes.apiServerArgs: kube-apiserver %s does not accept --runtime-config=%s: it does not have %s",
+			reasons = append(reasons, fmt.Sprintf("spec.kubernetes.apiServerArgs: kube-apiserver %s does not accept --runtime-config=%s: unknown API version %s",
 				c.Release.Kubernetes, one, api))
 		}
 	}
@@ -138,7 +138,7 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	b, err := in.OpenBundle(in.Cluster.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
 	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || runtime.GOOS != "linux" {
 		return []finding.Finding{{Check: BundleCheck, Severity: finding.SeverityWarning,
-			Message: "the component arguments were not checked against the new version: no bundle runs on " + runtime.GOOS + "/" + runtime.GOARCH}}, nil
+			Message: "the component arguments were not checked against the new version: no bundle is available that runs on " + runtime.GOOS + "/" + runtime.GOARCH}}, nil
 	}
 	if err != nil {
 		return nil, err

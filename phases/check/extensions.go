@@ -95,7 +95,7 @@ func judgeExternalIPs(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 		return nil, nil
 	}
 	return []finding.Finding{{Check: "external-ips", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("Service %s/%s uses externalIPs: it keeps working, but new uses are rejected because they can intercept traffic", list.Items[i].Namespace, list.Items[i].Name),
+		Message: fmt.Sprintf("Service %s/%s uses externalIPs: the Service keeps working, but new external IPs are rejected because they can be used to intercept traffic", list.Items[i].Namespace, list.Items[i].Name),
 		Remedy:  "use a load balancer or an Ingress, or set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}"}}, nil
 }
 
@@ -138,10 +138,10 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		Message: fmt.Sprintf("the cluster's %d network policies, such as %s/%s, would ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
 		found.Message += "start blocking traffic: clusterctl has not enforced them so far"
-		found.Remedy = "set spec.network.networkPolicies: enforce to confirm, or ignore to keep the current behavior"
+		found.Remedy = "set spec.network.networkPolicies: enforce to start enforcing them, or set the field to ignore to keep the current behavior"
 	} else {
 		found.Message += fmt.Sprintf("no longer be enforced: with network.kubeProxy: %s they are ignored by default", e.Cluster.Spec.Spec.Network.KubeProxy)
-		found.Remedy = "set spec.network.networkPolicies: enforce to keep them in force, or ignore to let all traffic through"
+		found.Remedy = "set spec.network.networkPolicies: enforce to keep enforcing them, or set the field to ignore to allow all traffic"
 	}
 	return []finding.Finding{found}
 }
@@ -191,7 +191,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		return nil
 	}
 	return []finding.Finding{{Check: "default-accounts", Severity: finding.SeverityWarning,
-		Message: "recreated pods will not get a token for their default service account, which is used by " + strings.Join(used, ", "),
+		Message: "recreated pods will not get a token for their default service account, which is a subject of " + strings.Join(used, ", "),
 		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken: true (docs/guides/hardening.md)"}}
 }
 

@@ -19,7 +19,7 @@ func kubeletArgs(_ context.Context, e *engine.Env) []finding.Finding {
 	}
 	args, most := e.Cluster.Spec.Spec.Kubernetes.KubeletArgs, e.Cluster.Spec.PodAddresses()
 	if pods, err := strconv.Atoi(args["max-pods"]); err == nil && pods > most {
-		warn(fmt.Sprintf("[max-pods] is %d, but a node has addresses for %d pods", pods, most))
+		warn(fmt.Sprintf("[max-pods] is %d, but a node's pod CIDR has addresses for only %d pods", pods, most))
 	}
 	if hard := args["eviction-hard"]; hard != "" && (!strings.Contains(hard, "memory.available") || !strings.Contains(hard, "nodefs.available")) {
 		warn("[eviction-hard] disables the eviction thresholds that it does not list")

@@ -103,7 +103,7 @@ func loginServices(c *cluster.Cluster) []loginService {
 			Spec: authorizationv1.SubjectAccessReviewSpec{User: "nobody",
 				NonResourceAttributes: &authorizationv1.NonResourceAttributes{Path: "/version", Verb: "get"}},
 		}
-		out = append(out, loginService{"the webhook " + w.Name + " for authorization", w.ConfigPath,
+		out = append(out, loginService{"the authorization webhook " + w.Name, w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
 				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review)
 			}})
@@ -180,7 +180,7 @@ func askWebhook(ctx context.Context, h host.Host, config []byte, review any) err
 		return err
 	}
 	if !strings.HasSuffix(is.Kind, "Review") {
-		return fmt.Errorf("the response has kind %q instead of a review", is.Kind)
+		return fmt.Errorf("the response has kind %q instead of TokenReview or SubjectAccessReview", is.Kind)
 	}
 	return nil
 }

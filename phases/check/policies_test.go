@@ -41,8 +41,8 @@ func withPolicy(network spec.Network) *engine.Env {
 // TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo: in a cluster that runs traffic may count on either.
 func TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo(t *testing.T) {
 	runs := resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "kube-apiserver.service"}: {Exists: true, Active: true}}
-	const begin, cease = "set spec.network.networkPolicies: enforce to confirm, or ignore to keep the current behavior",
-		"set spec.network.networkPolicies: enforce to keep them in force, or ignore to let all traffic through"
+	const begin, cease = "set spec.network.networkPolicies: enforce to start enforcing them, or set the field to ignore to keep the current behavior",
+		"set spec.network.networkPolicies: enforce to keep enforcing them, or set the field to ignore to allow all traffic"
 	for name, c := range map[string]struct {
 		network  spec.Network
 		enforced bool

@@ -21,11 +21,11 @@ import (
 func staleState(ctx context.Context, in Input) []finding.Finding {
 	c, names := in.Cluster, unknownMembers(ctx, in)
 	do := func(name string) remedy.Text {
-		return remedy.Textf("update the spec and the state; to remove the host without a drain, run: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
+		return remedy.Textf("get the latest spec and state; to remove the host without a drain, run: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
 	}
 	if c.Restore != nil { // The API may be down, and the backup may predate the host. Only the provider knows it then.
 		names = append(names, unknownMachines(in)...)
-		do = func(string) remedy.Text { return "update the spec and the state, or add the host to the spec" }
+		do = func(string) remedy.Text { return "get the latest spec and state, or add the host to the spec" }
 	}
 	slices.Sort(names)
 	var out []finding.Finding

@@ -118,7 +118,7 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"1.2.29": {Result: Fail, Evidence: `cp-1: kube-apiserver accepts "TLS_RSA_WITH_AES_128_CBC_SHA"`},
 		"4.1.6":  {Result: Fail, Evidence: "cp-1: /etc/kubernetes/kubelet.conf is owned by jo:root"},
 		"4.2.1":  {Result: Pass},
-		"4.2.4":  {Result: Fail, Evidence: "cp-1: the kubelet has readOnlyPort: 10255"},
+		"4.2.4":  {Result: Fail, Evidence: "cp-1: the kubelet setting readOnlyPort is 10255"},
 		"3.1.1":  {Result: Review, Evidence: "no OIDC issuer is configured (spec.authentication.jwt)", Remedy: "configure your OIDC provider (docs/guides/access.md)"},
 		"5.1.2":  {Result: Review, Evidence: "granted to: jo", Remedy: "delete unused bindings and restrict roles to specific resources"},
 		"5.2.2":  {Result: Review, Evidence: "not rejected in shop", Remedy: "label these namespaces: pod-security.kubernetes.io/enforce=restricted"},

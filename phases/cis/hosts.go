@@ -128,7 +128,7 @@ func kubelet(good func(any) bool, fields ...string) func(Host) string {
 		if good(value) {
 			return ""
 		}
-		return fmt.Sprintf("the kubelet has %s: %v", strings.Join(fields, "."), value)
+		return fmt.Sprintf("the kubelet setting %s is %v", strings.Join(fields, "."), value)
 	}
 }
 

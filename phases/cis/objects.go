@@ -197,7 +197,7 @@ func defaultAccounts(c Cluster) string {
 			out = append(out, a.Namespace)
 		}
 	}
-	return some("the default service account token is automounted in", out)
+	return some("the default service account token is automounted in namespaces:", out)
 }
 
 // peoples are pods that are not the cluster's own.

@@ -66,7 +66,7 @@ func (c *Cluster) scattered() []finding.Finding {
 		moved = append(moved, h.Name+" from "+url)
 	}
 	return []finding.Finding{finding.Refusal(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "), remedy.Textf(
-		"rebuild etcd from the members' current data: clusterctl etcd restore %s --from members; or give one host its previous address, also in the spec", c.Spec.Path))}
+		"rebuild etcd from the members' current data: clusterctl etcd restore %s --from members; or restore one host's previous address, both on the host and in the spec", c.Spec.Path))}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
@@ -170,7 +170,7 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 		}
 		for _, h := range c.Inventory.ControlPlanes() {
 			if c.Running[h.Name]["etcd"] != "" {
-				out = append(out, finding.Refusal(h.Name, "the host runs an etcd that would be stopped if the host left the cluster", "run the external etcd on hosts outside the cluster"))
+				out = append(out, finding.Refusal(h.Name, "etcd runs on this control-plane host, and removing the host from the cluster would stop etcd", "run the external etcd on hosts outside the cluster"))
 			}
 		}
 	}

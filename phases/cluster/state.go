@@ -30,7 +30,7 @@ func CheckOwner(c *spec.Cluster, dir *state.Dir) error {
 		return nil
 	}
 	return remedy.Refuse("%s: cluster %s belongs to %s, another spec in the same directory; %s", c.Path, c.Metadata.Name, owner,
-		remedy.Text("edit that file, remove it if this file replaces it, or use a different metadata.name"))
+		remedy.Text("edit that spec instead, delete it if it is obsolete, or use a different metadata.name"))
 }
 
 // checkName refuses another name for the cluster that was brought up with this file, and has its state beside it.

@@ -48,7 +48,7 @@ const dnsPort = 53
 // Ask asks everything at the same time and returns an error for each thing that does not answer.
 func Ask(ctx context.Context, h host.Host, t Target) []error {
 	questions := []func(context.Context) error{func(ctx context.Context) error {
-		return about(ctx, "the API through the host's balancer", kube.ReadyAt(ctx, h.Dial, t.CA, components.BalancerPort, "/readyz"))
+		return about(ctx, "API server through the host's local load balancer", kube.ReadyAt(ctx, h.Dial, t.CA, components.BalancerPort, "/readyz"))
 	}}
 	if t.Service.IsValid() {
 		questions = append(questions, func(ctx context.Context) error { return askService(ctx, h, t) })

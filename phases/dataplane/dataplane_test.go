@@ -47,7 +47,7 @@ func TestEverythingThatDoesNotAnswerIsNamed(t *testing.T) {
 			{Name: "the kubelet", Host: "worker-5", Address: netip.MustParseAddrPort("192.0.2.5:10250")},
 			{Name: "the kubelet that is being restarted", Host: "worker-3", Address: netip.MustParseAddrPort("10.244.3.1:10250")}},
 	})
-	want := []string{"the API through the host's balancer: ", "service address 10.96.0.1:443: ", "name kubernetes.default.svc.cluster.local through cluster DNS at 10.96.0.10:53: ",
+	want := []string{"API server through the host's local load balancer: ", "service address 10.96.0.1:443: ", "name kubernetes.default.svc.cluster.local through cluster DNS at 10.96.0.10:53: ",
 		"pod dns on worker-3 at 10.244.3.9:53: connection refused",
 		"the pod network on worker-2 at 10.244.2.0:10250: connections succeed but full-size packets are lost: the path MTU may be lower than " +
 			"the hosts' interface MTU; lower spec.network.mtu or the MTU of all hosts, then reboot them",

@@ -136,7 +136,7 @@ func (e *Env) volumesAdvice(name string, err error) error {
 	if len(orphans) > 0 {
 		return &remedy.Error{Err: err, Remedy: Disown(e.Cluster.Spec.Path, orphans)}
 	}
-	return remedy.With(err, "if the machine is permanently shut down, run this command and then up: clusterctl kubectl "+
+	return remedy.With(err, "if the machine is permanently shut down, taint the node and then run up again: clusterctl kubectl "+
 		"%s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", e.Cluster.Spec.Path, name)
 }
 

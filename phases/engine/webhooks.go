@@ -66,7 +66,7 @@ func (e *Env) blame(ctx context.Context, err error) error {
 	want, _ := Wants(e.Cluster, e.Runbook, e.Skip)
 	failed, _ := kube.FailedWebhooks(ctx, e.Kube, touched(want), err)
 	for _, w := range failed {
-		err = errors.Join(err, &remedy.Error{Err: fmt.Errorf("webhook %s is in %s %s", w.Name, w.Kind, w.Configuration), Remedy: Revive(e.Cluster, w)})
+		err = errors.Join(err, &remedy.Error{Err: fmt.Errorf("webhook %s is defined in %s %s", w.Name, w.Kind, w.Configuration), Remedy: Revive(e.Cluster, w)})
 	}
 	return err
 }

@@ -215,7 +215,7 @@ func (c *Cluster) change(ctx context.Context, what string, made func(Members) bo
 
 // ErrDisconnected says that etcd changes no list yet: a voter is not connected to the others, or for less
 // than five seconds (etcd, server/etcdserver: HealthInterval).
-var ErrDisconnected = errors.New("a voting member is disconnected or reconnected too recently")
+var ErrDisconnected = errors.New("a voting member is disconnected or has only just reconnected")
 
 func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
 	ctx, cancel := timescale.WithTimeout(ctx, changeTimeout)

@@ -39,7 +39,7 @@ func EtcdMember(e *engine.Env, h inventory.Host) []health.Condition {
 			return err
 		}
 		if id := fmt.Sprintf("%x", st.ClusterID); id != e.Cluster.Identity.EtcdClusterID {
-			return fmt.Errorf("member belongs to etcd cluster %s, this cluster is %s", id, e.Cluster.Identity.EtcdClusterID)
+			return fmt.Errorf("the member belongs to etcd cluster %s, expected %s", id, e.Cluster.Identity.EtcdClusterID)
 		}
 		return nil
 	}}}
@@ -337,7 +337,7 @@ const socketTimeout = 15 * time.Second
 // OtherAPIServers: the API servers of the other control planes serve, unless this one does not
 // either.
 func OtherAPIServers(e *engine.Env, h inventory.Host) []health.Condition {
-	return []health.Condition{{Name: "the other API servers ready", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "other API servers ready", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
 		if e.Serving(ctx, h.Name) != nil {
 			return ctx.Err()
 		}

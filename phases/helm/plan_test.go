@@ -177,15 +177,15 @@ func TestWhatAChartRefusesIsSaidWithoutSecrets(t *testing.T) {
 		"secret":            {secretly("auth.password", "SPACED"), hidden},
 		"secret, no YAML":   {secretly("auth.user", "BROKEN"), hidden},
 		"secret, missing": {secretly("auth.password", "NONE"),
-			"chart web: the secret value auth.password is missing; set the environment variable NONE to it"},
+			"chart web: the secret value auth.password is missing; provide it in the environment variable NONE"},
 		"secret, no path": {secretly("users[", "PASSWORD"), `chart web: secretValues: "users[" is not a valid value path; ` +
-			"write it as for helm --set, such as auth.password or users[0].password"},
+			"use the path syntax of helm --set, such as auth.password or users[0].password"},
 		"values, missing": {spec.Chart{ValuesFiles: []string{"none.yaml"}},
 			"chart web: open testdata/none.yaml: no such file or directory"},
 		"chart, missing": {spec.Chart{Values: values{"missing": values{"enabled": true}}},
 			"chart web: dependencies are missing from charts/: missing; helm dependency build testdata/web"},
 		"repository alias": {spec.Chart{Chart: "jetstack/web"}, "chart jetstack/web: stat testdata/jetstack/web: no such file or directory; " +
-			"for a chart in a repository, set repo to its URL, chart to the chart name, and version"},
+			"for a chart in a repository, set repo (the repository URL), chart (the chart name) and version"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects, err := render(t, "testdata", c.chart)

@@ -51,7 +51,7 @@ func (c *Client) RewriteSecrets(ctx context.Context) (n int, err error) {
 	}
 	if len(failed) > 0 {
 		return n, remedy.With(fmt.Errorf("%d Secrets could not be written with the new key, so the previous key is kept:\n  %s",
-			len(failed), strings.Join(failed, "\n  ")), "when they can be written, run the same command again")
+			len(failed), strings.Join(failed, "\n  ")), "fix these errors, then run the same command again")
 	}
 	return n, nil
 }

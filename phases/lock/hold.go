@@ -95,7 +95,7 @@ func (h *hold) refused() error {
 		_ = json.NewDecoder(bytes.NewReader(h.said.first())).Decode(&who) // zero while it is being written
 		return &state.LockedError{Path: h.host, OnHost: true, Holder: who}
 	case ok && exit.Code == codeNoProgram:
-		return remedy.With(fmt.Errorf("lock %s: the host lacks flock or timeout: %s", h.host, exit.Said()), "install util-linux and coreutils there")
+		return remedy.With(fmt.Errorf("lock %s: the flock or timeout command is missing on the host: %s", h.host, exit.Said()), "install util-linux and coreutils there")
 	case ok:
 		return fmt.Errorf("lock %s: exit code %d: %s", h.host, exit.Code, exit.Said())
 	case h.err == nil:

@@ -37,7 +37,7 @@ func OwnerOn(ctx context.Context, h host.Host, o Options) (Owner, bool, error) {
 		err = json.Unmarshal([]byte(who), &out.Holder)
 	}
 	if err != nil {
-		return Owner{}, false, fmt.Errorf("%s: read who holds the lock: %w", h.Name(), err)
+		return Owner{}, false, fmt.Errorf("%s: cannot read the lock holder: %w", h.Name(), err)
 	}
 	return out, true, nil
 }

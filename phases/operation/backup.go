@@ -120,7 +120,7 @@ func (o *Operation) Restore(ctx context.Context, from string, bare bool) (*Resul
 	result, err := o.Reconcile(ctx, o.afterRestoreRun(v.Prepared.Cluster.Leaving))
 	if after := o.objects(ctx); err == nil && len(after) > 0 {
 		if gone := missing(before, after); gone != "" {
-			o.warn("backup", "objects created after the backup and now lost: %s", gone)
+			o.warn("backup", "objects created after the backup are now lost: %s", gone)
 		}
 	}
 	return result, err

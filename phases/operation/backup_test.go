@@ -125,10 +125,10 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			snapshot(t, filepath.Dir(path)+"/x.db", nil)
 			return filepath.Dir(path) + "/x.db"
 		},
-		`there is no encryption key "key-other"; use a copy of the state from that time, or a backup of this cluster: clusterctl etcd backups `: func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
+		`there is no encryption key "key-other"; use a copy of the state from the time of the backup, or a backup of this cluster: clusterctl etcd backups `: func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
 			return bare(t, filepath.Dir(path), "key-other")
 		},
-		"use a copy of the state from that time": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"use a copy of the state from the time of the backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.Encryption = []string{"lost"}
 			snapshot(t, path, &r)
 			return path

@@ -88,12 +88,12 @@ func (o *Operation) vacant(ctx context.Context) error {
 		}
 		found, err := observe.Whose(ctx, handle)
 		if err == nil && found.Owner(resource.Claim{}) != observe.Nobody {
-			err = fmt.Errorf("%s: the host runs a cluster and was not changed", h.Name)
+			err = fmt.Errorf("%s: the host runs a cluster, so it was left unchanged", h.Name)
 		}
 		return err
 	})
 	if err != nil {
-		return remedy.With(fmt.Errorf("cluster %s has no state in %v: %w", o.Spec.Metadata.Name, o.State, err), "restore it from a copy, and run down again")
+		return remedy.With(fmt.Errorf("cluster %s has no state in %v: %w", o.Spec.Metadata.Name, o.State, err), "restore the state from a copy, and run down again")
 	}
 	return nil
 }
@@ -256,6 +256,6 @@ func (o *Operation) tellMade(to event.Sink) {
 		warn("cannot list the cloud resources that Kubernetes created", err)
 	}
 	for _, text := range made {
-		warn(fmt.Sprintf("%s existed at the last up; %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
+		warn(fmt.Sprintf("%s existed at the end of the last run; %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
 	}
 }

@@ -23,7 +23,7 @@ func TestDownWithoutAnAPINamesWhatMayStay(t *testing.T) {
 	}
 	var told []string
 	s.tellMade(event.Func(func(e event.Event) { told = append(told, e.Text) }))
-	if want := []string{"volume data (vol-1) of claim shop/data existed at the last up; delete it in the cloud if it still exists"}; !slices.Equal(told, want) {
+	if want := []string{"volume data (vol-1) of claim shop/data existed at the end of the last run; delete it in the cloud if it still exists"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}
 }
@@ -100,7 +100,7 @@ func TestWithoutItsKeysAClusterIsNotTakenForGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := o.Down(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "the host runs a cluster") || !strings.HasSuffix(err.Error(), "; restore it from a copy, and run down again") {
+	if err == nil || !strings.Contains(err.Error(), "the host runs a cluster") || !strings.HasSuffix(err.Error(), "; restore the state from a copy, and run down again") {
 		t.Errorf("down: error %v", err)
 	}
 	if len(hosts.Done()) > 0 || !o.State.Exists() {

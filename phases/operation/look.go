@@ -185,7 +185,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		v.Notes = append(v.Notes, fmt.Sprintf("%s: keeping the existing installation, which clusterctl does not manage", name))
 	}
 	if o.Instead != "" {
-		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has %s: change it to %s after the upgrade, or the next up will be rejected as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
+		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s: change it to %s after the upgrade, or the next up will be rejected as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
 	}
 	v.skip, c.Untouched, v.left = map[string]bool{}, map[string]bool{}, nil
 	if !v.Prepared.Fresh {

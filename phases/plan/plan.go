@@ -101,7 +101,7 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	case fact.Digest == resource.Touched:
 		return Restart, "started outside clusterctl, and its files changed since its last successful start"
 	case fact.Digest == resource.OtherProgram:
-		return Restart, "it runs " + fact.Detail + ", which differs from its unit file"
+		return Restart, "it runs " + fact.Detail + ", not the binary that its unit file specifies"
 	case fact.Digest != r.Digest():
 		return Restart, "inputs changed since its last successful start"
 	case fact.Drift != "":

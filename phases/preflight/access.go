@@ -64,10 +64,10 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("without it etcd has no quorum; if the machine is permanently lost, delete its remaining resources and create replacements "+
+		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete its remaining resources and create replacements "+
 			"from a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case lost:
-		return remedy.Textf("without it etcd has no quorum; if the machine is permanently lost, replace it in the spec, "+
+		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, replace it in the spec, "+
 			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case made:
 		return remedy.Textf("if the machine is permanently lost: clusterctl replace %s %s", in.Spec.Path, h.Name)
@@ -141,7 +141,7 @@ func forbidden(f observe.Forwarding) []Finding {
 	if at == "" {
 		at = "authorized_keys, or the certificate"
 	}
-	return failure("add port-forwarding after restrict, and remove no-port-forwarding and permitopen", message,
+	return failure("in the SSH key's options, add port-forwarding after restrict, and remove no-port-forwarding and permitopen", message,
 		"the login key's options forbid it ("+at+")")
 }
 
@@ -155,7 +155,7 @@ func address(m machine) []Finding {
 	have, ok := netOf(m.report.Nets, want)
 	switch {
 	case !ok && m.ours():
-		return failure("restore the host's address, or write the new one in the spec: up then reissues its certificates, updates etcd and the API servers, and restarts the affected components",
+		return failure("restore the host's address, or set the new address in the spec; clusterctl up then reissues the host's certificates, updates etcd and the API servers, and restarts the affected components",
 			"the host has lost its cluster address: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
 		return failure("set the host's privateAddress to an address that the other hosts can reach",

@@ -34,7 +34,7 @@ func memory(m machine) []Finding {
 	if have >= least {
 		return nil
 	}
-	return failure("give the host more memory", "%d MiB of memory: %s needs %d MiB", have, role, least)
+	return failure("give the host more memory", "the host has %d MiB of memory, but %s needs %d MiB", have, role, least)
 }
 
 func cpus(m machine) []Finding {
@@ -82,7 +82,7 @@ func selinux(m machine) []Finding {
 }
 
 func readOnly(m machine) []Finding {
-	const do = "check dmesg for disk errors, then mount it writable; a system with a read-only root needs a writable file system there"
+	const do = "check dmesg for disk errors, then remount the file system read-write; if the root is read-only by design, mount a writable file system at this path"
 	dirs := []string{"/etc", "/opt", "/usr/local/bin", "/var/lib"}
 	for _, f := range m.fileSystems() {
 		if !slices.Contains(dirs, f.dirs[0]) && !m.ours() { // a failed data disk must not block repairs of other hosts

@@ -218,7 +218,7 @@ func TestAHostOfOursWithoutItsIdentityIsOurs(t *testing.T) {
 	in := good(t)
 	lost("", authority("other"))(&in)
 	if found := Run(in); len(found) == 0 || found[0].Check != "identity" || !strings.Contains(found[0].Message, "unit kubelet.service") ||
-		!strings.Contains(string(found[0].Remedy), "if it is this cluster, restore its state (clusters/.clusterctl/dev)") {
+		!strings.Contains(string(found[0].Remedy), "if the host belongs to this cluster, restore the state (clusters/.clusterctl/dev)") {
 		t.Errorf("another cluster's host: %v", found)
 	}
 }
@@ -463,7 +463,7 @@ func TestCapacity(t *testing.T) {
 		{"SELinux where programs run", onW1(func(r *observe.Report) { r.SELinux, r.Running = true, map[string]string{"kubelet": "v1.37.3"} }),
 			w1Warning("selinux")},
 		{"read-only", onW1(func(r *observe.Report) { r.Mounts = map[string]string{"/etc": "ro,relatime"} }),
-			w1Error("read-only", "/etc", "mount it writable; a system with a read-only root needs")},
+			w1Error("read-only", "/etc", "remount the file system read-write; if the root is read-only by design")},
 	})
 }
 

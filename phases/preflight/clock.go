@@ -64,9 +64,9 @@ func clockOf(m machine, reference time.Duration, apart bool) []Finding {
 	case beyond(r.Offset, r.OffsetError, maxOffset):
 		return failure(do, "the clock is %s this machine's: the host would reject newly issued certificates", offset(r.Offset))
 	case apart && beyond(distance, r.OffsetError, maxSpread/2):
-		return failure(do, "the clock is %s the other hosts'; the maximum skew between hosts is %s", offset(distance), maxSpread)
+		return failure(do, "the clock is %s the other hosts' clocks; the maximum skew between hosts is %s", offset(distance), maxSpread)
 	case beyond(distance, r.OffsetError, noticeable):
-		return warning(do, "the clock is %s the other hosts'", offset(distance))
+		return warning(do, "the clock is %s the other hosts' clocks", offset(distance))
 	}
 	return nil
 }

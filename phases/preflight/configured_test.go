@@ -124,6 +124,6 @@ func TestRulesThatEndAllOthers(t *testing.T) {
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
 			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "make the file flush only its own table")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
-			w1Warning("ruleset", "nftables.service contains flush ruleset", "override its ExecReload= before you reload it")},
+			w1Warning("ruleset", "nftables.service contains flush ruleset", "override ExecReload= before you reload the service")},
 	})
 }

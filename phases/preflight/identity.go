@@ -26,7 +26,7 @@ func identity(m machine) []Finding {
 		}
 		return failure(do, "%s", what)
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
-		return failure(remedy.Textf("if it is this cluster, restore its state (%s) from a copy; otherwise remove the host from the spec; "+
+		return failure(remedy.Textf("if the host belongs to this cluster, restore the state (%s) from a copy; otherwise remove the host from the spec; "+
 			"the host was not changed", path.Join(stateDir(m.in.Spec.File), name)),
 			"the host runs a cluster whose keys are not in this state: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
@@ -61,7 +61,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 			"an existing cluster is never bootstrapped again", path.Join(stateDir(m.in.Spec.File), name)),
 			"state is missing: the host belongs to %s", of)
 	}
-	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; this one has uid %s", of, m.in.ClusterUID)
+	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; the cluster in the state has uid %s", of, m.in.ClusterUID)
 }
 
 // stateDir is the directory of all clusters' state beside the spec.

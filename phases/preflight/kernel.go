@@ -277,7 +277,7 @@ func swap(m machine) []Finding {
 		return nil
 	}
 	return warning("no action needed: up disables swap, now and for the next boot; to keep it set spec.host.swap: allow",
-		"active swap: %s; at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
+		"active swap: %s; swap enabled at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 
 func firstWord(s string) string {

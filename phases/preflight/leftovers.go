@@ -35,8 +35,8 @@ func staticPods(m machine) []Finding {
 	if len(files) == 0 {
 		return nil
 	}
-	found := failure(remedy.Textf("run the workload as a DaemonSet or, like keepalived, as a systemd unit, and move the file out of %s", path.Dir(files[0])),
-		"static pods are not supported, and nothing would start %s", strings.Join(files, ", "))
+	found := failure(remedy.Textf("run the workload as a DaemonSet or a systemd unit (for example, keepalived), and move the file out of %s", path.Dir(files[0])),
+		"static pods are not supported, so these manifests would be ignored: %s", strings.Join(files, ", "))
 	if m.ours() {
 		found[0].Severity = SeverityWarning
 	}

@@ -89,7 +89,7 @@ func unusable(file string, servers []string) []Finding {
 	if len(servers) == 0 {
 		return failure(do, "%s lists no name server: cluster DNS would have no upstream server", file)
 	}
-	return failure(do, "the name servers are loopback addresses (%s in %s), and no other file has the real ones: cluster DNS would forward queries to itself",
+	return failure(do, "the name servers are loopback addresses (%s in %s), and no other file lists upstream servers: cluster DNS would forward queries to itself",
 		strings.Join(servers, ", "), file)
 }
 

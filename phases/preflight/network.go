@@ -235,12 +235,12 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("make the file flush only its own table, and reload instead of restarting, as docs/guides/networking.md shows")
+	do := remedy.Text("make the file flush only its own table, and reload the service instead of restarting it, as docs/guides/networking.md shows")
 	switch m.report.NFTFlush {
 	case "":
 		return nil
 	case observe.NFTUnit:
-		do = "override its ExecReload= before you reload it, as docs/guides/networking.md shows"
+		do = "override ExecReload= before you reload the service, as docs/guides/networking.md shows"
 	}
 	return warning(do, "%s contains flush ruleset: a reload of nftables.service removes the rules for services and pods", m.report.NFTFlush)
 }

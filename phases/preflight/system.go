@@ -186,7 +186,7 @@ func cgroupVersion(m machine) []Finding {
 	}
 	kubernetes := m.spec().Kubernetes.Version
 	if m.container() {
-		return warning("no action needed for testing; production hosts should use cgroup v2", "cgroup v1: the kubelet is configured to accept it")
+		return warning("no action needed for testing; production hosts should use cgroup v2", "the host uses cgroup v1, and the kubelet is configured to accept it")
 	}
 	have, err := version.NewSemver(kubernetes)
 	if err == nil && have.Core().LessThan(version.Must(version.NewVersion(refusesV1))) {

@@ -25,7 +25,7 @@ type Backup struct {
 // NewBackup begins a backup. Commit or Cleanup must be called.
 func (d *Dir) NewBackup(name string) (*Backup, error) {
 	if !plainElement(name) {
-		return nil, fmt.Errorf("backup %q: the name must be one plain path element", name)
+		return nil, fmt.Errorf("backup %q: the name must be a plain file name, not a path", name)
 	}
 	if err := d.make(); err != nil {
 		return nil, err

@@ -255,7 +255,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 		"crash loop": {
 			broken: crash("Error", 1),
 			step:   "containers", component: itself,
-			seen:   "container web has exited 7 times, last with exit code 1 (Error)\nlast log lines:\nfake logs",
+			seen:   "container web has exited 7 times, most recently with exit code 1 (Error)\nlast log lines:\nfake logs",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"crash loop with hidden logs": {
@@ -303,7 +303,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.warns("Pod", "web-7d9c5", "Unhealthy", "Liveness probe failed: HTTP probe failed with statuscode: 500")
 			},
 			step: "containers", component: itself,
-			seen:   "the kubelet restarts it: Liveness probe failed: HTTP probe failed with statuscode: 500",
+			seen:   "a failed probe causes the restarts: Liveness probe failed: HTTP probe failed with statuscode: 500",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"between two crashes": {
@@ -312,7 +312,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: before(time.Second)}}
 			},
 			step: "containers", component: itself,
-			seen:   "container web was restarted 6 times, last after exit code 2 (Error)",
+			seen:   "container web was restarted 6 times, most recently after exit code 2 (Error)",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"missing ConfigMap": {
@@ -475,7 +475,7 @@ func TestAJobThatFailedSaysHowItsPodsEnded(t *testing.T) {
 			target: "job/shop/report",
 			broken: job,
 			step:   "containers", component: itself,
-			seen:   "container web has exited once, last with exit code 3 (Error)",
+			seen:   "container web has exited once, most recently with exit code 3 (Error)",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
 		},
 		"its pod is gone": {
@@ -718,7 +718,7 @@ func TestAnIngressNeedsAClassSomebodyWhoServesItAndBackends(t *testing.T) {
 			target: "ing/shop/web",
 			broken: func(s *shop) { enter("traefik", "https")(s); serve(s) },
 			step:   "backends", component: itself,
-			seen:   "Ingress web routes to port https of Service web, which does not exist",
+			seen:   "Ingress web routes to port https of Service web, but the Service or the port does not exist",
 			remedy: "list the Services and their ports: clusterctl kubectl dev.yaml -- get services -n shop",
 		},
 		"a backend that is not ready": {

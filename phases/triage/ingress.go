@@ -87,7 +87,7 @@ func (p *path) backends(context.Context) (string, error) {
 			return "", faultf(itself,
 				remedy.Textf("list the Services and their ports: clusterctl kubectl %s -- get services -n %s",
 					p.Spec, p.Namespace),
-				"Ingress %s routes to port %s of Service %s, which does not exist", p.Name, port, b.Service.Name)
+				"Ingress %s routes to port %s of Service %s, but the Service or the port does not exist", p.Name, port, b.Service.Name)
 		}
 		if !slices.Contains(names, b.Service.Name) {
 			names = append(names, b.Service.Name)

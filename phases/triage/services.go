@@ -271,7 +271,7 @@ func (p *path) closed(ctx context.Context, pod corev1.Pod, why error) error {
 	return faultf(policies,
 		remedy.Textf("add an ingress rule: clusterctl kubectl %s -- edit networkpolicy %s -n %s", p.Spec,
 			guards[0].Name, pod.Namespace),
-		"NetworkPolicy %s denies all ingress to pod %s, which is reachable from its own node", names, pod.Name)
+		"NetworkPolicy %s denies all ingress to pod %s; the pod is reachable only from its own node", names, pod.Name)
 }
 
 // deaf: nothing answers on a port of a pod, not even to its own host.

@@ -180,7 +180,7 @@ func obstructed(p corev1.Pod) string {
 		case s.State.Terminated != nil && s.State.Terminated.ExitCode != 0:
 			return fmt.Sprintf("exited with code %d", s.State.Terminated.ExitCode)
 		case s.RestartCount > 1 && end != nil && end.ExitCode != 0 && s.State.Running != nil && time.Since(s.State.Running.StartedAt.Time) < calm:
-			return fmt.Sprintf("restart loop, last after exit code %d", end.ExitCode)
+			return fmt.Sprintf("restart loop, last exit code %d", end.ExitCode)
 		}
 	}
 	return ""

@@ -42,7 +42,7 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 			Message: "100 Services whose selector matches no pod: shop/w00, shop/w01, shop/w02, and 97 more",
 			Remedy:  "compare their selectors with the pods' labels: clusterctl kubectl dev.yaml -- get pods -A --show-labels"},
 		{Check: "drains",
-			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows its eviction: it needs 1 healthy pods of 1 and has 1), ",
+			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows its eviction: the budget needs 1 healthy pods of 1 and has 1), ",
 			Remedy:  "manage these pods with a controller, or relax their PodDisruptionBudget: clusterctl kubectl dev.yaml -- get pdb -A"},
 		{Check: "replicas", Message: "100 workloads with a single replica, unavailable during a drain: shop/w00, ",
 			Remedy: "add a second replica if the workload supports it: clusterctl kubectl dev.yaml -- scale deployment/w00 -n shop --replicas=2"},
@@ -74,7 +74,7 @@ func TestPodsThatCannotRunAreNamed(t *testing.T) {
 			State:                corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}},
 			LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1}}}}}),
 	), "dev.yaml", 4)
-	if err != nil || len(got) == 0 || got[0].Message != "3 pods that cannot run: shop/large (unschedulable), shop/typo (ImagePullBackOff), shop/wrong (restart loop, last after exit code 1)" ||
+	if err != nil || len(got) == 0 || got[0].Message != "3 pods that cannot run: shop/large (unschedulable), shop/typo (ImagePullBackOff), shop/wrong (restart loop, last exit code 1)" ||
 		got[0].Remedy != "find the cause: clusterctl doctor dev.yaml --for pod/shop/large" {
 		t.Errorf("error %v, findings %+v", err, got)
 	}

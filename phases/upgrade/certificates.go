@@ -34,7 +34,7 @@ func (c Certificate) finding() finding.Finding {
 		f.Message = "CA " + strings.TrimPrefix(f.Message, "certificate ") + ", along with all its certificates; CAs are not renewed automatically"
 		f.Remedy = "rotate the CA before that date with certs rotate --ca"
 	case c.LeftOut:
-		f.Message += ", and this run skips its host"
+		f.Message += ", and is not renewed because this run skips the host"
 		f.Remedy = "renew it by running up before you change spec.kubernetes.version"
 	}
 	return f

@@ -107,7 +107,7 @@ func (s Seen) deprecated(to string) []finding.Finding {
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("a client uses %s, which %s no longer serves", name, to)
-			f.Remedy = remedy.Textf("%s; if the API servers still report past requests afterwards, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Remedy = remedy.Textf("%s; if the API servers still report requests from before the migration, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}
 		out = append(out, f)
 	}

@@ -301,11 +301,11 @@ func (r Request) etcd(members []seen, stops []string) []string {
 		return []string{fmt.Sprintf("%s, but emulating v%s requires etcd v%s, and etcd cannot be downgraded; %s",
 			high, r.To.Emulated(), to, dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
-		return []string{fmt.Sprintf("%s, and the release has etcd v%s: etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
+		return []string{fmt.Sprintf("%s, and the target release has etcd v%s: etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
 	case to.LessThan(high.v) && !r.Older:
-		return []string{fmt.Sprintf("%s, and the release has etcd v%s, an older patch version; %s", high, to, r.older())}
+		return []string{fmt.Sprintf("%s, and the target release has etcd v%s, an older patch version; %s", high, to, r.older())}
 	case release.Minor(to) > release.Minor(low.v)+1:
-		return []string{fmt.Sprintf("%s, and the release has etcd v%s: etcd must be upgraded one minor version at a time", low, to)}
+		return []string{fmt.Sprintf("%s, and the target release has etcd v%s: etcd must be upgraded one minor version at a time", low, to)}
 	case release.Minor(low.v) == 3005 && release.Minor(to) == 3006 && low.v.LessThan(version.Must(version.NewSemver(firstTo36))):
 		return []string{fmt.Sprintf("%s: upgrading to etcd v%s requires v%s or later", low, to, firstTo36)}
 	}
@@ -319,5 +319,5 @@ func (r Request) runtime(all []seen) []string {
 	if high == nil || err != nil || !to.LessThan(high.v) || r.Older {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s, and the release has containerd v%s, which is older; %s", high, to, r.older())}
+	return []string{fmt.Sprintf("%s, and the target release has containerd v%s, which is older; %s", high, to, r.older())}
 }

@@ -20,5 +20,5 @@ func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
 	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("objects of %s may be stored as %s, which the CRD does not serve", a.Name, strings.Join(gone, ", ")),
-		Remedy:  "rewrite each object and remove the version from status.storedVersions before you remove it from the CRD"}, len(gone) > 0
+		Remedy:  "rewrite each object, then remove the version from status.storedVersions, and only then from the CRD"}, len(gone) > 0
 }

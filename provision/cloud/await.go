@@ -250,7 +250,7 @@ func prove(key ssh.PublicKey, nonce, proofs string) error {
 		others = append(others, describe(proven))
 	}
 	if len(others) > 0 {
-		return fmt.Errorf("the machine's host keys are %s; the connection may be intercepted", strings.Join(others, ", "))
+		return fmt.Errorf("it is not one of the machine's host keys: %s; the connection may be intercepted", strings.Join(others, ", "))
 	}
 	return errors.New("the server failed to prove that it is the machine that was created; the connection may be intercepted")
 }

@@ -488,7 +488,7 @@ func doubt(kd kind, t engine.Thing) string {
 	if kd.sought(t.Type) {
 		return begun + "it is adopted if it exists"
 	}
-	return fmt.Sprintf("%s%s cannot be searched for it; %s", begun, kd.name,
+	return fmt.Sprintf("%sclusterctl cannot check whether it exists in %s; %s", begun, kd.name,
 		remedy.Text("if this run fails because the resource exists, delete it in the cloud and retry"))
 }
 

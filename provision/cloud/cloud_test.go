@@ -137,7 +137,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 	k.tellVolumes([]layout.Leftover{{Text: "volume vol-1", Volume: true}}, event.Func(func(e event.Event) { told = append(told, e.Text) }))
 	told = append(told, doubt(k.kind, engine.Thing{Type: "aws:ec2/routeTableAssociation:RouteTableAssociation", Name: "dev-a"}))
 	for i, want := range []string{"volume vol-1 stays in AWS because it may contain data; delete it when the data is no longer needed",
-		"AWS cannot be searched for it; if this run fails because the resource exists, delete it in the cloud and retry"} {
+		"clusterctl cannot check whether it exists in AWS; if this run fails because the resource exists, delete it in the cloud and retry"} {
 		if !strings.HasSuffix(told[i], want) {
 			t.Errorf("%q does not end in %q", told[i], want)
 		}

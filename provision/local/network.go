@@ -79,7 +79,7 @@ func ensurePort(l layout, h inventory.Host) error {
 		return fmt.Errorf("connect host %s to network %s: %w", h.Name, l.net, err)
 	}
 	if err := route(host.link, l.gateway); err != nil {
-		return fmt.Errorf("route of host %s: %w", h.Name, err)
+		return fmt.Errorf("configure routing for host %s: %w", h.Name, err)
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func (v *validator) checkFamilies(ranges []addressRange) {
 
 func (v *validator) addFamily(path *field.Path, value fmt.Stringer, pods addressRange) {
 	if !v.isSet(path) {
-		v.add(pods.path, fmt.Sprintf("%s and %s of %s (the default) are of different address families", pods.Prefix, value, path),
+		v.add(pods.path, fmt.Sprintf("%s and %s (the default for %s) are of different address families", pods.Prefix, value, path),
 			"set both to ranges of one family")
 		return
 	}

@@ -32,7 +32,7 @@ func (v *validator) checkAWS() {
 		return
 	}
 	path := at("provider", "aws")
-	v.checkCloudName("AWS", maxAWSName, "the load balancer "+v.c.Metadata.Name+"-api is limited to 32")
+	v.checkCloudName("AWS", maxAWSName, "the load balancer name "+v.c.Metadata.Name+"-api is limited to 32 characters")
 	v.checkZones(path.Child("zones"), a)
 	v.checkAWSNetwork(path.Child("network"), a)
 	v.checkAccess(path.Child("access"), a.Access)
@@ -57,7 +57,7 @@ func (v *validator) checkAWS() {
 // checkCloudName refuses a cluster name that would break a rule of the cloud half way through.
 func (v *validator) checkCloudName(cloud string, most int, because string) {
 	if name := v.c.Metadata.Name; len(name) > most {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at most %d characters with %s, has %d: %s", most, cloud, len(name), because), "shorten the name")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at most %d characters on %s, has %d: %s", most, cloud, len(name), because), "shorten the name")
 	}
 }
 
@@ -94,7 +94,7 @@ func (v *validator) checkAWSNetwork(path *field.Path, a *AWS) {
 	if n.VPCID == "" {
 		for _, name := range []string{"subnets", "edgeSubnetIDs"} {
 			if v.isSet(path.Child(name)) {
-				v.add(path.Child(name), "is valid only for an existing VPC", "set vpcID, or remove it")
+				v.add(path.Child(name), "is valid only for an existing VPC", "set vpcID, or remove this field")
 			}
 		}
 		if p, ok := v.checkRange(path.Child("cidr"), n.CIDR); ok && (!p.Addr().Is4() || p.Bits() < minVPCBits || p.Bits() > maxVPCBits) {

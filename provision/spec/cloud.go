@@ -267,7 +267,7 @@ func (p Provider) CloudControlled() bool {
 func (v *validator) checkAWSCloudController(path *field.Path, c AWSCloudController) {
 	endpoints := path.Child("endpoints")
 	if !*c.Enabled && v.isSet(endpoints) {
-		v.add(endpoints, "requires the controller to be enabled", "remove either this field or enabled: false")
+		v.add(endpoints, "requires the controller to be enabled", "remove this field, or set enabled: true")
 	}
 	services := v.distinct()
 	for i, e := range c.Endpoints {

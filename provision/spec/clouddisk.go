@@ -86,7 +86,7 @@ func (v *validator) checkGCPDisk(machine *field.Path, name, machineType, diskTyp
 	}
 	if supported := gcpDiskTypes(machineType); !slices.Contains(supported, diskType) {
 		if d.Type == "" {
-			v.add(path.Child("iops"), fmt.Sprintf("requires %s, which machine type %s does not support", diskType, machineType), "")
+			v.add(path.Child("iops"), fmt.Sprintf("requires disk type %s, which machine type %s does not support", diskType, machineType), "")
 			return
 		}
 		v.add(path.Child("type"), fmt.Sprintf("machine type %s supports %s, got %q", machineType, strings.Join(supported, ", "), diskType), "")

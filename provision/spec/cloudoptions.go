@@ -134,7 +134,7 @@ func (v *validator) checkFirewall(path *field.Path, a CloudAccess) {
 	checkPorts := func(path *field.Path, ports []string) {
 		for i, text := range ports {
 			if _, err := ParseFirewallPorts(text); err != nil {
-				v.add(path.Index(i), fmt.Sprintf("must be icmp, or tcp or udp with a port or range within 1-65535 (tcp/9100), got %q", text), "")
+				v.add(path.Index(i), fmt.Sprintf("must be icmp, tcp/PORT or udp/PORT (PORT is a port or range within 1-65535), got %q", text), "")
 			}
 		}
 	}
@@ -269,7 +269,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	bastion := g.BastionMachine()
 	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters with GCP: the service account %s-cp needs at least 6", name), "")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP: the service account name %s-cp needs at least 6 characters", name), "")
 	}
 	for role, account := range map[string]GCPAccount{"controlPlane": g.IAM.ControlPlane, "workers": g.IAM.Workers} {
 		path, roles := path.Child("iam", role), v.distinct()

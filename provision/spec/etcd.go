@@ -35,7 +35,7 @@ func (v *validator) checkEtcdHosts() {
 	}
 	for _, cloud := range provider.names() {
 		if machines := at("provider", cloud, "etcd"); v.isSet(machines) && !v.isSet(replicas) {
-			v.add(machines, "requires dedicated etcd hosts", "set spec.etcd.replicas, or remove it")
+			v.add(machines, "requires dedicated etcd hosts", "set spec.etcd.replicas, or remove this field")
 		}
 	}
 	v.checkExternalEtcd(path)
@@ -65,7 +65,7 @@ func (v *validator) checkExternalEtcd(etcd *field.Path) {
 		}
 	}
 	if v.isSet(at("pki", "authorities", "etcd")) {
-		v.add(at("pki", "authorities", "etcd"), "signs only for managed etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
+		v.add(at("pki", "authorities", "etcd"), "applies only to managed etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
 	}
 	path, seen := etcd.Child("external"), v.distinct()
 	if len(e.Endpoints) == 0 {

@@ -162,9 +162,9 @@ func (v *validator) checkGCP() {
 		return
 	}
 	path := at("provider", "gcp")
-	v.checkCloudName("GCP", maxGCPName, "the service account "+v.c.Metadata.Name+"-worker is limited to 30")
+	v.checkCloudName("GCP", maxGCPName, "the service account name "+v.c.Metadata.Name+"-worker is limited to 30 characters")
 	if name := v.c.Metadata.Name; name != "" && !regexp.MustCompile(gcpName).MatchString(name) {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must begin with a letter with GCP, got %q", name), "")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must begin with a letter on GCP, got %q", name), "")
 	}
 	zones := v.distinct()
 	for i, z := range g.Zones {
@@ -197,7 +197,7 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	if n.Name == "" {
 		for _, name := range []string{"subnetwork", "hostCIDR"} {
 			if v.isSet(path.Child(name)) {
-				v.add(path.Child(name), "is valid only for an existing network", "set name, or remove it")
+				v.add(path.Child(name), "is valid only for an existing network", "set network.name, or remove this field")
 			}
 		}
 		v.checkHostRange(path.Child("cidr"), n.CIDR)

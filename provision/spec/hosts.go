@@ -297,7 +297,7 @@ func (v *validator) checkHostField(path *field.Path, text string) {
 	}
 	var suggestion remedy.Text
 	if host, port, e := splitPort(text); e == nil && checkHostname(host) == nil {
-		suggestion = remedy.Textf("write %s here and port: %d", host, port)
+		suggestion = remedy.Textf("set this field to %s and set port: %d", host, port)
 	}
 	v.add(path, err.Error(), suggestion)
 }

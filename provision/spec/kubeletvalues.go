@@ -21,7 +21,7 @@ const DefaultShutdownGracePeriod = 30 * time.Second
 // k8s.io/kubernetes (pkg/kubelet/apis/config/validation).
 func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c kubeletv1.KubeletConfiguration) {
 	if most := v.c.PodAddresses(); int(c.MaxPods) > most {
-		v.add(path.Child("maxPods"), fmt.Sprintf("is %d, but a node's /%d has addresses for %d pods", c.MaxPods, v.c.Spec.Network.NodeMask, most),
+		v.add(path.Child("maxPods"), fmt.Sprintf("is %d, but each node's /%d pod CIDR has addresses for only %d pods", c.MaxPods, v.c.Spec.Network.NodeMask, most),
 			"lower it, or create the cluster with a shorter spec.network.nodeMask")
 	}
 	grace, critical := c.ShutdownGracePeriod.Duration, c.ShutdownGracePeriodCriticalPods.Duration

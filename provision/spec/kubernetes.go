@@ -43,7 +43,7 @@ func (v *validator) checkEtcd() {
 	case q.Value() < minQuota:
 		v.add(path, fmt.Sprintf("%s is %d bytes; the minimum is 256Mi", text, q.Value()), "such as 8Gi")
 	case q.Value() > maxQuota:
-		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: a larger member cannot restart in time", text), "such as 8Gi")
+		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: an etcd member with a larger database cannot restart in time", text), "such as 8Gi")
 	}
 }
 
@@ -185,7 +185,7 @@ func (v *validator) checkKubeProxyArgs(path *field.Path, args map[string]string)
 		_, inFile := KubeProxyField(name, v.c.Spec.Network.KubeProxy)
 		_, ours := owner(KubeProxy, name)
 		if argumentName.MatchString(name) && !inFile && !ours && !aboutLogs(name) {
-			v.add(path.Key(name), "kube-proxy ignores this argument, since it has a configuration file", "")
+			v.add(path.Key(name), "kube-proxy uses a configuration file and ignores this argument", "")
 		}
 	}
 }

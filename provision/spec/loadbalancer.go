@@ -92,7 +92,7 @@ func (v *validator) checkLoadBalancerAddon() {
 	}
 	const strictARP = "ipvs-strict-arp"
 	if strict, err := strconv.ParseBool(s.Kubernetes.KubeProxyArgs[strictARP]); err == nil && !strict && s.Network.KubeProxy == "ipvs" {
-		v.add(at("kubernetes", "kubeProxyArgs").Key(strictARP), "must be true with spec.addons.loadBalancer", "")
+		v.add(at("kubernetes", "kubeProxyArgs").Key(strictARP), "must be true when spec.addons.loadBalancer is set", "")
 	}
 	v.checkAddressPools(path.Child("addresses"), s.Addons.LoadBalancer.Addresses)
 }

@@ -29,5 +29,5 @@ func TestLoadBalancerNeedsARP(t *testing.T) {
 	for _, cloud := range []string{"aws", "gcp"} {
 		expectProblem(t, editOf(t, cloud, "\n  controlPlane:\n", "\n"+addon+"  controlPlane:\n"), "spec.addons.loadBalancer: requires a layer-2 network")
 	}
-	expectProblem(t, withKubernetes("kubeProxyArgs: {ipvs-strict-arp: 'false'}", addon+"  network: {kubeProxy: ipvs}\n"), "must be true with spec.addons.loadBalancer")
+	expectProblem(t, withKubernetes("kubeProxyArgs: {ipvs-strict-arp: 'false'}", addon+"  network: {kubeProxy: ipvs}\n"), "must be true when spec.addons.loadBalancer is set")
 }

@@ -103,20 +103,20 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 	total := pods.Addr().BitLen()
 	switch {
 	case mask < pods.Bits():
-		v.add(path, fmt.Sprintf("a node's /%d is larger than the pod range %s", mask, pods), "")
+		v.add(path, fmt.Sprintf("a per-node /%d range is larger than the pod range %s", mask, pods), "")
 		return
 	case mask > total-2:
-		v.add(path, fmt.Sprintf("a node's /%d has no room for pods: must be /%d or shorter", mask, total-2), "")
+		v.add(path, fmt.Sprintf("a per-node /%d range has no room for pods: must be /%d or shorter", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
-		v.add(path, fmt.Sprintf("kube-controller-manager allows at most %d bits between the pod range %s and nodeMask %d", maxNodeBits, pods, mask),
+		v.add(path, fmt.Sprintf("kube-controller-manager allows a difference of at most %d bits between the prefix length of the pod range %s and nodeMask %d", maxNodeBits, pods, mask),
 			remedy.Textf("use at most %d", pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
 	if hosts > blocks {
-		v.add(at("network", "podCIDR"), fmt.Sprintf("%s with nodeMask %d has %s, %s",
-			pods, mask, count(blocks, "node block"), count(hosts, "host")), "use a larger podCIDR or a longer nodeMask")
+		v.add(at("network", "podCIDR"), fmt.Sprintf("%s with nodeMask %d has room for only %s, but the spec has %s",
+			pods, mask, count(blocks, "node"), count(hosts, "host")), "use a larger podCIDR or a longer nodeMask")
 	}
 }
 

@@ -49,7 +49,7 @@ func ownedReasons() []ownedReason {
 		{"it is derived from spec.provider", []string{"cloud-provider", "provider-id"}},
 		{"it must match the container runtime", []string{
 			"cgroup-driver", "cgroups-per-qos", "container-runtime-endpoint", "containerd", "image-service-endpoint", "pod-infra-container-image", "runtime-cgroups"}},
-		{"it is detected on each host, and spec.network.upstreamDNS selects other name servers", []string{"resolv-conf"}},
+		{"it is detected on each host, and custom name servers are configured in spec.network.upstreamDNS", []string{"resolv-conf"}},
 		{"the process would exit instead of serving", []string{"cleanup", "init-only", "write-config-to"}},
 	}
 }

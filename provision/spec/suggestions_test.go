@@ -12,11 +12,11 @@ func TestSuggestionsHelp(t *testing.T) {
 	const version, cluster = "    version: v1.37.3\n", "      cluster: cluster-1\n"
 	for _, c := range []struct{ provider, good, bad, suggestion, followed string }{
 		{"gcp", "zones: [europe-west3-a,", "zones: [europe-west4-a,", "use a zone such as europe-west3-a", "zones: [europe-west3-a,"},
-		{"gcp", "      access:\n", "      network: {hostCIDR: 10.0.0.0/24}\n      access:\n", "set name, or remove it",
+		{"gcp", "      access:\n", "      network: {hostCIDR: 10.0.0.0/24}\n      access:\n", "set network.name, or remove this field",
 			"      network: {name: prod, subnetwork: hosts, hostCIDR: 10.0.0.0/24}\n      access:\n"},
 		{"gcp", "      access:\n", "      network: {name: prod, subnetwork: hosts, hostCIDR: 10.0.0.0/24, cidr: 10.0.0.0/20}\n      access:\n", "remove either this field or name",
 			"      network: {cidr: 10.0.0.0/20}\n      access:\n"},
-		{"aws", "      access:\n", "      network: {edgeSubnetIDs: [subnet-1]}\n      access:\n", "set vpcID, or remove it", "      access:\n"},
+		{"aws", "      access:\n", "      network: {edgeSubnetIDs: [subnet-1]}\n      access:\n", "set vpcID, or remove this field", "      access:\n"},
 		{"vsphere", "datastore: datastore-1\n", "datastore: datastore-1\n      datastoreCluster: all\n", "specify where the disks are stored", "datastoreCluster: all\n"},
 		{"vsphere", "template: debian-12\n", "template: debian-12\n      tags: {team: blue}\n", "remove it", "template: debian-12\n"},
 		{"local", "provider:\n", "kubeProxyx: 1\n  provider:\n", "did you mean kubeProxy under spec.network?", "network: {kubeProxy: iptables}\n  provider:\n"},

@@ -37,13 +37,13 @@ spec:
 	check(t, cases{
 		"as long as may be on AWS": {name(aws(""), strings.Repeat("a", 28)), nil},
 		"longer": {name(aws(""), strings.Repeat("a", 29)),
-			[]string{"3: metadata.name: must have at most 28 characters with AWS, has 29: the load balancer " + strings.Repeat("a", 29) + "-api is limited to 32; shorten the name"}},
+			[]string{"3: metadata.name: must have at most 28 characters on AWS, has 29: the load balancer name " + strings.Repeat("a", 29) + "-api is limited to 32 characters; shorten the name"}},
 		"as long as may be on GCP": {name(gcp, strings.Repeat("a", 23)), nil},
-		"digit first on GCP":       {name(gcp, "1a"), []string{`3: metadata.name: must begin with a letter with GCP, got "1a"`}},
+		"digit first on GCP":       {name(gcp, "1a"), []string{`3: metadata.name: must begin with a letter on GCP, got "1a"`}},
 		"the reported one": {name(gcp, "Prod_EU-with-a-very-long-descriptive-name-for-the-payments-team"), []string{
 			`3: metadata.name: generates host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 with 69 characters; the maximum is 63; shorten the name of the cluster or pool`,
 			`3: metadata.name: must be letters, digits and - (a DNS label), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
-			"3: metadata.name: must have at most 23 characters with GCP, has 63: the service account prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-worker is limited to 30; shorten the name",
+			"3: metadata.name: must have at most 23 characters on GCP, has 63: the service account name prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-worker is limited to 30 characters; shorten the name",
 		}},
 	})
 }
@@ -165,7 +165,7 @@ func TestAWSCloudController(t *testing.T) {
 		"a service twice": {endpoint("{service: ec2, url: https://a.example.com}, {service: ec2, url: https://b.example.com}"),
 			[]string{at + "endpoints[1].service: the service ec2 is used twice, also by spec.provider.aws.cloudController.endpoints[0].service on line 10"}},
 		"endpoints of what does not run": {aws(", cloudController: {enabled: false, endpoints: [{service: ec2, url: https://a.example.com}]}"),
-			[]string{at + "endpoints: requires the controller to be enabled; remove either this field or enabled: false"}},
+			[]string{at + "endpoints: requires the controller to be enabled; remove this field, or set enabled: true"}},
 	})
 }
 

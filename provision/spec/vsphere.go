@@ -131,7 +131,7 @@ func (v *validator) checkVSphere() {
 		return
 	}
 	path := at("provider", "vsphere")
-	v.checkCloudName("vSphere", maxVSphereName, "the rule "+v.c.Metadata.Name+"-control-planes is limited to 63")
+	v.checkCloudName("vSphere", maxVSphereName, "the anti-affinity rule name "+v.c.Metadata.Name+"-control-planes is limited to 63 characters")
 	server := s.Server
 	if host, _, err := splitPort(server); err == nil {
 		server = host

@@ -50,7 +50,7 @@ func (c *sshConfig) reach(s inventory.SSH, user string, jumps int) (inventory.SS
 	}
 	if command, err := said.first("ProxyCommand"); err != nil || command != "" && command != "none" {
 		return s, cmp.Or(err, remedy.With(fmt.Errorf("%s: ProxyCommand of %s is not supported", c.path, said.named),
-			"use ProxyJump, or bastion in the spec"))
+			"use ProxyJump, or set bastion in the spec"))
 	}
 	return s, nil
 }

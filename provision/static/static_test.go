@@ -179,7 +179,7 @@ func TestTwoNamesOfOneHostAreRefused(t *testing.T) {
 	same := []netip.Addr{netip.MustParseAddr("192.0.2.5")}
 	p := &Provider{resolver: names{"ip4 a.example.com": same, "ip4 b.example.com": same}}
 	_, err := p.Ensure(t.Context(), s, event.Discard)
-	if err == nil || !strings.Contains(err.Error(), "hosts a and b both have the cluster address 192.0.2.5; set a different privateAddress for one host, or remove it") {
+	if err == nil || !strings.Contains(err.Error(), "hosts a and b both have the cluster address 192.0.2.5; set a different privateAddress for one host, or remove that host") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -278,7 +278,7 @@ func bundleDir(flag string) (string, error) {
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return "", remedy.With(fmt.Errorf("find the user's cache: %w", err), "set CLUSTERCTL_CACHE to a directory")
+		return "", remedy.With(fmt.Errorf("find the cache directory: %w", err), "set CLUSTERCTL_CACHE to a directory")
 	}
 	return filepath.Join(cache, "clusterctl", "bundles"), nil
 }

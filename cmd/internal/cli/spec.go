@@ -69,7 +69,7 @@ func (o specInitOptions) run(streams Streams) error {
 func createFile(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if errors.Is(err, os.ErrExist) {
-		return &UsageError{remedy.With(fmt.Errorf("%s already exists", path), "choose another name or remove it")}
+		return &UsageError{remedy.With(fmt.Errorf("%s already exists", path), "choose another file name, or remove the existing file")}
 	}
 	if err != nil {
 		return fmt.Errorf("write spec: %w", err)

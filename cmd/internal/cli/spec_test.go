@@ -69,7 +69,7 @@ func TestSpecInitNeverOverwrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, message := runSpec(t, "init", path)
-	if code != 3 || message != path+" already exists; choose another name or remove it" {
+	if code != 3 || message != path+" already exists; choose another file name, or remove the existing file" {
 		t.Errorf("code %d, error %s", code, message)
 	}
 	if got, _ := os.ReadFile(path); string(got) != "mine" {

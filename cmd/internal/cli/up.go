@@ -47,7 +47,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
 	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "allow the removal of this control-plane, etcd or unknown `host`; can be repeated")
-	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete etcd data on removed hosts, and namespaces, volumes and CRDs removed from the spec")
+	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete the etcd data of removed hosts, and delete namespaces, volumes and CRDs that are no longer in the spec")
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "with --yes, allow a spec without worker pools to remove every worker")
 	o.addYesFlag(cmd)
 	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase`: "+phaseNames())

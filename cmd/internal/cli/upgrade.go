@@ -232,9 +232,9 @@ func disruption(c *cluster.Cluster, stages []view.Stage) []string {
 		case s.Phase == "etcd":
 			out = append(out, "etcd: at most one member is unavailable; leadership is transferred before the leader restarts")
 		case s.Phase == "apiserver":
-			out = append(out, "API: at most one server is unavailable, and load balancers are notified first; its watches and long requests must reconnect")
+			out = append(out, "API: at most one server is unavailable at a time; load balancers are notified first, and clients must reconnect their watches and long-running requests to that server")
 		case s.Drained:
-			out = append(out, fmt.Sprintf("pods on %s are evicted, from at most %d of these nodes at a time, respecting PodDisruptionBudgets", strings.Join(hosts, ", "), len(s.Batches[0])))
+			out = append(out, fmt.Sprintf("pods on %s are evicted; nodes are drained at most %d at a time, and PodDisruptionBudgets are respected", strings.Join(hosts, ", "), len(s.Batches[0])))
 		case slices.Contains(s.Units, "kubelet"):
 			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))
 		}

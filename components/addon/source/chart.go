@@ -95,7 +95,7 @@ func (r Reader) open(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 	}
 	out, err := loader.Load(beside(r.Dir, c.Chart))
 	if errors.Is(err, fs.ErrNotExist) {
-		err = remedy.With(err, "for a chart in a repository, set repo to its URL, chart to the chart name, and version")
+		err = remedy.With(err, "for a chart in a repository, set repo (the repository URL), chart (the chart name) and version")
 	}
 	return out, err
 }

@@ -102,7 +102,7 @@ func (r Reader) login(c spec.Chart) (login, error) {
 		return out, err
 	}
 	if out.password = r.Getenv(c.Credentials.PasswordVariable); out.password == "" {
-		return login{}, remedy.With(errors.New("the repository password is missing"), "set the environment variable %s to it", c.Credentials.PasswordVariable)
+		return login{}, remedy.With(errors.New("the repository password is missing"), "provide it in the environment variable %s", c.Credentials.PasswordVariable)
 	}
 	return out, nil
 }

@@ -54,7 +54,7 @@ func TestChartRepository(t *testing.T) {
 	}))
 	cache, zeros := t.TempDir(), "sha256:"+strings.Repeat("0", 64)
 	for _, c := range []struct{ version, digest, password, says string }{
-		{"1.0.0", "", "", "the repository password is missing; set the environment variable PASSWORD to it"},
+		{"1.0.0", "", "", "the repository password is missing; provide it in the environment variable PASSWORD"},
 		{"1.0.0", "", "wrong", "401 Unauthorized; check the credentials of the chart in the spec"},
 		{"1.0.0", "", "right", ""},
 		{"1.0.0", "", "", ""}, // cached

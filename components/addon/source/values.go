@@ -68,7 +68,7 @@ func (r Reader) values(c spec.Chart, secret func(variable string) string) ([]byt
 		})
 		if err != nil || !placed {
 			return nil, remedy.With(fmt.Errorf("secretValues: %q is not a valid value path", path),
-				"write it as for helm --set, such as auth.password or users[0].password")
+				"use the path syntax of helm --set, such as auth.password or users[0].password")
 		}
 	}
 	return json.Marshal(out)
@@ -83,7 +83,7 @@ func placeholder(name string) string { return "$" + name }
 func (r Reader) missing(c spec.Chart) error {
 	for _, path := range slices.Sorted(maps.Keys(c.SecretValues)) {
 		if name := c.SecretValues[path]; r.Getenv(name) == "" {
-			return remedy.With(fmt.Errorf("the secret value %s is missing", path), "set the environment variable %s to it", name)
+			return remedy.With(fmt.Errorf("the secret value %s is missing", path), "provide it in the environment variable %s", name)
 		}
 	}
 	return nil

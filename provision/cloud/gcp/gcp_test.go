@@ -167,7 +167,7 @@ func TestNewerImageIsNoted(t *testing.T) {
 	if boot["image"] != "projects/debian-cloud/global/images/debian-12-bookworm-v0" {
 		t.Errorf("made from %v", boot["image"])
 	}
-	if want := "there is a newer image, debian-12-bookworm-v1; hosts have debian-12-bookworm-v0, "; len(notes) != 1 || !strings.HasPrefix(notes[0], want) {
+	if want := "a newer image is available (debian-12-bookworm-v1), but existing and new hosts still use debian-12-bookworm-v0; "; len(notes) != 1 || !strings.HasPrefix(notes[0], want) {
 		t.Errorf("the preview says %q, want one note: %s...", notes, want)
 	}
 }
@@ -198,7 +198,7 @@ func TestMachinesOfOthersAreNeverTakenOver(t *testing.T) {
 		c := load(t, "", "")
 		c.Seen.Founded = true
 		err := r.Run(Program(c))
-		if err == nil || !strings.Contains(err.Error(), "use the host names of cluster gcp: projects/my-project/zones/europe-west3-a/instances/gcp-default-1; give the cluster another name, or delete them") {
+		if err == nil || !strings.Contains(err.Error(), "use the host names of cluster gcp: projects/my-project/zones/europe-west3-a/instances/gcp-default-1; give the cluster another name, or delete those machines") {
 			t.Errorf("labelled %v: %v", labels, err)
 		}
 	}

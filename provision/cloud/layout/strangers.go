@@ -21,7 +21,7 @@ func (e *StrangersError) Error() string {
 	ids := strings.Join(e.IDs, ", ")
 	if e.Foreign {
 		return fmt.Sprintf("%s has other machines that use the host names of cluster %s: %s; %s", e.Cloud, e.Cluster, ids,
-			remedy.Text("give the cluster another name, or delete them"))
+			remedy.Text("give the cluster another name, or delete those machines"))
 	}
 	if !e.Founded {
 		return fmt.Sprintf("there is no state of cluster %s, but %s has machines %s: %s; %s", e.Cluster, e.Cloud, e.Mark, ids,

@@ -193,7 +193,7 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 	proven := len(p.c.Seen.Machines) > 0 && p.c.Seen.Images[p.v.Template] != ""
 	if (vm.Config.Tools == nil || vm.Config.Tools.ToolsVersion == 0) && !proven && !p.skips("guest-tools") {
 		p.add("template", fmt.Sprintf("vCenter reports no VMware Tools in %s; %s", p.v.Template,
-			remedy.Text("install open-vm-tools in the template, or set skipChecks: [guest-tools] if it has them and was never booted")))
+			remedy.Text("install open-vm-tools in the template, or set skipChecks: [guest-tools] if the tools are installed but the template was never booted")))
 	}
 	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
 		p.c.Note(fmt.Sprintf("template %s has a vApp transport, so cloud-init may select its OVF datasource and ignore the host's configuration; %s", p.v.Template,

@@ -148,7 +148,7 @@ func (b *builder) origin() error {
 		return fmt.Errorf("find template %s in the vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
-			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s differs from the template that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to use it, rename it "+
+			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s differs from the template that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to use the new template, rename it "+
 				"and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
 		}
 		b.template.Id = known

@@ -113,7 +113,7 @@ func TestTemplateStaysTheOneThatWasFound(t *testing.T) {
 	c.Notes = &notes
 	run(t, c)
 	if len(notes) != 1 || !strings.HasPrefix(notes[0], "template debian-12 differs from the template that the hosts were cloned from; "+
-		"to use it, rename it and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace ") {
+		"to use the new template, rename it and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace ") {
 		t.Errorf("the preview says %q", notes)
 	}
 }

@@ -25,7 +25,7 @@ type loginError struct {
 }
 
 func (e *loginError) Error() string {
-	text := fmt.Sprintf("login as %s refused, offered %s: %v", e.user, strings.Join(e.offered, ", "), e.err)
+	text := fmt.Sprintf("login as %s refused (offered %s): %v", e.user, strings.Join(e.offered, ", "), e.err)
 	return strings.Join(append([]string{text}, e.invalid...), "; ")
 }
 
@@ -237,7 +237,7 @@ type factorError struct {
 }
 
 func (e *factorError) Error() string {
-	return fmt.Sprintf("the server accepted the key and prompts for %q: %v", strings.TrimSpace(e.question), e.err)
+	return fmt.Sprintf("the server accepted the key but also prompts for %q: %v", strings.TrimSpace(e.question), e.err)
 }
 func (e *factorError) Unwrap() error { return e.err }
 func (e *factorError) remedy() remedy.Text {

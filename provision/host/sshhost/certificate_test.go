@@ -94,8 +94,8 @@ func TestCertificateThatIsOfNoUseIsToldWithItsReason(t *testing.T) {
 		end  time.Time
 	}{
 		"certificate " + inv.SSH.KeyPath + "-cert.pub expired at " + ended.UTC().Format(time.RFC3339): {"root", ended},
-		"-cert.pub is not valid before ":        {"root", ended.Add(48 * time.Hour)},
-		"-cert.pub is for ops and not for root": {"ops", ended.Add(2 * time.Hour)},
+		"-cert.pub is not valid before ":                    {"root", ended.Add(48 * time.Hour)},
+		"-cert.pub is valid for ops, but not for user root": {"ops", ended.Add(2 * time.Hour)},
 	} {
 		certify(t, ca, key, inv.SSH.KeyPath+"-cert.pub", c.user, c.end)
 		err := hello(t, open(t, inv, sshhost.Options{}))
@@ -205,6 +205,6 @@ func TestSecondFactorIsAskedOncePerBastion(t *testing.T) {
 
 	inv := bastion.Inventory("h3")
 	inv.SSH.KeyPath = jump.KeyPath
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), `the server accepted the key and prompts for "Verification code:": cannot prompt for input`,
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), `the server accepted the key but also prompts for "Verification code:": cannot prompt for input`,
 		"; run in a terminal, or use an account that requires only a key")
 }

@@ -171,7 +171,7 @@ func putReason(kind, detail string, f host.File, said string) string {
 	case "short":
 		return fmt.Sprintf("only %s of %d bytes arrived; %s", detail, f.Size, sendAgain)
 	case "digest":
-		return fmt.Sprintf("its SHA-256 on the host is %s, must be %s; %s", detail, f.SHA256, sendAgain)
+		return fmt.Sprintf("the uploaded file has SHA-256 %s, expected %s; %s", detail, f.SHA256, sendAgain)
 	case "directory":
 		return fmt.Sprintf("a directory exists at that path; %s", remedy.Text("remove it"))
 	case "mkdir":

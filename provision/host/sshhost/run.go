@@ -197,7 +197,7 @@ func (e *shellError) Error() string {
 
 func (e *shellError) remedy() remedy.Text {
 	return remedy.Textf("check /etc/ssh/sshrc, %s's ~/.ssh/rc and the shell startup files (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish); "+
-		"they may exit, prompt, exec another shell or redirect output in interactive shells only", e.user)
+		"in a non-interactive shell, these files must not exit, prompt, exec another shell or redirect output", e.user)
 }
 
 // stop ends a cancelled command: politely, then not. It gives up after a few seconds.

@@ -160,7 +160,7 @@ func TestSudoRefusals(t *testing.T) {
 		"empty one given": {"password", true, give(""), []string{"none was given"}},
 		"cannot ask":      {"password", true, func(string) (string, error) { return "", errors.New("no terminal") }, []string{"no terminal"}},
 		"not said in the spec": {"password", false, nil, []string{"sudo needs a password",
-			"; set sudoPassword: true for the host and CLUSTERCTL_SUDO_PASSWORD, or add to sudoers: ops ALL=(ALL) NOPASSWD: ALL"}},
+			"; set sudoPassword: true for the host and export CLUSTERCTL_SUDO_PASSWORD, or add to sudoers: ops ALL=(ALL) NOPASSWD: ALL"}},
 		"not said in the spec, to sudo-rs": {"sudo-rs", false, nil, []string{"sudo needs a password", "; set sudoPassword: true for the host"}},
 		"requiretty": {"requiretty", false, nil, []string{"requiretty",
 			"; add to sudoers: Defaults:ops !requiretty"}},
