@@ -22,7 +22,7 @@ func downLeavesNothing(t *testing.T, c *cluster, before trace) {
 		t.Errorf("the test sees nothing of a cluster that runs: %+v", during)
 	}
 	c.cli(t, "down", c.spec).exits(t, 3).says(t, "--yes")
-	c.cli(t, "down", c.spec, "--yes").exits(t, 0).says(t, "Cluster "+c.name+" was deleted.")
+	c.cli(t, "down", c.spec, "--yes", "-o", "json").exits(t, 0).says(t, `"kind":"note","text":"Cluster `+c.name+` was deleted."`)
 	if d := cmp.Diff(before, traces(t, c.name), cmp.AllowUnexported(trace{})); d != "" {
 		t.Errorf("left behind on this machine:\n%s", d)
 	}

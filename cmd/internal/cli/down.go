@@ -60,9 +60,11 @@ func (s *session) down(ctx context.Context) error {
 	s.Command = "down"
 	err := s.Down(ctx)
 	if errors.Is(err, operation.ErrNothingLeft) {
-		_, err = fmt.Fprintf(s.streams.Err, "Nothing is left of cluster %s.\n", s.Spec.Metadata.Name)
-	} else if err == nil {
-		_, _ = fmt.Fprintf(s.streams.Err, "Cluster %s was deleted.\n", s.Spec.Metadata.Name) // a closed stream must not change the exit code
+		s.notice("", fmt.Sprintf("Nothing is left of cluster %s.", s.Spec.Metadata.Name))
+		return nil
+	}
+	if err == nil {
+		s.notice("", fmt.Sprintf("Cluster %s was deleted.", s.Spec.Metadata.Name))
 	}
 	return err
 }
