@@ -81,7 +81,7 @@ func (v *validator) checkGCPIdentifiers(path *field.Path, g *GCP) {
 }
 
 // keyRegion finds the region in an AWS key ARN or a regional Cloud KMS key name. It skips global and multi-region locations.
-var keyRegion = regexp.MustCompile(`(?::kms:|/locations/)([a-z]+-[-a-z]+\d+)[:/]`)
+var keyRegion = regexp.MustCompile(`(?::kms:|/locations/)([-a-z]+-\d+|[a-z]+-[a-z]+\d+)[:/]`)
 
 // checkKeyRegion rejects a key in another region, which cannot encrypt the disk.
 func (v *validator) checkKeyRegion(path *field.Path, key, region string) {

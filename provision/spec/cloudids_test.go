@@ -31,6 +31,7 @@ func TestCloudIdentifiers(t *testing.T) {
 		{gcpWith(", workers: {machineType: t2a-standard-2}"), "t2a-standard-2 has Arm CPUs"},
 		{gcpWith(", workers: {machineType: t2a-standard-2}, image: {family: debian-12-arm64}"), ""},
 		{gcpWith(strings.Replace(gcpKey, "LOCATION", "global", 1)), ""},
+		{gcpWith(strings.Replace(gcpKey, "LOCATION", "nam-eur-asia1", 1)), ""},
 		{gcpWith(strings.Replace(gcpKey, "LOCATION", "us-east1", 1)), "kmsKey: the key is in us-east1"},
 	} {
 		_, err := spec.Parse("f", []byte(c.text))
