@@ -71,9 +71,12 @@ func (d *Dir) isLoose(name string) bool {
 
 // openPrivate opens a file that is written in place, and creates it with mode 0600 whatever the
 // umask is.
-func (d *Dir) openPrivate(path string, flag int) (*os.File, error) {
-	if err := d.tighten(path, fileMode); err != nil {
-		return nil, err
+func (d *Dir) openPrivate(name string, flag int) (*os.File, error) {
+	path := d.file(name)
+	if !d.mayBeOpen(name) {
+		if err := d.tighten(path, fileMode); err != nil {
+			return nil, err
+		}
 	}
 	f, err := os.OpenFile(path, flag|os.O_CREATE, fileMode)
 	if err != nil {

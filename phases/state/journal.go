@@ -116,7 +116,7 @@ func (j *Journal) open() error {
 	if err := j.dir.make(); err != nil {
 		return err
 	}
-	f, err := j.dir.openPrivate(j.dir.file(journalName), os.O_RDWR|os.O_APPEND)
+	f, err := j.dir.openPrivate(journalName, os.O_RDWR|os.O_APPEND)
 	if err != nil {
 		return err
 	}

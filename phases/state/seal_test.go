@@ -247,6 +247,19 @@ func TestCheckedOutStateIsNotComplainedAbout(t *testing.T) {
 	}
 }
 
+func TestCheckedOutJournalCausesNoWarning(t *testing.T) {
+	d := openTemp(t)
+	d.Sealed = sealedFor(newAgeKey(t))
+	check(t, d.make(), os.WriteFile(d.file(journalName), nil, 0o600), os.Chmod(d.file(journalName), 0o644))
+	heard := hear(d)
+	f, err := d.openPrivate(journalName, os.O_RDWR)
+	check(t, err)
+	check(t, f.Close())
+	if len(*heard) > 0 {
+		t.Errorf("warnings: %v", *heard)
+	}
+}
+
 func TestLockRemovesWhatAKilledRunLeft(t *testing.T) {
 	d := openTemp(t)
 	fillDir(t, d)
