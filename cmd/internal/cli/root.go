@@ -64,7 +64,23 @@ func newRootCommand(s Streams) *cobra.Command {
 	root.InitDefaultCompletionCmd("completion") // any argument: make it also when completion itself was not called
 	root.InitDefaultHelpCmd()
 	strict(root)
+	addVersionFlag(root)
 	return root
+}
+
+// addVersionFlag makes "clusterctl --version" run the version command.
+func addVersionFlag(root *cobra.Command) {
+	show, help := root.Flags().Bool("version", false, "show the version"), root.RunE
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*show {
+			return help(cmd, args)
+		}
+		version, _, err := root.Find([]string{"version"})
+		if err != nil {
+			return err
+		}
+		return version.RunE(version, nil)
+	}
 }
 
 // addCommands is the list of all commands, in the groups of the help text.

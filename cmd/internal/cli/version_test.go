@@ -41,3 +41,10 @@ func TestVersionOfBuildInfo(t *testing.T) {
 		t.Errorf("version without build info = %q, want unknown", got)
 	}
 }
+
+func TestVersionFlagPrintsTheSameAsTheCommand(t *testing.T) {
+	_, want, _ := run(t, "version")
+	if code, got, errOut := run(t, "--version"); code != 0 || got != want || want == "" {
+		t.Errorf("code %d, stdout %q, stderr %q; want %q", code, got, errOut, want)
+	}
+}
