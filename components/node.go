@@ -219,7 +219,7 @@ func (n Node) Binary(name string) (Binary, error) {
 		if part := n.Release.PartOf(name); part != "" {
 			with = " --with " + part
 		}
-		return Binary{}, remedy.With(fmt.Errorf("bundle for %s has no %q", n.Release.Kubernetes, name),
+		return Binary{}, remedy.With(fmt.Errorf("the bundle for %s has no artifact %q", n.Release.Kubernetes, name),
 			"build it again: clusterctl bundle build --kubernetes %s%s", n.Release.Kubernetes, with)
 	}
 	return b, nil

@@ -55,7 +55,7 @@ func purged(t *testing.T, c *cluster, p *park, hosts ...inventory.Host) {
 		c.edit(t, fmt.Sprintf("    - {name: %s, address: %s}\n", h.Name, h.Address), "")
 		args = append(args, "--allow-remove", h.Name)
 	}
-	c.cli(t, "plan", c.spec).exits(t, 0).says(t, "etcd's data is renamed") // only who says --purge purges
+	c.cli(t, "plan", c.spec).exits(t, 0).says(t, "the etcd data is renamed") // only who says --purge purges
 	c.cli(t, args...).exits(t, 0)
 	for _, h := range hosts {
 		p.empty(t, h.Name)

@@ -189,7 +189,7 @@ func TestAHostThatFailsIsNamedAndEndsTheRunBehindItsBatch(t *testing.T) {
 	s := newStage(t)
 	s.fakes["cp-1"].SetDown(errors.New("no route to host"))
 	err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", nil, every...), phase("y", nil, every...)}, nil))
-	if err == nil || !strings.Contains(err.Error(), "phase x: cp-1: put /x") || !strings.Contains(err.Error(), "no route to host") {
+	if err == nil || !strings.Contains(err.Error(), "phase x: cp-1: upload /x") || !strings.Contains(err.Error(), "no route to host") {
 		t.Errorf("error %v", err)
 	}
 	if !slices.Contains(s.log, "failed cp-1 create /x") || !slices.Contains(s.log, "done cp-3 start x.service") {

@@ -48,7 +48,7 @@ func TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody(t *testing.T) {
 		}}
 		began := time.Now()
 		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil))
-		if _, ok := errors.AsType[*engine.LeftError](err); !ok || !strings.Contains(err.Error(), "blocked by example.test/hold; if no controller will remove its finalizers: clusterctl kubectl spec.yaml -- patch node worker-8 ") {
+		if _, ok := errors.AsType[*engine.LeftError](err); !ok || !strings.Contains(err.Error(), "blocked by example.test/hold; if no controller will remove the node's finalizers, remove them manually: clusterctl kubectl spec.yaml -- patch node worker-8 ") {
 			t.Errorf("error %v", err)
 		}
 		if took := time.Since(began); took < 20*time.Second || took > 22*time.Second {
@@ -208,7 +208,7 @@ func TestAVolumeWhoseDriverIsGoneIsNotWaitedFor(t *testing.T) {
 		began := time.Now()
 		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil))
 		if err == nil || time.Since(began) > 10*time.Second || !strings.HasSuffix(err.Error(), "; the Node object is kept until they are detached; "+
-			"if their driver was permanently removed: clusterctl kubectl spec.yaml -- patch volumeattachment csi-1 --type=merge -p "+
+			"if the CSI driver was permanently removed, delete the VolumeAttachment manually: clusterctl kubectl spec.yaml -- patch volumeattachment csi-1 --type=merge -p "+
 			`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl spec.yaml -- delete volumeattachment csi-1 --ignore-not-found`) {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}

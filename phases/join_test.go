@@ -242,7 +242,7 @@ func TestAMemberThatNeverComesIsTakenOutAgainWithItsLastLines(t *testing.T) {
 	if want := []string{"add " + url, "remove"}; !slices.Equal(etcd.log, want) || len(etcd.list) != 1 {
 		t.Errorf("done %q, want %q; members %+v", etcd.log, want, etcd.list)
 	}
-	if !slices.Contains(s.log, "done cp-2 delete "+resource.Aside{Host: "cp-2"}.Title()) {
+	if !slices.Contains(s.log, "done cp-2 rename "+resource.Aside{Host: "cp-2"}.Title()) {
 		t.Errorf("what the member wrote is still there: %q", s.log)
 	}
 	if paths := s.fakes["cp-3"].Paths(); len(paths) != 0 {
@@ -368,7 +368,7 @@ func TestALearnerThatVotesByNowStays(t *testing.T) {
 	etcd := &fakeEtcd{list: etcdapi.Members{{ID: 1, Name: "a", Voter: true, Alive: true}, {ID: 2, Name: "b", Voter: true, Alive: true}}}
 	r := resource.NoMember{Name: "b", Learner: true}
 	err := apply.Etcd(t.Context(), etcd, []plan.Step{{Key: r.Key(), Verb: plan.Delete, Want: r}}, func(plan.Step) {})
-	if err == nil || !strings.Contains(err.Error(), "was already promoted and is kept; run up again to continue") || len(etcd.list) != 2 {
+	if err == nil || !strings.Contains(err.Error(), "was not removed, because it has become a voting member; run up again to continue") || len(etcd.list) != 2 {
 		t.Errorf("error %v, members %v", err, etcd.list)
 	}
 }

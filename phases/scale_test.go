@@ -330,7 +330,7 @@ func TestWhatHappensToDataIsSaidWhereThereIsAny(t *testing.T) {
 				said[s.Key.Host] = s.Want.Title()
 			}
 		}
-		plane := map[bool]string{false: "; etcd's data is renamed", true: ", with etcd's data"}[purge]
+		plane := map[bool]string{false: "; the etcd data is renamed and kept", true: ", including the etcd data"}[purge]
 		want := map[string]string{"cp-1": "units, files and pods on cp-1" + plane, "worker-1": "units, files and pods on worker-1"}
 		if !maps.Equal(said, want) {
 			t.Errorf("purge %v: said %q, want %q", purge, said, want)
@@ -567,7 +567,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "then run up again; if a majority has lost its data, restore from the others: clusterctl etcd restore spec.yaml --from members; if a majority of hosts is gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "then run up again; (2) if most members lost their data, restore from the rest: clusterctl etcd restore spec.yaml --from members; (3) if most hosts are gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
 				t.Errorf("refused %+v", r)
 			}
 		}

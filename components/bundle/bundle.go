@@ -32,7 +32,7 @@ type NotBuiltError struct{ Dir, Kubernetes, OS, Arch string }
 
 func (e *NotBuiltError) Error() string {
 	return fmt.Sprintf("no bundle of Kubernetes %s for %s/%s in %s; %s",
-		e.Kubernetes, e.OS, e.Arch, e.Dir, remedy.Textf("import an exported bundle, or build it: %s", buildCommand(e.Dir, e.Kubernetes, e.Arch)))
+		e.Kubernetes, e.OS, e.Arch, e.Dir, remedy.Textf("import one: clusterctl bundle import FILE --key KEY; or build it: %s", buildCommand(e.Dir, e.Kubernetes, e.Arch)))
 }
 
 // buildCommand makes a bundle, or what is missing or damaged of it.
@@ -65,7 +65,7 @@ func read(s store, name string) (*Bundle, error) {
 	switch got := bundleName(b.Kubernetes, b.OS, b.Arch); {
 	case err != nil:
 	case b.Schema != Schema:
-		err = fmt.Errorf("schema %q, want %q", b.Schema, Schema)
+		err = fmt.Errorf("schema %q, expected %q", b.Schema, Schema)
 	case got != name:
 		err = fmt.Errorf("the manifest describes %s", got)
 	}

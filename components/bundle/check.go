@@ -30,7 +30,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("component %s, artifact %s: %q reports %q, want %q: the linker's -X path or the pinned version is wrong",
+	return fmt.Sprintf("component %s, artifact %s: %q reports %q, expected %q: the linker's -X path or the pinned version is wrong",
 		e.Component, e.Artifact, e.Question, e.Got, e.Want)
 }
 
@@ -38,7 +38,7 @@ func (e *VersionError) Error() string {
 type ArchError struct{ Artifact, Want, Got string }
 
 func (e *ArchError) Error() string {
-	return fmt.Sprintf("artifact %s is %s, want %s", e.Artifact, e.Got, e.Want)
+	return fmt.Sprintf("artifact %s is %s, expected %s", e.Artifact, e.Got, e.Want)
 }
 
 // checkProgram asks the program at path all questions of its release entry. A

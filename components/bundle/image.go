@@ -190,7 +190,7 @@ func readImage(path string) (imageFacts, error) {
 		return imageFacts{}, fmt.Errorf("read index.json of the image: %w", err)
 	}
 	if len(index.Manifests) != 1 {
-		return imageFacts{}, fmt.Errorf("index.json lists %d images, want 1", len(index.Manifests))
+		return imageFacts{}, fmt.Errorf("index.json lists %d images, expected 1", len(index.Manifests))
 	}
 	var manifest v1.Manifest
 	var config v1.ConfigFile

@@ -67,7 +67,7 @@ func BuildPulumi(ctx context.Context, root, path string, progress func(Event)) e
 	cmd.Env = append(cmd.Environ(), "PULUMI_SKIP_UPDATE_CHECK=true", "PULUMI_HOME="+scratch)
 	out, err := cmd.Output()
 	if got := strings.TrimSpace(string(out)); err != nil || got != version {
-		return errors.Join(fmt.Errorf("the Pulumi CLI reports version %q, want %s", got, version), err)
+		return errors.Join(fmt.Errorf("the Pulumi CLI reports version %q, expected %s", got, version), err)
 	}
 	if err := file.Sync(binary); err != nil {
 		return err

@@ -93,7 +93,7 @@ func (s store) receive(ctx context.Context, a Artifact, open func(Artifact) (io.
 		return err
 	}
 	if sha != a.SHA256 || size != a.Size {
-		return fmt.Errorf("received %d bytes with the digest %s, want %d with %s", size, sha, a.Size, a.SHA256)
+		return fmt.Errorf("received %d bytes with the digest %s, expected %d bytes with %s", size, sha, a.Size, a.SHA256)
 	}
 	_, _, err = s.add(f.Name(), a.mode())
 	return err

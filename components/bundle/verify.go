@@ -74,7 +74,7 @@ func (b *Bundle) verifyArtifact(ctx context.Context, a Artifact, r release.Relea
 		return err
 	}
 	if image.reference != a.Reference || image.digest != a.ImageDigest {
-		return fmt.Errorf("the archive holds the image %s@%s, want %s@%s", image.reference, image.digest, a.Reference, a.ImageDigest)
+		return fmt.Errorf("the archive holds the image %s@%s, expected %s@%s", image.reference, image.digest, a.Reference, a.ImageDigest)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (b *Bundle) verifyFiles() []Finding {
 		return append(findings, Finding{Artifact: b.SBOM.Name, Problem: err.Error()})
 	}
 	if sha != b.SBOM.SHA256 {
-		findings = append(findings, Finding{Artifact: b.SBOM.Name, Problem: fmt.Sprintf("its digest is %s, want %s", sha, b.SBOM.SHA256)})
+		findings = append(findings, Finding{Artifact: b.SBOM.Name, Problem: fmt.Sprintf("its digest is %s, expected %s", sha, b.SBOM.SHA256)})
 	}
 	return findings
 }

@@ -33,10 +33,10 @@ func TestVerifyFindsWhatIsWrong(t *testing.T) {
 		}, sbomFile, "its digest is"},
 		"wrong version": {func(_ *testing.T, _ *lab, b *Bundle) {
 			b.Manifest.Artifacts[0].Version = "v1.2.4"
-		}, "fake", `reports "v1.2.3", want "v1.2.4"`},
+		}, "fake", `reports "v1.2.3", expected "v1.2.4"`},
 		"wrong image name": {func(_ *testing.T, _ *lab, b *Bundle) {
 			b.Manifest.Artifacts[1].Reference = "registry.example/other:v1"
-		}, "fake-image", "want registry.example/other:v1"},
+		}, "fake-image", "expected registry.example/other:v1"},
 		"wrong architecture": {func(_ *testing.T, _ *lab, b *Bundle) {
 			b.Arch = map[string]string{"amd64": "arm64", "arm64": "amd64"}[b.Arch]
 		}, "fake", "is EM_"},
@@ -78,7 +78,7 @@ func TestOpenOfAMissingBundleSaysHowToBuildIt(t *testing.T) {
 	if !ok || missing.Kubernetes != "v1.37.3" {
 		t.Fatalf("error %#v", err)
 	}
-	if want := "clusterctl bundle build --kubernetes v1.37.3 --arch arm64"; !strings.Contains(err.Error(), "; import an exported bundle, or build it: "+want) {
+	if want := "clusterctl bundle build --kubernetes v1.37.3 --arch arm64"; !strings.Contains(err.Error(), "; import one: clusterctl bundle import FILE --key KEY; or build it: "+want) {
 		t.Errorf("error %q does not say %q", err, want)
 	}
 }

@@ -37,5 +37,5 @@ type Restored struct {
 
 func (r Restored) Key() Key       { return Key{r.Host, KindRestored, r.Path} }
 func (r Restored) Digest() string { return r.Path }
-func (r Restored) Title() string  { return path.Base(r.Backup) + " as data for etcd" }
+func (r Restored) Title() string  { return path.Base(r.Backup) + " to a new etcd data directory" }
 func (Restored) resource()        {}

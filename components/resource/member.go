@@ -52,7 +52,7 @@ type Voter struct{ Name, PeerURL string }
 
 func (v Voter) Key() Key       { return Key{"", KindVoter, v.Name} }
 func (v Voter) Digest() string { return voting }
-func (v Voter) Title() string  { return "voting right of etcd member " + v.Name }
+func (v Voter) Title() string  { return "etcd member " + v.Name }
 func (Voter) resource()        {}
 
 // MemberFacts gives the facts of a member that is in the list.
@@ -100,7 +100,7 @@ type NoPods struct{ Node string }
 
 func (n NoPods) Key() Key       { return Key{"", KindNoPods, n.Node} }
 func (n NoPods) Digest() string { return gone }
-func (n NoPods) Title() string  { return "pods of node " + n.Node + ", which are evicted" }
+func (n NoPods) Title() string  { return "pods of node " + n.Node }
 func (n NoPods) Ends() []Key    { return nil }
 func (NoPods) resource()        {}
 
@@ -131,9 +131,9 @@ func (v Vacant) Title() string {
 	case !etcd:
 		return title
 	case v.Purge:
-		return title + ", with etcd's data"
+		return title + ", including the etcd data"
 	}
-	return title + "; etcd's data is renamed"
+	return title + "; the etcd data is renamed and kept"
 }
 func (v Vacant) Ends() []Key { return nil }
 func (Vacant) resource()     {}
@@ -145,7 +145,7 @@ type Aside struct{ Host string }
 func (a Aside) Key() Key       { return Key{a.Host, KindAside, clusterEtcdData} }
 func (a Aside) Digest() string { return gone }
 func (a Aside) Title() string {
-	return "etcd's old data in " + clusterEtcdData + ", which is renamed and kept"
+	return "old etcd data directory " + clusterEtcdData
 }
 func (a Aside) Ends() []Key {
 	return []Key{{a.Host, KindUnit, "etcd.service"}}

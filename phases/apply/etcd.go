@@ -50,7 +50,7 @@ func Etcd(ctx context.Context, api EtcdAPI, steps []plan.Step, done func(plan.St
 			err = changeList(ctx, api, list, s.Want)
 		}
 		if err != nil {
-			return fmt.Errorf("%s %s: %w", s.Verb, s.Want.Title(), err)
+			return fmt.Errorf("%s: %w", s.Describe(), err)
 		}
 		done(s)
 	}
@@ -114,7 +114,7 @@ func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want r
 		return nil
 	}
 	if m.Voter && want.Learner {
-		return remedy.With(fmt.Errorf("etcd member %s was already promoted and is kept", m.Title()), "run up again to continue")
+		return remedy.With(fmt.Errorf("etcd member %s was not removed, because it has become a voting member", m.Title()), "run up again to continue")
 	}
 	if err := list.MayRemove(m.ID); err != nil {
 		return err

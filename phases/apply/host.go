@@ -102,7 +102,7 @@ func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 		}
 	}
 	if err := h.Put(ctx, files...); err != nil {
-		return fmt.Errorf("put %s: %w", describe(steps), err)
+		return fmt.Errorf("upload %s: %w", describe(steps), err)
 	}
 	return Remember(ctx, h, installed)
 }
@@ -193,7 +193,7 @@ func unitNames(steps []plan.Step) string {
 func current(order []plan.Step, next int) string {
 	for ; next < len(order); next++ {
 		if s := order[next]; s.Want != nil {
-			return string(s.Verb) + " " + s.Want.Title()
+			return s.Describe()
 		}
 	}
 	return "operate"

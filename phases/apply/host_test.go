@@ -192,7 +192,7 @@ func TestOutputOfCommandsIsNoFinishedStep(t *testing.T) {
 	}, "sh")
 	over, err := do(t, f, step(resource.Swap{Host: "cp-1"}, plan.Update), step(resource.Module{Host: "cp-1", Name: "vxlan"}, plan.Create),
 		step(resource.Sysctl{Host: "cp-1", Name: "a.b", Value: "1"}, plan.Update))
-	if !slices.Equal(over, []string{"swap"}) || err == nil || !strings.Contains(err.Error(), "create kernel module vxlan") {
+	if !slices.Equal(over, []string{"swap"}) || err == nil || !strings.Contains(err.Error(), "load kernel module vxlan") {
 		t.Errorf("over %v, error %v; want the first step over and the second named", over, err)
 	}
 }
@@ -201,7 +201,7 @@ func TestAPutThatFailsNamesTheFileAndStops(t *testing.T) {
 	b := operator("", "")
 	b.CrashAfterPuts(1)
 	over, err := do(t, b, file("/a"), file("/b"), unit("one.service", plan.Start))
-	if err == nil || !strings.Contains(err.Error(), "put /a and 1 more") {
+	if err == nil || !strings.Contains(err.Error(), "upload /a and 1 more") {
 		t.Errorf("error %v", err)
 	}
 	if len(over) != 0 || len(b.Commands()) != 0 {

@@ -112,7 +112,7 @@ func removed(out string) (foreign []string, err error) {
 	case len(left) > 0:
 		err = fmt.Errorf("some items could not be removed; %s:\n  %s", remedy.Text("remove them manually and run the same command again"), strings.Join(left, "\n  "))
 	case !clean:
-		err = errors.New("remove: the response was truncated")
+		err = errors.New("the output of the cleanup script was truncated")
 	}
 	return foreign, err
 }

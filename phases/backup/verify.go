@@ -31,7 +31,7 @@ func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
 			return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now(), Bare: true}, nil
 		}
 		return nil, remedy.Refuse("%s is not a valid etcd snapshot: %v; %s", k.Path, err, remedy.Textf(
-			"if no snapshot is available, restore it as a database file: clusterctl etcd restore %s --from %s --database", s.Spec.Path, remedy.Word(k.Path)))
+			"if the file is a copy of a member's database, restore it as follows: clusterctl etcd restore %s --from %s --database", s.Spec.Path, remedy.Word(k.Path)))
 	}
 	if err != nil {
 		return nil, remedy.With(remedy.Refuse("%s is not a valid etcd snapshot: %v", k.Path, err), "list the available backups: clusterctl etcd backups %s", s.Spec.Path)

@@ -65,7 +65,7 @@ func TestARenewedCertificateThatNoProgramTookIsNamed(t *testing.T) {
 	r.bringUp()
 	r.machine["cp-2"].write(t, "/old", old)
 	r.machine["cp-2"].shows["127.0.0.1:6443"] = "/old"
-	report := r.wantFindings(1, "error cp-2 in-use: apiserver is served at 127.0.0.1:6443 with a certificate that differs from /etc/kubernetes/pki/apiserver.pem")
+	report := r.wantFindings(1, "error cp-2 in-use: apiserver is served at 127.0.0.1:6443 with a certificate that differs from the file /etc/kubernetes/pki/apiserver.pem")
 	if do := string(report.Findings[0].Remedy); do != "on the host, as root: systemctl restart kube-apiserver" {
 		t.Errorf("what helps: %s", do)
 	}

@@ -160,7 +160,7 @@ func (j *judge) shown(c Certificate, of pki.Request, cert *x509.Certificate, who
 	}
 	if whole { // else up puts the file right first: a program that starts now would read what is wrong, or end
 		j.find(c.Host, checkUsed, finding.SeverityError, remedy.Textf("on the host, as root: systemctl restart %s", of.Readers[0]),
-			"%s is served at %s with a certificate that differs from %s", c.Name, c.UsedAt, c.Path)
+			"%s is served at %s with a certificate that differs from the file %s", c.Name, c.UsedAt, c.Path)
 	}
 	return j.seen(c.Host, c.Name+" at "+c.UsedAt, of.CA, cert)
 }

@@ -120,7 +120,7 @@ func TestVolumesOfNodesThatAreGoneAreNamed(t *testing.T) {
 		there  runtime.Object
 		advice string
 	}{
-		"no driver":            {&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w-2"}}, "if their driver was permanently removed: clusterctl kubectl dev.yaml -- patch "},
+		"no driver":            {&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w-2"}}, "if the CSI driver was permanently removed, delete the VolumeAttachment manually: clusterctl kubectl dev.yaml -- patch "},
 		"a driver":             {&storagev1.CSIDriver{ObjectMeta: metav1.ObjectMeta{Name: "x.csi"}}, asks},
 		"a driver on one node": {&storagev1.CSINode{Spec: storagev1.CSINodeSpec{Drivers: []storagev1.CSINodeDriver{{Name: "x.csi"}}}}, asks},
 		"the node is there":    {&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}, ""},
@@ -166,7 +166,8 @@ func TestAChangedShopIsWaitedForUntilItWorks(t *testing.T) {
 		}
 		list := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "clusterctl-objects", Namespace: "kube-system", Annotations: map[string]string{"changed.clusterctl/1": "shop"}}}
 		e.Kube = &kube.Client{Interface: fake.NewClientset(state(batchv1.JobFailed), list)}
-		if err := gate.Settle(t.Context(), e, event.Discard); err == nil || !strings.Contains(err.Error(), "job shop/load has failed") {
+		if err := gate.Settle(t.Context(), e, event.Discard); err == nil || !strings.Contains(err.Error(), "job shop/load has failed") ||
+			!strings.Contains(err.Error(), "; read the Job's log: clusterctl kubectl ") {
 			t.Errorf("error %v", err)
 		}
 		e.Kube = &kube.Client{Interface: fake.NewClientset(state(batchv1.JobComplete), list)}

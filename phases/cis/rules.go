@@ -138,7 +138,7 @@ func workerRules() []rule {
 		{number: "4.2.7", text: "the kubelet does not override the hostname", none: "node names come from the spec and are bound to certificates"},
 		{number: "4.2.8", text: "the kubelet records events", host: kubelet(there, "eventRecordQPS")},
 		{number: "4.2.9", text: "the kubelet has a serving certificate", host: kubelet(there, "tlsCertFile")},
-		{number: "4.2.10", text: "kubelet client certificate rotation is enabled", none: "each host installs pre-issued renewals instead"},
+		{number: "4.2.10", text: "kubelet client certificate rotation is enabled", none: "hosts install pre-issued replacement certificates instead"},
 		{number: "4.2.11", text: "kubelet serving certificate rotation is enabled", none: "as 4.2.10"},
 		{number: "4.2.12", text: "the kubelet uses strong TLS ciphers", host: kubelet(strong, "tlsCipherSuites")},
 		{number: "4.2.13", text: "pods have a PID limit", host: kubelet(positive, "podPidsLimit")},

@@ -92,8 +92,8 @@ func (c *Cluster) lostEtcd() finding.Finding {
 		what += fmt.Sprintf(" in the spec, and %s cannot be reached", strings.Join(c.Unknown, ", "))
 	}
 	return finding.Refusal(members[0].Name, what+": starting an empty etcd would terminate all pods", remedy.Textf(
-		"recover the data from a previous host or /var/lib/etcd/member.<time> and run up; or restore a backup: clusterctl etcd "+
-			"restore %[1]s --from %[2]s; or delete the cluster, including its keys and local backups: clusterctl down %[1]s",
+		"choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run up; (2) restore a backup: clusterctl etcd "+
+			"restore %[1]s --from %[2]s; (3) delete the cluster, including its keys and local backups: clusterctl down %[1]s",
 		c.Spec.Path, c.backup()))
 }
 
@@ -233,8 +233,8 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Cluster) regainQuorum() remedy.Text {
-	return remedy.Textf("start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*; then run up again; "+
-		"if a majority has lost its data, restore from the others: clusterctl etcd restore %[1]s --from members; if a majority of hosts is gone, remove them "+
+	return remedy.Textf("choose one: (1) start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*, then run up again; "+
+		"(2) if most members lost their data, restore from the rest: clusterctl etcd restore %[1]s --from members; (3) if most hosts are gone, remove them "+
 		"from the spec and restore a backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
 }
 

@@ -25,9 +25,9 @@ type Failure struct {
 func (r Results) Verdict() error {
 	switch {
 	case len(r.Failed) > 0:
-		return fmt.Errorf("%d of %d specs failed", len(r.Failed), len(r.Failed)+r.Passed)
+		return fmt.Errorf("%d of %d tests failed", len(r.Failed), len(r.Failed)+r.Passed)
 	case r.Passed == 0:
-		return fmt.Errorf("no spec ran")
+		return fmt.Errorf("no test ran")
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func TestResultsNameWhatFailedWithTheReason(t *testing.T) {
 	if got.Passed != 1 || !slices.Equal(got.Failed, []Failure{want}) {
 		t.Errorf("results %+v", got)
 	}
-	if err := got.Verdict(); err == nil || err.Error() != "1 of 2 specs failed" {
+	if err := got.Verdict(); err == nil || err.Error() != "1 of 2 tests failed" {
 		t.Errorf("verdict %v", err)
 	}
 }

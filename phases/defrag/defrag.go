@@ -121,7 +121,7 @@ func leaderLast(a, b etcdapi.Health) int {
 
 // defragment returns the size of the member's database in bytes after it.
 func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.Sink) (size int64, err error) {
-	began, text := time.Now(), fmt.Sprintf("%d of %d MB are unused", (m.Bytes-m.BytesInUse)/1e6, m.Bytes/1e6)
+	began, text := time.Now(), fmt.Sprintf("reclaim %d of %d MB", (m.Bytes-m.BytesInUse)/1e6, m.Bytes/1e6)
 	to.Emit(event.Event{Time: began, Kind: event.StepStart, Phase: "defrag", Host: m.Name, Text: text})
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: "defrag", Host: m.Name, Text: text, Took: time.Since(began), Err: err})

@@ -49,7 +49,7 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error)
 		}
 		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 		if err != nil {
-			return "", fmt.Errorf("selector of disruption budget %s/%s: %w", b.Namespace, b.Name, err)
+			return "", fmt.Errorf("invalid selector in PodDisruptionBudget %s/%s: %w", b.Namespace, b.Name, err)
 		}
 		if selector.Matches(labels.Set(p.Labels)) {
 			over = append(over, b)

@@ -64,7 +64,7 @@ func (e *Env) applyAPISteps(ctx context.Context, phase string, steps []plan.Step
 		err, end = e.syncRelease(ctx, installer, r), len(steps) // the rest of its wave is its hooks and objects
 	}
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", steps[i].Verb, steps[i].Want.Title(), err)
+		return fmt.Errorf("%s: %w", steps[i].Describe(), err)
 	}
 	for _, s := range steps[i:end] {
 		done(s)
@@ -85,5 +85,5 @@ func (e *Env) syncRelease(ctx context.Context, installer helm.Installer, r resou
 		e.Cluster.Rendered[n].Objects = slices.Concat(a.Objects[:i+1], deployed)
 		return err
 	}
-	return errors.New("the release was not planned")
+	return errors.New("the Helm release is not in the plan")
 }

@@ -111,7 +111,7 @@ func (c *chartTest) plans(want ...string) {
 	noError(c.T, err)
 	var got, reasons []string
 	for _, s := range slices.Concat(waves...) {
-		got, reasons = append(got, strings.ReplaceAll(describe(s), c.namespace+"/", "")), append(reasons, s.Why)
+		got, reasons = append(got, strings.ReplaceAll(s.Describe(), c.namespace+"/", "")), append(reasons, s.Why)
 	}
 	if !slices.Equal(got, want) || c.secret != "" && strings.Contains(fmt.Sprint(reasons), c.secret) {
 		c.Fatalf("plan is %q because %q, want %q", got, reasons, want)

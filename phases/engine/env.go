@@ -163,7 +163,7 @@ func (e *Env) first(ctx context.Context, connect func(ctx context.Context, name 
 		planes = append(planes, h.Name)
 	}
 	if len(planes) == 0 {
-		return nil, errors.New("no control plane can be reached")
+		return nil, errors.New("no control-plane host is reachable")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	answers := make(chan answer, len(planes))

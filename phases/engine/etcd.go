@@ -82,7 +82,7 @@ func Through(h host.Host, address string) etcdapi.Dial {
 func (e *Env) dialThrough(ctx context.Context, address string) (net.Conn, error) {
 	planes := e.Cluster.Planes(e.Skip)
 	if len(planes) == 0 {
-		return nil, errors.New("no control plane can be reached")
+		return nil, errors.New("no control-plane host is reachable")
 	}
 	var errs []error
 	for _, h := range planes {

@@ -98,7 +98,7 @@ func (e *Env) removeNode(ctx context.Context, name string, id types.UID, phase s
 		Check: func(ctx context.Context) error { return e.Kube.RemoveNode(ctx, name, id) },
 	}}, phase, to)
 	if _, held := errors.AsType[*kube.HeldError](err); held {
-		return remedy.With(err, `if no controller will remove its finalizers: clusterctl kubectl %s -- patch node %s --type=merge -p '{"metadata":{"finalizers":null}}'`,
+		return remedy.With(err, `if no controller will remove the node's finalizers, remove them manually: clusterctl kubectl %s -- patch node %s --type=merge -p '{"metadata":{"finalizers":null}}'`,
 			e.Cluster.Spec.Path, name)
 	}
 	return err
@@ -147,7 +147,7 @@ func Disown(spec string, orphans []kube.Attachment) remedy.Text {
 	for i, a := range orphans {
 		names[i] = a.Name
 	}
-	return remedy.Textf("if their driver was permanently removed: clusterctl kubectl %[1]s -- patch volumeattachment %[2]s --type=merge -p "+
+	return remedy.Textf("if the CSI driver was permanently removed, delete the VolumeAttachment manually: clusterctl kubectl %[1]s -- patch volumeattachment %[2]s --type=merge -p "+
 		`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl %[1]s -- delete volumeattachment %[2]s --ignore-not-found`, spec, strings.Join(names, " "))
 }
 

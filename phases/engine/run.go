@@ -170,7 +170,7 @@ func applyBatch(ctx context.Context, e *Env, phase string, b plan.Batch, paralle
 		say(0, nil)
 		next := 0
 		done := func(s plan.Step) {
-			record(phase, name, describe(s), "done")
+			record(phase, name, s.Describe(), "done")
 			next++
 			say(next, nil)
 		}
@@ -180,12 +180,12 @@ func applyBatch(ctx context.Context, e *Env, phase string, b plan.Batch, paralle
 			err = e.applyHost(ctx, phase, name, steps, to, done)
 		}
 		if err != nil && !(begun && e.isLost(name, err)) && e.SkipHost(name, err) {
-			record(phase, name, describe(steps[min(next, len(steps)-1)]), "skipped")
+			record(phase, name, steps[min(next, len(steps)-1)].Describe(), "skipped")
 			say(next, err)
 			return nil
 		}
 		if err != nil {
-			record(phase, name, describe(steps[min(next, len(steps)-1)]), "failed")
+			record(phase, name, steps[min(next, len(steps)-1)].Describe(), "failed")
 			say(next, err)
 			err = unitFailed(name, steps[min(next, len(steps)-1)], err)
 		}
@@ -198,7 +198,7 @@ func applyBatch(ctx context.Context, e *Env, phase string, b plan.Batch, paralle
 func reporter(phase, name string, steps []plan.Step, to event.Sink) func(n int, err error) {
 	return func(n int, err error) {
 		emit := func(kind event.Kind, s plan.Step, err error) {
-			to.Emit(event.Event{Time: time.Now(), Kind: kind, Phase: phase, Host: name, Text: describe(s), Err: err})
+			to.Emit(event.Event{Time: time.Now(), Kind: kind, Phase: phase, Host: name, Text: s.Describe(), Err: err})
 		}
 		switch {
 		case err != nil:
@@ -212,8 +212,6 @@ func reporter(phase, name string, steps []plan.Step, to event.Sink) func(n int, 
 		}
 	}
 }
-
-func describe(s plan.Step) string { return string(s.Verb) + " " + s.Want.Title() }
 
 // ownAddons returns the spec's own add-ons that steps change, by name.
 func (e *Env) ownAddons(steps []plan.Step) []string {

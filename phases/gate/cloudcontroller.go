@@ -24,7 +24,7 @@ func InitialisedGates(e *engine.Env, h inventory.Host) []health.Condition {
 		return nil
 	}
 	return []health.Condition{{
-		Name: "node initialised by the cloud controller", Host: h.Name, Timeout: nodeTimeout, Explain: func(ctx context.Context) string { return explainCloudController(ctx, e) },
+		Name: "node initialized by the cloud controller", Host: h.Name, Timeout: nodeTimeout, Explain: func(ctx context.Context) string { return explainCloudController(ctx, e) },
 		Check: func(ctx context.Context) error {
 			n, err := e.Node(ctx, h.Name)
 			if err != nil {

@@ -46,7 +46,7 @@ func Workloads(e *engine.Env, title string, objects []resource.Resource) []healt
 		if kind == "Job.batch" {
 			out = append(out, health.Condition{Name: title + " finished", Timeout: addonTimeout,
 				Check:  func(ctx context.Context) error { return finished(ctx, e.Kube, namespace, name) },
-				GiveUp: func(ctx context.Context) error { return failed(ctx, e.Kube, namespace, name) },
+				GiveUp: func(ctx context.Context) error { return failed(ctx, e, namespace, name) },
 			})
 		}
 		if read := readers()[kind]; read != nil {
@@ -239,7 +239,7 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 	steps := int(max(w.want-w.newest, 0) + w.former + max(w.want-good, 0))
 	switch {
 	case !w.seen:
-		return errors.New("its controller has not seen the change yet")
+		return errors.New("its controller has not processed the change yet")
 	case w.want == 0 || w.everywhere && w.want <= lost:
 		return nil
 	case w.newest < w.want-lost:
@@ -267,14 +267,15 @@ func finished(ctx context.Context, api kubernetes.Interface, namespace, name str
 }
 
 // failed tells why a job will not do its work any more.
-func failed(ctx context.Context, api kubernetes.Interface, namespace, name string) error {
-	j, err := api.BatchV1().Jobs(namespace).Get(ctx, name, metav1.GetOptions{})
+func failed(ctx context.Context, e *engine.Env, namespace, name string) error {
+	j, err := e.Kube.BatchV1().Jobs(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return nil // it is asked for again
 	}
 	for _, c := range j.Status.Conditions {
 		if c.Type == batchv1.JobFailed && c.Status == corev1.ConditionTrue {
-			return fmt.Errorf("job %s/%s has failed: %s: %s", namespace, name, c.Reason, c.Message)
+			return remedy.With(fmt.Errorf("job %s/%s has failed: %s: %s", namespace, name, c.Reason, c.Message),
+				"read the Job's log: clusterctl kubectl %s -- logs -n %s job/%s", e.Cluster.Spec.Path, namespace, name)
 		}
 	}
 	return nil

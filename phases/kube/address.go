@@ -48,7 +48,7 @@ func (c *Client) FreeAddress(ctx context.Context, o *unstructured.Unstructured) 
 func holder(kept *networkingv1.IPAddress) string {
 	p := kept.Spec.ParentRef
 	if p == nil {
-		return "an IPAddress without a parent"
+		return "an IPAddress that belongs to no Service"
 	}
 	return fmt.Sprintf("%s %s/%s", p.Resource, p.Namespace, p.Name)
 }

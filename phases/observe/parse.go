@@ -226,7 +226,7 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 		if _, replaced := r.paths[w.(resource.Data).Former]; replaced {
 			return resource.Fact{Exists: true, Digest: w.Digest()}, true
 		}
-		return resource.Fact{Exists: there, Detail: "the data will be replaced"}, true
+		return resource.Fact{Exists: there, Detail: "etcd is being restored"}, true
 	case resource.KindAside:
 		if there {
 			return resource.Present("stale etcd data"), true

@@ -70,7 +70,7 @@ func probe(ctx context.Context, h host.Host, request []byte) (raw, error) {
 	}
 	r := parse(string(out.Stdout))
 	if len(r.clock) < 2 {
-		return raw{}, fmt.Errorf("%s: observe: the response was truncated", h.Name())
+		return raw{}, fmt.Errorf("%s: the output of the inspection script was truncated", h.Name())
 	}
 	return r, nil
 }

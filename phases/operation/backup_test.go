@@ -101,7 +101,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			}
 			return path
 		},
-		"if no snapshot is available, restore it as a database file: clusterctl etcd restore ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"if the file is a copy of a member's database, restore it as follows: clusterctl etcd restore ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			snapshot(t, path, &r)
 			if err := os.Truncate(path, 4096); err != nil {
 				t.Fatal(err)
@@ -222,8 +222,8 @@ func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 // TestAQuorumIsLostWhereNobodyKnowsALeader, and not where members are out of reach from here alone.
 func TestAQuorumIsLostWhereNobodyKnowsALeader(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, nothing can be written", "3 members, 1 healthy: etcd has a leader, but the other members could not be checked",
-		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: 1 may fail"} {
+	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members, 1 healthy: etcd has a leader, but the other members could not be checked",
+		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: without losing quorum, 1 may fail"} {
 		if got := quorum(list); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -272,7 +272,7 @@ func TestAnEtcdThatIsGoneIsSaidToComeBackFromABackup(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	snapshot(t, filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db"), nil)
-	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"latest or HOST:latest") {
+	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest (automatic backup) or --from latest (local backup)") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -137,7 +137,7 @@ func (v View) drift(spec string) []finding.Finding {
 		case s.Verb == plan.Delete, s.Have.Rejected:
 			title += " (" + s.Why + ")" // what holds it, where something does
 		}
-		todo[s.Key.Host] = append(todo[s.Key.Host], string(s.Verb)+" "+title)
+		todo[s.Key.Host] = append(todo[s.Key.Host], s.Verb.Action(s.Key.Kind)+" "+title)
 	}
 	var out []finding.Finding
 	for _, why := range slices.Sorted(maps.Keys(unknown)) {

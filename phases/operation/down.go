@@ -49,7 +49,7 @@ func (o *Operation) Down(ctx context.Context) error {
 	if backups, err := backup.List(o.State); err != nil {
 		return err
 	} else if len(backups) > 0 {
-		held += fmt.Sprintf(", backups of etcd (%d)", len(backups))
+		held += fmt.Sprintf(", etcd backups: %d", len(backups))
 	}
 	changes = append(changes, provision.Change{Verb: provision.Delete, Kind: "state", Name: o.State.String(), Detail: held})
 	name := o.Spec.Metadata.Name
@@ -138,7 +138,7 @@ func (o *Operation) removals(ctx context.Context) ([]provision.Change, error) {
 		}
 		c.Verb = provision.Delete
 		if !o.Spec.Spec.Provider.MakesHosts() {
-			c.Detail += "; the host is kept, and its cluster components and data are removed"
+			c.Kind, c.Detail = "cluster components and data on", c.Detail+"; the machine is kept"
 		}
 		out = append(out, c)
 	}
@@ -171,9 +171,9 @@ func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 		if err == nil {
 			return nil
 		}
-		do := remedy.Text("fix that and run down again")
+		do := remedy.Text("fix the error and run down again")
 		if away, ok := errors.AsType[*host.UnreachableError](err); ok {
-			do = remedy.Textf("fix that and run down again, or, if the host no longer exists: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
+			do = remedy.Textf("fix the error and run down again, or, if the host no longer exists: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
 		}
 		err = fmt.Errorf("%w\nkeys and state are kept; %s", err, do)
 		if len(clean) > 0 {

@@ -129,7 +129,7 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 func (o *Operation) revive() remedy.Text {
 	from := o.Spec.LatestBackup("HOST")
 	if kept, err := backup.List(o.State); err == nil && len(kept) > 0 && from != backup.Latest {
-		from = backup.Latest + " or " + from
+		from += " (automatic backup) or --from " + backup.Latest + " (local backup)"
 	}
 	return remedy.Textf("start the stopped members: clusterctl up %[1]s; if their data is lost: clusterctl etcd restore %[1]s --from %[2]s", o.Spec.Path, from)
 }
@@ -158,13 +158,13 @@ func quorum(l etcdapi.Members) string {
 	spare := alive - l.Quorum()
 	switch {
 	case l.Lost():
-		return fmt.Sprintf("%s, %d healthy: the quorum is lost, nothing can be written", members, alive)
+		return fmt.Sprintf("%s, %d healthy: the quorum is lost, so etcd rejects writes", members, alive)
 	case spare < 0:
 		return fmt.Sprintf("%s, %d healthy: etcd has a leader, but the other members could not be checked", members, alive)
 	case spare == 0:
 		return fmt.Sprintf("%s, %d healthy: no failure can be tolerated", members, alive)
 	}
-	return fmt.Sprintf("%s, %d healthy: %d may fail", members, alive, spare)
+	return fmt.Sprintf("%s, %d healthy: without losing quorum, %d may fail", members, alive, spare)
 }
 
 // judgeMember judges what one member said; spec is the path of the spec.
@@ -184,7 +184,7 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 		note("etcd-members", finding.SeverityError, "check that port 2380 is open between the etcd hosts", "the member has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
 	}
 	if used := float64(m.Bytes) / math.Max(float64(m.Quota), 1); used > nearQuota {
-		note("etcd-space", finding.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "the database uses %.0f %% of the quota; at 100 %% nothing can be written", used*100)
+		note("etcd-space", finding.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "the database uses %.0f%% of its quota; etcd rejects writes when the quota is full", used*100)
 	}
 	return append(out, check.EtcdLatency(m)...)
 }

@@ -38,6 +38,7 @@ type View struct {
 	exists    bool            // all hosts run: the plan is of what they said
 	skip      map[string]bool // workers that are skipped
 	left      []error         // why
+	previewed bool            // the plan command shows the same steps
 	discarded bool            // the host to replace has been deleted
 	ailing    error           // of people's own add-ons; the cluster has all else
 }
@@ -64,6 +65,7 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 		return View{}, err
 	}
 	v := View{run: run, Provider: changes, absent: absent(changes)}
+	v.previewed = run.Operation == check.Up && o.Instead == "" && o.Replace.Host == ""
 	v.exists = len(v.absent) == 0
 	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
 		return View{}, err

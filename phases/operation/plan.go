@@ -22,6 +22,8 @@ type Plan struct {
 	Notes    []string           // what a reader must know, such as what cannot be planned yet
 	Errors   []string           // why up would refuse it, or could not do all of it
 	Whole    bool               // all of it is shown, also where many hosts have the same steps
+	// FullCommand lists every step. It is empty for runs that plan does not preview, such as a restore.
+	FullCommand remedy.Text
 }
 
 // PhaseSteps is the steps of one phase.
@@ -39,6 +41,9 @@ type HostSteps struct {
 // Plan is the view's plan, hosts in the order of the inventory.
 func (v View) Plan() Plan {
 	out := Plan{Cluster: v.Prepared.Cluster.Spec.Metadata.Name, Notes: v.Notes}
+	if v.previewed {
+		out.FullCommand = remedy.Textf("clusterctl plan %s --full", v.Prepared.Cluster.Spec.Path)
+	}
 	if err := errors.Join(v.Verdict(), v.Unsure()); err != nil {
 		out.Errors = strings.Split(err.Error(), "\n")
 	}

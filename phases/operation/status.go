@@ -82,10 +82,10 @@ func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there open
 
 // unfinished tells of a run that did not come to its end, or not yet.
 func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHosts) string {
-	text := fmt.Sprintf("%s %s, begun %s", last.Command, last.ID, last.Started.Format("2006-01-02 15:04:05"))
+	text := fmt.Sprintf("%s %s, started %s", last.Command, last.ID, last.Started.Format("2006-01-02 15:04:05"))
 	again := again
 	if id, _, err := o.State.Identity(); err == nil && last.Command == "etcd restore" && id.Restore == nil { // again it would lose what was written since
-		again = remedy.Textf("no etcd data replacement is pending; continue with: clusterctl up %s", o.Spec.Path)
+		again = remedy.Textf("do not repeat the restore, because no etcd data is waiting to be replaced; continue with: clusterctl up %s", o.Spec.Path)
 	}
 	if last.Finished() {
 		return fmt.Sprintf("%s: %s; %s", text, last.Result, again)

@@ -250,7 +250,7 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *scree
 	}
 	var texts []string
 	for _, s := range more {
-		texts = append(texts, string(s.Verb)+" "+s.Want.Title())
+		texts = append(texts, s.Describe())
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "preflight",
 		Text: "the cluster has changed since the plan was made; additional steps: " + firstOf(texts)})

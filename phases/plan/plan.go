@@ -39,6 +39,9 @@ type Step struct {
 	Have resource.Fact
 }
 
+// Absent is why a resource is created.
+const Absent = "absent"
+
 // NeverStarted is why a unit is started for the first time.
 const NeverStarted = "not started yet"
 
@@ -57,7 +60,7 @@ func Diff(want []resource.Resource, have resource.Facts) []Step {
 	var out []Step
 	for _, r := range want {
 		fact := have[r.Key()]
-		verb, why := Create, "absent"
+		verb, why := Create, Absent
 		_, ends := r.(resource.Ending)
 		switch {
 		case fact.Unknown:
@@ -103,7 +106,7 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	case fact.Digest == resource.OtherProgram:
 		return Restart, "it runs " + fact.Detail + ", not the binary that its unit file specifies"
 	case fact.Digest != r.Digest():
-		return Restart, "inputs changed since its last successful start"
+		return Restart, "its files changed since its last successful start"
 	case fact.Drift != "":
 		return Restart, fact.Drift
 	case fact.NeedsReload:

@@ -285,7 +285,7 @@ func TestWhatCouldNotBeLookedAtIsNeitherAbsentNorDone(t *testing.T) {
 			}
 		}
 	}
-	want := []string{"check node: no answer", "restart unit: inputs changed since its last successful start", "check scheduling: no answer"}
+	want := []string{"check node: no answer", "restart unit: its files changed since its last successful start", "check scheduling: no answer"}
 	if !slices.Equal(got, want) {
 		t.Errorf("steps %q, want %q", got, want)
 	}

@@ -41,7 +41,7 @@ func cpus(m machine) []Finding {
 	if !m.controlPlane() || m.report.CPUs >= 2 {
 		return nil
 	}
-	return warning("give the host at least 2 CPUs", "%d CPU: etcd and the API server will be slow and may lose their leases", m.report.CPUs)
+	return warning("give the host at least 2 CPUs", "the host has %d CPU, so etcd and the API server will be slow and may time out", m.report.CPUs)
 }
 
 func size(bytes int64) string {

@@ -430,7 +430,7 @@ func TestCapacity(t *testing.T) {
 			[]found{{"cp1", "cpus", SeverityWarning, []string{"give the host at least 2 CPUs"}}}},
 		{"one processor is enough for a worker", onW1(func(r *observe.Report) { r.CPUs = 1 }), nil},
 		{"disk full", onW1(free(300 * 1024)),
-			w1Error("disk", "300 MiB free for /opt and /var/lib on /", "1.5 GiB", "free some space there, or make the file system larger")},
+			w1Error("disk", "300 MiB is free for /opt and /var/lib on /", "1.5 GiB", "free some space there, or make the file system larger")},
 		{"disk just too small", onW1(free(need - 1)), w1Error("disk")},
 		{"disk just large enough", onW1(free(need)), nil},
 		{"disk with all of it installed", func(in *Input) {
@@ -443,7 +443,7 @@ func TestCapacity(t *testing.T) {
 		}), []found{{"w1", "disk", SeverityError, []string{"/opt on /opt"}}, {"w1", "disk", SeverityError, []string{"/var/lib on /var"}}}},
 		{"small file system for the binaries", onW1(func(r *observe.Report) {
 			r.DiskMount["/opt/clusterctl"], r.DiskFreeKiB["/opt/clusterctl"] = "/mnt/binaries", 1024
-		}), w1Error("disk", "1 MiB free for /opt/clusterctl on /mnt/binaries")},
+		}), w1Error("disk", "1 MiB is free for /opt/clusterctl on /mnt/binaries")},
 		{"too full for pods", pressed(14<<20, ""), w1Error("disk", "13.6 GiB of 100.0 GiB left on /", "15%", "15.0 GiB", "DiskPressure")},
 		{"too full for pods later", pressed(14<<20, "uid"), w1Warning("disk", "14.0 GiB of 100.0 GiB", "DiskPressure")},
 		{"just enough for pods", pressed(15<<20, "uid"), nil},

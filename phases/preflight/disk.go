@@ -86,9 +86,9 @@ func (f fileSystem) shortage(m machine) []Finding {
 	}
 	switch {
 	case free < f.need:
-		return failure(freeSpace, "%s free for %s on %s: %s are needed%s", size(free), names, mount, size(f.need), effect)
+		return failure(freeSpace, "only %s is free for %s on %s, but %s is needed%s", size(free), names, mount, size(f.need), effect)
 	case inodes.Total > 0 && inodes.Free < minInodes:
-		return failure(deleteFiles(mount), "%d inodes free for %s on %s: %d are needed%s", inodes.Free, names, mount, minInodes, effect)
+		return failure(deleteFiles(mount), "only %d inodes are free for %s on %s, but %d are needed%s", inodes.Free, names, mount, minInodes, effect)
 	}
 	return nil
 }
@@ -121,11 +121,11 @@ func pressure(m machine) []Finding {
 		}
 		total, free, mount := m.report.DiskKiB[dir]*1024, max(m.report.DiskFreeKiB[dir]*1024-pending, 0), m.report.DiskMount[dir]
 		if least := total / 100 * percent; free < least {
-			return find(freeSpace, "%s of %s left on %s: below %d%% (%s) the kubelet reports DiskPressure and evicts pods",
+			return find(freeSpace, "%s of %s left on %s; the kubelet reports DiskPressure and evicts pods if less than %d%% (%s) is free",
 				size(free), size(total), mount, percent, size(least))
 		}
 		if inodes, percent := m.report.Inodes[dir], min(threshold, 5); inodes.Free < inodes.Total/100*percent {
-			return find(deleteFiles(mount), "%d of %d inodes left on %s: below %d%% the kubelet reports DiskPressure and evicts pods",
+			return find(deleteFiles(mount), "%d of %d inodes left on %s; the kubelet reports DiskPressure and evicts pods if less than %d%% are free",
 				inodes.Free, inodes.Total, mount, percent)
 		}
 	}

@@ -276,7 +276,7 @@ func swap(m machine) []Finding {
 	case m.container() || len(now)+len(boot) == 0:
 		return nil
 	}
-	return warning("no action needed: up disables swap, now and for the next boot; to keep it set spec.host.swap: allow",
+	return warning("no action needed: up disables swap, now and for the next boot; to keep swap enabled, set spec.host.swap: allow",
 		"active swap: %s; swap enabled at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 

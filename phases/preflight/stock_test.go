@@ -26,7 +26,7 @@ func TestEachDataFileSystemIsChecked(t *testing.T) {
 		}
 	}
 	var unlimited observe.Inodes // as btrfs reports them
-	etcd := []string{"3 MiB free for /var/lib/etcd", "etcd crashes"}
+	etcd := []string{"3 MiB is free for /var/lib/etcd", "etcd crashes"}
 	runCases(t, []checkCase{
 		{"etcd of a new host", mount("cp1", "/var/lib/etcd", 3, unlimited), []found{{"cp1", "disk", SeverityError, etcd}}},
 		{"etcd of a running host", running(true, mount("cp1", "/var/lib/etcd", 3, unlimited)), []found{{"cp1", "disk", SeverityWarning, etcd}}},
@@ -34,8 +34,8 @@ func TestEachDataFileSystemIsChecked(t *testing.T) {
 		{"nothing to install", running(false, mount("w1", "/opt", 560, unlimited)), w1Warning("disk", "560 MiB")},
 		{"an upgrade", running(true, mount("w1", "/opt", 560, unlimited)), w1Error("disk", "560 MiB")},
 		{"no inodes", mount("w1", "/var/log", 9000, observe.Inodes{Total: 65536, Free: 7}),
-			w1Error("disk", "7 inodes free for /var/log", "delete unused files; find them with: du --inodes -x /var/log")},
-		{"inodes below the eviction threshold", mount("w1", "/var/lib/kubelet", 9000, observe.Inodes{Total: 100000, Free: 4999}), w1Warning("disk", "below 5%")},
+			w1Error("disk", "7 inodes are free for /var/log", "delete unused files; find them with: du --inodes -x /var/log")},
+		{"inodes below the eviction threshold", mount("w1", "/var/lib/kubelet", 9000, observe.Inodes{Total: 100000, Free: 4999}), w1Warning("disk", "less than 5%")},
 	})
 }
 

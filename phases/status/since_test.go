@@ -60,9 +60,17 @@ func TestWhatFailsSaysSinceWhen(t *testing.T) {
 	h := Host{Name: "w-1", Reachable: "yes"}
 	h.Node, h.since = readiness(node)
 	var told []finding.Finding
-	(&Status{Hosts: []Host{h}, Etcd: []Member{{Leader: true}}}).judge(true, func(f finding.Finding) { told = append(told, f) })
+	(&Status{Hosts: []Host{h}, Etcd: []Member{{Leader: true}}}).judge("dev.yaml", true, func(f finding.Finding) { told = append(told, f) })
 	if !slices.Equal(lines(told), []string{"node w-1 is NotReady since 2026-12-17 21:05:00 UTC"}) {
 		t.Errorf("the node: %q", told)
+	}
+}
+
+func TestEtcdWithoutALeaderPointsToDoctor(t *testing.T) {
+	var found []finding.Finding
+	(&Status{Etcd: []Member{{}}}).judge("dev.yaml", true, func(f finding.Finding) { found = append(found, f) })
+	if len(found) != 1 || found[0].Remedy != "find the cause and the recovery steps: clusterctl doctor dev.yaml" {
+		t.Errorf("found %+v", found)
 	}
 }
 
@@ -109,7 +117,7 @@ func TestASilentKubeletIsNoReadyNode(t *testing.T) {
 	}}
 	s.readLeases([]coordinationv1.Lease{lease("cp-1", 1800000095), lease("w-1", 1800000000), lease("w-2", 1800000395), lease("other", 0)})
 	var told []finding.Finding
-	s.judge(true, func(f finding.Finding) { told = append(told, f) })
+	s.judge("dev.yaml", true, func(f finding.Finding) { told = append(told, f) })
 	if want := []string{"node w-1 is silent since 2027-01-15 08:00:00 UTC, regardless of its status in the API"}; !slices.Equal(lines(told), want) {
 		t.Errorf("%q, want %q", lines(told), want)
 	}

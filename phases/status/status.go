@@ -186,7 +186,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		s.readNetwork(ctx, e, parallel, note)
 		readStrangers(ctx, e, note)
 	}
-	s.judge(!c.Inventory.ExternalEtcd, note)
+	s.judge(c.Spec.Path, !c.Inventory.ExternalEtcd, note)
 	slices.SortFunc(s.Problems, func(a, b finding.Finding) int { return cmp.Compare(a.Message, b.Message) })
 	return s, nil
 }
@@ -364,6 +364,8 @@ func list(versions []string) string {
 	return strings.Join(versions, ", ")
 }
 
+var errNoResponse = errors.New("the request timed out")
+
 func readMember(ctx context.Context, e *engine.Env, name string, unreachable error, note func(finding.Finding)) Member {
 	out := Member{Name: name, Quota: e.Cluster.Spec.EtcdQuota(), Version: "-"}
 	if e.Cluster.Inventory.ExternalEtcd {
@@ -375,6 +377,9 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
 	st, err := e.EtcdMember(ctx, name)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = errNoResponse
+	}
 	if err != nil {
 		note(faultf(name, "etcd member %s: %v", name, err))
 		return out
@@ -388,7 +393,7 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 		note(f)
 	}
 	if out.Quota > 0 && out.DBSize > out.Quota*8/10 {
-		f := faultf(name, "etcd member %s: database uses over 80 %% of its quota", name)
+		f := faultf(name, "etcd member %s: database uses over 80%% of its quota", name)
 		f.Remedy = remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", e.Cluster.Spec.Path)
 		note(f)
 	}
@@ -425,8 +430,11 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = errNoResponse
+	}
 	if err != nil {
-		f := faultf("", "list nodes: %v", err)
+		f := faultf("", "cannot list nodes: %v", err)
 		if apierrors.IsForbidden(err) {
 			f.Remedy = remedy.Textf("restore the admin role binding: clusterctl up %s", e.Cluster.Spec.Path)
 		}
@@ -449,13 +457,13 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 	}
 	leases, err := e.Kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		note(faultf("", "list leases of nodes: %v", err))
+		note(faultf("", "cannot list node leases: %v", err))
 		return
 	}
 	s.readLeases(leases.Items)
 	dead, err := e.DeadWebhooks(ctx)
 	if err != nil {
-		note(faultf("", "list webhooks: %v", err))
+		note(faultf("", "cannot list webhooks: %v", err))
 	}
 	for _, w := range dead {
 		note(finding.Finding{Code: "webhooks", Message: engine.Refuses(w), Remedy: engine.Revive(e.Cluster, w)})
@@ -568,7 +576,7 @@ func shortages(spec string, n corev1.Node) []finding.Finding {
 }
 
 // judge names what is not as the spec says. Of an external etcd the leader may be none of the endpoints.
-func (s *Status) judge(ownEtcd bool, note func(finding.Finding)) {
+func (s *Status) judge(spec string, ownEtcd bool, note func(finding.Finding)) {
 	leaders := 0
 	for _, m := range s.Etcd {
 		if m.Leader {
@@ -576,7 +584,9 @@ func (s *Status) judge(ownEtcd bool, note func(finding.Finding)) {
 		}
 	}
 	if leaders == 0 && ownEtcd {
-		note(faultf("", "etcd has no leader"))
+		f := faultf("", "etcd has no leader")
+		f.Remedy = remedy.Textf("find the cause and the recovery steps: clusterctl doctor %s", spec)
+		note(f)
 	} else if leaders > 1 && ownEtcd {
 		note(faultf("", "etcd has %d leaders", leaders))
 	}

@@ -56,7 +56,7 @@ func (p *path) containers(ctx context.Context, pod corev1.Pod) error {
 		}
 		if s.State.Running != nil && !sidecar(pod, s.Name) {
 			return faultf(itself, p.logs(pod, s.Name, ""),
-				"pod %s: init container %s has been running since %s and blocks the other containers",
+				"pod %s: init container %s has been running for %s and blocks the other containers",
 				pod.Name, s.Name, p.ago(s.State.Running.StartedAt.Time))
 		}
 	}
@@ -302,10 +302,10 @@ func (p *path) notCreated(ctx context.Context, pod corev1.Pod) error {
 	says := func(part string) bool { return strings.Contains(strings.ToLower(e.Message), part) }
 	switch {
 	case e.Message == "":
-		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s has been pending creation since %s", pod.Name,
+		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s has been waiting to be created for %s", pod.Name,
 			p.ago(pod.CreationTimestamp.Time))
 	case e.Reason == "Pulling":
-		return faultf(registry, p.describe("pod/"+pod.Name), "pod %s has been waiting for an image since %s: %s", pod.Name,
+		return faultf(registry, p.describe("pod/"+pod.Name), "pod %s is still waiting for an image after %s: %s", pod.Name,
 			p.ago(seenAt(e)), e.Message)
 	case e.Reason == "FailedMount" && (says("configmap") || says("secret")):
 		return p.unconfigured(pod, e.Message)

@@ -418,13 +418,13 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.warns("Pod", "web-7d9c5", "Pulling", `Pulling image "registry.example/web:v1"`)
 			},
 			step: "containers", component: registry,
-			seen:   `has been waiting for an image since 1m0s: Pulling image "registry.example/web:v1"`,
+			seen:   `is still waiting for an image after 1m0s: Pulling image "registry.example/web:v1"`,
 			remedy: describe,
 		},
 		"no word": {
 			broken: func(s *shop) { s.waits("ContainerCreating", "") },
 			step:   "containers", component: kubelet,
-			seen:   "has been pending creation since 1h0m0s",
+			seen:   "has been waiting to be created for 1h0m0s",
 			remedy: describe,
 		},
 		"dead node": {
@@ -441,7 +441,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 					State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: before(40 * time.Minute)}}}}
 			},
 			step: "containers", component: itself,
-			seen:   "init container migrate has been running since 40m0s and blocks the other containers",
+			seen:   "init container migrate has been running for 40m0s and blocks the other containers",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c migrate",
 		},
 		"evicted": {

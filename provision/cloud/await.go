@@ -99,7 +99,7 @@ func until(ctx context.Context, name, what string, to event.Sink, holds func(con
 		if err == nil {
 			return nil
 		}
-		to.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: "hosts", Host: name, Text: what, Err: err})
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: "hosts", Host: name, Text: "host " + what, Err: err})
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

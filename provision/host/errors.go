@@ -22,7 +22,7 @@ type NoSpaceError struct {
 }
 
 func (e *NoSpaceError) Error() string {
-	return fmt.Sprintf("%s: put %s: no space left: %d bytes free, %d needed; %s",
+	return fmt.Sprintf("%s: upload %s: no space left: %d bytes free, %d needed; %s",
 		e.Host, e.Path, e.Free, e.Need, remedy.Text("free some space and run the same command again"))
 }
 
@@ -33,5 +33,5 @@ type UploadError struct {
 }
 
 func (e *UploadError) Error() string {
-	return fmt.Sprintf("%s: put %s: %s; the old file is untouched", e.Host, e.Path, e.Reason)
+	return fmt.Sprintf("%s: upload %s: %s; the old file is untouched", e.Host, e.Path, e.Reason)
 }

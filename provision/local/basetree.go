@@ -113,7 +113,7 @@ func maskedUnits() []string {
 func (r recipe) hash() (string, error) {
 	data, err := json.Marshal(r) // maps are marshalled in the order of their keys
 	if err != nil {
-		return "", fmt.Errorf("hash the recipe of the base tree: %w", err)
+		return "", fmt.Errorf("hash the build recipe of the root file system: %w", err)
 	}
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:8]), nil
@@ -123,7 +123,7 @@ func (r recipe) hash() (string, error) {
 func (p *Provider) basePath() (string, recipe, error) {
 	r, err := p.opts.baseRecipe()
 	if err != nil {
-		return "", recipe{}, fmt.Errorf("read the recipe of the base tree: %w", err)
+		return "", recipe{}, fmt.Errorf("read the build recipe of the root file system: %w", err)
 	}
 	h, err := r.hash()
 	return filepath.Join(p.opts.CacheDir, "base", h), r, err
@@ -150,11 +150,11 @@ func (p *Provider) ensureBase(ctx context.Context, to event.Sink) (string, error
 	}
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("create the base tree cache: %w", err)
+		return "", fmt.Errorf("create the cache directory for the root file system: %w", err)
 	}
-	lock, err := lockCache(ctx, dir, "the base tree", to)
+	lock, err := lockCache(ctx, dir, "the root file system of local hosts", to)
 	if err != nil {
-		return "", fmt.Errorf("wait for another builder of the base tree: %w", err)
+		return "", fmt.Errorf("wait for another build of the root file system: %w", err)
 	}
 	defer lock.Close()
 	if isDir(path) { // the other builder made it

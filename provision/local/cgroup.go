@@ -28,7 +28,7 @@ func cgroupName(cluster string, host ...string) string {
 func cgroupDirs(name string) ([]string, error) {
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
-		return nil, fmt.Errorf("look for cgroups: %w", err)
+		return nil, fmt.Errorf("list cgroups: %w", err)
 	}
 	var dirs []string
 	for _, m := range mounts {

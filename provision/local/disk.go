@@ -114,7 +114,7 @@ func (d disk) mounted() (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("look for the mounts of disk %s: %w", d.dir, err)
+		return false, fmt.Errorf("list the mounts of disk %s: %w", d.dir, err)
 	}
 	return ok, nil
 }
@@ -124,7 +124,7 @@ func (d disk) mounted() (bool, error) {
 func (d disk) unmount() error {
 	mounts, err := file.Mounts(d.dir)
 	if err != nil {
-		return fmt.Errorf("look for the mounts of disk %s: %w", d.dir, err)
+		return fmt.Errorf("list the mounts of disk %s: %w", d.dir, err)
 	}
 	slices.Reverse(mounts)
 	var errs []error

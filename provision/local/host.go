@@ -125,7 +125,7 @@ func (p *Provider) inspect() (machine, error) {
 	}
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
-		return machine{}, fmt.Errorf("look for cgroups: %w", err)
+		return machine{}, fmt.Errorf("list cgroups: %w", err)
 	}
 	if err := checkCgroups(mounts); err != nil {
 		return machine{}, err

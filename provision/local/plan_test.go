@@ -116,7 +116,7 @@ func TestPlanRefuses(t *testing.T) {
 		"end of IPv4":            {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "255.255.255.240/28" }, "larger range"},
 		"too many control":       {func(s *spec.Cluster) { s.Spec.ControlPlane.Replicas = 11 }, "maximum of 9"},
 		"too large a pool":       {func(s *spec.Cluster) { s.Spec.Workers[1].Replicas = 21 }, "spec.workers[1].replicas: 21 local hosts exceed the maximum of 20; add another pool at the end"},
-		"a pool like the others": {func(s *spec.Cluster) { s.Spec.Workers[0].Name = "cp" }, "two hosts are called dev-cp-1; rename the worker pool"},
+		"a pool like the others": {func(s *spec.Cluster) { s.Spec.Workers[0].Name = "cp" }, "two hosts are named dev-cp-1; rename the worker pool"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := example()

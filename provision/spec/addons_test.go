@@ -23,7 +23,7 @@ func TestAddons(t *testing.T) {
 		"two levels": {addons("    charts: [{name: a, chart: a, podSecurity: baseline}, {name: b, chart: b, podSecurity: privileged}]\n"),
 			[]string{`10: spec.addons.charts[1].podSecurity: an earlier add-on already sets the Pod Security level of namespace default to baseline`}},
 		"one name twice": {addons("    manifests: [{name: a, path: a}]\n    charts: [{name: a, chart: a}]\n"),
-			[]string{"11: spec.addons.charts[0].name: add-on name a is used twice, also by spec.addons.manifests[0].name on line 10"}},
+			[]string{"11: spec.addons.charts[0].name: add-on name a is already used by spec.addons.manifests[0].name on line 10"}},
 		"a secret in the place of its variable": {addons("    charts: [{name: a, chart: a, secretValues: {auth.password: 'hunter-2'}}]\n"),
 			[]string{"10: spec.addons.charts[0].secretValues[auth.password]: is not the name of an environment variable; specify the variable's name, not its value"}},
 		"zone without a server": {addons("    dns: {zones: {corp.example: []}}\n"), []string{"10: spec.addons.dns.zones[corp.example]: must list at least one server"}},

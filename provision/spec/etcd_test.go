@@ -22,7 +22,7 @@ func TestWhereEtcdRuns(t *testing.T) {
 		"with labels of a node": {listed + "  etcd: {hosts: [{name: e, address: 192.0.2.9, labels: {a: b}}]}\n",
 			[]string{"10: spec.etcd.hosts[0].labels: are not supported on etcd hosts, which are not Kubernetes nodes; remove them"}},
 		"a control plane, too": {listed + "  etcd: {hosts: [{name: a, address: 192.0.2.9}]}\n",
-			[]string{"10: spec.etcd.hosts[0].name: the host name a is used twice, also by spec.controlPlane.hosts[0].name on line 9"}},
+			[]string{"10: spec.etcd.hosts[0].name: the host name a is already used by spec.controlPlane.hosts[0].name on line 9"}},
 		"in a cloud": {aws(", etcd: {instanceType: m6i.xlarge}") + "  etcd: {replicas: 3}\n", nil},
 		"listed in a cloud": {aws("") + "  etcd: {hosts: [{name: e, address: 192.0.2.9}]}\n",
 			[]string{"11: spec.etcd.hosts: is supported only with the ssh provider; set replicas instead"}},

@@ -111,7 +111,7 @@ func (v *validator) checkAddressPools(list *field.Path, entries []string) {
 		}
 		for _, r := range taken {
 			if pool.overlaps(r.AddressPool) {
-				v.add(path, fmt.Sprintf("%s overlaps %s", text, v.where(r.path)), "")
+				v.add(path, fmt.Sprintf("%s overlaps %s", text, v.user(r.path)), "")
 			}
 		}
 		taken = append(taken, reservation{pool, path})

@@ -115,6 +115,10 @@ func elsewhere(name string, homes []string) remedy.Text {
 		}
 		places = append(places, h)
 	}
+	const most = 3
+	if len(places) > most {
+		places = append(places[:most-1], fmt.Sprintf("%d other places", len(places)-most+1))
+	}
 	return remedy.Textf("did you mean %s under %s?", name, strings.Join(places, " or "))
 }
 
@@ -180,7 +184,7 @@ func (d distinct) add(value string, path *field.Path, what string) {
 		return
 	}
 	if first, ok := d.first[value]; ok {
-		d.v.add(path, fmt.Sprintf(what+" is used twice, also by %s", value, d.v.where(first)), "")
+		d.v.add(path, fmt.Sprintf(what+" is already used by %s", value, d.v.where(first)), "")
 		return
 	}
 	d.first[value] = path

@@ -322,7 +322,7 @@ func (v *validator) checkPeers() {
 		case name == v.c.Metadata.Name:
 			v.add(path, "is this cluster itself", "list only other clusters")
 		case seen[name]:
-			v.add(path, "is named twice", "remove one")
+			v.add(path, "is listed twice", "remove one")
 		}
 		seen[name] = true
 	}

@@ -163,7 +163,7 @@ func TestAWSCloudController(t *testing.T) {
 			at + `endpoints[0].url: must be an https or http URL, got "https://a/;VPC=x"; such as https://ec2.example.com`,
 			at + `endpoints[0].signingRegion: must be a single word, got "a b"`}},
 		"a service twice": {endpoint("{service: ec2, url: https://a.example.com}, {service: ec2, url: https://b.example.com}"),
-			[]string{at + "endpoints[1].service: the service ec2 is used twice, also by spec.provider.aws.cloudController.endpoints[0].service on line 10"}},
+			[]string{at + "endpoints[1].service: the service ec2 is already used by spec.provider.aws.cloudController.endpoints[0].service on line 10"}},
 		"endpoints of what does not run": {aws(", cloudController: {enabled: false, endpoints: [{service: ec2, url: https://a.example.com}]}"),
 			[]string{at + "endpoints: requires the controller to be enabled; remove this field, or set enabled: true"}},
 	})

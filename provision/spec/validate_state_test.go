@@ -23,7 +23,7 @@ func TestStateIsChecked(t *testing.T) {
 		"credentials in it":    {"  state: {s3: {bucket: abc, endpoint: 'https://u:p@h'}}\n", "9: spec.state.s3.endpoint: is not a valid server URL", ""},
 		"prefix that climbs":   {"  state: {s3: {bucket: abc, prefix: a/../b}}\n", "9: spec.state.s3.prefix: must be a plain path", ""},
 		"peer is itself":       {"  peers: [Dev]\n", "9: spec.peers[0]: is this cluster itself", "list only other clusters"},
-		"peer twice":           {"  peers: [a, A]\n", "9: spec.peers[1]: is named twice", "remove one"},
+		"peer twice":           {"  peers: [a, A]\n", "9: spec.peers[1]: is listed twice", "remove one"},
 		"peer of no name":      {"  peers: [a/b]\n", "9: spec.peers[0]: is not a valid cluster name", "use the peer's metadata.name"},
 	} {
 		got := problemsOf(t, local(c.text))

@@ -241,26 +241,26 @@ func TestWhichHostsAreTheSameHost(t *testing.T) {
 	const cp1, cp3 = "name: cp-1, address: 192.0.2.1", "name: cp-3, address: 192.0.2.3"
 	check(t, cases{
 		"same private address": {ssh("name: a, address: 192.0.2.1, privateAddress: 198.51.100.1", "name: b, address: 192.0.2.2, privateAddress: 198.51.100.1", cp3),
-			[]string{"10: spec.controlPlane.hosts[1].privateAddress: the cluster address 198.51.100.1 is used twice, also by spec.controlPlane.hosts[0].privateAddress on line 9"}},
+			[]string{"10: spec.controlPlane.hosts[1].privateAddress: the cluster address 198.51.100.1 is already used by spec.controlPlane.hosts[0].privateAddress on line 9"}},
 		"private addresses empty": {ssh("name: a, address: 192.0.2.1, privateAddress: ''", "name: b, address: 192.0.2.2, privateAddress: ''", cp3), nil},
 		"same SSH address, other port": {ssh("name: a, address: 203.0.113.1, port: 2201, privateAddress: 192.0.2.1",
 			"name: b, address: 203.0.113.1, port: 2202, privateAddress: 192.0.2.2", cp3), nil},
 		"same SSH address, other bastion": {ssh("name: a, address: 10.0.0.1, privateAddress: 192.0.2.1, bastion: {address: 203.0.113.1}",
 			"name: b, address: 10.0.0.1, privateAddress: 192.0.2.2, bastion: {address: 203.0.113.2}", cp3), nil},
 		"same SSH address and port": {ssh("name: a, address: 203.0.113.1, privateAddress: 192.0.2.1", "name: b, address: 203.0.113.1, privateAddress: 192.0.2.2", cp3),
-			[]string{"10: spec.controlPlane.hosts[1].address: the SSH address 203.0.113.1:22 is used twice, also by spec.controlPlane.hosts[0].address on line 9"}},
+			[]string{"10: spec.controlPlane.hosts[1].address: the SSH address 203.0.113.1:22 is already used by spec.controlPlane.hosts[0].address on line 9"}},
 		"same IPv6 address by value": {ssh("name: a, address: '2001:db8::10'", "name: b, address: '2001:DB8:0::10'", "name: c, address: '2001:db8::12'") +
 			"  network: {podCIDR: '2001:db8:1::/56', serviceCIDR: '2001:db8:3::/108'}\n",
-			[]string{"10: spec.controlPlane.hosts[1].address: the SSH address [2001:db8::10]:22 is used twice, also by spec.controlPlane.hosts[0].address on line 9",
-				"10: spec.controlPlane.hosts[1].address: the cluster address 2001:db8::10 is used twice, also by spec.controlPlane.hosts[0].address on line 9"}},
+			[]string{"10: spec.controlPlane.hosts[1].address: the SSH address [2001:db8::10]:22 is already used by spec.controlPlane.hosts[0].address on line 9",
+				"10: spec.controlPlane.hosts[1].address: the cluster address 2001:db8::10 is already used by spec.controlPlane.hosts[0].address on line 9"}},
 		"same name, control plane and worker": {ssh(cp1) + "  workers: [{name: w, hosts: [{name: cp-1, address: 192.0.2.7}]}]\n",
-			[]string{"10: spec.workers[0].hosts[0].name: the host name cp-1 is used twice, also by spec.controlPlane.hosts[0].name on line 9"}},
+			[]string{"10: spec.workers[0].hosts[0].name: the host name cp-1 is already used by spec.controlPlane.hosts[0].name on line 9"}},
 		"same name but for case": {ssh("name: Node-A, address: 192.0.2.1", "name: node-a, address: 192.0.2.2", cp3),
-			[]string{"10: spec.controlPlane.hosts[1].name: the host name node-a is used twice, also by spec.controlPlane.hosts[0].name on line 9"}},
+			[]string{"10: spec.controlPlane.hosts[1].name: the host name node-a is already used by spec.controlPlane.hosts[0].name on line 9"}},
 		"underscore": {ssh("name: node_a, address: 192.0.2.1"),
 			[]string{`9: spec.controlPlane.hosts[0].name: must be letters, digits and - (a DNS label), got "node_a"; write node-a`}},
 		"pool twice": {local("")[:0] + strings.Replace(local(""), "replicas: 1}]", "replicas: 1}, {name: Default, replicas: 1}]", 1),
-			[]string{"8: spec.workers[1].name: the pool name default is used twice, also by spec.workers[0].name on line 8"}},
+			[]string{"8: spec.workers[1].name: the pool name default is already used by spec.workers[0].name on line 8"}},
 		"local host name too long": {strings.Replace(local(""), "name: dev", "name: "+strings.Repeat("c", 53), 1),
 			[]string{"8: spec.workers[0].name: generates host names such as " + strings.Repeat("c", 53) + "-default-99 with 64 characters; the maximum is 63; shorten the name of the cluster or pool"}},
 		"longest local host name": {strings.Replace(local(""), "name: dev", "name: "+strings.Repeat("c", 52), 1), nil},
@@ -398,7 +398,7 @@ func TestEnumerationsLabelsAndTaints(t *testing.T) {
 		"effect": {pool("taints: [{key: a, effect: noschedule}]"),
 			[]string{`8: spec.workers[0].taints[0].effect: must be NoSchedule, PreferNoSchedule or NoExecute, got "noschedule"; did you mean NoSchedule?`}},
 		"taint twice": {pool("taints: [{key: a, effect: NoSchedule}, {key: a, value: x, effect: NoSchedule}]"),
-			[]string{"8: spec.workers[0].taints[1]: the taint a:NoSchedule is used twice, also by spec.workers[0].taints[0] on line 8"}},
+			[]string{"8: spec.workers[0].taints[1]: the taint a:NoSchedule is already used by spec.workers[0].taints[0] on line 8"}},
 		"label read as text": {pool("labels: {example.com/gpu: true, n: 010}"), nil},
 		"label value":        {pool("labels: {a: 'b c'}"), []string{"8: spec.workers[0].labels[a]: label value: a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')"}},
 		"SAN":                {strings.Replace(local(""), "replicas: 1}\n", "replicas: 1, certSANs: [k8s.example.com, 192.0.2.9, '2001:db8::1', '*.example.com', a_b]}\n", 1), []string{`7: spec.controlPlane.certSANs[4]: must be a host name or an IP address, got "a_b"`}},
@@ -472,7 +472,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 		"no password": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example', credentials: {username: robot}}]}]\n"), []string{
 			"9: spec.registries[0].servers[0].credentials: requires exactly one password source; set passwordVariable or passwordPath"}},
 		"one server twice": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example'}, {url: 'https://mirror.example/'}]}]\n"), []string{
-			"9: spec.registries[0].servers[1].url: the server https://mirror.example is used twice, also by spec.registries[0].servers[0].url on line 9"}},
+			"9: spec.registries[0].servers[1].url: the server https://mirror.example is already used by spec.registries[0].servers[0].url on line 9"}},
 		"another shim with runc's option": {local("  runtimeClasses: [{name: gvisor, type: io.containerd.runsc.v1, binaryPath: /usr/bin/x}]\n"), []string{
 			"9: spec.runtimeClasses[0].binaryPath: is supported only with the runc shim; remove type: io.containerd.runsc.v1"}},
 		"bundles that nobody vouches for": {local("  bundle: {registry: 'oci://registry.example/bundles:v1'}\n"), []string{

@@ -3,6 +3,8 @@ package spec
 import (
 	"fmt"
 	"net/netip"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
 // VirtualIP returns the API's virtual address, which is invalid if the spec has none.
@@ -38,7 +40,7 @@ func (v *validator) checkVirtualIP() {
 	}
 	for _, r := range v.occupied() {
 		if r.Contains(ip) {
-			v.add(path, fmt.Sprintf("%s is already in use by %s", ip, v.where(r.path)), "")
+			v.add(path, fmt.Sprintf("%s is already in use by %s", ip, v.user(r.path)), "")
 		}
 	}
 }
@@ -66,4 +68,12 @@ func (v *validator) occupied() []addressRange {
 		out = append(out, addressRange{Prefix: hosts, path: path.Child("hostCIDR")}, addressRange{Prefix: single(gateway), path: path.Child("gateway")})
 	}
 	return out
+}
+
+// user names what uses an occupied address. The gateway of local hosts has no field of its own.
+func (v *validator) user(path *field.Path) string {
+	if path.String() == at("provider", "local").String() {
+		return "the gateway of the local hosts"
+	}
+	return v.where(path)
 }

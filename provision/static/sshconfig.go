@@ -149,7 +149,7 @@ func (c *sshConfig) expand(keyword, value string, tokens map[byte]string) (strin
 			text, ok = tokens[value[i]]
 		}
 		if !ok {
-			return "", remedy.With(fmt.Errorf("%s: %s %s has a token that is not supported", c.path, keyword, value),
+			return "", remedy.With(fmt.Errorf("%s: %s %s contains an unsupported %% token", c.path, keyword, value),
 				"use a literal value, or set it in the spec")
 		}
 		out.WriteString(text)

@@ -97,7 +97,7 @@ func TestAnSSHConfigurationThatCannotBeFollowedIsRefused(t *testing.T) {
 		"included match": {"Include more\n", "more:1: Match exec true may set User for cp1"},
 		"agent":          {"Match localnetwork 192.0.2.0/24\n IdentityAgent ~/a\n", "may set IdentityAgent for cp1"},
 		"proxy command":  {"Host cp1\n ProxyCommand nc %h\n", "ProxyCommand of cp1 is not supported; use ProxyJump, or set bastion in the spec"},
-		"token":          {"Host cp1\n HostName %C.example.com\n", "HostName %C.example.com has a token that is not supported; use a literal value, or set it in the spec"},
+		"token":          {"Host cp1\n HostName %C.example.com\n", "HostName %C.example.com contains an unsupported % token; use a literal value, or set it in the spec"},
 		"port":           {"Host cp1\n Port 99999\n", `Port of cp1: port must be from 1 to 65535, got "99999"`},
 		"jump":           {"Host cp1\n ProxyJump gate-%h\n", `must be [user@]host[:port], got "gate-%h"`},
 		"circle":         {"Host *\n ProxyJump gate\n", "contains a loop"},

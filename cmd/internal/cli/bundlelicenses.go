@@ -15,7 +15,7 @@ import (
 func (o *bundleOptions) licensesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "licenses",
-		Short:   "Print the licence notices of the third-party code in a bundle",
+		Short:   "Print the license notices of the third-party code in a bundle",
 		Example: "  clusterctl bundle licenses > THIRD-PARTY-NOTICES",
 		RunE:    func(*cobra.Command, []string) error { return o.licenses() },
 	}
@@ -40,7 +40,7 @@ func (o *bundleOptions) licenses() error {
 		return err
 	}
 	if len(all) == 0 {
-		return remedy.With(errors.New("the bundle was built without licence notices"), "build it again: %s", b.BuildCommand())
+		return remedy.With(errors.New("the bundle was built without license notices"), "build it again: %s", b.BuildCommand())
 	}
 	if o.format == view.JSON {
 		return view.NewOutput(o.streams.Out, o.format).JSON(struct {

@@ -48,7 +48,11 @@ func (o *bundleOptions) exportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return transport.Export(cmd.Context(), b, args[0], signer)
+			if err := transport.Export(cmd.Context(), b, args[0], signer); err != nil || o.format == view.JSON {
+				return err
+			}
+			_, err = fmt.Fprintf(o.streams.Err, "Exported the Kubernetes %s bundle for %s to %s.\n", o.tag(), o.arch, args[0])
+			return err
 		},
 	}
 	o.addTarget(cmd)

@@ -30,7 +30,7 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd, view.Markdown)
 	o.addClustersFlag(cmd)
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 when there are changes")
-	cmd.Flags().BoolVar(&purge, "purge", false, "show what up --purge would do")
+	cmd.Flags().BoolVar(&purge, "purge", false, "include the deletions that up --purge would make")
 	cmd.Flags().BoolVar(&full, "full", false, "list every step of every host")
 	return cmd
 }

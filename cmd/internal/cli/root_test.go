@@ -44,7 +44,7 @@ func TestWrongUsageExitsThreeWithHint(t *testing.T) {
 		{[]string{"version", "--nonsense"}, `run "clusterctl version --help" for usage`},
 		{[]string{"version", "-o", "yaml"}, `"yaml" is neither text nor json`},
 		{[]string{"version", "--log-level", "loud"}, "log-level"},
-		{[]string{"help", "verson"}, `no help on "verson"; see: clusterctl --help`},
+		{[]string{"help", "verson"}, `unknown help topic "verson"; see: clusterctl --help`},
 		{[]string{"ssh", "cluster.yaml", "cp-1", "--root"}, "--root needs a command"},
 		{[]string{"spec", "bogus"}, `unknown command "bogus" for "clusterctl spec"`},
 		{[]string{"completion", "tcsh"}, `unknown command "tcsh" for "clusterctl completion"`},

@@ -46,7 +46,7 @@ func specPaths(args []string) ([]string, error) {
 	sorted := slices.Sorted(slices.Values(out))
 	for i := 1; i < len(sorted); i++ {
 		if filepath.Clean(sorted[i]) == filepath.Clean(sorted[i-1]) {
-			return nil, usagef("%s is named twice", sorted[i])
+			return nil, usagef("%s is listed twice", sorted[i])
 		}
 	}
 	return out, nil

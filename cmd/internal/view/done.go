@@ -64,7 +64,7 @@ func (o Output) PhaseDone(d PhaseDone) error {
 		Schema string `json:"schema"`
 		PhaseDone
 	}{schema, d}, func() string {
-		return fmt.Sprintf("Phase %s of cluster %s is done; %s\n", d.Phase, d.Cluster, remedy.Textf("for all phases: clusterctl up %s", remedy.Word(d.Spec)))
+		return fmt.Sprintf("Phase %s of cluster %s is done; %s\n", d.Phase, d.Cluster, remedy.Textf("to run all phases: clusterctl up %s", remedy.Word(d.Spec)))
 	})
 }
 

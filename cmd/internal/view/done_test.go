@@ -14,7 +14,7 @@ func TestAPartOfARunTellsOfTheRest(t *testing.T) {
 	if err := errors.Join(o.PhaseDone(PhaseDone{Cluster: "dev", Phase: "etcd", Spec: "dev.yaml"}), o.Paused(Paused{Cluster: "dev", After: "cp-1", Spec: "dev.yaml"})); err != nil {
 		t.Fatal(err)
 	}
-	const want = "Phase etcd of cluster dev is done; for all phases: clusterctl up dev.yaml\n" +
+	const want = "Phase etcd of cluster dev is done; to run all phases: clusterctl up dev.yaml\n" +
 		"Cluster dev: paused after cp-1; to continue: clusterctl upgrade dev.yaml\n"
 	if b.String() != want {
 		t.Errorf("%s\nwant\n%s", b.String(), want)

@@ -51,7 +51,7 @@ func (o Output) findingsText(findings []Finding) string {
 		if f.Severity == "error" {
 			severity = paint.red(f.Severity)
 		}
-		fmt.Fprintf(&b, "%s %s on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
+		fmt.Fprintf(&b, "%s [%s] on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
 		b.WriteString(o.paragraph("  ", f.Message))
 		if f.Remedy != "" {
 			b.WriteString(o.paragraph("  -> ", string(f.Remedy)))
@@ -112,13 +112,20 @@ func (o Output) Checkup(c Checkup) error {
 func (o Output) checkupText(c Checkup) string {
 	var rows [][]string
 	for _, h := range c.Hosts {
-		rows = append(rows, []string{h.Name, offsetCell(h), h.TimeSync})
+		rows = append(rows, []string{h.Name, offsetCell(h), timeSyncCell(h)})
 	}
 	text := palette(o.Color).bold("Cluster "+oneLine(c.Cluster)) + "\n" + unattended(c.UnattendedUntil) + "\n"
 	if len(rows) > 0 {
 		text += o.table([]string{"HOST", "CLOCK", "TIME SYNC"}, rows) + "\n"
 	}
 	return text + o.findingsText(c.Findings)
+}
+
+func timeSyncCell(h HostClock) string {
+	if h.TimeSync == "machine" {
+		return "n/a (container)"
+	}
+	return h.TimeSync
 }
 
 // offsetCell is the offset as far as it is sure: in step, or 1m30s ahead.

@@ -76,7 +76,7 @@ func TestDocsNameEveryFieldAndKind(t *testing.T) {
 		fields = append(fields, string(kind))
 	}
 	for _, name := range fields {
-		if !strings.Contains(doc, "`"+name+"`") {
+		if name != "-" && !strings.Contains(doc, "`"+name+"`") {
 			t.Errorf("%s does not name `%s`", jsonDoc, name)
 		}
 	}
@@ -123,7 +123,7 @@ func TestMarkdownOfAHugePlanFitsAComment(t *testing.T) {
 	}
 	p := Plan{Cluster: "dev", Phases: []PhasePlan{{Name: "nodes", Hosts: []HostPlan{{"w", steps}}}}}
 	got := Output{}.planMarkdown(p)
-	if len(got) > markdownSize || !strings.Contains(got, "the rest exceeds the size limit of a comment; see all: clusterctl plan SPEC\n") || !strings.HasSuffix(got, "```\n\n</details>\n") {
+	if len(got) > markdownSize || !strings.Contains(got, "the rest exceeds the size limit of a comment; to list every step: clusterctl plan SPEC --full\n") || !strings.HasSuffix(got, "```\n\n</details>\n") {
 		t.Errorf("%d bytes, ends with %q", len(got), got[len(got)-200:])
 	}
 }
@@ -140,7 +140,7 @@ func TestMarkdownOfSeveralHugePlansFitsAComment(t *testing.T) {
 	}
 	got := clustersMarkdown(results)
 	if len(got) > markdownSize+len(results) || strings.Count(got, "### Cluster c") != 4 || strings.Count(got, "<details>") != 3 ||
-		strings.Count(got, "\nThe steps exceed the size limit of a comment; see all: clusterctl plan SPEC\n") != 1 {
+		strings.Count(got, "\nThe steps exceed the size limit of a comment; to list every step: clusterctl plan SPEC --full\n") != 1 {
 		t.Errorf("%d bytes, %d with steps", len(got), strings.Count(got, "<details>"))
 	}
 }

@@ -1,14 +1,12 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
 
-	"clusterctl/phases/plan"
 	"clusterctl/provision/remedy"
 )
 
@@ -32,6 +30,8 @@ type Plan struct {
 	Phases   []PhasePlan `json:"phases"`   // in the order of the run; those without steps may be omitted
 	Notes    []string    `json:"notes"`    // what a reader must know, such as what cannot be planned yet
 	Errors   []string    `json:"errors"`   // why up would refuse it, or could not do all of it; text does not show them
+	// FullCommand lists the steps that the text only counts. It is empty if no command previews this run.
+	FullCommand remedy.Text `json:"-"`
 }
 
 // Change is one change of a provider.
@@ -168,8 +168,10 @@ func (o Output) planText(p Plan, much detail) string {
 		b.WriteString(phaseText(paint, phase, much) + "\n")
 		added = false
 	}
-	if hidden {
-		b.WriteString(paint.faint(fmt.Sprintf("  %s", remedy.Text("to list every step of up: clusterctl plan SPEC --full"))) + "\n\n")
+	if hidden && p.FullCommand != "" {
+		b.WriteString(paint.faint("  to list every step: "+oneLine(string(p.FullCommand))) + "\n\n")
+	} else if added {
+		b.WriteString("\n")
 	}
 	for _, note := range p.Notes {
 		b.WriteString(paint.yellow("note:") + " " + oneLine(note) + "\n")
@@ -204,7 +206,7 @@ func phaseText(paint palette, phase PhasePlan, much detail) string {
 		fmt.Fprintf(&b, "  %s: %s\n", hostNames(names), count)
 		steps := group[0].Steps
 		if text, rest := addedSteps(steps); much == counted && len(steps)-len(rest) > mostAdded {
-			b.WriteString("    " + paint.green("+") + " create " + text + "\n")
+			b.WriteString("    " + paint.green("+") + " " + text + "\n")
 			steps = rest
 		}
 		if much == counted && len(steps) > mostAdded && !slices.ContainsFunc(steps, func(s Step) bool { return s.Verb != Check || s.Why != steps[0].Why }) {
@@ -239,73 +241,7 @@ func addedText(paint palette, phase PhasePlan, few int) (string, bool) {
 		hosts := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" }) // the cluster as a whole is none
 		where = plural(len(hosts), "host")
 	}
-	return fmt.Sprintf("%s create %s on %s\n", paint.bold(fmt.Sprintf("%-12s", oneLine(phase.Name))), text, where), true
-}
-
-// told are the kinds of resources whose titles say what they are.
-var told = []string{"aside", "member", "module", "no-member", "no-node", "no-pods", "node", "record", "scheduling", "vacant", "voter"}
-
-// sorts are the words for what plans count, one and several.
-var sorts = map[string][2]string{
-	"directory": {"directory", "directories"},
-	"manifest":  {"object", "objects"},
-	"module":    {"kernel module", "kernel modules"},
-	"node":      {"node label set", "node label sets"},
-	"record":    {"installation record", "installation records"},
-	"reload":    {"firewalld or NetworkManager reload", "firewalld and NetworkManager reloads"},
-	"data":      {"etcd data directory", "etcd data directories"},
-	"restored":  {"restored snapshot", "restored snapshots"},
-	"seed":      {"file", "files"},
-	"swap":      {"swap setting", "swap settings"},
-	"sysctl":    {"kernel setting", "kernel settings"},
-}
-
-// addedSteps counts the steps that create or start what was not there, most of one sort first, and returns the others.
-func addedSteps(steps []Step) (text string, rest []Step) {
-	counts := map[[2]string]int{}
-	for _, s := range steps {
-		word, ok := sorts[s.Kind]
-		if !ok {
-			word = [2]string{oneLine(s.Kind), oneLine(s.Kind) + "s"}
-		}
-		if s.Verb != Create && !(s.Verb == Start && s.Why == plan.NeverStarted) {
-			rest = append(rest, s)
-			continue
-		}
-		counts[word]++
-	}
-	words := slices.SortedFunc(maps.Keys(counts), func(a, b [2]string) int {
-		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a[0], b[0]))
-	})
-	var parts []string
-	for _, w := range words {
-		if counts[w] == 1 {
-			parts = append(parts, "1 "+w[0])
-		} else {
-			parts = append(parts, fmt.Sprintf("%d %s", counts[w], w[1]))
-		}
-	}
-	return strings.Join(parts, ", "), rest
-}
-
-// stepLine is a change on one line: + create file /etc/etcd/etcd.yaml (missing).
-func stepLine(paint palette, verb Verb, kind, title, why string) string {
-	line := oneLine(fmt.Sprintf("%s %s %s", verb, strings.TrimPrefix(kind, "no-"), title)) // "delete" says the no
-	if slices.Contains(told, kind) {
-		line = oneLine(fmt.Sprintf("%s %s", verb, title))
-	}
-	if why != "" {
-		line += paint.faint(" (" + oneLine(why) + ")")
-	}
-	switch verb {
-	case Create:
-		return paint.green("+") + " " + line
-	case Delete:
-		return paint.red("-") + " " + line
-	case Check:
-		return paint.yellow("?") + " " + line
-	}
-	return paint.yellow("~") + " " + line
+	return fmt.Sprintf("%s %s on %s\n", paint.bold(fmt.Sprintf("%-12s", oneLine(phase.Name))), text, where), true
 }
 
 // text is the counts in a fixed order: 3 to create, 1 to restart, on 2 hosts.

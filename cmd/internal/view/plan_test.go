@@ -58,7 +58,7 @@ func TestThePlanOfANewClusterFitsAScreen(t *testing.T) {
 		fresh = append(fresh, Step{Create, []string{"file", "sysctl", "directory", "file"}[i%4], fmt.Sprint("/", i), "absent"})
 	}
 	grown = append(append(grown, fresh...), Step{Restart, "unit", "kubelet.service", "inputs changed"}, Step{Delete, "file", "/old", "not in the spec"})
-	p := Plan{Cluster: "dev", Phases: []PhasePlan{
+	p := Plan{Cluster: "dev", FullCommand: "clusterctl plan dev.yaml --full", Phases: []PhasePlan{
 		{Name: "os", Doc: "settings", Hosts: []HostPlan{{"cp-1", fresh}, {"cp-2", fresh}, {"cp-3", fresh}, {"w-1", fresh}}},
 		{Name: "etcd", Doc: "members", Hosts: []HostPlan{{"cp-1", fresh[:7]}}},
 		{Name: "nodes", Doc: "kubelets", Hosts: []HostPlan{{"w-1", grown}}},
@@ -66,7 +66,7 @@ func TestThePlanOfANewClusterFitsAScreen(t *testing.T) {
 	goldens(t, "plan-new", func(o Output) error { return o.Plan(p, false) }, "txt")
 	for full, counts := range map[bool]bool{false: true, true: false} {
 		var b bytes.Buffer
-		if err := (Output{W: &b}).Plan(p, full); err != nil || strings.Contains(b.String(), "  to list every step of up: clusterctl plan SPEC --full\n") != counts {
+		if err := (Output{W: &b}).Plan(p, full); err != nil || strings.Contains(b.String(), "  to list every step: clusterctl plan dev.yaml --full\n") != counts {
 			t.Errorf("in full %t: error %v, text\n%s", full, err, b.String())
 		}
 	}

@@ -82,7 +82,7 @@ func markdownTable(p Plan) string {
 const markdownSteps = "\n<details>"
 
 // markdownRest says that steps are missing.
-const markdownRest remedy.Text = "see all: clusterctl plan SPEC"
+const markdownRest remedy.Text = "to list every step: clusterctl plan SPEC --full"
 
 // markdownDetails folds text away, as a block whose fence is longer than any in it.
 func markdownDetails(text string, most int) string {

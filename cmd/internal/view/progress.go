@@ -72,7 +72,7 @@ func start(r renderer, interval time.Duration) (sink event.Sink, stop func()) {
 	})
 }
 
-var errInterrupted = errors.New("interrupted; the next run continues here")
+var errInterrupted = errors.New("interrupted; the next run resumes from this step")
 
 func (p *progress) emit(e event.Event) {
 	if e.Time.IsZero() {
@@ -302,7 +302,7 @@ func (p *liveProgress) region(now time.Time, height int) []string {
 	for _, phase := range p.work.phases {
 		out = append(out, p.phaseLine(phase, now))
 		for _, w := range phase.freshWaits(now) {
-			out = append(out, fmt.Sprintf("    waiting for %s %s", p.color.yellow(oneLine(waitText(w))), p.color.faint(wholeSeconds(now.Sub(w.start)))))
+			out = append(out, fmt.Sprintf("    %s %s", p.color.yellow(oneLine(waitText(w))), p.color.faint(wholeSeconds(now.Sub(w.start)))))
 		}
 		for _, s := range phase.steps {
 			out = append(out, fmt.Sprintf("    %s %s", oneLine(joinHost(s.host, s.text)), p.color.faint(wholeSeconds(now.Sub(s.start)))))

@@ -84,24 +84,55 @@ func heartbeat(p *phaseWork, now time.Time) string {
 	if p.total > 0 {
 		text += fmt.Sprintf(", %d of %s done", p.done, plural(p.total, "step"))
 	}
-	var on []string
-	for _, w := range p.freshWaits(now) {
-		on = append(on, waitText(w))
+	var parts []string
+	for _, same := range fold(p.freshWaits(now), func(a, b waitWork) bool { return a.text == b.text && a.reason() == b.reason() }) {
+		parts = append(parts, waitText(same...))
 	}
-	for _, s := range p.steps {
-		on = append(on, fmt.Sprintf("%s (%s)", joinHost(s.host, s.text), wholeSeconds(now.Sub(s.start))))
+	for _, same := range fold(p.steps, func(a, b stepWork) bool { return a.text == b.text }) {
+		hosts, oldest := []string{}, now
+		for _, s := range same {
+			hosts = append(hosts, s.host)
+			if s.start.Before(oldest) {
+				oldest = s.start
+			}
+		}
+		parts = append(parts, fmt.Sprintf("in progress%s: %s (%s)", onHosts(hosts), same[0].text, wholeSeconds(now.Sub(oldest))))
 	}
-	const most = 5
-	if len(on) > most {
-		on = append(on[:most], fmt.Sprintf("and %d more", len(on)-most))
+	const most = 3
+	if len(parts) > most {
+		parts = append(parts[:most-1], fmt.Sprintf("and %d more", len(parts)-most+1))
 	}
-	if len(on) > 0 {
-		text += "; waiting for " + strings.Join(on, "; ")
+	return strings.Join(append([]string{text}, parts...), "; ")
+}
+
+// waitText describes a condition that is unmet for the same reason on one or more hosts.
+func waitText(same ...waitWork) string {
+	var hosts []string
+	for _, w := range same {
+		hosts = append(hosts, w.host)
+	}
+	text := fmt.Sprintf("waiting for %q%s", same[0].text, onHosts(hosts))
+	if reason := same[0].reason(); reason != "" {
+		text += " (" + reason + ")"
 	}
 	return text
 }
 
-func waitText(w waitWork) string { return withError(joinHost(w.host, w.text), w.err) }
+// reason is the latest error of the condition, or "".
+func (w waitWork) reason() string {
+	if w.err == nil {
+		return ""
+	}
+	return strings.TrimSpace(w.err.Error())
+}
+
+// onHosts is empty for work on the cluster as a whole.
+func onHosts(hosts []string) string {
+	if slices.Equal(hosts, []string{""}) {
+		return ""
+	}
+	return " on " + hostNames(hosts)
+}
 
 func phaseEndText(e event.Event, p *phaseWork) string {
 	took := humanDuration(tookOf(e, p.start))

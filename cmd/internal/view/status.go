@@ -96,7 +96,7 @@ func unattended(until time.Time) string {
 	if until.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("Certificates renew automatically until %s. Apply the spec with \"up\" before then.\n", until.UTC().Format(time.DateOnly))
+	return fmt.Sprintf("Certificates renew automatically until %s. Run \"up\" before then to extend this date.\n", until.UTC().Format(time.DateOnly))
 }
 
 // complete replaces lists that are nil, for JSON, and makes times UTC.
@@ -174,7 +174,7 @@ func (o Output) hostTable(s Status) string {
 			h.Name, h.Role, h.Address, networkCell(h), dash(h.Node), versionCell(h.OnDisk, h.Running), certCell(h, s.At),
 		})
 	}
-	return o.table([]string{"HOST", "ROLE", "ADDRESS", "NETWORK", "NODE", "VERSION", "CERT EXPIRES"}, rows)
+	return o.table([]string{"HOST", "ROLE", "ADDRESS", "NETWORK", "NODE", "VERSION", "CERT RENEWAL ENDS"}, rows)
 }
 
 // networkCell is why a host is not reached, or else whether its pods have what they need.

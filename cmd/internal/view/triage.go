@@ -51,6 +51,14 @@ func (o Output) triageText(t Triage) string {
 	if t.Component == "" {
 		return b.String() + "\nAll checks passed.\n"
 	}
-	fmt.Fprintf(&b, "\nAt fault: %s -> %s\n", paint.bold(oneLine(t.Component)), oneLine(string(t.Remedy)))
+	fmt.Fprintf(&b, "\nFailing component: %s -> %s\n", paint.bold(oneLine(componentName(t.Component))), oneLine(string(t.Remedy)))
 	return b.String()
+}
+
+// componentName is the usual name of a component. JSON output keeps the released value.
+func componentName(component string) string {
+	if component == "service proxy" {
+		return "kube-proxy"
+	}
+	return component
 }

@@ -259,7 +259,7 @@ func (e *NoneForError) Error() string {
 func checkSignatures(ctx context.Context, from oras.ReadOnlyGraphTarget, manifest ocispec.Descriptor, key crypto.PublicKey) error {
 	referring, err := from.Predecessors(ctx, manifest)
 	if err != nil {
-		return fmt.Errorf("look for signatures: %w", err)
+		return fmt.Errorf("list signatures: %w", err)
 	}
 	found := 0
 	for _, r := range referring {
@@ -393,7 +393,7 @@ func Import(ctx context.Context, path string, want Wanted, trust Trust, dir stri
 		return nil, err
 	}
 	if len(tags) != 1 {
-		return nil, fmt.Errorf("%s has %d bundles, want one", path, len(tags))
+		return nil, fmt.Errorf("%s has %d bundles, expected one", path, len(tags))
 	}
 	return Fetch(ctx, from, tags[0], want, trust, dir)
 }

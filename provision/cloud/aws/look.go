@@ -91,7 +91,7 @@ func (b *builder) pending(kind, name string) ([]string, error) {
 	}
 	var out map[string]any
 	if err := b.Look(by.token, args, &out); err != nil && !missing(err) {
-		return nil, fmt.Errorf("look for %s in AWS: %w", name, err)
+		return nil, fmt.Errorf("look up %s in AWS: %w", name, err)
 	}
 	mark, _ := out["tags"].(map[string]any)
 	id, _ := out[by.result].(string)

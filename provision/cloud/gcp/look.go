@@ -130,7 +130,7 @@ func (b *builder) find(kind, name, place string) (id string, ours bool, err erro
 	}
 	err = b.Look(by.token, args, &out)
 	if err != nil && !strings.Contains(err.Error(), "not found") && !strings.Contains(err.Error(), "notFound") {
-		return "", false, fmt.Errorf("look for %s in GCP: %w", name, err)
+		return "", false, fmt.Errorf("look up %s in GCP: %w", name, err)
 	}
 	if err != nil || out.SelfLink == "" && (out.Id == "" || kind != accountType && kind != routerNatType) {
 		return "", false, nil

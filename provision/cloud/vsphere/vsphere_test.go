@@ -128,7 +128,7 @@ func TestTemplateThatIsGoneHindersNothing(t *testing.T) {
 	}
 	c := load(t, "", "")
 	r := &cloudtest.Recorder{Fails: gone}
-	if err := r.Run(Program(c)); err == nil || !strings.Contains(err.Error(), "find template debian-12 in the vCenter") {
+	if err := r.Run(Program(c)); err == nil || !strings.Contains(err.Error(), "find template debian-12 in vCenter") {
 		t.Errorf("a new cluster: %v", err)
 	}
 	c.Seen = layout.Seen{Founded: true, Images: map[string]string{"debian-12": "the old one"}}

@@ -94,6 +94,9 @@ func dialOfClosedPort(t *testing.T, s Subject) {
 	if !strings.Contains(err.Error(), addr) {
 		t.Errorf("error %q does not name the address", err)
 	}
+	if strings.Contains(err.Error(), "ssh: rejected") {
+		t.Errorf("error %q suggests a problem with the SSH login", err)
+	}
 	var unreachable *host.UnreachableError
 	if errors.As(err, &unreachable) {
 		t.Errorf("error %v says that the host is unreachable", err)

@@ -1,11 +1,13 @@
 package sshhost
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"strings"
 
 	"golang.org/x/crypto/ssh"
 
@@ -40,6 +42,8 @@ func (h *Host) dialRaw(ctx context.Context, network, addr string) (net.Conn, err
 		case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
 			return nil, remedy.With(fmt.Errorf("dial %s from %s: %w: %w", addr, h.name, host.ErrForwarding, err),
 				"check AllowTcpForwarding, DisableForwarding and PermitOpen in its sshd_config, and the login key's options")
+		case errors.As(err, &refused) && refused.Reason == ssh.ConnectionFailed:
+			return nil, fmt.Errorf("dial %s from %s: %w", addr, h.name, connectError{refused})
 		case errors.As(err, &refused), !l.isGone():
 			return nil, fmt.Errorf("dial %s from %s: %w", addr, h.name, err)
 		}
@@ -48,6 +52,16 @@ func (h *Host) dialRaw(ctx context.Context, network, addr string) (net.Conn, err
 		}
 	}
 }
+
+// connectError is sshd's report that it could not connect to the target. Its text omits "ssh: rejected", which would
+// suggest a problem with the SSH login.
+type connectError struct{ *ssh.OpenChannelError }
+
+func (e connectError) Error() string {
+	return cmp.Or(strings.ToLower(e.Message), "connection failed")
+}
+
+func (e connectError) Unwrap() error { return e.OpenChannelError }
 
 // withDeadlines gives an SSH channel, which has none, the deadlines of a net.Pipe. Users of
 // a net.Conn such as gRPC and TLS need them.

@@ -32,7 +32,7 @@ func (h *Host) Put(ctx context.Context, files ...host.File) error {
 	}
 	for _, f := range files {
 		if err := checkFile(f); err != nil {
-			return fmt.Errorf("%s: put %s: %w", h.name, f.Path, err)
+			return fmt.Errorf("%s: upload %s: %w", h.name, f.Path, err)
 		}
 	}
 	err := h.put(ctx, files)
@@ -80,7 +80,7 @@ func (h *Host) put(ctx context.Context, files []host.File) error {
 		return err
 	}
 	if n, _ := strconv.Atoi(strings.TrimSpace(out.String())); n != len(files) {
-		return fmt.Errorf("%s: put: %d of %d files arrived", h.name, n, len(files))
+		return fmt.Errorf("%s: upload: only %d of %d files arrived", h.name, n, len(files))
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func sendFiles(w io.Writer, files []host.File) error {
 func sendContent(w io.Writer, f host.File, buf []byte) error {
 	r, err := f.Open()
 	if err != nil {
-		return fmt.Errorf("put %s: open its content: %w", f.Path, err)
+		return fmt.Errorf("upload %s: open the source: %w", f.Path, err)
 	}
 	defer func() { _ = r.Close() }() // only read
 	// One byte more than announced is asked for, to see a source that grew.

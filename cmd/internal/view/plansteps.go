@@ -1,0 +1,112 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/plan"
+)
+
+// kindNouns is the noun before a step's title, if it differs from the kind. It is empty if the title needs none.
+var kindNouns = map[string]string{
+	"aside":     "",
+	"base tree": "root file system",
+	"data":      "etcd data directory",
+	"link":      "symlink",
+	"no-tree":   "directory",
+	"reload":    "",
+	"restored":  "snapshot",
+	"seed":      "file",
+	"upload":    "file",
+	"vacant":    "",
+	"voter":     "",
+}
+
+// countNouns is the singular and plural for counting steps, if they differ from the kind.
+var countNouns = map[string][2]string{
+	"directory": {"directory", "directories"},
+	"link":      {"symlink", "symlinks"},
+	"manifest":  {"API object", "API objects"},
+	"module":    {"kernel module", "kernel modules"},
+	"node":      {"set of node labels", "sets of node labels"},
+	"record":    {"installation record", "installation records"},
+	"reload":    {"firewalld or NetworkManager reload", "firewalld and NetworkManager reloads"},
+	"data":      {"etcd data directory", "etcd data directories"},
+	"restored":  {"restored snapshot", "restored snapshots"},
+	"seed":      {"file", "files"},
+	"swap":      {"swap setting", "swap settings"},
+	"sysctl":    {"kernel setting", "kernel settings"},
+	"upload":    {"file", "files"},
+}
+
+// addedSteps summarizes the steps that create a resource or start a unit for the first time, and returns the other steps.
+func addedSteps(steps []Step) (text string, rest []Step) {
+	counts, started := map[[2]string]int{}, 0
+	for _, s := range steps {
+		noun, ok := countNouns[s.Kind]
+		if !ok {
+			noun = [2]string{oneLine(s.Kind), oneLine(s.Kind) + "s"}
+		}
+		switch {
+		case s.Verb == Create:
+			counts[noun]++
+		case s.Verb == Start && s.Why == plan.NeverStarted:
+			started++
+		default:
+			rest = append(rest, s)
+		}
+	}
+	var clauses []string
+	if len(counts) > 0 {
+		clauses = append(clauses, "add "+countList(counts))
+	}
+	if started > 0 {
+		clauses = append(clauses, "start "+plural(started, "unit"))
+	}
+	return strings.Join(clauses, " and "), rest
+}
+
+// countList lists the counts, the largest first.
+func countList(counts map[[2]string]int) string {
+	nouns := slices.SortedFunc(maps.Keys(counts), func(a, b [2]string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a[0], b[0]))
+	})
+	var parts []string
+	for _, noun := range nouns {
+		if counts[noun] == 1 {
+			parts = append(parts, "1 "+noun[0])
+		} else {
+			parts = append(parts, fmt.Sprintf("%d %s", counts[noun], noun[1]))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// stepLine is a change on one line: ~ restart unit kubelet.service (not running).
+func stepLine(paint palette, verb Verb, kind, title, why string) string {
+	noun, ok := kindNouns[kind]
+	if !ok {
+		noun = strings.TrimPrefix(kind, "no-") // The verb already says that it is removed.
+	}
+	if slices.Contains(strings.Fields(title), noun) { // The title names its kind: kernel module overlay.
+		noun = ""
+	}
+	words := []string{plan.Verb(verb).Action(resource.Kind(kind)), noun, title}
+	line := oneLine(strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " "))
+	if why != "" && why != plan.Absent { // The plus sign says that it is absent.
+		line += paint.faint(" (" + oneLine(why) + ")")
+	}
+	switch verb {
+	case Create:
+		return paint.green("+") + " " + line
+	case Delete:
+		return paint.red("-") + " " + line
+	case Check:
+		return paint.yellow("?") + " " + line
+	}
+	return paint.yellow("~") + " " + line
+}

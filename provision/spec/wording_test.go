@@ -1,0 +1,20 @@
+package spec_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheGatewayOfLocalHostsIsNamed(t *testing.T) {
+	text := strings.Replace(local("  addons: {loadBalancer: {addresses: [10.89.7.1]}}\n"), "local: {}", "local: {subnet: 10.89.7.0/24}", 1)
+	if got := strings.Join(problemsOf(t, text), "\n"); !strings.Contains(got, "10.89.7.1 overlaps the gateway of the local hosts") {
+		t.Errorf("problems: %s", got)
+	}
+}
+
+func TestASuggestionListsAtMostThreePlaces(t *testing.T) {
+	got := strings.Join(problemsOf(t, local("  spot: true\n")), "\n")
+	if !strings.Contains(got, " other places?") || strings.Count(got, " or ") != 2 {
+		t.Errorf("problems: %s", got)
+	}
+}
