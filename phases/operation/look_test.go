@@ -125,8 +125,9 @@ func TestAnOlderStateDoesNotOverruleNewerKeys(t *testing.T) {
 // TestALoginProviderThatDoesNotAnswerIsNamedByThePlan, before API servers are restarted for it.
 func TestALoginProviderThatDoesNotAnswerIsNamedByThePlan(t *testing.T) {
 	o, _, _ := living(t)
-	for issuer, want := range map[string]bool{"": false, "https://login.example": true} {
-		if issuer != "" {
+	for _, issuer := range []string{"", "https://login.example"} {
+		want := issuer != ""
+		if want {
 			o.Spec.Spec.Authentication.JWT = []spec.JWT{{Issuer: spec.Issuer{URL: issuer, Audiences: []string{"a"}}}}
 		}
 		v, err := o.Look(t.Context())
