@@ -485,7 +485,7 @@ func TestMissingArtifactsAndCertificatesAreNamed(t *testing.T) {
 		for _, c := range all(n) {
 			empty := n
 			empty.Binaries = nil
-			if _, err := c.Resources(empty); c.Name() != "os" && (err == nil || !strings.Contains(err.Error(), "; build it again: clusterctl bundle build --kubernetes v")) {
+			if _, err := c.Resources(empty); c.Name() != "os" && (err == nil || !strings.Contains(err.Error(), "; rebuild the bundle: clusterctl bundle build --kubernetes v")) {
 				t.Errorf("%s without a bundle: error %v does not say how to build one", c.Name(), err)
 			}
 		}

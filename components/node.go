@@ -220,7 +220,7 @@ func (n Node) Binary(name string) (Binary, error) {
 			with = " --with " + part
 		}
 		return Binary{}, remedy.With(fmt.Errorf("the bundle for %s has no artifact %q", n.Release.Kubernetes, name),
-			"build it again: clusterctl bundle build --kubernetes %s%s", n.Release.Kubernetes, with)
+			"rebuild the bundle: clusterctl bundle build --kubernetes %s%s", n.Release.Kubernetes, with)
 	}
 	return b, nil
 }

@@ -199,7 +199,7 @@ func lostState(t *testing.T, m *site, c *cluster) {
 	}
 	before := m.content(t)
 	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, id.ClusterUID, "state is missing", machine1, machine2)
-	c.cli(t, "down", c.spec, "--yes").exits(t, 1).says(t, "restore the state from a copy, and run down again", machine1, machine2)
+	c.cli(t, "down", c.spec, "--yes").exits(t, 1).says(t, "restore the cluster state from a copy, and run \"down\" again", machine1, machine2)
 	c.noState(t)
 	m.unchanged(t, before)
 	if err := errors.Join(os.RemoveAll(c.stateDir()), os.Rename(away, c.stateDir())); err != nil {

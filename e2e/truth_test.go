@@ -129,7 +129,7 @@ func flushedRules(t *testing.T, c *cluster) {
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 	c.sh(t, trueWorker, "nft flush ruleset")
 	c.cli(t, "status", c.spec).exits(t, 1).says(t, trueWorker+": service address")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0).says(t, "rules were flushed", "host ports")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 0).says(t, "rules were flushed", "hostPort forwarding rules")
 	worker, _ := c.inventory(t).Get(trueWorker)
 	eventually(t, time.Minute, "the host port responds", func(ctx context.Context) error {
 		_, err := c.try(ctx, trueWorker, "curl --silent --max-time 2 http://"+worker.Address.String()+":8088")

@@ -46,7 +46,7 @@ func TestAnAuthorityOfOnesOwnFoundsTheClusterAndIsReplacedByARotationAlone(t *te
 		t.Errorf("the key's file is not needed any more: %v", err)
 	}
 	next := write()
-	if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.HasSuffix(err.Error(), "to replace it: clusterctl certs rotate "+s.Path+" --ca cluster") {
+	if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.HasSuffix(err.Error(), "to switch to the CA in the spec: clusterctl certs rotate "+s.Path+" --ca cluster") {
 		t.Errorf("with another authority in the files: %v", err)
 	}
 	if read, err := cluster.Own(s, pki.ClusterCA, noon); err != nil || string(read.CertPEM) != string(next.CertPEM) {

@@ -56,7 +56,7 @@ func TestNodeIsInitialisedWhenTheTaintIsGone(t *testing.T) {
 		t.Error(err)
 	}
 	n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: "node.cloudprovider.kubernetes.io/uninitialized", Value: "true", Effect: corev1.TaintEffectNoSchedule})
-	if err := gate.Initialised(n); err == nil || err.Error() != "it still has the taint node.cloudprovider.kubernetes.io/uninitialized" {
+	if err := gate.Initialised(n); err == nil || err.Error() != "the node still has the taint node.cloudprovider.kubernetes.io/uninitialized" {
 		t.Errorf("error %v", err)
 	}
 }

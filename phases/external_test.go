@@ -223,7 +223,7 @@ func TestAnExternalEtcdThatNobodyReachesIsNamedBeforeAnythingIsChanged(t *testin
 	synctest.Test(t, func(t *testing.T) {
 		found := check.AskExternalEtcd(t.Context(), env)
 		if len(found) != 1 || found[0].IsRefusal() || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, "no route to etcd.example.com:2379") ||
-			found[0].Remedy != "check connectivity from the control-plane hosts and the certificate files in spec.etcd.external" {
+			found[0].Remedy != "check that the control-plane hosts can reach etcd, and check the certificate files in spec.etcd.external" {
 			t.Errorf("found %+v", found)
 		}
 	})

@@ -48,7 +48,7 @@ func TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody(t *testing.T) {
 		}}
 		began := time.Now()
 		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil))
-		if _, ok := errors.AsType[*engine.LeftError](err); !ok || !strings.Contains(err.Error(), "blocked by example.test/hold; if no controller will remove the node's finalizers, remove them manually: clusterctl kubectl spec.yaml -- patch node worker-8 ") {
+		if _, ok := errors.AsType[*engine.LeftError](err); !ok || !strings.Contains(err.Error(), "blocked by finalizers: example.test/hold; if no controller will remove the node's finalizers, remove them manually: clusterctl kubectl spec.yaml -- patch node worker-8 ") {
 			t.Errorf("error %v", err)
 		}
 		if took := time.Since(began); took < 20*time.Second || took > 22*time.Second {
@@ -76,7 +76,7 @@ func TestAPodThatABudgetKeepsOnANodeThatLeavesStopsTheRun(t *testing.T) {
 		})
 		s.env.Kube = &kube.Client{Interface: api}
 		err := s.env.Evacuate(t.Context(), "worker-1", "leave", event.Discard)
-		if err == nil || !strings.HasSuffix(err.Error(), "; node worker-1 stays cordoned; relax the PodDisruptionBudgets or set spec.upgradePolicy.stuckBudget to delete, "+
+		if err == nil || !strings.HasSuffix(err.Error(), "; node worker-1 stays cordoned; relax the PodDisruptionBudgets or set spec.upgradePolicy.stuckBudget to \"delete\", "+
 			"then run the same command again") {
 			t.Errorf("error %v", err)
 		}
@@ -169,8 +169,8 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 		}}
 		planned := planOf(t, s.env.Cluster, []engine.Phase{leave}, nil)
 		err := s.run(t.Context(), planned)
-		if err == nil || !strings.Contains(err.Error(), "still present: csi-1 of driver x.csi; the Node object is kept until they are detached; "+
-			"if the machine is permanently shut down, taint the node and then run up again: clusterctl kubectl spec.yaml -- taint node worker-9 node.kubernetes.io/out-of-service=") {
+		if err == nil || !strings.Contains(err.Error(), "still present: csi-1 of driver x.csi; the Node object is kept until the volumes are detached; "+
+			"if the machine is permanently shut down, taint the node: clusterctl kubectl spec.yaml -- taint node worker-9 node.kubernetes.io/out-of-service=") {
 			t.Errorf("error %v", err)
 		}
 		if _, err := api.CoreV1().Nodes().Get(t.Context(), "worker-9", metav1.GetOptions{}); err != nil {
@@ -207,7 +207,7 @@ func TestAVolumeWhoseDriverIsGoneIsNotWaitedFor(t *testing.T) {
 		s.env.Kube = &kube.Client{Interface: api}
 		began := time.Now()
 		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil))
-		if err == nil || time.Since(began) > 10*time.Second || !strings.HasSuffix(err.Error(), "; the Node object is kept until they are detached; "+
+		if err == nil || time.Since(began) > 10*time.Second || !strings.HasSuffix(err.Error(), "; the Node object is kept until the volumes are detached; "+
 			"if the CSI driver was permanently removed, delete the VolumeAttachment manually: clusterctl kubectl spec.yaml -- patch volumeattachment csi-1 --type=merge -p "+
 			`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl spec.yaml -- delete volumeattachment csi-1 --ignore-not-found`) {
 			t.Errorf("after %v: %v", time.Since(began), err)

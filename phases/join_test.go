@@ -333,7 +333,7 @@ func TestAHostThatCannotListenSaysWhy(t *testing.T) {
 		return host.Result{}, err
 	}, "sh", "-c", gate.ListenScript)
 	synctest.Test(t, func(t *testing.T) {
-		if err := join(t, s, etcd); err == nil || !strings.Contains(err.Error(), "listen at 192.0.2.12:2380 on cp-2") || !strings.Contains(err.Error(), "not found") {
+		if err := join(t, s, etcd); err == nil || !strings.Contains(err.Error(), "test listener at 192.0.2.12:2380 on cp-2") || !strings.Contains(err.Error(), "not found") {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -368,7 +368,7 @@ func TestALearnerThatVotesByNowStays(t *testing.T) {
 	etcd := &fakeEtcd{list: etcdapi.Members{{ID: 1, Name: "a", Voter: true, Alive: true}, {ID: 2, Name: "b", Voter: true, Alive: true}}}
 	r := resource.NoMember{Name: "b", Learner: true}
 	err := apply.Etcd(t.Context(), etcd, []plan.Step{{Key: r.Key(), Verb: plan.Delete, Want: r}}, func(plan.Step) {})
-	if err == nil || !strings.Contains(err.Error(), "was not removed, because it has become a voting member; run up again to continue") || len(etcd.list) != 2 {
+	if err == nil || !strings.Contains(err.Error(), "was not removed, because it has become a voting member; run \"up\" again to continue") || len(etcd.list) != 2 {
 		t.Errorf("error %v, members %v", err, etcd.list)
 	}
 }

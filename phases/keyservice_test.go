@@ -28,7 +28,7 @@ func TestNoAPIServerIsRestartedWithoutItsKeyService(t *testing.T) {
 			said = append(said, entry(t, w, s)...)
 		}
 	}
-	const want = "there is no socket /run/kms.sock; start the KMS plugin on the host, or correct spec.kubernetes.kms"
+	const want = "socket /run/kms.sock does not exist; start the KMS plugin on the host, or correct spec.kubernetes.kms"
 	if len(said) != len(s.env.Cluster.Planes(nil)) || !strings.HasSuffix(said[0], want) {
 		t.Errorf("%q", said)
 	}

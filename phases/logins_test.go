@@ -61,7 +61,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 		want         string
 	}{
 		"all is well":           {},
-		"another issuer":        {path: "/.well-known/openid-configuration", answer: `{"issuer": "https://old.example"}`, want: `the OIDC issuer https://example.com is not usable from this API server: the discovery document has issuer "https://old.example"`},
+		"another issuer":        {path: "/.well-known/openid-configuration", answer: `{"issuer": "https://old.example"}`, want: `the OIDC issuer https://example.com is not usable from this API server: the discovery document reports a different issuer, "https://old.example"`},
 		"no keys":               {path: "/keys", answer: "{}", want: "no signing keys found at https://example.com/keys"},
 		"a page":                {path: "/review", answer: "<html>", want: "the authentication webhook is not usable from this API server: https://example.com/review: invalid JSON"},
 		"something else":        {path: "/review", answer: `{"kind": "Login"}`, want: `the response has kind "Login" instead of TokenReview or SubjectAccessReview`},

@@ -146,7 +146,7 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	}
 	s, inv := parse(t, text)
 	_, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
-	if err == nil || !strings.Contains(err.Error(), "has the identity of cluster of-another-one, but its keys are missing; restore its secrets from a backup") {
+	if err == nil || !strings.Contains(err.Error(), "belongs to cluster of-another-one, but that cluster's keys are missing; restore the secrets in the cluster state from a backup") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -210,7 +210,7 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	c := valueOf(t, s, inv, newSecrets(t))
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	c.Blank = map[string]bool{"cp-1": true, "cp-2": true, "cp-3": true}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run up; (2) restore a backup: clusterctl etcd restore spec.yaml --from latest; (3) delete the cluster, including its keys and local backups: clusterctl down spec.yaml") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run \"up\" again; (2) restore a backup: clusterctl etcd restore spec.yaml --from latest; (3) delete the cluster, including its keys and local backups: clusterctl down spec.yaml") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Blank["cp-2"] = false

@@ -117,7 +117,7 @@ func TestReleaseIsNotStoppedByAWebhookThatDoesNotAnswer(t *testing.T) {
 				return true, nil, apierrors.NewInternalError(errors.New(`failed calling webhook "all.example.com": failed to call webhook: EOF`))
 			})
 			want := []string{"MutatingWebhookConfiguration policy: webhook all.example.com intercepts changes to nodes, but " + server +
-				" is unavailable: failed to call webhook: EOF; the configuration was deleted so that teardown can continue"}
+				" is unavailable: failed to call webhook: EOF; the webhook configuration was deleted so that teardown can continue"}
 			if told, err := released(t, api); err != nil || !slices.Equal(told, want) {
 				t.Errorf("error %v, told %q, want %q", err, told, want)
 			}
@@ -131,7 +131,7 @@ func TestReleaseWaitsForLoadBalancersAndNotForeverForVolumes(t *testing.T) {
 	data := volume("data", corev1.PersistentVolumeReclaimDelete, dynamic) // nobody deletes it
 	synctest.Test(t, func(t *testing.T) {
 		told, err := released(t, fake.NewClientset(data))
-		if want := []string{"volume data (vol-data) remains: the cluster did not delete it within 5m0s; delete it in the cloud"}; err != nil || !slices.Equal(told, want) {
+		if want := []string{"volume data (vol-data) still exists: the cluster did not delete it within 5m0s; delete it in the cloud"}; err != nil || !slices.Equal(told, want) {
 			t.Errorf("error %v, told %q, want %q", err, told, want)
 		}
 	})

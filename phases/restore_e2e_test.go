@@ -152,7 +152,7 @@ func TestAFullEtcdIsMadeSmallerAndTakesWritesAgain(t *testing.T) {
 		t.Errorf("where nothing is to be won: %+v, %v", saved, err)
 	}
 	m.hosts["cp-2"].signal(syscall.SIGKILL)
-	if _, err := defrag.Defragment(t.Context(), env, m.health(t), event.Discard); err == nil || !strings.Contains(err.Error(), "recover that member first: clusterctl up ") {
+	if _, err := defrag.Defragment(t.Context(), env, m.health(t), event.Discard); err == nil || !strings.Contains(err.Error(), "recover the unreachable member first: clusterctl up ") {
 		t.Errorf("with a dead member: %v", err)
 	}
 }

@@ -27,7 +27,7 @@ func Up() []engine.Phase {
 		{Name: "bundle", Doc: "install binaries", Waves: programWaves},
 		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},
 		{Name: "apiserver", Doc: "start or update API servers", Waves: apiServerWaves},
-		{Name: "runtime", Doc: "set up the container runtime, images and local balancer", Waves: runtimeWaves},
+		{Name: "runtime", Doc: "set up the container runtime, images and the node-local API load balancer", Waves: runtimeWaves},
 		{Name: "controllers", Doc: "start or update controller managers and schedulers", Waves: controllerWaves},
 		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlane},
 		{Name: "objects", Doc: "apply RBAC for nodes and users", Waves: bootstrapObjects, Replan: true},

@@ -76,7 +76,7 @@ func newCA(name Authority, alg Algorithm, now time.Time, rand io.Reader) (CA, er
 	}
 	serial, err := newSerial(rand)
 	if err != nil {
-		return CA{}, fmt.Errorf("number %s: %w", name, err)
+		return CA{}, fmt.Errorf("generate a serial number for %s: %w", name, err)
 	}
 	id, err := keyID(key.Public())
 	if err != nil {
@@ -144,7 +144,7 @@ func (c CA) vouched(next CA, now time.Time, rand io.Reader) (CA, error) {
 	}
 	serial, err := newSerial(rand)
 	if err != nil {
-		return next, fmt.Errorf("number %s: %w", next.Name, err)
+		return next, fmt.Errorf("generate a serial number for %s: %w", next.Name, err)
 	}
 	template := *next.cert
 	template.SerialNumber, template.AuthorityKeyId = serial, c.cert.SubjectKeyId

@@ -101,7 +101,7 @@ func (g *generations[T]) restore(of Material, in storedSecrets, read func(stored
 		case stored.Is == "next" && g.next == nil:
 			g.next = []T{v}
 		default:
-			return fmt.Errorf("%s has a duplicate or unknown key generation", of)
+			return fmt.Errorf("the key rotation record of %s has a duplicate or unknown entry", of)
 		}
 	}
 	g.ending, g.back = slices.Contains(in.Ending, of), slices.Contains(in.TakenBack, of)
@@ -168,7 +168,7 @@ type NewerError struct{ Format int }
 
 func (e *NewerError) Error() string {
 	return fmt.Sprintf("written by a newer clusterctl (format %d, this version supports up to %d); %s", e.Format, formatRotated,
-		remedy.Text("upgrade to that version or later"))
+		remedy.Text("use a newer release of clusterctl"))
 }
 
 // Decode reads what Encode wrote and refuses anything that is damaged or incomplete, and with a *NewerError what a

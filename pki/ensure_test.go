@@ -222,7 +222,7 @@ func TestBadRequestsAreRefusedTogetherAndNothingChanges(t *testing.T) {
 		{Host: "w1", Name: "y", CA: "other", Usage: Client, CommonName: "x"},
 		{Host: "w1", Name: "z", CA: ClusterCA, Usage: "any", CommonName: "x"},
 	}, noon, rand.Reader)
-	for _, want := range []string{"x certificate of w1 is requested twice", `no certificate authority "other"`, `usage "any"`} {
+	for _, want := range []string{"x certificate of w1 is requested twice", `unknown certificate authority "other"`, `usage "any"`} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %q", err, want)
 		}

@@ -287,7 +287,7 @@ func (s *Secrets) Drop(m Material) error {
 	case Idle:
 		return notRotated(m)
 	case Introduced:
-		return fmt.Errorf("cannot drop the previous %s: it is still the signing key", m)
+		return fmt.Errorf("cannot drop the previous %s key: it is still the active key", m)
 	case Dropped:
 		return nil
 	}
@@ -299,7 +299,7 @@ func (s *Secrets) Drop(m Material) error {
 	default:
 		g := s.authorities[Authority(m)]
 		if left := s.issuedBy(g.previous, g.current); len(left) > 0 {
-			return fmt.Errorf("cannot drop the previous %s: it signed %s", m, firstOf(left))
+			return fmt.Errorf("cannot drop the previous %s key: it signed certificates that have not been reissued: %s", m, firstOf(left))
 		}
 		g.drop(keyless(g.previous)...)
 	}
@@ -328,7 +328,7 @@ func (s *Secrets) Back(m Material) error {
 	case stage == Idle || m == Leaves:
 		return notRotated(m)
 	case stage == Dropped:
-		return fmt.Errorf("the previous %s is no longer trusted", m)
+		return fmt.Errorf("cannot roll back the rotation: the previous %s key is no longer trusted", m)
 	case m == Material(ClusterCA) && s.announced:
 		s.announced = false
 		if stage == Switched {
@@ -346,7 +346,7 @@ func (s *Secrets) Back(m Material) error {
 		s.encryption.withdraw(s.encryption.next...)
 	default:
 		if left := s.issuedBy(g.next, g.current); len(left) > 0 {
-			return fmt.Errorf("cannot withdraw the new %s: it signed %s", m, firstOf(left))
+			return fmt.Errorf("cannot withdraw the new %s key: it signed certificates that have not been reissued: %s", m, firstOf(left))
 		}
 		g.withdraw(keyless(g.next)...)
 	}
@@ -362,11 +362,11 @@ func (s *Secrets) Finish(m Material) error {
 		return err
 	}
 	if stage := r.stage(); stage != Idle && stage != Dropped {
-		return fmt.Errorf("cannot finish the rotation of %s: the previous generation is still trusted", m)
+		return fmt.Errorf("cannot finish the rotation of %s: the previous key is still trusted", m)
 	}
 	if m == Leaves {
 		if left := s.titles(func(l Leaf) bool { return l.renew }); len(left) > 0 {
-			return fmt.Errorf("cannot finish the rotation of %s: not yet reissued: %s", m, firstOf(left))
+			return fmt.Errorf("cannot finish the rotation of %s: these certificates have not been reissued: %s", m, firstOf(left))
 		}
 	}
 	r.finish()
@@ -392,7 +392,7 @@ func (s *Secrets) Recall(name string) error {
 	}
 	i := slices.IndexFunc(g.dropped, named)
 	if i < 0 {
-		return fmt.Errorf("there is no encryption key %q", name)
+		return fmt.Errorf("encryption key %q is not in the cluster state", name)
 	}
 	g.previous = append(slices.Clone(g.previous), g.dropped[i])
 	g.dropped = slices.Delete(slices.Clone(g.dropped), i, i+1)

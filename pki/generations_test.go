@@ -289,18 +289,18 @@ func TestWhatIsStillNeededIsNotDropped(t *testing.T) {
 	}
 	refused(s.Introduce("other", "", noon, rand.Reader), `unknown key material "other"`)
 	mustRun(t, s, steps(t, ca, reqs, noon)[:1])
-	refused(s.Drop(ca), "drop the previous ca: it is still the signing key")
+	refused(s.Drop(ca), "drop the previous ca key: it is still the active key")
 	refused(s.Finish(ca), "still trusted")
 	mustRun(t, s, steps(t, ca, reqs, noon)[:3])
-	refused(s.Drop(ca), "it signed admin certificate, clusterctl certificate, apiserver certificate of cp1, and 9 more")
+	refused(s.Drop(ca), "have not been reissued: admin certificate, clusterctl certificate, apiserver certificate of cp1, and 9 more")
 	mustEnsure(t, s, reqs[:len(reqs)-1], noon) // all but one
-	refused(s.Drop(ca), "it signed clusterctl certificate")
+	refused(s.Drop(ca), "have not been reissued: clusterctl certificate")
 	mustEnsure(t, s, reqs, noon)
 	if err := s.Drop(ca); err != nil {
 		t.Error(err)
 	}
 	mustRun(t, s, steps(t, Leaves, reqs, noon)[:1])
-	refused(s.Finish(Leaves), "not yet reissued: ")
+	refused(s.Finish(Leaves), "these certificates have not been reissued: ")
 }
 
 // TestADroppedAuthorityIsKnownAndSignsNothingMore: a host that was off for long is recognised by it, and its key is
@@ -350,7 +350,7 @@ func TestSecretsOfAnEarlierProgramStayAsTheyAre(t *testing.T) {
 
 func TestANewerFormIsRefusedAsSuch(t *testing.T) {
 	_, err := Decode([]byte(`{"format": 3}`))
-	if want := "written by a newer clusterctl (format 3, this version supports up to 2); upgrade to that version or later"; err == nil || err.Error() != want {
+	if want := "written by a newer clusterctl (format 3, this version supports up to 2); use a newer release of clusterctl"; err == nil || err.Error() != want {
 		t.Errorf("got %v", err)
 	}
 }

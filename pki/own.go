@@ -104,7 +104,7 @@ func maySign(c *x509.Certificate, now time.Time) error {
 	case now.After(c.NotAfter):
 		return fmt.Errorf("the CA expired on %s", c.NotAfter.Format(time.DateOnly))
 	case c.NotAfter.Sub(now) < leastCALife:
-		return fmt.Errorf("the CA expires on %s, which is too soon: all its certificates would expire with it", c.NotAfter.Format(time.DateOnly))
+		return fmt.Errorf("the CA expires on %s, but it must remain valid for at least %d days", c.NotAfter.Format(time.DateOnly), leastCALife/(24*time.Hour))
 	case now.Before(c.NotBefore):
 		return fmt.Errorf("the CA is not valid before %s", c.NotBefore.Format(time.DateOnly))
 	case algorithmOf(c.PublicKey) == "":
@@ -169,7 +169,7 @@ func (c CA) Is(certPEM []byte) bool {
 func (c CA) Apart(others ...CA) error {
 	for _, o := range others {
 		if samePublic(c.cert.PublicKey, o.cert.PublicKey) {
-			return remedy.With(fmt.Errorf("%s has the same key as %s and would accept that CA's clients", c.Name, o.Name), "use a separate CA")
+			return remedy.With(fmt.Errorf("%s has the same key as %s, so client certificates issued by one CA would be valid for both", c.Name, o.Name), "use a separate CA")
 		}
 	}
 	return nil
@@ -182,7 +182,7 @@ func (s *Secrets) IntroduceCA(ca CA) error {
 		return nil
 	}
 	if g.current.cert.Equal(ca.cert) {
-		return fmt.Errorf("%s is already the signing CA", ca.Name)
+		return fmt.Errorf("the supplied CA certificate is already in use as %s", ca.Name)
 	}
 	for _, name := range Authorities() {
 		if name != ca.Name {

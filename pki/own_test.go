@@ -118,7 +118,7 @@ func TestOwnAuthority(t *testing.T) {
 		"for servers alone": {change: func(o *own) { o.template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }, key: encoded(t, "PRIVATE KEY", ec),
 			want: "both server and client authentication"},
 		"ended":     {change: func(o *own) { o.template.NotAfter = now.Add(-time.Hour) }, key: encoded(t, "PRIVATE KEY", ec), want: "expired on 2026-12-01"},
-		"ends soon": {change: func(o *own) { o.template.NotAfter = now.AddDate(0, 0, 29) }, key: encoded(t, "PRIVATE KEY", ec), want: "expires on 2026-12-30, which is too soon: all its certificates would expire with it"},
+		"ends soon": {change: func(o *own) { o.template.NotAfter = now.AddDate(0, 0, 29) }, key: encoded(t, "PRIVATE KEY", ec), want: "expires on 2026-12-30, but it must remain valid for at least 30 days"},
 		"too weak":  {change: func(o *own) { o.key = small }, key: encoded(t, "PRIVATE KEY", small), want: "1024 bits"},
 	} {
 		o := plain()
@@ -225,7 +225,7 @@ func TestACompanysAuthority(t *testing.T) {
 
 	shared := company(t, "here", keys[1], root, 2)
 	shared.Name = EtcdCA
-	if err := here.IntroduceCA(shared); err == nil || !strings.Contains(err.Error(), "etcd-ca has the same key as ca and would accept that CA's clients; use a separate CA") {
+	if err := here.IntroduceCA(shared); err == nil || !strings.Contains(err.Error(), "etcd-ca has the same key as ca, so client certificates issued by one CA would be valid for both; use a separate CA") {
 		t.Errorf("one authority for two: %v", err)
 	}
 	const m = Material(ClusterCA)

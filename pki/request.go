@@ -73,9 +73,9 @@ func (r Request) life() time.Duration { return cmp.Or(r.Life, LeafLife) }
 func (r Request) check() error {
 	switch {
 	case r.Name == "":
-		return errors.New("certificate request without a name")
+		return errors.New("certificate request has no name")
 	case !slices.Contains(Authorities(), r.CA):
-		return fmt.Errorf("%s: no certificate authority %q", r.title(), r.CA)
+		return fmt.Errorf("%s: unknown certificate authority %q", r.title(), r.CA)
 	case r.Usage.extKeyUsages() == nil:
 		return fmt.Errorf("%s: usage %q is not one of %s, %s, %s", r.title(), r.Usage, Server, Client, Both)
 	case r.CommonName == "":

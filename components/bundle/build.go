@@ -66,7 +66,7 @@ func build(ctx context.Context, r release.Release, o Options) (*Bundle, error) {
 		}
 	}
 	if err := group.Wait(); err != nil {
-		return nil, fmt.Errorf("build the bundle of Kubernetes %s: %w", r.Kubernetes, err)
+		return nil, fmt.Errorf("cannot build the Kubernetes %s bundle: %w", r.Kubernetes, err)
 	}
 	return b.finish(r, records)
 }
@@ -189,7 +189,7 @@ func (b *builder) make(ctx context.Context, t *track, c release.Component, a rel
 	}
 	t.step(StepPack)
 	if err := r.describe(ctx, program); err != nil {
-		return record{}, fmt.Errorf("artifact %s: read its build information: %w", a.Name, err)
+		return record{}, fmt.Errorf("artifact %s: cannot read the binary's Go build information: %w", a.Name, err)
 	}
 	r.Artifact, err = b.pack(ctx, c, a, program, filepath.Join(scratch, "image.tar"))
 	if err != nil {
@@ -279,7 +279,7 @@ func (b *builder) finish(r release.Release, records []*record) (*Bundle, error) 
 	}
 	sbom, err := billOfMaterials(m, kept, records)
 	if err != nil {
-		return nil, fmt.Errorf("write the bill of materials: %w", err)
+		return nil, fmt.Errorf("cannot generate the SBOM: %w", err)
 	}
 	m.SBOM = File{Name: sbomFile, SHA256: sha256Hex(sbom)}
 	data, err := encode(m)

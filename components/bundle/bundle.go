@@ -31,7 +31,7 @@ type Bundle struct {
 type NotBuiltError struct{ Dir, Kubernetes, OS, Arch string }
 
 func (e *NotBuiltError) Error() string {
-	return fmt.Sprintf("no bundle of Kubernetes %s for %s/%s in %s; %s",
+	return fmt.Sprintf("no Kubernetes %s bundle for %s/%s was found in %s; %s",
 		e.Kubernetes, e.OS, e.Arch, e.Dir, remedy.Textf("import one: clusterctl bundle import FILE --key KEY; or build it: %s", buildCommand(e.Dir, e.Kubernetes, e.Arch)))
 }
 

@@ -30,7 +30,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("component %s, artifact %s: %q reports %q, expected %q: the linker's -X path or the pinned version is wrong",
+	return fmt.Sprintf("component %s, artifact %s: the command %q reports %q, expected %q; either the pinned version or the variable that sets it (go build -ldflags -X) is wrong",
 		e.Component, e.Artifact, e.Question, e.Got, e.Want)
 }
 
@@ -38,7 +38,7 @@ func (e *VersionError) Error() string {
 type ArchError struct{ Artifact, Want, Got string }
 
 func (e *ArchError) Error() string {
-	return fmt.Sprintf("artifact %s is %s, expected %s", e.Artifact, e.Got, e.Want)
+	return fmt.Sprintf("artifact %s has the wrong binary format (found: %s; expected: %s)", e.Artifact, e.Got, e.Want)
 }
 
 // checkProgram asks the program at path all questions of its release entry. A
@@ -113,7 +113,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	case agent := <-agents:
 		return agent, nil
 	default:
-		return "", fmt.Errorf("run %q: the binary sent no request", strings.Join(c.Args, " "))
+		return "", fmt.Errorf("cannot check the binary's version: %q sent no request to the local test server", strings.Join(c.Args, " "))
 	}
 }
 
@@ -121,7 +121,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 func listenForAgents(agents chan<- string) (url string, stop func(), err error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return "", nil, fmt.Errorf("listen for the binary under test: %w", err)
+		return "", nil, fmt.Errorf("cannot start a local test server to check the binary's version: %w", err)
 	}
 	server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		select {

@@ -66,7 +66,7 @@ func (t toolchain) crossInputs(ctx context.Context, a release.Artifact) ([]strin
 	libc := strings.ReplaceAll(lastLine("#include <features.h>\n__GLIBC__ __GLIBC_MINOR__\n", cc, "-E", "-P", "-"), " ", ".")
 	if failed != nil {
 		packages := fmt.Sprintf("gcc-%s libc6-dev-%s-cross %s-dev:%[2]s pkg-config", strings.ReplaceAll(t.triplet(), "_", "-"), t.goarch, a.Cgo)
-		return nil, nil, remedy.With(fmt.Errorf("%s needs a C cross-compiler and %s for %s: %w", a.Name, a.Cgo, t.goarch, failed),
+		return nil, nil, remedy.With(fmt.Errorf("building %s requires a C cross-compiler and %s for %s: %w", a.Name, a.Cgo, t.goarch, failed),
 			"install the cross toolchain: dpkg --add-architecture %s && apt-get update && apt-get install %s", t.goarch, packages)
 	}
 	return []string{t.version, cc, compiler, lib, libc}, []library{{a.Cgo, lib}, {"glibc", libc}}, nil

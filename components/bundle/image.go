@@ -187,7 +187,7 @@ func readImage(path string) (imageFacts, error) {
 	}
 	var index v1.IndexManifest
 	if err := json.Unmarshal(files["index.json"], &index); err != nil {
-		return imageFacts{}, fmt.Errorf("read index.json of the image: %w", err)
+		return imageFacts{}, fmt.Errorf("read index.json from the image archive: %w", err)
 	}
 	if len(index.Manifests) != 1 {
 		return imageFacts{}, fmt.Errorf("index.json lists %d images, expected 1", len(index.Manifests))
@@ -224,7 +224,7 @@ func smallFiles(path string) (map[string][]byte, error) {
 			continue
 		}
 		if out[header.Name], err = io.ReadAll(t); err != nil {
-			return nil, fmt.Errorf("read %s of the image: %w", header.Name, err)
+			return nil, fmt.Errorf("read %s from the image archive: %w", header.Name, err)
 		}
 	}
 }

@@ -51,11 +51,11 @@ func (t toolchain) lookUpPatch(ctx context.Context, r release.Release) (upstream
 	found, err := t.query(ctx, "list", "-m", "-json", release.KubernetesModule+"@"+r.Kubernetes)
 	if err != nil {
 		return found, fmt.Errorf("the Kubernetes version %s does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
-			remedy.Textf("choose a published patch, such as %s", r.Pinned), err)
+			remedy.Textf("choose a published patch release, such as %s", r.Pinned), err)
 	}
 	text, err := os.ReadFile(found.GoMod) // go list omits the required Go version if it is too new
 	if err != nil {
-		return found, fmt.Errorf("download the go.mod of Kubernetes %s: %w", r.Kubernetes, err)
+		return found, fmt.Errorf("read the go.mod file of Kubernetes %s: %w", r.Kubernetes, err)
 	}
 	m, err := modfile.ParseLax(found.GoMod, text, nil)
 	if err != nil || m.Go == nil {
@@ -75,7 +75,7 @@ func (t toolchain) checkSumDB(ctx context.Context, r release.Release) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("the sources of Kubernetes %s cannot be verified because Go's checksum database is disabled", r.Kubernetes),
-		"enable it (GOSUMDB, GONOSUMDB, GOPRIVATE), or choose the pinned patch %s", r.Pinned)
+		"enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use Kubernetes %s, whose checksums are built in", r.Pinned)
 }
 
 // retarget returns a copy of a component's recipe that builds c.Version instead of the pinned patch.
@@ -103,7 +103,7 @@ func (b *builder) retarget(ctx context.Context, c release.Component, recipe stri
 		// The linker sets the version that the binaries report, so running them would not reveal another source.
 		selected, err := requiredVersion(pending, c.Module)
 		if err == nil && selected != c.Version {
-			err = fmt.Errorf("the build recipe resolves %s to %s, so it cannot build %s", c.Module, selected, c.Version)
+			err = fmt.Errorf("the build dependencies resolve module %s to version %s instead of the requested %s", c.Module, selected, c.Version)
 		}
 		return err
 	})
@@ -159,7 +159,7 @@ func requiredVersion(dir, path string) (string, error) {
 			return r.Mod.Version, nil
 		}
 	}
-	return "", fmt.Errorf("the module in %s does not require %s", dir, path)
+	return "", fmt.Errorf("the go.mod file in %s does not list %s as a dependency", dir, path)
 }
 
 // RecipeDir returns the directory of a bundle store that holds extracted and rewritten recipes.

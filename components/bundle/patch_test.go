@@ -43,9 +43,9 @@ func TestPatchLookUp(t *testing.T) {
 	_, err = lookUp("v1.37.51")
 	wantError(t, err, "Kubernetes v1.37.51 requires Go 1.99.0 or later")
 	_, err = lookUp("v1.37.52")
-	wantError(t, err, "does not exist", "; choose a published patch, such as v1.37.3")
+	wantError(t, err, "does not exist", "; choose a published patch release, such as v1.37.3")
 	_, err = CheckBuild(t.Context(), Options{Root: "../..", Dir: t.TempDir(), Kubernetes: "v1.37.50", OS: "linux", Arch: runtime.GOARCH})
-	wantError(t, err, "; enable it (GOSUMDB, GONOSUMDB, GOPRIVATE), or choose the pinned patch")
+	wantError(t, err, "; enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use Kubernetes v1.37.3, whose checksums are built in")
 }
 
 func TestRewriteFollowsThePatchsStagingModulesAndPins(t *testing.T) {
@@ -72,7 +72,7 @@ func TestAllMissingPrerequisitesAreReportedTogether(t *testing.T) {
 	if entries, err := os.ReadDir(l.options.Dir); err != nil || len(entries) > 0 {
 		t.Errorf("the store has %v, error %v", entries, err)
 	}
-	wantError(t, checkBuildOS("darwin"), "; build the bundle on Linux, then set spec.bundle or import the exported file")
+	wantError(t, checkBuildOS("darwin"), "; build the bundle on Linux, then either push it to a registry and set spec.bundle, or export it and import it on this machine")
 }
 
 func TestForeignBinariesAreCheckedOrReportedAsUnchecked(t *testing.T) {

@@ -46,7 +46,7 @@ type payload struct {
 func readPayload(ctx context.Context, p release.Payload) (payload, error) {
 	files, err := payloadFiles(p, "", runtime.GOARCH)
 	if err != nil {
-		return payload{}, remedy.With(fmt.Errorf("collect the bundle's host tools: %w", err),
+		return payload{}, remedy.With(fmt.Errorf("cannot copy the host tools from this machine into the bundle: %w", err),
 			"install their packages: apt-get install %s", strings.Join(p.Packages, " "))
 	}
 	packages, err := packagesOf(ctx, slices.Sorted(maps.Values(files)))
@@ -112,7 +112,7 @@ func packagesOf(ctx context.Context, paths []string) ([]library, error) {
 	}
 	found, err := exec.CommandContext(ctx, "dpkg-query", append([]string{"--search"}, candidates...)...).Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != 1) { // 1: some path is unknown
-		return nil, fmt.Errorf("find the packages of the host tools with dpkg-query: %w", err)
+		return nil, fmt.Errorf("dpkg-query cannot determine which packages provide the bundled host tools: %w", err)
 	}
 	owners := map[string]string{}
 	for line := range strings.Lines(string(found)) {
@@ -122,7 +122,7 @@ func packagesOf(ctx context.Context, paths []string) ([]library, error) {
 	}
 	for _, path := range paths {
 		if owners[strings.TrimPrefix(path, "/usr")] == "" {
-			return nil, fmt.Errorf("no package owns %s, so the SBOM cannot list it", path)
+			return nil, fmt.Errorf("%s does not belong to any installed Debian package, so it cannot be listed in the bundle's SBOM", path)
 		}
 	}
 	args := append([]string{"--show", "--showformat=${Package} ${Version}\n"}, slices.Compact(slices.Sorted(maps.Values(owners)))...)

@@ -45,7 +45,7 @@ func wallTime(cpu time.Duration) time.Duration { return cpu / time.Duration(min(
 // newBuilder selects the components to build and checks all their prerequisites.
 func newBuilder(ctx context.Context, r release.Release, o Options) (*builder, error) {
 	if o.OS != "linux" {
-		return nil, fmt.Errorf("operating system %q is not supported: hosts run linux", o.OS)
+		return nil, fmt.Errorf("operating system %q is not supported: hosts must run Linux", o.OS)
 	}
 	if err := checkBuildOS(runtime.GOOS); err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func checkBuildOS(goos string) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("bundles cannot be built on %s", goos),
-		"build the bundle on Linux, then set spec.bundle or import the exported file")
+		"build the bundle on Linux, then either push it to a registry and set spec.bundle, or export it and import it on this machine")
 }
 
 func (b *builder) recipe(c release.Component) string {
@@ -133,5 +133,5 @@ func (t toolchain) checkGo(subject, need string) error {
 	if !version.IsValid(have) || version.Compare(have, "go"+need) >= 0 {
 		return nil
 	}
-	return &remedy.Error{Err: fmt.Errorf("%s requires Go %s or later, but PATH has %s", subject, need, have), Remedy: installGo}
+	return &remedy.Error{Err: fmt.Errorf("%s requires Go %s or later, but the version on PATH is %s", subject, need, have), Remedy: installGo}
 }

@@ -41,10 +41,10 @@ func Receive(ctx context.Context, dir string, manifest, sbom []byte, open func(A
 	}
 	name := bundleName(m.Kubernetes, m.OS, m.Arch)
 	if m.Schema != Schema || m.SBOM.Name != sbomFile || !filepath.IsLocal(name) || filepath.Base(name) != name {
-		return nil, fmt.Errorf("invalid bundle: expected schema %s", Schema)
+		return nil, fmt.Errorf("invalid bundle: the manifest does not conform to schema %s", Schema)
 	}
 	if sha256Hex(sbom) != m.SBOM.SHA256 {
-		return nil, errors.New("the SBOM does not match the manifest")
+		return nil, errors.New("the SBOM does not match the digest in the bundle's manifest")
 	}
 	s := store(dir)
 	for _, a := range m.Artifacts {
@@ -93,7 +93,7 @@ func (s store) receive(ctx context.Context, a Artifact, open func(Artifact) (io.
 		return err
 	}
 	if sha != a.SHA256 || size != a.Size {
-		return fmt.Errorf("received %d bytes with the digest %s, expected %d bytes with %s", size, sha, a.Size, a.SHA256)
+		return fmt.Errorf("received %d bytes with the digest %s, expected %d bytes with the digest %s", size, sha, a.Size, a.SHA256)
 	}
 	_, _, err = s.add(f.Name(), a.mode())
 	return err

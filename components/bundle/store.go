@@ -43,7 +43,7 @@ func (s store) lock(ctx context.Context, key string) (unlock func(), err error) 
 	}
 	f, err := file.Lock(ctx, s.lockfile(key), "", func(string) error { return nil })
 	if err != nil {
-		return nil, fmt.Errorf("wait for another build to finish: %w", err)
+		return nil, fmt.Errorf("cannot acquire the build lock: %w", err)
 	}
 	return func() { f.Close() }, nil
 }
@@ -79,7 +79,7 @@ func (s store) holds(sha string, size int64) error {
 	case n != size:
 		return fmt.Errorf("blob %s has %d bytes, expected %d", sha, n, size)
 	case got != sha:
-		return fmt.Errorf("blob %s has the digest %s", sha, got)
+		return fmt.Errorf("blob %s is corrupt: its actual digest is %s", sha, got)
 	}
 	return nil
 }

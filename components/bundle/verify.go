@@ -100,7 +100,7 @@ func (b *Bundle) verifyFiles() []Finding {
 	var findings []Finding
 	for _, e := range entries {
 		if e.Name() != manifestFile && e.Name() != b.SBOM.Name {
-			findings = append(findings, Finding{Artifact: e.Name(), Problem: "the manifest does not list this file"})
+			findings = append(findings, Finding{Artifact: e.Name(), Problem: "the bundle manifest does not list this file"})
 		}
 	}
 	sha, _, err := digest(filepath.Join(dir, b.SBOM.Name))

@@ -18,7 +18,7 @@ func TestVerifyFindsWhatIsWrong(t *testing.T) {
 	}{
 		"flipped byte": {func(t *testing.T, _ *lab, b *Bundle) {
 			check(t, flipByte(b.Path(mustArtifact(t, b, "fake"))))
-		}, "fake", "has the digest"},
+		}, "fake", "is corrupt: its actual digest is"},
 		"wrong size": {func(t *testing.T, _ *lab, b *Bundle) {
 			check(t, os.Truncate(b.Path(mustArtifact(t, b, "fake-image")), 1000))
 		}, "fake-image", "has 1000 bytes"},
@@ -39,7 +39,7 @@ func TestVerifyFindsWhatIsWrong(t *testing.T) {
 		}, "fake-image", "expected registry.example/other:v1"},
 		"wrong architecture": {func(_ *testing.T, _ *lab, b *Bundle) {
 			b.Arch = map[string]string{"amd64": "arm64", "arm64": "amd64"}[b.Arch]
-		}, "fake", "is EM_"},
+		}, "fake", "found: EM_"},
 		"artifact missing": {func(_ *testing.T, l *lab, _ *Bundle) {
 			c := &l.release.Components[0]
 			c.Artifacts = append(c.Artifacts, release.Artifact{Name: "etcd", Kind: release.Binary})

@@ -99,7 +99,7 @@ func (s *State) peerDrift(name string, l lease, peer *State) string {
 	case !l.subnet.IsValid() && peer != nil && peer.MAC != "" && s.Tunnels[peer.Subnet].MAC == peer.MAC:
 		// flanneld has not seen the deletion yet. If the Node returns first, flanneld ignores its new pod CIDR, because it
 		// compares only annotations (flannel, pkg/subnet/kube, handleUpdateLeaseEvent).
-		return fmt.Sprintf("the tunnel to %s belongs to a deleted Node", name)
+		return fmt.Sprintf("the tunnel to %s still exists although that Node was deleted", name)
 	}
 	return ""
 }
@@ -116,7 +116,7 @@ func (s *State) bridgeDrift(subnet netip.Prefix) string {
 	case s.Detached > 0:
 		return "pods are not attached to cni0"
 	case s.Unmapped:
-		return "pods have lost the rules for their host ports"
+		return "the hostPort forwarding rules of some pods are missing"
 	case s.Attached > 0 && (s.BridgeDown || !s.Partial && len(s.Bridge) == 0):
 		return "cni0 is down or has lost its address"
 	}

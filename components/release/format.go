@@ -45,9 +45,9 @@ func (f Format) Check() error {
 	if f.Version <= CurrentFormat {
 		return nil
 	}
-	err := fmt.Errorf("the cluster has format %d, but this clusterctl can only change clusters up to format %d", f.Version, CurrentFormat)
+	err := fmt.Errorf("the cluster uses format version %d, but this clusterctl release can modify only clusters with format version %d or lower", f.Version, CurrentFormat)
 	if f.Tool == "" {
-		return remedy.With(err, "use a newer release that supports format %d", f.Version)
+		return remedy.With(err, "upgrade to a release that supports format version %d", f.Version)
 	}
 	return remedy.With(err, "upgrade this binary to version %s or later", f.Tool)
 }

@@ -79,7 +79,7 @@ func Nearest(kubernetes string) (Release, error) {
 }
 
 func unsupported(kubernetes string) error {
-	return fmt.Errorf("unsupported Kubernetes version %q: use %s or another patch of these minor versions",
+	return fmt.Errorf("unsupported Kubernetes version %q: use %s or another patch release of these minor versions",
 		kubernetes, strings.Join(Supported(), ", "))
 }
 

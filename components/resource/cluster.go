@@ -97,7 +97,7 @@ type Node struct {
 }
 
 // OtherMachine is the Detail of a node object whose provider id is another machine's than the host's.
-const OtherMachine = "its machine no longer exists"
+const OtherMachine = "the Node's provider ID refers to a previous machine"
 
 func (n Node) Key() Key { return Key{"", KindNode, n.Host} }
 func (n Node) Digest() string {

@@ -73,7 +73,7 @@ const Flushed = "its packet filter rules were flushed"
 
 // Unregistered is the drift of a kubelet whose node object somebody has deleted: it makes one only when it starts
 // (kubernetes, pkg/kubelet, registerWithAPIServer).
-const Unregistered = "its node object is gone"
+const Unregistered = "the kubelet's Node object was deleted"
 
 // Facts is what was seen, by key. A key that is missing was not there.
 type Facts map[Key]Fact

@@ -82,7 +82,7 @@ func released(ctx context.Context, api *kube.Client, o resource.NoObject, phase 
 		Check: func(ctx context.Context) error {
 			left, err := api.Volumes(ctx, o.Class, corev1.VolumeReleased)
 			if err == nil && len(left) > 0 {
-				err = fmt.Errorf("left: %s", strings.Join(left, ", "))
+				err = fmt.Errorf("volumes remain for these deleted PVCs: %s", strings.Join(left, ", "))
 			}
 			return err
 		},
@@ -95,7 +95,7 @@ func released(ctx context.Context, api *kube.Client, o resource.NoObject, phase 
 	}
 	used, err := api.Volumes(ctx, o.Class, corev1.VolumeBound)
 	if err == nil && len(used) > 0 {
-		err = remedy.With(fmt.Errorf("this provisioner is needed to delete the volumes of PVCs %s", strings.Join(used, ", ")), "delete the claims first, or put the storage back in the spec")
+		err = remedy.With(fmt.Errorf("the storage provisioner cannot be removed while these PVCs use its volumes: %s", strings.Join(used, ", ")), "delete the PVCs first, or restore spec.addons.storage to its previous value")
 	}
 	return err
 }

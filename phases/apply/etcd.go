@@ -65,7 +65,7 @@ func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want res
 		m, ok := list.Find(r.Name, r.PeerURL)
 		switch {
 		case !ok:
-			return errors.New("not in the etcd member list")
+			return errors.New("the host is not in the etcd member list")
 		case m.Voter:
 			return nil
 		}
@@ -114,7 +114,7 @@ func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want r
 		return nil
 	}
 	if m.Voter && want.Learner {
-		return remedy.With(fmt.Errorf("etcd member %s was not removed, because it has become a voting member", m.Title()), "run up again to continue")
+		return remedy.With(fmt.Errorf("etcd member %s was not removed, because it has become a voting member", m.Title()), "run \"up\" again to continue")
 	}
 	if err := list.MayRemove(m.ID); err != nil {
 		return err

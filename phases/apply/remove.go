@@ -24,7 +24,7 @@ var removeScript string
 var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
-var ErrOther = errors.New("the machine was not changed: it belongs to another cluster, or to this cluster under another name")
+var ErrOther = errors.New("the machine was not changed: it belongs to another cluster, or is a member of this cluster under a different host name")
 
 // Remove takes the cluster off a host: units, files, pods, network devices, rules, data. It may be run again.
 // It returns nil when the host was seen to have nothing of the cluster any more, and the files of others that
@@ -42,7 +42,7 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 		return nil, ErrOther
 	case observe.Unknown:
 		what, do := seen.Unclaimed(v.Cluster, v.Host)
-		return nil, &remedy.Error{Err: fmt.Errorf("%s; nothing on it was touched", what), Remedy: do}
+		return nil, &remedy.Error{Err: fmt.Errorf("%s; the host was not changed", what), Remedy: do}
 	}
 	if !v.Any && seen.Successor(v.Cluster.UID, v.Host) != "" {
 		return nil, ErrOther

@@ -92,7 +92,7 @@ func ask(ctx context.Context, v Vector, args []string) (string, error) {
 		return reason(out.String()), nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("validate the arguments of %s %s: %w", v.Component, v.Version, errors.Join(err, ctx.Err()))
+		return "", fmt.Errorf("cannot validate the arguments of %s %s: %w", v.Component, v.Version, errors.Join(err, ctx.Err()))
 	}
 	return "", nil
 }

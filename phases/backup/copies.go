@@ -128,7 +128,7 @@ func BringBack(from Copies, name string, dir *state.Dir) (string, error) {
 		}
 	}
 	if !found {
-		return "", fmt.Errorf("there is no backup %s%s", from, name)
+		return "", fmt.Errorf("backup %s%s does not exist", from, name)
 	}
 	if slices.Contains(names, name+encrypted) && !slices.Contains(names, name+state.PackedSuffix) {
 		return file, borrowState(from, file)

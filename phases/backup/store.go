@@ -98,7 +98,7 @@ func (s Store) Locate(from string) (string, error) {
 	}
 	name, ours := strings.CutPrefix(from, s.Copies.String())
 	if !ours {
-		return "", remedy.Refuse("--from %s: the spec's backups are in %s; %s", from, s.Copies, remedy.Textf("list the available backups: clusterctl etcd backups %s", s.Spec.Path))
+		return "", remedy.Refuse("--from %s: the path is outside the configured backup location %s; %s", from, s.Copies, remedy.Textf("list the available backups: clusterctl etcd backups %s", s.Spec.Path))
 	}
 	return BringBack(s.Copies, name, s.State)
 }
@@ -139,7 +139,7 @@ func (s Store) UnpackState(from string) error {
 		err = s.State.Unpack(sealed)
 	}
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
-		return remedy.With(fmt.Errorf("open %s: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to the private key of one of spec.state.ageRecipients, or to the path of that key")
+		return remedy.With(fmt.Errorf("open %s: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient in spec.state.ageRecipients, or to the path of the key file")
 	}
 	return err
 }

@@ -46,7 +46,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 	if err != nil {
 		return cluster.KeyChange{}, err
 	}
-	note := fmt.Sprintf("%s has no metadata file, so decryption of its Secrets can be confirmed only after the restore", k.Path)
+	note := fmt.Sprintf("%s has no metadata file, so clusterctl cannot confirm until after the restore that the backup's Secrets can be decrypted", k.Path)
 	if r := k.Record; r != nil {
 		note = fmt.Sprintf("the backup of cluster %s was taken at %s, %s ago: all later changes will be lost",
 			r.Cluster, r.Taken.Format("2006-01-02 15:04:05 MST"), time.Since(r.Taken).Round(time.Second))
@@ -63,7 +63,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 		for _, name := range names {
 			if err := keys.Recall(name); err != nil {
 				return remedy.Refuse("Secrets in %s cannot be read: %v; %s", k.Path, err, remedy.Textf(
-					"use a copy of the state from the time of the backup, or a backup of this cluster: clusterctl etcd backups %s", s.Spec.Path))
+					"use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
 			}
 		}
 		return nil
@@ -77,13 +77,13 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 // fits refuses a backup of another cluster, and one of a newer Kubernetes.
 func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
-		return remedy.Refuse("%s is from cluster %s (uid %s), but the state has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
-			remedy.Text("use that cluster's state, which has the keys for this backup"))
+		return remedy.Refuse("%s is from cluster %s (uid %s), but the current cluster state has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
+			remedy.Text("use the state of the cluster that was backed up, which contains the keys for this backup"))
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {
-		return remedy.Refuse("%s was written by Kubernetes %s, and %s might not be able to read it; %s", path, r.Kubernetes,
-			s.Spec.Spec.Kubernetes.Version, remedy.Textf("restore with the same version: spec.kubernetes.version: %s", r.Kubernetes))
+		return remedy.Refuse("%s was written by Kubernetes %s, and the spec's older version %s might not be able to read it; %s", path, r.Kubernetes,
+			s.Spec.Spec.Kubernetes.Version, remedy.Textf("set spec.kubernetes.version to %s before restoring", r.Kubernetes))
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func TestWhatHostsRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
 func TestAHostWithoutTheNextCertificatesIsNamed(t *testing.T) {
 	r := newRig(t, time.Now())
 	r.machine["cp-2"].write(t, renewal.StorePath, r.machine["cp-1"].read(t, renewal.StorePath))
-	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json is missing the pre-issued certificate renewals")
+	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json does not contain the expected pre-issued renewal certificates")
 }
 
 // TestARenewedCertificateThatNoProgramTookIsNamed: the file is new, and the API server still serves the old one.
@@ -65,7 +65,7 @@ func TestARenewedCertificateThatNoProgramTookIsNamed(t *testing.T) {
 	r.bringUp()
 	r.machine["cp-2"].write(t, "/old", old)
 	r.machine["cp-2"].shows["127.0.0.1:6443"] = "/old"
-	report := r.wantFindings(1, "error cp-2 in-use: apiserver is served at 127.0.0.1:6443 with a certificate that differs from the file /etc/kubernetes/pki/apiserver.pem")
+	report := r.wantFindings(1, "error cp-2 in-use: the apiserver certificate served at 127.0.0.1:6443 differs from the one in /etc/kubernetes/pki/apiserver.pem")
 	if do := string(report.Findings[0].Remedy); do != "on the host, as root: systemctl restart kube-apiserver" {
 		t.Errorf("what helps: %s", do)
 	}
@@ -121,8 +121,8 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 	}
 	r = newRig(t, time.Now())
 	r.wants(strings.Replace(text, "{version: v1.37.3}", "{version: v1.37.3, encryption: aescbc}", 1))
-	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml is identical on all hosts but does not match the spec and state")
-	if do := string(report.Findings[0].Remedy); do != "see what up would change: clusterctl plan "+r.in.Cluster.Spec.Path {
+	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml is identical on all hosts but does not match the content expected from the spec and the cluster state")
+	if do := string(report.Findings[0].Remedy); do != "preview the changes: clusterctl plan "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}
 }
@@ -140,7 +140,7 @@ func TestEverythingEndedWhileTheClusterWasOff(t *testing.T) {
 		switch {
 		case strings.HasPrefix(line, "error ") && strings.Contains(line, " end: the certificate of /") && strings.Contains(line, " expired on "):
 			ended++
-		case strings.HasPrefix(line, "warning ") && strings.Contains(line, "cannot check the certificates served by unreachable endpoints: "):
+		case strings.HasPrefix(line, "warning ") && strings.Contains(line, "cannot check the serving certificates of these unreachable endpoints: "):
 			silent++
 		default:
 			t.Errorf("unexpected: %s", line)
@@ -257,6 +257,6 @@ func TestTheAdministratorsKubeconfigIsChecked(t *testing.T) {
 	}
 	r.wantFindings(1,
 		"error  file: "+r.in.Kubeconfig+" does not contain the most recently issued certificate",
-		"error  signer: "+r.in.Kubeconfig+" trusts CAs that differ from the cluster's",
+		"error  signer: the CAs trusted in "+r.in.Kubeconfig+" differ from the cluster's CAs",
 		"error  signer: the certificate of "+r.in.Kubeconfig+" was not signed by the cluster's ca")
 }

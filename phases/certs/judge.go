@@ -62,7 +62,7 @@ func (j *judge) host(name string, places []place, a answer) {
 	for _, p := range places {
 		f, there := a.files[p.path]
 		if p.own && f.sha256 != p.sha256 {
-			j.wrong(name, checkStore, "%s is missing the pre-issued certificate renewals", p.path)
+			j.wrong(name, checkStore, "%s does not contain the expected pre-issued renewal certificates", p.path)
 		}
 		if p.leaf.Name == "" {
 			j.authorities(name, p, f)
@@ -94,7 +94,7 @@ func (j *judge) host(name string, places []place, a answer) {
 	}
 	if len(silent) > 0 {
 		j.find(name, checkUsed, finding.SeverityWarning, j.up(),
-			"cannot check the certificates served by unreachable endpoints: %s", strings.Join(silent, ", "))
+			"cannot check the serving certificates of these unreachable endpoints: %s", strings.Join(silent, ", "))
 	}
 	if len(invalid) > 0 {
 		now := j.Now.Add(a.clock).UTC().Format(time.DateTime)
@@ -129,7 +129,7 @@ func (j *judge) file(host, path string, authority pki.Authority, f file, whole b
 		j.wrong(host, checkFile, "%s does not contain the most recently issued certificate", path)
 	}
 	if f.trusts != nil && !slices.EqualFunc(f.trusts, j.trusted(pki.ClusterCA), (*x509.Certificate).Equal) {
-		j.wrong(host, checkSigner, "%s trusts CAs that differ from the cluster's", path)
+		j.wrong(host, checkSigner, "the CAs trusted in %s differ from the cluster's CAs", path)
 	}
 	return j.seen(host, path, authority, f.chain[0])
 }
@@ -160,7 +160,7 @@ func (j *judge) shown(c Certificate, of pki.Request, cert *x509.Certificate, who
 	}
 	if whole { // else up puts the file right first: a program that starts now would read what is wrong, or end
 		j.find(c.Host, checkUsed, finding.SeverityError, remedy.Textf("on the host, as root: systemctl restart %s", of.Readers[0]),
-			"%s is served at %s with a certificate that differs from the file %s", c.Name, c.UsedAt, c.Path)
+			"the %s certificate served at %s differs from the one in %s", c.Name, c.UsedAt, c.Path)
 	}
 	return j.seen(c.Host, c.Name+" at "+c.UsedAt, of.CA, cert)
 }
@@ -260,8 +260,8 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		switch {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
-			j.find("", checkCommon, finding.SeverityError, remedy.Textf("see what up would change: clusterctl plan %s", j.Cluster.Spec.Path),
-				"%s is identical on all hosts but does not match the spec and state", c.path)
+			j.find("", checkCommon, finding.SeverityError, remedy.Textf("preview the changes: clusterctl plan %s", j.Cluster.Spec.Path),
+				"%s is identical on all hosts but does not match the content expected from the spec and the cluster state", c.path)
 		default:
 			for _, name := range names {
 				text := "%s differs from the copy on the other hosts"

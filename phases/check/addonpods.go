@@ -69,9 +69,9 @@ func podSecurityRemedy(addons spec.Addons, name, namespace string, level api.Lev
 		}
 	}
 	if own == namespace {
-		return remedy.Textf("change the pods, or set podSecurity: %s on the add-on", level)
+		return remedy.Textf("make the pods compliant, or set podSecurity: %s on the add-on", level)
 	}
-	return remedy.Textf("change the pods, or define Namespace %s in spec.addons.manifests with the label %s: %s", namespace, api.EnforceLevelLabel, level)
+	return remedy.Textf("make the pods compliant, or define Namespace %s in spec.addons.manifests with the label %s: %s", namespace, api.EnforceLevelLabel, level)
 }
 
 // podTemplate returns the pod that a built-in workload creates.

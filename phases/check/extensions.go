@@ -76,7 +76,7 @@ func judgePolicies(ctx context.Context, e *engine.Env) ([]finding.Finding, error
 	}
 	first := list.Items[0]
 	return []finding.Finding{{Check: "network-policies", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("the cluster's %d NetworkPolicies, such as %s/%s, are not enforced: %s allows all traffic",
+		Message: fmt.Sprintf("the cluster's %d NetworkPolicies, such as %s/%s, are not enforced: the %s network plugin allows all traffic",
 			len(list.Items), first.Namespace, first.Name, pods.Name),
 		Remedy: "set spec.network.networkPolicies: enforce, or install a policy controller (docs/guides/networking.md)"}}, nil
 }
@@ -138,10 +138,10 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		Message: fmt.Sprintf("the cluster's %d network policies, such as %s/%s, would ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
 		found.Message += "start blocking traffic: clusterctl has not enforced them so far"
-		found.Remedy = "set spec.network.networkPolicies: enforce to start enforcing them, or set the field to ignore to keep the current behavior"
+		found.Remedy = "set spec.network.networkPolicies to \"enforce\" to start enforcing them, or set the field to \"ignore\" to keep the current behavior"
 	} else {
-		found.Message += fmt.Sprintf("no longer be enforced: with network.kubeProxy: %s they are ignored by default", e.Cluster.Spec.Spec.Network.KubeProxy)
-		found.Remedy = "set spec.network.networkPolicies: enforce to keep enforcing them, or set the field to ignore to allow all traffic"
+		found.Message += fmt.Sprintf("no longer be enforced: they are ignored by default when spec.network.kubeProxy is %q", e.Cluster.Spec.Spec.Network.KubeProxy)
+		found.Remedy = "set spec.network.networkPolicies to \"enforce\" to keep enforcing them, or set the field to \"ignore\" to allow all traffic"
 	}
 	return []finding.Finding{found}
 }
@@ -191,7 +191,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		return nil
 	}
 	return []finding.Finding{{Check: "default-accounts", Severity: finding.SeverityWarning,
-		Message: "recreated pods will not get a token for their default service account, which is a subject of " + strings.Join(used, ", "),
+		Message: "recreated pods will not get a token for the default ServiceAccount, so they will lose the permissions granted by " + strings.Join(used, ", "),
 		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken: true (docs/guides/hardening.md)"}}
 }
 

@@ -37,7 +37,7 @@ func AskExternalEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 			if err != nil {
 				found = append(found, finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityError,
 					Message: fmt.Sprintf("cannot connect to the external etcd at %s: %v", address, err),
-					Remedy:  "check connectivity from the control-plane hosts and the certificate files in spec.etcd.external"})
+					Remedy:  "check that the control-plane hosts can reach etcd, and check the certificate files in spec.etcd.external"})
 			} else {
 				shares = append(shares, share)
 			}
@@ -58,10 +58,10 @@ func JudgeShare(c *cluster.Cluster, s etcdapi.Share) *finding.Finding {
 	prefix, uid := c.Spec.Spec.Etcd.External.Prefix, c.Secrets.ClusterUID()
 	switch {
 	case s.Owner != uid && (s.Owner != "" || s.Keys > 0):
-		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd has %d keys of another cluster under %s", s.Keys, prefix),
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd has %d keys under %s that do not belong to this cluster", s.Keys, prefix),
 			remedy.Textf("choose another spec.etcd.external.prefix; or delete the keys if they are unused: etcdctl del --prefix %s/", prefix)))
 	case s.Around != "":
-		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("another cluster owns the external etcd prefix %s, which contains %s", s.Around, prefix),
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("another cluster owns the external etcd prefix %s, and this cluster's prefix %s is nested under it", s.Around, prefix),
 			"choose a spec.etcd.external.prefix outside the prefixes of other clusters"))
 	case s.Keys == 0 && (c.Running.Of("kubelet") != "" || c.Identity.EtcdPrefix != "" && s.Owner == ""):
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf(

@@ -21,7 +21,7 @@ func loadBalancer(ctx context.Context, in Input) ([]finding.Finding, error) {
 	s := in.Cluster.Spec
 	var out []finding.Finding
 	if in.Observed.Facts[resource.Key{Kind: resource.KindManifest, Name: "CustomResourceDefinition.apiextensions.k8s.io//ipaddresspools.metallb.io"}].Foreign {
-		out = append(out, finding.Refusal(s.Path, "spec.addons.loadBalancer: another tool has installed MetalLB", "uninstall it with its CRDs, or remove the field"))
+		out = append(out, finding.Refusal(s.Path, "spec.addons.loadBalancer: another tool has installed MetalLB", "uninstall MetalLB and its CRDs, or remove spec.addons.loadBalancer"))
 	}
 	reserved, subnets := hostAddresses(in)
 	routers, err := gateways(ctx, in)

@@ -30,7 +30,7 @@ func TestLoadBalancerConflicts(t *testing.T) {
 		{pool: "192.0.2.0/30", want: "192.0.2.1, a gateway"},
 		{pool: "192.0.2.112/28", want: "192.0.2.127, the broadcast address of 192.0.2.0/25"},
 		{pool: "203.0.113.9", want: "outside the hosts' subnets"},
-		{pool: "192.0.2.64/28", installed: true, want: "uninstall it with its CRDs, or remove the field"},
+		{pool: "192.0.2.64/28", installed: true, want: "uninstall MetalLB and its CRDs, or remove spec.addons.loadBalancer"},
 	} {
 		c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
 		c.Spec.Spec.Addons.LoadBalancer = &spec.LoadBalancerAddon{Addresses: []string{tt.pool}}

@@ -134,7 +134,7 @@ func askIssuer(ctx context.Context, h host.Host, issuer spec.Issuer, authority [
 		return err
 	}
 	if has.Issuer != issuer.URL {
-		return fmt.Errorf("the discovery document has issuer %q", has.Issuer)
+		return fmt.Errorf("the discovery document reports a different issuer, %q", has.Issuer)
 	}
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`

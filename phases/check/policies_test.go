@@ -41,8 +41,8 @@ func withPolicy(network spec.Network) *engine.Env {
 // TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo: in a cluster that runs traffic may count on either.
 func TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo(t *testing.T) {
 	runs := resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "kube-apiserver.service"}: {Exists: true, Active: true}}
-	const begin, cease = "set spec.network.networkPolicies: enforce to start enforcing them, or set the field to ignore to keep the current behavior",
-		"set spec.network.networkPolicies: enforce to keep enforcing them, or set the field to ignore to allow all traffic"
+	const begin, cease = "set spec.network.networkPolicies to \"enforce\" to start enforcing them, or set the field to \"ignore\" to keep the current behavior",
+		"set spec.network.networkPolicies to \"enforce\" to keep enforcing them, or set the field to \"ignore\" to allow all traffic"
 	for name, c := range map[string]struct {
 		network  spec.Network
 		enforced bool
@@ -224,7 +224,7 @@ func TestPodsThatTheAPIWouldNotTakeAgainAreNamed(t *testing.T) {
 			continue
 		}
 		if len(found) != 1 || found[0].Severity != c.severity || !strings.Contains(found[0].Message, "shop/web: ") ||
-			string(found[0].Remedy) != "fix the listed violations, or set a Pod Security level for their namespaces: "+c.remedy {
+			string(found[0].Remedy) != "fix the listed violations, or set a Pod Security level for the pods' namespaces: "+c.remedy {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

@@ -21,17 +21,17 @@ import (
 func staleState(ctx context.Context, in Input) []finding.Finding {
 	c, names := in.Cluster, unknownMembers(ctx, in)
 	do := func(name string) remedy.Text {
-		return remedy.Textf("get the latest spec and state; to remove the host without a drain, run: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
+		return remedy.Textf("get the latest spec and cluster state; or, to remove the host without draining it, run: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
 	}
 	if c.Restore != nil { // The API may be down, and the backup may predate the host. Only the provider knows it then.
 		names = append(names, unknownMachines(in)...)
-		do = func(string) remedy.Text { return "get the latest spec and state, or add the host to the spec" }
+		do = func(string) remedy.Text { return "get the latest spec and cluster state, or add the host to the spec" }
 	}
 	slices.Sort(names)
 	var out []finding.Finding
 	for _, name := range slices.Compact(names) {
 		out = append(out, finding.Finding{Host: name, Check: finding.StaleState, Severity: finding.SeverityError, Remedy: do(name),
-			Message: "the host is a cluster member but is in neither the spec nor the state, so this checkout is out of date"})
+			Message: "the host is a cluster member but is not in the spec or the cluster state, so your copies of them are out of date"})
 	}
 	return out
 }

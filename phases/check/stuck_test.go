@@ -34,14 +34,14 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if an operator such as Longhorn lifts it during a drain, skip this check with spec.host.ignorePreflight: [budgets]"},
-		drain.Delete: {finding.SeverityWarning, "; it will be deleted after the drain timeout"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if a controller such as Longhorn removes the budget during drains, skip this check with spec.host.ignorePreflight: [budgets]"},
+		drain.Delete: {finding.SeverityWarning, "; the pod will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
 		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {
 			t.Fatalf("%s: findings %v", policy, found)
 		}
-		for _, part := range []string{"pod shop/db-0", "PodDisruptionBudget shop/db", "needs 1 healthy pods of 1", want.says} {
+		for _, part := range []string{"pod shop/db-0", "PodDisruptionBudget shop/db", "requires 1 of 1 pods to be healthy", want.says} {
 			if text := found[0].String(); !strings.Contains(text, part) {
 				t.Errorf("%s: %q says nothing of %q", policy, text, part)
 			}
@@ -100,7 +100,7 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 			t.Errorf("%s: findings %v, error %v", name, found, err)
 		}
 		const end = "clusterctl kubectl dev.yaml -- delete pvc data-db-0 -n shop --wait=false"
-		advice, severity := "back up the data and delete the PVC: "+end+"; or accept the loss: spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
+		advice, severity := "back up the data and delete the PVC: "+end+"; or, to accept the data loss, set spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
 		if c.dead != "" {
 			advice, severity = "recover the machine if its disk is intact; otherwise delete the PVC and then its pod, so that both are recreated: "+end, finding.SeverityWarning
 		}

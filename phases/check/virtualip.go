@@ -47,7 +47,7 @@ func virtualIP(ctx context.Context, in Input) ([]finding.Finding, error) {
 			continue
 		}
 		if !spec.IsHostAddress(device.Prefix, ip) {
-			return refuse("is not a host address in the subnet %s of %s", device.Prefix.Masked(), h.Name)
+			return refuse("is not a usable address in the subnet %s of host %s", device.Prefix.Masked(), h.Name)
 		}
 		// While the address moves, no report may show it.
 		prober, ours = h.Name, ours || c.Running[h.Name][vip.Name] != "" && !rewritesVIPUnit(in, h.Name)

@@ -24,7 +24,7 @@ func TestVirtualIPMustBeFreeAndInTheSubnet(t *testing.T) {
 		{"192.0.2.7", answered, ""},
 		{"192.0.2.9", answered, "02:00:00:00:00:01; choose an unused address in the subnet of the control-plane hosts"},
 		{"192.0.2.1", "", "is already an address of cp"},
-		{"198.51.100.9", "", "is not a host address in the subnet 192.0.2.0/24"},
+		{"198.51.100.9", "", "is not a usable address in the subnet 192.0.2.0/24"},
 	} {
 		c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
 		c.Spec.Spec.ControlPlane.VirtualIP = tt.ip

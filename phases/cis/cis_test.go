@@ -80,10 +80,10 @@ func TestWhatPeopleDoIsTheirsToJudge(t *testing.T) {
 		Containers: []corev1.Container{{Env: []corev1.EnvVar{{Name: "PASSWORD", ValueFrom: key}}}}, Volumes: []corev1.Volume{{Name: "kube-api-access-x"}}}}}
 	want := map[string]string{
 		"4.2.1": "diagnose the hosts: clusterctl doctor ../../examples/local.yaml",
-		"5.1.5": "use dedicated service accounts for pods that call the API, and disable token automounting for the default ones",
+		"5.1.5": "use dedicated service accounts for pods that call the API, and disable token automounting for the default service accounts",
 		"5.1.6": "set automountServiceAccountToken: false in pods that do not call the API",
-		"5.3.1": "check that your CNI enforces them; with flannel, set spec.network.networkPolicies: enforce",
-		"5.3.2": "add a NetworkPolicy that denies unneeded traffic to each namespace",
+		"5.3.1": "check that your CNI enforces NetworkPolicies; with flannel, set spec.network.networkPolicies: enforce",
+		"5.3.2": "in each of these namespaces, add a NetworkPolicy that denies unneeded traffic",
 		"5.4.1": "mount the Secrets as volumes in these pods",
 		"5.4.2": "if you use an external secret store, install an operator that reads from it",
 		"5.5.1": "install a signature-verifying admission webhook through spec.addons",
@@ -113,15 +113,15 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"1.2.1":  {Result: Fail, Evidence: "cp-1: anonymous authentication is enabled for all API paths"},
 		"1.2.7":  {Result: Pass},
 		"1.2.11": {Result: None, Evidence: "system images come from the bundle and cannot be pulled"},
-		"1.2.17": {Result: Fail, Evidence: "cp-1: kube-apiserver has --audit-log-maxage=7, less than 30"},
+		"1.2.17": {Result: Fail, Evidence: "cp-1: kube-apiserver has --audit-log-maxage=7, but the value must be at least 30"},
 		"1.2.28": {Result: Fail, Evidence: `cp-1: Secrets use the encryption provider "identity"`},
-		"1.2.29": {Result: Fail, Evidence: `cp-1: kube-apiserver accepts "TLS_RSA_WITH_AES_128_CBC_SHA"`},
+		"1.2.29": {Result: Fail, Evidence: `cp-1: kube-apiserver accepts the cipher suite "TLS_RSA_WITH_AES_128_CBC_SHA"`},
 		"4.1.6":  {Result: Fail, Evidence: "cp-1: /etc/kubernetes/kubelet.conf is owned by jo:root"},
 		"4.2.1":  {Result: Pass},
 		"4.2.4":  {Result: Fail, Evidence: "cp-1: the kubelet setting readOnlyPort is 10255"},
 		"3.1.1":  {Result: Review, Evidence: "no OIDC issuer is configured (spec.authentication.jwt)", Remedy: "configure your OIDC provider (docs/guides/access.md)"},
 		"5.1.2":  {Result: Review, Evidence: "granted to: jo", Remedy: "delete unused bindings and restrict roles to specific resources"},
-		"5.2.2":  {Result: Review, Evidence: "not rejected in shop", Remedy: "label these namespaces: pod-security.kubernetes.io/enforce=restricted"},
+		"5.2.2":  {Result: Review, Evidence: "not enforced in namespaces: shop", Remedy: "label these namespaces: pod-security.kubernetes.io/enforce=restricted"},
 		"5.3.1":  {Result: Pass},
 	} {
 		if want.Result == Fail {

@@ -90,7 +90,7 @@ func isNot(unit, flag string, values ...string) func(Host) string {
 func lists(unit, flag, element string) func(Host) string {
 	return func(h Host) string {
 		if !slices.Contains(strings.Split(h.flags[unit][flag], ","), element) {
-			return fmt.Sprintf("%s has no %s in --%s", unit, element, flag)
+			return fmt.Sprintf("%s does not list %s in --%s", unit, element, flag)
 		}
 		return ""
 	}
@@ -108,7 +108,7 @@ func lacks(unit, flag, element string) func(Host) string {
 func atLeast(unit, flag string, least int) func(Host) string {
 	return func(h Host) string {
 		if n, err := strconv.Atoi(h.flags[unit][flag]); err != nil || n < least {
-			return fmt.Sprintf("%s has --%s=%s, less than %d", unit, flag, h.flags[unit][flag], least)
+			return fmt.Sprintf("%s has --%s=%s, but the value must be at least %d", unit, flag, h.flags[unit][flag], least)
 		}
 		return ""
 	}
@@ -174,7 +174,7 @@ func strongServer(h Host) string {
 	suites := strings.Split(h.flags["kube-apiserver"]["tls-cipher-suites"], ",")
 	for _, s := range suites {
 		if !slices.Contains(components.CipherSuites(), s) {
-			return fmt.Sprintf("kube-apiserver accepts %q", s)
+			return fmt.Sprintf("kube-apiserver accepts the cipher suite %q", s)
 		}
 	}
 	return ""
@@ -189,7 +189,7 @@ func encrypts(h Host) string {
 
 func proxyNear(h Host) string {
 	if address, _ := h.proxy["metricsBindAddress"].(string); address != "" && !strings.HasPrefix(address, "127.0.0.1") && !strings.HasPrefix(address, "[::1]") {
-		return "kube-proxy's metrics are at " + address
+		return "kube-proxy serves metrics on the non-loopback address " + address
 	}
 	return ""
 }

@@ -212,13 +212,13 @@ func (c Cluster) peoples(wrong func(corev1.Pod) bool) []string {
 }
 
 func tokens(c Cluster) string {
-	return some("pods with a token:", c.peoples(func(p corev1.Pod) bool {
+	return some("pods with a service account token:", c.peoples(func(p corev1.Pod) bool {
 		return slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool { return strings.HasPrefix(v.Name, "kube-api-access-") })
 	}))
 }
 
 func secretsInEnvironment(c Cluster) string {
-	return some("pods with Secrets in their environment:", c.peoples(func(p corev1.Pod) bool {
+	return some("pods that use Secrets as environment variables:", c.peoples(func(p corev1.Pod) bool {
 		return slices.ContainsFunc(p.Spec.Containers, func(c corev1.Container) bool {
 			return slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.ValueFrom != nil && e.ValueFrom.SecretKeyRef != nil }) ||
 				slices.ContainsFunc(c.EnvFrom, func(e corev1.EnvFromSource) bool { return e.SecretRef != nil })
@@ -234,7 +234,7 @@ func withoutContext(c Cluster) string {
 }
 
 func inDefault(c Cluster) string {
-	return some("pods in the namespace:", c.peoples(func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceDefault }))
+	return some("pods in the default namespace:", c.peoples(func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceDefault }))
 }
 
 // enforces wants a pod security level of every namespace but the cluster's own.
@@ -251,7 +251,7 @@ func enforces(least string) func(Cluster) string {
 				out = append(out, n.Name)
 			}
 		}
-		return some("not rejected in", out)
+		return some("not enforced in namespaces:", out)
 	}
 }
 
@@ -273,7 +273,7 @@ func openNamespaces(c Cluster) string {
 			out = append(out, n.Name)
 		}
 	}
-	return some("missing in:", out)
+	return some("namespaces without a NetworkPolicy:", out)
 }
 
 // What to do about several items.
@@ -291,7 +291,7 @@ func policyRules() []rule {
 		{number: "5.1.2", text: "access to Secrets is limited", cluster: whoMay([]string{"get", "list", "watch"}, "", "secrets"), judged: rights},
 		{number: "5.1.3", text: "roles do not use wildcards", cluster: wildcards, judged: rights},
 		{number: "5.1.4", text: "permission to create pods is limited", cluster: whoMay(create, "", "pods"), judged: rights},
-		{number: "5.1.5", text: "default service accounts do not automount tokens", cluster: defaultAccounts, judged: "use dedicated service accounts for pods that call the API, and disable token automounting for the default ones"},
+		{number: "5.1.5", text: "default service accounts do not automount tokens", cluster: defaultAccounts, judged: "use dedicated service accounts for pods that call the API, and disable token automounting for the default service accounts"},
 		{number: "5.1.6", text: "service account tokens are mounted only when needed", cluster: tokens, judged: "set automountServiceAccountToken: false in pods that do not call the API"},
 		{number: "5.1.7", text: "the system:masters group is not used", cluster: masters, mend: "delete these bindings"},
 		{number: "5.1.8", text: "bind and escalate permissions are limited", cluster: whoMay([]string{"bind", "escalate"}, authorization, "clusterroles", "roles"), judged: rights},
@@ -309,18 +309,18 @@ func policyRules() []rule {
 		{number: "5.2.6", text: "containers with allowPrivilegeEscalation are rejected", cluster: enforces("restricted"), judged: levels},
 		{number: "5.2.7", text: "root containers are rejected", cluster: enforces("restricted"), judged: levels},
 		{number: "5.2.8", text: "containers with NET_RAW are rejected", cluster: enforces("restricted"), judged: levels},
-		{number: "5.2.9", text: "containers with capabilities are rejected", cluster: enforces("restricted"), judged: levels},
+		{number: "5.2.9", text: "containers with added capabilities are rejected", cluster: enforces("restricted"), judged: levels},
 		{number: "5.2.10", text: "Windows HostProcess containers are rejected", none: "there are no Windows nodes"},
 		{number: "5.2.11", text: "hostPath volumes are rejected", cluster: enforces("baseline"), judged: levels},
 		{number: "5.2.12", text: "host ports are rejected", cluster: enforces("baseline"), judged: levels},
 		{number: "5.2.13", text: "containers with an unmasked /proc are rejected", cluster: enforces("baseline"), judged: levels},
-		{number: "5.3.1", text: "NetworkPolicies are enforced", cluster: enforcedPolicies, judged: "check that your CNI enforces them; with flannel, set spec.network.networkPolicies: enforce"},
-		{number: "5.3.2", text: "every namespace has a NetworkPolicy", cluster: openNamespaces, judged: "add a NetworkPolicy that denies unneeded traffic to each namespace"},
+		{number: "5.3.1", text: "NetworkPolicies are enforced", cluster: enforcedPolicies, judged: "check that your CNI enforces NetworkPolicies; with flannel, set spec.network.networkPolicies: enforce"},
+		{number: "5.3.2", text: "every namespace has a NetworkPolicy", cluster: openNamespaces, judged: "in each of these namespaces, add a NetworkPolicy that denies unneeded traffic"},
 		{number: "5.4.1", text: "Secrets are mounted as files", cluster: secretsInEnvironment, judged: "mount the Secrets as volumes in these pods"},
 		{number: "5.4.2", text: "external secret storage is considered", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "if you use an external secret store, install an operator that reads from it"},
 		{number: "5.5.1", text: "image provenance is verified", cluster: func(Cluster) string { return "clusterctl does not verify workload images" }, judged: "install a signature-verifying admission webhook through spec.addons"},
 		{number: "5.6.1", text: "namespaces separate teams", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "create a namespace for each team"},
-		{number: "5.6.2", text: "the default seccomp profile is applied", none: "enabled for all pods by the kubelet (4.2.14)"},
+		{number: "5.6.2", text: "the default seccomp profile is applied", none: "the kubelet applies the profile to all pods (see item 4.2.14)"},
 		{number: "5.6.3", text: "pods set a securityContext", cluster: withoutContext, judged: "add a securityContext to the pod templates"},
 		{number: "5.6.4", text: "the default namespace is not used", cluster: inDefault, judged: "move the pods to a dedicated namespace"},
 	}
@@ -335,5 +335,5 @@ func masters(c Cluster) string {
 			}
 		}
 	}
-	return some("group bindings:", out)
+	return some("bindings to system:masters:", out)
 }

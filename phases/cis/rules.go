@@ -11,14 +11,14 @@ func planeRules() []rule {
 	cni := []string{components.CNIConfDir + "/*", "/var/lib/cni/networks/"}
 	pki := components.PKIDir + "/"
 	return []rule{
-		{number: "1.1.1", text: "the API server unit is readable only by root", plane: closed(0o600, units+api+".service")},
-		{number: "1.1.2", text: "the API server unit is owned by root", plane: owned("root:root", units+api+".service")},
-		{number: "1.1.3", text: "the controller manager unit is readable only by root", plane: closed(0o600, units+controllers+".service")},
-		{number: "1.1.4", text: "the controller manager unit is owned by root", plane: owned("root:root", units+controllers+".service")},
-		{number: "1.1.5", text: "the scheduler unit is readable only by root", plane: closed(0o600, units+scheduler+".service")},
-		{number: "1.1.6", text: "the scheduler unit is owned by root", plane: owned("root:root", units+scheduler+".service")},
-		{number: "1.1.7", text: "the etcd unit is readable only by root", etcd: closed(0o600, units+"etcd.service")},
-		{number: "1.1.8", text: "the etcd unit is owned by root", etcd: owned("root:root", units+"etcd.service")},
+		{number: "1.1.1", text: "the API server systemd unit is readable only by root", plane: closed(0o600, units+api+".service")},
+		{number: "1.1.2", text: "the API server systemd unit is owned by root", plane: owned("root:root", units+api+".service")},
+		{number: "1.1.3", text: "the controller manager systemd unit is readable only by root", plane: closed(0o600, units+controllers+".service")},
+		{number: "1.1.4", text: "the controller manager systemd unit is owned by root", plane: owned("root:root", units+controllers+".service")},
+		{number: "1.1.5", text: "the scheduler systemd unit is readable only by root", plane: closed(0o600, units+scheduler+".service")},
+		{number: "1.1.6", text: "the scheduler systemd unit is owned by root", plane: owned("root:root", units+scheduler+".service")},
+		{number: "1.1.7", text: "the etcd systemd unit is readable only by root", etcd: closed(0o600, units+"etcd.service")},
+		{number: "1.1.8", text: "the etcd systemd unit is owned by root", etcd: owned("root:root", units+"etcd.service")},
 		{number: "1.1.9", text: "CNI files are readable only by root", plane: closed(0o600, cni...)},
 		{number: "1.1.10", text: "CNI files are owned by root", plane: owned("root:root", cni...)},
 		{number: "1.1.11", text: "the etcd data directory is accessible only to its owner", etcd: closed(0o700, components.EtcdDataDir)},
@@ -118,8 +118,8 @@ func workerRules() []rule {
 	const kube = "kubelet"
 	yes := equal(true)
 	return []rule{
-		{number: "4.1.1", text: "the kubelet unit is readable only by root", host: closed(0o600, units+"kubelet.service")},
-		{number: "4.1.2", text: "the kubelet unit is owned by root", host: owned("root:root", units+"kubelet.service")},
+		{number: "4.1.1", text: "the kubelet systemd unit is readable only by root", host: closed(0o600, units+"kubelet.service")},
+		{number: "4.1.2", text: "the kubelet systemd unit is owned by root", host: owned("root:root", units+"kubelet.service")},
 		{number: "4.1.3", text: "the kube-proxy kubeconfig is readable only by root", host: closed(0o600, configs+"kube-proxy.conf")},
 		{number: "4.1.4", text: "the kube-proxy kubeconfig is owned by root", host: owned("root:root", configs+"kube-proxy.conf")},
 		{number: "4.1.5", text: "the kubelet kubeconfig is readable only by root", host: closed(0o600, configs+"kubelet.conf")},
@@ -135,11 +135,11 @@ func workerRules() []rule {
 		{number: "4.2.4", text: "the kubelet read-only port is disabled", host: kubelet(func(v any) bool { return v == nil || v == 0.0 }, "readOnlyPort")},
 		{number: "4.2.5", text: "kubelet streaming connections have an idle timeout", host: kubelet(notEqual("0s"), "streamingConnectionIdleTimeout")},
 		{number: "4.2.6", text: "kubelet makeIPTablesUtilChains is enabled", host: iptablesKept},
-		{number: "4.2.7", text: "the kubelet does not override the hostname", none: "node names come from the spec and are bound to certificates"},
+		{number: "4.2.7", text: "the kubelet does not override the hostname", none: "node names are set in the spec and must match the kubelet certificates"},
 		{number: "4.2.8", text: "the kubelet records events", host: kubelet(there, "eventRecordQPS")},
 		{number: "4.2.9", text: "the kubelet has a serving certificate", host: kubelet(there, "tlsCertFile")},
-		{number: "4.2.10", text: "kubelet client certificate rotation is enabled", none: "hosts install pre-issued replacement certificates instead"},
-		{number: "4.2.11", text: "kubelet serving certificate rotation is enabled", none: "as 4.2.10"},
+		{number: "4.2.10", text: "kubelet client certificate rotation is enabled", none: "hosts renew kubelet certificates by installing pre-issued replacements"},
+		{number: "4.2.11", text: "kubelet serving certificate rotation is enabled", none: "hosts renew kubelet certificates by installing pre-issued replacements"},
 		{number: "4.2.12", text: "the kubelet uses strong TLS ciphers", host: kubelet(strong, "tlsCipherSuites")},
 		{number: "4.2.13", text: "pods have a PID limit", host: kubelet(positive, "podPidsLimit")},
 		{number: "4.2.14", text: "the default seccomp profile is applied", host: kubelet(yes, "seccompDefault")},

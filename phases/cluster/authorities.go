@@ -100,7 +100,7 @@ func keepsAuthorities(s *spec.Cluster, secrets *pki.Secrets) error {
 		}
 		cert, err := os.ReadFile(s.Beside(a.files.CertPath))
 		if now := secrets.Signer(name); err == nil && (!now.Is(cert) || now.Remote() != (len(a.files.SignCommand) > 0)) {
-			return a.refuse(s, remedy.With(fmt.Errorf("the cluster uses a different CA"), "to replace it: clusterctl certs rotate %s --ca %s", s.Path, a.flag))
+			return a.refuse(s, remedy.With(fmt.Errorf("the CA in the spec differs from the one the cluster uses"), "to switch to the CA in the spec: clusterctl certs rotate %s --ca %s", s.Path, a.flag))
 		}
 	}
 	return nil
@@ -131,6 +131,6 @@ func keepsEncryption(s *spec.Cluster, secrets *pki.Secrets) error {
 	if have.Socket != "" {
 		by = "the KMS provider " + have.Name
 	}
-	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("Secrets are encrypted with %s", by),
+	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("the spec changes the encryption provider, but Secrets are encrypted with %s", by),
 		"to re-encrypt them: clusterctl certs rotate %s --encryption-key", s.Path))
 }

@@ -29,7 +29,7 @@ func Refusals(c *Cluster) []finding.Finding {
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
 	if _, circle := c.Moved(nil); len(circle) > 0 {
-		out = append(out, finding.Refusal(circle[0].Name, "etcd members cannot swap addresses in one step: another member still holds this address",
+		out = append(out, finding.Refusal(circle[0].Name, "etcd members cannot swap addresses in one step: another member still uses this host's new address",
 			remedy.Textf("move %s to an unused address, update the spec and run: clusterctl up %s; then move it to its final address", circle[0].Name, c.Spec.Path)))
 	}
 	out = append(out, c.unfounded()...)
@@ -75,7 +75,7 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 		return []finding.Finding{c.lostEtcd()}
 	}
 	for _, name := range c.Unknown {
-		out = append(out, finding.Refusal(name, "cannot tell whether etcd was bootstrapped, because this initial member is unreachable",
+		out = append(out, finding.Refusal(name, "cannot tell whether etcd was bootstrapped, because this host, an initial etcd member, was removed from the spec and is unreachable",
 			"make the host reachable; if etcd never started, the control-plane hosts in the spec will bootstrap it"))
 	}
 	return out
@@ -92,7 +92,7 @@ func (c *Cluster) lostEtcd() finding.Finding {
 		what += fmt.Sprintf(" in the spec, and %s cannot be reached", strings.Join(c.Unknown, ", "))
 	}
 	return finding.Refusal(members[0].Name, what+": starting an empty etcd would terminate all pods", remedy.Textf(
-		"choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run up; (2) restore a backup: clusterctl etcd "+
+		"choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run \"up\" again; (2) restore a backup: clusterctl etcd "+
 			"restore %[1]s --from %[2]s; (3) delete the cluster, including its keys and local backups: clusterctl down %[1]s",
 		c.Spec.Path, c.backup()))
 }
@@ -158,10 +158,10 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 func (c *Cluster) movedEtcd() []finding.Finding {
 	own := len(c.Identity.EtcdMembers) > 0
 	if own && c.Inventory.ExternalEtcd {
-		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from managed etcd to spec.etcd.external is not supported", "remove spec.etcd.external, or create a new cluster with it")}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from managed etcd to spec.etcd.external is not supported", "remove spec.etcd.external, or create a new cluster that uses the external etcd")}
 	}
 	if !own && !c.Inventory.ExternalEtcd {
-		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from an external etcd to managed etcd is not supported", "restore spec.etcd.external, or create a new cluster without it")}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from an external etcd to managed etcd is not supported", "restore spec.etcd.external, or create a new cluster that uses managed etcd")}
 	}
 	var out []finding.Finding
 	if e := c.Spec.Spec.Etcd.External; e != nil {
@@ -170,12 +170,12 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 		}
 		for _, h := range c.Inventory.ControlPlanes() {
 			if c.Running[h.Name]["etcd"] != "" {
-				out = append(out, finding.Refusal(h.Name, "etcd runs on this control-plane host, and removing the host from the cluster would stop etcd", "run the external etcd on hosts outside the cluster"))
+				out = append(out, finding.Refusal(h.Name, "spec.etcd.external is set, but etcd runs on this control-plane host and would stop if the host were removed from the cluster", "run the external etcd on hosts outside the cluster"))
 			}
 		}
 	}
 	for _, name := range c.elsewhere() {
-		out = append(out, finding.Refusal(name, "cannot migrate etcd data from this host: no member is reachable", remedy.Textf(
+		out = append(out, finding.Refusal(name, "cannot migrate etcd data from this host: no etcd member is reachable", remedy.Textf(
 			"revert the host's role in the spec and start etcd: clusterctl up %s; then retry the migration", c.Spec.Path)))
 	}
 	return out
@@ -191,7 +191,7 @@ func (c *Cluster) movedRanges() []finding.Finding {
 		{"clusterDomain", c.Domain, c.Spec.Spec.Network.ClusterDomain},
 	} {
 		if r.runs != "" && r.runs != r.wanted {
-			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s is %s, but the cluster uses %s, which cannot be changed", r.field, r.wanted, r.runs),
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s cannot be changed: the spec has %s, but the cluster uses %s", r.field, r.wanted, r.runs),
 				remedy.Textf("revert to spec.network.%s: %s", r.field, r.runs)))
 		}
 	}
@@ -209,8 +209,8 @@ type OlderError struct {
 }
 
 func (e *OlderError) Error() string {
-	return fmt.Sprintf("the state is outdated: the keys on %s were rotated %d times, but the keys in the state only %d times; %s",
-		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the state from after the last rotation"))
+	return fmt.Sprintf("the cluster state is outdated: host %s has newer keys (key rotations: %d on the host, %d in the cluster state); %s",
+		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the cluster state saved after the last key rotation"))
 }
 
 // ExitCode is the contract's code for a state that another run has changed.
@@ -233,8 +233,8 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Cluster) regainQuorum() remedy.Text {
-	return remedy.Textf("choose one: (1) start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*, then run up again; "+
-		"(2) if most members lost their data, restore from the rest: clusterctl etcd restore %[1]s --from members; (3) if most hosts are gone, remove them "+
+	return remedy.Textf("choose one: (1) start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*, then run \"up\" again; "+
+		"(2) if most members lost their data, restore from the remaining members: clusterctl etcd restore %[1]s --from members; (3) if most hosts are gone, remove them "+
 		"from the spec and restore a backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
 }
 
@@ -252,7 +252,7 @@ func replaceRefusals(c *Cluster) []finding.Finding {
 
 // ReplaceArithmetic tells what becomes of the quorum while a member is replaced.
 func ReplaceArithmetic(c *Cluster, name string) string {
-	text := "etcd: " + c.Members.Arithmetic()
+	text := "etcd quorum: " + c.Members.Arithmetic()
 	m, ok := c.Members.Find(name, "")
 	if !ok || !m.Voter || c.Replacing != name {
 		return text

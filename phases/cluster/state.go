@@ -22,7 +22,7 @@ func CheckOwner(c *spec.Cluster, dir *state.Dir) error {
 		return checkName(c, dir)
 	}
 	if c.Spec.State.S3 != nil && id.Name != c.Metadata.Name && !dir.Unpacked() {
-		return remedy.Refuse("%s: the state in %v belongs to cluster %s; %s", c.Path, dir, id.Name,
+		return remedy.Refuse("%s: the cluster state in %v belongs to cluster %s; %s", c.Path, dir, id.Name,
 			remedy.Textf("to manage that cluster, set metadata.name: %s; otherwise use a different spec.state.s3.prefix", id.Name))
 	}
 	owner := ownerOf(id, c)

@@ -20,7 +20,7 @@ import (
 // where hosts may keep what they have.
 func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components.Texts, error) {
 	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
-		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: your own access key would be stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
+		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: this is your own access key (AWS_ACCESS_KEY_ID), and it would be stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
 	}
 	out := components.Texts{}
 	for e, field := range s.Elsewhere() {
@@ -55,11 +55,11 @@ func serves(field string, text []byte) error {
 		}
 		used := config.Contexts[config.CurrentContext]
 		if used == nil || config.Clusters[used.Cluster] == nil {
-			return remedy.With(errors.New("the kubeconfig selects no cluster"), "set current-context to a context that references a cluster")
+			return remedy.With(errors.New("the kubeconfig has no current context with a valid cluster"), "set current-context to a context that references a cluster")
 		}
 		user := config.AuthInfos[used.AuthInfo]
 		if config.Clusters[used.Cluster].CertificateAuthority != "" || user != nil && user.ClientCertificate+user.ClientKey+user.TokenFile != "" {
-			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), "embed them: kubectl config view --flatten")
+			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), "embed the files: kubectl config view --flatten")
 		}
 	}
 	return nil

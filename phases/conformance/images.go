@@ -124,7 +124,7 @@ func (s *server) start(ctx context.Context) error {
 		return nil
 	case err := <-s.ended:
 		s.input = nil
-		return fmt.Errorf("serve images on %s: %w", s.host.Name(), cmp.Or(err, io.ErrUnexpectedEOF))
+		return fmt.Errorf("cannot serve test images on %s: %w", s.host.Name(), cmp.Or(err, io.ErrUnexpectedEOF))
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -137,7 +137,7 @@ func (s server) stop() error {
 	}
 	_ = s.input.Close() // never fails
 	if err := <-s.ended; err != nil {
-		return fmt.Errorf("%s stopped serving test images early: %w", s.host.Name(), err)
+		return fmt.Errorf("%s unexpectedly stopped serving test images: %w", s.host.Name(), err)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func (p Programs) Link(b *bundle.Bundle) error {
 	for _, name := range []string{"agnhost", "conformance-tools", "e2e.test", "etcd", "ginkgo", "kubectl", "sample-apiserver"} {
 		a, ok := b.Artifact(name)
 		if !ok {
-			return remedy.With(fmt.Errorf("the bundle for %s has no %s", b.Kubernetes, name), "build it with the tests: %s --with %s", b.BuildCommand(), release.Conformance)
+			return remedy.With(fmt.Errorf("the bundle for %s does not include %s", b.Kubernetes, name), "rebuild the bundle with the conformance tests: %s --with %s", b.BuildCommand(), release.Conformance)
 		}
 		blob, err := filepath.Abs(b.Path(a))
 		if err != nil {

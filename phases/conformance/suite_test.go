@@ -95,7 +95,7 @@ func TestResultsNameWhatFailedWithTheReason(t *testing.T) {
 
 func TestABundleWithoutTheSuiteSaysHowToBuildIt(t *testing.T) {
 	b := &bundle.Bundle{Manifest: bundle.Manifest{Kubernetes: "v1.37.3", Arch: "amd64"}}
-	if err := Programs(t.TempDir()).Link(b); err == nil || !strings.Contains(err.Error(), "build it with the tests: ") {
+	if err := Programs(t.TempDir()).Link(b); err == nil || !strings.Contains(err.Error(), "rebuild the bundle with the conformance tests: ") {
 		t.Errorf("error %v", err)
 	}
 }

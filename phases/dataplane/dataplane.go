@@ -133,7 +133,7 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 	if err == nil && !slices.ContainsFunc(got, func(a netip.Addr) bool { return a.Unmap() == t.Service }) {
 		err = fmt.Errorf("resolved to %v, expected %s", got, t.Service)
 	}
-	return about(ctx, "name "+name+" through cluster DNS at "+addr, err)
+	return about(ctx, "lookup of "+name+" through cluster DNS at "+addr, err)
 }
 
 func askPod(ctx context.Context, h host.Host, p Pod) error {
@@ -152,7 +152,7 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 		return nil
 	}
 	return about(ctx, fmt.Sprintf("%s on %s at %s", k.Name, k.Host, k.Address),
-		remedy.With(silence(ctx, err), "check that TCP port %d is open to the control-plane hosts", k.Address.Port()))
+		remedy.With(silence(ctx, err), "check that TCP port %d is reachable from the control-plane hosts", k.Address.Port()))
 }
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less
@@ -173,7 +173,7 @@ func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
 	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: protocols}).HandshakeContext(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return remedy.With(errors.New("connections succeed but full-size packets are lost: the path MTU may be lower than the hosts' interface MTU"),
-			"lower spec.network.mtu or the MTU of all hosts, then reboot them")
+			"lower spec.network.mtu or the MTU of all hosts, then reboot the hosts")
 	}
 	return err
 }
@@ -198,5 +198,5 @@ func LookUp(ctx context.Context, h host.Host, dns netip.Addr, name string) ([]ne
 	ctx, cancel := timescale.WithTimeout(ctx, patience)
 	defer cancel()
 	addrs, err := lookUp(ctx, h, dns, name)
-	return addrs, about(ctx, "name "+name+" through cluster DNS at "+dns.String(), err)
+	return addrs, about(ctx, "lookup of "+name+" through cluster DNS at "+dns.String(), err)
 }

@@ -37,7 +37,7 @@ func Defragment(ctx context.Context, e *engine.Env, members []etcdapi.Health, to
 	}
 	if i := slices.IndexFunc(members, isDead); i >= 0 {
 		return nil, remedy.With(fmt.Errorf("%s: the etcd member is unreachable, and defragmentation would take another member offline", members[i].Name),
-			"recover that member first: clusterctl up %s", e.Cluster.Spec.Path)
+			"recover the unreachable member first: clusterctl up %s", e.Cluster.Spec.Path)
 	}
 	var out []Saved
 	for _, m := range slices.SortedStableFunc(slices.Values(members), leaderLast) {

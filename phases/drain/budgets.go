@@ -36,7 +36,7 @@ func Tight(budgets []policyv1.PodDisruptionBudget) []Budget {
 			continue
 		}
 		never := st.DesiredHealthy >= st.ExpectedPods || zero(b.Spec.MaxUnavailable)
-		out = append(out, Budget{b.Namespace, b.Name, never, fmt.Sprintf("needs %d healthy pods of %d and has %d", st.DesiredHealthy, st.ExpectedPods, st.CurrentHealthy)})
+		out = append(out, Budget{b.Namespace, b.Name, never, fmt.Sprintf("requires %d of %d pods to be healthy (currently healthy: %d)", st.DesiredHealthy, st.ExpectedPods, st.CurrentHealthy)})
 	}
 	return out
 }

@@ -56,7 +56,7 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error)
 		}
 	}
 	if len(over) > 1 {
-		return fmt.Sprintf("PodDisruptionBudgets %s/%s and %s both select it, but eviction supports only one", over[0].Namespace, over[0].Name, over[1].Name), nil
+		return fmt.Sprintf("PodDisruptionBudgets %s/%s and %s both select the pod, and Kubernetes cannot evict a pod that has more than one budget", over[0].Namespace, over[0].Name, over[1].Name), nil
 	}
 	for _, b := range Tight(over) {
 		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {

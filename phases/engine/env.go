@@ -66,7 +66,7 @@ func (e *Env) note(k resource.Key) {
 func NewEnv(c *cluster.Cluster, hosts *host.Pool, runbook []Phase) (*Env, error) {
 	leaf, ok := c.Secrets.Leaf("", pki.Tool)
 	if !ok {
-		return nil, errors.New("the clusterctl client certificate was not issued")
+		return nil, errors.New("the cluster state has no client certificate for clusterctl")
 	}
 	e := &Env{Cluster: c, Hosts: hosts, Runbook: runbook}
 	return e, e.logIn(leaf)

@@ -129,7 +129,7 @@ func (e *Env) EtcdOn(name string) (etcdapi.Dial, etcdapi.Credentials, error) {
 		}
 		cred := e.externalLogin()
 		if len(cred.Cert) == 0 || len(cred.Key) == 0 {
-			return nil, cred, fmt.Errorf("cannot read the files in spec.etcd.external")
+			return nil, cred, fmt.Errorf("cannot read spec.etcd.external.certFile or spec.etcd.external.keyFile")
 		}
 		cred.Server = external[i].Server
 		return external[i].Dial, cred, nil

@@ -27,11 +27,11 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 	policy := e.EvacuationPolicy()
 	err := drain.Node(ctx, e.Kube, node, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: policy, Phase: phase}, to)
 	if err != nil {
-		return fmt.Errorf("drain %s: %w", node, remedied(err, string(policy), "delete"))
+		return fmt.Errorf("drain %s: %w", node, remedied(err, string(policy), `"delete"`))
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node,
-			Text: "pods that use this host's volumes may be delayed by several minutes", Err: err})
+			Text: "pods that need volumes attached to this host may take several minutes to start on other nodes", Err: err})
 	}
 	return context.Cause(ctx)
 }
@@ -119,7 +119,7 @@ func (e *Env) detached(ctx context.Context, name, phase string, to event.Sink) e
 			if len(left) == 0 || slices.ContainsFunc(left, func(a kube.Attachment) bool { return !a.Orphaned }) {
 				return nil
 			}
-			return errors.New("no such driver is registered")
+			return errors.New("the CSI driver is not registered in the cluster")
 		},
 	}}, phase, to)
 }
@@ -131,13 +131,13 @@ func (e *Env) volumesAdvice(name string, err error) error {
 	if !ok {
 		return err
 	}
-	err = fmt.Errorf("%w; the Node object is kept until they are detached", err)
+	err = fmt.Errorf("%w; the Node object is kept until the volumes are detached", err)
 	orphans := slices.DeleteFunc(slices.Clone(attached.volumes), func(a kube.Attachment) bool { return !a.Orphaned })
 	if len(orphans) > 0 {
 		return &remedy.Error{Err: err, Remedy: Disown(e.Cluster.Spec.Path, orphans)}
 	}
-	return remedy.With(err, "if the machine is permanently shut down, taint the node and then run up again: clusterctl kubectl "+
-		"%s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", e.Cluster.Spec.Path, name)
+	return remedy.With(err, "if the machine is permanently shut down, taint the node: clusterctl kubectl "+
+		"%s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute; then run \"up\" again", e.Cluster.Spec.Path, name)
 }
 
 // Disown is what helps with volumes that no driver will detach; spec is the path of the cluster's. A record that Kubernetes
@@ -159,7 +159,7 @@ func (e *attachedError) Error() string {
 	for i, a := range e.volumes {
 		names[i] = fmt.Sprintf("%s of driver %s", a.Name, a.Driver)
 	}
-	return "still present: " + strings.Join(names, ", ")
+	return "VolumeAttachments still present: " + strings.Join(names, ", ")
 }
 
 // schedule does a step about where pods may go.
@@ -168,7 +168,7 @@ func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.
 		policy := e.Cluster.Spec.Spec.UpgradePolicy
 		err := drain.Node(ctx, e.Kube, s.Key.Host, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), Phase: phase}, to)
 		if err != nil {
-			err = &closedError{s.Key.Host, e.blame(ctx, remedied(err, policy.StuckBudget, "skip or delete"))}
+			err = &closedError{s.Key.Host, e.blame(ctx, remedied(err, policy.StuckBudget, `"skip" or "delete"`))}
 		}
 		return err
 	}

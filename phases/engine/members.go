@@ -24,11 +24,11 @@ func (e *Env) spareMember(ctx context.Context, name string, steps []plan.Step) e
 	}
 	list, err := e.Etcd().Agreed(ctx, EtcdPatience)
 	if err != nil {
-		return fmt.Errorf("%s: keeping etcd data because a member may need it: %w", name, err)
+		return fmt.Errorf("%s: the etcd data was not removed, because this host may still be an etcd member: %w", name, err)
 	}
 	i := slices.IndexFunc(list, func(m etcdapi.Entry) bool { return m.Name == name || m.PeerURL == cluster.PeerURL(h) })
 	if i >= 0 {
-		return fmt.Errorf("%s: keeping etcd data because member %s needs it", name, list[i].Title())
+		return fmt.Errorf("%s: the etcd data was not removed, because %s is still an etcd member", name, list[i].Title())
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestDataOfAMemberStaysOnAWorkerThatWasAControlPlane(t *testing.T) {
 			Seen:   cluster.Seen{Demoted: []string{"cp-3"}},
 		}}
 		err := e.spareMember(t.Context(), "cp-3", steps)
-		if (err != nil) != (name == "cp-3") || err != nil && !strings.Contains(err.Error(), "keeping etcd data because member cp-3") {
+		if (err != nil) != (name == "cp-3") || err != nil && !strings.Contains(err.Error(), "the etcd data was not removed, because cp-3") {
 			t.Errorf("the list has %s: error %v", name, err)
 		}
 	}

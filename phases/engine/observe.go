@@ -345,7 +345,7 @@ func (e *Env) emulate() (changed bool, err error) {
 	}
 	for _, arch := range slices.Sorted(maps.Keys(c.Programs)) {
 		if c.FormerPrograms[arch], err = e.Bundle(former.Kubernetes, arch); err != nil {
-			return true, fmt.Errorf("upgradePolicy.emulate requires the rollback version %s: %w", former.Kubernetes, err)
+			return true, fmt.Errorf("upgradePolicy.emulate requires the bundle for the rollback version %s: %w", former.Kubernetes, err)
 		}
 		*former = cluster.BundledRelease(*former, c.FormerPrograms[arch])
 	}

@@ -199,7 +199,7 @@ func (c *Cluster) change(ctx context.Context, what string, made func(Members) bo
 		}
 		list, err := c.Agreed(ctx, readTimeout)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("the outcome is unknown: %w", err))
+			errs = append(errs, fmt.Errorf("cannot determine whether the change was applied: %w", err))
 			break
 		}
 		if made(list) {

@@ -32,11 +32,11 @@ func Save(ctx context.Context, name string, dial Dial, cred Credentials, w io.Wr
 	defer c.Close()
 	st, err := c.Status(ctx, endpoint) // the stream itself says neither revision nor cluster
 	if err != nil {
-		return Snapshot{}, fmt.Errorf("snapshot of etcd member %s: %w", name, err)
+		return Snapshot{}, fmt.Errorf("cannot take a snapshot of etcd member %s: %w", name, err)
 	}
 	res, err := c.SnapshotWithVersion(ctx)
 	if err != nil {
-		return Snapshot{}, fmt.Errorf("snapshot of etcd member %s: %w", name, err)
+		return Snapshot{}, fmt.Errorf("cannot take a snapshot of etcd member %s: %w", name, err)
 	}
 	defer res.Snapshot.Close()
 	sum := newTrailing(w)
@@ -45,7 +45,7 @@ func Save(ctx context.Context, name string, dial Dial, cred Credentials, w io.Wr
 		err = sum.check(n)
 	}
 	if err != nil {
-		return Snapshot{}, fmt.Errorf("snapshot of etcd member %s: %w", name, err)
+		return Snapshot{}, fmt.Errorf("cannot take a snapshot of etcd member %s: %w", name, err)
 	}
 	return Snapshot{SHA256: hex.EncodeToString(sum.hash.Sum(nil)), Bytes: n, Version: st.Version, Storage: res.Version, Revision: st.Header.Revision,
 		ClusterID: fmt.Sprintf("%x", st.Header.ClusterId), Member: name}, nil

@@ -58,7 +58,7 @@ func Disarm(ctx context.Context, dial Dial, cred Credentials) error {
 			continue
 		}
 		if _, err := c.AlarmDisarm(ctx, (*clientv3.AlarmMember)(a)); err != nil {
-			return fmt.Errorf("clear the etcd NOSPACE alarm: %w", err)
+			return fmt.Errorf("cannot clear the etcd NOSPACE alarm: %w", err)
 		}
 	}
 	return nil

@@ -64,7 +64,7 @@ func (d *Distributor) put(ctx context.Context, j *job, files []host.File) error 
 	}
 	if j.to.outdated() {
 		d.helperNotice.Do(func() {
-			d.note(fmt.Sprintf("sending artifacts uncompressed to each host, because the bundle is from an earlier release; %s",
+			d.note(fmt.Sprintf("sending artifacts uncompressed to each host, because the bundle was built by an earlier clusterctl release; %s",
 				remedy.Text("for faster transfers, build the bundle again")))
 		})
 	}

@@ -37,7 +37,7 @@ func InitialisedGates(e *engine.Env, h inventory.Host) []health.Condition {
 
 func Initialised(n *corev1.Node) error {
 	if slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == cloudcontroller.Uninitialised }) {
-		return errors.New("it still has the taint " + cloudcontroller.Uninitialised)
+		return errors.New("the node still has the taint " + cloudcontroller.Uninitialised)
 	}
 	return nil
 }
@@ -45,7 +45,7 @@ func Initialised(n *corev1.Node) error {
 // explainCloudController gives the last lines of the controller that leads, or says whose it is.
 func explainCloudController(ctx context.Context, e *engine.Env) string {
 	if !e.Cluster.Spec.Spec.Provider.OwnCloudController() {
-		return fmt.Sprintf("the cloud controller is configured in the provider's cloudController field; %s",
+		return fmt.Sprintf("this cluster uses the custom cloud controller set in the provider's cloudController field; %s",
 			remedy.Textf("check that its pods are running: clusterctl kubectl %s -- get pods --all-namespaces", e.Cluster.Spec.Path))
 	}
 	name, err := cloudLeader(ctx, e)
@@ -71,5 +71,5 @@ func cloudLeader(ctx context.Context, e *engine.Env) (string, error) {
 			return h.Name, nil
 		}
 	}
-	return "", fmt.Errorf("the lease is held by %q", holder)
+	return "", fmt.Errorf("the leader lease is held by %q, which is not a reachable control-plane host", holder)
 }

@@ -40,11 +40,11 @@ func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
 		case !ok:
 			return fmt.Errorf("not in the etcd member list")
 		case !m.Started || !m.Alive:
-			return fmt.Errorf("the member has not started")
+			return fmt.Errorf("the member has not started or is not healthy")
 		case !led:
 			return fmt.Errorf("etcd has no leader")
 		case m.Index+lag < leader.Index:
-			return fmt.Errorf("the member has %d of %d log entries", m.Index, leader.Index)
+			return fmt.Errorf("the member is behind the leader, with %d of %d log entries", m.Index, leader.Index)
 		}
 		return nil
 	}}}
@@ -66,7 +66,7 @@ func QuorumWithout(e *engine.Env, leaves resource.NoMember) health.Condition {
 		}
 		for _, o := range list.Without(m.ID).Voters() {
 			if !o.Alive && m.Alive {
-				return fmt.Errorf("etcd member %s is unreachable: removing a healthy member would leave no fault tolerance", o.Title())
+				return fmt.Errorf("etcd member %s is unreachable, so removing a healthy member now would put quorum at risk", o.Title())
 			}
 		}
 		return nil

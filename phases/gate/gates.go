@@ -103,7 +103,7 @@ func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
 		case !isAt(n, h.Address):
 			return fmt.Errorf("node does not report address %s yet", h.Address)
 		case n.Spec.PodCIDR == "":
-			return errors.New("node has no pod CIDR yet, which kube-controller-manager assigns")
+			return errors.New("kube-controller-manager has not assigned a pod CIDR to the node yet")
 		}
 		return nil
 	}}
@@ -277,7 +277,7 @@ const steady = 2 * time.Second
 // Every member reports every alarm, so none says that this one is unhealthy. NOSPACE stops writes and no restart
 // makes it worse: a larger quota even needs one. While the data of another member is corrupt, the good copies stay up.
 func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
-	return []health.Condition{{Name: "etcd tolerates stopping this member", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "etcd member can be stopped safely", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
 		own, err := e.EtcdMember(ctx, h.Name)
 		if err != nil {
 			return ctx.Err()
@@ -297,7 +297,7 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 			case err != nil:
 				return fmt.Errorf("member %s: %w", other, err)
 			case slices.Contains(corrupt, st.MemberID):
-				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT): healthy members are not stopped until it is replaced", other)
+				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT): clusterctl does not stop healthy members until the corrupt member is replaced", other)
 			}
 			next = st.MemberID
 		}
@@ -322,7 +322,7 @@ func KMSPlugins(e *engine.Env) []health.Condition {
 					_, err = handle.Run(ctx, host.Cmd{Args: []string{"test", "-S", k.Socket}, Root: true})
 				}
 				if _, absent := errors.AsType[*host.ExitError](err); absent {
-					return remedy.With(fmt.Errorf("there is no socket %s", k.Socket), "start the KMS plugin on the host, or correct spec.kubernetes.kms")
+					return remedy.With(fmt.Errorf("socket %s does not exist", k.Socket), "start the KMS plugin on the host, or correct spec.kubernetes.kms")
 				}
 				return err
 			}})

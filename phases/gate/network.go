@@ -243,7 +243,7 @@ func listening(ctx context.Context, e *engine.Env, name, addr string, do func(co
 		lines := bufio.NewReader(out)
 		line, _ := lines.ReadString('\n') // an end without a word says as much
 		if !strings.HasPrefix(line, "Listening on ") {
-			return fmt.Errorf("listen at %s on %s with systemd-socket-activate: %s", addr, name, strings.TrimSpace(line))
+			return fmt.Errorf("cannot start a test listener at %s on %s with systemd-socket-activate: %s", addr, name, strings.TrimSpace(line))
 		}
 		g.Go(func() error {
 			_, _ = io.Copy(io.Discard, lines) // who connected
@@ -267,11 +267,11 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Our own link to the host may be what is silent.
 		if _, err := within(ctx, func(ctx context.Context) (host.Result, error) { return h.Run(ctx, host.Cmd{Args: []string{"true"}}) }); err != nil {
-			return fmt.Errorf("test the connection from %s to %s: %s itself is unreachable: %w", from, addr, from, err)
+			return fmt.Errorf("cannot test the connection from %s to %s: %s itself is unreachable: %w", from, addr, from, err)
 		}
 		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", reachPatience)
 	}
-	return remedy.With(fmt.Errorf("%s is unreachable from %s: %w", addr, from, err), "open TCP port %s between them", addr[strings.LastIndex(addr, ":")+1:])
+	return remedy.With(fmt.Errorf("%s is unreachable from %s: %w", addr, from, err), "open TCP port %s between the two hosts", addr[strings.LastIndex(addr, ":")+1:])
 }
 
 // reachPatience is more than a connection between two control planes takes.

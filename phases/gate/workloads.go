@@ -66,7 +66,7 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 				before = &last.LastTimestamp
 			}
 			if last.LastTimestamp.After(before.Time) && strings.Contains(last.Message, violates) {
-				return errors.New("the API server rejects its pods")
+				return errors.New("the API server rejects the workload's pods")
 			}
 			return hopeless(ctx, e.Kube, read, namespace, name)
 		},
@@ -239,7 +239,7 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 	steps := int(max(w.want-w.newest, 0) + w.former + max(w.want-good, 0))
 	switch {
 	case !w.seen:
-		return errors.New("its controller has not processed the change yet")
+		return errors.New("the workload's controller has not processed the change yet")
 	case w.want == 0 || w.everywhere && w.want <= lost:
 		return nil
 	case w.newest < w.want-lost:

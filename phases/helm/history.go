@@ -128,7 +128,7 @@ func (h history) closeInterrupted(api *kube.Client, r resource.Release, now time
 	last := h[0]
 	if until := last.Info.LastDeployed.Add(r.Timeout); !ours(last) && now.Before(until) {
 		return remedy.With(fmt.Errorf("another tool is deploying revision %d", last.Version),
-			"wait for it to finish; after %s the revision is treated as interrupted", until.UTC().Format(time.RFC3339))
+			"wait for that tool to finish; after %s the revision is treated as interrupted", until.UTC().Format(time.RFC3339))
 	}
 	status := common.StatusFailed
 	if last.Info.Status == common.StatusUninstalling { // its delete hooks have run, so the install hooks must run again

@@ -144,7 +144,7 @@ func (p *planner) objects(r resource.Release, c change) ([]resource.Resource, er
 			addon.Replace(p.addons, m)
 		case had != nil:
 			if same, err := stamped(r, had.(resource.Manifest).Object); err != nil || same.Digest() != m.Digest() && !p.dropOwnCRD(m) {
-				return nil, remedy.With(fmt.Errorf("an earlier add-on also defines %s", m.Title()), "keep one of the two")
+				return nil, remedy.With(fmt.Errorf("an earlier add-on also defines %s", m.Title()), "remove one of the two definitions")
 			} else if p.earlier(m) == nil {
 				out = append(out, m)
 			}

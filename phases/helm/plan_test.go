@@ -179,13 +179,13 @@ func TestWhatAChartRefusesIsSaidWithoutSecrets(t *testing.T) {
 		"secret, missing": {secretly("auth.password", "NONE"),
 			"chart web: the secret value auth.password is missing; provide it in the environment variable NONE"},
 		"secret, no path": {secretly("users[", "PASSWORD"), `chart web: secretValues: "users[" is not a valid value path; ` +
-			"use the path syntax of helm --set, such as auth.password or users[0].password"},
+			"use the path syntax of \"helm --set\", such as auth.password or users[0].password"},
 		"values, missing": {spec.Chart{ValuesFiles: []string{"none.yaml"}},
 			"chart web: open testdata/none.yaml: no such file or directory"},
 		"chart, missing": {spec.Chart{Values: values{"missing": values{"enabled": true}}},
-			"chart web: dependencies are missing from charts/: missing; helm dependency build testdata/web"},
+			"chart web: dependencies are missing from the charts/ directory: missing; helm dependency build testdata/web"},
 		"repository alias": {spec.Chart{Chart: "jetstack/web"}, "chart jetstack/web: stat testdata/jetstack/web: no such file or directory; " +
-			"for a chart in a repository, set repo (the repository URL), chart (the chart name) and version"},
+			"for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects, err := render(t, "testdata", c.chart)
@@ -237,7 +237,7 @@ func TestASecretValueNamesNoObject(t *testing.T) {
 		"web/templates/a.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: 'of-{{ .Values.user | upper | lower }}'}\n",
 	})
 	_, err := render(t, dir, spec.Chart{SecretValues: map[string]string{"user": "PASSWORD"}})
-	const says = "chart web: the name of a Secret contains a secret value, and names appear in plans and logs; give it another name"
+	const says = "chart web: the name of a Secret contains a secret value, which would be exposed in plans and logs; give the object another name"
 	if err == nil || err.Error() != says {
 		t.Errorf("error %v, want %s", err, says)
 	}

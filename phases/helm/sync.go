@@ -138,7 +138,7 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 	})
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase, Err: redact(r, errs[i]),
-			Text: fmt.Sprintf("cannot protect the label %s of %s from a manual helm upgrade", kube.MadeLabel, objects[i].Title())})
+			Text: fmt.Sprintf("cannot protect label %s on %s from being removed by a manual \"helm upgrade\"", kube.MadeLabel, objects[i].Title())})
 	}
 }
 

@@ -83,7 +83,7 @@ func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
 			delete(facts, resource.NoObject{Name: name}.Key())
 		}
 	}
-	return resource.Holding("its delete hooks may remove the objects of " + objects[inUse].Title())
+	return resource.Holding("the release's delete hooks may remove the custom resources defined by " + objects[inUse].Title())
 }
 
 // Uninstall runs a release's delete hooks and removes its history. Later steps of the plan delete its objects, so that

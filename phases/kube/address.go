@@ -34,7 +34,7 @@ func (c *Client) FreeAddress(ctx context.Context, o *unstructured.Unstructured) 
 	}
 	own := networkingv1.ParentReference{Resource: "services", Namespace: o.GetNamespace(), Name: o.GetName()}
 	if p := kept.Spec.ParentRef; p == nil || *p != own {
-		return false, remedy.With(fmt.Errorf("%s has the address %s", holder(kept), ip),
+		return false, remedy.With(fmt.Errorf("%s already uses the address %s", holder(kept), ip),
 			"delete that Service and recreate it with another address")
 	}
 	err = c.NetworkingV1().IPAddresses().Delete(ctx, ip, metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(kept.UID))})

@@ -266,7 +266,7 @@ func (e *HeldError) Error() string {
 	if len(e.Finalizers) == 0 {
 		return "it is being deleted"
 	}
-	return "its deletion is blocked by " + strings.Join(e.Finalizers, ", ")
+	return "its deletion is blocked by finalizers: " + strings.Join(e.Finalizers, ", ")
 }
 
 func heldBy(n *corev1.Node) error {

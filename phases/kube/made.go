@@ -214,7 +214,7 @@ func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resour
 	for i, name := range names {
 		gone := resource.NoObject{Name: name}
 		if errs[i] != nil {
-			return nil, fmt.Errorf("check whether %s must be deleted: %w", gone.Title(), errs[i])
+			return nil, fmt.Errorf("cannot determine whether %s must be deleted: %w", gone.Title(), errs[i])
 		}
 		if found[i] != nil {
 			facts[gone.Key()] = *found[i]
@@ -360,7 +360,7 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 	const most = 3
 	list, err := c.dynamic.Resource(kind).List(ctx, metav1.ListOptions{Limit: int64(len(leaving)) + most + 1}) // so many are not
 	if err != nil {                                                                                            // its conversion webhook may be gone for good: the CRD stays, and the plan says why
-		return "all objects of its kind, which cannot be listed: " + err.Error(), ctx.Err()
+		return "all custom resources of this CRD, which cannot be listed: " + err.Error(), ctx.Err()
 	}
 	var others []string
 	for _, o := range list.Items {

@@ -104,7 +104,7 @@ func TestAnObjectThatOthersHoldIsNotGone(t *testing.T) {
 	bring(t, c, m)
 	gone := resource.NoObject{Name: m.Key().Name}
 	s.objects[configMaps+"held"]["metadata"].(object)["finalizers"] = []string{"example.test/hold"}
-	if err := c.RemoveObject(t.Context(), gone); err == nil || !strings.Contains(err.Error(), "blocked by example.test/hold") {
+	if err := c.RemoveObject(t.Context(), gone); err == nil || !strings.Contains(err.Error(), "blocked by finalizers: example.test/hold") {
 		t.Errorf("error %v", err)
 	}
 	delete(s.objects, configMaps+"held")

@@ -124,7 +124,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		return nil
 	}
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
-		return fmt.Errorf("remove the previous CA from extension API servers: %w", err)
+		return fmt.Errorf("cannot remove the previous CA from extension API servers: %w", err)
 	}
 	return errors.New("waiting for extension API servers to drop the previous CA")
 }
@@ -176,7 +176,7 @@ func (c *Client) RestartPods(ctx context.Context, w Workload, now time.Time) (bo
 		return false, nil
 	}
 	if err != nil {
-		return true, fmt.Errorf("restart the pods of %v: %w", w, err)
+		return true, fmt.Errorf("cannot restart the pods of %v: %w", w, err)
 	}
 	return true, nil
 }

@@ -76,7 +76,7 @@ func takeNext(ctx context.Context, h host.Host, who string, o Options) (*hold, e
 			return one, err
 		}
 		if !told {
-			o.Notice(h.Name(), fmt.Sprintf("still holds the cluster lock for disconnected process %d; the lock expires within %s", locked.Holder.PID, o.Lease))
+			o.Notice(h.Name(), fmt.Sprintf("the cluster lock is still held by process %d, which has disconnected; the lock expires within %s", locked.Holder.PID, o.Lease))
 		}
 		select {
 		case <-ctx.Done():
@@ -95,11 +95,11 @@ func (h *hold) refused() error {
 		_ = json.NewDecoder(bytes.NewReader(h.said.first())).Decode(&who) // zero while it is being written
 		return &state.LockedError{Path: h.host, OnHost: true, Holder: who}
 	case ok && exit.Code == codeNoProgram:
-		return remedy.With(fmt.Errorf("lock %s: the flock or timeout command is missing on the host: %s", h.host, exit.Said()), "install util-linux and coreutils there")
+		return remedy.With(fmt.Errorf("cannot acquire the lock on %s: the flock or timeout command is missing on the host: %s", h.host, exit.Said()), "install util-linux and coreutils on the host")
 	case ok:
-		return fmt.Errorf("lock %s: exit code %d: %s", h.host, exit.Code, exit.Said())
+		return fmt.Errorf("cannot acquire the lock on %s: exit code %d: %s", h.host, exit.Code, exit.Said())
 	case h.err == nil:
-		return fmt.Errorf("lock %s: the session closed without output", h.host)
+		return fmt.Errorf("cannot acquire the lock on %s: the session closed without output", h.host)
 	}
 	return h.err
 }

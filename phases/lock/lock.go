@@ -125,7 +125,7 @@ func Take(ctx context.Context, hosts []host.Host, who state.Holder, o Options) (
 	}
 	if len(held.holds) < o.Need {
 		held.Release()
-		return nil, nil, fmt.Errorf("lock the cluster: %d of %d control-plane hosts are reachable, %d required: %w",
+		return nil, nil, fmt.Errorf("cannot lock the cluster: %d of %d control-plane hosts are reachable, %d required: %w",
 			len(held.holds), len(hosts), o.Need, errors.Join(away...))
 	}
 	held.alive = len(held.holds)

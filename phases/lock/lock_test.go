@@ -152,7 +152,7 @@ func TestAHostWithoutTheProgramsForALockIsNamed(t *testing.T) {
 		return host.Result{}, &host.ExitError{Host: "cp-1", Args: c.Args, Code: 127, Stderr: "sh: 1: flock: not found"}
 	}, "sh")
 	_, _, err := Take(t.Context(), []host.Host{h}, jo, Options{})
-	if err == nil || !strings.HasSuffix(err.Error(), "flock: not found; install util-linux and coreutils there") {
+	if err == nil || !strings.HasSuffix(err.Error(), "flock: not found; install util-linux and coreutils on the host") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -275,7 +275,7 @@ func TestARunThatIsOverIsWaitedFor(t *testing.T) {
 	var told []string
 	o.Notice = func(host, text string) { told = append(told, host+" "+text) }
 	take(t, kim, o, p.from(t, "cp-1"))
-	if len(told) != 1 || !strings.Contains(told[0], "cp-1 still holds the cluster lock") {
+	if len(told) != 1 || !strings.Contains(told[0], "cp-1 the cluster lock is still held") {
 		t.Errorf("told %q", told)
 	}
 }

@@ -18,7 +18,7 @@ func (h *Held) Across(ctx context.Context, name string, reboot func() error) err
 	}
 	if len(h.hosts) == 1 {
 		h.gained()
-		defer h.lost(fmt.Errorf("%s was not locked again after its reboot", name))
+		defer h.lost(fmt.Errorf("the cluster lock was not reacquired on %s after the reboot", name))
 	}
 	if err := reboot(); err != nil {
 		return err

@@ -98,6 +98,6 @@ func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do reme
 	if len(e.Traces) == 0 {
 		what = components.IdentityPath + " cannot be read, and nothing else on the host identifies its cluster"
 	}
-	return what, remedy.Textf(`if it is host %s of this cluster, run this on the host as root and then retry: mkdir -p %s && echo '{"uid": "%s", "host": "%s"}' >%s`,
+	return what, remedy.Textf(`if the machine is host %s of this cluster, run the following on it as root, then retry: mkdir -p %s && echo '{"uid": "%s", "host": "%s"}' >%s`,
 		name, components.StampDir, c.UID, name, components.IdentityPath)
 }

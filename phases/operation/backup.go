@@ -252,7 +252,7 @@ func (v View) keepsVersion() error {
 		return nil
 	}
 	return remedy.Refuse("a restore cannot be combined with a version change; %s", remedy.Textf(
-		"restore with the running version first: spec.kubernetes.version: %s", v.Prepared.Cluster.Running.Of("kube-apiserver")))
+		"set spec.kubernetes.version to the running version, %s, for the restore", v.Prepared.Cluster.Running.Of("kube-apiserver")))
 }
 
 // noteFormer names hosts that cannot be reached and may serve the former data when they return.

@@ -108,12 +108,12 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			}
 			return path
 		},
-		"use that cluster's state, which has the keys for this backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"use the state of the cluster that was backed up, which contains the keys for this backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.ClusterUID = "another"
 			snapshot(t, path, &r)
 			return path
 		},
-		"restore with the same version: spec.kubernetes.version: v1.99.0": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"set spec.kubernetes.version to v1.99.0 before restoring": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.Kubernetes = "v1.99.0"
 			snapshot(t, path, &r)
 			return backup.Latest
@@ -125,10 +125,10 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			snapshot(t, filepath.Dir(path)+"/x.db", nil)
 			return filepath.Dir(path) + "/x.db"
 		},
-		`there is no encryption key "key-other"; use a copy of the state from the time of the backup, or a backup of this cluster: clusterctl etcd backups `: func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
+		`encryption key "key-other" is not in the cluster state; use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups `: func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
 			return bare(t, filepath.Dir(path), "key-other")
 		},
-		"use a copy of the state from the time of the backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"use a copy of the cluster state from the time of the backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.Encryption = []string{"lost"}
 			snapshot(t, path, &r)
 			return path
@@ -158,7 +158,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 func TestARestoreIsNoUpgrade(t *testing.T) {
 	v := View{Path: upgrade.Path{Stops: []string{"v1.37.3"}}}
 	v.Prepared.Cluster = &cluster.Cluster{Seen: cluster.Seen{Running: cluster.Versions{cp: {"kube-apiserver": "v1.36.8"}}}}
-	if err := v.keepsVersion(); err == nil || !strings.Contains(err.Error(), "restore with the running version first: spec.kubernetes.version: v1.36.8") {
+	if err := v.keepsVersion(); err == nil || !strings.Contains(err.Error(), "set spec.kubernetes.version to the running version, v1.36.8, for the restore") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -223,7 +223,7 @@ func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 func TestAQuorumIsLostWhereNobodyKnowsALeader(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
 	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members, 1 healthy: etcd has a leader, but the other members could not be checked",
-		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: without losing quorum, 1 may fail"} {
+		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: to keep quorum, at most 1 may fail"} {
 		if got := quorum(list); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -307,7 +307,7 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 	}
 	o, p := open(t, o.Spec.Path)
 	seal(o)
-	if _, err := o.Restore(t.Context(), filepath.Join(o.State.Path(), "backups", "copy.db"), false); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to the private key of one of spec.state.ageRecipients") {
+	if _, err := o.Restore(t.Context(), filepath.Join(o.State.Path(), "backups", "copy.db"), false); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient in spec.state.ageRecipients, or to the path of the key file") {
 		t.Errorf("without the private key: %v", err)
 	}
 	if _, err := o.Prove(t.Context(), backup.Latest); err == nil {

@@ -88,12 +88,12 @@ func (o *Operation) vacant(ctx context.Context) error {
 		}
 		found, err := observe.Whose(ctx, handle)
 		if err == nil && found.Owner(resource.Claim{}) != observe.Nobody {
-			err = fmt.Errorf("%s: the host runs a cluster, so it was left unchanged", h.Name)
+			err = fmt.Errorf("%s: the host is part of a cluster and was left unchanged", h.Name)
 		}
 		return err
 	})
 	if err != nil {
-		return remedy.With(fmt.Errorf("cluster %s has no state in %v: %w", o.Spec.Metadata.Name, o.State, err), "restore the state from a copy, and run down again")
+		return remedy.With(fmt.Errorf("cluster %s has no state in %v: %w", o.Spec.Metadata.Name, o.State, err), "restore the cluster state from a copy, and run \"down\" again")
 	}
 	return nil
 }
@@ -171,9 +171,9 @@ func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 		if err == nil {
 			return nil
 		}
-		do := remedy.Text("fix the error and run down again")
+		do := remedy.Text("fix the error and run \"down\" again")
 		if away, ok := errors.AsType[*host.UnreachableError](err); ok {
-			do = remedy.Textf("fix the error and run down again, or, if the host no longer exists: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
+			do = remedy.Textf("fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
 		}
 		err = fmt.Errorf("%w\nkeys and state are kept; %s", err, do)
 		if len(clean) > 0 {
@@ -214,7 +214,7 @@ func (r *lockedRun) forgotten(ctx context.Context, e *engine.Env, to event.Sink)
 		}
 		out[name] = true
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts", Host: name, Err: err,
-			Text: "this host is not cleaned up: if it comes back, its cluster components will start again"})
+			Text: "this host will not be cleaned up: if it comes back, its cluster components will start again"})
 	}
 	return out, nil
 }

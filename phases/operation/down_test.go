@@ -64,7 +64,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 		o, _, hosts := living(t)
 		hosts.Stop(i)
 		err := o.Down(t.Context())
-		for _, part := range []string{name, "keys and state are kept; fix the error and run down again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "the cluster was removed from " + []string{worker, cp}[i]} {
+		for _, part := range []string{name, "keys and state are kept; fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "the cluster was removed from " + []string{worker, cp}[i]} {
 			if err == nil || !strings.Contains(err.Error(), part) {
 				t.Errorf("%s is off: error %v, want %q in it", name, err, part)
 			}
@@ -77,7 +77,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 		}
 		o, p := open(t, o.Spec.Path)
 		o.Remove.Forget = []string{cp, worker}
-		if err := o.Down(t.Context()); err != nil || o.State.Exists() || !p.warned("this host is not cleaned up") || len(hosts.Done()) != 1 {
+		if err := o.Down(t.Context()); err != nil || o.State.Exists() || !p.warned("this host will not be cleaned up") || len(hosts.Done()) != 1 {
 			t.Errorf("%s is forgotten: error %v, state exists: %v, done %q", name, err, o.State.Exists(), hosts.Done())
 		}
 	}
@@ -88,7 +88,7 @@ func TestDownNamesWhatStaysOnAHost(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Busy(1, "mount /var/lib/kubelet/pods/x")
 	err := o.Down(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "mount /var/lib/kubelet/pods/x") || !strings.Contains(err.Error(), "; fix the error and run down again; the cluster was removed from "+cp) || !o.State.Exists() {
+	if err == nil || !strings.Contains(err.Error(), "mount /var/lib/kubelet/pods/x") || !strings.Contains(err.Error(), "; fix the error and run \"down\" again; the cluster was removed from "+cp) || !o.State.Exists() {
 		t.Errorf("error %v, state exists: %v", err, o.State.Exists())
 	}
 }
@@ -100,7 +100,7 @@ func TestWithoutItsKeysAClusterIsNotTakenForGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := o.Down(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "the host runs a cluster") || !strings.HasSuffix(err.Error(), "; restore the state from a copy, and run down again") {
+	if err == nil || !strings.Contains(err.Error(), "the host is part of a cluster") || !strings.HasSuffix(err.Error(), "; restore the cluster state from a copy, and run \"down\" again") {
 		t.Errorf("down: error %v", err)
 	}
 	if len(hosts.Done()) > 0 || !o.State.Exists() {

@@ -164,7 +164,7 @@ func quorum(l etcdapi.Members) string {
 	case spare == 0:
 		return fmt.Sprintf("%s, %d healthy: no failure can be tolerated", members, alive)
 	}
-	return fmt.Sprintf("%s, %d healthy: without losing quorum, %d may fail", members, alive, spare)
+	return fmt.Sprintf("%s, %d healthy: to keep quorum, at most %d may fail", members, alive, spare)
 }
 
 // judgeMember judges what one member said; spec is the path of the spec.
@@ -219,7 +219,7 @@ func judgeDigests(spec string, seen []digest) []finding.Finding {
 		for _, b := range seen[:i] {
 			if a.from == b.from && a.hash != b.hash {
 				return []finding.Finding{{Host: a.member, Check: "etcd-members", Severity: finding.SeverityError,
-					Message: fmt.Sprintf("the member's data differs from that on %s", b.member),
+					Message: fmt.Sprintf("the member's data differs from the data on %s", b.member),
 					Remedy:  remedy.Textf("replace the member that differs from the majority: clusterctl replace %s HOST --force", spec)}}
 			}
 		}
@@ -249,7 +249,7 @@ func claimExternalEtcd(ctx context.Context, e *engine.Env) error {
 		err = etcdapi.ClaimShare(ctx, dial, cred, external.Prefix, e.Cluster.Secrets.ClusterUID())
 	}
 	if err != nil {
-		return fmt.Errorf("claim %s in the external etcd: %w", external.Prefix, err)
+		return fmt.Errorf("cannot reserve key prefix %s in the external etcd: %w", external.Prefix, err)
 	}
 	e.Cluster.Identity.EtcdPrefix = external.Prefix
 	return nil

@@ -71,7 +71,7 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 		return View{}, err
 	}
 	if !v.exists {
-		v.Notes = append(v.Notes, "the plan assumes empty machines for hosts that are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
+		v.Notes = append(v.Notes, "the plan assumes that nothing is installed on these hosts, which are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}
 	if err := o.ask(ctx, &v, with); err != nil {
 		return v, err
@@ -173,7 +173,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		return err
 	}
 	if err := seen.APIError; err != nil {
-		v.Notes = []string{fmt.Sprintf("up will reapply all API objects, because they could not be compared: %v", err)}
+		v.Notes = []string{fmt.Sprintf("the \"up\" command will reapply all API objects, because they could not be compared with the spec: %v", err)}
 	}
 	v.Findings = preflight.Run(o.checked(v, seen))
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {
@@ -187,7 +187,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		v.Notes = append(v.Notes, fmt.Sprintf("%s: keeping the existing installation, which clusterctl does not manage", name))
 	}
 	if o.Instead != "" {
-		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s: change it to %s after the upgrade, or the next up will be rejected as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
+		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s: change it to %s after the upgrade, or the next \"up\" run will be rejected as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
 	}
 	v.skip, c.Untouched, v.left = map[string]bool{}, map[string]bool{}, nil
 	if !v.Prepared.Fresh {
@@ -206,7 +206,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	}
 	for _, name := range cluster.Undrained(c) {
 		if !v.skip[name] {
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is not drained before its kubelet restarts: no other worker is reachable, Ready and schedulable", name))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s will not be drained before its kubelet restarts: no other worker is reachable, Ready and schedulable", name))
 		}
 	}
 	return nil

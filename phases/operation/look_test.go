@@ -114,7 +114,7 @@ func TestAnOlderStateDoesNotOverruleNewerKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = o.Up(t.Context())
-	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), "use a copy of the state from after the last rotation") {
+	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), "use a copy of the cluster state saved after the last key rotation") {
 		t.Errorf("error %v, want one with code 5", err)
 	}
 	if done := hosts.Done(); len(done) > 0 {
@@ -184,7 +184,7 @@ func TestAHostThatLeavesIsNotTakenForDeadForWantOfALogin(t *testing.T) {
 	defer answers.Close()
 	for port, want := range map[int]string{
 		1:                                  "", // nobody listens there
-		answers.Addr().(*net.TCPAddr).Port: "check keyPath; or power off the host to remove it without cleanup; then run up again",
+		answers.Addr().(*net.TCPAddr).Port: "check keyPath; or power off the host to remove it without cleanup; then run \"up\" again",
 	} {
 		o, _, _ := living(t)
 		leaves(t, o, func(s *inventory.SSH) { s.Port, s.KeyPath = port, "/no/id" })

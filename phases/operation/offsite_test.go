@@ -57,7 +57,7 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	must(err)
 	now := time.Now()
-	requireErrorText(t, offSiteWarning(t, o, now), "yet; set spec.etcd.backupUpload, or schedule: clusterctl etcd backup "+o.Spec.Path)
+	requireErrorText(t, offSiteWarning(t, o, now), "yet; set spec.etcd.backupUpload, or run this command daily: clusterctl etcd backup "+o.Spec.Path)
 
 	older, newer := filepath.Join(t.TempDir(), "a.db"), filepath.Join(t.TempDir(), "b.db")
 	must(os.WriteFile(older+state.PackedSuffix, []byte("state"), 0o600))
@@ -73,7 +73,7 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	}
 
 	_, err = o.backups().Locate("s3://latest")
-	requireErrorText(t, err, "; set CLUSTERCTL_AGE_IDENTITY to a key that was a recipient when the backup was taken")
+	requireErrorText(t, err, "; set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient that was in spec.state.ageRecipients when the backup was taken")
 	o.State.Sealed.Identities = func() ([]age.Identity, error) { return []age.Identity{identity}, nil }
 	path, err := o.backups().Locate("s3://latest")
 	must(err)

@@ -126,7 +126,7 @@ func (o *Operation) paused(v View) ([]engine.Planned, error) {
 		for _, p := range v.Planned {
 			names = append(names, p.Phase.Name)
 		}
-		return nil, remedy.Refuse("--pause-after %s: neither a host nor a phase; the phases are %s", o.PauseAfter, strings.Join(names, ", "))
+		return nil, remedy.Refuse("--pause-after %s: no host or phase has this name; the phases are %s", o.PauseAfter, strings.Join(names, ", "))
 	}
 	return cut, nil
 }

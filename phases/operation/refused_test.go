@@ -90,7 +90,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err = (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err == nil {
 		t.Fatal("two containers have one address")
 	}
-	saysAt(t, o, err.Error(), "; remove the old host from the spec and run up before you add the new host")
+	saysAt(t, o, err.Error(), "; remove the old host from the spec and run \"up\" before you add the new host")
 }
 
 func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
@@ -123,8 +123,8 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 	}
 	defer journal.Close()
 	for _, run := range [][2]string{ // a restore whose data is in place would lose what was written since
-		{"up", ": was interrupted; run it again to continue"},
-		{"etcd restore", ": was interrupted; do not repeat the restore, because no etcd data is waiting to be replaced; continue with: clusterctl up SPEC"},
+		{"up", ": was interrupted; run that command again to continue"},
+		{"etcd restore", ": was interrupted; no etcd data is left to restore, so do not repeat the restore; continue with: clusterctl up SPEC"},
 	} {
 		if err := journal.Begin(time.Now(), run[0], run[0]); err != nil {
 			t.Fatal(err)

@@ -47,7 +47,7 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 		}
 		if by := takers(c, l); len(by) > 0 && c.Spec.Spec.Provider.Local != nil {
 			return remedy.Refuse("%s: host %s reuses the address of %s; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
-				remedy.Text("remove the old host from the spec and run up before you add the new host"))
+				remedy.Text("remove the old host from the spec and run \"up\" before you add the new host"))
 		}
 	}
 	if len(missing) > 0 {
@@ -76,7 +76,7 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Observed) {
 	for _, l := range v.Prepared.Cluster.Leaving {
-		note := l.Host.Name + " is not in the state, so removing it from etcd and Kubernetes would not stop its services"
+		note := l.Host.Name + " is not recorded in the cluster state, so clusterctl cannot connect to it; its services will keep running after it is removed from etcd and Kubernetes"
 		if err := seen.Away[l.Host.Name]; err != nil {
 			note = fmt.Sprintf("%s cannot be reached: it will be removed from etcd and Kubernetes, but its services will not be stopped: %v", l.Host.Name, err)
 		}

@@ -79,7 +79,7 @@ func TestOutdatedCheckoutDoesNotRemoveANode(t *testing.T) {
 		if exitCode(err) != 5 || len(p.asked) > 0 {
 			t.Fatalf("Ready=%s: error %v, prompts %q", ready, err, p.asked)
 		}
-		saysAt(t, o, err.Error(), "get the latest spec and state; to remove the host without a drain, run: clusterctl up SPEC --allow-remove worker-2")
+		saysAt(t, o, err.Error(), "get the latest spec and cluster state; or, to remove the host without draining it, run: clusterctl up SPEC --allow-remove worker-2")
 		o.Remove.Allow = []string{"worker-2"}
 		if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
 			t.Errorf("Ready=%s with --allow-remove: %v", ready, err)
@@ -110,7 +110,7 @@ func TestOutdatedCheckoutDoesNotRestore(t *testing.T) {
 		if exitCode(err) != 5 || len(p.asked) > 0 {
 			t.Fatalf("%s: error %v, prompts %q", name, err, p.asked)
 		}
-		saysAt(t, o, err.Error(), "get the latest spec and state, or add the host to the spec")
+		saysAt(t, o, err.Error(), "get the latest spec and cluster state, or add the host to the spec")
 	}
 }
 
@@ -216,7 +216,7 @@ func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
 	if _, err := o.Up(t.Context()); exitCode(err) != 3 {
 		t.Errorf("up: %v", err)
 	}
-	if kept, err := o.Backup(t.Context(), nil); err != nil || len(kept) != 1 || !p.warned("ignoring invalid settings", "PodSecurityPolicy") {
+	if kept, err := o.Backup(t.Context(), nil); err != nil || len(kept) != 1 || !p.warned("ignoring invalid spec settings", "PodSecurityPolicy") {
 		t.Errorf("backup: %v, error %v", kept, err)
 	}
 	if _, err := o.Status(t.Context()); err != nil {

@@ -60,7 +60,7 @@ func (o *Operation) lastHosts(ctx context.Context) (inv inventory.Inventory, fou
 	return inv, found, err
 }
 
-const again remedy.Text = "run it again to continue"
+const again remedy.Text = "run that command again to continue"
 
 // lastRun tells of the run that began last: when it ended, if it was an up that saw everything answer, or that it did
 // not come to its end. there are the hosts that answer.
@@ -85,7 +85,7 @@ func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHo
 	text := fmt.Sprintf("%s %s, started %s", last.Command, last.ID, last.Started.Format("2006-01-02 15:04:05"))
 	again := again
 	if id, _, err := o.State.Identity(); err == nil && last.Command == "etcd restore" && id.Restore == nil { // again it would lose what was written since
-		again = remedy.Textf("do not repeat the restore, because no etcd data is waiting to be replaced; continue with: clusterctl up %s", o.Spec.Path)
+		again = remedy.Textf("no etcd data is left to restore, so do not repeat the restore; continue with: clusterctl up %s", o.Spec.Path)
 	}
 	if last.Finished() {
 		return fmt.Sprintf("%s: %s; %s", text, last.Result, again)

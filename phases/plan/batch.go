@@ -145,7 +145,7 @@ func (o Order) restart(names []string, byHost map[string][]Step, workers bool) [
 		if workers && o.Drain != nil && o.Drain(name) {
 			node := resource.Scheduling{Host: name}
 			away := resource.Scheduling{Host: name, Drained: true}
-			steps = append([]Step{{Key: away.Key(), Verb: Drain, Why: "the next steps would disrupt its pods", Want: away}}, steps...)
+			steps = append([]Step{{Key: away.Key(), Verb: Drain, Why: "the next steps would disrupt the node's pods", Want: away}}, steps...)
 			uncordon = &Step{Key: node.Key(), Verb: Uncordon, Why: "this run drains it", Want: node}
 		}
 		work.Steps[name] = steps

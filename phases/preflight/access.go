@@ -30,7 +30,7 @@ func reachable(in Input) []Finding {
 		if err == nil {
 			err = errors.New("the host was not probed")
 		}
-		f := refusal(h.Name, err, "check that the host is up and that ssh to it works")
+		f := refusal(h.Name, err, "check that the host is running and reachable over SSH")
 		if in.ClusterUID != "" && in.gone(err) {
 			f.Remedy = remedy.Textf("%s; %s", f.Remedy, in.replace(h))
 		}
@@ -141,8 +141,8 @@ func forbidden(f observe.Forwarding) []Finding {
 	if at == "" {
 		at = "authorized_keys, or the certificate"
 	}
-	return failure("in the SSH key's options, add port-forwarding after restrict, and remove no-port-forwarding and permitopen", message,
-		"the login key's options forbid it ("+at+")")
+	return failure("in the SSH key's options, add \"port-forwarding\" after \"restrict\", and remove \"no-port-forwarding\" and \"permitopen\"", message,
+		"the SSH key's options forbid forwarding ("+at+")")
 }
 
 // address: certificates, member URLs and node addresses all hold the one cluster address, so the
@@ -162,7 +162,7 @@ func address(m machine) []Finding {
 			"no interface has the cluster address: expected %s, has %s", want, m.report.Addresses)
 	case have.Dynamic && (m.controlPlane() || m.member()):
 		return warning("reserve the address in the DHCP server, or configure it statically",
-			"the cluster address %s of %s is leased (DHCP); this control-plane host fails if the address changes", want, have.Interface)
+			"the cluster address %s on interface %s is assigned by DHCP; this host fails if the address changes", want, have.Interface)
 	}
 	return nil
 }

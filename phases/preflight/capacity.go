@@ -63,7 +63,7 @@ func diskSpeed(m machine) []Finding {
 }
 
 func noexec(m machine) []Finding {
-	return mounted(m, "noexec", "mount it without noexec, now and in /etc/fstab", slices.Compact([]string{"/opt", m.installDir(), "/var/lib"})...)
+	return mounted(m, "noexec", "remount the file system without noexec, and remove that option from /etc/fstab", slices.Compact([]string{"/opt", m.installDir(), "/var/lib"})...)
 }
 
 // selinux: files in /opt have a type from which the policy moves no service into a domain that may do what it must
@@ -82,7 +82,7 @@ func selinux(m machine) []Finding {
 }
 
 func readOnly(m machine) []Finding {
-	const do = "check dmesg for disk errors, then remount the file system read-write; if the root is read-only by design, mount a writable file system at this path"
+	const do = "check dmesg for disk errors, then remount the file system read-write; if the root file system is read-only by design, mount a writable file system at this path"
 	dirs := []string{"/etc", "/opt", "/usr/local/bin", "/var/lib"}
 	for _, f := range m.fileSystems() {
 		if !slices.Contains(dirs, f.dirs[0]) && !m.ours() { // a failed data disk must not block repairs of other hosts
@@ -97,7 +97,7 @@ func mounted(m machine, option string, do remedy.Text, dirs ...string) []Finding
 	var out []Finding
 	for _, dir := range dirs {
 		if slices.Contains(strings.Split(m.report.Mounts[dir], ","), option) {
-			out = append(out, failure(do, "%s is on a file system mounted %s (%s)", dir, option, m.report.DiskMount[dir])...)
+			out = append(out, failure(do, "%s is on a file system mounted with the %s option (mount point %s)", dir, option, m.report.DiskMount[dir])...)
 		}
 	}
 	return out

@@ -140,7 +140,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"login as root refused", "add the key"}}}},
 		{"answer cut short", lost("cp1", errors.New("cp1: the response was truncated")), []found{{"cp1", "reachable", SeverityError, []string{"truncated"}}}},
 		{"nobody asked", func(in *Input) { delete(in.Reports, "cp1") },
-			[]found{{"cp1", "reachable", SeverityError, []string{"not probed", "check that the host is up and that ssh to it works"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"not probed", "check that the host is running and reachable over SSH"}}}},
 		{"sudo wants a password on all hosts at once", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, sudo)(in)
@@ -152,7 +152,7 @@ func TestAccess(t *testing.T) {
 			r.Forwarding = []observe.Forwarding{{Setting: "allowtcpforwarding", Value: "no", Where: "/etc/ssh/sshd_config.d/00-hard.conf:1"}}
 		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "set AllowTcpForwarding local in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd")},
 		{"the key is restricted", onW1(func(r *observe.Report) { r.Forwarding = []observe.Forwarding{{Setting: "key"}} }),
-			w1Error("forwarding", "the login key's options", "add port-forwarding after restrict")},
+			w1Error("forwarding", "the SSH key's options", "add \"port-forwarding\" after \"restrict\"")},
 		{"an API that is down is no host", func(in *Input) { in.Errors[""] = errors.New("query the API: refused") }, nil},
 	})
 }
@@ -170,7 +170,7 @@ func TestIdentity(t *testing.T) {
 	runCases(t, []checkCase{
 		{"state lost, hosts alive", func(in *Input) { in.ClusterUID, in.EtcdClusterID = "", ""; as("w1", ours)(in) },
 			w1Error("identity", "state is missing", "cluster dev", "uid uid-1", "abc",
-				"restore the state directory (clusters/.clusterctl/dev) from a copy or from the machine that last ran up")},
+				"restore the state directory (clusters/.clusterctl/dev) from a copy or from the machine that last ran \"up\"")},
 		{"another cluster's host", with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" }), w1Error("identity", "another cluster", "prod", "uid-9", "nothing on the host was touched")},
 		{"another cluster's host, no state", func(in *Input) {
 			in.ClusterUID = ""
@@ -186,8 +186,8 @@ func TestIdentity(t *testing.T) {
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
 		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches this etcd cluster")},
 		{"an etcd cluster that never started", with(func(id *linux.IdentityFile) { id.EtcdClusterID = "def" }), nil},
-		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if it is host w1 of this cluster", "uid-1")},
-		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if it is host w1")},
+		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if the machine is host w1 of this cluster", "uid-1")},
+		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if the machine is host w1")},
 		{"programs alone, no state", func(in *Input) {
 			in.ClusterUID = ""
 			onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} })(in)
@@ -218,7 +218,7 @@ func TestAHostOfOursWithoutItsIdentityIsOurs(t *testing.T) {
 	in := good(t)
 	lost("", authority("other"))(&in)
 	if found := Run(in); len(found) == 0 || found[0].Check != "identity" || !strings.Contains(found[0].Message, "unit kubelet.service") ||
-		!strings.Contains(string(found[0].Remedy), "if the host belongs to this cluster, restore the state (clusters/.clusterctl/dev)") {
+		!strings.Contains(string(found[0].Remedy), "if the host belongs to this cluster, restore the state directory (clusters/.clusterctl/dev)") {
 		t.Errorf("another cluster's host: %v", found)
 	}
 }
@@ -230,7 +230,7 @@ func TestForeignData(t *testing.T) {
 	runCases(t, []checkCase{
 		{"another cluster's etcd member", holds("cdf818194e3a8c32", "/var/lib/etcd/member"), w1Error("foreign", "/var/lib/etcd/member", "cluster cdf818194e3a8c32", "was not touched")},
 		{"our own etcd member without the identity file", holds("abc", "/var/lib/etcd/member"), nil},
-		{"kubeadm", holds("", "/etc/kubernetes/manifests/kube-apiserver.yaml"), w1Error("foreign", "remove the host from the spec, or remove that cluster from it with its own tool (kubeadm reset")},
+		{"kubeadm", holds("", "/etc/kubernetes/manifests/kube-apiserver.yaml"), w1Error("foreign", "remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset")},
 		{"k3s", holds("", "/var/lib/rancher/k3s"), w1Error("foreign", "k3s")},
 		{"k0s", holds("", "/var/lib/k0s"), w1Error("foreign", "k0s")},
 		{"Docker", holds("", "/usr/lib/systemd/system/containerd.service", "/usr/lib/systemd/system/docker.service"),
@@ -259,7 +259,7 @@ func TestSystem(t *testing.T) {
 		}),
 			w1Warning("os", "not tested on Rocky Linux 9.4", "try a non-production host first")},
 		{"other processor", onW1(func(r *observe.Report) { r.Arch = "aarch64" }),
-			w1Error("architecture", "arm64", "amd64", "build one for this architecture: clusterctl bundle build --kubernetes v1.37.3 --arch arm64")},
+			w1Error("architecture", "arm64", "amd64", "build a bundle for this architecture: clusterctl bundle build --kubernetes v1.37.3 --arch arm64")},
 		{"a processor that nothing is built for", onW1(func(r *observe.Report) { r.Arch = "riscv64" }),
 			w1Error("architecture", "riscv64", "use hosts with architecture amd64 or arm64")},
 		{"same processor by its other name", func(in *Input) {
@@ -290,7 +290,7 @@ func TestSystem(t *testing.T) {
 			onW1(func(r *observe.Report) { r.Kernel = "3.10.0-1160.el7.x86_64" })(in)
 		}, w1Error("kernel", "3.10.0", "4.18", "upgrade the operating system")},
 		{"kernel without a number", onW1(func(r *observe.Report) { r.Kernel = "custom" }),
-			w1Warning("kernel", `"custom"`, "compare uname -r with the release notes")},
+			w1Warning("kernel", `"custom"`, "compare the output of uname -r with docs/reference/support-matrix.md")},
 	})
 }
 
@@ -306,7 +306,7 @@ func TestCgroups(t *testing.T) {
 		{"v1 is refused from 1.35 on", at("1.35.4"), w1Error("cgroup", "cgroup v1", "1.35.4", "spec.host.ignorePreflight: [cgroup]")},
 		{"v1 is refused by its candidates", at("1.35.0-rc.1"), w1Error("cgroup", "cgroup v1", "1.35.0-rc.1")},
 		{"v1 is accepted before", at("1.34.4"),
-			w1Warning("cgroup", "1.35", "boot with systemd.unified_cgroup_hierarchy=1 before Kubernetes 1.35")},
+			w1Warning("cgroup", "1.35", "boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes 1.35")},
 		{"v1 accepted aloud", at("1.37.3", "cgroup"), w1Warning("cgroup", "1.37.3")},
 		{"v1 in a container", onW1(func(r *observe.Report) { v1(r); r.Container = "oci" }),
 			w1Warning("cgroup", "cgroup v1", "no action needed for testing; production hosts should use")},
@@ -382,7 +382,7 @@ func TestModulesAndPrograms(t *testing.T) {
 				{Name: "second", Type: spec.RuncShim, BinaryPath: "/usr/sbin/runc"}, {Name: "plain", Type: spec.RuncShim}}
 			onW1(func(r *observe.Report) { r.Programs = append(slices.Clone(r.Programs), "/usr/sbin/runc") })(in)
 		}, []found{
-			{"w1", "runtime-classes", SeverityWarning, []string{"runtimeClassName: gvisor cannot start: the binary containerd-shim-runsc-v1 is missing; install it, or set a nodeSelector for gvisor in spec.runtimeClasses"}},
+			{"w1", "runtime-classes", SeverityWarning, []string{"RuntimeClass gvisor cannot start: the binary containerd-shim-runsc-v1 is missing; install the binary, or set a nodeSelector for gvisor in spec.runtimeClasses"}},
 			{"w2", "runtime-classes", SeverityWarning, []string{"gvisor"}}, {"w2", "runtime-classes", SeverityWarning, []string{"second cannot start: the binary /usr/sbin/runc"}},
 		}},
 		{"no ipset", network("flannel", "ipvs", without("ipset")),
@@ -397,7 +397,7 @@ func TestSwap(t *testing.T) {
 	const active, fstab, zram = "active /dev/sda2 partition 999 0 -2", "fstab UUID=1 none swap sw 0 0", "unit dev-zram0.swap"
 	runCases(t, []checkCase{
 		{"now and at boot", has("", active, fstab, zram),
-			w1Warning("swap", "swap: /dev/sda2;", "next boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "no action needed: up disables swap")},
+			w1Warning("swap", "swap: /dev/sda2;", "next boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "no action needed: swap will be disabled automatically")},
 		{"only at boot", has("", zram), w1Warning("swap", "swap: none", "dev-zram0.swap")},
 		{"a container cannot disable it", has("oci", active),
 			w1Error("swap", "/dev/sda2", "disable swap on the container's host machine (swapoff -a)")},
@@ -430,7 +430,7 @@ func TestCapacity(t *testing.T) {
 			[]found{{"cp1", "cpus", SeverityWarning, []string{"give the host at least 2 CPUs"}}}},
 		{"one processor is enough for a worker", onW1(func(r *observe.Report) { r.CPUs = 1 }), nil},
 		{"disk full", onW1(free(300 * 1024)),
-			w1Error("disk", "300 MiB is free for /opt and /var/lib on /", "1.5 GiB", "free some space there, or make the file system larger")},
+			w1Error("disk", "300 MiB is free for /opt and /var/lib on /", "1.5 GiB", "free up space on that file system, or enlarge it")},
 		{"disk just too small", onW1(free(need - 1)), w1Error("disk")},
 		{"disk just large enough", onW1(free(need)), nil},
 		{"disk with all of it installed", func(in *Input) {
@@ -457,13 +457,13 @@ func TestCapacity(t *testing.T) {
 			[]found{{"cp1", "disk-speed", SeverityWarning, []string{"takes 31 ms", "less than 10", "move /var/lib/etcd to a dedicated or faster disk"}}}},
 		{"slow disk of a worker", onW1(func(r *observe.Report) { r.DiskSync = 31 * time.Millisecond }), nil},
 		{"noexec", onW1(func(r *observe.Report) { r.Mounts = map[string]string{"/opt": "rw,nosuid,noexec"} }),
-			w1Error("noexec", "/opt", "mount it without noexec, now and in /etc/fstab")},
+			w1Error("noexec", "/opt", "remount the file system without noexec, and remove that option from /etc/fstab")},
 		{"SELinux", onW1(func(r *observe.Report) { r.SELinux = true }),
 			w1Error("selinux", "/opt/clusterctl", "run on the host: setenforce 0 && sed -i 's/^SELINUX=.*/SELINUX=permissive/' /etc/selinux/config")},
 		{"SELinux where programs run", onW1(func(r *observe.Report) { r.SELinux, r.Running = true, map[string]string{"kubelet": "v1.37.3"} }),
 			w1Warning("selinux")},
 		{"read-only", onW1(func(r *observe.Report) { r.Mounts = map[string]string{"/etc": "ro,relatime"} }),
-			w1Error("read-only", "/etc", "remount the file system read-write; if the root is read-only by design")},
+			w1Error("read-only", "/etc", "remount the file system read-write; if the root file system is read-only by design")},
 	})
 }
 
@@ -476,7 +476,7 @@ func TestClocks(t *testing.T) {
 	}
 	runCases(t, []checkCase{
 		{"operator 4 minutes ahead of all hosts", all(-4 * time.Minute),
-			[]found{{"", "clock", SeverityWarning, []string{"4m0s behind", "set this machine's clock"}}}},
+			[]found{{"", "clock", SeverityWarning, []string{"4m0s behind", "correct the local machine's clock"}}}},
 		{"one host 10 minutes behind the others", onW1(off(-10 * time.Minute)),
 			w1Error("clock", "10m0s behind", "other hosts", "check that the time service can reach its servers on UDP port 123: timedatectl timesync-status, or with chrony")},
 		{"the same without a time service", onW1(func(r *observe.Report) { off(-10 * time.Minute)(r); r.TimeSync = false }), []found{

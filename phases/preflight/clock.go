@@ -47,10 +47,10 @@ func clock(in Input) []Finding {
 	}
 	if len(out) == 0 && beyond(reference, hosts[0].report.OffsetError, noticeable) {
 		if !slices.ContainsFunc(hosts, func(m machine) bool { return m.report.TimeSync || m.container() }) {
-			return warning(clockRemedy(hosts[0]), "all hosts' clocks are %s this machine's clock, and no host runs a time service", offset(reference))
+			return warning(clockRemedy(hosts[0]), "all hosts' clocks are %s the local machine's clock, and no host runs a time service", offset(reference))
 		}
-		return warning(remedy.Textf("set this machine's clock; certificates are backdated by %v, so the hosts accept them", pki.Backdate),
-			"all hosts' clocks are %s this machine's clock", offset(reference))
+		return warning(remedy.Textf("correct the local machine's clock; the hosts still accept new certificates, which are backdated by %v", pki.Backdate),
+			"all hosts' clocks are %s the local machine's clock", offset(reference))
 	}
 	return out
 }
@@ -62,7 +62,7 @@ func clockOf(m machine, reference time.Duration, apart bool) []Finding {
 	case r.Clock.Year() < firstYear:
 		return failure(do, "the clock reads %s: it was never set, and no certificate would be valid", r.Clock.UTC().Format(time.DateTime))
 	case beyond(r.Offset, r.OffsetError, maxOffset):
-		return failure(do, "the clock is %s this machine's clock: the host would reject newly issued certificates", offset(r.Offset))
+		return failure(do, "the host's clock is %s the local machine's clock, so certificates could be rejected as not yet valid or expired", offset(r.Offset))
 	case apart && beyond(distance, r.OffsetError, maxSpread/2):
 		return failure(do, "the clock is %s the other hosts' clocks; the maximum skew between hosts is %s", offset(distance), maxSpread)
 	case beyond(distance, r.OffsetError, noticeable):

@@ -99,7 +99,7 @@ func TestKernelSettingsAfterTheNextBoot(t *testing.T) {
 		{"a pattern for what we name", has(file("zzz-baseline.conf", "net.ipv4.ip_f*", "0")), nil},
 		{"a repeated value keeps its first place", has(file("50-a.conf", forward, "1"), file("60-b.conf", all, "0")), wins("60-b.conf")},
 		{"sysctl.conf, which only sysctl --system reads", onW1(func(r *observe.Report) { r.SysctlConf = conf }),
-			wins("when sysctl --system runs next", "line 28 of /etc/sysctl.conf")},
+			wins("after the next \"sysctl --system\"", "line 28 of /etc/sysctl.conf")},
 		{"sysctl.conf, which a link has the boot read", onW1(func(r *observe.Report) {
 			r.SysctlConf, r.Sysctls = conf, []observe.SysctlFile{{Name: "zzz-sysctl.conf", Settings: conf}}
 		}), wins("after the next boot", "/etc/sysctl.conf")},
@@ -124,6 +124,6 @@ func TestRulesThatEndAllOthers(t *testing.T) {
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
 			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "make the file flush only its own table")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
-			w1Warning("ruleset", "nftables.service contains flush ruleset", "override ExecReload= before you reload the service")},
+			w1Warning("ruleset", "nftables.service contains \"flush ruleset\"", "override ExecReload= before you reload the service")},
 	})
 }

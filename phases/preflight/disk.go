@@ -9,7 +9,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-const freeSpace remedy.Text = "free some space there, or make the file system larger"
+const freeSpace remedy.Text = "free up space on that file system, or enlarge it"
 
 const (
 	// dataSpace is the free space that each data directory needs. etcd allocates its write-ahead log in files of 64 MB.

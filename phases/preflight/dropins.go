@@ -43,7 +43,7 @@ func dropIns(m machine) []Finding {
 			out = append(out, warning(withoutDropIn(d),
 				"%s can prevent %s from working: %s", file, units, strings.Join(hindered, ", "))...)
 		default:
-			out = append(out, failure(remedy.Textf("%s; or, if it is harmless, set "+ignoreField+": [drop-ins]", withoutDropIn(d)),
+			out = append(out, failure(remedy.Textf("%s; or, if the drop-in is harmless, set "+ignoreField+": [drop-ins]", withoutDropIn(d)),
 				"%s can prevent %s from starting: %s", file, units, strings.Join(hindered, ", "))...)
 		}
 	}

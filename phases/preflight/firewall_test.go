@@ -29,7 +29,7 @@ func TestWhatAChainLetsThrough(t *testing.T) {
 			r.Dropping = []observe.Dropping{{Family: "inet", Table: "mine", Chain: "forward", Accepts: conditions}}
 		})
 	}
-	drops := w1Error("firewall", "chain forward of table inet mine drops")
+	drops := w1Error("firewall", "chain forward in table inet mine drops")
 	runCases(t, []checkCase{
 		{"nothing", accepts(), drops},
 		{"a wider range", accepts("ip saddr 10.0.0.0/8"), nil},
@@ -39,7 +39,7 @@ func TestWhatAChainLetsThrough(t *testing.T) {
 		{"another range", accepts("ip saddr 10.0.0.0/16", "ip saddr 10.244.7.0/24"), drops},
 		{"all but the range", accepts("ip saddr != 10.0.0.0/8"), drops},
 		{"one port, and answers", accepts("ip saddr 10.0.0.0/8 tcp dport 22", "ct state established,related"), drops},
-		{"nothing on a host of the cluster", member(accepts()), w1Warning("firewall", "chain forward of table inet mine drops")},
+		{"nothing on a host of the cluster", member(accepts()), w1Warning("firewall", "chain forward in table inet mine drops")},
 	})
 }
 
@@ -52,7 +52,7 @@ func TestWhatDockerDropsOnAHostOfTheClusterIsAnError(t *testing.T) {
 			r.Dropping = []observe.Dropping{{Family: "ip", Table: "filter", Chain: "FORWARD", Accepts: slices.Concat(docker, more)}}
 		}))
 	}
-	const drops = "chain FORWARD of table ip filter drops forwarded packets, including pod traffic"
+	const drops = "chain FORWARD in table ip filter drops forwarded packets, including pod traffic"
 	runCases(t, []checkCase{
 		{"Docker's rules", accepts(), w1Error("firewall", drops)},
 		{"a pod's own rule", accepts("ip saddr 10.244.1.5"), w1Warning("firewall", drops)},
@@ -100,7 +100,7 @@ func TestPodsAreLetThroughTheWayOfUFW(t *testing.T) {
 	}
 	const do = "ufw route allow from 10.244.0.0/16 && ufw route allow to 10.244.0.0/16"
 	on := found{"w1", "firewall", SeverityWarning, []string{"ufw is active"}}
-	look(found{"w1", "firewall", SeverityError, []string{"chain FORWARD of table ip filter", "run on the host: " + do}}, on)
+	look(found{"w1", "firewall", SeverityError, []string{"chain FORWARD in table ip filter", "run on the host: " + do}}, on)
 	if _, err := h.Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", "PATH=/usr/local/sbin:$PATH; " + do}}); err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-const otherRemedy = "remove the host from the spec, or take the other cluster down first; nothing on the host was touched"
+const otherRemedy = "remove the host from the spec, or delete the other cluster first; nothing on the host was touched"
 
 // identity: a host that carries another cluster's identity is never touched, and a cluster whose
 // state is lost is never made a second time over its own hosts. A host of this cluster whose identity file is
@@ -26,9 +26,9 @@ func identity(m machine) []Finding {
 		}
 		return failure(do, "%s", what)
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
-		return failure(remedy.Textf("if the host belongs to this cluster, restore the state (%s) from a copy; otherwise remove the host from the spec; "+
+		return failure(remedy.Textf("if the host belongs to this cluster, restore the state directory (%s) from a copy; otherwise remove the host from the spec; "+
 			"the host was not changed", path.Join(stateDir(m.in.Spec.File), name)),
-			"the host runs a cluster whose keys are not in this state: %s", strings.Join(m.report.Traces, ", "))
+			"the host runs a cluster whose keys are not in this cluster's state: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
 		return nil
 	case id.UID != m.in.ClusterUID:
@@ -38,11 +38,11 @@ func identity(m machine) []Finding {
 		if _, named := m.in.Inventory.Get(id.Host); !named {
 			do = remedy.Textf("to add that host again, use its previous name in the spec: %s; otherwise check the address", id.Host)
 		}
-		return failure(do, "this machine is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
+		return failure(do, "the machine at this address is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
 		return failure("restore the state directory that matches this etcd cluster; nothing was touched",
-			"the host holds data of etcd cluster %s, but the state records %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
+			"the host holds data of etcd cluster %s, but the cluster state records etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
 }
@@ -57,11 +57,11 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 	case id.Cluster != name:
 		return failure(otherRemedy, "the host belongs to another cluster: %s", of)
 	case m.in.ClusterUID == "":
-		return failure(remedy.Textf("restore the state directory (%s) from a copy or from the machine that last ran up; "+
+		return failure(remedy.Textf("restore the state directory (%s) from a copy or from the machine that last ran \"up\"; "+
 			"an existing cluster is never bootstrapped again", path.Join(stateDir(m.in.Spec.File), name)),
-			"state is missing: the host belongs to %s", of)
+			"the cluster state is missing, but the host already belongs to %s", of)
 	}
-	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; the cluster in the state has uid %s", of, m.in.ClusterUID)
+	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; this cluster has uid %s", of, m.in.ClusterUID)
 }
 
 // stateDir is the directory of all clusters' state beside the spec.
@@ -95,7 +95,7 @@ func foreign(m machine) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	return failure("remove the host from the spec, or remove that cluster from it with its own tool (kubeadm reset, k3s-uninstall.sh, ...); its data was not touched",
+	return failure("remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset, k3s-uninstall.sh, ...); the data was not touched",
 		"the host holds another cluster's data: %s", strings.Join(found, ", "))
 }
 

@@ -37,7 +37,7 @@ func sysctls(m machine) []Finding {
 	for _, want := range wanted {
 		when, wins := "after the next boot", winner(boot, want.Name)
 		if wins.Value == want.Value {
-			when, wins = "when sysctl --system runs next", winner(system, want.Name)
+			when, wins = "after the next \"sysctl --system\"", winner(system, want.Name)
 		}
 		if wins.Value != want.Value {
 			out = append(out, failure(withoutSetting(wins), "%s must be %s, but would be %s %s: line %d of %s overrides %s",
@@ -58,7 +58,7 @@ func defaultRoute(m machine) []Finding {
 	for _, device := range m.report.Advertised {
 		out = append(out, failure(remedy.Textf("run on the host: sysctl -w net/ipv6/conf/%s/accept_ra=2; and make it persistent in /etc/sysctl.d or "+
 			"in the interface's configuration, such as accept_ra 2 in /etc/network/interfaces", device),
-			"the default route through %s is from router advertisements, and the kernel drops it once IP forwarding is enabled", device)...)
+			"the default route through %s comes from router advertisements, and the kernel drops that route once IP forwarding is enabled", device)...)
 	}
 	return out
 }
@@ -252,7 +252,7 @@ func limit(name string, have, need, better int) []Finding {
 		return nil
 	}
 	return warning(remedy.Textf("raise it on the machine: sysctl -w %s=%d, and persist the setting in /etc/sysctl.d", name, better),
-		"%s is %d, but about %d are needed: processes would fail with \"too many open files\"", name, have, need)
+		"%s is %d, but should be at least %d, or processes may fail with \"too many open files\"", name, have, need)
 }
 
 // swap: with "disable" it is switched off now and for the next boot, which a container cannot do
@@ -276,7 +276,7 @@ func swap(m machine) []Finding {
 	case m.container() || len(now)+len(boot) == 0:
 		return nil
 	}
-	return warning("no action needed: up disables swap, now and for the next boot; to keep swap enabled, set spec.host.swap: allow",
+	return warning("no action needed: swap will be disabled automatically, now and for the next boot; to keep swap enabled, set spec.host.swap: allow",
 		"active swap: %s; swap enabled at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 

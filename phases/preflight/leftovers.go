@@ -35,7 +35,7 @@ func staticPods(m machine) []Finding {
 	if len(files) == 0 {
 		return nil
 	}
-	found := failure(remedy.Textf("run the workload as a DaemonSet or a systemd unit (for example, keepalived), and move the file out of %s", path.Dir(files[0])),
+	found := failure(remedy.Textf("run the workload as a DaemonSet or a systemd unit (for example, keepalived), and move its manifest out of %s", path.Dir(files[0])),
 		"static pods are not supported, so these manifests would be ignored: %s", strings.Join(files, ", "))
 	if m.ours() {
 		found[0].Severity = SeverityWarning
@@ -51,7 +51,7 @@ func leftovers(m machine) []Finding {
 		out = append(bridge(m), overlapping(m)...)
 		if slices.ContainsFunc(m.report.Devices, func(d string) bool { return strings.HasPrefix(d, "cilium_") }) {
 			out = append(out, failure("reboot the host to remove them",
-				"Cilium's devices and programs are still loaded and would intercept pod traffic")...)
+				"Cilium's network devices and eBPF programs are still loaded and would intercept pod traffic")...)
 		}
 	}
 	if m.ours() {
@@ -65,7 +65,7 @@ func leftovers(m machine) []Finding {
 		have, want := m.report.Policies[file], cmp.Or(args[arg], "none")
 		if have != "" && !strings.EqualFold(have, want) {
 			out = append(out, failure(remedy.Textf("run on the host: rm %s", file),
-				"%s was written by a kubelet with %s=%s, and a kubelet with %s cannot start while the file exists", file, arg, have, want)...)
+				"%s was written by a kubelet with %s=%s, and prevents the kubelet from starting with the policy %q", file, arg, have, want)...)
 		}
 	}
 	return out
@@ -77,7 +77,7 @@ func bridge(m machine) []Finding {
 	for _, n := range m.report.Nets {
 		if n.Interface == "cni0" && !m.ours() {
 			return failure("run on the host: ip link delete cni0",
-				"the bridge cni0 has the address %s of another pod network, and no pod could start", n.Prefix)
+				"the bridge cni0 still has the address %s from another pod network, which would prevent pods from starting", n.Prefix)
 		}
 	}
 	return nil
@@ -93,12 +93,12 @@ func overlapping(m machine) []Finding {
 			if err != nil || n.Interface == "cni0" || n.Prefix.IsSingleIP() || !cluster.Overlaps(n.Prefix) {
 				continue
 			}
-			do := remedy.Textf("run on the host: ip link delete %s; or, if it is needed, choose another spec.network.%s",
+			do := remedy.Textf("run on the host: ip link delete %s; or, if the interface is needed, choose another spec.network.%s",
 				n.Interface, r[0])
 			if m.reachedBy(n.Interface) {
 				do = remedy.Textf("choose another spec.network.%s", r[0])
 			}
-			out = append(out, failure(do, "%s has the network %s, which overlaps spec.network.%s %s",
+			out = append(out, failure(do, "interface %s is on the network %s, which overlaps spec.network.%s %s",
 				n.Interface, n.Prefix.Masked(), r[0], r[1])...)
 		}
 	}

@@ -12,7 +12,7 @@ func TestStaticPods(t *testing.T) {
 	const vip = "/etc/kubernetes/manifests/vip.yaml"
 	runCases(t, []checkCase{
 		{"a virtual address", holds(vip),
-			w1Error("static-pods", "static pods are not supported", vip, "run the workload as a DaemonSet or a systemd unit (for example, keepalived), and move the file out of /etc/kubernetes/manifests")},
+			w1Error("static-pods", "static pods are not supported", vip, "run the workload as a DaemonSet or a systemd unit (for example, keepalived), and move its manifest out of /etc/kubernetes/manifests")},
 		{"on a host of the cluster", member(holds(vip)), w1Warning("static-pods", vip)},
 		{"beside kubeadm's own", holds("/etc/kubernetes/manifests/kube-apiserver.yaml", vip), w1Error("foreign", "kubeadm reset", vip)},
 		{"beside kubeadm's kubeconfig", holds(vip, "/etc/kubernetes/admin.conf"), w1Error("foreign", "kubeadm reset")},
@@ -37,7 +37,7 @@ func TestLeftovers(t *testing.T) {
 			w1Error("leftovers", "cni0", "10.42.0.1/24", "run on the host: ip link delete cni0")},
 		{"our own bridge", member(device("cni0", "10.244.1.1/24")), nil},
 		{"a network over the services'", device("weave", "10.96.0.1/12"),
-			w1Error("leftovers", "weave", "10.96.0.0/12", "ip link delete weave; or, if it is needed, choose another spec.network.serviceCIDR")},
+			w1Error("leftovers", "weave", "10.96.0.0/12", "ip link delete weave; or, if the interface is needed, choose another spec.network.serviceCIDR")},
 		{"the hosts' own network", func(in *Input) {
 			in.Inventory.Hosts[1].Address = netip.MustParseAddr("10.1.2.3")
 			device("br0", "10.1.2.3/8")(in)

@@ -78,8 +78,8 @@ func resolver(m machine) []Finding {
 	}
 	out = append(out, searchDomains(m, file, lines)...)
 	for _, domain := range m.report.Wildcards {
-		out = append(out, warning("remove the domain from the resolver's configuration, or its wildcard record from DNS",
-			"the search domain %s has a wildcard record, so every unknown name would resolve in pods", domain)...)
+		out = append(out, warning("remove the domain from the resolver's configuration, or remove the wildcard record from DNS",
+			"the search domain %s has a wildcard record, so DNS lookups of nonexistent names would succeed in pods", domain)...)
 	}
 	return out
 }
@@ -103,7 +103,7 @@ func searchDomains(m machine, file string, lines []string) []Finding {
 		case d == "":
 		case d == cluster || strings.HasSuffix(cluster, "."+d):
 			out = append(out, failure(elsewhere(m.in, file),
-				"the cluster's domain %s ends in the host's search domain %s", cluster, d)...)
+				"the cluster domain %s equals or is a subdomain of the host's DNS search domain %s, so their names could collide", cluster, d)...)
 		case strings.HasSuffix(d, "."+cluster):
 			out = append(out, warning(elsewhere(m.in, file),
 				"the host's search domain %s is inside the cluster's domain %s: the host is part of another cluster's network", d, cluster)...)

@@ -24,5 +24,5 @@ func unreachableServers(m machine, file string, servers []string) []Finding {
 	if len(reasons) == 0 {
 		return nil
 	}
-	return warning("set spec.network.upstreamDNS to name servers that pods can reach", "pods cannot use a name server in %s: %s", file, strings.Join(reasons, "; "))
+	return warning("set spec.network.upstreamDNS to name servers that pods can reach", "%s lists name servers that pods cannot reach: %s", file, strings.Join(reasons, "; "))
 }

@@ -123,7 +123,7 @@ func firewall(m machine) []Finding {
 	case m.report.Firewall == "", managed && (!m.node() || network.Of(m.spec().Network).Brought()):
 		return out
 	case managed:
-		return append(out, warning("open the ports of your CNI plugin between the nodes", "firewalld is active, and up opens only the ports of Kubernetes and etcd")...)
+		return append(out, warning("open the ports of your CNI plugin between the nodes", "firewalld is active, and clusterctl opens only the Kubernetes and etcd ports")...)
 	}
 	found := closedPorts(m)
 	if manageable {
@@ -164,7 +164,7 @@ func forwarded(m machine) []Finding {
 		if m.report.Firewall == "ufw" && c.Chain == "FORWARD" {
 			do = remedy.Textf("run on the host: ufw route allow from %[1]s && ufw route allow to %[1]s", pods)
 		}
-		found := failure(do, "chain %s of table %s %s drops forwarded packets, including pod traffic", c.Chain, c.Family, c.Table)
+		found := failure(do, "the firewall chain %s in table %s %s drops forwarded packets, including pod traffic", c.Chain, c.Family, c.Table)
 		if m.ours() && !surelyDrops(c) {
 			found[0].Severity = SeverityWarning
 		}
@@ -242,7 +242,7 @@ func ruleset(m machine) []Finding {
 	case observe.NFTUnit:
 		do = "override ExecReload= before you reload the service, as docs/guides/networking.md shows"
 	}
-	return warning(do, "%s contains flush ruleset: a reload of nftables.service removes the rules for services and pods", m.report.NFTFlush)
+	return warning(do, "%s contains \"flush ruleset\", so a reload of nftables.service removes the rules for Services and pods", m.report.NFTFlush)
 }
 
 // podNetwork: containerd takes the first network configuration by name, whoever wrote it, and the resets of other
@@ -266,7 +266,7 @@ func podNetwork(m machine) []Finding {
 			calls = "which calls " + strings.Join(c.Plugins, ", ")
 		}
 		do := remedy.Textf("run on the host: mv %s %s.off", c.Path, c.Path)
-		out = append(out, failure(do, "pods would use the CNI configuration %s, %s: it sorts before %s, and containerd uses the first file",
+		out = append(out, failure(do, "pods would use the wrong CNI configuration, %s (%s): containerd uses the first file by name, and this file sorts before %s",
 			c.Path, calls, path.Base(pods.ConfigPath))...)
 	}
 	return out
@@ -281,7 +281,7 @@ func proxy(m machine) []Finding {
 		d.Units = slices.DeleteFunc(slices.Clone(d.Units), func(u string) bool { return u == "containerd.service" })
 		if path.Base(path.Dir(d.Path)) == "service.d" && len(d.Units) > 0 && slices.ContainsFunc(d.Settings, m.report.SetsProxy) {
 			out = append(out, failure(withoutDropIn(d),
-				"%s sets an HTTP proxy for all services, which the cluster's components would use to reach each other", d.Path)...)
+				"%s sets an HTTP proxy for all services, so traffic between the cluster's components would go through the proxy", d.Path)...)
 		}
 	}
 	if len(m.report.Proxies) == 0 || m.ours() {

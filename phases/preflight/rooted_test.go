@@ -57,7 +57,7 @@ func TestWhatOthersLeftOnAHostIsFoundThere(t *testing.T) {
 			[]string{"sysctl --system", "line 1 of /etc/sysctl.conf"}},
 		{"firewall", "/bin/nft", droppingChain,
 			"nft insert rule ip filter FORWARD ip saddr 10.244.0.0/16 accept && nft insert rule ip filter FORWARD ip daddr 10.244.0.0/16 accept",
-			[]string{"chain FORWARD of table ip filter"}},
+			[]string{"chain FORWARD in table ip filter"}},
 		{"proxy", "/etc/systemd/system/service.d/proxy.conf", "[Service]\nEnvironmentFile = -" + dir + "/we*",
 			"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/proxy.conf && systemctl daemon-reload",
 			[]string{"/etc/systemd/system/service.d/proxy.conf sets an HTTP proxy for all services"}},
@@ -114,7 +114,7 @@ func TestAHostKeepsADefaultRouteFromAdvertisements(t *testing.T) {
 	}
 	const do = "sysctl -w net/ipv6/conf/eth0.7/accept_ra=2"
 	look("10.96.0.0/16", nil)
-	look("fd00:96::/112", w1Error("default-route", "the default route through eth0.7 is from router advertisements", "run on the host: "+do+"; and make it persistent"))
+	look("fd00:96::/112", w1Error("default-route", "the default route through eth0.7 comes from router advertisements", "run on the host: "+do+"; and make it persistent"))
 	if _, err := h.Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", "PATH=/usr/local/sbin:$PATH; " + do}}); err != nil {
 		t.Fatal(err)
 	}

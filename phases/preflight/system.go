@@ -42,7 +42,7 @@ func architecture(m machine) []Finding {
 	}
 	built := strings.Join(m.in.Archs, " and ")
 	if own != "" && slices.Contains(release.Architectures(), own) {
-		return failure(remedy.Textf("build one for this architecture: clusterctl bundle build --kubernetes %s --arch %s", m.in.Spec.Spec.Kubernetes.Version, own),
+		return failure(remedy.Textf("build a bundle for this architecture: clusterctl bundle build --kubernetes %s --arch %s", m.in.Spec.Spec.Kubernetes.Version, own),
 			"the host's architecture is %s, but bundles exist only for %s", own, built)
 	}
 	return failure(remedy.Textf("use hosts with architecture %s", strings.Join(release.Architectures(), " or ")),
@@ -55,7 +55,7 @@ const minSystemd = 245
 func systemd(m machine) []Finding {
 	switch r := m.report; {
 	case r.Init != "systemd":
-		return failure("use a host that runs systemd; a container must start it as its first process", "process 1 is %s, not systemd", orNone(r.Init))
+		return failure("use a host that runs systemd; in a container, systemd must be the first process", "process 1 is %s, not systemd", orNone(r.Init))
 	case r.Systemd < minSystemd:
 		return failure("upgrade the operating system", "systemd %d is too old: %d or newer is needed", r.Systemd, minSystemd)
 	}
@@ -100,8 +100,8 @@ func runtimeClasses(m machine) []Finding {
 			comes = len(kubernetes.RegistrationTaints(node)) == 0
 		}
 		if program := r.Program(); comes && program != "" && !slices.Contains(m.report.Programs, program) {
-			out = append(out, warning(remedy.Textf("install it, or set a nodeSelector for %s in spec.runtimeClasses", r.Name),
-				"pods with runtimeClassName: %s cannot start: the binary %s is missing", r.Name, program)...)
+			out = append(out, warning(remedy.Textf("install the binary, or set a nodeSelector for %s in spec.runtimeClasses", r.Name),
+				"pods that use RuntimeClass %s cannot start: the binary %s is missing", r.Name, program)...)
 		}
 	}
 	return out
@@ -137,7 +137,7 @@ func upstream(text string) (*version.Version, error) {
 func kernel(m machine) []Finding {
 	have, err := upstream(m.report.Kernel)
 	if err != nil {
-		return warning("compare uname -r with the release notes", "the kernel's version %q cannot be read", m.report.Kernel)
+		return warning("compare the output of uname -r with docs/reference/support-matrix.md", "cannot parse the kernel version %q", m.report.Kernel)
 	}
 	for _, n := range kernelNeeds(m) {
 		if n.wanted && have.LessThan(version.Must(version.NewVersion(n.least))) {
@@ -190,9 +190,9 @@ func cgroupVersion(m machine) []Finding {
 	}
 	have, err := version.NewSemver(kubernetes)
 	if err == nil && have.Core().LessThan(version.Must(version.NewVersion(refusesV1))) {
-		return warning("boot with systemd.unified_cgroup_hierarchy=1 before Kubernetes "+refusesV1, "the host uses cgroup v1, which Kubernetes %s no longer accepts", refusesV1)
+		return warning("boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes "+refusesV1, "the host uses cgroup v1, which Kubernetes %s no longer accepts", refusesV1)
 	}
-	return failure("boot the host with systemd.unified_cgroup_hierarchy=1, or accept v1 with "+ignoreField+": [cgroup]",
+	return failure("boot the host with systemd.unified_cgroup_hierarchy=1, or allow cgroup v1 by setting "+ignoreField+": [cgroup]",
 		"the host uses cgroup v1, which the kubelet of Kubernetes %s rejects", kubernetes)
 }
 

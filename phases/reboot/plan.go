@@ -77,7 +77,7 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 	inv := r.Env.Cluster.Inventory
 	for _, name := range r.Hosts {
 		if _, ok := inv.Get(name); !ok {
-			return remedy.Refuse("unknown host %q: the cluster has %s", name, strings.Join(inv.Names(), ", "))
+			return remedy.Refuse("unknown host %q: the cluster's hosts are %s", name, strings.Join(inv.Names(), ", "))
 		}
 	}
 	if r.progress, err = r.State.Reboot(); err != nil {
@@ -111,7 +111,7 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Observed) (Plan, error)
 		p.Notes = append(p.Notes, fmt.Sprintf("resuming the run that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
 	}
 	if r.discards {
-		p.Notes = append(p.Notes, "the unfinished reboot had different hosts or options: its progress is discarded, so hosts may reboot again")
+		p.Notes = append(p.Notes, "discarding the progress of an unfinished reboot that used different hosts or options, so already rebooted hosts may reboot again")
 	}
 	err = fanout.Each(ctx, r.Parallel, hosts, func(i int, h inventory.Host) (err error) {
 		if err := seen.Errors[h.Name]; err != nil {

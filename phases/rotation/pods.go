@@ -104,7 +104,7 @@ func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) err
 	if len(alone) == 0 {
 		return nil
 	}
-	return remedy.Refuse("cannot automatically restart the pods of %s; %s", listed(alone), remedy.Text("wait for them to finish or delete them, then run the same command again"))
+	return remedy.Refuse("cannot automatically restart the pods of %s; %s", listed(alone), remedy.Text("delete those pods or wait for them to finish, then run the same command again"))
 }
 
 func listed(all []kube.Workload) string {

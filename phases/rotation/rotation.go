@@ -208,7 +208,7 @@ func (o *Rotator) proceed(ctx context.Context, c *course, r Request) (bool, erro
 func (o *Rotator) leftToDrop(m pki.Material) error {
 	if m == pki.Material(pki.ClusterCA) {
 		o.warn("the previous cluster CA is still trusted; %s", remedy.Textf(
-			"when all old kubeconfigs are replaced: clusterctl certs rotate %s --ca cluster --drop-previous", o.Spec.Path))
+			"after all old kubeconfigs are replaced, run: clusterctl certs rotate %s --ca cluster --drop-previous", o.Spec.Path))
 		return nil
 	}
 	s, _, err := o.State.Secrets()
@@ -234,7 +234,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		switch {
 		case stage == pki.Dropped && first: // the last run of the way back was cut off, or that of the rotation
 			if !s.TakenBack(m) {
-				return remedy.Refuse("the previous %s is no longer trusted, so the rotation cannot be undone; %s", m, remedy.Textf("to finish it: clusterctl up %s", o.Spec.Path))
+				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m, remedy.Textf("to finish the rotation, run: clusterctl up %s", o.Spec.Path))
 			}
 			if err = o.Up(ctx, cluster.KeyChange{}, o.confirmed); err == nil {
 				o.warnAlone(m)
@@ -243,7 +243,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		case stage == pki.Dropped || stage == pki.Idle && !first:
 			return nil
 		case stage == pki.Idle:
-			return remedy.Refuse("no rotation of %s is in progress; %s", m, remedy.Text("start a new rotation to replace the current key"))
+			return remedy.Refuse("%s: no rotation is in progress, so there is nothing to roll back; %s", m, remedy.Text("start a new rotation to replace the current key"))
 		case stage == pki.Introduced && m == pki.EncryptionKeys && !first:
 			if err := o.rewriteSecrets(ctx); err != nil {
 				return err
@@ -262,7 +262,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			o.confirmed = true
 		}
 		if !first && stage == pki.Switched && UsedByOthers(m) {
-			o.warn("the previous %s is active again; %s", m, remedy.Text("after you replace the credentials signed by the new key, run the same command again to drop it"))
+			o.warn("%s: the previous key is active again; %s", m, remedy.Text("after you replace the credentials signed by the new key, run the same command again to drop the new key"))
 			return nil
 		}
 	}

@@ -43,7 +43,7 @@ func TestWarningNamesTheCommandThatDropsThePreviousCA(t *testing.T) {
 	o, warning := newRotator(t), ""
 	o.Progress = func() (event.Sink, func()) { return event.Func(func(e event.Event) { warning = e.Text }), func() {} }
 	err := o.leftToDrop(pki.Material(pki.ClusterCA))
-	if err != nil || !strings.HasSuffix(warning, "when all old kubeconfigs are replaced: clusterctl certs rotate dev.yaml --ca cluster --drop-previous") {
+	if err != nil || !strings.HasSuffix(warning, "after all old kubeconfigs are replaced, run: clusterctl certs rotate dev.yaml --ca cluster --drop-previous") {
 		t.Errorf("warning %q, error %v", warning, err)
 	}
 }
@@ -78,7 +78,7 @@ func TestPodsThatNobodyReplacesStopTheRotation(t *testing.T) {
 	}
 	set := fake.NewClientset(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}})
 	err = restartPods(t.Context(), &kube.Client{Interface: set}, []kube.Workload{web, alone})
-	if err == nil || !strings.HasSuffix(err.Error(), "pod shop/alone; wait for them to finish or delete them, then run the same command again") {
+	if err == nil || !strings.HasSuffix(err.Error(), "pod shop/alone; delete those pods or wait for them to finish, then run the same command again") {
 		t.Errorf("error %v", err)
 	}
 	d, err := set.AppsV1().Deployments("shop").Get(t.Context(), "web", metav1.GetOptions{})
@@ -135,7 +135,7 @@ func TestTokensInSecretsDoNotEndUnseen(t *testing.T) {
 	}
 	present := token("monitor")
 	err = tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(former, present)}, s, "dev.yaml")
-	if err == nil || !strings.Contains(err.Error(), "become invalid: ci/deployer; regenerate and redistribute each token: clusterctl kubectl dev.yaml -- patch secret ") {
+	if err == nil || !strings.Contains(err.Error(), "in these Secrets: ci/deployer; regenerate and redistribute each token: clusterctl kubectl dev.yaml -- patch secret ") {
 		t.Errorf("error %v", err)
 	}
 	if err := tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(present)}, s, "dev.yaml"); err != nil || s.Stage(pki.ServiceAccountKeys) != pki.Switched {
@@ -154,7 +154,7 @@ func TestWhoDoesNotTrustTheNewAuthorityIsNamed(t *testing.T) {
 		t.Errorf("%v, want %s", err, want)
 	}
 	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "of APIService v1.shop contains only the previous cluster CA; "+
-		"add the new CA to that bundle before the server's certificate is reissued; to print the CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
+		"add the new CA to that field before the server's certificate is reissued; to print the CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
 		t.Error(text)
 	}
 }

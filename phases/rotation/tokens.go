@@ -38,6 +38,6 @@ func tokensKept(ctx context.Context, api *kube.Client, s *pki.Secrets, spec stri
 	if err != nil || len(kept) == 0 {
 		return err
 	}
-	return remedy.Refuse("these Secrets hold tokens signed by the previous key, which would become invalid: %s; %s", strings.Join(kept, ", "), remedy.Textf(
+	return remedy.Refuse("dropping the previous key would invalidate the service account tokens in these Secrets: %s; %s", strings.Join(kept, ", "), remedy.Textf(
 		`regenerate and redistribute each token: clusterctl kubectl %s -- patch secret NAME -n NAMESPACE -p '{"data":{"token":null}}'; or invalidate them with --immediate`, spec))
 }

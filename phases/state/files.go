@@ -152,7 +152,7 @@ type ChangedError struct {
 }
 
 func (e *ChangedError) Error() string {
-	return fmt.Sprintf("%s was changed by another run after this plan was made, and was not overwritten; %s", e.File,
+	return fmt.Sprintf("another run changed %s after this plan was made, so the file was not overwritten; %s", e.File,
 		remedy.Text("run the same command again to create a new plan"))
 }
 

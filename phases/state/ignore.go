@@ -34,7 +34,7 @@ func (d *Dir) ignore() error {
 		err = d.tellGit(attributesName, []string{journalName + " merge=union"})
 	}
 	if err != nil {
-		return fmt.Errorf("keep the state out of Git: %w", err)
+		return fmt.Errorf("cannot update .gitignore or .gitattributes for the state directory: %w", err)
 	}
 	return nil
 }

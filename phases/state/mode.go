@@ -18,7 +18,7 @@ type LooseMode struct {
 }
 
 func (l LooseMode) String() string {
-	return fmt.Sprintf("%s has mode %04o, it must be %04o", l.Path, l.Have, l.Want)
+	return fmt.Sprintf("%s has mode %04o, but must have mode %04o", l.Path, l.Have, l.Want)
 }
 
 // Loose lists everything in the state directory whose mode is too open, in the order of names.
@@ -45,7 +45,7 @@ func (d *Dir) Loose() ([]LooseMode, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("check permissions in the state directory: %w", err)
+		return nil, fmt.Errorf("cannot check permissions in the state directory: %w", err)
 	}
 	return out, nil
 }
@@ -68,7 +68,7 @@ func (d *Dir) Tighten() error {
 	}
 	for _, l := range list {
 		if err := d.tighten(l.Path, l.Want); err != nil {
-			return fmt.Errorf("restrict permissions of the state directory: %w", err)
+			return fmt.Errorf("cannot restrict permissions of the state directory: %w", err)
 		}
 	}
 	return nil

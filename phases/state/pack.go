@@ -46,11 +46,11 @@ func (d *Dir) Pack() ([]byte, error) {
 		}
 	}
 	if all.SSH, err = readTree(d.file(sshName)); err != nil {
-		return nil, fmt.Errorf("pack the state: %w", err)
+		return nil, fmt.Errorf("pack the cluster state: %w", err)
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
-		return nil, fmt.Errorf("pack the state: %w", err)
+		return nil, fmt.Errorf("pack the cluster state: %w", err)
 	}
 	return d.Sealed.seal(text)
 }
@@ -84,7 +84,7 @@ func (d *Dir) Unpacked() bool {
 // Accept notes that hosts may get what the state says from now on.
 func (d *Dir) Accept() error {
 	if err := os.Remove(d.file(unpackedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("accept the unpacked state: %w", err)
+		return fmt.Errorf("cannot mark the restored cluster state as in use: %w", err)
 	}
 	return nil
 }
@@ -98,25 +98,25 @@ func (d *Dir) Unpack(sealed []byte) error {
 	}
 	var all packed
 	if err := json.Unmarshal(text, &all); err != nil {
-		return fmt.Errorf("unpack the state: %w", err)
+		return fmt.Errorf("unpack the cluster state: %w", err)
 	}
 	keys, err := pki.Decode(all.Secrets)
 	if err != nil {
-		return fmt.Errorf("unpack the state: %w", err)
+		return fmt.Errorf("unpack the cluster state: %w", err)
 	}
 	if err := d.make(); err != nil {
 		return err
 	}
 	if err := file.Write(d.file(unpackedName), nil, fileMode); err != nil {
-		return fmt.Errorf("unpack the state: %w", err)
+		return fmt.Errorf("unpack the cluster state: %w", err)
 	}
 	for name, data := range all.SSH {
 		path := filepath.Join(d.file(sshName), name)
 		if !filepath.IsLocal(name) {
-			return fmt.Errorf("unpack the state: %q is outside the state directory", name)
+			return fmt.Errorf("unpack the cluster state: %q is outside the state directory", name)
 		}
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), dirMode), file.Write(path, data, fileMode)); err != nil {
-			return fmt.Errorf("unpack the state: %w", err)
+			return fmt.Errorf("unpack the cluster state: %w", err)
 		}
 	}
 	for name, data := range all.Files {

@@ -152,7 +152,7 @@ func (d *Dir) removeLeftovers() error {
 	for _, e := range entries {
 		if e.Type().IsRegular() && file.IsPending(e.Name()) {
 			if err := os.Remove(d.file(e.Name())); err != nil {
-				return fmt.Errorf("clean up after an interrupted run: %w", err)
+				return fmt.Errorf("cannot remove a temporary file left by an interrupted run: %w", err)
 			}
 		}
 	}

@@ -80,7 +80,7 @@ func TestEncryptedSecretsAreReadWithTheKeyOnly(t *testing.T) {
 
 	for name, ids := range map[string]func() ([]age.Identity, error){
 		"is not set":                  func() ([]age.Identity, error) { return nil, errors.New("CLUSTERCTL_AGE_IDENTITY is not set") },
-		"none of the private":         sealedFor(newAgeKey(t)).Identities,
+		"none of the provided":        sealedFor(newAgeKey(t)).Identities,
 		"no private key was provided": nil,
 	} {
 		d := reopen(d)

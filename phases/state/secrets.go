@@ -78,7 +78,7 @@ func (d *Dir) notMoved() error {
 	if !slices.ContainsFunc(here, isSecrets) {
 		return nil
 	}
-	return remedy.With(fmt.Errorf("the cluster's keys are in %s, but the spec stores the state in %v", d.path, d),
+	return remedy.With(fmt.Errorf("the cluster's keys are in %s, but the spec sets the cluster state location to %v", d.path, d),
 		"copy these files from the directory to the bucket: %s", strings.Join(here, ", "))
 }
 
@@ -243,7 +243,7 @@ func (s Sealed) seal(data []byte) ([]byte, error) {
 // open decrypts what seal gave.
 func (s Sealed) open(data []byte) ([]byte, error) {
 	if s.Identities == nil {
-		return nil, &SealedError{errors.New("the state is encrypted, and no private key was provided")}
+		return nil, &SealedError{errors.New("the cluster state is encrypted, and no private key was provided")}
 	}
 	ids, err := s.Identities()
 	if _, told := errors.AsType[*remedy.Error](err); told {
@@ -254,7 +254,7 @@ func (s Sealed) open(data []byte) ([]byte, error) {
 	}
 	r, err := age.Decrypt(armor.NewReader(bytes.NewReader(data)), ids...)
 	if _, none := errors.AsType[*age.NoIdentityMatchError](err); none {
-		return nil, &SealedError{errors.New("none of the private keys matches a recipient")}
+		return nil, &SealedError{errors.New("none of the provided private keys can decrypt the file")}
 	}
 	var out []byte
 	if err == nil {

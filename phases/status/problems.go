@@ -22,7 +22,7 @@ func problems(h inventory.Host, pods network.Network, text string) []finding.Fin
 		case len(f) >= 2 && f[0] == "down":
 			out = append(out, faultf(h.Name, "%s: %s is %s", h.Name, f[1], strings.Join(f[2:], " ")))
 		case len(f) == 2 && f[0] == "cni" && configured && pods.Overruled(f[1]):
-			out = append(out, finding.Finding{Host: h.Name, Code: "pod-network", Message: fmt.Sprintf("%s: pods use the CNI configuration %s", h.Name, f[1])})
+			out = append(out, finding.Finding{Host: h.Name, Code: "pod-network", Message: fmt.Sprintf("%s: pods use the CNI configuration %s instead of the cluster's own", h.Name, f[1])})
 		case len(f) >= 4 && (f[2] == "inet" || f[2] == "inet6"): // 2: eth0    inet 192.0.2.2/24 ...
 			addr, _, _ := strings.Cut(f[3], "/")
 			a, err := netip.ParseAddr(addr)
@@ -31,9 +31,9 @@ func problems(h inventory.Host, pods network.Network, text string) []finding.Fin
 		}
 	}
 	if len(have) > 0 && !found && h.Address.IsValid() {
-		f := faultf(h.Name, "%s: the cluster address is missing: expected %s, has %s", h.Name, h.Address, strings.Join(have, ", "))
+		f := faultf(h.Name, "%s: the host no longer has its address %s (current addresses: %s)", h.Name, h.Address, strings.Join(have, ", "))
 		f.Code = "address"
-		f.Remedy = "restore the address, or update it in the spec and run up"
+		f.Remedy = "restore the address, or update it in the spec and run clusterctl up SPEC"
 		out = append(out, f)
 	}
 	return out

@@ -494,7 +494,7 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 			continue
 		}
 		if cmp.Or(s.Hosts[i].clock(), s.At).Sub(l.Spec.RenewTime.Time) > silent {
-			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+", regardless of its status in the API"
+			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+" (its kubelet stopped renewing the node lease, although the API still shows Ready)"
 		}
 	}
 }
@@ -600,7 +600,7 @@ func (s *Status) judge(spec string, ownEtcd bool, note func(finding.Finding)) {
 			}
 		}
 		if !h.CertEnd.IsZero() && h.CertEnd.Sub(s.At) < nearEnd {
-			note(faultf(h.Name, "%s: certificate %s expires %s", h.Name, h.CertName, h.CertEnd.Format(time.DateOnly)))
+			note(faultf(h.Name, "%s: certificate %s expires on %s", h.Name, h.CertName, h.CertEnd.Format(time.DateOnly)))
 		}
 	}
 }

@@ -50,7 +50,7 @@ func Release(ctx context.Context, api kubernetes.Interface, to event.Sink) error
 	}}, "hosts", to)
 	if left, ok := errors.AsType[*leftError](err); ok && len(left.services) == 0 {
 		for _, v := range left.volumes {
-			warn(fmt.Sprintf("%s remains: the cluster did not delete it within %s; %s", v, releaseTime, remedy.Text("delete it in the cloud")))
+			warn(fmt.Sprintf("%s still exists: the cluster did not delete it within %s; %s", v, releaseTime, remedy.Text("delete it in the cloud")))
 		}
 		err = nil
 	}
@@ -88,7 +88,7 @@ func dismissWebhooks(ctx context.Context, api kubernetes.Interface, refused erro
 		case err != nil:
 			return fmt.Errorf("delete %s %s: %w", w.Kind, w.Configuration, err)
 		default:
-			warn(engine.Refuses(w) + "; the configuration was deleted so that teardown can continue")
+			warn(engine.Refuses(w) + "; the webhook configuration was deleted so that teardown can continue")
 		}
 	}
 	return nil

@@ -289,7 +289,7 @@ func (p *path) unconfigured(pod corev1.Pod, why string) error {
 		do = remedy.Textf("create the missing object or correct its name; list the candidates: clusterctl kubectl %s -- get configmaps,secrets -n %s",
 			p.Spec, pod.Namespace)
 	}
-	return faultf(itself, do, "pod %s cannot be configured: %s", pod.Name, why)
+	return faultf(itself, do, "pod %s has a configuration error: %s", pod.Name, why)
 }
 
 // notCreated reads why the kubelet has not begun the containers of a pod.
@@ -302,7 +302,7 @@ func (p *path) notCreated(ctx context.Context, pod corev1.Pod) error {
 	says := func(part string) bool { return strings.Contains(strings.ToLower(e.Message), part) }
 	switch {
 	case e.Message == "":
-		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s has been waiting to be created for %s", pod.Name,
+		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s has been waiting %s for its containers to be created", pod.Name,
 			p.ago(pod.CreationTimestamp.Time))
 	case e.Reason == "Pulling":
 		return faultf(registry, p.describe("pod/"+pod.Name), "pod %s is still waiting for an image after %s: %s", pod.Name,

@@ -108,7 +108,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 1 Insufficient memory, 1 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "1 node: insufficient memory, 64Gi requested and at most 3677Mi available; 1 node: untolerated taint",
+			seen:   "1 node: insufficient memory (64Gi requested, at most 3677Mi available); 1 node: untolerated taint",
 			remedy: "lower the requests or add a worker; check current allocations: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"labels": {
@@ -117,7 +117,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 2 node(s) didn't match Pod's node affinity/selector." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "2 nodes: does not match the node selector disk=fast",
+			seen:   "2 nodes: labels do not match the node selector disk=fast",
 			remedy: "list the node labels: clusterctl kubectl dev.yaml -- get nodes --show-labels",
 		},
 		"taints": {
@@ -165,7 +165,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			broken: func(s *shop) { s.pends(""); s.pod.Status.Conditions = nil },
 			step:   "scheduling", component: scheduler,
 			seen:   "default-scheduler has not processed it",
-			remedy: "check that the component is running: clusterctl status dev.yaml",
+			remedy: "check that the control plane components are running: clusterctl status dev.yaml",
 		},
 		"no such scheduler": {
 			broken: func(s *shop) {
@@ -174,7 +174,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			},
 			step: "scheduling", component: itself,
 			seen:   "no scheduler named nobody has processed it; the built-in scheduler is default-scheduler",
-			remedy: "correct its schedulerName, or install a scheduler of that name: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
+			remedy: "correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
 		},
 		"gate": {
 			broken: func(s *shop) {
@@ -320,7 +320,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.waits("CreateContainerConfigError", `configmap "cart" not found`)
 			},
 			step: "containers", component: itself,
-			seen:   `cannot be configured: configmap "cart" not found`,
+			seen:   `has a configuration error: configmap "cart" not found`,
 			remedy: "create the missing object or correct its name; list the candidates: clusterctl kubectl dev.yaml -- get configmaps,secrets -n shop",
 		},
 		"missing key": {
@@ -424,7 +424,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 		"no word": {
 			broken: func(s *shop) { s.waits("ContainerCreating", "") },
 			step:   "containers", component: kubelet,
-			seen:   "has been waiting to be created for 1h0m0s",
+			seen:   "has been waiting 1h0m0s for its containers to be created",
 			remedy: describe,
 		},
 		"dead node": {
@@ -530,21 +530,21 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 		"other labels": {
 			broken: func(s *shop) { s.service.Spec.Selector = map[string]string{"app": "wep"} },
 			step:   "services", component: theService,
-			seen:   "Service web selects app=wep, which matches no pod",
+			seen:   "Service web has the selector app=wep, which matches no pod",
 			remedy: labels,
 		},
 		"other labels, asked for itself": {
 			target: "svc/shop/web",
 			broken: func(s *shop) { s.service.Spec.Selector = map[string]string{"app": "wep"} },
 			step:   "pods", component: theService,
-			seen:   "Service web selects app=wep, which matches no pod",
+			seen:   "Service web has the selector app=wep, which matches no pod",
 			remedy: labels,
 		},
 		"no such port": {
 			broken: func(s *shop) { s.service.Spec.Ports[0].TargetPort = intstr.FromString("web") },
 			step:   "services", component: theService,
-			seen:   `Service web targets port web of pod web-7d9c5, whose containers expose 8080 http`,
-			remedy: "correct its target port: clusterctl kubectl dev.yaml -- edit service web -n shop",
+			seen:   `Service web targets port web, which pod web-7d9c5 does not declare (declared ports: 8080 http)`,
+			remedy: "correct the target port of the Service: clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a number that no container has": {
 			broken: func(s *shop) {
@@ -552,8 +552,8 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 				s.closed = map[string]error{"cp-1 10.244.1.4:80": errRefused, "worker-1 10.244.1.4:80": errRefused}
 			},
 			step: "network", component: theService,
-			seen:   "Service web targets port 80 of pod web-7d9c5, whose containers expose 8080 http",
-			remedy: "correct its target port: clusterctl kubectl dev.yaml -- edit service web -n shop",
+			seen:   "Service web targets port 80, which pod web-7d9c5 does not declare (declared ports: 8080 http)",
+			remedy: "correct the target port of the Service: clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a number, and no container mentions one": {
 			broken: func(s *shop) {
@@ -568,14 +568,14 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 			broken: func(s *shop) { s.slice.Endpoints = nil },
 			step:   "services", component: controllers,
 			seen:   "is ready but is not an endpoint of Service web",
-			remedy: "check that the component is running: clusterctl status dev.yaml",
+			remedy: "check that the control plane components are running: clusterctl status dev.yaml",
 		},
 		"no load balancer": {
 			target: "svc/shop/web",
 			broken: func(s *shop) { s.service.Spec.Type = corev1.ServiceTypeLoadBalancer },
 			step:   "services", component: theService,
 			seen: "Service web has no load balancer: EXTERNAL-IP is pending",
-			remedy: "set spec.addons.loadBalancer, install a load balancer controller, or change the type to NodePort: " +
+			remedy: "set spec.addons.loadBalancer, install a load balancer controller, or change the Service type to NodePort: " +
 				"clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a load balancer that the cloud refuses": {
@@ -626,13 +626,13 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 		"service address": {
 			broken: func(s *shop) { s.closed = map[string]error{"cp-1 10.96.3.4:80": errRefused} },
 			step:   "network", component: proxy,
-			seen:   "port 80 of Service web is unreachable at 10.96.3.4 from cp-1, although its pods are reachable",
+			seen:   "port 80 of Service web at 10.96.3.4 is unreachable from host cp-1, although the Service's pods are reachable",
 			remedy: "check whether other Services are reachable from that host: clusterctl status dev.yaml",
 		},
 		"name": {
 			broken: func(s *shop) { s.lost = errRefused },
 			step:   "network", component: dns,
-			seen:   "the name of Service web does not resolve",
+			seen:   "the DNS name of Service web does not resolve",
 			remedy: "diagnose cluster DNS: clusterctl doctor dev.yaml --for deployment/kube-system/coredns",
 		},
 		"the name of cluster DNS": {
@@ -642,7 +642,7 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 				s.slice.Namespace, s.slice.Labels[discoveryv1.LabelServiceName] = "kube-system", "kube-dns"
 			},
 			step: "network", component: dns,
-			seen:   "the name of Service kube-dns does not resolve",
+			seen:   "the DNS name of Service kube-dns does not resolve",
 			remedy: "read the CoreDNS log: clusterctl kubectl dev.yaml -- logs -n kube-system -l k8s-app=kube-dns",
 		},
 	})
@@ -656,7 +656,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5, from the pods' own nodes only: other access is controlled by NetworkPolicy friends" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5, reached only from the pods' own nodes; other access is controlled by NetworkPolicy friends" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }

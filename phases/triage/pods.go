@@ -93,7 +93,7 @@ func (p *path) missing(ctx context.Context, names []string) error {
 		slices.SortStableFunc(names, func(a, b string) int {
 			return cmp.Compare(likeness(b, p.Name), likeness(a, p.Name))
 		})
-		text += ", which has " + firstOf(names)
+		text += " (available: " + firstOf(names) + ")"
 	}
 	return faultf(itself,
 		remedy.Textf("search all namespaces: clusterctl kubectl %s -- get %s -A", p.Spec, p.Kind), "%s", text)
@@ -152,7 +152,7 @@ func (p *path) selectsNone(s corev1.Service) error {
 	return faultf(theService,
 		remedy.Textf("compare the selector with the pod labels: clusterctl kubectl %s -- get pods -n %s --show-labels",
 			p.Spec, s.Namespace),
-		"Service %s selects %s, which matches no pod", s.Name, labels.FormatLabels(s.Spec.Selector))
+		"Service %s has the selector %s, which matches no pod", s.Name, labels.FormatLabels(s.Spec.Selector))
 }
 
 // refused returns why a workload has less pods than it wants.
@@ -188,7 +188,7 @@ func (p *path) refused(ctx context.Context, w Workload) error {
 	}
 	switch {
 	case have == 0 && w.Paused:
-		return faultf(itself, resume(p.Spec, w), "%s is paused and has no pods from a previous rollout", w.ref())
+		return faultf(itself, resume(p.Spec, w), "%s is paused, so it has not created any pods", w.ref())
 	case have == 0:
 		return faultf(controllers, p.status(),
 			"the controller manager has created no pods for %s and reports no reason", w.ref())
@@ -204,7 +204,7 @@ func resume(spec string, w Workload) remedy.Text {
 // undead: a pod is being deleted, and the next one is made when it is gone: it may run still, and hold its volume
 // (Kubernetes, "Force Delete StatefulSet Pods").
 func (p *path) undead(w Workload, pod corev1.Pod) error {
-	text := fmt.Sprintf("%s cannot create a replacement until pod %s on node %s terminates; its deletion deadline is %s",
+	text := fmt.Sprintf("%s cannot create a replacement pod until pod %s on node %s terminates; the old pod's deletion deadline is %s",
 		w.ref(), pod.Name, pod.Spec.NodeName, pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 UTC"))
 	if p.alive(pod) == nil {
 		return faultf(kubelet, p.describe("pod/"+pod.Name), "%s", text)

@@ -89,7 +89,7 @@ func (o Objects) classless(c corev1.PersistentVolumeClaim) string {
 		return "it specifies no StorageClass, and there is no default"
 	case c.Spec.StorageClassName == nil:
 	case *c.Spec.StorageClassName == "":
-		return "it has an empty StorageClass, and no PersistentVolume matches"
+		return "its storageClassName is \"\", which disables dynamic provisioning, and no PersistentVolume matches"
 	case !slices.ContainsFunc(o.Classes, named):
 		return "there is no StorageClass " + *c.Spec.StorageClassName
 	}
@@ -129,7 +129,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 	switch {
 	case c.Type == "" && by != corev1.DefaultSchedulerName:
 		return faultf(itself,
-			remedy.Textf("correct its schedulerName, or install a scheduler of that name: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
+			remedy.Textf("correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
 			"pod %s is unscheduled: no scheduler named %s has processed it; the built-in scheduler is %s",
 			pod.Name, by, corev1.DefaultSchedulerName)
 	case c.Type == "":
@@ -200,13 +200,13 @@ func (p *path) inWords(ctx context.Context, pod corev1.Pod, o obstacle) (string,
 		if err != nil {
 			return "", err
 		}
-		text = fmt.Sprintf("insufficient %s, %s requested and at most %s available", name, asked, most)
+		text = fmt.Sprintf("insufficient %s (%s requested, at most %s available)", name, asked, most)
 	case o.reason == untolerated:
 		text = "untolerated taint " + firstOf(p.taints(pod))
 	case o.reason == unschedulable:
 		text = "cordoned"
 	case o.reason == otherLabels && len(pod.Spec.NodeSelector) > 0:
-		text = "does not match the node selector " + labels.FormatLabels(pod.Spec.NodeSelector)
+		text = "labels do not match the node selector " + labels.FormatLabels(pod.Spec.NodeSelector)
 	case o.reason == otherVolume:
 		text = "volume node affinity conflict"
 	}

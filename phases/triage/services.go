@@ -66,7 +66,7 @@ func (p *path) entered(ctx context.Context, s corev1.Service) error {
 		return faultf(theService, p.describe("service/"+s.Name), "%s: %s", text, e.Message)
 	}
 	return faultf(theService,
-		remedy.Textf("set spec.addons.loadBalancer, install a load balancer controller, or change the type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
+		remedy.Textf("set spec.addons.loadBalancer, install a load balancer controller, or change the Service type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
 			p.Spec, s.Name, s.Namespace), "%s", text)
 }
 
@@ -96,9 +96,9 @@ func (p *path) wrongPort(s corev1.Service, port string, pod corev1.Pod) error {
 		have = append(have, strings.TrimSpace(fmt.Sprintf("%d %s", own.ContainerPort, own.Name)))
 	}
 	return faultf(theService,
-		remedy.Textf("correct its target port: clusterctl kubectl %s -- edit service %s -n %s", p.Spec, s.Name,
+		remedy.Textf("correct the target port of the Service: clusterctl kubectl %s -- edit service %s -n %s", p.Spec, s.Name,
 			s.Namespace),
-		"Service %s targets port %s of pod %s, whose containers expose %s",
+		"Service %s targets port %s, which pod %s does not declare (declared ports: %s)",
 		s.Name, port, pod.Name, cmp.Or(strings.Join(have, ", "), "none"))
 }
 
@@ -178,7 +178,7 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		}
 	}
 	if p.guarded != "" {
-		return fmt.Sprintf("%s, from the pods' own nodes only: other access is controlled by NetworkPolicy %s",
+		return fmt.Sprintf("%s, reached only from the pods' own nodes; other access is controlled by NetworkPolicy %s",
 			firstOf(answered), p.guarded), nil
 	}
 	return cmp.Or(firstOf(answered), "not tested: no Service or container declares a TCP port"), nil
@@ -229,7 +229,7 @@ func saysNo(err error) (why, unasked error) {
 func (p *path) podAnswers(ctx context.Context, hosts []string, pod corev1.Pod, port int32) error {
 	addr, err := netip.ParseAddr(pod.Status.PodIP)
 	if err != nil {
-		return fmt.Errorf("address of pod %s: %w", pod.Name, err)
+		return fmt.Errorf("parse the IP address of pod %s: %w", pod.Name, err)
 	}
 	to, own := netip.AddrPortFrom(addr, uint16(port)), pod.Spec.NodeName
 	from := own
@@ -346,7 +346,7 @@ func (p *path) serviceAnswers(ctx context.Context, hosts []string, s corev1.Serv
 		do = remedy.Textf("read the CoreDNS log: clusterctl kubectl %s -- logs -n %s -l %s", p.Spec, coredns.Namespace,
 			coredns.Selector)
 	}
-	return faultf(dns, do, "the name of Service %s does not resolve: %v", s.Name, why)
+	return faultf(dns, do, "the DNS name of Service %s does not resolve: %v", s.Name, why)
 }
 
 // proxied: the Service's own address leads to its pods. One that is headless, or for a name alone, has none.
@@ -365,7 +365,7 @@ func (p *path) proxied(ctx context.Context, from string, s corev1.Service) error
 		}
 		if why != nil {
 			return faultf(proxy, remedy.Textf("check whether other Services are reachable from that host: clusterctl status %s", p.Spec),
-				"port %d of Service %s is unreachable at %s from %s, although its pods are reachable: %v",
+				"port %d of Service %s at %s is unreachable from host %s, although the Service's pods are reachable: %v",
 				port.Port, s.Name, addr, from, why)
 		}
 	}

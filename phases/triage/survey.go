@@ -197,7 +197,7 @@ func (o Objects) withoutSecond(spec string) []finding.Finding {
 	return warning("replicas", refs(single),
 		remedy.Textf("add a second replica if the workload supports it: clusterctl kubectl %s -- scale %s -n %s --replicas=2",
 			spec, w.ref(), w.Namespace),
-		"workload", "with a single replica, unavailable during a drain")
+		"workload", "with a single replica (unavailable during a node drain)")
 }
 
 func (o Objects) withoutMemory(spec string) []finding.Finding {
@@ -209,7 +209,7 @@ func (o Objects) withoutMemory(spec string) []finding.Finding {
 	return warning("requests", refs(greedy),
 		remedy.Textf("set a memory request: clusterctl kubectl %s -- set resources %s -n %s --requests=memory=128Mi",
 			spec, w.ref(), w.Namespace),
-		"workload", "without a memory request, which can overcommit a node")
+		"workload", "without a memory request (nodes can become overcommitted)")
 }
 
 // asksForMemory reports whether all containers of a workload do. Its pods count, where there are any: a LimitRange may

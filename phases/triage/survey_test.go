@@ -42,12 +42,12 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 			Message: "100 Services whose selector matches no pod: shop/w00, shop/w01, shop/w02, and 97 more",
 			Remedy:  "compare their selectors with the pods' labels: clusterctl kubectl dev.yaml -- get pods -A --show-labels"},
 		{Check: "drains",
-			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows its eviction: the budget needs 1 healthy pods of 1 and has 1), ",
+			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows its eviction: the budget requires 1 of 1 pods to be healthy (currently healthy: 1)), ",
 			Remedy:  "manage these pods with a controller, or relax their PodDisruptionBudget: clusterctl kubectl dev.yaml -- get pdb -A"},
-		{Check: "replicas", Message: "100 workloads with a single replica, unavailable during a drain: shop/w00, ",
+		{Check: "replicas", Message: "100 workloads with a single replica (unavailable during a node drain): shop/w00, ",
 			Remedy: "add a second replica if the workload supports it: clusterctl kubectl dev.yaml -- scale deployment/w00 -n shop --replicas=2"},
 		{Check: "requests",
-			Message: "100 workloads without a memory request, which can overcommit a node: shop/w00, ",
+			Message: "100 workloads without a memory request (nodes can become overcommitted): shop/w00, ",
 			Remedy:  "set a memory request: clusterctl kubectl dev.yaml -- set resources deployment/w00 -n shop --requests=memory=128Mi"},
 	}
 	if !slices.EqualFunc(got, want, func(a, b finding.Finding) bool {
@@ -122,7 +122,7 @@ func TestWorkloadsWithoutPodsAreNamedWhereTheAPIRefusesThem(t *testing.T) {
 	}{
 		"no pod":                 {time.Hour, &corev1.Pod{}, "1 workload whose pods the API server rejects: shop/web"},
 		"no pod yet":             {time.Second, &corev1.Pod{}, ""},
-		"the old pod is there":   {time.Hour, running, "1 workload with a single replica, unavailable during a drain: shop/web"},
+		"the old pod is there":   {time.Hour, running, "1 workload with a single replica (unavailable during a node drain): shop/web"},
 		"the old pod still ends": {time.Hour, ending, ""},
 	} {
 		got, err := Survey(t.Context(), fake.NewClientset(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "shop"}}, refused(c.since), c.pod), "dev.yaml", 4)

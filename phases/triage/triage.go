@@ -45,7 +45,7 @@ func (t *Target) Set(text string) error {
 		parts = []string{parts[0], metav1.NamespaceDefault, parts[1]}
 	}
 	if len(parts) != 3 || slices.Contains(parts, "") {
-		return fmt.Errorf("%q is not KIND/NAMESPACE/NAME, such as deployment/shop/web", text)
+		return fmt.Errorf("%q must have the form KIND/NAMESPACE/NAME, such as deployment/shop/web", text)
 	}
 	var known []string
 	for _, names := range kinds {
@@ -214,7 +214,7 @@ func (w Walk) To(ctx context.Context, t Target) (Report, error) {
 			case faulty:
 				step.Result, step.Seen, out.Fault = Faulty, fault.Text, fault
 			case err != nil:
-				return out, fmt.Errorf("check the %s of %s: %w", s.name, t.String(), err)
+				return out, fmt.Errorf("cannot check the %s of %s: %w", s.name, t.String(), err)
 			default:
 				step.Result, step.Seen = OK, seen
 			}
@@ -226,7 +226,7 @@ func (w Walk) To(ctx context.Context, t Target) (Report, error) {
 
 // status is where to look for a part of the control plane, doctor for a host.
 func (p *path) status() remedy.Text {
-	return remedy.Textf("check that the component is running: clusterctl status %s", p.Spec)
+	return remedy.Textf("check that the control plane components are running: clusterctl status %s", p.Spec)
 }
 
 func (p *path) doctor() remedy.Text {

@@ -239,7 +239,7 @@ func TestAnObjectThatIsNotThereIsNamedWithWhatIs(t *testing.T) {
 			target: "deploy/shop/wep",
 			broken: func(*shop) {},
 			step:   "object", component: itself,
-			seen:   "there is no deployment wep in namespace shop, which has web",
+			seen:   "there is no deployment wep in namespace shop (available: web)",
 			remedy: "search all namespaces: clusterctl kubectl dev.yaml -- get deployment -A",
 		},
 		"no namespace": {
@@ -324,7 +324,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 			broken: func(s *shop) { s.pod, s.web.Generation = nil, 1 },
 			step:   "pods", component: controllers,
 			seen:   "the controller manager has not reconciled deployment/web",
-			remedy: "check that the component is running: clusterctl status dev.yaml",
+			remedy: "check that the control plane components are running: clusterctl status dev.yaml",
 		},
 		"refused, as only events say": {
 			target: "sts/shop/db",
@@ -340,7 +340,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 		"the former pod does not end": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "statefulset/db cannot create a replacement until pod db-0 on node worker-1 terminates; its deletion deadline is 2026-03-01 11:00:00 UTC",
+			seen:   "statefulset/db cannot create a replacement pod until pod db-0 on node worker-1 terminates; the old pod's deletion deadline is 2026-03-01 11:00:00 UTC",
 			broken: func(s *shop) { set(s); s.ending("db-0", time.Hour) },
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},
@@ -362,7 +362,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 		"the former pod still ends": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "until pod db-0 on node worker-1 terminates; its deletion deadline is 2026-03-01 12:00:20 UTC",
+			seen:   "until pod db-0 on node worker-1 terminates; the old pod's deletion deadline is 2026-03-01 12:00:20 UTC",
 			broken: func(s *shop) { set(s); s.ending("db-0", -20*time.Second) },
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},
@@ -371,7 +371,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 			broken: func(s *shop) { set(s) },
 			step:   "pods", component: controllers,
 			seen:   "the controller manager has created no pods for statefulset/db",
-			remedy: "check that the component is running: clusterctl status dev.yaml",
+			remedy: "check that the control plane components are running: clusterctl status dev.yaml",
 		},
 		"no node": {
 			target: "ds/shop/agent",

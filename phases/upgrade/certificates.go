@@ -32,10 +32,10 @@ func (c Certificate) finding() finding.Finding {
 	case c.Authority:
 		f.Severity = finding.SeverityError
 		f.Message = "CA " + strings.TrimPrefix(f.Message, "certificate ") + ", along with all its certificates; CAs are not renewed automatically"
-		f.Remedy = "rotate the CA before that date with certs rotate --ca"
+		f.Remedy = "rotate the CA before that date with \"certs rotate --ca\""
 	case c.LeftOut:
-		f.Message += ", and is not renewed because this run skips the host"
-		f.Remedy = "renew it by running up before you change spec.kubernetes.version"
+		f.Message += " and will not be renewed, because this run skips the host"
+		f.Remedy = "run \"up\" to renew the certificate before you change spec.kubernetes.version"
 	}
 	return f
 }

@@ -55,7 +55,7 @@ func Check(to string, s Seen) []finding.Finding {
 			Remedy:  "wait until its pods are healthy"}
 		if b.Never {
 			f.Message = fmt.Sprintf("PodDisruptionBudget %s/%s never allows an eviction: it %s", b.Namespace, b.Name, b.Why)
-			f.Remedy = "relax the budget, or set spec.upgradePolicy.stuckBudget to skip or delete"
+			f.Remedy = "relax the budget, or set spec.upgradePolicy.stuckBudget to \"skip\" or \"delete\""
 		}
 		out = append(out, f)
 	}
@@ -80,14 +80,14 @@ func (s Seen) members() []finding.Finding {
 				Message: fmt.Sprintf("etcd has an alarm: %v; writes are rejected", m.Alarms), Remedy: remedy.Textf("compact and defragment etcd: clusterctl etcd defrag %s", s.Spec)})
 		case m.Size > s.Quota*8/10:
 			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityWarning,
-				Message: fmt.Sprintf("the etcd database uses %d of %d MiB", m.Size>>20, s.Quota>>20), Remedy: remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", s.Spec)})
+				Message: fmt.Sprintf("the etcd database uses %d MiB of its %d MiB quota", m.Size>>20, s.Quota>>20), Remedy: remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", s.Spec)})
 		}
 		well++
 	}
 	if len(s.Members) > 0 && well <= len(s.Members)/2 {
 		out = append(out, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError,
 			Message: fmt.Sprintf("%d of %d etcd members are healthy: no quorum, so no backup can be taken", well, len(s.Members)),
-			Remedy:  "recover the members on their current version first"})
+			Remedy:  "recover the unhealthy members on their current version before you upgrade"})
 	}
 	return out
 }
@@ -103,11 +103,11 @@ func (s Seen) deprecated(to string) []finding.Finding {
 			name += "." + a.Group
 		}
 		f := finding.Finding{Check: "deprecated-apis", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("a client uses %s, which is removed in %s", name, a.Removed), Remedy: "migrate the clients to a newer API version"}
+			Message: fmt.Sprintf("a client uses the deprecated API %s, which is removed in Kubernetes %s", name, a.Removed), Remedy: "migrate the clients to a newer API version"}
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
-			f.Message = fmt.Sprintf("a client uses %s, which %s no longer serves", name, to)
-			f.Remedy = remedy.Textf("%s; if the API servers still report requests from before the migration, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Message = fmt.Sprintf("a client uses the deprecated API %s, which Kubernetes %s no longer serves", name, to)
+			f.Remedy = remedy.Textf("%s; API servers report past requests until they restart, so if this check still fails after the migration, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}
 		out = append(out, f)
 	}

@@ -30,7 +30,7 @@ type Request struct {
 
 // older allows what is refused.
 func (r Request) older() remedy.Text {
-	return remedy.Textf("to allow it: clusterctl upgrade %s --to %s --allow-downgrade", r.Spec, r.To.Kubernetes)
+	return remedy.Textf("to downgrade anyway: clusterctl upgrade %s --to %s --allow-downgrade", r.Spec, r.To.Kubernetes)
 }
 
 func toVersion(v string) remedy.Text { return remedy.Textf("set spec.kubernetes.version: %s", v) }
@@ -177,7 +177,7 @@ func (r Request) prerelease(to *version.Version, all []seen) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("v%s is a pre-release: it may lose data or have no upgrade path; %s", to,
-		remedy.Textf("to allow it: clusterctl upgrade %s --to %s --allow-prerelease", r.Spec, r.To.Kubernetes))}
+		remedy.Textf("to upgrade anyway: clusterctl upgrade %s --to %s --allow-prerelease", r.Spec, r.To.Kubernetes))}
 }
 
 // backwards refuses what is older than what runs.
@@ -187,10 +187,10 @@ func (r Request) backwards(to *version.Version, all []seen) []string {
 	case s == nil || !to.LessThan(s.behaves()):
 		return nil
 	case release.Minor(to) < release.Minor(s.behaves()):
-		return []string{fmt.Sprintf("%s, and v%s is an older minor version, which may be unable to read the stored objects; %s",
+		return []string{fmt.Sprintf("%s, and the target v%s is an older minor version, which may be unable to read the stored objects; %s",
 			s, to, toVersion("v"+s.v.String()))}
 	case !r.Older:
-		return []string{fmt.Sprintf("%s, and v%s is an older patch version: it lacks fixes that the cluster has; %s", s, to, r.older())}
+		return []string{fmt.Sprintf("%s, and the target v%s is an older patch version: it lacks fixes that the cluster has; %s", s, to, r.older())}
 	}
 	return nil
 }
@@ -215,10 +215,10 @@ func (r Request) stops(to *version.Version, plane []seen) (stops, reasons []stri
 		stops = append(stops, best)
 	}
 	stops = append(stops, r.To.Kubernetes)
-	text := fmt.Sprintf("%s, and v%s is %d minor versions ahead: minor versions cannot be skipped, so %s is next", from, to, release.Minor(to)-next+1, name(next))
+	text := fmt.Sprintf("%s, and the target v%s is %d minor versions ahead: minor versions cannot be skipped, so the next version must be %s", from, to, release.Minor(to)-next+1, name(next))
 	switch {
 	case len(missing) > 0:
-		return nil, []string{fmt.Sprintf("%s; this clusterctl does not support %s; %s", text, strings.Join(missing, " and "), remedy.Text("use a release that supports the intermediate versions"))}
+		return nil, []string{fmt.Sprintf("%s; this clusterctl does not support %s; %s", text, strings.Join(missing, " and "), remedy.Text("upgrade to the intermediate versions with another release of clusterctl"))}
 	case !r.Chain:
 		return nil, []string{fmt.Sprintf("%s; the upgrade path is %s; %s", text, strings.Join(stops, ", "), r.steps(stops))}
 	}
@@ -261,8 +261,8 @@ func (r Request) skew(stop string, planes, nodes []seen) []string {
 	}
 	for _, s := range nodes {
 		if behind := release.Minor(to) - release.Minor(s.v); behind > nodeSkew {
-			out = append(out, fmt.Sprintf("%s, %d minor versions below v%s: the maximum version skew for nodes is %d; %s", s, behind, to, nodeSkew,
-				remedy.Textf("upgrade the node to the API server version first: clusterctl upgrade %s --to %s",
+			out = append(out, fmt.Sprintf("%s, %d minor versions below the target v%s: the maximum version skew for nodes is %d; %s", s, behind, to, nodeSkew,
+				remedy.Textf("upgrade the node to the current API server version first: clusterctl upgrade %s --to %s",
 					r.Spec, cmp.Or(r.best(release.Minor(now)), "VERSION"))))
 		}
 	}
@@ -280,7 +280,7 @@ func (r Request) withEtcd(have *version.Version) remedy.Text {
 			return toVersion(v)
 		}
 	}
-	return "use the release that upgraded etcd"
+	return "use the release that performed the last etcd upgrade"
 }
 
 // firstTo36 is the first etcd 3.5 that etcd 3.6 can follow (etcd, "Upgrade etcd from v3.5 to v3.6").
@@ -307,7 +307,7 @@ func (r Request) etcd(members []seen, stops []string) []string {
 	case release.Minor(to) > release.Minor(low.v)+1:
 		return []string{fmt.Sprintf("%s, and the target release has etcd v%s: etcd must be upgraded one minor version at a time", low, to)}
 	case release.Minor(low.v) == 3005 && release.Minor(to) == 3006 && low.v.LessThan(version.Must(version.NewSemver(firstTo36))):
-		return []string{fmt.Sprintf("%s: upgrading to etcd v%s requires v%s or later", low, to, firstTo36)}
+		return []string{fmt.Sprintf("%s, but etcd can be upgraded to v%s only from v%s or later", low, to, firstTo36)}
 	}
 	return nil
 }

@@ -19,6 +19,6 @@ type CustomAPI struct {
 func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
 	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("objects of %s may be stored as %s, which the CRD does not serve", a.Name, strings.Join(gone, ", ")),
-		Remedy:  "rewrite each object, then remove the version from status.storedVersions, and only then from the CRD"}, len(gone) > 0
+		Message: fmt.Sprintf("objects of CRD %s may be stored in version %s, which the CRD does not serve", a.Name, strings.Join(gone, ", ")),
+		Remedy:  "migrate each object to the storage version by rewriting it, then remove the old version from status.storedVersions and finally from the CRD's list of versions"}, len(gone) > 0
 }

@@ -108,7 +108,7 @@ func TestSomebodyInBetweenIsRefused(t *testing.T) {
 	}{
 		"who has the machine's proofs": {
 			func(c *contact) string { return layout.HostKeyProof(c.nonce, c.machine) },
-			"it is not one of the machine's host keys: ssh-ed25519 SHA256:",
+			"the machine's own host keys are different: ssh-ed25519 SHA256:",
 		},
 		"who makes up a proof": {
 			func(c *contact) string { return layout.HostKeyProof("", c.server.HostKeys()[0]) },
@@ -138,7 +138,7 @@ func TestAMachineWithoutASecretIsForAPersonToJudge(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "older clusterctl") || c.knows(t) {
 		t.Fatalf("got %v", err)
 	}
-	_, command, ok := strings.Cut(err.Error(), "if it matches the key on the machine's console, accept it: ")
+	_, command, ok := strings.Cut(err.Error(), "if that fingerprint matches the one on the machine's console, trust the key: ")
 	if out, err := exec.CommandContext(t.Context(), "sh", "-c", command).CombinedOutput(); !ok || err != nil {
 		t.Fatalf("%s: %v %s", command, err, out)
 	}

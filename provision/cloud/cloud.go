@@ -486,7 +486,7 @@ func (k *known) mend(ctx context.Context, drifted []engine.Step, to event.Sink) 
 func doubt(kd kind, t engine.Thing) string {
 	begun := fmt.Sprintf("a previous run was interrupted while creating %s %s: ", kd.word(t.Type), t.Name)
 	if kd.sought(t.Type) {
-		return begun + "it is adopted if it exists"
+		return begun + "if the resource exists, it will be imported into the Pulumi state"
 	}
 	return fmt.Sprintf("%sclusterctl cannot check whether it exists in %s; %s", begun, kd.name,
 		remedy.Text("if this run fails because the resource exists, delete it in the cloud and retry"))
@@ -499,7 +499,7 @@ type LeftError struct {
 }
 
 func (e *LeftError) Error() string {
-	return fmt.Sprintf("%v\nleft in the cloud:\n  %s\n%s", e.Err, strings.Join(e.Left, "\n  "), remedy.Text("delete these resources in the cloud, or run down again"))
+	return fmt.Sprintf("%v\nleft in the cloud:\n  %s\n%s", e.Err, strings.Join(e.Left, "\n  "), remedy.Text("delete these resources in the cloud, or fix the error and run \"down\" again"))
 }
 
 func (e *LeftError) Unwrap() error { return e.Err }
@@ -535,7 +535,7 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 // tellVolumes names the volumes that stay.
 func (k known) tellVolumes(volumes []layout.Leftover, to event.Sink) {
 	for _, v := range volumes {
-		emit(to, event.Warning, "", fmt.Sprintf("%s stays in %s because it may contain data; %s", v.Text, k.kind.name, remedy.Text("delete it when the data is no longer needed")))
+		emit(to, event.Warning, "", fmt.Sprintf("%s is not deleted from %s because it may contain data; %s", v.Text, k.kind.name, remedy.Text("delete it when the data is no longer needed")))
 	}
 }
 

@@ -37,7 +37,7 @@ func down(t *testing.T, b *bench) {
 
 	b.faults(map[string]standin.Fault{"delete dev-web-1": standin.Fail})
 	left := b.left(s)
-	if !slices.Contains(left.Left, web) || !strings.Contains(left.Error(), "dev-web-1: ") || !strings.Contains(left.Error(), "run down again") {
+	if !slices.Contains(left.Left, web) || !strings.Contains(left.Error(), "dev-web-1: ") || !strings.Contains(left.Error(), "run \"down\" again") {
 		t.Errorf("after the fault: %v, want %s", left, web)
 	}
 	if got := b.machines(); !slices.Contains(got, "dev-web-1") {

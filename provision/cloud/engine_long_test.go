@@ -280,7 +280,7 @@ func (b *bench) names(t *testing.T, s *spec.Cluster) {
 	namesake := add("aws:elb/loadBalancer:LoadBalancer", "a1", map[string]any{"name": "a1", "tags": owned, "subnets": []any{"subnet-elsewhere"}})
 	volume := add("aws:ebs/volume:Volume", "data", map[string]any{"tags": owned})
 	left, ok := errors.AsType[*LeftError](b.Destroy(t.Context(), s, event.Discard))
-	if want := []string{"load balancer a0", "network " + stray.ID + " (created by clusterctl but missing from its state)"}; !ok || !slices.Equal(left.Left, want) {
+	if want := []string{"load balancer a0", "network " + stray.ID + " (created by clusterctl but not recorded in the Pulumi state)"}; !ok || !slices.Equal(left.Left, want) {
 		t.Fatalf("left: %v, want %q", left, want)
 	}
 	b.wantMachines("dev-cp-1", "dev-web-1")
@@ -295,7 +295,7 @@ func (b *bench) names(t *testing.T, s *spec.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if last := warned[len(warned)-1]; !strings.HasPrefix(last, "volume "+volume.ID+" stays in AWS") {
+	if last := warned[len(warned)-1]; !strings.HasPrefix(last, "volume "+volume.ID+" is not deleted from AWS") {
 		t.Errorf("the last words are %q", last)
 	}
 	if things, err := b.world.Things(); err != nil || len(things) != 2 {

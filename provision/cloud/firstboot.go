@@ -26,15 +26,15 @@ func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to e
 		return err
 	}
 	// The log is not shown: user data can print secrets.
-	return remedy.With(fmt.Errorf("%s: packages or userData failed with exit code %s", name, status),
-		"read %[1]s/log on the host, then fix the cause and execute %[1]s/run as root, or correct the spec and replace the host", dir)
+	return remedy.With(fmt.Errorf("%s: package installation or userData failed with exit code %s", name, status),
+		"read %[1]s/log on the host; then either fix the cause and execute %[1]s/run as root, or correct the spec and replace the host", dir)
 }
 
 // growEtcdDisk extends the mounted file system to the size of its disk. It does nothing if the sizes match.
 func growEtcdDisk(ctx context.Context, name string, h host.Host) error {
 	const script = `[ ! -e "$1" ] || resize2fs "$1"`
 	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script, "sh", "/dev/disk/by-label/etcd"}, Root: true}); err != nil {
-		return fmt.Errorf("grow the etcd file system on %s: %w", name, err)
+		return fmt.Errorf("cannot grow the etcd file system on %s: %w", name, err)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func refusePermanent(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return remedy.Refuse("%s: the spec would replace %s, but a cluster's network, API endpoint and firewall identities cannot change; %s",
+	return remedy.Refuse("%s: the spec would replace %s, but an existing cluster's network and API endpoint, and the identities by which firewall rules select its hosts, cannot change; %s",
 		k.kind.field, strings.Join(lines, ", "), remedy.Text("revert the change, or create a new cluster"))
 }
 

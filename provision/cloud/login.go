@@ -45,12 +45,12 @@ func (p *Provider) publicKey(s *spec.Cluster, founded bool) (string, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) && s.Spec.Provider.Cloud().KeyPath == "" {
 		if founded {
-			return "", remedy.With(fmt.Errorf("the login key %s is missing, and it is required to log in to the hosts", path), "restore it from a backup")
+			return "", remedy.With(fmt.Errorf("the SSH private key %s is missing, and it is required to log in to the hosts", path), "restore it from a backup")
 		}
 		return "ssh-ed25519 to-be-made clusterctl", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("login key of the hosts: %w", err)
+		return "", fmt.Errorf("read the SSH login key: %w", err)
 	}
 	return publicHalf(path, data)
 }
@@ -86,7 +86,7 @@ func (p *Provider) ensureKey(s *spec.Cluster, founded bool) (string, error) {
 	if s.Spec.Provider.Cloud().KeyPath == "" {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && !founded {
 			if _, err := sshkey.Make(path, "clusterctl"); err != nil {
-				return "", fmt.Errorf("login key of the hosts: %w", err)
+				return "", fmt.Errorf("create the SSH login key: %w", err)
 			}
 		}
 	}

@@ -154,7 +154,7 @@ func (p *Provider) ensureBase(ctx context.Context, to event.Sink) (string, error
 	}
 	lock, err := lockCache(ctx, dir, "the root file system of local hosts", to)
 	if err != nil {
-		return "", fmt.Errorf("wait for another build of the root file system: %w", err)
+		return "", fmt.Errorf("cannot lock the cache directory for the root file system: %w", err)
 	}
 	defer lock.Close()
 	if isDir(path) { // the other builder made it
@@ -247,7 +247,7 @@ const killDelay = 5 * time.Second
 func (r recipe) debootstrap(ctx context.Context, dir string, lock *os.File, to event.Sink) error {
 	program, err := exec.LookPath("debootstrap")
 	if err != nil {
-		return remedy.With(fmt.Errorf("find debootstrap: %w", err), "install it: apt-get install debootstrap")
+		return remedy.With(fmt.Errorf("cannot find debootstrap: %w", err), "install it: apt-get install debootstrap")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

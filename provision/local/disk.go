@@ -54,8 +54,8 @@ func (d disk) prepare(layers []string, address netip.Addr) ([]string, error) {
 	noted := strings.Split(string(have), "\n")
 	for _, layer := range noted {
 		if !isDir(layer) {
-			return nil, remedy.With(fmt.Errorf("the disk %s depends on the layer %s, which is gone", d.dir, layer),
-				"restore it, or remove the cluster: clusterctl down SPEC")
+			return nil, remedy.With(fmt.Errorf("the disk %s depends on the overlay layer %s, which no longer exists", d.dir, layer),
+				"restore the layer directory, or remove the cluster: clusterctl down SPEC")
 		}
 	}
 	return noted, nil
@@ -72,7 +72,7 @@ func (d disk) checkAddress(h inventory.Host) error {
 	}
 	if string(have) != h.Address.String() {
 		return remedy.With(fmt.Errorf("host %s has the address %s, but the spec now assigns %s", h.Name, have, h.Address),
-			"keep the order of spec.workers and add new pools at the end")
+			"restore the previous order of the pools in spec.workers, and add new pools at the end")
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func (d disk) mount(layers []string) error {
 		err = unix.Mount("", d.dir, "", unix.MS_PRIVATE, "")
 	}
 	if err != nil {
-		return fmt.Errorf("bind the disk %s: %w", d.dir, err)
+		return fmt.Errorf("cannot bind-mount the disk %s: %w", d.dir, err)
 	}
 	if mounted, err := d.mounted(); err != nil || mounted {
 		return err

@@ -328,7 +328,7 @@ func TestClustersAreApart(t *testing.T) {
 	inv := ensure(t, q, r)
 
 	if _, err := q.Ensure(t.Context(), s, event.Discard); err == nil || !strings.Contains(err.Error(), "belongs to the state directory") ||
-		!strings.HasSuffix(err.Error(), "; use that cluster's spec, or change metadata.name") {
+		!strings.HasSuffix(err.Error(), "; use the spec that created the existing cluster, or change metadata.name") {
 		t.Errorf("a cluster of another state directory: %v", err)
 	}
 	if err := q.Destroy(t.Context(), s, event.Discard); err == nil {

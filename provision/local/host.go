@@ -56,7 +56,7 @@ func (m maker) bring(ctx context.Context, h inventory.Host, verb provision.Verb)
 	d := m.disk(m.layout, h.Name)
 	if verb != provision.Keep {
 		if err := m.powerOff(ctx, m.layout, h.Name); err != nil {
-			return fmt.Errorf("clean up host %s: %w", h.Name, err)
+			return fmt.Errorf("cannot clean up host %s before starting it: %w", h.Name, err)
 		}
 		layers, err := d.prepare(m.layers, h.Address)
 		if err != nil {
@@ -121,7 +121,7 @@ func (p *Provider) inspect() (machine, error) {
 		return machine{}, errNotRoot
 	}
 	if _, err := exec.LookPath(p.opts.Runc); err != nil {
-		return machine{}, remedy.With(fmt.Errorf("find runc for local hosts: %w", err), "build the bundle of the spec's version: clusterctl bundle build --kubernetes VERSION")
+		return machine{}, remedy.With(fmt.Errorf("cannot find runc for local hosts: %w", err), "build the bundle for the spec's Kubernetes version: clusterctl bundle build --kubernetes VERSION")
 	}
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
@@ -159,7 +159,7 @@ func checkCgroups(mounts []*mountinfo.Info) error {
 		}
 	}
 	dir := filepath.Join(cgroupRoot, "systemd")
-	return remedy.With(errors.New("create local hosts: systemd's cgroup hierarchy is not mounted"), "run: mkdir -p %[1]s && mount -t cgroup -o none,name=systemd cgroup %[1]s", dir)
+	return remedy.With(errors.New("cannot create local hosts: systemd's cgroup hierarchy is not mounted"), "run: mkdir -p %[1]s && mount -t cgroup -o none,name=systemd cgroup %[1]s", dir)
 }
 
 // console is a host's standard streams: nothing to read, and a file for what it says, so that

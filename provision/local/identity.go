@@ -29,7 +29,7 @@ import (
 func writeIdentity(rootfs string, l layout, h inventory.Host, k keys) error {
 	root, err := os.OpenRoot(rootfs)
 	if err != nil {
-		return fmt.Errorf("write the identity of host %s: %w", h.Name, err)
+		return fmt.Errorf("cannot write the hostname, SSH keys and network files of host %s: %w", h.Name, err)
 	}
 	defer root.Close()
 	pair := k.hosts[h.Name]
@@ -44,7 +44,7 @@ func writeIdentity(rootfs string, l layout, h inventory.Host, k keys) error {
 		putLines(root, "/root/.ssh/authorized_keys", []string{strings.TrimSpace(string(ssh.MarshalAuthorizedKey(k.login)))}, 0o600),
 	)
 	if err != nil {
-		return fmt.Errorf("write the identity of host %s: %w", h.Name, err)
+		return fmt.Errorf("cannot write the hostname, SSH keys and network files of host %s: %w", h.Name, err)
 	}
 	return nil
 }

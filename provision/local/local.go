@@ -126,7 +126,7 @@ func (p *Provider) Removals(ctx context.Context, s *spec.Cluster) ([]provision.C
 		return nil, err
 	}
 	changes := []provision.Change{
-		{Verb: presence(isDir(base)), Kind: "base tree", Name: filepath.Base(base), Detail: "Debian for all local hosts, cached in " + p.opts.CacheDir},
+		{Verb: presence(isDir(base)), Kind: "base tree", Name: filepath.Base(base), Detail: "Debian root file system shared by all local hosts, cached in " + p.opts.CacheDir},
 		{Verb: presence(isNamespace(l.net)), Kind: "network", Name: l.net, Detail: l.subnet.String()},
 	}
 	for _, h := range l.hosts.Hosts {
@@ -303,7 +303,7 @@ func (p *Provider) waitForSSH(ctx context.Context, l layout, h inventory.Host) e
 		return false, err
 	})
 	if err != nil {
-		return fmt.Errorf("wait for sshd on host %s (its console: %s): %w", h.Name, p.disk(l, h.Name).path("console.log"), errors.Join(err, last))
+		return fmt.Errorf("sshd on host %s did not become ready (console log: %s): %w", h.Name, p.disk(l, h.Name).path("console.log"), errors.Join(err, last))
 	}
 	return nil
 }

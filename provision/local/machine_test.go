@@ -24,7 +24,7 @@ func wantEnd(t *testing.T, err error, end string) {
 func TestAMachineThatCannotRunHostsSaysWhatItLacks(t *testing.T) {
 	_, err := New(Options{Runc: filepath.Join(t.TempDir(), "runc")}).inspect()
 	if os.Geteuid() == 0 {
-		wantEnd(t, err, "; build the bundle of the spec's version: clusterctl bundle build --kubernetes VERSION")
+		wantEnd(t, err, "; build the bundle for the spec's Kubernetes version: clusterctl bundle build --kubernetes VERSION")
 	} else {
 		wantEnd(t, err, "; run the same command as root")
 	}
@@ -50,12 +50,12 @@ func TestADiskKeepsItsAddressAndWhatItStandsOn(t *testing.T) {
 	if err := d.checkAddress(inventory.Host{Address: address}); err != nil {
 		t.Error(err)
 	}
-	wantEnd(t, d.checkAddress(inventory.Host{Address: address.Next()}), "; keep the order of spec.workers and add new pools at the end")
+	wantEnd(t, d.checkAddress(inventory.Host{Address: address.Next()}), "; restore the previous order of the pools in spec.workers, and add new pools at the end")
 	if err := os.Remove(tree); err != nil {
 		t.Fatal(err)
 	}
 	_, err := d.prepare([]string{t.TempDir()}, address)
-	wantEnd(t, err, "; restore it, or remove the cluster: clusterctl down SPEC")
+	wantEnd(t, err, "; restore the layer directory, or remove the cluster: clusterctl down SPEC")
 }
 
 // TestAClusterBelongsToAStateDirectoryThatIsThere: a project that was moved takes its cluster along, and the cluster of one
@@ -72,14 +72,14 @@ func TestAClusterBelongsToAStateDirectoryThatIsThere(t *testing.T) {
 	if err := first.recordOwner(l); err != nil {
 		t.Fatal(err)
 	}
-	wantEnd(t, moved.checkOwner(l), "; use that cluster's spec, or change metadata.name")
+	wantEnd(t, moved.checkOwner(l), "; use the spec that created the existing cluster, or change metadata.name")
 	if err := os.Remove(first.opts.StateDir); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(moved.checkOwner(l), moved.recordOwner(l), os.Mkdir(first.opts.StateDir, 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	wantEnd(t, first.checkOwner(l), "; use that cluster's spec, or change metadata.name")
+	wantEnd(t, first.checkOwner(l), "; use the spec that created the existing cluster, or change metadata.name")
 }
 
 func TestOtherRoutesToTheSubnet(t *testing.T) {

@@ -235,7 +235,7 @@ func checkRoute(subnet, route netip.Prefix, device string, exists bool) error {
 	if exists && route.Bits() < subnet.Bits() {
 		return nil
 	}
-	err := fmt.Errorf("subnet %s overlaps with %s, which this machine reaches through %s", subnet, route, device)
+	err := fmt.Errorf("subnet %s overlaps this machine's route to %s via %s", subnet, route, device)
 	if exists {
 		return remedy.With(err, "remove that route while you use the cluster, for example by disconnecting a VPN")
 	}

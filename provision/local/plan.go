@@ -49,7 +49,7 @@ const ipv4Range = "use an IPv4 range such as 10.89.7.0/24"
 
 func newLayout(s *spec.Cluster) (layout, error) {
 	if s.Spec.Provider.Local == nil {
-		return layout{}, errors.New("plan local hosts: spec.provider.local is not set")
+		return layout{}, errors.New("cannot create local hosts: spec.provider.local is not set")
 	}
 	subnet, err := netip.ParsePrefix(s.Spec.Provider.Local.Subnet)
 	if err != nil {
@@ -96,7 +96,7 @@ func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 	for p, pool := range s.Spec.Workers {
 		if pool.Replicas > poolSize {
 			return nil, remedy.With(fmt.Errorf("spec.workers[%d].replicas: %d local hosts exceed the maximum of %d", p, pool.Replicas, poolSize),
-				"add another pool at the end")
+				"move the extra hosts to a new pool at the end of spec.workers")
 		}
 		for i := range pool.Replicas {
 			hosts = append(hosts, inventory.Host{
@@ -122,7 +122,7 @@ func named(list []spec.Host) ([]inventory.Host, error) {
 	for _, h := range list {
 		address, err := netip.ParseAddr(h.Address)
 		if err != nil {
-			return nil, fmt.Errorf("plan local hosts: address of host %s: %w", h.Name, err)
+			return nil, fmt.Errorf("invalid address for local host %s: %w", h.Name, err)
 		}
 		hosts = append(hosts, inventory.Host{Name: h.Name, Role: inventory.ControlPlane, Address: address})
 	}
@@ -134,11 +134,11 @@ func checkHosts(hosts []inventory.Host, subnet netip.Prefix) error {
 	seen := map[string]bool{}
 	for _, h := range hosts {
 		if seen[h.Name] {
-			return remedy.With(fmt.Errorf("plan local hosts: two hosts are named %s", h.Name), "rename the worker pool")
+			return remedy.With(fmt.Errorf("two local hosts would be named %s", h.Name), "rename the worker pool")
 		}
 		seen[h.Name] = true
 		if !subnet.Contains(h.Address) || h.Address == lastAddress(subnet) {
-			return remedy.With(fmt.Errorf("spec.provider.local.subnet: %s has no address for host %s", subnet, h.Name), "use a larger range")
+			return remedy.With(fmt.Errorf("spec.provider.local.subnet: %s is too small to provide an address for host %s", subnet, h.Name), "use a larger range")
 		}
 	}
 	return nil

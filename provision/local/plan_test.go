@@ -111,12 +111,12 @@ func TestPlanRefuses(t *testing.T) {
 		"another provider":       {func(s *spec.Cluster) { s.Spec.Provider.Local = nil }, "spec.provider.local"},
 		"no subnet":              {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "" }, "; use an IPv4 range such as 10.89.7.0/24"},
 		"IPv6":                   {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "fd00::/64" }, "not IPv4"},
-		"small subnet":           {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "10.0.0.0/28" }, "has no address for host dev-default-1; use a larger range"},
+		"small subnet":           {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "10.0.0.0/28" }, "is too small to provide an address for host dev-default-1; use a larger range"},
 		"broadcast address":      {func(s *spec.Cluster) { s.Spec.Workers[0].Replicas = 11; s.Spec.Provider.Local.Subnet = "10.0.0.0/27" }, "larger range"},
 		"end of IPv4":            {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "255.255.255.240/28" }, "larger range"},
 		"too many control":       {func(s *spec.Cluster) { s.Spec.ControlPlane.Replicas = 11 }, "maximum of 9"},
-		"too large a pool":       {func(s *spec.Cluster) { s.Spec.Workers[1].Replicas = 21 }, "spec.workers[1].replicas: 21 local hosts exceed the maximum of 20; add another pool at the end"},
-		"a pool like the others": {func(s *spec.Cluster) { s.Spec.Workers[0].Name = "cp" }, "two hosts are named dev-cp-1; rename the worker pool"},
+		"too large a pool":       {func(s *spec.Cluster) { s.Spec.Workers[1].Replicas = 21 }, "spec.workers[1].replicas: 21 local hosts exceed the maximum of 20; move the extra hosts to a new pool at the end of spec.workers"},
+		"a pool like the others": {func(s *spec.Cluster) { s.Spec.Workers[0].Name = "cp" }, "two local hosts would be named dev-cp-1; rename the worker pool"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := example()

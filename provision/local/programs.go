@@ -32,7 +32,7 @@ func (p *Provider) ensureLayers(ctx context.Context, to event.Sink) ([]string, e
 	}
 	programs, err := p.ensurePrograms(ctx, to)
 	if err != nil {
-		return nil, fmt.Errorf("build the binary layer for local hosts: %w", err)
+		return nil, fmt.Errorf("cannot build the file system layer with the binaries for local hosts: %w", err)
 	}
 	return []string{programs, base}, nil
 }
@@ -47,7 +47,7 @@ func (p *Provider) ensurePrograms(ctx context.Context, to event.Sink) (string, e
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	lock, err := lockCache(ctx, dir, "the binary layer", to)
+	lock, err := lockCache(ctx, dir, "the file system layer with the binaries for local hosts", to)
 	if err != nil {
 		return "", err
 	}
@@ -74,7 +74,7 @@ func lockCache(ctx context.Context, dir, tree string, to event.Sink) (*os.File, 
 	return file.Lock(ctx, filepath.Join(dir, "lock"), fmt.Sprintf("process %d", os.Getpid()), func(owner string) error {
 		if !told {
 			told = true
-			note(to, "", fmt.Sprintf("waiting for another clusterctl that is building %s (%s)", tree, owner))
+			note(to, "", fmt.Sprintf("waiting for another process that is building %s (%s)", tree, owner))
 		}
 		return nil
 	})

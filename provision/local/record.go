@@ -58,7 +58,7 @@ func (p *Provider) create(ctx context.Context, l layout) (claim, error) {
 func (p *Provider) claim(ctx context.Context, l layout) (claim, error) {
 	c, err := lockDir(ctx, p.clusterDir(l))
 	if err != nil {
-		return claim{}, fmt.Errorf("claim the hosts of cluster %s: %w", l.cluster, err)
+		return claim{}, fmt.Errorf("cannot lock the hosts of cluster %s: %w", l.cluster, err)
 	}
 	if err := p.checkOwner(l); err != nil {
 		c.release()
@@ -84,7 +84,7 @@ func lockDir(ctx context.Context, dir string) (claim, error) {
 func (p *Provider) recordOwner(l layout) error {
 	data, err := json.Marshal(owner{p.opts.StateDir, l.subnet.String()})
 	if err != nil {
-		return fmt.Errorf("record the owner of cluster %s: %w", l.cluster, err)
+		return fmt.Errorf("cannot record which state directory owns cluster %s: %w", l.cluster, err)
 	}
 	return writeFile(p.ownerPath(l), append(data, '\n'), 0o600)
 }
@@ -100,7 +100,7 @@ func (p *Provider) checkOwner(l layout) error {
 		return nil
 	}
 	return remedy.With(fmt.Errorf("local cluster %s belongs to the state directory %s, not to %s", l.cluster, have.StateDir, p.opts.StateDir),
-		"use that cluster's spec, or change metadata.name")
+		"use the spec that created the existing cluster, or change metadata.name")
 }
 
 // checkSubnet refuses to move a cluster to another subnet: its hosts keep their addresses.
@@ -127,7 +127,7 @@ func (p *Provider) readOwner(l layout) (owner, error) {
 		return o, errNotRoot
 	}
 	if err != nil {
-		return o, fmt.Errorf("read the owner of cluster %s: %w", l.cluster, err)
+		return o, fmt.Errorf("cannot determine which state directory owns cluster %s: %w", l.cluster, err)
 	}
 	return o, nil
 }

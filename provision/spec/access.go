@@ -160,10 +160,10 @@ func (v *validator) checkAuthentication() {
 			at := at.Child("claimValidationRules").Index(i)
 			v.checkOneOf(at, r.Claim, r.Expression, true)
 			if r.Claim != "" && r.Message != "" {
-				v.add(at.Child("message"), "is valid only with expression", "")
+				v.add(at.Child("message"), "is valid only when \"expression\" is set", "")
 			}
 			if r.Expression != "" && r.RequiredValue != "" {
-				v.add(at.Child("requiredValue"), "is valid only with claim", "")
+				v.add(at.Child("requiredValue"), "is valid only when \"claim\" is set", "")
 			}
 		}
 	}
@@ -218,7 +218,7 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 	v.checkOneOf(path.Child("uid"), m.UID.Claim, m.UID.Expression, false)
 	for name, m := range map[string]Mapping{"username": m.Username, "groups": m.Groups} {
 		if m.Prefix != "" && m.Claim == "" {
-			v.add(path.Child(name, "prefix"), "is valid only with claim", "")
+			v.add(path.Child(name, "prefix"), "is valid only when \"claim\" is set", "")
 		}
 	}
 	keys := v.distinct()
@@ -226,7 +226,7 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 		path := path.Child("extra").Index(i).Child("key")
 		keys.add(e.Key, path, "the attribute %s")
 		if domain, name, ok := strings.Cut(e.Key, "/"); !ok || domain == "" || name == "" || e.Key != strings.ToLower(e.Key) {
-			v.add(path, fmt.Sprintf("must be a domain with a path in lower case, got %q", e.Key), remedy.Textf("write corp.example/%s", strings.ToLower(e.Key[strings.LastIndex(e.Key, "/")+1:])))
+			v.add(path, fmt.Sprintf("must be in the form DOMAIN/PATH, all in lower case, got %q", e.Key), remedy.Textf("write corp.example/%s", strings.ToLower(e.Key[strings.LastIndex(e.Key, "/")+1:])))
 		}
 	}
 }
@@ -235,9 +235,9 @@ func (v *validator) checkMappings(path *field.Path, m ClaimMappings) {
 func (v *validator) checkOneOf(path *field.Path, claim, expression string, needed bool) {
 	switch {
 	case claim != "" && expression != "":
-		v.add(path, "cannot have both claim and expression", "remove one of them")
+		v.add(path, "cannot set both \"claim\" and \"expression\"", "remove one of them")
 	case needed && claim == "" && expression == "":
-		v.add(path, "needs a claim or an expression", "")
+		v.add(path, "must set either \"claim\" or \"expression\"", "")
 	}
 }
 

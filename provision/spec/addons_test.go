@@ -9,7 +9,7 @@ import (
 func TestAddons(t *testing.T) {
 	addons := func(text string) string { return local("  addons:\n" + text) }
 	check(t, cases{
-		"unknown storage": {addons("    storage: ceph\n"), []string{"10: spec.addons.storage: must be local-path or none, got \"ceph\""}},
+		"unknown storage": {addons("    storage: ceph\n"), []string{"10: spec.addons.storage: must be \"local-path\" or \"none\", got \"ceph\""}},
 		"registry without version": {addons("    charts: [{name: a, chart: 'oci://registry.example.com:5000/a'}]\n"),
 			[]string{`10: spec.addons.charts[0].chart: a remote chart needs a version`}},
 		"repository without version": {addons("    charts: [{name: a, chart: a, repo: 'https://example.com'}]\n"),
@@ -19,7 +19,7 @@ func TestAddons(t *testing.T) {
 		"repository alias": {addons("    charts: [{name: a, chart: b/a, repo: 'https://example.com', version: 1.0.0}]\n"),
 			[]string{`10: spec.addons.charts[0].chart: must be a plain chart name when repo is set`}},
 		"version of a local chart": {addons("    charts: [{name: a, chart: a, version: 1.0.0}]\n"),
-			[]string{`10: spec.addons.charts[0].version: requires repo, or an oci:// chart without a tag`}},
+			[]string{`10: spec.addons.charts[0].version: is valid only when "repo" is set or "chart" is an oci:// reference without a tag`}},
 		"two levels": {addons("    charts: [{name: a, chart: a, podSecurity: baseline}, {name: b, chart: b, podSecurity: privileged}]\n"),
 			[]string{`10: spec.addons.charts[1].podSecurity: an earlier add-on already sets the Pod Security level of namespace default to baseline`}},
 		"one name twice": {addons("    manifests: [{name: a, path: a}]\n    charts: [{name: a, chart: a}]\n"),
@@ -62,7 +62,7 @@ func TestMetricsAndPoliciesComeWithACluster(t *testing.T) {
 func TestTheDaemonSetOfANetworkIsForOnesOwn(t *testing.T) {
 	check(t, cases{
 		"beside flannel": {local("  network: {daemonSet: kube-system/cilium}\n"),
-			[]string{"9: spec.network.daemonSet: applies only to a custom CNI, but the CNI is flannel; remove it, or set spec.network.cni: none"}},
+			[]string{"9: spec.network.daemonSet: applies only to a custom CNI, but the CNI is flannel; remove this field, or set spec.network.cni: none"}},
 		"no namespace": {local("  network: {cni: none, daemonSet: cilium}\n"), []string{`9: spec.network.daemonSet: must be a namespace and a name, such as kube-system/cilium, got "cilium"`}},
 		"good":         {local("  network: {cni: none, daemonSet: kube-system/cilium}\n"), nil},
 	})

@@ -39,7 +39,7 @@ func (v *validator) checkAddresses() {
 				continue
 			}
 			if r.Contains(a.Addr) {
-				v.add(a.path, fmt.Sprintf("%s is inside %s", a.Addr, v.nameRange(r)), "choose a range without the hosts' addresses")
+				v.add(a.path, fmt.Sprintf("%s is inside %s", a.Addr, v.nameRange(r)), "choose a range that does not contain this address")
 			}
 		}
 	}
@@ -112,11 +112,11 @@ func (v *validator) checkFamilies(ranges []addressRange) {
 
 func (v *validator) addFamily(path *field.Path, value fmt.Stringer, pods addressRange) {
 	if !v.isSet(path) {
-		v.add(pods.path, fmt.Sprintf("%s and %s (the default for %s) are of different address families", pods.Prefix, value, path),
-			"set both to ranges of one family")
+		v.add(pods.path, fmt.Sprintf("%s is not in the same IP family as %s (the default for %s)", pods.Prefix, value, path),
+			"set both fields to IPv4 ranges or both to IPv6 ranges")
 		return
 	}
-	v.add(path, fmt.Sprintf("%s and %s are of different address families", value, v.nameRange(pods)), "use one family for pods, services and hosts")
+	v.add(path, fmt.Sprintf("%s is not in the same IP family as %s", value, v.nameRange(pods)), "use only IPv4 or only IPv6 for pods, services and hosts")
 }
 
 // clusterAddressPath is the field that ClusterAddress reads.

@@ -17,7 +17,7 @@ func (v *validator) checkBackupUpload() {
 		return
 	}
 	if u.InstanceRole == (u.AccessKeyID != "") || u.InstanceRole == (u.SecretAccessKeyPath != "") {
-		v.add(path, "requires either instanceRole, or accessKeyID and secretAccessKeyPath", "")
+		v.add(path, "requires either instanceRole or an access key (accessKeyID and secretAccessKeyPath), but not both", "")
 	}
 	if etcd.BackupBucket == nil {
 		v.add(path, "requires spec.etcd.backupBucket", "")
@@ -26,6 +26,6 @@ func (v *validator) checkBackupUpload() {
 		v.add(path, "requires spec.state.ageRecipients, because uploads are always encrypted", "")
 	}
 	if etcd.External != nil || etcd.BackupEvery == never {
-		v.add(path, "requires automatic backups, which are off with an external etcd or backupEvery: never", "")
+		v.add(path, "requires automatic backups, which are disabled when etcd is external or backupEvery is \"never\"", "")
 	}
 }

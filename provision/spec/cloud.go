@@ -267,7 +267,7 @@ func (p Provider) CloudControlled() bool {
 func (v *validator) checkAWSCloudController(path *field.Path, c AWSCloudController) {
 	endpoints := path.Child("endpoints")
 	if !*c.Enabled && v.isSet(endpoints) {
-		v.add(endpoints, "requires the controller to be enabled", "remove this field, or set enabled: true")
+		v.add(endpoints, "requires the cloud controller to be enabled", "remove this field, or set enabled: true")
 	}
 	services := v.distinct()
 	for i, e := range c.Endpoints {
@@ -298,16 +298,16 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 		return
 	}
 	if (c.Image == "") == (c.Manifest == "") {
-		v.add(p, "requires either image or manifest", "specify the controller's image or its manifest file")
+		v.add(p, "must set exactly one of \"image\" and \"manifest\"", "specify the controller's image or its manifest file")
 	}
 	if strings.ContainsAny(c.Image, " \t\n") || strings.HasPrefix(c.Image, "/") {
 		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), "such as registry.example.com/cloud-controller-manager:v1.37.0")
 	}
 	if c.Manifest != "" && len(c.Args) > 0 {
-		v.add(p.Child("args"), "is valid only with image", "write the arguments into the manifest")
+		v.add(p.Child("args"), "is valid only when \"image\" is set", "put the arguments in the manifest file instead")
 	}
 	if ext := path.Ext(c.Manifest); c.Manifest != "" && ext != ".yaml" && ext != ".yml" && ext != ".json" {
-		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML file, got %q", c.Manifest), "such as cloud-controller.yaml")
+		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML or JSON file, got %q", c.Manifest), "such as cloud-controller.yaml")
 	}
 	v.checkArgs(p.Child("args"), CloudControllerManager, c.Args)
 }

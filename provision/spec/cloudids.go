@@ -35,7 +35,7 @@ func (v *validator) checkAWSIdentifiers(path *field.Path, a *AWS) {
 		path := machine.Child("instanceType")
 		v.checkCloudID(path, instanceType, `([a-z][-a-z0-9]*\.[-a-z0-9]+)?`, "an instance type such as m6i.large")
 		if v.isSet(path) && gravitonType.MatchString(instanceType) && image.ID == "" && strings.Contains(image.Name, "amd64") {
-			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image %s is for amd64", instanceType, image.Name), "choose an arm64 image or another type")
+			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image %s is for amd64", instanceType, image.Name), "choose an arm64 image or a type with amd64 CPUs")
 		}
 	}
 	check(path.Child("controlPlane"), a.ControlPlane.InstanceType, a.Image)
@@ -64,7 +64,7 @@ func (v *validator) checkGCPIdentifiers(path *field.Path, g *GCP) {
 		path := machine.Child("machineType")
 		v.checkCloudID(path, machineType, `([a-z][a-z0-9]*(-[a-z0-9]+)+)?`, "a machine type such as n2-standard-2")
 		if v.isSet(path) && isGCPArmType(machineType) && image.Name == "" && image.Project == "debian-cloud" && !strings.HasSuffix(image.Family, "arm64") {
-			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image family %s is for amd64", machineType, image.Family), "choose an arm64 image or another type")
+			v.add(path, fmt.Sprintf("%s has Arm CPUs, but the image family %s is for amd64", machineType, image.Family), "choose an arm64 image or a type with amd64 CPUs")
 		}
 	}
 	check(path.Child("controlPlane"), g.ControlPlane.MachineType, g.Image)

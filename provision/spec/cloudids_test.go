@@ -17,7 +17,7 @@ func TestCloudIdentifiers(t *testing.T) {
 		{aws(", network: {vpcID: vpc-1, edgeSubnetIDs: [baz]}"), "edgeSubnetIDs[0]: must be a subnet ID"},
 		{aws(", workers: {instanceType: u-6tb1.56xlarge}"), ""},
 		{aws(", workers: {instanceType: n2-standard-2}"), "workers.instanceType: must be an instance type"},
-		{aws(", workers: {instanceType: m7g.large}"), "is for amd64; choose an arm64 image or another type"},
+		{aws(", workers: {instanceType: m7g.large}"), "is for amd64; choose an arm64 image or a type with amd64 CPUs"},
 		{aws(", workers: {instanceType: m7g.large}, pools: [{name: default, image: {name: debian-12-arm64-*}}]"), ""},
 		{aws(", workers: {rootDisk: {kmsKey: 'arn:aws:kms:us-east-1:123456789012:key/1'}}"), "kmsKey: the key is in us-east-1, but the disk is in eu-central-1"},
 		{aws(", tags: {Team: a, team: b}"), "tags[team]: duplicates the tag Team"},

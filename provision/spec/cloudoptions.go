@@ -176,7 +176,7 @@ func (v *validator) checkFirstBoot(path *field.Path, c CloudSettings) {
 		v.add(path.Child("userData"), "must be a script that starts with #!, such as #!/bin/sh", "")
 	}
 	if size := len(c.UserData) + len(strings.Join(c.Packages, " ")); size > maxFirstBoot {
-		v.add(path.Child("userData"), fmt.Sprintf("this field and packages must total at most %d bytes, got %d", maxFirstBoot, size), "")
+		v.add(path.Child("userData"), fmt.Sprintf("the combined size of \"userData\" and \"packages\" must be at most %d bytes, got %d", maxFirstBoot, size), "")
 	}
 }
 
@@ -252,11 +252,11 @@ func (v *validator) checkAWSRole(path *field.Path, r AWSRole) {
 	}
 	var policy struct{ Statement json.RawMessage }
 	if r.InlinePolicy != "" && (json.Unmarshal([]byte(r.InlinePolicy), &policy) != nil || policy.Statement == nil) {
-		v.add(path.Child("inlinePolicy"), "must be a JSON policy document with a Statement", "")
+		v.add(path.Child("inlinePolicy"), "must be a JSON policy document with a \"Statement\" element", "")
 	}
 	const maxInlinePolicy = 10240 // IAM does not count whitespace
 	if size := utf8.RuneCountInString(strings.Join(strings.Fields(r.InlinePolicy), "")); size > maxInlinePolicy {
-		v.add(path.Child("inlinePolicy"), fmt.Sprintf("must have at most %d characters without whitespace, has %d", maxInlinePolicy, size), "")
+		v.add(path.Child("inlinePolicy"), fmt.Sprintf("must have at most %d characters (not counting whitespace), has %d", maxInlinePolicy, size), "")
 	}
 }
 
@@ -275,7 +275,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 		path, roles := path.Child("iam", role), v.distinct()
 		v.checkCloudID(path.Child("serviceAccount"), account.ServiceAccount, `[-a-z0-9]+@[-.a-z0-9]+\.gserviceaccount\.com`, "the email of a service account")
 		if account.ServiceAccount != "" && len(account.Roles) > 0 {
-			v.add(path.Child("serviceAccount"), "cannot be used with roles", "")
+			v.add(path.Child("serviceAccount"), "cannot be set together with \"roles\"", "")
 		}
 		for i, name := range account.Roles {
 			roles.add(name, path.Child("roles").Index(i), "the role %s")

@@ -32,7 +32,7 @@ func TestValuesThatTheCloudRejects(t *testing.T) {
 		{aws(`, userData: "#!/bin/sh\n\ttrue\n", iam: {workers: {inlinePolicy: "{\n\"Statement\": []}\n"}}`), ""},
 		{aws(", packages: ['-o']"), "packages[0]: must be a package name"},
 		{aws(", userData: '#cloud-config'"), "userData: must be a script"},
-		{aws(", userData: '#!" + strings.Repeat("x", 8000) + "'"), "userData: this field and packages must total at most 8000 bytes"},
+		{aws(", userData: '#!" + strings.Repeat("x", 8000) + "'"), "userData: the combined size of \"userData\" and \"packages\" must be at most 8000 bytes"},
 		{named(aws(""), "internal"), "metadata.name: AWS rejects load balancer names"},
 		{named(aws(""), "sg-prod"), "metadata.name: AWS rejects security group names"},
 		{access("apiFrom: ['2001:db8::/32']"), "apiFrom[0]: must be an IPv4 range"},

@@ -22,9 +22,9 @@ func (v *validator) checkEtcdHosts() {
 	provider := v.c.Spec.Provider
 	switch {
 	case provider.SSH != nil && v.isSet(replicas):
-		v.add(replicas, "is not supported with the ssh provider", "list hosts instead")
+		v.add(replicas, "is not supported with the ssh provider", "list the hosts in spec.etcd.hosts instead")
 	case provider.SSH == nil && v.isSet(hosts):
-		v.add(hosts, "is supported only with the ssh provider", "set replicas instead")
+		v.add(hosts, "is supported only with the ssh provider", "set spec.etcd.replicas instead")
 	case v.isSet(hosts):
 		v.checkMembers(hosts, len(v.c.Spec.Etcd.Hosts), "etcd hosts")
 	}
@@ -61,11 +61,11 @@ func (v *validator) checkExternalEtcd(etcd *field.Path) {
 	}
 	for _, name := range []string{"replicas", "hosts", "args", "quota", "backupEvery"} {
 		if v.isSet(etcd.Child(name)) {
-			v.add(etcd.Child(name), "applies only to managed etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
+			v.add(etcd.Child(name), "applies only when clusterctl manages etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
 		}
 	}
 	if v.isSet(at("pki", "authorities", "etcd")) {
-		v.add(at("pki", "authorities", "etcd"), "applies only to managed etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
+		v.add(at("pki", "authorities", "etcd"), "applies only when clusterctl manages etcd, but "+v.where(etcd.Child("external"))+" is set", "remove one of them")
 	}
 	path, seen := etcd.Child("external"), v.distinct()
 	if len(e.Endpoints) == 0 {

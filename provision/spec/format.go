@@ -25,9 +25,9 @@ func explainFormat(problems []Problem, root *yaml.Node) []Problem {
 		p := &problems[i]
 		switch {
 		case p.Field == "apiVersion":
-			p.Suggestion = remedy.Textf("write %s, or use a release that supports this apiVersion", APIVersion)
+			p.Suggestion = remedy.Textf("write %s, or use a release that supports the file's apiVersion", APIVersion)
 		case p.Message == unknownField:
-			p.Message, p.Suggestion = fmt.Sprintf("unknown field; it may belong to %s", format), ""
+			p.Message, p.Suggestion = fmt.Sprintf("unknown field; it may be valid in apiVersion %s", format), ""
 		}
 	}
 	return problems

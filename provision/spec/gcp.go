@@ -205,11 +205,11 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	}
 	for _, name := range []string{"cidr", "nat"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "is valid only for a new network", "remove either this field or name")
+			v.add(path.Child(name), "is valid only for a new network", "remove either this field or network.name")
 		}
 	}
 	if n.Subnetwork == "" {
-		v.add(path.Child("subnetwork"), "is required with name", "")
+		v.add(path.Child("subnetwork"), "is required when network.name is set", "")
 	}
 	v.checkHostRange(path.Child("hostCIDR"), n.HostCIDR)
 }
@@ -224,7 +224,7 @@ func (v *validator) checkLabelsOfGCP(path *field.Path, tags map[string]string) {
 	key, value := regexp.MustCompile(`^[a-z][-_a-z0-9]{0,62}$`), regexp.MustCompile(`^[-_a-z0-9]{0,63}$`)
 	for k, text := range tags {
 		if !key.MatchString(k) || !value.MatchString(text) {
-			v.add(path.Key(k), "GCP labels must start with a letter and contain only lowercase letters, digits, - and _, up to 63 characters", "")
+			v.add(path.Key(k), "GCP label keys and values may have up to 63 lowercase letters, digits, hyphens and underscores, and keys must start with a letter", "")
 		}
 	}
 }

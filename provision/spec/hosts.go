@@ -150,14 +150,14 @@ func (r *reader) mergedEntries(path *field.Path, n *yaml.Node, at func(string) *
 		var out []entry
 		for _, item := range n.Content {
 			if item.Kind == yaml.SequenceNode {
-				r.report(path, positionOf(item), "a merge key (<<) takes mappings, found a list", "")
+				r.report(path, positionOf(item), "the list after a merge key (<<) must contain only mappings, found a nested list", "")
 				continue
 			}
 			out = append(out, r.mergedEntries(path, item, at)...)
 		}
 		return out
 	}
-	r.report(path, place, "a merge key (<<) takes a mapping, found "+describe(n), "")
+	r.report(path, place, "the value of a merge key (<<) must be a mapping, found "+describe(n), "")
 	return nil
 }
 
@@ -185,7 +185,7 @@ func ParsePorts(text string) (Ports, error) {
 	from, err := strconv.ParseUint(first, 10, 16)
 	to, err2 := strconv.ParseUint(last, 10, 16)
 	if protocol != "tcp" && protocol != "udp" || err != nil || err2 != nil || from == 0 || to < from {
-		return Ports{}, fmt.Errorf("must be tcp or udp with a port or a range, got %q", text)
+		return Ports{}, fmt.Errorf("must be tcp/PORT or udp/PORT, where PORT is a number or a range, got %q", text)
 	}
 	return Ports{protocol, int(from), int(to)}, nil
 }
@@ -193,11 +193,11 @@ func ParsePorts(text string) (Ports, error) {
 // checkPodNetworkPorts checks the ports of a pod network that somebody else installs.
 func (v *validator) checkPodNetworkPorts(path *field.Path, ports []string) {
 	if len(ports) > 0 && v.c.Spec.Network.CNI != "none" {
-		v.add(path, "applies only to a custom CNI: the port for "+v.c.Spec.Network.CNI+" is opened automatically", "remove it, or set spec.network.cni: none")
+		v.add(path, "applies only to a custom CNI: the port for "+v.c.Spec.Network.CNI+" is opened automatically", "remove this field, or set spec.network.cni: none")
 	}
 	for i, text := range ports {
 		if _, err := ParsePorts(text); err != nil {
-			v.add(path.Index(i), err.Error(), "such as udp/4789")
+			v.add(path.Index(i), err.Error(), "use a value such as udp/4789")
 		}
 	}
 }

@@ -22,7 +22,7 @@ const DefaultShutdownGracePeriod = 30 * time.Second
 func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c kubeletv1.KubeletConfiguration) {
 	if most := v.c.PodAddresses(); int(c.MaxPods) > most {
 		v.add(path.Child("maxPods"), fmt.Sprintf("is %d, but each node's /%d pod CIDR has addresses for only %d pods", c.MaxPods, v.c.Spec.Network.NodeMask, most),
-			"lower it, or create the cluster with a shorter spec.network.nodeMask")
+			"lower this value, or create the cluster with a shorter spec.network.nodeMask")
 	}
 	grace, critical := c.ShutdownGracePeriod.Duration, c.ShutdownGracePeriodCriticalPods.Duration
 	high, low := ptr.Deref(c.ImageGCHighThresholdPercent, 85), ptr.Deref(c.ImageGCLowThresholdPercent, 80)
@@ -33,12 +33,12 @@ func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c
 		{c.MaxPods < 0, "maxPods", "must not be negative"},
 		{c.PodsPerCore < 0, "podsPerCore", "must not be negative"},
 		{high > 100, "imageGCHighThresholdPercent", "must be at most 100"},
-		{low < 0 || low >= high, "imageGCLowThresholdPercent", fmt.Sprintf("is %d and must be at least 0 and below imageGCHighThresholdPercent (%d)", low, high)},
+		{low < 0 || low >= high, "imageGCLowThresholdPercent", fmt.Sprintf("must be at least 0 and less than imageGCHighThresholdPercent (%d), got %d", high, low)},
 		{grace != 0 && grace < time.Second, "shutdownGracePeriod", "must be 0s or at least 1s"},
 		{critical != 0 && critical < time.Second, "shutdownGracePeriodCriticalPods", "must be 0s or at least 1s"},
-		{critical > max(grace, 0), "shutdownGracePeriodCriticalPods", "requires a shutdownGracePeriod that is at least as long"},
-		{grace > 0 && len(c.ShutdownGracePeriodByPodPriority) > 0, "shutdownGracePeriodByPodPriority", "cannot be used with shutdownGracePeriod"},
-		{ptr.Deref(c.SerializeImagePulls, false) && ptr.Deref(c.MaxParallelImagePulls, 1) > 1, "maxParallelImagePulls", "cannot be used with serializeImagePulls"},
+		{critical > max(grace, 0), "shutdownGracePeriodCriticalPods", "must not be longer than shutdownGracePeriod"},
+		{grace > 0 && len(c.ShutdownGracePeriodByPodPriority) > 0, "shutdownGracePeriodByPodPriority", "cannot be set when shutdownGracePeriod is longer than 0s"},
+		{ptr.Deref(c.SerializeImagePulls, false) && ptr.Deref(c.MaxParallelImagePulls, 1) > 1, "maxParallelImagePulls", "must be 1 when serializeImagePulls is true"},
 		{ptr.Deref(c.ContainerLogMaxFiles, 2) < 2, "containerLogMaxFiles", "must be at least 2"},
 		{c.ContainerLogMaxSize != "" && !isQuantity(c.ContainerLogMaxSize), "containerLogMaxSize", "must be a quantity such as 10Mi"},
 		{layers.Sets("kind") && c.Kind != "KubeletConfiguration", "kind", "must be KubeletConfiguration"},
@@ -60,7 +60,7 @@ func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c
 	v.checkThresholds(path.Child("evictionMinimumReclaim"), c.EvictionMinimumReclaim)
 	for _, signal := range slices.Sorted(maps.Keys(c.EvictionSoft)) {
 		if d, err := time.ParseDuration(c.EvictionSoftGracePeriod[signal]); err != nil || d < 0 {
-			v.add(path.Child("evictionSoftGracePeriod").Key(signal), "a soft threshold requires a duration such as 1m", "")
+			v.add(path.Child("evictionSoftGracePeriod").Key(signal), "must be a duration such as 1m, because evictionSoft sets a threshold for this signal", "")
 		}
 	}
 }

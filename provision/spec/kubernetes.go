@@ -41,9 +41,9 @@ func (v *validator) checkEtcd() {
 	case err != nil:
 		v.add(path, fmt.Sprintf("must be a size such as 8Gi, got %q", text), "")
 	case q.Value() < minQuota:
-		v.add(path, fmt.Sprintf("%s is %d bytes; the minimum is 256Mi", text, q.Value()), "such as 8Gi")
+		v.add(path, fmt.Sprintf("%s is %d bytes; the minimum is 256Mi", text, q.Value()), "use a size such as 8Gi")
 	case q.Value() > maxQuota:
-		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: an etcd member with a larger database cannot restart in time", text), "such as 8Gi")
+		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: an etcd member with a larger database cannot restart in time", text), "use a size such as 8Gi")
 	}
 }
 
@@ -60,7 +60,7 @@ func (v *validator) checkPreflight() {
 	known := preflightNames()
 	for i, name := range v.c.Spec.Host.IgnorePreflight {
 		if name == OwnerCheck {
-			v.add(at("host", "ignorePreflight").Index(i), "the identity check cannot be ignored: it protects the keys of other clusters from being overwritten", "")
+			v.add(at("host", "ignorePreflight").Index(i), "the \"identity\" check cannot be ignored: it prevents overwriting the keys on a host that belongs to another cluster", "")
 			continue
 		}
 		if !slices.Contains(known, name) {
@@ -86,11 +86,11 @@ func (v *validator) checkArguments() {
 	v.checkArgs(at("etcd", "args"), EtcdMember, v.c.Spec.Etcd.Args)
 	every := v.c.Spec.Etcd.BackupEvery
 	if d := v.c.BackupEvery(); every != never && (d < minBackup || d > maxBackup) {
-		v.add(at("etcd", "backupEvery"), fmt.Sprintf("must be a duration from 1m to 24h such as 1h, or never, got %q", every), "")
+		v.add(at("etcd", "backupEvery"), fmt.Sprintf("must be \"never\" or a duration from 1m to 24h, got %q", every), "")
 	}
 	life := v.c.Spec.PKI.CertificateValidityPeriod
 	if d, err := time.ParseDuration(life); err != nil || d < minValidity || d > maxValidity {
-		v.add(at("pki", "certificateValidityPeriod"), fmt.Sprintf("must be a duration from 2m to 87600h such as 2160h, got %q", life), "")
+		v.add(at("pki", "certificateValidityPeriod"), fmt.Sprintf("must be a duration from 2m to 87600h (10 years), got %q", life), "")
 	}
 }
 
@@ -124,12 +124,12 @@ func (v *validator) checkArgs(path *field.Path, component string, args map[strin
 		plain := strings.ReplaceAll(strings.TrimLeft(name, "-"), "_", "-")
 		switch {
 		case strings.HasPrefix(name, "-"):
-			v.add(p, "write arguments without leading dashes", remedy.Textf("write %s", plain))
+			v.add(p, "a flag name must not start with a dash", remedy.Textf("write %s", plain))
 		case strings.Contains(name, "="):
-			v.add(p, "a flag name must not contain =", "write name: value")
+			v.add(p, "a flag name must not contain =", "write the flag as NAME: VALUE")
 		case plain != name && argumentName.MatchString(plain):
 			// Kubernetes' flags take _ for -, which would let a second spelling past the checks.
-			v.add(p, "write arguments with - instead of _", remedy.Textf("write %s", plain))
+			v.add(p, "a flag name must use hyphens instead of underscores", remedy.Textf("write %s", plain))
 		case !argumentName.MatchString(name):
 			v.add(p, fmt.Sprintf("must be the name of a %s flag, got %q", component, name), "")
 		}
@@ -145,7 +145,7 @@ func (v *validator) checkArgs(path *field.Path, component string, args map[strin
 func (v *validator) checkAdmissionArgs(path *field.Path, args map[string]string) {
 	const enable, disable = "enable-admission-plugins", "disable-admission-plugins"
 	if list, ok := args[enable]; ok && !slices.Contains(strings.Split(list, ","), "NodeRestriction") {
-		v.add(path.Key(enable), "NodeRestriction must be among the plugins: it prevents nodes from modifying each other",
+		v.add(path.Key(enable), "must include NodeRestriction, which prevents nodes from modifying each other",
 			remedy.Textf("write %s", strings.Trim("NodeRestriction,"+list, ",")))
 	}
 	for plugin := range strings.SplitSeq(args[disable], ",") {
@@ -231,11 +231,11 @@ func (c *Cluster) CheckUpgradePolicy() error {
 func (c *Cluster) upgradePolicyProblems() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		p := c.Spec.UpgradePolicy
-		if !maxUnavailable.MatchString(p.MaxUnavailable) && !yield("maxUnavailable", fmt.Sprintf("must be a number or a percentage such as 2 or 10%%, got %q", p.MaxUnavailable)) {
+		if !maxUnavailable.MatchString(p.MaxUnavailable) && !yield("maxUnavailable", fmt.Sprintf("must be a positive number or percentage, such as 2 or 10%%, got %q", p.MaxUnavailable)) {
 			return
 		}
 		if d, err := time.ParseDuration(p.DrainTimeout); err != nil || d < minDrain || d > maxDrain {
-			yield("drainTimeout", fmt.Sprintf("must be a duration from 1s to 24h such as 5m, got %q", p.DrainTimeout))
+			yield("drainTimeout", fmt.Sprintf("must be a duration from 1s to 24h, got %q", p.DrainTimeout))
 		}
 	}
 }

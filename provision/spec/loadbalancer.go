@@ -52,7 +52,7 @@ func parsePool(text string) (p AddressPool, err error) {
 	p.Last, _ = netip.ParseAddr(strings.TrimSpace(last))
 	if prefix, err := netip.ParsePrefix(text); err == nil {
 		if p = PoolOf(prefix); prefix != prefix.Masked() {
-			return p, fmt.Errorf("%s has host bits set and would mean %s", text, p)
+			return p, fmt.Errorf("%s has host bits set and would cover the whole range %s", text, p)
 		}
 	}
 	usable := func(a netip.Addr) bool { return a.IsGlobalUnicast() && checkAddress(a) == nil }
@@ -85,7 +85,7 @@ func (v *validator) checkLoadBalancerAddon() {
 	case s.Addons.LoadBalancer == nil:
 		return
 	case s.Provider.AWS != nil || s.Provider.GCP != nil:
-		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", "remove it to use the provider's load balancer")
+		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", "remove this field to use the provider's load balancer")
 		return
 	case len(s.Addons.LoadBalancer.Addresses) == 0:
 		v.add(path.Child("addresses"), "must list at least one address", "")

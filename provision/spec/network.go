@@ -39,13 +39,13 @@ func (v *validator) checkNetwork() {
 		subnet, ok := v.checkRange(path, l.Subnet)
 		switch {
 		case ok && subnet.Addr().Is6():
-			v.add(path, "local hosts have IPv4 addresses only", "use a range such as 10.89.7.0/24")
+			v.add(path, "the local provider supports only IPv4", "use a range such as 10.89.7.0/24")
 		case ok:
 			v.checkSubnetSize(subnet)
 		}
 	}
 	if n.DaemonSet != "" && n.CNI != "none" {
-		v.add(at("network", "daemonSet"), "applies only to a custom CNI, but the CNI is "+n.CNI, "remove it, or set spec.network.cni: none")
+		v.add(at("network", "daemonSet"), "applies only to a custom CNI, but the CNI is "+n.CNI, "remove this field, or set spec.network.cni: none")
 	}
 	if n.DaemonSet != "" && strings.Count(n.DaemonSet, "/") != 1 {
 		v.add(at("network", "daemonSet"), fmt.Sprintf("must be a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), "")
@@ -77,7 +77,7 @@ func (v *validator) checkRange(path *field.Path, text string) (p netip.Prefix, o
 		return p, false
 	}
 	if p.Addr().Is4In6() {
-		v.add(path, fmt.Sprintf("must be an IPv4 or IPv6 range, got the IPv4-mapped %s", text), "")
+		v.add(path, fmt.Sprintf("must be an IPv4 or IPv6 range, got the IPv4-mapped IPv6 range %s", text), "")
 		return p, false
 	}
 	if p != p.Masked() {
@@ -91,7 +91,7 @@ func (v *validator) checkServiceSize(p netip.Prefix) {
 	total := p.Addr().BitLen()
 	switch bits := total - p.Bits(); {
 	case bits > maxServiceBits:
-		v.add(path, fmt.Sprintf("%s is larger than kube-apiserver allows: must be /%d or longer", p, total-maxServiceBits), "")
+		v.add(path, fmt.Sprintf("%s is larger than kube-apiserver allows: the prefix must be /%d or longer", p, total-maxServiceBits), "")
 	case bits < minServiceBits:
 		v.add(path, fmt.Sprintf("%s is too small: cluster DNS uses the %dth address, so the prefix must be /%d or shorter", p, dnsIndex, total-minServiceBits), "")
 	}
@@ -109,14 +109,14 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		v.add(path, fmt.Sprintf("a per-node /%d range has no room for pods: must be /%d or shorter", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
-		v.add(path, fmt.Sprintf("kube-controller-manager allows a difference of at most %d bits between the prefix length of the pod range %s and nodeMask %d", maxNodeBits, pods, mask),
+		v.add(path, fmt.Sprintf("/%d is more than %d bits longer than the prefix of podCIDR %s, which kube-controller-manager does not allow", mask, maxNodeBits, pods),
 			remedy.Textf("use at most %d", pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
 	if hosts > blocks {
 		v.add(at("network", "podCIDR"), fmt.Sprintf("%s with nodeMask %d has room for only %s, but the spec has %s",
-			pods, mask, count(blocks, "node"), count(hosts, "host")), "use a larger podCIDR or a longer nodeMask")
+			pods, mask, count(blocks, "node"), count(hosts, "node")), "use a larger podCIDR or a longer nodeMask")
 	}
 }
 
@@ -133,7 +133,7 @@ func (v *validator) checkSubnetSize(p netip.Prefix) {
 	const others = 3
 	bits := p.Addr().BitLen() - p.Bits()
 	if hosts := v.c.hostCount(); bits < 31 && 1<<bits < hosts+others {
-		v.add(at("provider", "local", "subnet"), fmt.Sprintf("%s has %d addresses, need %d for %s and the bridge",
+		v.add(at("provider", "local", "subnet"), fmt.Sprintf("%s has %d addresses but needs %d (%s, the bridge, and the network and broadcast addresses)",
 			p, 1<<bits, hosts+others, count(hosts, "host")), "use a shorter prefix")
 	}
 }
@@ -167,7 +167,7 @@ func (v *validator) checkServers(list *field.Path, servers []string) {
 		case err != nil:
 			v.add(path, fmt.Sprintf("must be an IP address, with or without port, got %q", text), "")
 		case a.IsLoopback():
-			v.add(path, fmt.Sprintf("%s would point CoreDNS at its own pod: queries would loop", a), "list the upstream servers of the host's resolver")
+			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), "list the upstream servers of the host's resolver")
 		case a == v.c.DNSAddress():
 			v.add(path, fmt.Sprintf("%s is the address of cluster DNS itself: queries would loop", a), "")
 		default:
@@ -318,9 +318,9 @@ func checkAddress(a netip.Addr) error {
 	case a.Zone() != "":
 		return remedy.With(fmt.Errorf("the IPv6 zone %%%s is not valid on other hosts", a.Zone()), "write the address without it")
 	case a.Is4In6():
-		return fmt.Errorf("write the IPv4 address as %s, got %s", a.Unmap(), a)
+		return fmt.Errorf("must be written as the plain IPv4 address %s, got %s", a.Unmap(), a)
 	case a.IsUnspecified(), a.IsMulticast():
-		return fmt.Errorf("%s is not the address of a host", a)
+		return fmt.Errorf("%s is an unspecified or multicast address, not a host address", a)
 	}
 	return nil
 }
@@ -330,7 +330,7 @@ func (v *validator) checkEndpoint() {
 	path := at("controlPlane", "endpoint")
 	if text := v.c.Spec.ControlPlane.Endpoint; text != "" {
 		if _, _, err := parseEndpoint(text); err != nil {
-			v.add(path, err.Error(), "write a host name or IP address, with :port when it is not 6443")
+			v.add(path, err.Error(), "write a host name or IP address, and add :PORT if the port is not 6443")
 		}
 	}
 	for i, san := range v.c.Spec.ControlPlane.CertSANs {

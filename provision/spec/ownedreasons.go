@@ -19,10 +19,10 @@ type ownedReason struct {
 
 func ownedReasons() []ownedReason {
 	return []ownedReason{
-		{"other components and the health checks depend on this address", []string{
+		{"other components and the health checks depend on its value", []string{
 			"address", "bind-address", "secure-port", "port", "healthz-*", "healthz-bind-address", "healthz-port", "master", "cluster-dns",
 			"listen-client-urls", "listen-client-http-urls", "listen-peer-urls", "enable-grpc-gateway", "egress-selector-config-file"}},
-		{"it is derived from the host's name and address", []string{
+		{"the value is derived from the host's name and address", []string{
 			"advertise-address", "advertise-client-urls", "initial-advertise-peer-urls", "hostname-override", "node-ip", "name"}},
 		{"certificates and keys are issued and rotated according to spec.pki", []string{
 			"client-ca-file", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "kubelet-certificate-authority", "kubelet-client-*", "peer-ca-file",
@@ -34,22 +34,22 @@ func ownedReasons() []ownedReason {
 		{"every request must be authenticated and authorized", []string{
 			"anonymous-auth", "authentication-token-webhook", "authorization-mode", "read-only-port", "client-cert-auth", "peer-client-cert-auth",
 			"use-service-account-credentials"}},
-		{"it is derived from spec.authentication", []string{"authentication-config", "authentication-token-webhook-config-file", "token-auth-file"}},
-		{"it is derived from spec.authorization", []string{"authorization-config"}},
+		{"the value is derived from spec.authentication", []string{"authentication-config", "authentication-token-webhook-config-file", "token-auth-file"}},
+		{"the value is derived from spec.authorization", []string{"authorization-config"}},
 		{"running pods and key rotation depend on the format of service account tokens", []string{
 			"api-audiences", "service-account-issuer", "service-account-jwks-uri", "service-account-max-token-expiration"}},
 		{"privileged pods are controlled by spec.kubernetes.podSecurity", []string{"allow-privileged"}},
-		{"it is derived from spec.etcd", []string{
+		{"the value is derived from spec.etcd", []string{
 			"etcd-prefix", "etcd-servers", "etcd-servers-overrides", "storage-backend", "discovery*", "initial-cluster*", "force-new-cluster"}},
 		{"the path is fixed, but it can be a mount point", []string{"audit-log-path", "data-dir", "wal-dir", "root-dir"}},
 		{"a different configuration file would override the managed settings", []string{"config", "config-file"}},
-		{"only one instance may be active at a time", []string{"leader-elect"}},
-		{"it is derived from spec.network", []string{"allocate-node-cidrs"}},
-		{"it is derived from metadata.name", []string{"cluster-name"}},
-		{"it is derived from spec.provider", []string{"cloud-provider", "provider-id"}},
-		{"it must match the container runtime", []string{
+		{"only one instance of the component may be active at a time", []string{"leader-elect"}},
+		{"the value is derived from spec.network", []string{"allocate-node-cidrs"}},
+		{"the value is derived from metadata.name", []string{"cluster-name"}},
+		{"the value is derived from spec.provider", []string{"cloud-provider", "provider-id"}},
+		{"the value must match the container runtime", []string{
 			"cgroup-driver", "cgroups-per-qos", "container-runtime-endpoint", "containerd", "image-service-endpoint", "pod-infra-container-image", "runtime-cgroups"}},
-		{"it is detected on each host, and custom name servers are configured in spec.network.upstreamDNS", []string{"resolv-conf"}},
-		{"the process would exit instead of serving", []string{"cleanup", "init-only", "write-config-to"}},
+		{"the file is detected on each host, and custom name servers are configured in spec.network.upstreamDNS", []string{"resolv-conf"}},
+		{"setting the flag would make kube-proxy exit instead of running", []string{"cleanup", "init-only", "write-config-to"}},
 	}
 }

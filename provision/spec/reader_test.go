@@ -72,10 +72,10 @@ func TestAliasesAndMergeKeys(t *testing.T) {
 		"merge":           {ssh("&a name: a, address: 192.0.2.1") + "  workers: [{name: w, hosts: [&h {name: x, address: 192.0.2.7, user: ops}, {<<: *h, name: y, address: 192.0.2.8}]}]\n", nil},
 		"merge of a list": {ssh("name: a, address: 192.0.2.1") + "  workers: [{name: w, hosts: [&h {name: x, address: 192.0.2.7}, {<<: [*h, *h], name: y, address: 192.0.2.8}]}]\n", nil},
 		"merge of text": {local("  network: {<<: text}\n"),
-			[]string{`9: spec.network: a merge key (<<) takes a mapping, found "text"`}},
+			[]string{`9: spec.network: the value of a merge key (<<) must be a mapping, found "text"`}},
 		"alias contains itself": {local("  network: &n {upstreamDNS: &l [*l]}\n"),
-			[]string{"9: spec.network.upstreamDNS[0]: the anchor &l contains itself"}},
-		"merge of itself": {local("  network: &n {<<: *n}\n"), []string{"9: spec.network: the anchor &n contains itself"}},
+			[]string{"9: spec.network.upstreamDNS[0]: the anchor &l contains an alias to itself"}},
+		"merge of itself": {local("  network: &n {<<: *n}\n"), []string{"9: spec.network: the anchor &n contains an alias to itself"}},
 		"unknown anchor":  {local("  network: *n\n"), []string{"9: invalid YAML: unknown anchor 'n' referenced"}},
 	})
 	c, err := spec.Parse("f", []byte(ssh("name: a, address: 192.0.2.1")+"  workers: [{name: w, hosts: [&h {name: x, address: 192.0.2.7, user: ops}, {<<: *h, name: y, address: 192.0.2.8}]}]\n"))
@@ -102,7 +102,7 @@ func TestAliasesCannotMultiplyWithoutEnd(t *testing.T) {
 	b.WriteString("]}\n")
 	start := time.Now()
 	problems := problemsOf(t, b.String())
-	if got := strings.Join(problems, "\n"); !strings.Contains(got, "YAML aliases expand to more than 200000 values; write the values out") {
+	if got := strings.Join(problems, "\n"); !strings.Contains(got, "YAML aliases expand to more than 200000 values; replace the aliases with their values") {
 		t.Errorf("not refused: %d problems", len(problems))
 	}
 	if d := time.Since(start); d > 20*time.Second {

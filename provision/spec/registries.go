@@ -124,7 +124,7 @@ func (v *validator) checkBundleSource() {
 		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "do not add a tag: the tag is always the Kubernetes version")
 	}
 	if (b.KeyPath == "") == (b.Digest == "") {
-		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the builder's public key, or digest to the output of bundle push")
+		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the builder's public key, or set digest to the digest that \"bundle push\" prints")
 	}
 }
 
@@ -168,7 +168,7 @@ func (v *validator) checkURL(path *field.Path, text string, schemes ...string) {
 	case u.User != nil:
 		v.add(path, "must not contain credentials", "remove the part before the @")
 	case u.RawQuery != "" || u.Fragment != "":
-		v.add(path, "must not have a query or fragment", "remove it")
+		v.add(path, "must not have a query or fragment", "remove everything from the first ? or #")
 	}
 }
 
@@ -195,7 +195,7 @@ func (v *validator) checkRuntimeClasses() {
 			v.add(path.Child("name"), "is reserved for the default runtime", "choose another name")
 		}
 		if r.BinaryPath != "" && r.Type != RuncShim {
-			v.add(path.Child("binaryPath"), "is supported only with the runc shim", remedy.Textf("remove type: %s", r.Type))
+			v.add(path.Child("binaryPath"), "is supported only when the runtime type is "+RuncShim+" (the default)", remedy.Textf("remove \"type: %s\"", r.Type))
 		}
 	}
 }

@@ -29,7 +29,7 @@ func TestSettingsOfTheKubelet(t *testing.T) {
 		"MaxPods: 1":                "MaxPods: unknown field",
 		"memorySwap: {behavior: x}": `unknown field "memorySwap.behavior"`,
 		"maxPods: many":             "maxPods: invalid value: expected int32, found string",
-		"maxPods: 254":              "has addresses for only 253 pods; lower it, or create the cluster with a shorter spec.network.nodeMask",
+		"maxPods: 254":              "has addresses for only 253 pods; lower this value, or create the cluster with a shorter spec.network.nodeMask",
 		"clusterDNS: [10.0.0.1]":    "clusterDNS: clusterctl manages this field: other components",
 		"authentication: {anonymous: {enabled: true}}":                 "every request must be authenticated",
 		"failSwapOn: false":                                            "set spec.host.swap",
@@ -37,7 +37,7 @@ func TestSettingsOfTheKubelet(t *testing.T) {
 		"evictionHard: {memory.available: 120%}":                       "must be a quantity or a percentage",
 		"evictionSoft: {memory.available: 1Gi}":                        "evictionSoftGracePeriod[memory.available]",
 		"kubeReserved: {memory: 1GB}":                                  "kubeReserved[memory]: must be a quantity",
-		"shutdownGracePeriod: 5s, shutdownGracePeriodCriticalPods: 9s": "at least as long",
+		"shutdownGracePeriod: 5s, shutdownGracePeriodCriticalPods: 9s": "must not be longer than shutdownGracePeriod",
 	} {
 		expectProblem(t, withKubernetes("kubeletConfig: {"+config+"}", ""), want)
 	}
@@ -84,7 +84,7 @@ func TestSettingsOfTheVirtualIP(t *testing.T) {
 		expectProblem(t, strings.NewReplacer("local: {}", "local: {subnet: 10.89.7.0/24}", "{replicas: 1}", "{replicas: 1, virtualIP: "+ip+"}").Replace(local("")), want)
 	}
 	for _, cloud := range []string{"aws", "gcp"} {
-		expectProblem(t, editOf(t, cloud, "\n  controlPlane:\n", "\n  controlPlane:\n    virtualIP: 10.0.0.9\n"), "; remove it to use the provider's load balancer")
+		expectProblem(t, editOf(t, cloud, "\n  controlPlane:\n", "\n  controlPlane:\n    virtualIP: 10.0.0.9\n"), "; remove this field to use the provider's load balancer")
 	}
 }
 

@@ -140,7 +140,7 @@ func (v *validator) checkLabel(path *field.Path, name string) {
 	if fixed := strings.Trim(strings.NewReplacer("_", "-", ".", "-", " ", "-").Replace(name), "-"); len(content.IsDNS1123Label(fixed)) == 0 {
 		suggestion = remedy.Textf("write %s", fixed)
 	}
-	v.add(path, fmt.Sprintf("must be letters, digits and - (a DNS label), got %q", name), suggestion)
+	v.add(path, fmt.Sprintf("must be a DNS label (letters, digits and hyphens), got %q", name), suggestion)
 }
 
 // checkMadeNames checks the names of hosts that the provider makes from cluster and pool name:
@@ -164,10 +164,10 @@ func (v *validator) checkMadeNames() {
 		path := at("workers").Index(i)
 		longest(path.Child("name"), pool.Name, pool.Replicas)
 		if pool.Name == ControlPlanePool {
-			v.add(path.Child("name"), fmt.Sprintf("the name %s is reserved for control-plane hosts", pool.Name), "choose another name")
+			v.add(path.Child("name"), fmt.Sprintf("the name %q is reserved for control-plane hosts", pool.Name), "choose another name")
 		}
 		if pool.Name == EtcdPool && v.c.Spec.Etcd.Replicas > 0 {
-			v.add(path.Child("name"), fmt.Sprintf("the name %s is reserved for etcd hosts", pool.Name), "choose another name")
+			v.add(path.Child("name"), fmt.Sprintf("the name %q is reserved for etcd hosts", pool.Name), "choose another name")
 		}
 	}
 }
@@ -242,7 +242,7 @@ func (v *validator) checkCounted() {
 
 // checkListed is for the provider ssh, whose hosts exist already.
 func (v *validator) checkListed() {
-	const message, suggestion = "is not supported with the ssh provider", "list hosts instead"
+	const message, suggestion = "is not supported with the ssh provider", "list the machines under \"hosts\" instead"
 	cp := at("controlPlane")
 	if v.isSet(cp.Child("replicas")) {
 		v.add(cp.Child("replicas"), message, suggestion)
@@ -267,7 +267,7 @@ func (v *validator) checkState() {
 	state := at("state")
 	for i, text := range v.c.Spec.State.AgeRecipients {
 		if _, err := ParseAgeRecipient(text); err != nil {
-			v.add(state.Child("ageRecipients").Index(i), "is not a valid age recipient: "+err.Error(), "use age1... as age-keygen prints it, or a line of an SSH .pub file")
+			v.add(state.Child("ageRecipients").Index(i), "is not a valid age recipient: "+err.Error(), "use a public key from age-keygen (age1...), or a line of an SSH .pub file")
 		}
 	}
 	v.checkBucket(state.Child("s3"), v.c.Spec.State.S3)
@@ -285,7 +285,7 @@ func (v *validator) checkBucket(path *field.Path, b *Bucket) {
 		v.add(path.Child("endpoint"), "is not a valid server URL", "write https://HOST or https://HOST:PORT")
 	}
 	if strings.HasPrefix(b.Prefix, "/") || strings.Contains(b.Prefix, "..") || strings.Contains(b.Prefix, "//") {
-		v.add(path.Child("prefix"), "must be a plain path without a leading slash", "")
+		v.add(path.Child("prefix"), "must not start with \"/\" or contain \"..\" or \"//\"", "")
 	}
 }
 

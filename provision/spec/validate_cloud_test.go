@@ -42,7 +42,7 @@ spec:
 		"digit first on GCP":       {name(gcp, "1a"), []string{`3: metadata.name: must begin with a letter on GCP, got "1a"`}},
 		"the reported one": {name(gcp, "Prod_EU-with-a-very-long-descriptive-name-for-the-payments-team"), []string{
 			`3: metadata.name: generates host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 with 69 characters; the maximum is 63; shorten the name of the cluster or pool`,
-			`3: metadata.name: must be letters, digits and - (a DNS label), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
+			`3: metadata.name: must be a DNS label (letters, digits and hyphens), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
 			"3: metadata.name: must have at most 23 characters on GCP, has 63: the service account name prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-worker is limited to 30 characters; shorten the name",
 		}},
 	})
@@ -69,17 +69,17 @@ func TestAWS(t *testing.T) {
 			[]string{"10: spec.provider.aws.network.cidr: 10.244.0.0/16 overlaps 10.244.0.0/16 of spec.network.podCIDR (the default); choose ranges that do not overlap"}},
 		"ports of a pod network": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [udp/4789, tcp/4240-4245], sshFrom: ", 1) + "  network: {cni: none}\n", nil},
 		"ports that are none": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [ipip, tcp/9-8, udp/70000], sshFrom: ", 1) + "  network: {cni: none}\n", []string{
-			`10: spec.provider.aws.access.podNetworkPorts[0]: must be tcp or udp with a port or a range, got "ipip"; such as udp/4789`,
-			`10: spec.provider.aws.access.podNetworkPorts[1]: must be tcp or udp with a port or a range, got "tcp/9-8"; such as udp/4789`,
-			`10: spec.provider.aws.access.podNetworkPorts[2]: must be tcp or udp with a port or a range, got "udp/70000"; such as udp/4789`,
+			`10: spec.provider.aws.access.podNetworkPorts[0]: must be tcp/PORT or udp/PORT, where PORT is a number or a range, got "ipip"; use a value such as udp/4789`,
+			`10: spec.provider.aws.access.podNetworkPorts[1]: must be tcp/PORT or udp/PORT, where PORT is a number or a range, got "tcp/9-8"; use a value such as udp/4789`,
+			`10: spec.provider.aws.access.podNetworkPorts[2]: must be tcp/PORT or udp/PORT, where PORT is a number or a range, got "udp/70000"; use a value such as udp/4789`,
 		}},
 		"ports beside our pod network": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [udp/4789], sshFrom: ", 1),
-			[]string{"10: spec.provider.aws.access.podNetworkPorts: applies only to a custom CNI: the port for flannel is opened automatically; remove it, or set spec.network.cni: none"}},
+			[]string{"10: spec.provider.aws.access.podNetworkPorts: applies only to a custom CNI: the port for flannel is opened automatically; remove this field, or set spec.network.cni: none"}},
 		"our tags": {aws(", tags: {clusterctl/cluster: x, Name: x, Namespace: shop}"), []string{
 			"10: spec.provider.aws.tags[clusterctl/cluster]: is a tag reserved by clusterctl or the cloud; choose another key",
 			"10: spec.provider.aws.tags[Name]: is a tag reserved by clusterctl or the cloud; choose another key",
 		}},
-		"strange backend": {aws(", backend: ftp://x"), []string{`10: spec.provider.aws.backend: must be a file, s3, gs or https URL, got "ftp://x"; such as s3://my-bucket`}},
+		"strange backend": {aws(", backend: ftp://x"), []string{`10: spec.provider.aws.backend: must be a file://, s3://, gs:// or https:// URL, got "ftp://x"; such as s3://my-bucket`}},
 		"hosts listed": {strings.Replace(aws(""), "{replicas: 3}", "{hosts: []}", 1),
 			[]string{"6: spec.controlPlane.hosts: is supported only with the ssh provider; set replicas instead"}},
 	})
@@ -124,9 +124,9 @@ func TestVSphereAddresses(t *testing.T) {
 		"hosts outside":    {"192.0.2.64/26", "198.51.100.64/26", "hostCIDR: 198.51.100.64/26 is not within the subnet 192.0.2.0/24"},
 		"gateway in hosts": {"192.0.2.1\n", "192.0.2.65\n", "gateway: 192.0.2.65 is in the hosts' range 192.0.2.64/26"},
 		"gateway outside":  {"192.0.2.1\n", "198.51.100.1\n", "gateway: must be an address in the subnet 192.0.2.0/24"},
-		"no place":         {"      cluster: cluster-1\n", "", "requires cluster or resourcePool"},
+		"no place":         {"      cluster: cluster-1\n", "", "requires the field \"cluster\" or \"resourcePool\""},
 		"no place for the rule": {"      cluster: cluster-1\n", "      resourcePool: kubernetes\n",
-			"cluster: is required with resourcePool, for the anti-affinity rules of control-plane and etcd VMs; set cluster, or set allowSharedHosts: true"},
+			"cluster: is required for the anti-affinity rules of control-plane and etcd VMs, even when resourcePool is set; set this field, or set allowSharedHosts: true"},
 	} {
 		if strings.Count(text, tt.old) != 1 {
 			t.Fatalf("the example has %q not once", tt.old)
@@ -155,7 +155,7 @@ func TestAWSCloudController(t *testing.T) {
 		"switched off": {aws(", cloudController: {enabled: false}"), nil},
 		"endpoints":    {endpoint("{service: ec2, url: https://vpce-1.ec2.example.com}, {service: elasticloadbalancing, url: 'http://[fd00:ec2::254]:81'}"), nil},
 		"unknown service": {endpoint("{service: s3, url: https://s3.example.com}"),
-			[]string{at + `endpoints[0].service: must be ec2, elasticloadbalancing or kms, got "s3"`}},
+			[]string{at + `endpoints[0].service: must be "ec2", "elasticloadbalancing" or "kms", got "s3"`}},
 		"no URL": {endpoint("{service: ec2}"), []string{at + "endpoints[0].url: is required"}},
 		"no URL of a server": {endpoint("{service: ec2, url: ec2.example.com}"),
 			[]string{at + `endpoints[0].url: must be an https or http URL, got "ec2.example.com"; such as https://ec2.example.com`}},
@@ -165,7 +165,7 @@ func TestAWSCloudController(t *testing.T) {
 		"a service twice": {endpoint("{service: ec2, url: https://a.example.com}, {service: ec2, url: https://b.example.com}"),
 			[]string{at + "endpoints[1].service: the service ec2 is already used by spec.provider.aws.cloudController.endpoints[0].service on line 10"}},
 		"endpoints of what does not run": {aws(", cloudController: {enabled: false, endpoints: [{service: ec2, url: https://a.example.com}]}"),
-			[]string{at + "endpoints: requires the controller to be enabled; remove this field, or set enabled: true"}},
+			[]string{at + "endpoints: requires the cloud controller to be enabled; remove this field, or set enabled: true"}},
 	})
 }
 
@@ -193,12 +193,12 @@ spec:
 	check(t, cases{
 		"image":     {vsphere("{image: 'registry.example.com/ccm:v1', args: {v: 2}}"), nil},
 		"manifest":  {vsphere("{manifest: ccm.yaml}"), nil},
-		"none":      {vsphere("{}"), []string{at + ": requires either image or manifest; specify the controller's image or its manifest file"}},
-		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": requires either image or manifest; specify the controller's image or its manifest file"}},
-		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML file, got "ccm"; such as cloud-controller.yaml`}},
+		"none":      {vsphere("{}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
+		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
+		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML or JSON file, got "ccm"; such as cloud-controller.yaml`}},
 		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; such as registry.example.com/cloud-controller-manager:v1.37.0`}},
-		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only with image; write the arguments into the manifest"}},
+		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only when \"image\" is set; put the arguments in the manifest file instead"}},
 		"our argument": {vsphere("{image: a, args: {leader-elect: false}}"),
-			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance may be active at a time"}},
+			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance of the component may be active at a time"}},
 	})
 }

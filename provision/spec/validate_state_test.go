@@ -14,14 +14,14 @@ const (
 
 func TestStateIsChecked(t *testing.T) {
 	for name, c := range map[string]struct{ text, want, remedy string }{
-		"not a recipient":      {"  state: {ageRecipients: [" + ageRecipient + ", jo]}\n", "9: spec.state.ageRecipients[1]: is not a valid age recipient", "use age1... as age-keygen prints it"},
+		"not a recipient":      {"  state: {ageRecipients: [" + ageRecipient + ", jo]}\n", "9: spec.state.ageRecipients[1]: is not a valid age recipient", "use a public key from age-keygen (age1...), or a line of an SSH .pub file"},
 		"a private key":        {"  state: {ageRecipients: [AGE-SECRET-KEY-1QQQ]}\n", "9: spec.state.ageRecipients[0]: is not a valid age recipient", ""},
 		"no bucket":            {"  state: {s3: {}}\n", "9: spec.state.s3.bucket: is required", ""},
 		"bad bucket":           {"  state: {s3: {bucket: My_Bucket}}\n", "9: spec.state.s3.bucket: is not a valid bucket name", ""},
 		"endpoint of no URL":   {"  state: {s3: {bucket: abc, endpoint: minio:9000}}\n", "9: spec.state.s3.endpoint: is not a valid server URL", "write https://HOST or https://HOST:PORT"},
 		"endpoint with a path": {"  state: {s3: {bucket: abc, endpoint: 'https://h/x'}}\n", "9: spec.state.s3.endpoint: is not a valid server URL", ""},
 		"credentials in it":    {"  state: {s3: {bucket: abc, endpoint: 'https://u:p@h'}}\n", "9: spec.state.s3.endpoint: is not a valid server URL", ""},
-		"prefix that climbs":   {"  state: {s3: {bucket: abc, prefix: a/../b}}\n", "9: spec.state.s3.prefix: must be a plain path", ""},
+		"prefix that climbs":   {"  state: {s3: {bucket: abc, prefix: a/../b}}\n", "9: spec.state.s3.prefix: must not start with", ""},
 		"peer is itself":       {"  peers: [Dev]\n", "9: spec.peers[0]: is this cluster itself", "list only other clusters"},
 		"peer twice":           {"  peers: [a, A]\n", "9: spec.peers[1]: is listed twice", "remove one"},
 		"peer of no name":      {"  peers: [a/b]\n", "9: spec.peers[0]: is not a valid cluster name", "use the peer's metadata.name"},

@@ -24,7 +24,7 @@ func (v *validator) checkVirtualIP() {
 	case text == "":
 		return
 	case provider.AWS != nil || provider.GCP != nil:
-		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", "remove it to use the provider's load balancer")
+		v.add(path, "requires a layer-2 network, which AWS and GCP do not provide", "remove this field to use the provider's load balancer")
 		return
 	case !ip.Is4() || !ip.IsGlobalUnicast():
 		v.add(path, fmt.Sprintf("must be a unicast IPv4 address without port or prefix length, got %q", text), "")
@@ -73,7 +73,7 @@ func (v *validator) occupied() []addressRange {
 // user names what uses an occupied address. The gateway of local hosts has no field of its own.
 func (v *validator) user(path *field.Path) string {
 	if path.String() == at("provider", "local").String() {
-		return "the gateway of the local hosts"
+		return "the gateway of the local provider's subnet"
 	}
 	return v.where(path)
 }

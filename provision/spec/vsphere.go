@@ -138,10 +138,10 @@ func (v *validator) checkVSphere() {
 	}
 	v.checkHostField(path.Child("server"), server)
 	if s.Cluster == "" && s.ResourcePool == "" {
-		v.add(path, "requires cluster or resourcePool", "specify where the VMs run")
+		v.add(path, "requires the field \"cluster\" or \"resourcePool\"", "specify where the VMs run")
 	}
 	if s.Cluster == "" && s.ResourcePool != "" && !s.AllowSharedHosts && max(v.c.Spec.ControlPlane.Replicas, v.c.Spec.Etcd.Replicas) > 1 {
-		v.add(path.Child("cluster"), "is required with resourcePool, for the anti-affinity rules of control-plane and etcd VMs", "set cluster, or set allowSharedHosts: true")
+		v.add(path.Child("cluster"), "is required for the anti-affinity rules of control-plane and etcd VMs, even when resourcePool is set", "set this field, or set allowSharedHosts: true")
 	}
 	if (s.Datastore == "") == (s.DatastoreCluster == "") {
 		v.add(path, "requires exactly one of datastore and datastoreCluster", "specify where the disks are stored")
@@ -154,7 +154,7 @@ func (v *validator) checkVSphere() {
 	v.checkBackend(path.Child("backend"), s.Backend)
 	v.checkCloudController(path.Child("cloudController"), s.CloudController)
 	if len(s.Tags) > 0 {
-		v.add(path.Child("tags"), "vSphere does not support free-form tags", "remove it")
+		v.add(path.Child("tags"), "vSphere does not support free-form tags", "remove this field")
 	}
 	for _, name := range []string{"controlPlane", "etcd", "workers"} {
 		v.checkVSphereDisk(path.Child(name, "rootDisk"))

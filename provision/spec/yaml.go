@@ -112,7 +112,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 	none := func() {}
 	if r.nodes++; r.nodes > maxNodes {
 		if r.nodes == maxNodes+1 {
-			r.reject(path, positionOf(n), fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes), "write the values out")
+			r.reject(path, positionOf(n), fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes), "replace the aliases with their values")
 		}
 		return nil, none
 	}
@@ -123,7 +123,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 		return n, none
 	}
 	if r.active[n] {
-		r.reject(path, positionOf(n), fmt.Sprintf("the anchor &%s contains itself", n.Anchor), "")
+		r.reject(path, positionOf(n), fmt.Sprintf("the anchor &%s contains an alias to itself", n.Anchor), "")
 		return nil, none
 	}
 	r.active[n] = true
@@ -251,7 +251,7 @@ func (r *reader) free(path *field.Path, n *yaml.Node, v reflect.Value) {
 	case n.Kind != yaml.MappingNode:
 		r.reject(path, positionOf(n), "expected a mapping, found "+describe(n), "")
 	case strings.Contains(err.Error(), "excessive aliasing"): // the YAML library has no error type for it
-		r.reject(path, positionOf(n), "aliases expand too far", "write the values out")
+		r.reject(path, positionOf(n), "aliases expand too far", "replace the aliases with their values")
 	default:
 		r.reject(path, positionOf(n), strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "yaml: ")), " "), "")
 	}
@@ -282,10 +282,19 @@ func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 		return
 	}
 	if len(f.enum) > 0 && n.Value != "" && !slices.Contains(f.enum, n.Value) {
-		r.reject(path, positionOf(n), fmt.Sprintf("must be %s, got %q", oneOf(f.enum), n.Value), suggestValue(n.Value, f.enum))
+		r.reject(path, positionOf(n), fmt.Sprintf("must be %s, got %q", oneOf(quoteAll(f.enum)), n.Value), suggestValue(n.Value, f.enum))
 		return
 	}
 	v.SetString(n.Value)
+}
+
+// quoteAll quotes literal values, so that they do not read as ordinary words.
+func quoteAll(values []string) []string {
+	out := make([]string, len(values))
+	for i, value := range values {
+		out[i] = strconv.Quote(value)
+	}
+	return out
 }
 
 // oneOf joins alternatives: "a", "a or b", "a, b or c".

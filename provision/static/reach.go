@@ -49,7 +49,7 @@ func (c *sshConfig) reach(s inventory.SSH, user string, jumps int) (inventory.SS
 		return s, err
 	}
 	if command, err := said.first("ProxyCommand"); err != nil || command != "" && command != "none" {
-		return s, cmp.Or(err, remedy.With(fmt.Errorf("%s: ProxyCommand of %s is not supported", c.path, said.named),
+		return s, cmp.Or(err, remedy.With(fmt.Errorf("%s: %s uses ProxyCommand, which is not supported", c.path, said.named),
 			"use ProxyJump, or set bastion in the spec"))
 	}
 	return s, nil
@@ -76,7 +76,7 @@ func (said *settings) login(s inventory.SSH) (inventory.SSH, error) {
 			s.Port, err = parsePort(text)
 		}
 		if err != nil {
-			return s, fmt.Errorf("%s: Port of %s: %w", said.config.path, said.named, err)
+			return s, fmt.Errorf("%s: cannot determine the port of %s: %w", said.config.path, said.named, err)
 		}
 	}
 	s.Port = cmp.Or(s.Port, spec.DefaultSSHPort)

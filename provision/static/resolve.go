@@ -28,7 +28,7 @@ func resolveAll(ctx context.Context, r resolver, hosts []inventory.Host, ipv6 bo
 		}
 		a, err := resolve(ctx, r, h.SSH.Address, ipv6)
 		if err != nil {
-			return remedy.With(fmt.Errorf("find the cluster address of %s: %w", h.Name, err), "set privateAddress of the host in the spec")
+			return remedy.With(fmt.Errorf("cannot determine the cluster address of %s: %w", h.Name, err), "set privateAddress of the host in the spec")
 		}
 		hosts[i].Address = a
 		return nil
@@ -51,7 +51,7 @@ func resolve(ctx context.Context, r resolver, name string, ipv6 bool) (netip.Add
 		return a.IsLoopback() || a.IsUnspecified() || a.IsLinkLocalUnicast() || a.IsMulticast()
 	})
 	if len(usable) == 0 {
-		return netip.Addr{}, errors.New(name + " has no address that other hosts can reach")
+		return netip.Addr{}, errors.New(name + " does not resolve to an address that other hosts can reach")
 	}
 	return slices.MinFunc(usable, netip.Addr.Compare).Unmap(), nil
 }

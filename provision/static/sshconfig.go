@@ -150,7 +150,7 @@ func (c *sshConfig) expand(keyword, value string, tokens map[byte]string) (strin
 		}
 		if !ok {
 			return "", remedy.With(fmt.Errorf("%s: %s %s contains an unsupported %% token", c.path, keyword, value),
-				"use a literal value, or set it in the spec")
+				"replace the token with a literal value, or set the equivalent field in the spec")
 		}
 		out.WriteString(text)
 	}

@@ -167,7 +167,7 @@ func TestNamesWithoutUsableAddressAreRefusedAllAtOnce(t *testing.T) {
 	if !errors.Is(err, errNoName) {
 		t.Fatalf("error %v, want the resolver's", err)
 	}
-	for _, want := range []string{"address of a: a.example.com has no address", "address of b: no such host", "; set privateAddress of the host in the spec"} {
+	for _, want := range []string{"address of a: a.example.com does not resolve to an address", "address of b: no such host", "; set privateAddress of the host in the spec"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %q does not say %q", err, want)
 		}

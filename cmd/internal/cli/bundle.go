@@ -90,7 +90,7 @@ func (o *bundleOptions) listCommand() *cobra.Command {
 }
 
 func (o *bundleOptions) addSource(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.source, "source", "", "use the recipes in this `checkout` instead of the built-in ones")
+	cmd.Flags().StringVar(&o.source, "source", "", "clusterctl source `checkout` to take the build recipes from")
 }
 
 func (o *bundleOptions) addTarget(cmd *cobra.Command) {
@@ -278,7 +278,7 @@ func bundleDir(flag string) (string, error) {
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return "", remedy.With(fmt.Errorf("find the cache directory: %w", err), "set CLUSTERCTL_CACHE to a directory")
+		return "", remedy.With(fmt.Errorf("cannot determine the cache directory: %w", err), "set CLUSTERCTL_CACHE to a directory")
 	}
 	return filepath.Join(cache, "clusterctl", "bundles"), nil
 }
@@ -310,8 +310,8 @@ func sourceRoot(flag, store string) (string, error) {
 	for !holds(dir) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", &UsageError{remedy.With(errors.New("this binary was compiled without build recipes, and the working directory is not in a checkout"),
-				"run it in a checkout, or install a complete binary: make install")}
+			return "", &UsageError{remedy.With(errors.New("this binary has no embedded bundle build recipes, and the working directory is outside the clusterctl source tree"),
+				"run the command from the source tree, or install a binary that includes the recipes: make install")}
 		}
 		dir = parent
 	}

@@ -96,11 +96,11 @@ func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string) (
 			return nil, &UsageError{fmt.Errorf("%s: spec.bundle.keyPath: %w", c.Path, err)}
 		}
 	}
-	o.notice("", fmt.Sprintf("fetching the bundle of Kubernetes %s for %s from %s", kubernetes, arch, from.Registry))
+	o.notice("", fmt.Sprintf("fetching the Kubernetes %s bundle for %s from %s", kubernetes, arch, from.Registry))
 	// A tag moves when a bundle for another architecture joins it; a digest does not.
 	b, err := transport.Fetch(o.ctx, at, cmp.Or(from.Digest, at.Reference), transport.Wanted{Kubernetes: kubernetes, Arch: arch}, trust, dir)
 	if err != nil {
-		return nil, fmt.Errorf("fetch the bundle of Kubernetes %s from %s: %w", kubernetes, from.Registry, err)
+		return nil, fmt.Errorf("cannot fetch the Kubernetes %s bundle from %s: %w", kubernetes, from.Registry, err)
 	}
 	return b, nil
 }

@@ -117,7 +117,7 @@ func (o *bundleOptions) push(ctx context.Context, to, keyPath string) error {
 		return &UsageError{err}
 	}
 	if at.Digest != "" {
-		return usagef("%s: push requires a tag, not a digest", to)
+		return usagef("cannot push to %s: the reference must use a tag, not a digest", to)
 	}
 	b, key, err := o.outgoing(keyPath)
 	if err != nil {

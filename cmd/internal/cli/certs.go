@@ -55,7 +55,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 				of = slices.Sorted(maps.Keys(authorities))
 			}
 			if cmd.Flags().Changed("ca") && len(of) == 0 {
-				return usagef("--ca needs a name: %s", strings.Join(slices.Sorted(maps.Keys(authorities)), ", "))
+				return usagef("--ca requires at least one of these CA names: %s", strings.Join(slices.Sorted(maps.Keys(authorities)), ", "))
 			}
 			for _, name := range of {
 				ca, ok := authorities[name]
@@ -72,13 +72,13 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			}
 			cluster := slices.Contains(r.Materials, pki.Material(pki.ClusterCA))
 			if drop && !tokens && !cluster {
-				return usagef("--drop-previous requires --service-account-key or --ca cluster: other previous keys are dropped automatically")
+				return usagef("--drop-previous requires --service-account-key or --ca cluster; other rotations drop the previous key automatically")
 			}
 			if pods && !cluster {
 				return usagef("--restart-pods requires --ca cluster")
 			}
 			if len(r.Materials) > 0 && (len(only) > 0 || before > 0) {
-				return usagef("--only and --before cannot be used when rotating a CA or key")
+				return usagef("--only and --before cannot be used with --ca, --service-account-key or --encryption-key")
 			}
 			if back && (len(r.Materials) == 0 || drop || pods) {
 				return usagef("--rollback requires --ca, --service-account-key or --encryption-key, and cannot be used with --drop-previous or --restart-pods")
@@ -92,10 +92,10 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates or hosts with these `names`")
+	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates that match these certificate or host `names`")
 	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d")
-	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or all")
-	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until --drop-previous")
+	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")
+	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until a later run with --drop-previous")
 	cmd.Flags().BoolVar(&drop, "drop-previous", false, "stop trusting the previous service account key or cluster CA")
 	cmd.Flags().BoolVar(&atOnce, "immediate", false, "with --drop-previous, drop the key even if tokens signed with it may still be in use")
 	cmd.Flags().BoolVar(&pods, "restart-pods", false, "with --ca cluster, restart pods that started before the new CA was distributed")

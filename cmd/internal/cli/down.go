@@ -60,7 +60,7 @@ func (s *session) down(ctx context.Context) error {
 	s.Command = "down"
 	err := s.Down(ctx)
 	if errors.Is(err, operation.ErrNothingLeft) {
-		s.notice("", fmt.Sprintf("Nothing is left of cluster %s.", s.Spec.Metadata.Name))
+		s.notice("", fmt.Sprintf("Nothing is left to delete for cluster %s.", s.Spec.Metadata.Name))
 		return nil
 	}
 	if err == nil {

@@ -116,7 +116,7 @@ func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 
 // addKeepFlag is for what deletes backups.
 func addKeepFlag(cmd *cobra.Command, keep *model.Duration) {
-	cmd.Flags().Var(keep, "keep", "when pruning, keep all snapshots newer than this, such as 2d")
+	cmd.Flags().Var(keep, "keep", "when pruning, keep all snapshots taken within this duration, such as 2d")
 }
 
 func newEtcdBackupsCommand(o *clusterOptions) *cobra.Command {
@@ -212,8 +212,8 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "`snapshot` to restore: a file, latest (local), HOST:latest (automatic backup), s3://latest (backup bucket) or members (newest member database)")
-	cmd.Flags().BoolVar(&database, "database", false, "treat --from as a copy of member/snap/db, which has no checksum")
+	cmd.Flags().StringVar(&from, "from", "", "`snapshot` to restore: a file path, \"latest\" (newest local snapshot), \"HOST:latest\" (a host's newest automatic backup), \"s3://latest\" (newest in the backup bucket) or \"members\" (the most recent database among the etcd members)")
+	cmd.Flags().BoolVar(&database, "database", false, "treat the --from file as a copy of etcd's database file (member/snap/db), which has no checksum")
 	cmd.Flags().BoolVar(&verify, "verify-only", false, "test the restore in a temporary etcd without changing the cluster")
 	_ = cmd.MarkFlagRequired("from") // the error is for a flag that does not exist
 	o.addFlags(cmd)

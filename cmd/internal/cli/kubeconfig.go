@@ -49,7 +49,7 @@ func newKubeconfigCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().StringVar(&name, "user", "", "`name` of the user (default: the administrator)")
 	cmd.Flags().StringSliceVar(&groups, "group", nil, "`groups` of the user")
 	cmd.Flags().BoolVar(&login, "oidc", false, "print a kubeconfig that uses OIDC login")
-	cmd.Flags().StringVar(&issuer, "issuer", "", "OIDC issuer `URL`, if the spec lists several; implies --oidc")
+	cmd.Flags().StringVar(&issuer, "issuer", "", "`URL` of the OIDC issuer to use if the spec lists several; implies --oidc")
 	cmd.Flags().StringSliceVar(&scopes, "scope", nil, "OIDC `scopes` to request in addition to openid, profile and email")
 	cmd.MarkFlagsMutuallyExclusive("oidc", "user")
 	cmd.MarkFlagsMutuallyExclusive("issuer", "user")

@@ -13,7 +13,7 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 	var detailed, full, purge bool
 	cmd := &cobra.Command{
 		Use:   "plan SPEC...",
-		Short: "Preview the changes that up would make",
+		Short: "Preview the changes that the \"up\" command would make",
 		Long: "Compares the spec with the provider and the hosts, and lists the changes by phase and host. The\n" +
 			"command is read-only." + severalUsage,
 		Example: "  clusterctl plan cluster.yaml\n" +
@@ -29,8 +29,8 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd, view.Markdown)
 	o.addClustersFlag(cmd)
-	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 when there are changes")
-	cmd.Flags().BoolVar(&purge, "purge", false, "include the deletions that up --purge would make")
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 2 if the plan has changes")
+	cmd.Flags().BoolVar(&purge, "purge", false, "include the deletions that \"up --purge\" would make")
 	cmd.Flags().BoolVar(&full, "full", false, "list every step of every host")
 	return cmd
 }

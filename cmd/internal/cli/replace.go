@@ -12,7 +12,7 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 		Use:   "replace SPEC HOST",
 		Short: "Replace a failed or reinstalled host",
 		Long: "Replaces a host that failed, was reinstalled or lost its disk. Removes its etcd member, renames any\n" +
-			"remaining etcd data, rejoins the host and then runs up. If the provider created the host and it is\n" +
+			"remaining etcd data, rejoins the host and then runs \"up\". If the provider created the host and it is\n" +
 			"unreachable, the machine is recreated.\n\n" +
 			"With --force, drains and recreates a healthy host, for example to apply a new image or machine type.\n\n" +
 			"If the host's address changed, update the spec first. The command refuses to run if etcd would lose\n" +

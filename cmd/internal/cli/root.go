@@ -291,10 +291,10 @@ func exitCodesHelp() string {
 	}{
 		{exitDone, "success"},
 		{exitFailed, "failure"},
-		{exitChanges, "changes pending (plan --detailed-exitcode), or warnings only (certs check)"},
+		{exitChanges, "\"plan --detailed-exitcode\" found changes, or \"certs check\" found only warnings"},
 		{exitUsage, "invalid spec or command line"},
 		{exitUnreachable, "a host is unreachable or rejected the login"},
-		{exitLocked, "another run holds the cluster's lock, or has changed its state"},
+		{exitLocked, "another run holds the cluster lock or has changed the cluster state"},
 		{exitInterrupted, "interrupted"},
 	} {
 		fmt.Fprintf(&b, "  %-4d %s\n", c.code, c.meaning)

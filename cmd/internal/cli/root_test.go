@@ -42,7 +42,7 @@ func TestWrongUsageExitsThreeWithHint(t *testing.T) {
 		{[]string{"verson"}, `unknown command "verson" for "clusterctl"; did you mean version?`},
 		{[]string{"version", "extra"}, `"extra"`},
 		{[]string{"version", "--nonsense"}, `run "clusterctl version --help" for usage`},
-		{[]string{"version", "-o", "yaml"}, `"yaml" is neither text nor json`},
+		{[]string{"version", "-o", "yaml"}, `"yaml" is not a supported format: must be "text" or "json"`},
 		{[]string{"version", "--log-level", "loud"}, "log-level"},
 		{[]string{"help", "verson"}, `unknown help topic "verson"; see: clusterctl --help`},
 		{[]string{"ssh", "cluster.yaml", "cp-1", "--root"}, "--root needs a command"},

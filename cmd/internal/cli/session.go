@@ -181,7 +181,7 @@ func cacheDir() (string, error) {
 	}
 	dir, err := os.UserCacheDir()
 	if err != nil {
-		return "", remedy.With(fmt.Errorf("find the cache directory: %w", err), "set CLUSTERCTL_CACHE to a directory")
+		return "", remedy.With(fmt.Errorf("cannot determine the cache directory: %w", err), "set CLUSTERCTL_CACHE to a directory")
 	}
 	return filepath.Join(dir, "clusterctl"), nil
 }

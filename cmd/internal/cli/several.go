@@ -39,7 +39,7 @@ func specPaths(args []string) ([]string, error) {
 			return nil, err
 		}
 		if len(found) == 0 {
-			return nil, usagef("%s has no spec file: none of its .yaml files begins with apiVersion: %s", arg, spec.APIVersion)
+			return nil, usagef("directory %s has no spec file: none of its YAML files contains \"apiVersion: %s\"", arg, spec.APIVersion)
 		}
 		out = append(out, found...)
 	}

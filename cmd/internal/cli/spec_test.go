@@ -83,7 +83,7 @@ func TestSpecInitRefusesWhatASpecCannotHave(t *testing.T) {
 		want string
 	}{
 		{[]string{"--provider", "azure"}, `unknown provider "azure"; use local, ssh, aws, gcp or vsphere`},
-		{[]string{"--name", "d_v"}, `metadata.name: must be letters, digits and - (a DNS label), got "d_v"; write d-v`},
+		{[]string{"--name", "d_v"}, `metadata.name: must be a DNS label (letters, digits and hyphens), got "d_v"; write d-v`},
 		{[]string{"--name", "a #b"}, `invalid cluster name "a #b"; use letters, digits and hyphens`},
 		{[]string{"--kubernetes", "1.30"}, "spec.kubernetes.version: must be x.y.z, got 1.30"},
 	} {
@@ -115,7 +115,7 @@ func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 		t.Errorf("valid file: code %d, error %s", code, message)
 	}
 	unknown := writeSpec(t, "unknown.yaml", "version: v1.37.3", "version: v1.99.0")
-	want = unknown + `: spec.kubernetes.version: unsupported Kubernetes version "v1.99.0": use v1.37.3, v1.36.8, v1.35.12 or another patch of these minor versions`
+	want = unknown + `: spec.kubernetes.version: unsupported Kubernetes version "v1.99.0": use v1.37.3, v1.36.8, v1.35.12 or another patch release of these minor versions`
 	if code, out, message := runSpec(t, "validate", unknown); code != 3 || out != "" || message != want {
 		t.Errorf("version without a release: code %d, stdout %q, error %s", code, out, message)
 	}

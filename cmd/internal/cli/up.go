@@ -31,7 +31,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if only != "" && !slices.ContainsFunc(phases.Up(), func(p engine.Phase) bool { return p.Name == only }) {
-				return usagef("--phase %q: the phases are %s", only, phaseNames())
+				return usagef("invalid --phase %q: the phases are %s", only, phaseNames())
 			}
 			remove.KeepWorkers = o.yes && !allWorkers
 			command := "up"
@@ -46,7 +46,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "allow the removal of this control-plane, etcd or unknown `host`; can be repeated")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "allow the removal of this `host` (required for control-plane hosts, etcd hosts and hosts not recorded in the cluster state); can be repeated")
 	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete the etcd data of removed hosts, and delete namespaces, volumes and CRDs that are no longer in the spec")
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "with --yes, allow a spec without worker pools to remove every worker")
 	o.addYesFlag(cmd)

@@ -41,7 +41,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 		Use:   "upgrade SPEC",
 		Short: "Perform a rolling upgrade",
 		Long: "Upgrades etcd, API servers, controllers and nodes, in that order, to the version in the spec or\n" +
-			"--to. This is the same rolling upgrade that up performs, with additional controls. If a component\n" +
+			"--to. This is the same rolling upgrade that \"up\" performs, with additional controls. If a component\n" +
 			"fails to start, its host is rolled back. To resume after an interruption, run the same command\n" +
 			"again.",
 		Example: "  clusterctl upgrade plan cluster.yaml\n" +
@@ -55,7 +55,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	f.add(cmd)
 	o.addYesFlag(cmd)
-	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after this host or `phase`; omit the flag to resume")
+	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after this host or `phase`; a later run without this flag resumes the upgrade")
 	cmd.AddCommand(newUpgradePlanCommand(o, f))
 	return cmd
 }
@@ -97,7 +97,7 @@ func (f *upgradeFlags) add(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.pools, "workers", nil, "upgrade the control plane and only this worker `pool`; can be repeated")
 	flags.StringVar(&f.unavailable, "max-unavailable", "", "`number` or percentage of workers to upgrade at a time (default: from the spec)")
 	flags.DurationVar(&f.timeout, "drain-timeout", 0, "time limit for draining a node (default: from the spec)")
-	flags.StringVar(&f.stuck, "stuck-budget", "", "action when a drain times out: stop, skip or delete (default: from the spec)")
+	flags.StringVar(&f.stuck, "stuck-budget", "", "action when a drain times out: \"stop\" the upgrade, \"skip\" the node or \"delete\" the pods (default: from the spec)")
 	flags.BoolVar(&f.chain, "chain", false, "upgrade through multiple minor versions in sequence")
 	flags.BoolVar(&f.prerelease, "allow-prerelease", false, "allow an alpha, beta or release candidate version")
 	flags.BoolVar(&f.older, "allow-downgrade", false, "allow a patch downgrade")
@@ -129,7 +129,7 @@ func (o *clusterOptions) upgrade(ctx context.Context, path string, f *upgradeFla
 			return err
 		}
 		if err := s.up(ctx); err != nil {
-			return fmt.Errorf("step %d of %d, to %s: %w", i+1, len(stops), stop, err)
+			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) failed: %w", i+1, len(stops), stop, err)
 		}
 	}
 	return nil
@@ -177,7 +177,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 // check judges the flags that name something of the spec.
 func (f *upgradeFlags) check(c *spec.Cluster) error {
 	if p := c.Spec.UpgradePolicy; !slices.Contains([]string{string(drain.Stop), string(drain.Skip), string(drain.Delete)}, p.StuckBudget) {
-		return usagef("invalid --stuck-budget %q: must be stop, skip or delete", f.stuck)
+		return usagef("invalid --stuck-budget %q: must be \"stop\", \"skip\" or \"delete\"", f.stuck)
 	}
 	if err := c.CheckUpgradePolicy(); err != nil {
 		return &UsageError{err}
@@ -192,7 +192,7 @@ func (f *upgradeFlags) check(c *spec.Cluster) error {
 		}
 	}
 	if f.chain && c.Spec.UpgradePolicy.Emulate {
-		return usagef("--chain cannot be used with spec.upgradePolicy.emulate: true")
+		return usagef("--chain cannot be used when spec.upgradePolicy.emulate is true")
 	}
 	if f.planeOnly && len(f.pools) > 0 {
 		return usagef("--control-plane-only cannot be used with --workers")
@@ -232,7 +232,7 @@ func disruption(c *cluster.Cluster, stages []view.Stage) []string {
 		case s.Phase == "etcd":
 			out = append(out, "etcd: at most one member is unavailable; leadership is transferred before the leader restarts")
 		case s.Phase == "apiserver":
-			out = append(out, "API: at most one server is unavailable at a time; load balancers are notified first, and clients must reconnect their watches and long-running requests to that server")
+			out = append(out, "API: at most one server is unavailable at a time; load balancers are notified before a server restarts, and clients must reopen any watches and long-running requests that it was serving")
 		case s.Drained:
 			out = append(out, fmt.Sprintf("pods on %s are evicted; nodes are drained at most %d at a time, and PodDisruptionBudgets are respected", strings.Join(hosts, ", "), len(s.Batches[0])))
 		case slices.Contains(s.Units, "kubelet"):

@@ -19,8 +19,8 @@ func TestUpgradeFlagsThatMakeNoSense(t *testing.T) {
 	}{
 		"pool":         {[]string{"--workers", "gpu"}, "no such pool; available pools: default"},
 		"both":         {[]string{"--workers", "default", "--control-plane-only"}, "cannot be used with"},
-		"budget":       {[]string{"--stuck-budget", "wait"}, "stop, skip or delete"},
-		"unavailable":  {[]string{"--max-unavailable", "0"}, `must be a number or a percentage such as 2 or 10%, got "0"`},
+		"budget":       {[]string{"--stuck-budget", "wait"}, `"stop", "skip" or "delete"`},
+		"unavailable":  {[]string{"--max-unavailable", "0"}, `must be a positive number or percentage, such as 2 or 10%, got "0"`},
 		"drain":        {[]string{"--drain-timeout", "1ms"}, "must be a duration from 1s to 24h"},
 		"unknown":      {[]string{"--to", "v1.29.0"}, "v1.29.0"},
 		"no such flag": {[]string{"--fast"}, "--fast"},

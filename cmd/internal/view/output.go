@@ -84,9 +84,9 @@ func (f *Format) set(s string, known ...Format) error {
 		return nil
 	}
 	if len(known) == 2 {
-		return fmt.Errorf("%q is neither %s nor %s", s, known[0], known[1])
+		return fmt.Errorf("%q is not a supported format: must be %q or %q", s, known[0], known[1])
 	}
-	return fmt.Errorf("%q is not one of %s", s, strings.Join(names(known), ", "))
+	return fmt.Errorf("%q is not one of the supported formats: %s", s, strings.Join(names(known), ", "))
 }
 
 // Type is what the help text calls the value.

@@ -159,7 +159,7 @@ func (o Output) statusText(s Status) string {
 		b.WriteString(paint.red("!") + " " + oneLine(problem) + "\n")
 	}
 	if !s.Verified.IsZero() {
-		fmt.Fprintf(&b, "All health checks passed when up last finished, at %s.\n", s.Verified.UTC().Format("2006-01-02 15:04:05 UTC"))
+		fmt.Fprintf(&b, "All health checks passed when \"up\" last finished, at %s.\n", s.Verified.UTC().Format("2006-01-02 15:04:05 UTC"))
 	}
 	return b.String()
 }
@@ -270,9 +270,9 @@ func dash(s string) string {
 
 // continues is how a rotation goes on, by the name of what is rotated.
 var continues = map[string]string{
-	"ca":              "resume with certs rotate --ca cluster; add --drop-previous to finish or --rollback to undo",
-	"etcd-ca":         "resume with certs rotate --ca etcd; add --rollback to undo",
-	"front-proxy-ca":  "resume with certs rotate --ca front-proxy; add --rollback to undo",
-	"service-account": "resume with certs rotate --service-account-key; add --drop-previous to finish or --rollback to undo",
-	"encryption":      "resume with certs rotate --encryption-key; add --rollback to undo",
+	"ca":              "resume with \"certs rotate --ca cluster\"; add --drop-previous to finish or --rollback to undo",
+	"etcd-ca":         "resume with \"certs rotate --ca etcd\"; add --rollback to undo",
+	"front-proxy-ca":  "resume with \"certs rotate --ca front-proxy\"; add --rollback to undo",
+	"service-account": "resume with \"certs rotate --service-account-key\"; add --drop-previous to finish or --rollback to undo",
+	"encryption":      "resume with \"certs rotate --encryption-key\"; add --rollback to undo",
 }

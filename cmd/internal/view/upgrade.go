@@ -49,7 +49,7 @@ func (o Output) upgradeText(u Upgrade) string {
 	if len(u.Components) == 0 {
 		return head + "every component runs the desired version.\n"
 	}
-	fmt.Fprintf(&b, "%sKubernetes to %s\n", head, oneLine(strings.Join(u.Versions, ", then ")))
+	fmt.Fprintf(&b, "%supgrade to Kubernetes %s\n", head, oneLine(strings.Join(u.Versions, ", then ")))
 	if u.Former != "" {
 		b.WriteString(soaks(u.Former))
 	}

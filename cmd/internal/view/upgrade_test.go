@@ -13,7 +13,7 @@ func TestUpgradeAsText(t *testing.T) {
 		Stages:     []Stage{{"etcd", []string{"etcd"}, [][]string{{"cp-1"}, {"cp-3"}}, false}, {"nodes", []string{"kubelet", "kube-proxy"}, [][]string{{"w-1", "w-2"}}, true}},
 		Disruption: []string{"pods of w-1 and w-2 are moved"},
 	})
-	want := `Cluster dev: Kubernetes to v1.37.3
+	want := `Cluster dev: upgrade to Kubernetes v1.37.3
 
 COMPONENT  RUNNING          DESIRED
 etcd       v3.6.17, v3.7.4  v3.7.4

@@ -79,7 +79,7 @@ func (r Reader) installable(c spec.Chart, loaded *chart.Chart, valuesJSON []byte
 		}
 	}
 	if len(missing) > 0 {
-		return remedy.With(fmt.Errorf("dependencies are missing from charts/: %s", strings.Join(missing, ", ")),
+		return remedy.With(fmt.Errorf("dependencies are missing from the charts/ directory: %s", strings.Join(missing, ", ")),
 			"helm dependency build %s", beside(r.Dir, c.Chart))
 	}
 	return nil
@@ -95,7 +95,7 @@ func (r Reader) open(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 	}
 	out, err := loader.Load(beside(r.Dir, c.Chart))
 	if errors.Is(err, fs.ErrNotExist) {
-		err = remedy.With(err, "for a chart in a repository, set repo (the repository URL), chart (the chart name) and version")
+		err = remedy.With(err, "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
 	}
 	return out, err
 }

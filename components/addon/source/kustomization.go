@@ -73,7 +73,7 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 			continue // it is written out, or a file
 		}
 		d.refusal = remedy.With(fmt.Errorf("%s: %s %w", path, name, errNotLocal),
-			"copy it next to the kustomization and reference the copy")
+			"save a copy next to the kustomization file and reference that copy")
 		return nil, d.refusal
 	}
 	return text, nil

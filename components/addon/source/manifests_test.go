@@ -38,7 +38,7 @@ func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
 		"no kind": {"# one\n---\n\nmetadata: {name: a}\n", "a.yaml: line 4: apiVersion or kind is missing"},
 		"no name": {secret + "---\n" + unnamed, "a.yaml: line 5: the Secret has no name"},
 		"new names": {unnamed + "metadata: {generateName: a}\n",
-			"a.yaml: line 1: the Secret uses generateName, which cannot be applied; give it a name"},
+			"a.yaml: line 1: the Secret uses generateName, which is not supported; set metadata.name instead"},
 		"item": {"apiVersion: v1\nkind: List\nitems: [{kind: A}]\n",
 			"a.yaml: line 1, item 1: apiVersion or kind is missing"},
 		"numeric label": {secret + "---\napiVersion: example.com/v1\nkind: A\nmetadata: {name: a, labels: {a: b, c: 4711}}\n",
@@ -57,7 +57,7 @@ func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
 			"a.yaml: line 4: Secret settings: stringData.a must be a string, not a boolean; put the value in quotes"},
 		"unknown field":          {secret + "dta: {}\n", `a.yaml: line 4: Secret settings: strict decoding error: unknown field "dta"`},
 		"text after a separator": {secret + "---" + factory, "a.yaml: line 4: only a comment may follow the document separator"},
-		"twice":                  {secret + "---\n" + secret, "a.yaml: line 1; keep one of the two"},
+		"twice":                  {secret + "---\n" + secret, "a.yaml: line 1; remove one of the two definitions"},
 		"nothing":                {"---\n# nothing\n---\n", ": no objects found"},
 		"unquoted password":      {secret + "stringData: {password: *hunter2 }\n", "a.yaml: yaml: unknown anchor ..."},
 	} {
@@ -82,7 +82,7 @@ func TestAKustomizationIsBuilt(t *testing.T) {
 
 func TestAKustomizationFetchesAndRunsNothing(t *testing.T) {
 	const fetches = " is not a local file, and remote resources are not fetched; " +
-		"copy it next to the kustomization and reference the copy"
+		"save a copy next to the kustomization file and reference that copy"
 	for name, c := range map[string]struct{ text, says string }{
 		"repository":           {"resources:\n- github.com/example/app//a?ref=v1\n", "app//a?ref=v1" + fetches},
 		"repository, with SSH": {"components: ['git@github.com:example/app']\n", "git@github.com:example/app" + fetches},

@@ -126,7 +126,7 @@ func locate(ctx context.Context, c spec.Chart, user login) (location, digest str
 	}
 	versions := index.Entries[c.Chart]
 	if len(versions) == 0 {
-		return "", "", fmt.Errorf("repository %s has no chart with this name", c.Repo)
+		return "", "", fmt.Errorf("the chart is not listed in repository %s", c.Repo)
 	}
 	for _, v := range versions {
 		if strings.TrimPrefix(v.Version, "v") != strings.TrimPrefix(c.Version, "v") || len(v.URLs) == 0 {
@@ -138,7 +138,7 @@ func locate(ctx context.Context, c spec.Chart, user login) (location, digest str
 		location, err = repo.ResolveReferenceURL(c.Repo, v.URLs[0])
 		return location, digest, err
 	}
-	return "", "", fmt.Errorf("repository %s has no version %s (the first one listed is %s)", c.Repo, c.Version, versions[0].Version)
+	return "", "", fmt.Errorf("repository %s has no version %s of this chart (the first version in the index is %s)", c.Repo, c.Version, versions[0].Version)
 }
 
 // get downloads a file. Credentials are sent only to the host that the spec names.
@@ -153,7 +153,7 @@ func get(ctx context.Context, location string, user login) ([]byte, error) {
 	request.Header.Set("Accept-Encoding", "identity") // some servers label .tgz files as gzip-encoded
 	response, err := http.DefaultClient.Do(request)
 	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
-		return nil, remedy.With(err, "set SSL_CERT_FILE to the certificate of the repository's CA")
+		return nil, remedy.With(err, "set SSL_CERT_FILE to the path of the repository's CA certificate")
 	}
 	if err != nil {
 		return nil, err

@@ -78,7 +78,7 @@ func TestRepositoryWithAPrivateCA(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
 	_, err := pull(t.Context(), t.TempDir(), spec.Chart{Repo: server.URL, Chart: "app", Version: "1.0.0"})
-	if want := "; set SSL_CERT_FILE to the certificate of the repository's CA"; !strings.HasSuffix(fmt.Sprint(err), want) {
+	if want := "; set SSL_CERT_FILE to the path of the repository's CA certificate"; !strings.HasSuffix(fmt.Sprint(err), want) {
 		t.Errorf("error %v, want %s", err, want)
 	}
 }

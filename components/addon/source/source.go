@@ -145,7 +145,7 @@ func distinct(objects []object) ([]object, error) {
 		}
 		other := out[i]
 		if !o.spare && !other.spare {
-			return nil, remedy.With(fmt.Errorf("%s: %s is also in %s", o.at, m.Title(), other.at), "keep one of the two")
+			return nil, remedy.With(fmt.Errorf("%s: %s is already defined in %s", o.at, m.Title(), other.at), "remove one of the two definitions")
 		}
 		if other.spare {
 			out[i] = o
@@ -174,7 +174,7 @@ func (r Reader) resources(objects []object) ([]resource.Resource, error) {
 			out = append(out, m)
 		case !o.spare && had.Digest() != m.Digest():
 			return nil, remedy.With(fmt.Errorf("%s: an earlier add-on also defines %s", o.at, m.Title()),
-				"keep one of the two, or list this add-on first")
+				"remove one of the two definitions, or move this add-on before the other one in the spec")
 		}
 	}
 	return out, nil

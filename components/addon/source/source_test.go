@@ -119,7 +119,7 @@ func TestWhatTheClusterGetsBeforeIsKnownAndNotThereTwice(t *testing.T) {
 		"new.yaml":  {"Factory south", ""}, // its definition, and the namespace, are there
 		"same.yaml": {"", ""},
 		"other.yaml": {"", "other.yaml: line 1: an earlier add-on also defines Secret shop/settings; " +
-			"keep one of the two, or list this add-on first"},
+			"remove one of the two definitions, or move this add-on before the other one in the spec"},
 	} {
 		objects, err := source.Reader{Dir: dir, Before: before}.Manifests(spec.Manifests{Path: name, Namespace: "shop"})
 		says := ""

@@ -68,7 +68,7 @@ func (r Reader) values(c spec.Chart, secret func(variable string) string) ([]byt
 		})
 		if err != nil || !placed {
 			return nil, remedy.With(fmt.Errorf("secretValues: %q is not a valid value path", path),
-				"use the path syntax of helm --set, such as auth.password or users[0].password")
+				"use the path syntax of \"helm --set\", such as auth.password or users[0].password")
 		}
 	}
 	return json.Marshal(out)

@@ -103,7 +103,7 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 		return nil, errors.New("the key is not a PEM file")
 	}
 	if strings.HasPrefix(block.Type, "ENCRYPTED ") {
-		return nil, remedy.With(errors.New("encrypted keys, such as those from cosign generate-key-pair, are not supported"),
+		return nil, remedy.With(errors.New("encrypted keys, such as those from \"cosign generate-key-pair\", are not supported"),
 			"generate a signing key: openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bundle.key")
 	}
 	if key, err := x509.ParseECPrivateKey(block.Bytes); err == nil {

@@ -84,7 +84,7 @@ func indexAt(ctx context.Context, at oras.ReadOnlyTarget, tag string) (ocispec.I
 		return index, nil
 	}
 	if err == nil && root.MediaType != ocispec.MediaTypeImageIndex {
-		err = fmt.Errorf("%s is not a bundle: %s", tag, root.MediaType)
+		err = fmt.Errorf("tag %s is not a bundle: its media type is %s", tag, root.MediaType)
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &index)
@@ -287,7 +287,7 @@ func checkSignatures(ctx context.Context, from oras.ReadOnlyGraphTarget, manifes
 	if found == 0 {
 		return errors.New("the bundle is not signed")
 	}
-	return errors.New("the bundle was signed with another key")
+	return errors.New("the bundle's signature does not match the trusted public key")
 }
 
 // receive takes a bundle whose manifest is trusted: that has the digests of all else.

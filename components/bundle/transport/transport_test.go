@@ -143,7 +143,7 @@ func TestWhatNobodyVouchesForIsRefused(t *testing.T) {
 		want               string // empty: it is taken
 	}{
 		"without a signature":      {"unsigned", version, "amd64", Trust{Key: key.Public()}, "the bundle is not signed"},
-		"of somebody else":         {"foreign", version, "arm64", Trust{Key: key.Public()}, "the bundle was signed with another key"},
+		"of somebody else":         {"foreign", version, "arm64", Trust{Key: key.Public()}, "the bundle's signature does not match the trusted public key"},
 		"of whom it is":            {"foreign", version, "arm64", Trust{Key: other.Public()}, ""},
 		"for another architecture": {"unsigned", version, "arm64", Trust{Digest: root}, "there is no bundle for arm64, only for amd64"},
 		"of another version":       {"unsigned", "v1.36.8", "amd64", Trust{Digest: root}, "the bundle has Kubernetes v1.37.3 for amd64"},

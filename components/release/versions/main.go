@@ -62,7 +62,7 @@ func newer() ([]raise, error) {
 				return nil, err
 			}
 			if other := versions[c.Version]; other != "" && next.to != next.from {
-				return nil, fmt.Errorf("%s and %s are both %s: references to that version are ambiguous; update one of them manually", c.Name, other, c.Version)
+				return nil, fmt.Errorf("%s and %s both have version %s, so references to that version are ambiguous; update one of the two components manually", c.Name, other, c.Version)
 			}
 			versions[c.Version] = c.Name
 			if next.to != next.from {

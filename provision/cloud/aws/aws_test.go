@@ -199,7 +199,7 @@ func TestMachinesWithoutStateAreNeverMadeAgain(t *testing.T) {
 func TestMachinesThatTheStateDoesNotKnowAreNamed(t *testing.T) {
 	for twice, want := range map[bool]string{
 		true:  "AWS has 2 resources named dev-cp-1 with the tag " + clusterTag + "=dev: i-0a, i-0b; delete all but one",
-		false: "that are not in the state of cluster dev: i-0a, i-0b; delete them, or remove their cluster tag",
+		false: "that are not recorded in the Pulumi state of cluster dev: i-0a, i-0b; delete them, or remove their cluster tag",
 	} {
 		c := parse(t, bastion)
 		c.Seen.Founded = true
@@ -283,7 +283,7 @@ func TestLeftoversAreWhatNobodyWouldDelete(t *testing.T) {
 		t.Errorf("left are %v, want %v", got, theirs)
 	}
 	c.Seen.Pending = nil
-	stray := layout.Leftover{Type: subnetType, ID: "subnet-stray", Text: "subnet subnet-stray (created by clusterctl but missing from its state)"}
+	stray := layout.Leftover{Type: subnetType, ID: "subnet-stray", Text: "subnet subnet-stray (created by clusterctl but not recorded in the Pulumi state)"}
 	if got, want := left(c), append(theirs, stray); !slices.Equal(got, want) {
 		t.Errorf("left are %v, want %v", got, want)
 	}

@@ -130,7 +130,7 @@ func (b *builder) strays() ([]layout.Leftover, error) {
 		}
 		for _, id := range ids {
 			stray := left(typ, id)
-			stray.Text += " (created by clusterctl but missing from its state)"
+			stray.Text += " (created by clusterctl but not recorded in the Pulumi state)"
 			out = append(out, stray)
 		}
 	}

@@ -91,7 +91,7 @@ func (b *builder) pending(kind, name string) ([]string, error) {
 	}
 	var out map[string]any
 	if err := b.Look(by.token, args, &out); err != nil && !missing(err) {
-		return nil, fmt.Errorf("look up %s in AWS: %w", name, err)
+		return nil, fmt.Errorf("cannot look up %s in AWS: %w", name, err)
 	}
 	mark, _ := out["tags"].(map[string]any)
 	id, _ := out[by.result].(string)
@@ -215,10 +215,10 @@ func (b *builder) newestImage(i spec.AWSImage) (string, error) {
 		Id string `pulumi:"id"`
 	}
 	if err := b.Look(imageFunction, args, &ami); err != nil {
-		return "", fmt.Errorf("find the image %s of account %s: %w", i.Name, i.Owner, err)
+		return "", fmt.Errorf("cannot look up the image %s owned by account %s: %w", i.Name, i.Owner, err)
 	}
 	if ami.Id == "" {
-		return "", errors.New("AWS has no image " + i.Name + " of account " + i.Owner)
+		return "", errors.New("AWS has no image " + i.Name + " owned by account " + i.Owner)
 	}
 	return ami.Id, nil
 }

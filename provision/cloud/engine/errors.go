@@ -19,7 +19,7 @@ type PassphraseError struct {
 
 func (e *PassphraseError) Error() string {
 	if e.Missing {
-		return fmt.Sprintf("the Pulumi state is encrypted and %s is missing; %s", e.Path,
+		return fmt.Sprintf("the Pulumi state is encrypted, and its passphrase file %s is missing; %s", e.Path,
 			remedy.Text("restore the file from a backup, or set PULUMI_CONFIG_PASSPHRASE"))
 	}
 	return fmt.Sprintf("the passphrase of the Pulumi state is incorrect, and nothing was changed; %s",
@@ -62,7 +62,7 @@ func (e *Engine) lacks(text string) (*PluginError, bool) {
 type CredentialsError struct{ Text string }
 
 func (e *CredentialsError) Error() string {
-	return fmt.Sprintf("the cloud rejected the credentials: %s; %s", e.Text, remedy.Text("renew them and run the same command again"))
+	return fmt.Sprintf("the cloud rejected the credentials: %s; %s", e.Text, remedy.Text("renew the credentials and run the same command again"))
 }
 
 // ExitCode is the contract's code for a host, here the cloud, that refuses.

@@ -29,7 +29,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		},
 		"credentials ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::aws:ec2/vpc:Vpc::dev", text: "ExpiredToken: the security token included in the request is expired"}},
-			want: "*engine.CredentialsError: the cloud rejected the credentials: ExpiredToken: the security token included in the request is expired; renew them and run the same command again",
+			want: "*engine.CredentialsError: the cloud rejected the credentials: ExpiredToken: the security token included in the request is expired; renew the credentials and run the same command again",
 		},
 		"credentials of GCP ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::gcp:compute/network:Network::dev", text: "googleapi: Error 401: Request had invalid authentication credentials. Expected OAuth 2 access token, login cookie or other valid authentication credential., authError"}},

@@ -101,7 +101,7 @@ func (e *Engine) owners(ctx context.Context, s *auto.Stack) ([]Owner, error) {
 	if owners := ownersOf(err.Error()); len(owners) > 0 {
 		return owners, nil
 	}
-	return nil, e.explain("check the lock of the Pulumi state", err, nil)
+	return nil, e.explain("cannot determine whether the Pulumi state is locked", err, nil)
 }
 
 func ownersIn(dir, stack string) []Owner {
@@ -155,8 +155,8 @@ func (e *Engine) clearDeadLock(ctx context.Context, s *auto.Stack) error {
 			return lockedBy([]Owner{o})
 		}
 	}
-	e.o.Log.Info("release a stale Pulumi lock", "owner", owners[0].String())
-	return e.explain("release a stale Pulumi lock", s.Cancel(ctx), nil)
+	e.o.Log.Info("releasing a stale Pulumi lock", "owner", owners[0].String())
+	return e.explain("cannot release a stale Pulumi lock", s.Cancel(ctx), nil)
 }
 
 // Unlock releases the lock of the state, of owners that were shown. A *LockedError names one that
@@ -175,7 +175,7 @@ func (e *Engine) Unlock(ctx context.Context, shown []Owner) error {
 			return lockedBy([]Owner{o})
 		}
 	}
-	return e.explain("release the lock of the Pulumi state", s.Cancel(ctx), nil)
+	return e.explain("cannot unlock the Pulumi state", s.Cancel(ctx), nil)
 }
 
 func (o Owner) is(other Owner) bool {

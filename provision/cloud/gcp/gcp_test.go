@@ -198,7 +198,7 @@ func TestMachinesOfOthersAreNeverTakenOver(t *testing.T) {
 		c := load(t, "", "")
 		c.Seen.Founded = true
 		err := r.Run(Program(c))
-		if err == nil || !strings.Contains(err.Error(), "use the host names of cluster gcp: projects/my-project/zones/europe-west3-a/instances/gcp-default-1; give the cluster another name, or delete those machines") {
+		if err == nil || !strings.Contains(err.Error(), "do not belong to cluster gcp but have the same names as its hosts: projects/my-project/zones/europe-west3-a/instances/gcp-default-1; give the cluster another name, or delete those machines") {
 			t.Errorf("labelled %v: %v", labels, err)
 		}
 	}

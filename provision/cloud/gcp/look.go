@@ -130,7 +130,7 @@ func (b *builder) find(kind, name, place string) (id string, ours bool, err erro
 	}
 	err = b.Look(by.token, args, &out)
 	if err != nil && !strings.Contains(err.Error(), "not found") && !strings.Contains(err.Error(), "notFound") {
-		return "", false, fmt.Errorf("look up %s in GCP: %w", name, err)
+		return "", false, fmt.Errorf("cannot look up %s in GCP: %w", name, err)
 	}
 	if err != nil || out.SelfLink == "" && (out.Id == "" || kind != accountType && kind != routerNatType) {
 		return "", false, nil
@@ -162,7 +162,7 @@ func (b *builder) newestImage(i spec.GCPImage) (string, error) {
 	}
 	args := map[string]any{"project": i.Project, "family": i.Family}
 	if err := b.Look(imageFunction, args, &out); err != nil {
-		return "", fmt.Errorf("find the image of family %s in project %s: %w", i.Family, i.Project, err)
+		return "", fmt.Errorf("cannot look up the newest image of family %s in project %s: %w", i.Family, i.Project, err)
 	}
 	if out.Name == "" {
 		return "", fmt.Errorf("project %s has no image of family %s", i.Project, i.Family)

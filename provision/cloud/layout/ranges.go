@@ -75,7 +75,7 @@ func awsRanges(a *spec.AWS) ([]netip.Prefix, error) {
 			return nil, err
 		}
 		if out[i], err = netip.ParsePrefix(s.HostCIDR); err != nil {
-			return nil, fmt.Errorf("host range of subnet %s: %w", s.ID, err)
+			return nil, fmt.Errorf("invalid hostCIDR of subnet %s: %w", s.ID, err)
 		}
 	}
 	return out, nil

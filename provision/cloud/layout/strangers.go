@@ -20,14 +20,14 @@ type StrangersError struct {
 func (e *StrangersError) Error() string {
 	ids := strings.Join(e.IDs, ", ")
 	if e.Foreign {
-		return fmt.Sprintf("%s has other machines that use the host names of cluster %s: %s; %s", e.Cloud, e.Cluster, ids,
+		return fmt.Sprintf("%s has machines that do not belong to cluster %s but have the same names as its hosts: %s; %s", e.Cloud, e.Cluster, ids,
 			remedy.Text("give the cluster another name, or delete those machines"))
 	}
 	if !e.Founded {
-		return fmt.Sprintf("there is no state of cluster %s, but %s has machines %s: %s; %s", e.Cluster, e.Cloud, e.Mark, ids,
+		return fmt.Sprintf("no saved state was found for cluster %s, but %s has machines %s: %s; %s", e.Cluster, e.Cloud, e.Mark, ids,
 			remedy.Text("restore the state directory from a backup, or delete the machines if they are unused"))
 	}
-	return fmt.Sprintf("%s has machines %s that are not in the state of cluster %s: %s; %s", e.Cloud, e.Mark, e.Cluster, ids,
+	return fmt.Sprintf("%s has machines %s that are not recorded in the Pulumi state of cluster %s: %s; %s", e.Cloud, e.Mark, e.Cluster, ids,
 		remedy.Text("delete them, or remove their cluster tag"))
 }
 

@@ -46,7 +46,7 @@ func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string
 		return nil, nil
 	}
 	if getenv("VSPHERE_USER") == "" {
-		return nil, fmt.Errorf("log in to %s: VSPHERE_USER is not set", p.v.Server)
+		return nil, fmt.Errorf("cannot log in to %s: VSPHERE_USER is not set", p.v.Server)
 	}
 	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
 	defer cancel()
@@ -55,7 +55,7 @@ func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string
 		return nil, fmt.Errorf("connect to %s: %w", p.v.Server, err)
 	}
 	if err := p.client.Login(ctx, url.UserPassword(getenv("VSPHERE_USER"), getenv("VSPHERE_PASSWORD"))); err != nil {
-		return nil, fmt.Errorf("log in to %s: %w", p.v.Server, err)
+		return nil, fmt.Errorf("cannot log in to %s: %w", p.v.Server, err)
 	}
 	defer func() { _ = p.client.Logout(ctx) }()
 	session, err := p.client.SessionManager.UserSession(ctx)
@@ -119,7 +119,7 @@ func (p *preflight) require(ctx context.Context, field string, on mo.Reference, 
 		}
 	}
 	if len(missing) > 0 {
-		p.add(field, "the user lacks the privileges "+strings.Join(missing, ", "))
+		p.add(field, "the vCenter user lacks the privileges "+strings.Join(missing, ", "))
 	}
 }
 
@@ -158,7 +158,7 @@ func (p *preflight) checkNetwork(ctx context.Context, cluster *mo.ClusterCompute
 			return
 		}
 	}
-	p.add("network", fmt.Sprintf("%s is not connected to cluster %s", p.v.Network, p.v.Cluster))
+	p.add("network", fmt.Sprintf("%s is not connected to vSphere cluster %s", p.v.Network, p.v.Cluster))
 }
 
 // findTemplate returns the template that is cloned: the one that the state records, or else the one in the spec.
@@ -196,8 +196,8 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 			remedy.Text("install open-vm-tools in the template, or set skipChecks: [guest-tools] if the tools are installed but the template was never booted")))
 	}
 	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
-		p.c.Note(fmt.Sprintf("template %s has a vApp transport, so cloud-init may select its OVF datasource and ignore the host's configuration; %s", p.v.Template,
-			remedy.Text("disable the vApp options of the template, or list VMware first in its datasource_list")))
+		p.c.Note(fmt.Sprintf("template %s has an OVF environment transport enabled in its vApp options, so cloud-init may select its OVF datasource and ignore the host's configuration; %s", p.v.Template,
+			remedy.Text("disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list")))
 	}
 	p.checkDisks(object.VirtualDeviceList(vm.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil)))
 	if vm.Summary.Storage == nil {
@@ -208,7 +208,7 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 
 func (p *preflight) checkDisks(disks object.VirtualDeviceList) {
 	if len(disks) != 1 {
-		p.add("template", fmt.Sprintf("%s must have one disk, has %d", p.v.Template, len(disks)))
+		p.add("template", fmt.Sprintf("%s must have exactly one disk but has %d", p.v.Template, len(disks)))
 		return
 	}
 	need := (disks[0].(*types.VirtualDisk).CapacityInKB*1024 + gib - 1) / gib

@@ -66,8 +66,8 @@ func TestPreflight(t *testing.T) {
 	object.VirtualDeviceList(template.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil))[0].(*types.VirtualDisk).CapacityInKB = 60 << 20
 	authorization.denied, v.Network = []string{"StorageProfile.View", "VirtualMachine.Config.SwapPlacement"}, "missing"
 	const network, disk = "vsphere.network: network 'missing' not found", "vsphere.controlPlane.rootDisk.sizeGiB: must be at least 60"
-	const vApp = "; disable the vApp options of the template, or list VMware first in its datasource_list"
-	expect("server: the user lacks the privileges StorageProfile.View", "folder: the user lacks the privileges VirtualMachine.Config.SwapPlacement", network,
+	const vApp = "; disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list"
+	expect("server: the vCenter user lacks the privileges StorageProfile.View", "folder: the vCenter user lacks the privileges VirtualMachine.Config.SwapPlacement", network,
 		"; install open-vm-tools in the template, or set skipChecks: [guest-tools] if the tools are installed but the template was never booted", disk, "datastore: has 10 GiB free", vApp)
 
 	v.SkipChecks = []string{"guest-tools", "datastore-space", "privileges"}

@@ -96,7 +96,7 @@ func (b *builder) id(getter, what, name string, more map[string]any) (string, er
 		Id string `pulumi:"id"`
 	}
 	if err := b.call(getter, args, &out); err != nil {
-		return "", fmt.Errorf("find %s %s in vCenter: %w", what, name, err)
+		return "", fmt.Errorf("cannot look up %s %s in vCenter: %w", what, name, err)
 	}
 	if out.Id == "" {
 		return "", fmt.Errorf("the vCenter has no %s %s", what, name)
@@ -116,7 +116,7 @@ func (b *builder) places() (err error) {
 			ResourcePoolId string `pulumi:"resourcePoolId"`
 		}
 		if err := b.call("getComputeCluster", map[string]any{"name": b.v.Cluster, "datacenterId": b.datacenter}, &out); err != nil {
-			return fmt.Errorf("find cluster %s in vCenter: %w", b.v.Cluster, err)
+			return fmt.Errorf("cannot look up compute cluster %s in vCenter: %w", b.v.Cluster, err)
 		}
 		b.computeCluster, b.pool = out.Id, out.ResourcePoolId
 	}
@@ -145,10 +145,10 @@ func (b *builder) origin() error {
 	known := b.c.Seen.Images[b.v.Template]
 	switch {
 	case err != nil && (known == "" || !missing(err)):
-		return fmt.Errorf("find template %s in vCenter: %w", b.v.Template, err)
+		return fmt.Errorf("cannot look up template %s in vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
-			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s differs from the template that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to use the new template, rename it "+
+			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("the template now named %s is not the one that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to use the new template, give it a different name "+
 				"and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
 		}
 		b.template.Id = known
@@ -169,7 +169,7 @@ func (b *builder) look() error {
 			Id string `pulumi:"id"`
 		}
 		if err := b.call("getFolder", map[string]any{"path": place}, &out); err != nil && !missing(err) {
-			return fmt.Errorf("look up the folder %s in vCenter: %w", place, err)
+			return fmt.Errorf("cannot look up folder %s in vCenter: %w", place, err)
 		}
 		if out.Id != "" {
 			b.Adopt[folderType+" "+b.name] = place
@@ -185,7 +185,7 @@ func (b *builder) look() error {
 		}
 		err := b.call("getVirtualMachine", map[string]any{"name": m.Name, "datacenterId": b.datacenter, "folder": b.folderPath()}, &out)
 		if err != nil && !missing(err) {
-			return fmt.Errorf("look up %s in vCenter: %w", m.Name, err)
+			return fmt.Errorf("cannot look up virtual machine %s in vCenter: %w", m.Name, err)
 		}
 		if err != nil || out.Id == "" {
 			continue

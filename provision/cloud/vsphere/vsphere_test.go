@@ -112,8 +112,8 @@ func TestTemplateStaysTheOneThatWasFound(t *testing.T) {
 	var notes []string
 	c.Notes = &notes
 	run(t, c)
-	if len(notes) != 1 || !strings.HasPrefix(notes[0], "template debian-12 differs from the template that the hosts were cloned from; "+
-		"to use the new template, rename it and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace ") {
+	if len(notes) != 1 || !strings.HasPrefix(notes[0], "the template now named debian-12 is not the one that the hosts were cloned from; "+
+		"to use the new template, give it a different name and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace ") {
 		t.Errorf("the preview says %q", notes)
 	}
 }
@@ -128,7 +128,7 @@ func TestTemplateThatIsGoneHindersNothing(t *testing.T) {
 	}
 	c := load(t, "", "")
 	r := &cloudtest.Recorder{Fails: gone}
-	if err := r.Run(Program(c)); err == nil || !strings.Contains(err.Error(), "find template debian-12 in vCenter") {
+	if err := r.Run(Program(c)); err == nil || !strings.Contains(err.Error(), "cannot look up template debian-12 in vCenter") {
 		t.Errorf("a new cluster: %v", err)
 	}
 	c.Seen = layout.Seen{Founded: true, Images: map[string]string{"debian-12": "the old one"}}

@@ -25,7 +25,7 @@ type loginError struct {
 }
 
 func (e *loginError) Error() string {
-	text := fmt.Sprintf("login as %s refused (offered %s): %v", e.user, strings.Join(e.offered, ", "), e.err)
+	text := fmt.Sprintf("login as %s refused (keys offered: %s): %v", e.user, strings.Join(e.offered, ", "), e.err)
 	return strings.Join(append([]string{text}, e.invalid...), "; ")
 }
 
@@ -100,7 +100,7 @@ func (h *Host) remember(key ssh.PublicKey) {
 // openAgent gives the agent's keys. They sign as long as the credentials are not closed.
 func (c *credentials) openAgent(socket string) ([]ssh.Signer, error) {
 	if socket == "" {
-		return nil, errors.New("no agent")
+		return nil, errors.New("no SSH agent is configured")
 	}
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
@@ -155,7 +155,7 @@ func (c *credentials) refused(user string, err error) *loginError {
 		}
 	}
 	if out.offered == nil {
-		out.offered = []string{"no key"}
+		out.offered = []string{"none"}
 	}
 	return out
 }
@@ -178,7 +178,7 @@ func (k *offeredKey) PublicKey() ssh.PublicKey {
 func (k *offeredKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
 	name := describe(k.Signer.PublicKey())
 	notice := time.AfterFunc(noticeAfter, func() {
-		k.creds.notice("waiting for a signature with key " + name + ": touch the security key or confirm in the agent")
+		k.creds.notice("waiting for a signature with key " + name + ": touch the security key or approve the request in your SSH agent")
 	})
 	defer notice.Stop()
 	k.creds.waitForPerson()

@@ -96,10 +96,10 @@ func TestPublicKeyFilePicksTheAgentsKey(t *testing.T) {
 	wantOneTry(t, s, keys[7])
 
 	err := hello(t, open(t, inv, sshhost.Options{AgentSocket: startAgent(t, keys[:3]...)}))
-	wantUnreachable(t, err, "no matching private key in the agent",
+	wantUnreachable(t, err, "is not available (it is not loaded in the SSH agent)",
 		"; add the private key with ssh-add, or set keyPath to the private key file")
 	err = hello(t, open(t, inv, sshhost.Options{}))
-	wantUnreachable(t, err, "no agent")
+	wantUnreachable(t, err, "no SSH agent is configured")
 }
 
 func TestAgentWithTenKeysWorksThroughABastion(t *testing.T) {
@@ -126,7 +126,7 @@ func TestEncryptedKeyWithoutAgentIsFinal(t *testing.T) {
 	inv.SSH.KeyPath = keyFile(t, "secret phrase")
 	start := time.Now()
 	err := hello(t, open(t, inv, sshhost.Options{ConnectTimeout: time.Hour}))
-	wantUnreachable(t, err, "key is encrypted, no agent", "; start ssh-agent and run: ssh-add '"+inv.SSH.KeyPath+"'")
+	wantUnreachable(t, err, "key is encrypted", "(no SSH agent is configured)", "; start ssh-agent and run: ssh-add '"+inv.SSH.KeyPath+"'")
 	if took := time.Since(start); took > time.Minute || s.Startups() > 1 { // which shows that the host is there
 		t.Errorf("took %v and %d connections", took, s.Startups())
 	}
@@ -201,7 +201,7 @@ func TestDefaultKeyFilesFollowTheAgents(t *testing.T) {
 		}
 	}
 	err := hello(t, open(t, s.Inventory("h1"), sshhost.Options{}))
-	wantUnreachable(t, err, "no SSH key is available", "no agent",
+	wantUnreachable(t, err, "no SSH key is available", "no SSH agent is configured",
 		"; start ssh-agent and add a key with ssh-add, or set keyPath")
 }
 

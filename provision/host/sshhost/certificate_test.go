@@ -162,7 +162,7 @@ func TestTokensKeyIsSignedByTheAgentHoweverLongTheTouchTakes(t *testing.T) {
 	wantUnreachable(t, hello(t, open(t, inv, o)),
 		"log in as root: timed out after ", "; run the command again and respond to the security key")
 	o.AgentSocket = ""
-	wantUnreachable(t, hello(t, open(t, inv, o)), "no matching private key in the agent, no agent", "ssh-add")
+	wantUnreachable(t, hello(t, open(t, inv, o)), "is not available (no SSH agent is configured)", "ssh-add")
 }
 
 // TestAServerMayTakeItsTimeToLogIn: it has answered, so no firewall is in between and the host is up.
@@ -175,7 +175,7 @@ func TestAServerMayTakeItsTimeToLogIn(t *testing.T) {
 	}
 	o.LoginTimeout = 200 * time.Millisecond
 	wantUnreachable(t, hello(t, open(t, inv, o)), "log in as root: timed out after ",
-		"; check the host's DNS servers and PAM modules for delays, or set UseDNS no in sshd_config")
+		"; check the host's DNS servers and PAM modules for delays, or set \"UseDNS no\" in sshd_config")
 }
 
 func TestSecondFactorIsAskedOncePerBastion(t *testing.T) {

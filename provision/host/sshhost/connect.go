@@ -336,7 +336,7 @@ func (e *slowLoginError) Error() string {
 
 func (e *slowLoginError) remedy() remedy.Text {
 	if !e.person {
-		return "check the host's DNS servers and PAM modules for delays, or set UseDNS no in sshd_config"
+		return "check the host's DNS servers and PAM modules for delays, or set \"UseDNS no\" in sshd_config"
 	}
 	return "run the command again and respond to the security key, agent or server prompt before the timeout"
 }
@@ -358,7 +358,7 @@ func remedyOf(err error) remedy.Text {
 	}
 	var dns *net.DNSError
 	if errors.As(err, &dns) && dns.IsNotFound {
-		return "check the name in the spec, or give the IP address"
+		return "check the hostname in the spec, or use an IP address instead"
 	}
 	return ""
 }

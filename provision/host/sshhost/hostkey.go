@@ -36,7 +36,7 @@ func (e *HostKeyError) Error() string {
 	if len(e.Known) == 0 {
 		return fmt.Sprintf("host key is not known: the host presented %s", e.Shown)
 	}
-	return fmt.Sprintf("host key changed: the host presented %s, expected %s", e.Shown, strings.Join(e.Known, ", "))
+	return fmt.Sprintf("host key changed: the host presented %s, but the known key is %s", e.Shown, strings.Join(e.Known, ", "))
 }
 
 func (e *HostKeyError) remedy() remedy.Text {
@@ -50,7 +50,7 @@ func (e *HostKeyError) remedy() remedy.Text {
 	for _, a := range e.Way {
 		way += remedy.Word(a) + " "
 	}
-	return remedy.Textf("compare the fingerprint on the host's console, then accept it once with: ssh -o UserKnownHostsFile='\"%s\"' %s-p %s %s@%s",
+	return remedy.Textf("verify this fingerprint on the host's console, then connect once to accept the key: ssh -o UserKnownHostsFile='\"%s\"' %s-p %s %s@%s",
 		e.File, way, port, e.User, at)
 }
 
@@ -123,7 +123,7 @@ func (h *Host) hostKeyError(err error, key ssh.PublicKey) error {
 	out := &HostKeyError{Host: h.name, Addr: h.addr, User: h.ssh.User, Way: proxyArgs(h.ssh), Shown: describe(key), File: h.knownHostsFile()}
 	var ke *xknownhosts.KeyError
 	if !errors.As(err, &ke) {
-		return fmt.Errorf("check host key %s: %w", describe(key), err)
+		return fmt.Errorf("cannot verify host key %s: %w", describe(key), err)
 	}
 	for i, k := range ke.Want {
 		if i == 0 {

@@ -115,7 +115,7 @@ func TestUnknownHostIsRefusedWithItsFingerprint(t *testing.T) {
 	for _, file := range []string{known(t), filepath.Join(t.TempDir(), "not there")} {
 		err := hello(t, open(t, checked(t, s, file), sshhost.Options{}))
 		wantUnreachable(t, err, "host key is not known", ssh.FingerprintSHA256(s.HostKeys()[0]),
-			"; compare the fingerprint on the host's console, then accept it once with: ssh -o UserKnownHostsFile='\""+file,
+			"; verify this fingerprint on the host's console, then connect once to accept the key: ssh -o UserKnownHostsFile='\""+file,
 			fmt.Sprintf("-p %d root@127.0.0.1", s.Addr().Port))
 		if s.Startups() > 2 {
 			t.Errorf("%d connections", s.Startups())
@@ -208,7 +208,7 @@ func TestAdviceToAcceptAHostKeyLeadsThroughTheBastions(t *testing.T) {
 	first.User, second.Bastion, inv.SSH.Bastion = "jump", &first, &second
 	err := hello(t, open(t, inv, sshhost.Options{}))
 	wantUnreachable(t, err, "host key is not known")
-	_, command, _ := strings.Cut(err.Error(), "accept it once with: ssh ")
+	_, command, _ := strings.Cut(err.Error(), "connect once to accept the key: ssh ")
 	// Nobody is there to say yes. What follows is the login, which may fail.
 	out, _ := exec.CommandContext(t.Context(), "sh", "-c", "ssh -o StrictHostKeyChecking=accept-new "+command+" true").CombinedOutput()
 	if err := hello(t, open(t, inv, sshhost.Options{})); err != nil {
@@ -233,7 +233,7 @@ func TestWhyAHostIsNotReachedDecidesWhatHelps(t *testing.T) {
 		"refused key":        {sshhost.Options{}, false, "add the key to root's authorized_keys on the host"},
 		"refused connection": {sshhost.Options{Dial: dial(syscall.ECONNREFUSED)}, false, "check that sshd is running and"},
 		"no way from here":   {sshhost.Options{Dial: dial(syscall.ENETUNREACH)}, false, "check this machine's network or VPN for a route to the host"},
-		"no such name":       {sshhost.Options{Dial: dial(&net.DNSError{IsNotFound: true})}, false, "check the name in the spec, or give the IP address"},
+		"no such name":       {sshhost.Options{Dial: dial(&net.DNSError{IsNotFound: true})}, false, "check the hostname in the spec, or use an IP address instead"},
 		"no route":           {sshhost.Options{Dial: dial(syscall.EHOSTUNREACH)}, true, "check that the host is up and that no firewall blocks SSH"},
 		"no answer":          {sshhost.Options{Dial: dial(os.ErrDeadlineExceeded)}, true, "check that the host is up"},
 	} {

@@ -112,7 +112,7 @@ func agents(path string, pub ssh.PublicKey, held []ssh.Signer, agentErr error) (
 		return key, nil
 	}
 	return nil, &KeyError{Path: path, Err: agentErr,
-		Reason: fmt.Sprintf("the public key %s has no matching private key in the agent%s", describe(pub), because(agentErr)),
+		Reason: fmt.Sprintf("the private key for public key %s is not available%s", describe(pub), because(agentErr)),
 		Remedy: "add the private key with ssh-add, or set keyPath to the private key file"}
 }
 
@@ -138,7 +138,7 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	}
 	if r.o.Passphrase == nil {
 		return nil, &KeyError{Path: path, Err: err,
-			Reason: "the key is encrypted" + because(agentErr) + " and a passphrase prompt is not possible",
+			Reason: "the key is encrypted, clusterctl cannot prompt for the passphrase, and no decrypted copy is available" + because(agentErr),
 			Remedy: remedy.Textf("start ssh-agent and run: ssh-add '%s'", full)}
 	}
 	if pub == nil {
@@ -150,9 +150,9 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 // because explains an agent that holds nothing.
 func because(agentErr error) string {
 	if agentErr == nil {
-		return ", the agent does not hold it"
+		return " (it is not loaded in the SSH agent)"
 	}
-	return ", " + agentErr.Error()
+	return " (" + agentErr.Error() + ")"
 }
 
 // publicHalf reads the .pub file beside a private one; nil when there is none.

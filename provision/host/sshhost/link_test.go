@@ -114,7 +114,7 @@ func TestAServerThatOpensNoSessionAtAllIsFinal(t *testing.T) {
 	inv := hosttest.NewServer(t, hosttest.ServerOptions{MaxSessions: -1}).Inventory("h1")
 	inv.SSH.KeyPath = keyFile(t, "")
 	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})),
-		"; check MaxSessions and the restrictions of the key or user in sshd_config")
+		"; check the host's sshd_config for MaxSessions and for restrictions on the login user or key")
 }
 
 func TestSessionsStayBelowOurOwnLimit(t *testing.T) {
@@ -303,7 +303,7 @@ func TestBastionWithoutForwardingTellsWhatToDo(t *testing.T) {
 	inv := hosttest.NewServer(t, hosttest.ServerOptions{}).Inventory("h1")
 	jump := bastion.Inventory("").SSH
 	jump.KeyPath, inv.SSH.KeyPath, inv.SSH.Bastion = key, key, &jump
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "bastion 127.0.0.1", "; check AllowTcpForwarding, DisableForwarding and PermitOpen in its sshd_config")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "bastion 127.0.0.1", "; check AllowTcpForwarding, DisableForwarding and PermitOpen in the host's sshd_config")
 }
 
 func TestTargetBehindABastionIsTriedAgain(t *testing.T) {

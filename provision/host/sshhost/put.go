@@ -49,11 +49,11 @@ func (h *Host) Put(ctx context.Context, files ...host.File) error {
 func checkFile(f host.File) error {
 	switch {
 	case !path.IsAbs(f.Path), path.Clean(f.Path) != f.Path, f.Path == "/":
-		return errors.New("the path must be absolute and clean")
+		return errors.New("the path must be an absolute file path without \".\", \"..\" or extra slashes")
 	case strings.ContainsRune(f.Path, 0):
 		return errors.New("the path contains a NUL byte")
 	case f.Owner != "" && strings.ContainsAny(f.Owner, " \t\n\\"), strings.HasPrefix(f.Owner, "-"):
-		return fmt.Errorf("the owner %q is not user:group", f.Owner)
+		return fmt.Errorf("the owner %q is not in the form USER:GROUP", f.Owner)
 	case len(f.SHA256) != 64 || strings.Trim(f.SHA256, "0123456789abcdef") != "":
 		return fmt.Errorf("the SHA-256 %q is not 64 lower-case hexadecimal digits", f.SHA256)
 	case f.Size < 0 || f.Open == nil:
@@ -173,7 +173,7 @@ func putReason(kind, detail string, f host.File, said string) string {
 	case "digest":
 		return fmt.Sprintf("the uploaded file has SHA-256 %s, expected %s; %s", detail, f.SHA256, sendAgain)
 	case "directory":
-		return fmt.Sprintf("a directory exists at that path; %s", remedy.Text("remove it"))
+		return fmt.Sprintf("a directory exists at that path; %s", remedy.Text("move or delete the directory"))
 	case "mkdir":
 		return "create directory " + detail + said
 	case "owner":

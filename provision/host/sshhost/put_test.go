@@ -201,3 +201,11 @@ func TestBadFilesAreRefusedBeforeAnythingIsSent(t *testing.T) {
 		t.Errorf("%d connections were made", s.Startups())
 	}
 }
+
+func TestUploadOverADirectorySaysWhatToDo(t *testing.T) {
+	h, _, dir := putHost(t)
+	err := h.Put(t.Context(), ownFile(t, dir, 0o600, "x"))
+	if err == nil || !strings.Contains(err.Error(), "a directory exists at that path; move or delete the directory") {
+		t.Errorf("error %v", err)
+	}
+}

@@ -254,7 +254,7 @@ func (h *Host) signal(ctx context.Context, w *wire, x execution, sig ssh.Signal)
 	}
 	group := w.processGroup()
 	if group <= 1 { // 0 is kill's own group, 1 stands for all processes: kill(2)
-		return fmt.Errorf("process group %d cannot be sent a signal", group)
+		return fmt.Errorf("cannot send a signal to process group %d", group)
 	}
 	kill := execution{root: x.root, stdout: io.Discard, urgent: true, args: []string{
 		"sh", "-c", `kill -s "$1" -- "-$2"`, "clusterctl-kill", string(sig), strconv.Itoa(group)}}

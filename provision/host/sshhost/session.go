@@ -156,10 +156,10 @@ func (h *Host) lost(l *link, err error) error {
 // sessionError says that the server opens no session at all.
 type sessionError struct{ err error }
 
-func (e *sessionError) Error() string { return fmt.Sprintf("open a session: %v", e.err) }
+func (e *sessionError) Error() string { return fmt.Sprintf("cannot open an SSH session: %v", e.err) }
 func (e *sessionError) Unwrap() error { return e.err }
 func (e *sessionError) remedy() remedy.Text {
-	return "check MaxSessions and the restrictions of the key or user in sshd_config"
+	return "check the host's sshd_config for MaxSessions and for restrictions on the login user or key"
 }
 
 func pause(ctx context.Context, d time.Duration) error {
