@@ -129,7 +129,7 @@ func sameNameIsRefused(t *testing.T, c *cluster) {
 	other := &cluster{name: c.name, spec: filepath.Join(shared.work, "other", "cluster.yaml")}
 	other.write(t, haSpec(t))
 	for _, verb := range []string{"up", "down"} {
-		other.cli(t, verb, other.spec, "--yes").exits(t, 1).says(t, "belongs to the state directory", c.stateDir())
+		other.cli(t, verb, other.spec, "--yes").exits(t, 1).says(t, "already exists with the state directory", c.stateDir())
 	}
 	c.cli(t, "status", c.spec).exits(t, 0)
 }

@@ -72,8 +72,8 @@ func TestAKeyServiceTakesOverByARotationAlone(t *testing.T) {
 	}
 	for kms, want := range map[string]string{
 		"kms: {name: vault, socketPath: /run/b}": "",
-		"kms: {name: other, socketPath: /run/a}": "Secrets are encrypted with the KMS provider vault; to re-encrypt them: clusterctl certs rotate spec.yaml --encryption-key",
-		"":                                       "Secrets are encrypted with the KMS provider vault",
+		"kms: {name: other, socketPath: /run/a}": "Secrets are still encrypted with the KMS provider vault; to re-encrypt them: clusterctl certs rotate spec.yaml --encryption-key",
+		"":                                       "Secrets are still encrypted with the KMS provider vault",
 	} {
 		if err := prepare(kms, nil); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", kms, err)

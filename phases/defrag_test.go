@@ -135,7 +135,7 @@ func TestAFullEtcdTakesWritesAgainWithoutAMember(t *testing.T) {
 				}
 			}
 			if c.alarm != "" && err != nil && !strings.HasSuffix(err.Error(), "; replace any failed member: clusterctl replace spec.yaml HOST; "+
-				"then run the same command again, or etcd may soon be full again") {
+				"then repeat the defragmentation, otherwise etcd might soon be full again") {
 				t.Errorf("error %v", err)
 			}
 		})

@@ -146,7 +146,7 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	}
 	s, inv := parse(t, text)
 	_, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
-	if err == nil || !strings.Contains(err.Error(), "belongs to cluster of-another-one, but that cluster's keys are missing; restore the secrets in the cluster state from a backup") {
+	if err == nil || !strings.Contains(err.Error(), "is missing the keys for its cluster (UID of-another-one); restore the keys from a backup of the cluster state") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -227,8 +227,8 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 		text, says string
 		away       []string
 	}{
-		"new disks":  {text, "etcd data is missing on every control-plane host: ", []string{"worker-1"}},
-		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec, and cp-1, cp-2, cp-3 cannot be reached: ", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
+		"new disks":  {text, "etcd data is missing on every control-plane host (starting", []string{"worker-1"}},
+		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec, and cp-1, cp-2, cp-3 cannot be reached (starting", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
 	} {
 		for _, ran := range []bool{false, true} {
 			st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
@@ -268,7 +268,7 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 			out.Facts[resource.Aside{Host: name}.Key()] = resource.Present("data of an earlier life")
 		}
 	}
-	for moved, want := range map[int]string{2: "", 3: "cp-1 from https://192.0.2.11:2380, cp-2 from https://192.0.2.12:2380, cp-3 from https://192.0.2.13:2380; " +
+	for moved, want := range map[int]string{2: "", 3: "cp-1 (was https://192.0.2.11:2380), cp-2 (was https://192.0.2.12:2380), cp-3 (was https://192.0.2.13:2380); " +
 		"rebuild etcd from the members' current data: clusterctl etcd restore spec.yaml --from members; or restore one host's previous address, both on the host and in the spec"} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 		nextRun(t, st, text, hold)

@@ -17,7 +17,7 @@ import (
 
 // TestAnAPIServerOfAHostThatLeftIsNamed while it runs: cp-9 was dead when it was removed, and power is back.
 func TestAnAPIServerOfAHostThatLeftIsNamed(t *testing.T) {
-	const says = "an API server at 192.0.2.19 serves the cluster from a host that is not in the spec; "
+	const says = "an API server at 192.0.2.19 is serving this cluster, but its host is not in the spec; "
 	for _, c := range []struct {
 		address, node string
 		runs          bool

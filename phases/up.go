@@ -22,8 +22,8 @@ import (
 // screen. Nothing in it knows whether this is the first run.
 func Up() []engine.Phase {
 	return []engine.Phase{
-		{Name: "vacate", Doc: "remove departing hosts that are dead or whose address is reused", Waves: leaveWaves(cluster.Early)},
-		{Name: "os", Doc: "configure kernel modules, sysctls, swap and the host identity", Waves: osWaves},
+		{Name: "vacate", Doc: "remove a departing host early if its etcd member is dead or a new host needs its address", Waves: leaveWaves(cluster.Early)},
+		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: osWaves},
 		{Name: "bundle", Doc: "install binaries", Waves: programWaves},
 		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},
 		{Name: "apiserver", Doc: "start or update API servers", Waves: apiServerWaves},
@@ -32,7 +32,7 @@ func Up() []engine.Phase {
 		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlane},
 		{Name: "objects", Doc: "apply RBAC for nodes and users", Waves: bootstrapObjects, Replan: true},
 		{Name: "nodes", Doc: "start or update kubelets, kube-proxy and the pod network", Waves: nodeWaves, Gates: gate.Nodes},
-		{Name: "renewal", Doc: "install pre-issued certificates and the renewal timer", Waves: only(cluster.Everything, renewal.Component{}.Name())},
+		{Name: "renewal", Doc: "set up automatic certificate renewal", Waves: only(cluster.Everything, renewal.Component{}.Name())},
 		{Name: "gone", Doc: "remove departing hosts that are unreachable", Waves: leaveWaves(cluster.Gone)},
 		{Name: "addons", Doc: "apply add-ons", Waves: addonWaves, Gates: gate.Addons},
 		{Name: "leave", Doc: "drain and remove departing hosts", Waves: leaveWaves(cluster.Late), Replan: true, NeedsAPI: true},

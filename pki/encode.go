@@ -167,7 +167,7 @@ func (s *Secrets) Encode() ([]byte, error) {
 type NewerError struct{ Format int }
 
 func (e *NewerError) Error() string {
-	return fmt.Sprintf("written by a newer clusterctl (format %d, this version supports up to %d); %s", e.Format, formatRotated,
+	return fmt.Sprintf("written by a newer clusterctl (file format version %d; the newest supported is %d); %s", e.Format, formatRotated,
 		remedy.Text("use a newer release of clusterctl"))
 }
 

@@ -350,7 +350,7 @@ func TestSecretsOfAnEarlierProgramStayAsTheyAre(t *testing.T) {
 
 func TestANewerFormIsRefusedAsSuch(t *testing.T) {
 	_, err := Decode([]byte(`{"format": 3}`))
-	if want := "written by a newer clusterctl (format 3, this version supports up to 2); use a newer release of clusterctl"; err == nil || err.Error() != want {
+	if want := "written by a newer clusterctl (file format version 3; the newest supported is 2); use a newer release of clusterctl"; err == nil || err.Error() != want {
 		t.Errorf("got %v", err)
 	}
 }

@@ -181,7 +181,7 @@ func (b *builder) make(ctx context.Context, t *track, c release.Component, a rel
 	t.step(StepBuild)
 	err = t.long(ctx, func(ctx context.Context) error { return b.tools.compile(ctx, dir, a, program) })
 	if err != nil {
-		return record{}, fmt.Errorf("component %s, artifact %s: %w", c.Name, a.Name, err)
+		return record{}, fmt.Errorf("component %s: cannot compile %s: %w", c.Name, a.Name, err)
 	}
 	t.step(StepCheck)
 	if err := checkProgram(ctx, c.Name, a, program, b.tools.goos, b.tools.goarch); err != nil {
@@ -189,7 +189,7 @@ func (b *builder) make(ctx context.Context, t *track, c release.Component, a rel
 	}
 	t.step(StepPack)
 	if err := r.describe(ctx, program); err != nil {
-		return record{}, fmt.Errorf("artifact %s: cannot read the binary's Go build information: %w", a.Name, err)
+		return record{}, fmt.Errorf("cannot read the Go build information of binary %s: %w", a.Name, err)
 	}
 	r.Artifact, err = b.pack(ctx, c, a, program, filepath.Join(scratch, "image.tar"))
 	if err != nil {

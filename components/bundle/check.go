@@ -30,7 +30,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("component %s, artifact %s: the command %q reports %q, expected %q; either the pinned version or the variable that sets it (go build -ldflags -X) is wrong",
+	return fmt.Sprintf("component %s: binary %s has the wrong version: %q reports %q, expected %q",
 		e.Component, e.Artifact, e.Question, e.Got, e.Want)
 }
 
@@ -38,7 +38,7 @@ func (e *VersionError) Error() string {
 type ArchError struct{ Artifact, Want, Got string }
 
 func (e *ArchError) Error() string {
-	return fmt.Sprintf("artifact %s has the wrong binary format (found: %s; expected: %s)", e.Artifact, e.Got, e.Want)
+	return fmt.Sprintf("%s has the wrong binary format (found: %s; expected: %s)", e.Artifact, e.Got, e.Want)
 }
 
 // checkProgram asks the program at path all questions of its release entry. A
@@ -63,7 +63,7 @@ func checkProgram(ctx context.Context, component string, a release.Artifact, pat
 	for _, c := range a.Checks {
 		answer, err := ask(ctx, dir, qemu, path, c)
 		if err != nil {
-			return fmt.Errorf("component %s, artifact %s: %w", component, a.Name, err)
+			return fmt.Errorf("component %s: cannot check binary %s: %w", component, a.Name, err)
 		}
 		got := strings.TrimSpace(answer)
 		if m := regexp.MustCompile(c.Pattern).FindStringSubmatch(answer); m != nil {
@@ -113,7 +113,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	case agent := <-agents:
 		return agent, nil
 	default:
-		return "", fmt.Errorf("cannot check the binary's version: %q sent no request to the local test server", strings.Join(c.Args, " "))
+		return "", fmt.Errorf("%q sent no HTTP request, so its version cannot be read from the User-Agent header", strings.Join(c.Args, " "))
 	}
 }
 

@@ -38,7 +38,7 @@ func (t toolchain) payload(ctx context.Context, p release.Payload) (_ payload, e
 		cmd.Args = append(cmd.Args, pkg.Name+":"+t.goarch)
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return payload{}, remedy.With(fmt.Errorf("cannot download the %s packages of the bundled host tools: %w: %s", t.goarch, err, lastLines(string(out), 1)),
+		return payload{}, remedy.With(fmt.Errorf("cannot download the %s netfilter packages for the bundle: %w: %s", t.goarch, err, lastLines(string(out), 1)),
 			"enable the architecture: dpkg --add-architecture %s && apt-get update", t.goarch)
 	}
 	packages, err := packagesIn(ctx, dir)
@@ -48,7 +48,7 @@ func (t toolchain) payload(ctx context.Context, p release.Payload) (_ payload, e
 	root := filepath.Join(dir, "root")
 	files, err := payloadFiles(p, root, t.goarch)
 	if err != nil {
-		return payload{}, fmt.Errorf("cannot read the %s files of the bundled host tools: %w", t.goarch, err)
+		return payload{}, fmt.Errorf("cannot read the files of the downloaded %s netfilter packages: %w", t.goarch, err)
 	}
 	return newPayload(root, files, packages)
 }

@@ -103,7 +103,7 @@ func (b *builder) retarget(ctx context.Context, c release.Component, recipe stri
 		// The linker sets the version that the binaries report, so running them would not reveal another source.
 		selected, err := requiredVersion(pending, c.Module)
 		if err == nil && selected != c.Version {
-			err = fmt.Errorf("the build dependencies resolve module %s to version %s instead of the requested %s", c.Module, selected, c.Version)
+			err = fmt.Errorf("go mod tidy selected %s %s instead of the requested version %s", c.Module, selected, c.Version)
 		}
 		return err
 	})

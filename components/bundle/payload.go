@@ -46,7 +46,7 @@ type payload struct {
 func readPayload(ctx context.Context, p release.Payload) (payload, error) {
 	files, err := payloadFiles(p, "", runtime.GOARCH)
 	if err != nil {
-		return payload{}, remedy.With(fmt.Errorf("cannot copy the host tools from this machine into the bundle: %w", err),
+		return payload{}, remedy.With(fmt.Errorf("cannot copy nft, iptables and ipset from this machine into the bundle: %w", err),
 			"install their packages: apt-get install %s", strings.Join(p.Packages, " "))
 	}
 	packages, err := packagesOf(ctx, slices.Sorted(maps.Values(files)))
@@ -112,7 +112,7 @@ func packagesOf(ctx context.Context, paths []string) ([]library, error) {
 	}
 	found, err := exec.CommandContext(ctx, "dpkg-query", append([]string{"--search"}, candidates...)...).Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != 1) { // 1: some path is unknown
-		return nil, fmt.Errorf("dpkg-query cannot determine which packages provide the bundled host tools: %w", err)
+		return nil, fmt.Errorf("dpkg-query cannot determine which packages provide nft, iptables, ipset and their libraries: %w", err)
 	}
 	owners := map[string]string{}
 	for line := range strings.Lines(string(found)) {

@@ -45,9 +45,9 @@ func (f Format) Check() error {
 	if f.Version <= CurrentFormat {
 		return nil
 	}
-	err := fmt.Errorf("the cluster uses format version %d, but this clusterctl release can modify only clusters with format version %d or lower", f.Version, CurrentFormat)
+	err := fmt.Errorf("the cluster was modified by a newer release of clusterctl: its configuration format is version %d, and this release supports up to version %d", f.Version, CurrentFormat)
 	if f.Tool == "" {
-		return remedy.With(err, "upgrade to a release that supports format version %d", f.Version)
+		return remedy.With(err, "upgrade to a release that supports configuration format version %d", f.Version)
 	}
 	return remedy.With(err, "upgrade this binary to version %s or later", f.Tool)
 }

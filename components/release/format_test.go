@@ -18,7 +18,7 @@ func TestNewDefaultsApplyOnlyToNewClusters(t *testing.T) {
 func TestANewerFormatNamesTheToolToUse(t *testing.T) {
 	for tool, want := range map[string]string{
 		"v9.1.0": "; upgrade this binary to version v9.1.0 or later",
-		"":       "; upgrade to a release that supports format version 99",
+		"":       "; upgrade to a release that supports configuration format version 99",
 	} {
 		err := Format{Version: 99, Created: Format2, Tool: tool}.Upgraded().Check()
 		if err == nil || !strings.HasSuffix(err.Error(), want) {

@@ -88,7 +88,7 @@ func copyDatabase(ctx context.Context, h host.Host, to io.Writer) error {
 		return errNoDatabase
 	}
 	if exited && exit.Code == codeChanging {
-		return remedy.Refuse("etcd is still writing to the database; %s", remedy.Text("take a regular backup, or stop etcd.service on every member first"))
+		return remedy.Refuse("etcd is still writing to the database; %s", remedy.Text("stop etcd.service on every member first, or restore from a snapshot instead"))
 	}
 	if err == nil {
 		_, err = to.Write(sum.Sum(nil))

@@ -31,7 +31,7 @@ func TestDatabaseThatChangesDuringCopyIsRefused(t *testing.T) {
 		return host.Result{}, &host.ExitError{Code: codeChanging}
 	}, "sh")
 	err := copyDatabase(t.Context(), h, io.Discard)
-	if err == nil || !strings.HasSuffix(err.Error(), "take a regular backup, or stop etcd.service on every member first") {
+	if err == nil || !strings.HasSuffix(err.Error(), "stop etcd.service on every member first, or restore from a snapshot instead") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -46,7 +46,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 	if err != nil {
 		return cluster.KeyChange{}, err
 	}
-	note := fmt.Sprintf("%s has no metadata file, so clusterctl cannot confirm until after the restore that the backup's Secrets can be decrypted", k.Path)
+	note := fmt.Sprintf("%s has no metadata file, so clusterctl cannot check in advance whether this cluster's keys can decrypt the Secrets in it", k.Path)
 	if r := k.Record; r != nil {
 		note = fmt.Sprintf("the backup of cluster %s was taken at %s, %s ago: all later changes will be lost",
 			r.Cluster, r.Taken.Format("2006-01-02 15:04:05 MST"), time.Since(r.Taken).Round(time.Second))
@@ -78,7 +78,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
 		return remedy.Refuse("%s is from cluster %s (uid %s), but the current cluster state has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
-			remedy.Text("use the state of the cluster that was backed up, which contains the keys for this backup"))
+			remedy.Text("use the original cluster's state, because the restore needs that cluster's keys"))
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {

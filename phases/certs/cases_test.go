@@ -43,7 +43,7 @@ func TestWhatHostsRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
 func TestAHostWithoutTheNextCertificatesIsNamed(t *testing.T) {
 	r := newRig(t, time.Now())
 	r.machine["cp-2"].write(t, renewal.StorePath, r.machine["cp-1"].read(t, renewal.StorePath))
-	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json does not contain the expected pre-issued renewal certificates")
+	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json does not contain the certificates that the host needs for automatic renewal")
 }
 
 // TestARenewedCertificateThatNoProgramTookIsNamed: the file is new, and the API server still serves the old one.
@@ -85,7 +85,7 @@ func TestNamesThatTheSpecWantsAndNoCertificateHasAreNamed(t *testing.T) {
 	r.wants(strings.Replace(text, "controlPlane:\n", "controlPlane:\n    certSANs: [api2.example.test, 203.0.113.50]\n", 1))
 	var want []string
 	for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
-		want = append(want, "error "+name+" names: the certificate apiserver lacks 203.0.113.50, api2.example.test, which the spec requires")
+		want = append(want, "error "+name+" names: the apiserver certificate is missing names that the spec requires: 203.0.113.50, api2.example.test")
 	}
 	if do := string(r.wantFindings(1, want...).Findings[0].Remedy); do != "clusterctl up "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
@@ -121,7 +121,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 	}
 	r = newRig(t, time.Now())
 	r.wants(strings.Replace(text, "{version: v1.37.3}", "{version: v1.37.3, encryption: aescbc}", 1))
-	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml is identical on all hosts but does not match the content expected from the spec and the cluster state")
+	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml is identical on all hosts but differs from what clusterctl would install")
 	if do := string(report.Findings[0].Remedy); do != "preview the changes: clusterctl plan "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}
@@ -184,7 +184,7 @@ func TestAChainEndsWithItsAuthority(t *testing.T) {
 	other := newRig(t, time.Now())
 	r.machine["w-1"].write(t, clientPath, other.machine["w-1"].read(t, clientPath))
 	r.wantFindings(1, "error w-1 file: "+clientPath+" does not contain the most recently issued certificate",
-		"error w-1 signer: the certificate of "+clientPath+" was not signed by the cluster's ca")
+		"error w-1 signer: the certificate of "+clientPath+" was not signed by this cluster's CA (ca)")
 }
 
 // outliving is a client certificate that ends after the authority that signed it.
@@ -258,5 +258,5 @@ func TestTheAdministratorsKubeconfigIsChecked(t *testing.T) {
 	r.wantFindings(1,
 		"error  file: "+r.in.Kubeconfig+" does not contain the most recently issued certificate",
 		"error  signer: the CAs trusted in "+r.in.Kubeconfig+" differ from the cluster's CAs",
-		"error  signer: the certificate of "+r.in.Kubeconfig+" was not signed by the cluster's ca")
+		"error  signer: the certificate of "+r.in.Kubeconfig+" was not signed by this cluster's CA (ca)")
 }

@@ -62,7 +62,7 @@ func (j *judge) host(name string, places []place, a answer) {
 	for _, p := range places {
 		f, there := a.files[p.path]
 		if p.own && f.sha256 != p.sha256 {
-			j.wrong(name, checkStore, "%s does not contain the expected pre-issued renewal certificates", p.path)
+			j.wrong(name, checkStore, "%s does not contain the certificates that the host needs for automatic renewal", p.path)
 		}
 		if p.leaf.Name == "" {
 			j.authorities(name, p, f)
@@ -172,7 +172,7 @@ func (j *judge) seen(host, where string, authority pki.Authority, cert *x509.Cer
 	i := slices.IndexFunc(signers, func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) == nil })
 	switch {
 	case i < 0:
-		j.wrong(host, checkSigner, "the certificate of %s was not signed by the cluster's %s", where, authority)
+		j.wrong(host, checkSigner, "the certificate of %s was not signed by this cluster's CA (%s)", where, authority)
 	case signers[i].NotAfter.Before(out.End):
 		out.End = signers[i].NotAfter
 	}
@@ -226,7 +226,7 @@ func (j *judge) drift(host string) {
 		}
 		switch {
 		case len(lacks) > 0:
-			j.wrong(host, checkNames, "the certificate %s lacks %s, which the spec requires",
+			j.wrong(host, checkNames, "the %s certificate is missing names that the spec requires: %s",
 				c.Name, strings.Join(lacks, ", "))
 		case len(c.Detail) == 0:
 			j.find(host, checkNames, finding.SeverityWarning, j.up(),
@@ -261,7 +261,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
 			j.find("", checkCommon, finding.SeverityError, remedy.Textf("preview the changes: clusterctl plan %s", j.Cluster.Spec.Path),
-				"%s is identical on all hosts but does not match the content expected from the spec and the cluster state", c.path)
+				"%s is identical on all hosts but differs from what clusterctl would install", c.path)
 		default:
 			for _, name := range names {
 				text := "%s differs from the copy on the other hosts"

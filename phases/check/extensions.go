@@ -95,7 +95,7 @@ func judgeExternalIPs(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 		return nil, nil
 	}
 	return []finding.Finding{{Check: "external-ips", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("Service %s/%s uses externalIPs: the Service keeps working, but new external IPs are rejected because they can be used to intercept traffic", list.Items[i].Namespace, list.Items[i].Name),
+		Message: fmt.Sprintf("Service %s/%s uses externalIPs; its existing IPs keep working, but the API server rejects new ones as a security risk", list.Items[i].Namespace, list.Items[i].Name),
 		Remedy:  "use a load balancer or an Ingress, or set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}"}}, nil
 }
 
@@ -111,7 +111,7 @@ func judgeAttachments(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 	var out []finding.Finding
 	for _, a := range lost {
 		f := finding.Finding{Check: "volumes", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("VolumeAttachment %s of driver %s references node %s, which does not exist: the volume may fail to attach elsewhere", a.Name, a.Driver, a.Node),
+			Message: fmt.Sprintf("VolumeAttachment %s (driver %s) references the missing node %s, so the volume might fail to attach to another node", a.Name, a.Driver, a.Node),
 			Remedy:  remedy.Textf("check the driver's status: clusterctl kubectl %s -- describe volumeattachment %s", e.Cluster.Spec.Path, a.Name)}
 		if a.Orphaned {
 			f.Remedy = engine.Disown(e.Cluster.Spec.Path, []kube.Attachment{a})
@@ -137,7 +137,7 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	found := finding.Finding{Check: "network-policies", Severity: finding.SeverityError,
 		Message: fmt.Sprintf("the cluster's %d network policies, such as %s/%s, would ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
-		found.Message += "start blocking traffic: clusterctl has not enforced them so far"
+		found.Message += "be enforced from now on and could block traffic that is allowed today"
 		found.Remedy = "set spec.network.networkPolicies to \"enforce\" to start enforcing them, or set the field to \"ignore\" to keep the current behavior"
 	} else {
 		found.Message += fmt.Sprintf("no longer be enforced: they are ignored by default when spec.network.kubeProxy is %q", e.Cluster.Spec.Spec.Network.KubeProxy)
@@ -191,7 +191,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		return nil
 	}
 	return []finding.Finding{{Check: "default-accounts", Severity: finding.SeverityWarning,
-		Message: "recreated pods will not get a token for the default ServiceAccount, so they will lose the permissions granted by " + strings.Join(used, ", "),
+		Message: "the default ServiceAccount's token will no longer be mounted automatically, so new pods will lose the permissions granted by " + strings.Join(used, ", "),
 		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken: true (docs/guides/hardening.md)"}}
 }
 

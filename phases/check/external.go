@@ -65,7 +65,7 @@ func JudgeShare(c *cluster.Cluster, s etcdapi.Share) *finding.Finding {
 			"choose a spec.etcd.external.prefix outside the prefixes of other clusters"))
 	case s.Keys == 0 && (c.Running.Of("kubelet") != "" || c.Identity.EtcdPrefix != "" && s.Owner == ""):
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf(
-			"the external etcd has no data under %s for this existing cluster: starting with an empty etcd would terminate all pods", prefix),
+			"the cluster already exists, but the external etcd has no data under %s; using an empty etcd would terminate all pods", prefix),
 			"revert the endpoints and prefix in spec.etcd.external, or restore the data"))
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 func barred(c *cluster.Cluster, seen cluster.Observed) (out []finding.Finding) {
 	for _, l := range c.Leaving {
 		if away, ok := errors.AsType[*host.UnreachableError](seen.Errors[l.Host.Name]); ok {
-			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot clean up this host for removal: %s: %v", away.Addr, away.Err),
+			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot log in to clean up this host before removing it: %s: %v", away.Addr, away.Err),
 				remedy.Textf("%s; or power off the host to remove it without cleanup; then run \"up\" again", away.Remedy)))
 		}
 	}

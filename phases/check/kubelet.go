@@ -15,14 +15,14 @@ func kubeletArgs(_ context.Context, e *engine.Env) []finding.Finding {
 	var out []finding.Finding
 	warn := func(message string) {
 		out = append(out, finding.Finding{Check: "kubelet-args", Severity: finding.SeverityWarning,
-			Message: "spec.kubernetes.kubeletArgs" + message, Remedy: "set spec.kubernetes.kubeletConfig"})
+			Message: "spec.kubernetes.kubeletArgs" + message, Remedy: "remove the flag and set spec.kubernetes.kubeletConfig instead"})
 	}
 	args, most := e.Cluster.Spec.Spec.Kubernetes.KubeletArgs, e.Cluster.Spec.PodAddresses()
 	if pods, err := strconv.Atoi(args["max-pods"]); err == nil && pods > most {
 		warn(fmt.Sprintf("[max-pods] is %d, but a node's pod CIDR has addresses for only %d pods", pods, most))
 	}
 	if hard := args["eviction-hard"]; hard != "" && (!strings.Contains(hard, "memory.available") || !strings.Contains(hard, "nodefs.available")) {
-		warn("[eviction-hard] disables the eviction thresholds that it does not list")
+		warn("[eviction-hard] omits memory.available or nodefs.available; the kubelet disables any omitted threshold")
 	}
 	return out
 }

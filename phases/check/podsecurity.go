@@ -71,12 +71,12 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 	}
 	slices.Sort(namespaces)
 	found := finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("with spec.kubernetes.podSecurity set to %q, the API server would reject %d pods when they are recreated, for example %s", wanted, len(namespaces), first),
+		Message: fmt.Sprintf("spec.kubernetes.podSecurity is %q, which would prevent %d existing pods from being recreated; one example is %s", wanted, len(namespaces), first),
 		Remedy: remedy.Textf("fix the listed violations, or set a Pod Security level for the pods' namespaces: clusterctl kubectl %s -- label namespace %s %s=%s",
 			e.Cluster.Spec.Path, strings.Join(slices.Compact(namespaces), " "), api.EnforceLevelLabel, complies)}
 	if ends {
 		found.Severity = finding.SeverityError
-		found.Message += "; this run drains nodes and would evict these pods"
+		found.Message += "; the planned node drains would evict these pods"
 	}
 	return []finding.Finding{found}
 }

@@ -15,5 +15,5 @@ func reservations(_ context.Context, in Input) []finding.Finding {
 	}
 	return []finding.Finding{{Check: "reserved", Severity: finding.SeverityWarning,
 		Message: "the kubelets reserve no CPU or memory, so pods can starve etcd, the API server and the system",
-		Remedy:  `add kube-reserved: "cpu=300m,memory=1Gi" to spec.kubernetes.kubeletArgs, if the nodes have that much unrequested capacity`}}
+		Remedy:  `add kube-reserved: "cpu=300m,memory=1Gi" to spec.kubernetes.kubeletArgs, if the nodes can spare that much CPU and memory`}}
 }

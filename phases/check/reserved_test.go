@@ -13,7 +13,7 @@ import (
 func TestOnlyOlderClustersAreAdvisedToReserve(t *testing.T) {
 	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
 	in := Input{Env: &engine.Env{Cluster: c}}
-	if got := reservations(t.Context(), in); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if the nodes have that much unrequested capacity") {
+	if got := reservations(t.Context(), in); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if the nodes can spare that much CPU and memory") {
 		t.Errorf("older cluster: %v", got)
 	}
 	c.Spec.Spec.Kubernetes.KubeletArgs = map[string]string{"kube-reserved": "cpu=300m,memory=1Gi"}

@@ -31,7 +31,7 @@ func staleState(ctx context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	for _, name := range slices.Compact(names) {
 		out = append(out, finding.Finding{Host: name, Check: finding.StaleState, Severity: finding.SeverityError, Remedy: do(name),
-			Message: "the host is a cluster member but is not in the spec or the cluster state, so your copies of them are out of date"})
+			Message: "your spec and cluster state are out of date: this host is a cluster member, but neither of them lists it"})
 	}
 	return out
 }

@@ -34,7 +34,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if a controller such as Longhorn removes the budget during drains, skip this check with spec.host.ignorePreflight: [budgets]"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; or, if a controller such as Longhorn deletes it during drains, skip this check by setting spec.host.ignorePreflight: [budgets]"},
 		drain.Delete: {finding.SeverityWarning, "; the pod will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})

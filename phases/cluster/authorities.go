@@ -131,6 +131,6 @@ func keepsEncryption(s *spec.Cluster, secrets *pki.Secrets) error {
 	if have.Socket != "" {
 		by = "the KMS provider " + have.Name
 	}
-	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("the spec changes the encryption provider, but Secrets are encrypted with %s", by),
+	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("the spec selects a different encryption provider, but Secrets are still encrypted with %s", by),
 		"to re-encrypt them: clusterctl certs rotate %s --encryption-key", s.Path))
 }

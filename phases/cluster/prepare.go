@@ -243,7 +243,7 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 		return id, err
 	}
 	if found && id.ClusterUID != secrets.ClusterUID() {
-		return id, remedy.With(fmt.Errorf("the cluster state in %v belongs to cluster %s, but that cluster's keys are missing", src.State, id.ClusterUID), "restore the secrets in the cluster state from a backup")
+		return id, remedy.With(fmt.Errorf("the cluster state in %v is missing the keys for its cluster (UID %s)", src.State, id.ClusterUID), "restore the keys from a backup of the cluster state")
 	}
 	if found {
 		id.Name = src.Spec.Metadata.Name // a backup brought that of another one

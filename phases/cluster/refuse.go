@@ -63,7 +63,7 @@ func (c *Cluster) scattered() []finding.Finding {
 		if !known || !c.Stored[h.Name] || url == PeerURL(h) {
 			return nil
 		}
-		moved = append(moved, h.Name+" from "+url)
+		moved = append(moved, h.Name+" (was "+url+")")
 	}
 	return []finding.Finding{finding.Refusal(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "), remedy.Textf(
 		"rebuild etcd from the members' current data: clusterctl etcd restore %s --from members; or restore one host's previous address, both on the host and in the spec", c.Spec.Path))}
@@ -75,7 +75,7 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 		return []finding.Finding{c.lostEtcd()}
 	}
 	for _, name := range c.Unknown {
-		out = append(out, finding.Refusal(name, "cannot tell whether etcd was bootstrapped, because this host, an initial etcd member, was removed from the spec and is unreachable",
+		out = append(out, finding.Refusal(name, "this unreachable host was removed from the spec, but it might hold the cluster's etcd data",
 			"make the host reachable; if etcd never started, the control-plane hosts in the spec will bootstrap it"))
 	}
 	return out
@@ -91,7 +91,7 @@ func (c *Cluster) lostEtcd() finding.Finding {
 	if len(c.Unknown) > 0 {
 		what += fmt.Sprintf(" in the spec, and %s cannot be reached", strings.Join(c.Unknown, ", "))
 	}
-	return finding.Refusal(members[0].Name, what+": starting an empty etcd would terminate all pods", remedy.Textf(
+	return finding.Refusal(members[0].Name, what+" (starting etcd without its data would terminate all pods)", remedy.Textf(
 		"choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run \"up\" again; (2) restore a backup: clusterctl etcd "+
 			"restore %[1]s --from %[2]s; (3) delete the cluster, including its keys and local backups: clusterctl down %[1]s",
 		c.Spec.Path, c.backup()))
@@ -170,13 +170,13 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 		}
 		for _, h := range c.Inventory.ControlPlanes() {
 			if c.Running[h.Name]["etcd"] != "" {
-				out = append(out, finding.Refusal(h.Name, "spec.etcd.external is set, but etcd runs on this control-plane host and would stop if the host were removed from the cluster", "run the external etcd on hosts outside the cluster"))
+				out = append(out, finding.Refusal(h.Name, "an external etcd (spec.etcd.external) must not run on a control-plane host, because removing the host would stop etcd", "run the external etcd on hosts outside the cluster"))
 			}
 		}
 	}
 	for _, name := range c.elsewhere() {
 		out = append(out, finding.Refusal(name, "cannot migrate etcd data from this host: no etcd member is reachable", remedy.Textf(
-			"revert the host's role in the spec and start etcd: clusterctl up %s; then retry the migration", c.Spec.Path)))
+			"revert the host's role in the spec and run: clusterctl up %s; when etcd is running, retry the migration", c.Spec.Path)))
 	}
 	return out
 }
@@ -252,12 +252,12 @@ func replaceRefusals(c *Cluster) []finding.Finding {
 
 // ReplaceArithmetic tells what becomes of the quorum while a member is replaced.
 func ReplaceArithmetic(c *Cluster, name string) string {
-	text := "etcd quorum: " + c.Members.Arithmetic()
+	text := "etcd now: " + c.Members.Arithmetic()
 	m, ok := c.Members.Find(name, "")
 	if !ok || !m.Voter || c.Replacing != name {
 		return text
 	}
 	rest := c.Members.Without(m.ID)
 	added := append(rest, etcdapi.Entry{Name: name, Voter: true, Alive: true})
-	return fmt.Sprintf("%s; without %s, %s; after it rejoins, %s", text, m.Title(), rest.Arithmetic(), added.Arithmetic())
+	return fmt.Sprintf("%s; while %s is removed: %s; after it rejoins: %s", text, m.Title(), rest.Arithmetic(), added.Arithmetic())
 }

@@ -31,7 +31,7 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node,
-			Text: "pods that need volumes attached to this host may take several minutes to start on other nodes", Err: err})
+			Text: "pods whose volumes are still attached to this host can take several minutes to start on other nodes", Err: err})
 	}
 	return context.Cause(ctx)
 }

@@ -47,7 +47,7 @@ func Refuses(w kube.Webhook) string {
 	for i, r := range w.Resources {
 		names[i] = r.Resource
 	}
-	return fmt.Sprintf("%s %s: webhook %s intercepts changes to %s, but %s is unavailable: %s",
+	return fmt.Sprintf("%s %s: webhook %s intercepts changes to %s, but its backend %s is unavailable: %s",
 		w.Kind, w.Configuration, w.Name, strings.Join(names, ", "), w.Server, w.Fault)
 }
 

@@ -230,7 +230,7 @@ func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
 		return err
 	}
 	if st.IsLearner || st.Leader == 0 {
-		return errors.New("this member cannot change the membership: it is a learner or has no leader")
+		return errors.New("cannot change etcd membership through this member: it is a learner or has no leader")
 	}
 	return do(ctx, client)
 }

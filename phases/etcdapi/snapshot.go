@@ -64,7 +64,7 @@ func Verify(r io.Reader) (size int64, sha string, err error) {
 }
 
 // ErrBare says that a file has the size of a database without a digest: nothing proves it to be whole.
-var ErrBare = errors.New("the snapshot has no checksum: it is truncated or is a copy of a member's database file")
+var ErrBare = errors.New("the snapshot has no checksum, so it is either truncated or a raw copy of etcd's database file")
 
 // page is what a database's size is a multiple of at least (bbolt's pages are larger).
 const page = 512

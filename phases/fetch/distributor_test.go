@@ -162,7 +162,7 @@ func TestDistribution(t *testing.T) {
 			f.must(errors.Join(f.put(0, 0), f.put(0, 1)))
 			f.must(f.machines[0].server.Load().Kill())
 			f.must(f.put(0, 2))
-			f.expect(1, "cannot copy artifacts from host-0")
+			f.expect(1, "cannot copy files from host-0")
 		},
 		"wrong bytes": func(f *fleet) {
 			f.must(f.put(0, 0))

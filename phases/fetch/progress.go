@@ -64,9 +64,9 @@ func (d *Distributor) progress() (done, total int64, running bool) {
 
 func progressText(done, total int64, elapsed time.Duration) string {
 	if done == 0 { // A copy between hosts counts only when a file is complete.
-		return fmt.Sprintf("transferring artifacts: 0 of %d MiB", total>>20)
+		return fmt.Sprintf("transferring files to hosts: 0 of %d MiB", total>>20)
 	}
 	rate := float64(done) / elapsed.Seconds()
 	left := time.Duration(float64(total-done)/rate) * time.Second
-	return fmt.Sprintf("transferring artifacts: %d of %d MiB, %.1f MiB/s, %s left", done>>20, total>>20, rate/(1<<20), max(left, time.Second))
+	return fmt.Sprintf("transferring files to hosts: %d of %d MiB, %.1f MiB/s, %s left", done>>20, total>>20, rate/(1<<20), max(left, time.Second))
 }

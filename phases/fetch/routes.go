@@ -64,7 +64,7 @@ func (d *Distributor) put(ctx context.Context, j *job, files []host.File) error 
 	}
 	if j.to.outdated() {
 		d.helperNotice.Do(func() {
-			d.note(fmt.Sprintf("sending artifacts uncompressed to each host, because the bundle was built by an earlier clusterctl release; %s",
+			d.note(fmt.Sprintf("uploading files to each host without compression, because the bundle was built by an earlier clusterctl release; %s",
 				remedy.Text("for faster transfers, build the bundle again")))
 		})
 	}
@@ -86,7 +86,7 @@ func (d *Distributor) notify(ctx context.Context, j *job, err error) {
 	switch j.route {
 	case fromPeer:
 		d.peerNotice.Do(func() {
-			d.note(fmt.Sprintf("cannot copy artifacts from %s (TCP port %d), falling back to another host or SSH: %v", j.source.Host.Name(), j.source.Address.Port(), err))
+			d.note(fmt.Sprintf("cannot copy files from %s (TCP port %d), falling back to another host or SSH: %v", j.source.Host.Name(), j.source.Address.Port(), err))
 		})
 	case compressed:
 		d.helperNotice.Do(func() { d.note(fmt.Sprintf("falling back to an uncompressed upload: %v", err)) })

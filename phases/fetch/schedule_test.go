@@ -61,11 +61,11 @@ func TestOnlyConsecutiveSlowWritesForceCompression(t *testing.T) {
 }
 
 func TestProgressText(t *testing.T) {
-	const want = "transferring artifacts: 100 of 400 MiB, 25.0 MiB/s, 12s left"
+	const want = "transferring files to hosts: 100 of 400 MiB, 25.0 MiB/s, 12s left"
 	if got := progressText(100<<20, 400<<20, 4*time.Second); got != want {
 		t.Error(got)
 	}
-	if got := progressText(0, 400<<20, 4*time.Second); got != "transferring artifacts: 0 of 400 MiB" {
+	if got := progressText(0, 400<<20, 4*time.Second); got != "transferring files to hosts: 0 of 400 MiB" {
 		t.Error(got)
 	}
 }

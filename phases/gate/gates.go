@@ -297,7 +297,7 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 			case err != nil:
 				return fmt.Errorf("member %s: %w", other, err)
 			case slices.Contains(corrupt, st.MemberID):
-				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT): clusterctl does not stop healthy members until the corrupt member is replaced", other)
+				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT) and must be replaced before a healthy member can be stopped", other)
 			}
 			next = st.MemberID
 		}

@@ -138,7 +138,7 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 	})
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase, Err: redact(r, errs[i]),
-			Text: fmt.Sprintf("cannot protect label %s on %s from being removed by a manual \"helm upgrade\"", kube.MadeLabel, objects[i].Title())})
+			Text: fmt.Sprintf("cannot protect the ownership label %s on %s, so a manual \"helm upgrade\" could remove the label", kube.MadeLabel, objects[i].Title())})
 	}
 }
 
@@ -166,7 +166,7 @@ func (r *renderer) verify(ctx context.Context) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.why != "" {
-		return nil, fmt.Errorf("the stored release does not match the spec: %s", c.why)
+		return nil, fmt.Errorf("the release that Helm stored does not match the spec (%s)", c.why)
 	}
 	var out []resource.Resource
 	for _, o := range slices.DeleteFunc(c.deployed.objects, selfDeleting) {

@@ -76,14 +76,14 @@ func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
 		return definedKind(m) != nil && (!leaves || fact.Data != "")
 	})
 	if inUse < 0 {
-		return resource.Present("not in the spec; its delete hooks are " + strings.Join(hooks, ", "))
+		return resource.Present("not in the spec; uninstalling it will run these Helm hooks: " + strings.Join(hooks, ", "))
 	}
 	if !purge {
 		for _, name := range names(objects) {
 			delete(facts, resource.NoObject{Name: name}.Key())
 		}
 	}
-	return resource.Holding("the release's delete hooks may remove the custom resources defined by " + objects[inUse].Title())
+	return resource.Holding("the custom resources of " + objects[inUse].Title() + ", which the chart's delete hooks might remove")
 }
 
 // Uninstall runs a release's delete hooks and removes its history. Later steps of the plan delete its objects, so that

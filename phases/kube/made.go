@@ -254,10 +254,10 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	live, _, err := c.find(ctx, gone)
 	switch {
 	case apierrors.IsNotFound(err):
-		return new(resource.Present("does not exist, but is listed in ConfigMap " + recordName)), nil
+		return new(resource.Present("already deleted; its entry will be removed from clusterctl's inventory (ConfigMap " + recordName + ")")), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Holding("content that cannot be read (" + err.Error() + ")")), nil
+		return new(resource.Holding("anything that the object holds (it cannot be inspected: " + err.Error() + ")")), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}
@@ -326,7 +326,7 @@ func (c *Client) volumesOf(ctx context.Context, class string) (string, error) {
 	if len(of) == 0 {
 		return "", err
 	}
-	return "the volumes of PVCs " + strings.Join(firstOf(of), ", ") + ", which only this provisioner can delete", nil
+	return "the volumes of PVCs " + strings.Join(firstOf(of), ", ") + ", which still need this StorageClass's provisioner", nil
 }
 
 // Volumes returns the claims of a class's volumes that are in a phase and whose data goes with their claims: released ones are
@@ -360,7 +360,7 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 	const most = 3
 	list, err := c.dynamic.Resource(kind).List(ctx, metav1.ListOptions{Limit: int64(len(leaving)) + most + 1}) // so many are not
 	if err != nil {                                                                                            // its conversion webhook may be gone for good: the CRD stays, and the plan says why
-		return "all custom resources of this CRD, which cannot be listed: " + err.Error(), ctx.Err()
+		return "all custom resources of this CRD (listing them failed: " + err.Error() + ")", ctx.Err()
 	}
 	var others []string
 	for _, o := range list.Items {

@@ -94,7 +94,7 @@ func Whose(ctx context.Context, h host.Host) (Evidence, error) {
 
 // Unclaimed says what is known of a host that nobody may touch, and how a person claims it for the cluster.
 func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do remedy.Text) {
-	what = "the host runs a cluster that cannot be identified: " + strings.Join(e.Traces, ", ")
+	what = "cannot determine which cluster owns the components on this host: " + strings.Join(e.Traces, ", ")
 	if len(e.Traces) == 0 {
 		what = components.IdentityPath + " cannot be read, and nothing else on the host identifies its cluster"
 	}

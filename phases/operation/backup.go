@@ -38,7 +38,7 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 			return errors.Join(err, finding.Verdict(e.Cluster.HalfRestored()))
 		}
 		if out, err = o.backups().Keep(path, prune); err != nil {
-			return fmt.Errorf("after saving the snapshot to %s: %w", path, err)
+			return fmt.Errorf("the snapshot was saved to %s, but a later step failed: %w", path, err)
 		}
 		return nil
 	})
@@ -74,7 +74,7 @@ func (o *Operation) ownsEtcd() error {
 	if o.Spec.Spec.Etcd.External == nil {
 		return nil
 	}
-	return remedy.Refuse("this command is not supported for an external etcd, which may be shared; %s",
+	return remedy.Refuse("this command is not supported for an external etcd, because other clusters might share it; %s",
 		remedy.Text("ask the etcd administrator to use etcdctl or etcdutl"))
 }
 

@@ -108,7 +108,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			}
 			return path
 		},
-		"use the state of the cluster that was backed up, which contains the keys for this backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"use the original cluster's state, because the restore needs that cluster's keys": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.ClusterUID = "another"
 			snapshot(t, path, &r)
 			return path
@@ -307,7 +307,7 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 	}
 	o, p := open(t, o.Spec.Path)
 	seal(o)
-	if _, err := o.Restore(t.Context(), filepath.Join(o.State.Path(), "backups", "copy.db"), false); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to the private key of a recipient in spec.state.ageRecipients, or to the path of the key file") {
+	if _, err := o.Restore(t.Context(), filepath.Join(o.State.Path(), "backups", "copy.db"), false); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients") {
 		t.Errorf("without the private key: %v", err)
 	}
 	if _, err := o.Prove(t.Context(), backup.Latest); err == nil {

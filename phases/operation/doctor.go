@@ -142,7 +142,7 @@ func (v View) drift(spec string) []finding.Finding {
 	var out []finding.Finding
 	for _, why := range slices.Sorted(maps.Keys(unknown)) {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityError,
-			Message: "cannot compare with the spec: " + firstOf(unknown[why]) + ": " + why})
+			Message: "cannot check " + firstOf(unknown[why]) + " for drift from the spec: " + why})
 	}
 	for _, path := range sharedKeys {
 		if len(differ[path]) == len(v.Prepared.Cluster.Inventory.ControlPlanes()) {

@@ -178,7 +178,7 @@ func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 		err = fmt.Errorf("%w\nkeys and state are kept; %s", err, do)
 		if len(clean) > 0 {
 			slices.Sort(clean)
-			err = fmt.Errorf("%w; the cluster was removed from %s", err, strings.Join(clean, ", "))
+			err = fmt.Errorf("%w; hosts already cleaned up: %s", err, strings.Join(clean, ", "))
 		}
 		rest := e.Cluster.Known()
 		rest.Hosts = slices.DeleteFunc(rest.Hosts, func(h inventory.Host) bool {
@@ -239,7 +239,7 @@ func (r *lockedRun) destroy(ctx context.Context, to event.Sink) (err error) {
 func (o *Operation) release(ctx context.Context, e *engine.Env, to event.Sink) error {
 	if _, err := e.Kube.Discovery().ServerVersionWithContext(ctx); err != nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts",
-			Text: "the API is unreachable, so Kubernetes cannot delete the cloud resources that it created", Err: err})
+			Text: "the Kubernetes API is unreachable, so Kubernetes cannot delete the cloud resources that it created", Err: err})
 		o.tellMade(to)
 		return nil
 	}
@@ -256,6 +256,6 @@ func (o *Operation) tellMade(to event.Sink) {
 		warn("cannot list the cloud resources that Kubernetes created", err)
 	}
 	for _, text := range made {
-		warn(fmt.Sprintf("%s existed at the end of the last run; %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
+		warn(fmt.Sprintf("%s might be left behind (it existed after the last \"up\"); %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
 	}
 }

@@ -23,7 +23,7 @@ func TestDownWithoutAnAPINamesWhatMayStay(t *testing.T) {
 	}
 	var told []string
 	s.tellMade(event.Func(func(e event.Event) { told = append(told, e.Text) }))
-	if want := []string{"volume data (vol-1) of claim shop/data existed at the end of the last run; delete it in the cloud if it still exists"}; !slices.Equal(told, want) {
+	if want := []string{"volume data (vol-1) of claim shop/data might be left behind (it existed after the last \"up\"); delete it in the cloud if it still exists"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}
 }
@@ -64,7 +64,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 		o, _, hosts := living(t)
 		hosts.Stop(i)
 		err := o.Down(t.Context())
-		for _, part := range []string{name, "keys and state are kept; fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "the cluster was removed from " + []string{worker, cp}[i]} {
+		for _, part := range []string{name, "keys and state are kept; fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "hosts already cleaned up: " + []string{worker, cp}[i]} {
 			if err == nil || !strings.Contains(err.Error(), part) {
 				t.Errorf("%s is off: error %v, want %q in it", name, err, part)
 			}
@@ -88,7 +88,7 @@ func TestDownNamesWhatStaysOnAHost(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Busy(1, "mount /var/lib/kubelet/pods/x")
 	err := o.Down(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "mount /var/lib/kubelet/pods/x") || !strings.Contains(err.Error(), "; fix the error and run \"down\" again; the cluster was removed from "+cp) || !o.State.Exists() {
+	if err == nil || !strings.Contains(err.Error(), "mount /var/lib/kubelet/pods/x") || !strings.Contains(err.Error(), "; fix the error and run \"down\" again; hosts already cleaned up: "+cp) || !o.State.Exists() {
 		t.Errorf("error %v, state exists: %v", err, o.State.Exists())
 	}
 }

@@ -66,7 +66,7 @@ func (o *Operation) Defragment(ctx context.Context) (saved []defrag.Saved, err e
 		return nil, err
 	}
 	if len(inv.Members()) == 1 {
-		if err := o.Person.Confirm(ctx, "The API will be unavailable while the only etcd member is defragmented (about one second per 100 MB). Continue?"); err != nil {
+		if err := o.Person.Confirm(ctx, "The Kubernetes API will be unavailable while the only etcd member is defragmented (about one second per 100 MB). Continue?"); err != nil {
 			return nil, err
 		}
 	}

@@ -112,7 +112,7 @@ func (v *View) cutOff() bool {
 		}
 	}
 	v.exists, v.Planned, v.left = false, nil, nil
-	v.Notes = []string{"no host is reachable: the infrastructure is repaired first, and host changes are planned afterwards"}
+	v.Notes = []string{"no host is reachable, so this plan covers only the infrastructure; clusterctl will plan host changes after repairing it"}
 	return true
 }
 
@@ -184,7 +184,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of %v is not finished; %s", under, remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
 	}
 	for _, name := range c.Foreign {
-		v.Notes = append(v.Notes, fmt.Sprintf("%s: keeping the existing installation, which clusterctl does not manage", name))
+		v.Notes = append(v.Notes, fmt.Sprintf("add-on %s was installed outside clusterctl and will be left unchanged", name))
 	}
 	if o.Instead != "" {
 		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s: change it to %s after the upgrade, or the next \"up\" run will be rejected as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))

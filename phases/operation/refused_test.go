@@ -124,7 +124,7 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 	defer journal.Close()
 	for _, run := range [][2]string{ // a restore whose data is in place would lose what was written since
 		{"up", ": was interrupted; run that command again to continue"},
-		{"etcd restore", ": was interrupted; no etcd data is left to restore, so do not repeat the restore; continue with: clusterctl up SPEC"},
+		{"etcd restore", ": was interrupted; the restore has no etcd steps left, and repeating it would discard newer writes; continue with: clusterctl up SPEC"},
 	} {
 		if err := journal.Begin(time.Now(), run[0], run[0]); err != nil {
 			t.Fatal(err)

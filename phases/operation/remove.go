@@ -99,7 +99,7 @@ func (v *View) noteKept() {
 			continue // it goes with that
 		}
 		if o.Data != "" && !v.Prepared.Cluster.Purge {
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is no longer in the spec but is kept: %s; %s", o.Title(), resource.HoldsData+o.Data,
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is no longer in the spec, but is kept because %s; %s", o.Title(), resource.HoldsData+o.Data,
 				remedy.Textf("to delete it: clusterctl up %s --purge", v.Prepared.Cluster.Spec.Path)))
 		}
 	}

@@ -406,7 +406,7 @@ func TestTheAuthorityOfAnExternalEtcdIsNotOurs(t *testing.T) {
 func TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.AddServer("198.18.0.9")
-	const says = "an API server at 198.18.0.9 serves the cluster from a host that is not in the spec; shut down that machine"
+	const says = "an API server at 198.18.0.9 is serving this cluster, but its host is not in the spec; shut down that machine"
 	for _, kms := range []*spec.KMS{nil, {Name: "vault", SocketPath: "/run/kms"}} { // which is what a rotation may be for
 		o.Spec.Spec.Kubernetes.KMS = kms
 		if _, err := o.Rotate(t.Context(), rotation.Request{Materials: []pki.Material{pki.EncryptionKeys}}); err == nil || err.Error() != says || len(hosts.Done()) > 0 {

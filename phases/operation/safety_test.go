@@ -195,7 +195,7 @@ func TestUnknownDeletionsFailTheRun(t *testing.T) {
 	if err == nil {
 		t.Fatal("the run succeeded without querying the API")
 	}
-	saysAt(t, o, err.Error(), "when the API responds, run: clusterctl up SPEC")
+	saysAt(t, o, err.Error(), "when the Kubernetes API responds, run: clusterctl up SPEC")
 }
 
 func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
@@ -236,7 +236,7 @@ func TestFailedUploadNamesTheLocalSnapshot(t *testing.T) {
 	o.Copies = refusing{}
 	_, err := o.Backup(t.Context(), nil)
 	local, _ := backup.List(o.State)
-	if !errors.Is(err, errNo) || len(local) != 1 || !strings.Contains(err.Error(), "after saving the snapshot to "+local[0].Path) {
+	if !errors.Is(err, errNo) || len(local) != 1 || !strings.Contains(err.Error(), "the snapshot was saved to "+local[0].Path) {
 		t.Errorf("error %v, local backups %v", err, local)
 	}
 }

@@ -25,7 +25,7 @@ func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen
 		}
 		if err := v.observed.APIError; err != nil && phase.NeedsAPI {
 			return remedy.With(fmt.Errorf("phase %s: cannot determine what to delete: %w", phase.Name, err),
-				"when the API responds, run: clusterctl up %s", r.Spec.Path)
+				"when the Kubernetes API responds, run: clusterctl up %s", r.Spec.Path)
 		}
 	}
 	return r.applyPhases(ctx, v, e, v.Planned, to)

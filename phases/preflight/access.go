@@ -64,8 +64,8 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete its remaining resources and create replacements "+
-			"from a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
+		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete it, then restore a backup, which creates "+
+			"a new machine: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case lost:
 		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, replace it in the spec, "+
 			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
@@ -156,13 +156,13 @@ func address(m machine) []Finding {
 	switch {
 	case !ok && m.ours():
 		return failure("restore the host's address, or set the new address in the spec; clusterctl up then reissues the host's certificates, updates etcd and the API servers, and restarts the affected components",
-			"the host has lost its cluster address: expected %s, has %s", want, m.report.Addresses)
+			"the host no longer has the IP address that the cluster uses for it: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
 		return failure("set the host's privateAddress to an address that the other hosts can reach",
-			"no interface has the cluster address: expected %s, has %s", want, m.report.Addresses)
+			"the host does not have its configured IP address on any interface: expected %s, has %s", want, m.report.Addresses)
 	case have.Dynamic && (m.controlPlane() || m.member()):
 		return warning("reserve the address in the DHCP server, or configure it statically",
-			"the cluster address %s on interface %s is assigned by DHCP; this host fails if the address changes", want, have.Interface)
+			"the host's IP address %s on interface %s is assigned by DHCP; this host fails if the address changes", want, have.Interface)
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}},
 			{"cp2", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}}}},
 		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"delete its remaining resources and create replacements from a backup: clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"delete it, then restore a backup, which creates a new machine: clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, down)(in)
@@ -180,7 +180,7 @@ func TestIdentity(t *testing.T) {
 		{"another host of ours", with(func(id *linux.IdentityFile) { id.Host = "cp1" }),
 			w1Error("identity", "host cp1 of cluster dev, not w1", "check the host's address in the spec")},
 		{"one that had left", with(func(id *linux.IdentityFile) { id.Host = "cp3" }),
-			w1Error("identity", "host cp3 of cluster dev, not w1", "to add that host again, use its previous name in the spec: cp3; otherwise check the address")},
+			w1Error("identity", "host cp3 of cluster dev, not w1", "to add this machine back to the cluster, name it cp3 in the spec; otherwise check the address")},
 		{"another etcd cluster", func(in *Input) {
 			as("w1", ours)(in)
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
@@ -311,7 +311,7 @@ func TestCgroups(t *testing.T) {
 		{"v1 in a container", onW1(func(r *observe.Report) { v1(r); r.Container = "oci" }),
 			w1Warning("cgroup", "cgroup v1", "no action needed for testing; production hosts should use")},
 		{"no memory controller", onW1(func(r *observe.Report) { r.Controllers = []string{"cpu", "cpuset", "pids"} }),
-			w1Error("cgroup", "missing: memory", "enable them at boot; for memory: cgroup_enable=memory")},
+			w1Error("cgroup", "missing: memory", "enable them on the kernel command line (for example, cgroup_enable=memory) and reboot")},
 		{"no memory controller in a container", onW1(func(r *observe.Report) {
 			r.Controllers, r.Container = []string{"cpu", "cpuset", "pids"}, "oci"
 		}), w1Error("cgroup", "missing: memory", "delegate these controllers to the container")},

@@ -65,7 +65,7 @@ func TestPodNetwork(t *testing.T) {
 		{"somebody switched the bridge off", onW1(func(r *observe.Report) { r.Off = []string{"cni0"} }),
 			w1Error("pod-network", "cni0 is down", "run on the host: ip link set cni0 up")},
 		{"the last cluster's", has("flannel", old, ours, podman),
-			w1Error("pod-network", old.Path, "calls oldnet, portmap", "before 10-flannel.conflist", "run on the host: mv "+old.Path)},
+			w1Error("pod-network", old.Path, "calls oldnet, portmap", "CNI configuration 10-flannel.conflist", "run on the host: mv "+old.Path)},
 		{"one that is broken", has("flannel", observe.CNIConfig{Path: "/etc/cni/net.d/00.conf"}), w1Error("pod-network", "cannot be read")},
 		{"podman's", has("flannel", ours, podman), nil},
 		{"a network that the user brings", has("none", old), nil},
@@ -122,8 +122,8 @@ func TestProxyOfAllServices(t *testing.T) {
 func TestRulesThatEndAllOthers(t *testing.T) {
 	runCases(t, []checkCase{
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
-			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "make the file flush only its own table")},
+			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "edit the file to flush only its own table")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
-			w1Warning("ruleset", "nftables.service contains \"flush ruleset\"", "override ExecReload= before you reload the service")},
+			w1Warning("ruleset", "nftables.service contains \"flush ruleset\"", "override the unit's ExecReload= setting so that it does not flush the ruleset")},
 	})
 }

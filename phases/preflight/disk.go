@@ -82,7 +82,7 @@ func (f fileSystem) shortage(m machine) []Finding {
 	free, inodes, mount := m.report.DiskFreeKiB[dir]*1024, m.report.Inodes[dir], m.report.DiskMount[dir]
 	effect := ""
 	if slices.Contains(f.dirs, components.EtcdDataDir) {
-		effect = ", and etcd crashes when its file system is full"
+		effect = " (etcd crashes if its file system fills up)"
 	}
 	switch {
 	case free < f.need:

@@ -28,7 +28,7 @@ func identity(m machine) []Finding {
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
 		return failure(remedy.Textf("if the host belongs to this cluster, restore the state directory (%s) from a copy; otherwise remove the host from the spec; "+
 			"the host was not changed", path.Join(stateDir(m.in.Spec.File), name)),
-			"the host runs a cluster whose keys are not in this cluster's state: %s", strings.Join(m.report.Traces, ", "))
+			"the host runs components of a cluster that does not match this cluster's state directory: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
 		return nil
 	case id.UID != m.in.ClusterUID:
@@ -36,7 +36,7 @@ func identity(m machine) []Finding {
 	case id.Host != m.host.Name:
 		do := remedy.Text("check the host's address in the spec: two hosts may have been swapped")
 		if _, named := m.in.Inventory.Get(id.Host); !named {
-			do = remedy.Textf("to add that host again, use its previous name in the spec: %s; otherwise check the address", id.Host)
+			do = remedy.Textf("to add this machine back to the cluster, name it %s in the spec; otherwise check the address", id.Host)
 		}
 		return failure(do, "the machine at this address is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
@@ -58,7 +58,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 		return failure(otherRemedy, "the host belongs to another cluster: %s", of)
 	case m.in.ClusterUID == "":
 		return failure(remedy.Textf("restore the state directory (%s) from a copy or from the machine that last ran \"up\"; "+
-			"an existing cluster is never bootstrapped again", path.Join(stateDir(m.in.Spec.File), name)),
+			"an existing cluster cannot be managed without its state", path.Join(stateDir(m.in.Spec.File), name)),
 			"the cluster state is missing, but the host already belongs to %s", of)
 	}
 	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; this cluster has uid %s", of, m.in.ClusterUID)

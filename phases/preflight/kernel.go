@@ -56,8 +56,8 @@ func defaultRoute(m machine) []Finding {
 	}
 	var out []Finding
 	for _, device := range m.report.Advertised {
-		out = append(out, failure(remedy.Textf("run on the host: sysctl -w net/ipv6/conf/%s/accept_ra=2; and make it persistent in /etc/sysctl.d or "+
-			"in the interface's configuration, such as accept_ra 2 in /etc/network/interfaces", device),
+		out = append(out, failure(remedy.Textf("run on the host: sysctl -w net/ipv6/conf/%s/accept_ra=2; then persist the setting in /etc/sysctl.d or "+
+			"in the interface's configuration (for example, \"accept_ra 2\" in /etc/network/interfaces)", device),
 			"the default route through %s comes from router advertisements, and the kernel drops that route once IP forwarding is enabled", device)...)
 	}
 	return out

@@ -65,7 +65,7 @@ func leftovers(m machine) []Finding {
 		have, want := m.report.Policies[file], cmp.Or(args[arg], "none")
 		if have != "" && !strings.EqualFold(have, want) {
 			out = append(out, failure(remedy.Textf("run on the host: rm %s", file),
-				"%s was written by a kubelet with %s=%s, and prevents the kubelet from starting with the policy %q", file, arg, have, want)...)
+				"%s is left over from %s=%s, so the kubelet cannot start with policy %q", file, arg, have, want)...)
 		}
 	}
 	return out

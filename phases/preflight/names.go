@@ -89,7 +89,7 @@ func unusable(file string, servers []string) []Finding {
 	if len(servers) == 0 {
 		return failure(do, "%s lists no name server: cluster DNS would have no upstream server", file)
 	}
-	return failure(do, "the name servers are loopback addresses (%s in %s), and no other file lists upstream servers: cluster DNS would forward queries to itself",
+	return failure(do, "the host has only loopback name servers (%s in %s), so cluster DNS would forward queries to itself",
 		strings.Join(servers, ", "), file)
 }
 
@@ -103,10 +103,10 @@ func searchDomains(m machine, file string, lines []string) []Finding {
 		case d == "":
 		case d == cluster || strings.HasSuffix(cluster, "."+d):
 			out = append(out, failure(elsewhere(m.in, file),
-				"the cluster domain %s equals or is a subdomain of the host's DNS search domain %s, so their names could collide", cluster, d)...)
+				"the cluster domain %s overlaps the host's DNS search domain %s, so DNS names could collide", cluster, d)...)
 		case strings.HasSuffix(d, "."+cluster):
 			out = append(out, warning(elsewhere(m.in, file),
-				"the host's search domain %s is inside the cluster's domain %s: the host is part of another cluster's network", d, cluster)...)
+				"the host's search domain %s is a subdomain of the cluster domain %s, which suggests that the host runs inside another Kubernetes cluster", d, cluster)...)
 		}
 	}
 	return out

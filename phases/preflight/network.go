@@ -159,7 +159,7 @@ func forwarded(m machine) []Finding {
 			continue
 		}
 		const rule = "nft insert rule %[1]s %[2]s %[3]s %[4]s saddr %[5]s accept && nft insert rule %[1]s %[2]s %[3]s %[4]s daddr %[5]s accept"
-		do := remedy.Textf("run on the host, and add the rules to the persistent firewall configuration: "+rule,
+		do := remedy.Textf("add these firewall rules on the host and make them persistent: "+rule,
 			c.Family, c.Table, c.Chain, family, pods)
 		if m.report.Firewall == "ufw" && c.Chain == "FORWARD" {
 			do = remedy.Textf("run on the host: ufw route allow from %[1]s && ufw route allow to %[1]s", pods)
@@ -235,12 +235,12 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("make the file flush only its own table, and reload the service instead of restarting it, as docs/guides/networking.md shows")
+	do := remedy.Text("edit the file to flush only its own table, and reload nftables.service instead of restarting it; see docs/guides/networking.md")
 	switch m.report.NFTFlush {
 	case "":
 		return nil
 	case observe.NFTUnit:
-		do = "override ExecReload= before you reload the service, as docs/guides/networking.md shows"
+		do = "override the unit's ExecReload= setting so that it does not flush the ruleset; see docs/guides/networking.md"
 	}
 	return warning(do, "%s contains \"flush ruleset\", so a reload of nftables.service removes the rules for Services and pods", m.report.NFTFlush)
 }
@@ -266,7 +266,7 @@ func podNetwork(m machine) []Finding {
 			calls = "which calls " + strings.Join(c.Plugins, ", ")
 		}
 		do := remedy.Textf("run on the host: mv %s %s.off", c.Path, c.Path)
-		out = append(out, failure(do, "pods would use the wrong CNI configuration, %s (%s): containerd uses the first file by name, and this file sorts before %s",
+		out = append(out, failure(do, "%s (%s) would override the cluster's CNI configuration %s, because containerd loads the first file alphabetically",
 			c.Path, calls, path.Base(pods.ConfigPath))...)
 	}
 	return out

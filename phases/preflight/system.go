@@ -201,7 +201,7 @@ func cgroupControllers(m machine) []Finding {
 	if len(missing) == 0 {
 		return nil
 	}
-	do := remedy.Text("enable them at boot; for memory: cgroup_enable=memory on the kernel's command line")
+	do := remedy.Text("enable them on the kernel command line (for example, cgroup_enable=memory) and reboot")
 	if m.container() {
 		do = "delegate these controllers to the container"
 	}

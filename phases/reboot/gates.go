@@ -33,7 +33,7 @@ func (a applier) admit(ctx context.Context, queue []Target, limit int) (n int, e
 			return err
 		}
 		if n = batchSize(queue, down, limit); n == 0 {
-			return fmt.Errorf("spec.upgradePolicy.maxUnavailable limits unavailable workers to %d, and these workers are already unavailable (not Ready): %s", limit, strings.Join(sets.List(down), ", "))
+			return fmt.Errorf("rebooting another worker would exceed spec.upgradePolicy.maxUnavailable (%d), because these workers are not Ready: %s", limit, strings.Join(sets.List(down), ", "))
 		}
 		return nil
 	}})

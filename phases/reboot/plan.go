@@ -108,10 +108,10 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Observed) (Plan, error)
 	}
 	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limit}
 	if len(r.progress.Hosts) > 0 {
-		p.Notes = append(p.Notes, fmt.Sprintf("resuming the run that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
+		p.Notes = append(p.Notes, fmt.Sprintf("resuming the rolling reboot that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
 	}
 	if r.discards {
-		p.Notes = append(p.Notes, "discarding the progress of an unfinished reboot that used different hosts or options, so already rebooted hosts may reboot again")
+		p.Notes = append(p.Notes, "starting over, because the unfinished rolling reboot used different hosts or options; some hosts might reboot again")
 	}
 	err = fanout.Each(ctx, r.Parallel, hosts, func(i int, h inventory.Host) (err error) {
 		if err := seen.Errors[h.Name]; err != nil {
@@ -123,7 +123,7 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Observed) (Plan, error)
 	for _, t := range p.Targets {
 		single := t.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(t.Host) && len(c.Inventory.Members()) == 1
 		if single && len(t.Steps) > 0 {
-			p.Notes = append(p.Notes, fmt.Sprintf("the API is unavailable while %s reboots", t.Name))
+			p.Notes = append(p.Notes, fmt.Sprintf("the Kubernetes API will be unavailable while %s reboots", t.Name))
 		}
 	}
 	return p, err

@@ -72,7 +72,7 @@ func TestPlanSaysWhenItDiscardsProgress(t *testing.T) {
 	if err := dir.SaveReboot(state.Reboot{Request: Request{Command: "first"}.digest(), Hosts: map[string]state.HostReboot{"cp": {Done: true}}}); err != nil {
 		t.Fatal(err)
 	}
-	for command, want := range map[string]string{"first": "resuming the run", "second": "hosts may reboot again"} {
+	for command, want := range map[string]string{"first": "resuming the rolling reboot", "second": "hosts might reboot again"} {
 		r := &Rollout{Request: Request{Command: command}, State: dir, Env: &engine.Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}}}, Parallel: 1}
 		if err := r.Load(t.Context(), event.Discard); err != nil {
 			t.Fatal(err)

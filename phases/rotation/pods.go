@@ -82,11 +82,11 @@ func (o *Rotator) overtaken(context.Context) error {
 	if err != nil || stage == pki.Introduced {
 		return nil // a state that cannot be read for a moment is no reason
 	}
-	return remedy.With(errors.New("another run has advanced or rolled back the rotation"), "check the rotation's progress: clusterctl status %s", o.Spec.Path)
+	return remedy.With(errors.New("another clusterctl process has continued or rolled back this CA rotation"), "check the rotation's progress: clusterctl status %s", o.Spec.Path)
 }
 
 func distrust(spec string, left []kube.Workload) error {
-	return remedy.Refuse("these pods started before the new CA was published and may not trust it: %s; %s", listed(left), remedy.Textf(
+	return remedy.Refuse("these pods started before the new CA was published and might not trust it: %s; %s", listed(left), remedy.Textf(
 		"restart them and run the same command again, or restart them automatically: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
 }
 

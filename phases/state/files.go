@@ -152,7 +152,7 @@ type ChangedError struct {
 }
 
 func (e *ChangedError) Error() string {
-	return fmt.Sprintf("another run changed %s after this plan was made, so the file was not overwritten; %s", e.File,
+	return fmt.Sprintf("%s was not overwritten, because another clusterctl process changed it after this plan was created; %s", e.File,
 		remedy.Text("run the same command again to create a new plan"))
 }
 

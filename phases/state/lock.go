@@ -25,7 +25,7 @@ type Holder struct {
 
 func (h Holder) String() string {
 	if h.PID == 0 {
-		return "another run that has just started"
+		return "another clusterctl process that has just started"
 	}
 	return fmt.Sprintf("%s@%s (process %d) since %s, running %q", h.User, h.Machine, h.PID, h.Since.Format(time.RFC3339), h.Command)
 }

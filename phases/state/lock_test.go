@@ -126,7 +126,7 @@ func TestLockGivesUpWhenCancelled(t *testing.T) {
 
 func TestLockErrorBeforeTheHolderHasWritten(t *testing.T) {
 	err := &LockedError{Path: "/x/lock"}
-	if want := "/x/lock is locked by another run that has just started"; !strings.Contains(err.Error(), want) {
+	if want := "/x/lock is locked by another clusterctl process that has just started"; !strings.Contains(err.Error(), want) {
 		t.Errorf("%v", err)
 	}
 }

@@ -78,7 +78,7 @@ func (d *Dir) notMoved() error {
 	if !slices.ContainsFunc(here, isSecrets) {
 		return nil
 	}
-	return remedy.With(fmt.Errorf("the cluster's keys are in %s, but the spec sets the cluster state location to %v", d.path, d),
+	return remedy.With(fmt.Errorf("the cluster's keys are still in the local directory %s, but the spec stores the cluster state in %v", d.path, d),
 		"copy these files from the directory to the bucket: %s", strings.Join(here, ", "))
 }
 

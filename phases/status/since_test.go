@@ -118,7 +118,7 @@ func TestASilentKubeletIsNoReadyNode(t *testing.T) {
 	s.readLeases([]coordinationv1.Lease{lease("cp-1", 1800000095), lease("w-1", 1800000000), lease("w-2", 1800000395), lease("other", 0)})
 	var told []finding.Finding
 	s.judge("dev.yaml", true, func(f finding.Finding) { told = append(told, f) })
-	if want := []string{"node w-1 is silent since 2027-01-15 08:00:00 UTC (its kubelet stopped renewing the node lease, although the API still shows Ready)"}; !slices.Equal(lines(told), want) {
+	if want := []string{"node w-1 is silent since 2027-01-15 08:00:00 UTC (its kubelet stopped renewing the node lease, but Kubernetes still reports the node as Ready)"}; !slices.Equal(lines(told), want) {
 		t.Errorf("%q, want %q", lines(told), want)
 	}
 }
@@ -155,7 +155,7 @@ func TestANodeThatRunsOutOfSomethingIsNamed(t *testing.T) {
 	var told []finding.Finding
 	s := &Status{Hosts: []Host{{Name: "w-1"}}}
 	s.readNodes(t.Context(), e, func(f finding.Finding) { told = append(told, f) })
-	want := []string{"w-1: the node has DiskPressure and may reject or evict pods; " +
+	want := []string{"w-1: the node has DiskPressure and might reject or evict pods; " +
 		"find and reduce the resource usage: clusterctl ssh " + e.Cluster.Spec.Path + " w-1 -- 'df -h; df -i'"}
 	if !slices.Equal(lines(told), want) || s.Hosts[0].Node != "Ready" {
 		t.Errorf("%s: %q, want %q", s.Hosts[0].Node, lines(told), want)

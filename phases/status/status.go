@@ -494,7 +494,7 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 			continue
 		}
 		if cmp.Or(s.Hosts[i].clock(), s.At).Sub(l.Spec.RenewTime.Time) > silent {
-			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+" (its kubelet stopped renewing the node lease, although the API still shows Ready)"
+			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+" (its kubelet stopped renewing the node lease, but Kubernetes still reports the node as Ready)"
 		}
 	}
 }
@@ -568,7 +568,7 @@ func shortages(spec string, n corev1.Node) []finding.Finding {
 	var out []finding.Finding
 	for _, c := range n.Status.Conditions {
 		if command := consumers[c.Type]; command != "" && c.Status == corev1.ConditionTrue {
-			out = append(out, finding.Finding{Host: n.Name, Message: fmt.Sprintf("%s: the node has %s and may reject or evict pods", n.Name, c.Type),
+			out = append(out, finding.Finding{Host: n.Name, Message: fmt.Sprintf("%s: the node has %s and might reject or evict pods", n.Name, c.Type),
 				Remedy: remedy.Textf("find and reduce the resource usage: clusterctl ssh %s %s -- '%s'", spec, n.Name, command)})
 		}
 	}

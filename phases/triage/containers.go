@@ -136,7 +136,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 		return err
 	}
 	if strings.HasPrefix(probe.Message, "Liveness") || strings.HasPrefix(probe.Message, "Startup") {
-		text += "; a failed probe causes the restarts: " + strings.TrimSpace(probe.Message)
+		text += "; the restarts are caused by a failing probe: " + strings.TrimSpace(probe.Message)
 	}
 	log := p.lastLines(ctx, pod, s.Name, previous)
 	switch {

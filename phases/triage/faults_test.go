@@ -127,7 +127,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			},
 			step: "scheduling", component: scheduler,
 			seen:   "2 nodes: untolerated taint node-role.kubernetes.io/control-plane, team",
-			remedy: "add a toleration or an untainted worker; list the taints: clusterctl kubectl dev.yaml -- describe nodes",
+			remedy: "add a toleration to the pod, or add an untainted worker; list the taints: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"dead node": {
 			broken: func(s *shop) {
@@ -173,7 +173,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pod.Status.Conditions, s.pod.Spec.SchedulerName = nil, "nobody"
 			},
 			step: "scheduling", component: itself,
-			seen:   "no scheduler named nobody has processed it; the built-in scheduler is default-scheduler",
+			seen:   "it requests the custom scheduler nobody (instead of default-scheduler), which has not processed it",
 			remedy: "correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
 		},
 		"gate": {
@@ -303,7 +303,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.warns("Pod", "web-7d9c5", "Unhealthy", "Liveness probe failed: HTTP probe failed with statuscode: 500")
 			},
 			step: "containers", component: itself,
-			seen:   "a failed probe causes the restarts: Liveness probe failed: HTTP probe failed with statuscode: 500",
+			seen:   "the restarts are caused by a failing probe: Liveness probe failed: HTTP probe failed with statuscode: 500",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"between two crashes": {
@@ -656,7 +656,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5, reached only from the pods' own nodes; other access is controlled by NetworkPolicy friends" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5, reachable from each pod's own node; access from elsewhere is restricted by NetworkPolicy friends" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }
@@ -711,7 +711,7 @@ func TestAnIngressNeedsAClassSomebodyWhoServesItAndBackends(t *testing.T) {
 			target: "ing/shop/web",
 			broken: enter("traefik", "http"),
 			step:   "class", component: ingress,
-			seen:   "no ready pod belongs to traefik.io/ingress-controller",
+			seen:   "no ready pod matches the controller name traefik.io/ingress-controller",
 			remedy: "check that the ingress controller is running: clusterctl kubectl dev.yaml -- get pods --all-namespaces",
 		},
 		"no such port": {

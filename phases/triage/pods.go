@@ -204,7 +204,7 @@ func resume(spec string, w Workload) remedy.Text {
 // undead: a pod is being deleted, and the next one is made when it is gone: it may run still, and hold its volume
 // (Kubernetes, "Force Delete StatefulSet Pods").
 func (p *path) undead(w Workload, pod corev1.Pod) error {
-	text := fmt.Sprintf("%s cannot create a replacement pod until pod %s on node %s terminates; the old pod's deletion deadline is %s",
+	text := fmt.Sprintf("%s cannot create a replacement pod until pod %s on node %s terminates (end of grace period: %s)",
 		w.ref(), pod.Name, pod.Spec.NodeName, pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 UTC"))
 	if p.alive(pod) == nil {
 		return faultf(kubelet, p.describe("pod/"+pod.Name), "%s", text)
@@ -212,7 +212,7 @@ func (p *path) undead(w Workload, pod corev1.Pod) error {
 	return faultf(kubelet,
 		remedy.Textf("recover the node or, if it is permanently shut down, mark it out of service: clusterctl "+
 			"kubectl %s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", p.Spec, pod.Spec.NodeName),
-		"%s; that node is not ready", text)
+		"%s; the pod's node is not ready", text)
 }
 
 // idle says why a workload wants no pods.

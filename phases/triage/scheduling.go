@@ -130,7 +130,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 	case c.Type == "" && by != corev1.DefaultSchedulerName:
 		return faultf(itself,
 			remedy.Textf("correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
-			"pod %s is unscheduled: no scheduler named %s has processed it; the built-in scheduler is %s",
+			"pod %s is pending: it requests the custom scheduler %s (instead of %s), which has not processed it",
 			pod.Name, by, corev1.DefaultSchedulerName)
 	case c.Type == "":
 		return faultf(scheduler, p.status(), "pod %s is unscheduled, and %s has not processed it", pod.Name, by)
@@ -225,7 +225,7 @@ func (p *path) makeRoom(pod corev1.Pod, o obstacle) remedy.Text {
 	case o.reason == untolerated && slices.ContainsFunc(p.taints(pod), ofCondition):
 		return p.doctor()
 	case o.reason == untolerated:
-		return remedy.Textf("add a toleration or an untainted worker; list the taints: clusterctl kubectl %s -- describe nodes",
+		return remedy.Textf("add a toleration to the pod, or add an untainted worker; list the taints: clusterctl kubectl %s -- describe nodes",
 			p.Spec)
 	case o.reason == otherLabels:
 		return remedy.Textf("list the node labels: clusterctl kubectl %s -- get nodes --show-labels", p.Spec)

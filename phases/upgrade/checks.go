@@ -61,7 +61,7 @@ func Check(to string, s Seen) []finding.Finding {
 	}
 	if s.Silent != nil {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("cannot check deprecated APIs, stored versions and PodDisruptionBudgets because the API is unreachable: %v", s.Silent)})
+			Message: fmt.Sprintf("cannot check deprecated APIs, stored versions and PodDisruptionBudgets because the Kubernetes API is unreachable: %v", s.Silent)})
 	}
 	return out
 }
@@ -107,7 +107,7 @@ func (s Seen) deprecated(to string) []finding.Finding {
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("a client uses the deprecated API %s, which Kubernetes %s no longer serves", name, to)
-			f.Remedy = remedy.Textf("%s; API servers report past requests until they restart, so if this check still fails after the migration, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Remedy = remedy.Textf("%s; this check counts all requests since the API servers started, so if it still fails after you migrate, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}
 		out = append(out, f)
 	}

@@ -176,7 +176,7 @@ func (r Request) prerelease(to *version.Version, all []seen) []string {
 	if to.Prerelease() == "" || r.Prerelease || there {
 		return nil
 	}
-	return []string{fmt.Sprintf("v%s is a pre-release: it may lose data or have no upgrade path; %s", to,
+	return []string{fmt.Sprintf("v%s is a pre-release: it might lose data, and you might be unable to upgrade from it; %s", to,
 		remedy.Textf("to upgrade anyway: clusterctl upgrade %s --to %s --allow-prerelease", r.Spec, r.To.Kubernetes))}
 }
 
@@ -187,7 +187,7 @@ func (r Request) backwards(to *version.Version, all []seen) []string {
 	case s == nil || !to.LessThan(s.behaves()):
 		return nil
 	case release.Minor(to) < release.Minor(s.behaves()):
-		return []string{fmt.Sprintf("%s, and the target v%s is an older minor version, which may be unable to read the stored objects; %s",
+		return []string{fmt.Sprintf("%s, and the target v%s is an older minor version, which might be unable to read the objects in etcd; %s",
 			s, to, toVersion("v"+s.v.String()))}
 	case !r.Older:
 		return []string{fmt.Sprintf("%s, and the target v%s is an older patch version: it lacks fixes that the cluster has; %s", s, to, r.older())}

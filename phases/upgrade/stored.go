@@ -19,6 +19,6 @@ type CustomAPI struct {
 func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
 	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("objects of CRD %s may be stored in version %s, which the CRD does not serve", a.Name, strings.Join(gone, ", ")),
-		Remedy:  "migrate each object to the storage version by rewriting it, then remove the old version from status.storedVersions and finally from the CRD's list of versions"}, len(gone) > 0
+		Message: fmt.Sprintf("CRD %s does not serve version %s, but some of its objects might still be stored in that version", a.Name, strings.Join(gone, ", ")),
+		Remedy:  "rewrite each object so that it is stored in the current version; then remove the old version from the CRD, starting with status.storedVersions"}, len(gone) > 0
 }

@@ -236,7 +236,7 @@ func isExit(err error) bool {
 // prove says why proofs, the content of a machine's layout.ProofsPath, do not hold for a host key.
 func prove(key ssh.PublicKey, nonce, proofs string) error {
 	if nonce == "" {
-		return errors.New("the machine was created by an older clusterctl or from another state directory, so there is no record to verify the key against")
+		return errors.New("clusterctl has nothing to check it against, because the machine was created with an older clusterctl or a different state directory")
 	}
 	var others []string
 	for line := range strings.Lines(proofs) {
@@ -250,7 +250,7 @@ func prove(key ssh.PublicKey, nonce, proofs string) error {
 		others = append(others, describe(proven))
 	}
 	if len(others) > 0 {
-		return fmt.Errorf("the machine's own host keys are different: %s; the connection may be intercepted", strings.Join(others, ", "))
+		return fmt.Errorf("the machine created for this host has different keys: %s; the connection may be intercepted", strings.Join(others, ", "))
 	}
 	return errors.New("the SSH server failed to prove that it is the machine created for this host; the connection may be intercepted")
 }

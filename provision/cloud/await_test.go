@@ -108,7 +108,7 @@ func TestSomebodyInBetweenIsRefused(t *testing.T) {
 	}{
 		"who has the machine's proofs": {
 			func(c *contact) string { return layout.HostKeyProof(c.nonce, c.machine) },
-			"the machine's own host keys are different: ssh-ed25519 SHA256:",
+			"the machine created for this host has different keys: ssh-ed25519 SHA256:",
 		},
 		"who makes up a proof": {
 			func(c *contact) string { return layout.HostKeyProof("", c.server.HostKeys()[0]) },

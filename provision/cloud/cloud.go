@@ -535,7 +535,7 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 // tellVolumes names the volumes that stay.
 func (k known) tellVolumes(volumes []layout.Leftover, to event.Sink) {
 	for _, v := range volumes {
-		emit(to, event.Warning, "", fmt.Sprintf("%s is not deleted from %s because it may contain data; %s", v.Text, k.kind.name, remedy.Text("delete it when the data is no longer needed")))
+		emit(to, event.Warning, "", fmt.Sprintf("%s was not deleted from %s because it might contain data; %s", v.Text, k.kind.name, remedy.Text("delete it when the data is no longer needed")))
 	}
 }
 

@@ -126,7 +126,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 	k := awsCluster(t)
 	left := k.refuseLeftovers([]layout.Leftover{{Text: "load balancer a1"}}).Error()
 	for _, want := range []string{
-		"; delete the LoadBalancer Services that created these resources, or delete the resources with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers\n",
+		"; delete the LoadBalancer Services that created these resources, or delete the resources along with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers\n",
 		"\n  load balancer a1\ndelete these resources in the cloud, or fix the error and run \"down\" again",
 	} {
 		if !strings.Contains(left, want) {
@@ -136,7 +136,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 	var told []string
 	k.tellVolumes([]layout.Leftover{{Text: "volume vol-1", Volume: true}}, event.Func(func(e event.Event) { told = append(told, e.Text) }))
 	told = append(told, doubt(k.kind, engine.Thing{Type: "aws:ec2/routeTableAssociation:RouteTableAssociation", Name: "dev-a"}))
-	for i, want := range []string{"volume vol-1 is not deleted from AWS because it may contain data; delete it when the data is no longer needed",
+	for i, want := range []string{"volume vol-1 was not deleted from AWS because it might contain data; delete it when the data is no longer needed",
 		"clusterctl cannot check whether it exists in AWS; if this run fails because the resource exists, delete it in the cloud and retry"} {
 		if !strings.HasSuffix(told[i], want) {
 			t.Errorf("%q does not end in %q", told[i], want)

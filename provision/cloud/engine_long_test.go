@@ -295,7 +295,7 @@ func (b *bench) names(t *testing.T, s *spec.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if last := warned[len(warned)-1]; !strings.HasPrefix(last, "volume "+volume.ID+" is not deleted from AWS") {
+	if last := warned[len(warned)-1]; !strings.HasPrefix(last, "volume "+volume.ID+" was not deleted from AWS") {
 		t.Errorf("the last words are %q", last)
 	}
 	if things, err := b.world.Things(); err != nil || len(things) != 2 {

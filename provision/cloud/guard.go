@@ -38,7 +38,7 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 		case s.Op == engine.Delete && s.Type == k.kind.machine && s.Name == bastionOf(k.cluster.Spec) && !s.Drifted && len(hosts) > 0:
 			if _, err := p.probe(ctx, withoutBastion(hosts)); err != nil {
 				return remedy.Refuse("%s.access.ssh: this change deletes the bastion, but the hosts are unreachable without it: %v; %s", k.kind.field, err,
-					remedy.Text("open tcp/22 to your private network with access.additionalRules first, or revert the change"))
+					remedy.Text("first allow tcp/22 from your private network in access.additionalRules, or revert the change"))
 			}
 		case s.Op != engine.Same && !s.Drifted && k.kind.sshSources != nil:
 			closed = append(closed, k.kind.sshSources(s.Old)...)
@@ -59,7 +59,7 @@ func refusePermanent(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return remedy.Refuse("%s: the spec would replace %s, but an existing cluster's network and API endpoint, and the identities by which firewall rules select its hosts, cannot change; %s",
+	return remedy.Refuse("%s: this change would replace %s, but an existing cluster must keep its network, API endpoint and (on GCP) host service accounts; %s",
 		k.kind.field, strings.Join(lines, ", "), remedy.Text("revert the change, or create a new cluster"))
 }
 

@@ -34,7 +34,7 @@ func (p *Pool) Get(name string) (Host, error) {
 	}
 	entry, ok := p.inv.Get(name)
 	if !ok {
-		return nil, fmt.Errorf("open host %q: not in the inventory; known hosts: %v", name, p.inv.Names())
+		return nil, fmt.Errorf("unknown host %q; known hosts: %v", name, p.inv.Names())
 	}
 	h := p.open(entry)
 	p.hosts[name] = h

@@ -113,7 +113,7 @@ func maskedUnits() []string {
 func (r recipe) hash() (string, error) {
 	data, err := json.Marshal(r) // maps are marshalled in the order of their keys
 	if err != nil {
-		return "", fmt.Errorf("hash the build recipe of the root file system: %w", err)
+		return "", fmt.Errorf("cannot compute the cache key for the root file system of local hosts: %w", err)
 	}
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:8]), nil
@@ -123,7 +123,7 @@ func (r recipe) hash() (string, error) {
 func (p *Provider) basePath() (string, recipe, error) {
 	r, err := p.opts.baseRecipe()
 	if err != nil {
-		return "", recipe{}, fmt.Errorf("read the build recipe of the root file system: %w", err)
+		return "", recipe{}, fmt.Errorf("cannot read the built-in files for the root file system of local hosts: %w", err)
 	}
 	h, err := r.hash()
 	return filepath.Join(p.opts.CacheDir, "base", h), r, err

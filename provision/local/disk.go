@@ -49,13 +49,13 @@ func (d disk) prepare(layers []string, address netip.Addr) ([]string, error) {
 		return layers, writeFile(d.path("base"), []byte(strings.Join(layers, "\n")), 0o600)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the layers of disk %s: %w", d.dir, err)
+		return nil, fmt.Errorf("cannot read the list of overlayfs layers for disk %s: %w", d.dir, err)
 	}
 	noted := strings.Split(string(have), "\n")
 	for _, layer := range noted {
 		if !isDir(layer) {
-			return nil, remedy.With(fmt.Errorf("the disk %s depends on the overlay layer %s, which no longer exists", d.dir, layer),
-				"restore the layer directory, or remove the cluster: clusterctl down SPEC")
+			return nil, remedy.With(fmt.Errorf("the host disk %s depends on the cache directory %s, which no longer exists", d.dir, layer),
+				"restore that directory, or remove the cluster: clusterctl down SPEC")
 		}
 	}
 	return noted, nil
@@ -71,7 +71,7 @@ func (d disk) checkAddress(h inventory.Host) error {
 		return fmt.Errorf("read the address of host %s: %w", h.Name, err)
 	}
 	if string(have) != h.Address.String() {
-		return remedy.With(fmt.Errorf("host %s has the address %s, but the spec now assigns %s", h.Name, have, h.Address),
+		return remedy.With(fmt.Errorf("the spec would change the address of existing host %s from %s to %s", h.Name, have, h.Address),
 			"restore the previous order of the pools in spec.workers, and add new pools at the end")
 	}
 	return nil
@@ -102,7 +102,7 @@ func (d disk) mount(layers []string) error {
 	}
 	options := "lowerdir=" + strings.Join(lower, ":") + ",upperdir=" + d.path("upper") + ",workdir=" + d.path("work")
 	if err := unix.Mount("overlay", d.rootfs(), "overlay", 0, options); err != nil {
-		return fmt.Errorf("mount the overlay of disk %s: %w; %s must be on a file system that overlayfs supports as an upper layer", d.dir, err, dataDir)
+		return fmt.Errorf("cannot mount overlayfs for disk %s: %w; %s must be on a file system that overlayfs can write to, such as ext4 or XFS", d.dir, err, dataDir)
 	}
 	return nil
 }

@@ -327,7 +327,7 @@ func TestClustersAreApart(t *testing.T) {
 	ensure(t, p, s)
 	inv := ensure(t, q, r)
 
-	if _, err := q.Ensure(t.Context(), s, event.Discard); err == nil || !strings.Contains(err.Error(), "belongs to the state directory") ||
+	if _, err := q.Ensure(t.Context(), s, event.Discard); err == nil || !strings.Contains(err.Error(), "already exists with the state directory") ||
 		!strings.HasSuffix(err.Error(), "; use the spec that created the existing cluster, or change metadata.name") {
 		t.Errorf("a cluster of another state directory: %v", err)
 	}

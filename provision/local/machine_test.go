@@ -55,7 +55,7 @@ func TestADiskKeepsItsAddressAndWhatItStandsOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := d.prepare([]string{t.TempDir()}, address)
-	wantEnd(t, err, "; restore the layer directory, or remove the cluster: clusterctl down SPEC")
+	wantEnd(t, err, "; restore that directory, or remove the cluster: clusterctl down SPEC")
 }
 
 // TestAClusterBelongsToAStateDirectoryThatIsThere: a project that was moved takes its cluster along, and the cluster of one
@@ -112,6 +112,6 @@ func TestHostsThatAnotherRunWorksOnAreWaitedForAWhile(t *testing.T) {
 		}
 		defer held.release()
 		_, err = lockDir(t.Context(), dir)
-		wantEnd(t, err, "locked by another process; wait for the other run to finish")
+		wantEnd(t, err, "locked by another process; wait for that process to finish")
 	})
 }

@@ -32,7 +32,7 @@ func (p *Provider) ensureLayers(ctx context.Context, to event.Sink) ([]string, e
 	}
 	programs, err := p.ensurePrograms(ctx, to)
 	if err != nil {
-		return nil, fmt.Errorf("cannot build the file system layer with the binaries for local hosts: %w", err)
+		return nil, fmt.Errorf("cannot cache the binaries for local hosts: %w", err)
 	}
 	return []string{programs, base}, nil
 }
@@ -47,7 +47,7 @@ func (p *Provider) ensurePrograms(ctx context.Context, to event.Sink) (string, e
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	lock, err := lockCache(ctx, dir, "the file system layer with the binaries for local hosts", to)
+	lock, err := lockCache(ctx, dir, "the cache of binaries for local hosts", to)
 	if err != nil {
 		return "", err
 	}

@@ -73,7 +73,7 @@ func lockDir(ctx context.Context, dir string) (claim, error) {
 	f, err := file.LockDir(ctx, dir, func() error {
 		killOrphans(dir)
 		if time.Since(began) > lockGrace {
-			return remedy.With(errors.New("locked by another process"), "wait for the other run to finish")
+			return remedy.With(errors.New("locked by another process"), "wait for that process to finish")
 		}
 		return nil
 	})
@@ -99,7 +99,7 @@ func (p *Provider) checkOwner(l layout) error {
 	if _, err := os.Stat(have.StateDir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return remedy.With(fmt.Errorf("local cluster %s belongs to the state directory %s, not to %s", l.cluster, have.StateDir, p.opts.StateDir),
+	return remedy.With(fmt.Errorf("a local cluster named %s already exists with the state directory %s, but this spec uses %s", l.cluster, have.StateDir, p.opts.StateDir),
 		"use the spec that created the existing cluster, or change metadata.name")
 }
 

@@ -201,7 +201,7 @@ func (v *validator) checkIssuer(path *field.Path, i Issuer) {
 		v.add(path.Child("discoveryURL"), "must differ from the issuer's url", "remove it to use the default discovery URL")
 	}
 	if len(i.Audiences) == 0 {
-		v.add(path.Child("audiences"), "must not be empty: tokens for any client would be accepted", "add the client ID registered with the issuer")
+		v.add(path.Child("audiences"), "must not be empty, or tokens issued for any other application would be accepted", "add the client ID registered with the issuer")
 	}
 	audiences := v.distinct()
 	for n, a := range i.Audiences {

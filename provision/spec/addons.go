@@ -168,7 +168,7 @@ func (v *validator) checkChartSource(path *field.Path, c Chart) {
 		v.add(path.Child("chart"), "a remote chart needs a version", "")
 	case c.Version == "":
 	case c.Repo == "" && !untagged:
-		v.add(path.Child("version"), "is valid only when \"repo\" is set or \"chart\" is an oci:// reference without a tag", "")
+		v.add(path.Child("version"), "can be used only with \"repo\" or with an untagged oci:// chart", "")
 	case !exactVersion.MatchString(c.Version):
 		v.add(path.Child("version"), fmt.Sprintf("must be an exact version such as 1.4.2, got %q", c.Version), "")
 	}

@@ -19,7 +19,7 @@ func TestAddons(t *testing.T) {
 		"repository alias": {addons("    charts: [{name: a, chart: b/a, repo: 'https://example.com', version: 1.0.0}]\n"),
 			[]string{`10: spec.addons.charts[0].chart: must be a plain chart name when repo is set`}},
 		"version of a local chart": {addons("    charts: [{name: a, chart: a, version: 1.0.0}]\n"),
-			[]string{`10: spec.addons.charts[0].version: is valid only when "repo" is set or "chart" is an oci:// reference without a tag`}},
+			[]string{`10: spec.addons.charts[0].version: can be used only with "repo" or with an untagged oci:// chart`}},
 		"two levels": {addons("    charts: [{name: a, chart: a, podSecurity: baseline}, {name: b, chart: b, podSecurity: privileged}]\n"),
 			[]string{`10: spec.addons.charts[1].podSecurity: an earlier add-on already sets the Pod Security level of namespace default to baseline`}},
 		"one name twice": {addons("    manifests: [{name: a, path: a}]\n    charts: [{name: a, chart: a}]\n"),

@@ -167,7 +167,7 @@ func (v *validator) checkClusterAddresses() {
 		}
 		p := clusterAddressPath(h, path)
 		if a.IsLoopback() || a.IsLinkLocalUnicast() && a.Zone() == "" {
-			v.add(p, fmt.Sprintf("cluster address %s is not reachable from other hosts", a), "set privateAddress to a reachable address")
+			v.add(p, fmt.Sprintf("%s is not reachable from other hosts", a), "set privateAddress to a reachable address")
 		}
 		seen.add(a.String(), p, "the cluster address %s")
 	}
@@ -306,7 +306,7 @@ func (v *validator) checkPeerHosts(peer *validator, theirs func(*field.Path) str
 	for a, at := range v.c.hosts() {
 		for b, there := range peer.c.hosts() {
 			if a.ClusterAddress().IsValid() && a.ClusterAddress() == b.ClusterAddress() {
-				v.add(at.Child("address"), fmt.Sprintf("%s is also the address %s", a.ClusterAddress(), theirs(there.Child("address"))),
+				v.add(at.Child("address"), fmt.Sprintf("%s is also used %s", a.ClusterAddress(), theirs(there.Child("address"))),
 					"remove the host from one of the clusters")
 			}
 		}

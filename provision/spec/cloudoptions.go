@@ -134,7 +134,7 @@ func (v *validator) checkFirewall(path *field.Path, a CloudAccess) {
 	checkPorts := func(path *field.Path, ports []string) {
 		for i, text := range ports {
 			if _, err := ParseFirewallPorts(text); err != nil {
-				v.add(path.Index(i), fmt.Sprintf("must be icmp, tcp/PORT or udp/PORT (PORT is a port or range within 1-65535), got %q", text), "")
+				v.add(path.Index(i), fmt.Sprintf("must be icmp, tcp/PORT or udp/PORT, where PORT is a number or a range from 1 to 65535, got %q", text), "")
 			}
 		}
 	}
@@ -235,7 +235,7 @@ func (v *validator) checkAWSTags(path *field.Path, tags map[string]string) {
 	key, value := regexp.MustCompile(char+`{1,128}$`), regexp.MustCompile(char+`{0,256}$`)
 	for _, k := range slices.Sorted(maps.Keys(tags)) {
 		if !key.MatchString(k) || !value.MatchString(tags[k]) {
-			v.add(path.Key(k), "AWS tags may contain only letters, digits, spaces and _.:/=+-@, up to 128 characters in a key and 256 in a value", "")
+			v.add(path.Key(k), "AWS tags may contain only letters, digits, spaces and the symbols _.:/=+-@ (maximum length: 128 for keys, 256 for values)", "")
 		}
 	}
 }
@@ -269,7 +269,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	bastion := g.BastionMachine()
 	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP: the service account name %s-cp needs at least 6 characters", name), "")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP, because the generated service account name %s-cp must have at least 6", name), "")
 	}
 	for role, account := range map[string]GCPAccount{"controlPlane": g.IAM.ControlPlane, "workers": g.IAM.Workers} {
 		path, roles := path.Child("iam", role), v.distinct()

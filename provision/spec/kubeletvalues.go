@@ -22,7 +22,7 @@ const DefaultShutdownGracePeriod = 30 * time.Second
 func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c kubeletv1.KubeletConfiguration) {
 	if most := v.c.PodAddresses(); int(c.MaxPods) > most {
 		v.add(path.Child("maxPods"), fmt.Sprintf("is %d, but each node's /%d pod CIDR has addresses for only %d pods", c.MaxPods, v.c.Spec.Network.NodeMask, most),
-			"lower this value, or create the cluster with a shorter spec.network.nodeMask")
+			"lower this value, or create the cluster with a lower spec.network.nodeMask")
 	}
 	grace, critical := c.ShutdownGracePeriod.Duration, c.ShutdownGracePeriodCriticalPods.Duration
 	high, low := ptr.Deref(c.ImageGCHighThresholdPercent, 85), ptr.Deref(c.ImageGCLowThresholdPercent, 80)

@@ -43,7 +43,7 @@ func (v *validator) checkEtcd() {
 	case q.Value() < minQuota:
 		v.add(path, fmt.Sprintf("%s is %d bytes; the minimum is 256Mi", text, q.Value()), "use a size such as 8Gi")
 	case q.Value() > maxQuota:
-		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: an etcd member with a larger database cannot restart in time", text), "use a size such as 8Gi")
+		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: etcd takes too long to restart with a larger database", text), "use a size such as 8Gi")
 	}
 }
 
@@ -165,7 +165,7 @@ func (v *validator) checkNodeLabelsArg(path *field.Path, value string) {
 		key, _, _ := strings.Cut(pair, "=")
 		domain, _, ok := strings.Cut(strings.TrimSpace(key), "/")
 		if ok && isKubernetesDomain(domain) {
-			v.add(path, fmt.Sprintf("the label %s uses a prefix reserved by Kubernetes", key), "set it in the labels of the pool or host")
+			v.add(path, fmt.Sprintf("the label %s uses a prefix reserved by Kubernetes", key), "move the label to the labels field of the pool or host")
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (v *validator) checkRange(path *field.Path, text string) (p netip.Prefix, o
 		return p, false
 	}
 	if p.Addr().Is4In6() {
-		v.add(path, fmt.Sprintf("must be an IPv4 or IPv6 range, got the IPv4-mapped IPv6 range %s", text), "")
+		v.add(path, fmt.Sprintf("must be a plain IPv4 or IPv6 range; %s is an IPv4 range in IPv6 notation", text), "")
 		return p, false
 	}
 	if p != p.Masked() {
@@ -103,20 +103,20 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 	total := pods.Addr().BitLen()
 	switch {
 	case mask < pods.Bits():
-		v.add(path, fmt.Sprintf("a per-node /%d range is larger than the pod range %s", mask, pods), "")
+		v.add(path, fmt.Sprintf("each node's /%d range would be larger than the whole podCIDR %s", mask, pods), "")
 		return
 	case mask > total-2:
 		v.add(path, fmt.Sprintf("a per-node /%d range has no room for pods: must be /%d or shorter", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
-		v.add(path, fmt.Sprintf("/%d is more than %d bits longer than the prefix of podCIDR %s, which kube-controller-manager does not allow", mask, maxNodeBits, pods),
+		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into more node ranges than kube-controller-manager allows (%d)", mask, pods, 1<<maxNodeBits),
 			remedy.Textf("use at most %d", pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
 	if hosts > blocks {
 		v.add(at("network", "podCIDR"), fmt.Sprintf("%s with nodeMask %d has room for only %s, but the spec has %s",
-			pods, mask, count(blocks, "node"), count(hosts, "node")), "use a larger podCIDR or a longer nodeMask")
+			pods, mask, count(blocks, "node"), count(hosts, "node")), "use a larger podCIDR, or increase nodeMask")
 	}
 }
 
@@ -167,7 +167,7 @@ func (v *validator) checkServers(list *field.Path, servers []string) {
 		case err != nil:
 			v.add(path, fmt.Sprintf("must be an IP address, with or without port, got %q", text), "")
 		case a.IsLoopback():
-			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), "list the upstream servers of the host's resolver")
+			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), "list the DNS servers that the host itself forwards queries to")
 		case a == v.c.DNSAddress():
 			v.add(path, fmt.Sprintf("%s is the address of cluster DNS itself: queries would loop", a), "")
 		default:

@@ -36,12 +36,12 @@ func ownedReasons() []ownedReason {
 			"use-service-account-credentials"}},
 		{"the value is derived from spec.authentication", []string{"authentication-config", "authentication-token-webhook-config-file", "token-auth-file"}},
 		{"the value is derived from spec.authorization", []string{"authorization-config"}},
-		{"running pods and key rotation depend on the format of service account tokens", []string{
+		{"changing service account token settings could break running pods and key rotation", []string{
 			"api-audiences", "service-account-issuer", "service-account-jwks-uri", "service-account-max-token-expiration"}},
 		{"privileged pods are controlled by spec.kubernetes.podSecurity", []string{"allow-privileged"}},
 		{"the value is derived from spec.etcd", []string{
 			"etcd-prefix", "etcd-servers", "etcd-servers-overrides", "storage-backend", "discovery*", "initial-cluster*", "force-new-cluster"}},
-		{"the path is fixed, but it can be a mount point", []string{"audit-log-path", "data-dir", "wal-dir", "root-dir"}},
+		{"the path is fixed, but you can mount another disk there", []string{"audit-log-path", "data-dir", "wal-dir", "root-dir"}},
 		{"a different configuration file would override the managed settings", []string{"config", "config-file"}},
 		{"only one instance of the component may be active at a time", []string{"leader-elect"}},
 		{"the value is derived from spec.network", []string{"allocate-node-cidrs"}},
@@ -49,7 +49,7 @@ func ownedReasons() []ownedReason {
 		{"the value is derived from spec.provider", []string{"cloud-provider", "provider-id"}},
 		{"the value must match the container runtime", []string{
 			"cgroup-driver", "cgroups-per-qos", "container-runtime-endpoint", "containerd", "image-service-endpoint", "pod-infra-container-image", "runtime-cgroups"}},
-		{"the file is detected on each host, and custom name servers are configured in spec.network.upstreamDNS", []string{"resolv-conf"}},
+		{"each host's resolv.conf is detected automatically; custom name servers belong in spec.network.upstreamDNS", []string{"resolv-conf"}},
 		{"setting the flag would make kube-proxy exit instead of running", []string{"cleanup", "init-only", "write-config-to"}},
 	}
 }

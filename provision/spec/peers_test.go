@@ -53,7 +53,7 @@ func TestPeersMustBeApart(t *testing.T) {
 		"pods over the other's host": {[]string{named("a", apart), metal("b", "10.201.0.9", "  peers: [a]\n")}, []string{
 			"spec.controlPlane.hosts[0].address: 10.201.0.9 is inside 10.201.0.0/16 in spec.network.serviceCIDR of peer cluster a"}, "choose ranges that do not overlap"},
 		"one host in both": {[]string{metal("a", "192.0.2.1", apart), metal("b", "192.0.2.1", "  peers: [a]\n")}, []string{
-			"spec.controlPlane.hosts[0].address: 192.0.2.1 is also the address in spec.controlPlane.hosts[0].address of peer cluster a"}, "remove the host from one of the clusters"},
+			"spec.controlPlane.hosts[0].address: 192.0.2.1 is also used in spec.controlPlane.hosts[0].address of peer cluster a"}, "remove the host from one of the clusters"},
 		"same name": {[]string{named("a", ""), named("A", apart)}, []string{"metadata.name: a is also the name of the cluster in"}, "give each cluster a unique name"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -102,7 +102,7 @@ func TestAliasesCannotMultiplyWithoutEnd(t *testing.T) {
 	b.WriteString("]}\n")
 	start := time.Now()
 	problems := problemsOf(t, b.String())
-	if got := strings.Join(problems, "\n"); !strings.Contains(got, "YAML aliases expand to more than 200000 values; replace the aliases with their values") {
+	if got := strings.Join(problems, "\n"); !strings.Contains(got, "YAML aliases expand to more than 200000 values; use fewer aliases") {
 		t.Errorf("not refused: %d problems", len(problems))
 	}
 	if d := time.Since(start); d > 20*time.Second {

@@ -124,7 +124,7 @@ func (v *validator) checkBundleSource() {
 		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "do not add a tag: the tag is always the Kubernetes version")
 	}
 	if (b.KeyPath == "") == (b.Digest == "") {
-		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the builder's public key, or set digest to the digest that \"bundle push\" prints")
+		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the public key that verifies the bundle, or set digest to the value that \"bundle push\" prints")
 	}
 }
 

@@ -152,7 +152,7 @@ func (v *validator) checkMadeNames() {
 	longest := func(path *field.Path, pool string, replicas int) {
 		name := v.c.HostName(pool, max(replicas, 99))
 		if len(name) > content.DNS1123LabelMaxLength {
-			v.add(path, fmt.Sprintf("generates host names such as %s with %d characters; the maximum is %d",
+			v.add(path, fmt.Sprintf("would make host names too long: %s has %d characters (maximum %d)",
 				name, len(name), content.DNS1123LabelMaxLength), "shorten the name of the cluster or pool")
 		}
 	}
@@ -228,7 +228,7 @@ func (v *validator) checkCounted() {
 	if v.isSet(cp.Child("hosts")) {
 		v.add(cp.Child("hosts"), message, suggestion)
 	} else if !v.isSet(cp.Child("replicas")) {
-		v.add(cp.Child("replicas"), "is required with this provider", "use one of 1, 3, 5")
+		v.add(cp.Child("replicas"), "is required with this provider", "set it to 1, 3 or 5")
 	}
 	for i := range v.c.Spec.Workers {
 		pool := at("workers").Index(i)

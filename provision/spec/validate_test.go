@@ -128,7 +128,7 @@ func TestUnknownFieldsAreRefusedWithSuggestion(t *testing.T) {
 			[]string{`1: apiVersion: must be "clusterctl/v1alpha1", got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use a release that supports the file's apiVersion`}},
 		"field of a newer format": {strings.Replace(local("  mesh: {}\n"), "v1alpha1", "v1beta2", 1),
 			[]string{`1: apiVersion: must be "clusterctl/v1alpha1", got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use a release that supports the file's apiVersion`,
-				"9: spec.mesh: unknown field; it may be valid in apiVersion clusterctl/v1beta2"}},
+				"9: spec.mesh: unknown field; it might exist in apiVersion clusterctl/v1beta2"}},
 		"all at once, by line": {"kind: Cluster\nmetadata: {name: d_v, nam: x}\nspec:\n  kubernetes: {version: 1.30}\n  controlPlane: {replicas: 2}\n", []string{
 			"1: apiVersion: is required; write apiVersion: clusterctl/v1alpha1",
 			`2: metadata.name: must be a DNS label (letters, digits and hyphens), got "d_v"; write d-v`,
@@ -175,7 +175,7 @@ func TestAddressRanges(t *testing.T) {
 		"host bits": {local("  network: {serviceCIDR: 10.0.3.0/16}\n"),
 			[]string{"9: spec.network.serviceCIDR: 10.0.3.0/16 has host bits set; write 10.0.0.0/16"}},
 		"more hosts than node blocks": {ssh(nine...) + workers + "  network: {podCIDR: 172.16.0.0/21, nodeMask: 24}\n",
-			[]string{"16: spec.network.podCIDR: 172.16.0.0/21 with nodeMask 24 has room for only 8 nodes, but the spec has 9 nodes; use a larger podCIDR or a longer nodeMask"}},
+			[]string{"16: spec.network.podCIDR: 172.16.0.0/21 with nodeMask 24 has room for only 8 nodes, but the spec has 9 nodes; use a larger podCIDR, or increase nodeMask"}},
 		"service range too large": {local("  network: {serviceCIDR: 172.16.0.0/11}\n"),
 			[]string{"9: spec.network.serviceCIDR: 172.0.0.0/11 is larger than kube-apiserver allows: the prefix must be /12 or longer",
 				"9: spec.network.serviceCIDR: 172.16.0.0/11 has host bits set; write 172.0.0.0/11"}},
@@ -194,9 +194,9 @@ func TestAddressRanges(t *testing.T) {
 		"zone": {local("  network: {podCIDR: 'fe80::%eth0/64'}\n"),
 			[]string{`9: spec.network.podCIDR: must be a CIDR such as 10.244.0.0/16, got "fe80::%eth0/64"`}},
 		"node mask larger than the pod range": {local("  network: {nodeMask: 15}\n"),
-			[]string{"9: spec.network.nodeMask: a per-node /15 range is larger than the pod range 10.244.0.0/16"}},
+			[]string{"9: spec.network.nodeMask: each node's /15 range would be larger than the whole podCIDR 10.244.0.0/16"}},
 		"node mask far from the pod range": {local("  network: {podCIDR: 10.0.0.0/10, nodeMask: 27}\n"),
-			[]string{"9: spec.network.nodeMask: /27 is more than 16 bits longer than the prefix of podCIDR 10.0.0.0/10, which kube-controller-manager does not allow; use at most 26"}},
+			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into more node ranges than kube-controller-manager allows (65536); use at most 26"}},
 		"subnet too small": {strings.Replace(local(""), "local: {}", "local: {subnet: 10.90.0.0/30}", 1),
 			[]string{"6: spec.provider.local.subnet: 10.90.0.0/30 has 4 addresses but needs 5 (2 hosts, the bridge, and the network and broadcast addresses); use a shorter prefix"}},
 	})
@@ -262,12 +262,12 @@ func TestWhichHostsAreTheSameHost(t *testing.T) {
 		"pool twice": {local("")[:0] + strings.Replace(local(""), "replicas: 1}]", "replicas: 1}, {name: Default, replicas: 1}]", 1),
 			[]string{"8: spec.workers[1].name: the pool name default is already used by spec.workers[0].name on line 8"}},
 		"local host name too long": {strings.Replace(local(""), "name: dev", "name: "+strings.Repeat("c", 53), 1),
-			[]string{"8: spec.workers[0].name: generates host names such as " + strings.Repeat("c", 53) + "-default-99 with 64 characters; the maximum is 63; shorten the name of the cluster or pool"}},
+			[]string{"8: spec.workers[0].name: would make host names too long: " + strings.Repeat("c", 53) + "-default-99 has 64 characters (maximum 63); shorten the name of the cluster or pool"}},
 		"longest local host name": {strings.Replace(local(""), "name: dev", "name: "+strings.Repeat("c", 52), 1), nil},
 		"cluster name of a cloud that would fail later": {strings.Replace(local(""), "name: dev", "name: Prod_EU-with-a-very-long-descriptive-name-for-the-payments-team", 1),
-			[]string{"3: metadata.name: generates host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 with 69 characters; the maximum is 63; shorten the name of the cluster or pool",
-				`3: metadata.name: must be a DNS label (letters, digits and hyphens), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
-				"8: spec.workers[0].name: generates host names such as prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-default-99 with 74 characters; the maximum is 63; shorten the name of the cluster or pool"}},
+			[]string{`3: metadata.name: must be a DNS label (letters, digits and hyphens), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
+				"3: metadata.name: would make host names too long: prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 has 69 characters (maximum 63); shorten the name of the cluster or pool",
+				"8: spec.workers[0].name: would make host names too long: prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-default-99 has 74 characters (maximum 63); shorten the name of the cluster or pool"}},
 		"pool named like control planes": {strings.Replace(local(""), "name: default", "name: cp", 1),
 			[]string{"8: spec.workers[0].name: the name \"cp\" is reserved for control-plane hosts; choose another name"}},
 		"port in the address": {ssh("name: a, address: '192.0.2.1:2201'"),
@@ -275,7 +275,7 @@ func TestWhichHostsAreTheSameHost(t *testing.T) {
 		"zone": {ssh("name: a, address: 'fe80::1%eth0'"),
 			[]string{"9: spec.controlPlane.hosts[0].address: the IPv6 zone %eth0 is not valid on other hosts; write the address without it"}},
 		"loopback": {ssh("name: a, address: 127.0.0.1"),
-			[]string{"9: spec.controlPlane.hosts[0].address: cluster address 127.0.0.1 is not reachable from other hosts; set privateAddress to a reachable address"}},
+			[]string{"9: spec.controlPlane.hosts[0].address: 127.0.0.1 is not reachable from other hosts; set privateAddress to a reachable address"}},
 		"DNS name":              {ssh("name: a, address: a.example.com"), nil},
 		"name in ~/.ssh/config": {ssh("name: a, address: prod_web_1, bastion: {address: _gate}"), nil},
 		"no name, and an underscore": {ssh("name: a, address: 'a_b/c'"),
@@ -318,7 +318,7 @@ func TestArguments(t *testing.T) {
 		"name and value in one": {with("apiServerArgs", "'v=4': ''"),
 			[]string{"5: spec.kubernetes.apiServerArgs[v=4]: a flag name must not contain =; write the flag as NAME: VALUE"}},
 		"label of Kubernetes": {with("kubeletArgs", "node-labels: 'a=b,node-role.kubernetes.io/x='"),
-			[]string{"5: spec.kubernetes.kubeletArgs[node-labels]: the label node-role.kubernetes.io/x uses a prefix reserved by Kubernetes; set it in the labels of the pool or host"}},
+			[]string{"5: spec.kubernetes.kubeletArgs[node-labels]: the label node-role.kubernetes.io/x uses a prefix reserved by Kubernetes; move the label to the labels field of the pool or host"}},
 		"NodeRestriction lost": {with("apiServerArgs", "enable-admission-plugins: AlwaysPullImages"),
 			[]string{"5: spec.kubernetes.apiServerArgs[enable-admission-plugins]: must include NodeRestriction, which prevents nodes from modifying each other; write NodeRestriction,AlwaysPullImages"}},
 		"NodeRestriction off": {with("apiServerArgs", "disable-admission-plugins: NodeRestriction"),
@@ -327,7 +327,7 @@ func TestArguments(t *testing.T) {
 			[]string{`9: spec.upgradePolicy.maxUnavailable: must be a positive number or percentage, such as 2 or 10%, got "0%"`,
 				`9: spec.upgradePolicy.drainTimeout: must be a duration from 1s to 24h, got "soon"`}},
 		"etcd": {local("  etcd: {args: {data-dir: /x, snapshot-count: 5000}, quota: 8, backupEvery: 5s}\n"),
-			[]string{"9: spec.etcd.args[data-dir]: this etcd flag is managed by clusterctl: the path is fixed, but it can be a mount point",
+			[]string{"9: spec.etcd.args[data-dir]: this etcd flag is managed by clusterctl: the path is fixed, but you can mount another disk there",
 				"9: spec.etcd.quota: 8 is 8 bytes; the minimum is 256Mi; use a size such as 8Gi",
 				`9: spec.etcd.backupEvery: must be "never" or a duration from 1m to 24h, got "5s"`}},
 		"certificates": {local("  pki: {certificateValidityPeriod: 1y, successors: 21}\n"),
@@ -351,9 +351,9 @@ func TestArguments(t *testing.T) {
 func TestUpstreamDNSMustNotLoop(t *testing.T) {
 	check(t, cases{
 		"loopback": {local("  network: {upstreamDNS: [127.0.0.53]}\n"),
-			[]string{"9: spec.network.upstreamDNS[0]: 127.0.0.53 is a loopback address, so CoreDNS would forward queries to itself; list the upstream servers of the host's resolver"}},
+			[]string{"9: spec.network.upstreamDNS[0]: 127.0.0.53 is a loopback address, so CoreDNS would forward queries to itself; list the DNS servers that the host itself forwards queries to"}},
 		"IPv6 loopback": {local("  network: {upstreamDNS: ['[::1]:53']}\n"),
-			[]string{"9: spec.network.upstreamDNS[0]: ::1 is a loopback address, so CoreDNS would forward queries to itself; list the upstream servers of the host's resolver"}},
+			[]string{"9: spec.network.upstreamDNS[0]: ::1 is a loopback address, so CoreDNS would forward queries to itself; list the DNS servers that the host itself forwards queries to"}},
 		"cluster DNS": {local("  network: {upstreamDNS: [192.0.2.53, 10.96.0.10]}\n"),
 			[]string{"9: spec.network.upstreamDNS[1]: 10.96.0.10 is the address of cluster DNS itself: queries would loop"}},
 		"name": {local("  network: {upstreamDNS: [dns.example.com]}\n"),
@@ -375,7 +375,7 @@ func TestProviderDecidesHowHostsAreGiven(t *testing.T) {
 		"hosts with local": {strings.Replace(local(""), "replicas: 1}\n", "hosts: [{name: a, address: 192.0.2.1}]}\n", 1),
 			[]string{"7: spec.controlPlane.hosts: is supported only with the ssh provider; set replicas instead"}},
 		"no replicas with local": {strings.Replace(local(""), "replicas: 1}\n", "}\n", 1),
-			[]string{"7: spec.controlPlane.replicas: is required with this provider; use one of 1, 3, 5"}},
+			[]string{"7: spec.controlPlane.replicas: is required with this provider; set it to 1, 3 or 5"}},
 		"replicas with ssh": {ssh("name: a, address: 192.0.2.1") + "    replicas: 1\n",
 			[]string{"10: spec.controlPlane.replicas: is not supported with the ssh provider; list the machines under \"hosts\" instead"}},
 		"two control planes": {ssh("name: a, address: 192.0.2.1", "name: b, address: 192.0.2.2"),
@@ -446,7 +446,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 		"two places for the authority": {issuer(", certificateAuthority: x, certificateAuthorityPath: y}, claimMappings: {username: {claim: sub}}"), []string{
 			"9: spec.authentication.jwt[0].issuer.certificateAuthorityPath: cannot be used with certificateAuthority; remove one of them"}},
 		"tokens for anybody": {local("  authentication: {jwt: [{issuer: {url: 'https://login.example', audiences: []}, claimMappings: {username: {claim: sub}}}]}\n"), []string{
-			"9: spec.authentication.jwt[0].issuer.audiences: must not be empty: tokens for any client would be accepted; add the client ID registered with the issuer"}},
+			"9: spec.authentication.jwt[0].issuer.audiences: must not be empty, or tokens issued for any other application would be accepted; add the client ID registered with the issuer"}},
 		"the cluster's own issuer": {local("  authentication: {jwt: [{issuer: {url: 'https://kubernetes.default.svc.cluster.local', audiences: [k8s]}, claimMappings: {username: {claim: sub}}}]}\n"), []string{
 			"9: spec.authentication.jwt[0].issuer.url: is reserved for the cluster's service account issuer"}},
 		"the same place twice": {issuer(", discoveryURL: 'https://login.example'}, claimMappings: {username: {claim: sub}}"), []string{
@@ -476,7 +476,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 		"another shim with runc's option": {local("  runtimeClasses: [{name: gvisor, type: io.containerd.runsc.v1, binaryPath: /usr/bin/x}]\n"), []string{
 			"9: spec.runtimeClasses[0].binaryPath: is supported only when the runtime type is io.containerd.runc.v2 (the default); remove \"type: io.containerd.runsc.v1\""}},
 		"bundles that nobody vouches for": {local("  bundle: {registry: 'oci://registry.example/bundles:v1'}\n"), []string{
-			"9: spec.bundle: requires exactly one of keyPath and digest; set keyPath to the builder's public key, or set digest to the digest that \"bundle push\" prints",
+			"9: spec.bundle: requires exactly one of keyPath and digest; set keyPath to the public key that verifies the bundle, or set digest to the value that \"bundle push\" prints",
 			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; do not add a tag: the tag is always the Kubernetes version`}},
 		"runc again": {local("  runtimeClasses: [{name: runc}]\n"), []string{
 			"9: spec.runtimeClasses[0].name: is reserved for the default runtime; choose another name"}},

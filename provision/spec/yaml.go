@@ -112,7 +112,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 	none := func() {}
 	if r.nodes++; r.nodes > maxNodes {
 		if r.nodes == maxNodes+1 {
-			r.reject(path, positionOf(n), fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes), "replace the aliases with their values")
+			r.reject(path, positionOf(n), fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes), "use fewer aliases")
 		}
 		return nil, none
 	}
@@ -251,7 +251,7 @@ func (r *reader) free(path *field.Path, n *yaml.Node, v reflect.Value) {
 	case n.Kind != yaml.MappingNode:
 		r.reject(path, positionOf(n), "expected a mapping, found "+describe(n), "")
 	case strings.Contains(err.Error(), "excessive aliasing"): // the YAML library has no error type for it
-		r.reject(path, positionOf(n), "aliases expand too far", "replace the aliases with their values")
+		r.reject(path, positionOf(n), "YAML aliases (*name) expand to too much data", "use fewer aliases")
 	default:
 		r.reject(path, positionOf(n), strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "yaml: ")), " "), "")
 	}

@@ -28,7 +28,7 @@ func resolveAll(ctx context.Context, r resolver, hosts []inventory.Host, ipv6 bo
 		}
 		a, err := resolve(ctx, r, h.SSH.Address, ipv6)
 		if err != nil {
-			return remedy.With(fmt.Errorf("cannot determine the cluster address of %s: %w", h.Name, err), "set privateAddress of the host in the spec")
+			return remedy.With(fmt.Errorf("cannot determine the private IP address of %s: %w", h.Name, err), "set the host's privateAddress in the spec")
 		}
 		hosts[i].Address = a
 		return nil

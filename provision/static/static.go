@@ -100,7 +100,7 @@ func checkDistinct(hosts []inventory.Host) error {
 	seen := make(map[netip.Addr]string, len(hosts))
 	for _, h := range hosts {
 		if other, ok := seen[h.Address]; ok {
-			return remedy.With(fmt.Errorf("hosts %s and %s both have the cluster address %s", other, h.Name, h.Address),
+			return remedy.With(fmt.Errorf("hosts %s and %s have the same private IP address %s", other, h.Name, h.Address),
 				"set a different privateAddress for one host, or remove that host")
 		}
 		seen[h.Address] = h.Name

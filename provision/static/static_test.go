@@ -167,7 +167,7 @@ func TestNamesWithoutUsableAddressAreRefusedAllAtOnce(t *testing.T) {
 	if !errors.Is(err, errNoName) {
 		t.Fatalf("error %v, want the resolver's", err)
 	}
-	for _, want := range []string{"address of a: a.example.com does not resolve to an address", "address of b: no such host", "; set privateAddress of the host in the spec"} {
+	for _, want := range []string{"address of a: a.example.com does not resolve to an address", "address of b: no such host", "; set the host's privateAddress in the spec"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("error %q does not say %q", err, want)
 		}
@@ -179,7 +179,7 @@ func TestTwoNamesOfOneHostAreRefused(t *testing.T) {
 	same := []netip.Addr{netip.MustParseAddr("192.0.2.5")}
 	p := &Provider{resolver: names{"ip4 a.example.com": same, "ip4 b.example.com": same}}
 	_, err := p.Ensure(t.Context(), s, event.Discard)
-	if err == nil || !strings.Contains(err.Error(), "hosts a and b both have the cluster address 192.0.2.5; set a different privateAddress for one host, or remove that host") {
+	if err == nil || !strings.Contains(err.Error(), "hosts a and b have the same private IP address 192.0.2.5; set a different privateAddress for one host, or remove that host") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -90,7 +90,7 @@ func (o *bundleOptions) listCommand() *cobra.Command {
 }
 
 func (o *bundleOptions) addSource(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.source, "source", "", "clusterctl source `checkout` to take the build recipes from")
+	cmd.Flags().StringVar(&o.source, "source", "", "clusterctl source `checkout` to build from")
 }
 
 func (o *bundleOptions) addTarget(cmd *cobra.Command) {
@@ -310,8 +310,8 @@ func sourceRoot(flag, store string) (string, error) {
 	for !holds(dir) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", &UsageError{remedy.With(errors.New("this binary has no embedded bundle build recipes, and the working directory is outside the clusterctl source tree"),
-				"run the command from the source tree, or install a binary that includes the recipes: make install")}
+			return "", &UsageError{remedy.With(errors.New("this clusterctl binary lacks the files needed to build bundles, and the working directory is outside the clusterctl source tree"),
+				"run the command from the source tree, or install a complete binary: make install")}
 		}
 		dir = parent
 	}
@@ -324,7 +324,7 @@ func (o *bundleOptions) diffCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "diff FROM TO",
 		Short:   "Compare the bundles of two Kubernetes versions",
-		Long:    "Lists the artifacts that differ between two bundles. An upgrade uploads only these artifacts.",
+		Long:    "Lists the binaries and images that differ between two bundles. Upgrades upload only these.",
 		Example: "  clusterctl bundle diff v1.36.8 v1.37.3",
 		Args:    cobra.ExactArgs(2),
 		RunE:    func(_ *cobra.Command, args []string) error { return o.diff(args[0], args[1]) },

@@ -92,10 +92,10 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates that match these certificate or host `names`")
+	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates with these `names`, or on these hosts")
 	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d")
 	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")
-	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until a later run with --drop-previous")
+	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until you pass --drop-previous")
 	cmd.Flags().BoolVar(&drop, "drop-previous", false, "stop trusting the previous service account key or cluster CA")
 	cmd.Flags().BoolVar(&atOnce, "immediate", false, "with --drop-previous, drop the key even if tokens signed with it may still be in use")
 	cmd.Flags().BoolVar(&pods, "restart-pods", false, "with --ca cluster, restart pods that started before the new CA was distributed")

@@ -294,7 +294,7 @@ func exitCodesHelp() string {
 		{exitChanges, "\"plan --detailed-exitcode\" found changes, or \"certs check\" found only warnings"},
 		{exitUsage, "invalid spec or command line"},
 		{exitUnreachable, "a host is unreachable or rejected the login"},
-		{exitLocked, "another run holds the cluster lock or has changed the cluster state"},
+		{exitLocked, "another clusterctl process holds the cluster lock or changed the cluster state"},
 		{exitInterrupted, "interrupted"},
 	} {
 		fmt.Fprintf(&b, "  %-4d %s\n", c.code, c.meaning)

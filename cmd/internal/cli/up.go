@@ -46,9 +46,9 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "allow the removal of this `host` (required for control-plane hosts, etcd hosts and hosts not recorded in the cluster state); can be repeated")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "allow removing this `host`; required for control-plane hosts, etcd hosts and hosts that clusterctl has no record of (can be repeated)")
 	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete the etcd data of removed hosts, and delete namespaces, volumes and CRDs that are no longer in the spec")
-	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "with --yes, allow a spec without worker pools to remove every worker")
+	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)
 	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase`: "+phaseNames())
 	return cmd

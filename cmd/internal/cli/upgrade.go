@@ -55,7 +55,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	f.add(cmd)
 	o.addYesFlag(cmd)
-	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after this host or `phase`; a later run without this flag resumes the upgrade")
+	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after upgrading this host or completing this `phase`; the next upgrade command resumes from there")
 	cmd.AddCommand(newUpgradePlanCommand(o, f))
 	return cmd
 }
@@ -228,13 +228,13 @@ func disruption(c *cluster.Cluster, stages []view.Stage) []string {
 		switch {
 		case slices.Contains(s.Units, "kube-controller-manager"):
 		case s.Phase == "etcd" && alone, s.Phase == "apiserver" && one:
-			out = append(out, fmt.Sprintf("%s: the API is unavailable while the only %s restarts", s.Phase, strings.Join(s.Units, ", ")))
+			out = append(out, fmt.Sprintf("%s: the Kubernetes API is unavailable while the only %s instance restarts", s.Phase, strings.Join(s.Units, ", ")))
 		case s.Phase == "etcd":
 			out = append(out, "etcd: at most one member is unavailable; leadership is transferred before the leader restarts")
 		case s.Phase == "apiserver":
-			out = append(out, "API: at most one server is unavailable at a time; load balancers are notified before a server restarts, and clients must reopen any watches and long-running requests that it was serving")
+			out = append(out, "API servers restart one at a time, after notifying load balancers; clients must reopen watches and long-running requests")
 		case s.Drained:
-			out = append(out, fmt.Sprintf("pods on %s are evicted; nodes are drained at most %d at a time, and PodDisruptionBudgets are respected", strings.Join(hosts, ", "), len(s.Batches[0])))
+			out = append(out, fmt.Sprintf("pods on %s will be evicted, respecting PodDisruptionBudgets; nodes drain up to %d at a time", strings.Join(hosts, ", "), len(s.Batches[0])))
 		case slices.Contains(s.Units, "kubelet"):
 			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))
 		}

@@ -63,11 +63,11 @@ func TestUpgradeFlagsTakeTheSpecsPlace(t *testing.T) {
 func TestDisruptionOfASingleControlPlaneIsSaid(t *testing.T) {
 	stages := []view.Stage{{Phase: "apiserver", Units: []string{"kube-apiserver"}, Batches: [][]string{{"cp-1"}}}}
 	c := &cluster.Cluster{Wanted: cluster.Wanted{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-1", Role: inventory.ControlPlane}}}}}
-	if got := disruption(c, stages); len(got) != 1 || !strings.Contains(got[0], "is unavailable while the only kube-apiserver restarts") {
+	if got := disruption(c, stages); len(got) != 1 || !strings.Contains(got[0], "is unavailable while the only kube-apiserver instance restarts") {
 		t.Errorf("disruption %q", got)
 	}
 	c.Inventory.Hosts = append(c.Inventory.Hosts, inventory.Host{Name: "cp-2", Role: inventory.ControlPlane})
-	if got := disruption(c, stages); len(got) != 1 || !strings.Contains(got[0], "at most one server is unavailable") {
+	if got := disruption(c, stages); len(got) != 1 || !strings.Contains(got[0], "API servers restart one at a time") {
 		t.Errorf("disruption %q", got)
 	}
 }

@@ -66,7 +66,7 @@ func documents(name string, text []byte) ([]object, error) {
 		line += bytes.Count(document, []byte("\n"))
 		start = end[1]
 		if _, err := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text[end[0]:end[1]]))).Read(); err != nil && !errors.Is(err, io.EOF) {
-			return nil, fmt.Errorf("%s: line %d: only a comment may follow the document separator", name, line)
+			return nil, fmt.Errorf("%s: line %d: unexpected text on the same line as the document separator (---)", name, line)
 		}
 	}
 	return out, nil

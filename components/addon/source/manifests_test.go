@@ -56,7 +56,7 @@ func TestWhatIsWrongInAFileIsSaidWithItsPlace(t *testing.T) {
 		"boolean value": {secret + "stringData: {a: yes}\n",
 			"a.yaml: line 4: Secret settings: stringData.a must be a string, not a boolean; put the value in quotes"},
 		"unknown field":          {secret + "dta: {}\n", `a.yaml: line 4: Secret settings: strict decoding error: unknown field "dta"`},
-		"text after a separator": {secret + "---" + factory, "a.yaml: line 4: only a comment may follow the document separator"},
+		"text after a separator": {secret + "---" + factory, "a.yaml: line 4: unexpected text on the same line as the document separator (---)"},
 		"twice":                  {secret + "---\n" + secret, "a.yaml: line 1; remove one of the two definitions"},
 		"nothing":                {"---\n# nothing\n---\n", ": no objects found"},
 		"unquoted password":      {secret + "stringData: {password: *hunter2 }\n", "a.yaml: yaml: unknown anchor ..."},

@@ -138,7 +138,7 @@ func locate(ctx context.Context, c spec.Chart, user login) (location, digest str
 		location, err = repo.ResolveReferenceURL(c.Repo, v.URLs[0])
 		return location, digest, err
 	}
-	return "", "", fmt.Errorf("repository %s has no version %s of this chart (the first version in the index is %s)", c.Repo, c.Version, versions[0].Version)
+	return "", "", fmt.Errorf("repository %s has no version %s of this chart (available versions include %s)", c.Repo, c.Version, versions[0].Version)
 }
 
 // get downloads a file. Credentials are sent only to the host that the spec names.

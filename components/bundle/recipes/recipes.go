@@ -74,7 +74,7 @@ func IsSource(name string) bool {
 func Unpack(archive []byte, dir string) (string, error) {
 	files, err := zip.NewReader(bytes.NewReader(archive), int64(len(archive)))
 	if err != nil {
-		return "", fmt.Errorf("read the build recipes: %w", err)
+		return "", fmt.Errorf("cannot read the build files embedded in clusterctl: %w", err)
 	}
 	root := filepath.Join(dir, fmt.Sprintf("%.16x", sha256.Sum256(archive)))
 	return root, CreateOnce(root, func(pending string) error { return os.CopyFS(pending, files) })

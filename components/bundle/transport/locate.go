@@ -99,7 +99,7 @@ func (s Served) authorize(ctx context.Context, at Place) (string, error) {
 			return "", err
 		}
 		if isLogin(shown.authorization, login) {
-			return "", errors.New("the registry does not issue access tokens that hosts could use instead of your credentials")
+			return "", errors.New("the registry does not issue access tokens, and clusterctl does not send your registry credentials to hosts")
 		}
 	}
 	return shown.authorization, nil

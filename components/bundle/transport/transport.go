@@ -311,7 +311,7 @@ func receive(ctx context.Context, from oras.ReadOnlyTarget, manifest ocispec.Des
 	return bundle.Receive(ctx, dir, config, sbom, func(a bundle.Artifact) (io.ReadCloser, error) {
 		l, ok := layers[a.Name]
 		if !ok {
-			return nil, errors.New("the OCI layer is missing")
+			return nil, errors.New("the bundle lists this file but does not contain it")
 		}
 		return open(ctx, from, l)
 	})

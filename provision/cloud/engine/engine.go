@@ -350,7 +350,7 @@ func (e *Engine) unprotect(ctx context.Context, p place, what string) error {
 // and recorded what it had begun.
 func interrupted(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("interrupted, but the cloud operations that had already started were completed and recorded in the Pulumi state: %w", ctx.Err())
+		return fmt.Errorf("interrupted; cloud operations in progress were completed and saved in the Pulumi state: %w", ctx.Err())
 	}
 	return err
 }

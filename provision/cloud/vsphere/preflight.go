@@ -60,7 +60,7 @@ func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string
 	defer func() { _ = p.client.Logout(ctx) }()
 	session, err := p.client.SessionManager.UserSession(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("read the session at %s: %w", p.v.Server, err)
+		return nil, fmt.Errorf("get the vCenter login session from %s: %w", p.v.Server, err)
 	}
 	if session != nil {
 		p.session = session.Key
@@ -196,7 +196,7 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 			remedy.Text("install open-vm-tools in the template, or set skipChecks: [guest-tools] if the tools are installed but the template was never booted")))
 	}
 	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
-		p.c.Note(fmt.Sprintf("template %s has an OVF environment transport enabled in its vApp options, so cloud-init may select its OVF datasource and ignore the host's configuration; %s", p.v.Template,
+		p.c.Note(fmt.Sprintf("cloud-init might ignore clusterctl's host configuration, because the vApp options of template %s enable an OVF environment transport; %s", p.v.Template,
 			remedy.Text("disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list")))
 	}
 	p.checkDisks(object.VirtualDeviceList(vm.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil)))
@@ -218,7 +218,7 @@ func (p *preflight) checkDisks(disks object.VirtualDeviceList) {
 			field = fmt.Sprintf("pools[%d]", i)
 		}
 		if have := machineSize(p.v, m).RootDisk.SizeGiB; int64(have) < need {
-			p.add(field+".rootDisk.sizeGiB", fmt.Sprintf("must be at least %d, the size of the template's disk, got %d", need, have))
+			p.add(field+".rootDisk.sizeGiB", fmt.Sprintf("must be at least %d (the size of the template's disk), got %d", need, have))
 		}
 	}
 }

@@ -237,7 +237,7 @@ type factorError struct {
 }
 
 func (e *factorError) Error() string {
-	return fmt.Sprintf("the server accepted the key but also prompts for %q: %v", strings.TrimSpace(e.question), e.err)
+	return fmt.Sprintf("the server accepted the key but requires a second factor (%q): %v", strings.TrimSpace(e.question), e.err)
 }
 func (e *factorError) Unwrap() error { return e.err }
 func (e *factorError) remedy() remedy.Text {

@@ -160,7 +160,7 @@ func TestTokensKeyIsSignedByTheAgentHoweverLongTheTouchTakes(t *testing.T) {
 	}
 	o.LoginTimeout, k.touched = 100*time.Millisecond, time.Hour
 	wantUnreachable(t, hello(t, open(t, inv, o)),
-		"log in as root: timed out after ", "; run the command again and respond to the security key")
+		"log in as root: timed out after ", "; run the command again and respond sooner: touch the security key, or answer the prompt from the SSH agent or server")
 	o.AgentSocket = ""
 	wantUnreachable(t, hello(t, open(t, inv, o)), "is not available (no SSH agent is configured)", "ssh-add")
 }
@@ -205,6 +205,6 @@ func TestSecondFactorIsAskedOncePerBastion(t *testing.T) {
 
 	inv := bastion.Inventory("h3")
 	inv.SSH.KeyPath = jump.KeyPath
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), `the server accepted the key but also prompts for "Verification code:": cannot prompt for input`,
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), `the server accepted the key but requires a second factor ("Verification code:"): cannot prompt for input`,
 		"; run in a terminal, or use an account that requires only a key")
 }

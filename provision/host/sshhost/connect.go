@@ -338,7 +338,7 @@ func (e *slowLoginError) remedy() remedy.Text {
 	if !e.person {
 		return "check the host's DNS servers and PAM modules for delays, or set \"UseDNS no\" in sshd_config"
 	}
-	return "run the command again and respond to the security key, agent or server prompt before the timeout"
+	return "run the command again and respond sooner: touch the security key, or answer the prompt from the SSH agent or server"
 }
 
 // remedyOf finds what to do next about an error of this package.

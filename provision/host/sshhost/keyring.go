@@ -138,7 +138,7 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	}
 	if r.o.Passphrase == nil {
 		return nil, &KeyError{Path: path, Err: err,
-			Reason: "the key is encrypted, clusterctl cannot prompt for the passphrase, and no decrypted copy is available" + because(agentErr),
+			Reason: "cannot prompt for the passphrase of this encrypted key, or get the key from an agent" + because(agentErr),
 			Remedy: remedy.Textf("start ssh-agent and run: ssh-add '%s'", full)}
 	}
 	if pub == nil {

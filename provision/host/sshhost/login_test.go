@@ -78,12 +78,12 @@ func TestInputIsNeverExecuted(t *testing.T) {
 
 func TestLoginShellThatGetsNoFurtherIsTold(t *testing.T) {
 	for name, c := range map[string]struct{ login, says string }{
-		"exits":             {"echo no entry; exit 0", "exit code 0: no entry"},
-		"fails":             {"echo no entry >&2; exit 3", "exit code 3: no entry"},
-		"becomes another":   {"exec true", "exit code 0: no output"},
+		"exits":             {"echo no entry; exit 0", "(exit code 0): no entry"},
+		"fails":             {"echo no entry >&2; exit 3", "(exit code 3): no entry"},
+		"becomes another":   {"exec true", "(exit code 0): no output"},
 		"reads a line":      {"read answer", "a shell startup file consumed the standard input"},
 		"reads all":         {"cat >/dev/null", "a shell startup file consumed the standard input"},
-		"waits":             {"echo are you sure; sleep 86400", "no output within 1s: are you sure"},
+		"waits":             {"echo are you sure; sleep 86400", "(no output within 1s): are you sure"},
 		"redirects output":  {"exec >/dev/null", "exit code 0"},
 		"redirects errors":  {"exec 2>/dev/null", "exit code 0"},
 		"asks until it can": {`while [ "$a" != yes ]; do read a || sleep 86400; done`, "no output within 1s"},

@@ -111,7 +111,7 @@ func sendFiles(w io.Writer, files []host.File) error {
 func sendContent(w io.Writer, f host.File, buf []byte) error {
 	r, err := f.Open()
 	if err != nil {
-		return fmt.Errorf("upload %s: open the source: %w", f.Path, err)
+		return fmt.Errorf("upload %s: cannot open the source file: %w", f.Path, err)
 	}
 	defer func() { _ = r.Close() }() // only read
 	// One byte more than announced is asked for, to see a source that grew.

@@ -49,7 +49,7 @@ func (h *Host) password() (secret, error) {
 		h.sudo.err = &privilegeError{reason: fmt.Sprintf("read the sudo password: %v", err)}
 	case value == "":
 		h.sudo.err = &privilegeError{reason: "sudo needs a password and none was given",
-			next: "set CLUSTERCTL_SUDO_PASSWORD or run on a terminal"}
+			next: "set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password"}
 	default:
 		h.sudo.value = newSecret(value)
 	}

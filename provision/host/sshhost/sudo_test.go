@@ -156,7 +156,7 @@ func TestSudoRefusals(t *testing.T) {
 		"wrong password": {"password", true, give("not it"), []string{"sudo does not accept the password of ops",
 			"; check CLUSTERCTL_SUDO_PASSWORD"}},
 		"none given": {"password", true, nil, []string{"sudo needs a password and none was given",
-			"; set CLUSTERCTL_SUDO_PASSWORD or run on a terminal"}},
+			"; set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password"}},
 		"empty one given": {"password", true, give(""), []string{"none was given"}},
 		"cannot ask":      {"password", true, func(string) (string, error) { return "", errors.New("no terminal") }, []string{"no terminal"}},
 		"not said in the spec": {"password", false, nil, []string{"sudo needs a password",
