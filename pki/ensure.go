@@ -92,7 +92,7 @@ func (s *Secrets) checkAll(reqs []Request, now time.Time) error {
 	}
 	for _, name := range Authorities() {
 		if end := s.Signer(name).NotAfter(); used[name] && !now.Before(end) {
-			errs = append(errs, fmt.Errorf("CA %s expired on %s and must be rotated before it can sign certificates", name, end.Format(time.DateOnly)))
+			errs = append(errs, fmt.Errorf("the %s expired on %s and must be rotated before it can sign certificates", name.Title(), end.Format(time.DateOnly)))
 		}
 	}
 	return errors.Join(errs...)

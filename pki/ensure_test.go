@@ -208,7 +208,7 @@ func TestLeafNeverOutlivesItsAuthority(t *testing.T) {
 	if got := mustEnsure(t, s, r, end.Add(-24*time.Hour)); len(got) != 0 {
 		t.Errorf("renewed although it would not live longer: %v", got)
 	}
-	if _, err := s.Ensure(r, end, rand.Reader); err == nil || !strings.Contains(err.Error(), "CA ca expired on 2036-12-01") {
+	if _, err := s.Ensure(r, end, rand.Reader); err == nil || !strings.Contains(err.Error(), "the cluster CA expired on 2036-12-01") {
 		t.Errorf("after the authority's end: %v", err)
 	}
 }

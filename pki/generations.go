@@ -287,7 +287,7 @@ func (s *Secrets) Drop(m Material) error {
 	case Idle:
 		return notRotated(m)
 	case Introduced:
-		return fmt.Errorf("cannot drop the previous %s key: it is still the active key", m)
+		return fmt.Errorf("cannot drop the previous %s: it is still active", m.Title())
 	case Dropped:
 		return nil
 	}
@@ -299,7 +299,7 @@ func (s *Secrets) Drop(m Material) error {
 	default:
 		g := s.authorities[Authority(m)]
 		if left := s.issuedBy(g.previous, g.current); len(left) > 0 {
-			return fmt.Errorf("cannot drop the previous %s key: it signed certificates that have not been reissued: %s", m, firstOf(left))
+			return fmt.Errorf("cannot drop the previous %s, because it signed these certificates, which are still in use: %s", m.Title(), firstOf(left))
 		}
 		g.drop(keyless(g.previous)...)
 	}
@@ -328,7 +328,7 @@ func (s *Secrets) Back(m Material) error {
 	case stage == Idle || m == Leaves:
 		return notRotated(m)
 	case stage == Dropped:
-		return fmt.Errorf("cannot roll back the rotation: the previous %s key is no longer trusted", m)
+		return fmt.Errorf("cannot roll back the rotation: the previous %s is no longer trusted", m.Title())
 	case m == Material(ClusterCA) && s.announced:
 		s.announced = false
 		if stage == Switched {
@@ -346,7 +346,7 @@ func (s *Secrets) Back(m Material) error {
 		s.encryption.withdraw(s.encryption.next...)
 	default:
 		if left := s.issuedBy(g.next, g.current); len(left) > 0 {
-			return fmt.Errorf("cannot withdraw the new %s key: it signed certificates that have not been reissued: %s", m, firstOf(left))
+			return fmt.Errorf("cannot drop the new %s, because it signed these certificates, which are still in use: %s", m.Title(), firstOf(left))
 		}
 		g.withdraw(keyless(g.next)...)
 	}
@@ -362,11 +362,11 @@ func (s *Secrets) Finish(m Material) error {
 		return err
 	}
 	if stage := r.stage(); stage != Idle && stage != Dropped {
-		return fmt.Errorf("cannot finish the rotation of %s: the previous key is still trusted", m)
+		return fmt.Errorf("cannot finish the rotation of the %s: the previous key is still trusted", m.Title())
 	}
 	if m == Leaves {
 		if left := s.titles(func(l Leaf) bool { return l.renew }); len(left) > 0 {
-			return fmt.Errorf("cannot finish the rotation of %s: these certificates have not been reissued: %s", m, firstOf(left))
+			return fmt.Errorf("cannot finish the rotation of the %s: these certificates have not been reissued: %s", m.Title(), firstOf(left))
 		}
 	}
 	r.finish()
@@ -399,7 +399,7 @@ func (s *Secrets) Recall(name string) error {
 	return nil
 }
 
-func notRotated(m Material) error { return fmt.Errorf("no rotation of %s is in progress", m) }
+func notRotated(m Material) error { return fmt.Errorf("no rotation of the %s is in progress", m.Title()) }
 
 // issuedBy gives the certificates of the table that one of the authorities signed, and not also the one that stays.
 func (s *Secrets) issuedBy(authorities []CA, stays CA) []string {

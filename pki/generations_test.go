@@ -284,17 +284,17 @@ func TestWhatIsStillNeededIsNotDropped(t *testing.T) {
 	}
 	const ca = Material(ClusterCA)
 	for _, m := range Materials() {
-		refused(s.Drop(m), "no rotation of "+string(m)+" is in progress")
-		refused(s.Promote(m, time.Now()), "no rotation of "+string(m)+" is in progress")
+		refused(s.Drop(m), "no rotation of the "+m.Title()+" is in progress")
+		refused(s.Promote(m, time.Now()), "no rotation of the "+m.Title()+" is in progress")
 	}
 	refused(s.Introduce("other", "", noon, rand.Reader), `unknown key material "other"`)
 	mustRun(t, s, steps(t, ca, reqs, noon)[:1])
-	refused(s.Drop(ca), "drop the previous ca key: it is still the active key")
+	refused(s.Drop(ca), "drop the previous cluster CA: it is still active")
 	refused(s.Finish(ca), "still trusted")
 	mustRun(t, s, steps(t, ca, reqs, noon)[:3])
-	refused(s.Drop(ca), "have not been reissued: admin certificate, clusterctl certificate, apiserver certificate of cp1, and 9 more")
+	refused(s.Drop(ca), "are still in use: admin certificate, clusterctl certificate, apiserver certificate of cp1, and 9 more")
 	mustEnsure(t, s, reqs[:len(reqs)-1], noon) // all but one
-	refused(s.Drop(ca), "have not been reissued: clusterctl certificate")
+	refused(s.Drop(ca), "are still in use: clusterctl certificate")
 	mustEnsure(t, s, reqs, noon)
 	if err := s.Drop(ca); err != nil {
 		t.Error(err)

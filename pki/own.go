@@ -169,7 +169,7 @@ func (c CA) Is(certPEM []byte) bool {
 func (c CA) Apart(others ...CA) error {
 	for _, o := range others {
 		if samePublic(c.cert.PublicKey, o.cert.PublicKey) {
-			return remedy.With(fmt.Errorf("%s has the same key as %s, so client certificates issued by one CA would be valid for both", c.Name, o.Name), "use a separate CA")
+			return remedy.With(fmt.Errorf("the %s has the same key as the %s, so client certificates issued by one CA would be valid for both", c.Name.Title(), o.Name.Title()), "use a separate CA")
 		}
 	}
 	return nil
@@ -182,7 +182,7 @@ func (s *Secrets) IntroduceCA(ca CA) error {
 		return nil
 	}
 	if g.current.cert.Equal(ca.cert) {
-		return fmt.Errorf("the supplied CA certificate is already in use as %s", ca.Name)
+		return fmt.Errorf("the supplied certificate is already the current %s", ca.Name.Title())
 	}
 	for _, name := range Authorities() {
 		if name != ca.Name {

@@ -225,7 +225,7 @@ func TestACompanysAuthority(t *testing.T) {
 
 	shared := company(t, "here", keys[1], root, 2)
 	shared.Name = EtcdCA
-	if err := here.IntroduceCA(shared); err == nil || !strings.Contains(err.Error(), "etcd-ca has the same key as ca, so client certificates issued by one CA would be valid for both; use a separate CA") {
+	if err := here.IntroduceCA(shared); err == nil || !strings.Contains(err.Error(), "the etcd CA has the same key as the cluster CA, so client certificates issued by one CA would be valid for both; use a separate CA") {
 		t.Errorf("one authority for two: %v", err)
 	}
 	const m = Material(ClusterCA)

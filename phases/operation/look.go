@@ -181,7 +181,11 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	}
 	v.Notes = append(v.Notes, v.run.KeyChange.Notes...)
 	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil {
-		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of %v is not finished; %s", under, remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
+		var titles []string
+		for _, m := range under {
+			titles = append(titles, m.Title())
+		}
+		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of the %s is not finished; %s", strings.Join(titles, " and the "), remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
 	}
 	for _, name := range c.Foreign {
 		v.Notes = append(v.Notes, fmt.Sprintf("add-on %s was installed outside clusterctl and will be left unchanged", name))

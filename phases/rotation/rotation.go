@@ -156,7 +156,7 @@ func (o *Rotator) course(ctx context.Context, m pki.Material, r Request) (*cours
 	}
 	c.turn = Changes(m)[stage]
 	if stage != pki.Idle && (!c.drop || stage != pki.Switched) {
-		c.turn = cluster.KeyChange{Notes: []string{fmt.Sprintf("%s: resuming the rotation", m)}} // hosts may lack what the last stage brought
+		c.turn = cluster.KeyChange{Notes: []string{fmt.Sprintf("%s: resuming the rotation", m.Title())}} // hosts may lack what the last stage brought
 	}
 	if m == pki.Leaves {
 		c.turn.Apply = r.leaves // what was begun may have been fewer
@@ -234,7 +234,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		switch {
 		case stage == pki.Dropped && first: // the last run of the way back was cut off, or that of the rotation
 			if !s.TakenBack(m) {
-				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m, remedy.Textf("to finish the rotation, run: clusterctl up %s", o.Spec.Path))
+				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("to finish the rotation, run: clusterctl up %s", o.Spec.Path))
 			}
 			if err = o.Up(ctx, cluster.KeyChange{}, o.confirmed); err == nil {
 				o.warnAlone(m)
@@ -243,7 +243,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		case stage == pki.Dropped || stage == pki.Idle && !first:
 			return nil
 		case stage == pki.Idle:
-			return remedy.Refuse("%s: no rotation is in progress, so there is nothing to roll back; %s", m, remedy.Text("start a new rotation to replace the current key"))
+			return remedy.Refuse("%s: no rotation is in progress, so there is nothing to roll back; %s", m.Title(), remedy.Text("start a new rotation to replace the current key"))
 		case stage == pki.Introduced && m == pki.EncryptionKeys && !first:
 			if err := o.rewriteSecrets(ctx); err != nil {
 				return err
@@ -253,7 +253,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		if !first {
 			change = cluster.KeyChange{Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
 				pki.Switched: "%s: switching back to the previous key; the new key is still trusted", pki.Introduced: "%s: dropping the new key",
-			}[stage], m)}}
+			}[stage], m.Title())}}
 		}
 		if err := o.Up(ctx, change, o.confirmed); err != nil {
 			return err
@@ -262,7 +262,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			o.confirmed = true
 		}
 		if !first && stage == pki.Switched && UsedByOthers(m) {
-			o.warn("%s: the previous key is active again; %s", m, remedy.Text("after you replace the credentials signed by the new key, run the same command again to drop the new key"))
+			o.warn("%s: the previous key is active again; %s", m.Title(), remedy.Text("after you replace the credentials signed by the new key, run the same command again to drop the new key"))
 			return nil
 		}
 	}
@@ -313,7 +313,7 @@ func (o *Rotator) stage(m pki.Material) (pki.Stage, error) {
 }
 
 // warnAlone is for a material of which no former generation is trusted: a run ended what was begun, and dropped nothing.
-func (o *Rotator) warnAlone(m pki.Material) { o.warn("%s: only the current key is trusted", m) }
+func (o *Rotator) warnAlone(m pki.Material) { o.warn("%s: only the current key is trusted", m.Title()) }
 
 // passed waits for what nobody can see from outside, and what is so after a time at the latest.
 func (o *Rotator) passed(ctx context.Context, what string, long time.Duration) error {
@@ -355,7 +355,7 @@ func together(open []*course) cluster.KeyChange {
 // Changes are the changes that lead on from each stage. What is at the last one is finished by any run of up that reaches
 // all hosts.
 func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
-	issuing := fmt.Sprintf("%s: creating a new key, which becomes active after all hosts trust it", m)
+	issuing := fmt.Sprintf("%s: creating a new key, which becomes active after all hosts trust it", m.Title())
 	if m == pki.Leaves {
 		issuing = "reissuing certificates with new keys"
 	}
@@ -371,11 +371,11 @@ func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
 		},
 		pki.Introduced: {
 			Apply: func(s *pki.Secrets, in cluster.Sources) error { return s.Promote(m, in.Now) },
-			Notes: []string{fmt.Sprintf("%s: switching to the new key; the previous key is still trusted", m)},
+			Notes: []string{fmt.Sprintf("%s: switching to the new key; the previous key is still trusted", m.Title())},
 		},
 		pki.Switched: {
 			Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Drop(m) },
-			Notes: []string{fmt.Sprintf("%s: dropping the previous key", m)},
+			Notes: []string{fmt.Sprintf("%s: dropping the previous key", m.Title())},
 		},
 	}
 }

@@ -350,7 +350,7 @@ func (e *Engine) unprotect(ctx context.Context, p place, what string) error {
 // and recorded what it had begun.
 func interrupted(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("interrupted; cloud operations in progress were completed and saved in the Pulumi state: %w", ctx.Err())
+		return fmt.Errorf("the run was interrupted (%w); cloud operations that had already started have finished, and the Pulumi state is saved", ctx.Err())
 	}
 	return err
 }
