@@ -235,7 +235,7 @@ func TestAMemberThatNeverComesIsTakenOutAgainWithItsLastLines(t *testing.T) {
 	etcd.absent[url] = true
 	synctest.Test(t, func(t *testing.T) {
 		err := join(t, s, etcd)
-		if err == nil || !strings.Contains(err.Error(), "cp-2: etcd member caught up") || !strings.Contains(err.Error(), "address already in use") {
+		if err == nil || !strings.Contains(err.Error(), `cp-2: timed out after 2m0s waiting for "etcd member caught up"`) || !strings.Contains(err.Error(), "address already in use") {
 			t.Errorf("error %v names neither the host nor what its member said", err)
 		}
 	})
@@ -258,13 +258,13 @@ func TestAMemberThatNeverComesIsTakenOutAgainWithItsLastLines(t *testing.T) {
 
 // TestTheWayBackStopsAtItsFirstError: what follows counts on it. A member that votes by then is none to take out.
 func TestTheWayBackStopsAtItsFirstError(t *testing.T) {
-	aside := "done cp-2 delete " + resource.Aside{Host: "cp-2"}.Title()
+	aside := "done cp-2 rename " + resource.Aside{Host: "cp-2"}.Title()
 	for name, never := range map[string]bool{"it votes by then": false, "the answer to its removal is lost": true} {
 		s, etcd := joining(t)
 		etcd.lost = errors.New("the link broke")
 		etcd.absent["https://192.0.2.12:2380"] = never
 		synctest.Test(t, func(t *testing.T) {
-			if err := join(t, s, etcd); err == nil || !strings.Contains(err.Error(), "roll back: delete etcd member cp-2") {
+			if err := join(t, s, etcd); err == nil || !strings.Contains(err.Error(), "roll back: cannot delete etcd member cp-2") {
 				t.Errorf("%s: error %v", name, err)
 			}
 		})

@@ -61,7 +61,7 @@ func Cluster(
 			err = fmt.Errorf("unsupported resource kind %s", s.Key.Kind)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", s.Describe(), err)
+			return fmt.Errorf("cannot %s: %w", s.Describe(), err)
 		}
 		done(s)
 	}

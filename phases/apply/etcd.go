@@ -50,7 +50,7 @@ func Etcd(ctx context.Context, api EtcdAPI, steps []plan.Step, done func(plan.St
 			err = changeList(ctx, api, list, s.Want)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", s.Describe(), err)
+			return fmt.Errorf("cannot %s: %w", s.Describe(), err)
 		}
 		done(s)
 	}

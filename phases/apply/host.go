@@ -102,7 +102,7 @@ func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 		}
 	}
 	if err := h.Put(ctx, files...); err != nil {
-		return fmt.Errorf("upload %s: %w", describe(steps), err)
+		return fmt.Errorf("cannot upload %s: %w", describe(steps), err)
 	}
 	return Remember(ctx, h, installed)
 }
@@ -169,7 +169,7 @@ func operate(ctx context.Context, h host.Host, steps []plan.Step, done func(plan
 	out.Close()
 	<-finished
 	if err != nil {
-		return fmt.Errorf("%s: %w", current(order, next), trim(err))
+		return fmt.Errorf("cannot %s: %w", current(order, next), trim(err))
 	}
 	return nil
 }
@@ -196,7 +196,7 @@ func current(order []plan.Step, next int) string {
 			return s.Describe()
 		}
 	}
-	return "operate"
+	return "apply the steps"
 }
 
 // codeChanged is the script's exit code where somebody else changes files at the same time.

@@ -19,7 +19,7 @@ func Former(c *Cluster) (*release.Release, error) {
 	}
 	former, err := release.For(v)
 	if err != nil {
-		return nil, fmt.Errorf("upgradePolicy.emulate cannot be used with the running version %s: %w; upgrade to a supported version first", v, err)
+		return nil, fmt.Errorf("spec.upgradePolicy.emulate cannot be used with the version that the cluster runs: %w", err)
 	}
 	return &former, nil
 }

@@ -64,7 +64,7 @@ func (e *Env) applyAPISteps(ctx context.Context, phase string, steps []plan.Step
 		err, end = e.syncRelease(ctx, installer, r), len(steps) // the rest of its wave is its hooks and objects
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", steps[i].Describe(), err)
+		return fmt.Errorf("cannot %s: %w", steps[i].Describe(), err)
 	}
 	for _, s := range steps[i:end] {
 		done(s)

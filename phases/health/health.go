@@ -45,6 +45,7 @@ type Error struct {
 	Condition Condition
 	Waited    time.Duration
 	Err       error
+	GaveUp    bool // before the timeout, because the condition cannot hold any more
 }
 
 func (e *Error) Error() string {
@@ -52,7 +53,11 @@ func (e *Error) Error() string {
 	if e.Condition.Host != "" {
 		where = e.Condition.Host + ": "
 	}
-	return fmt.Sprintf("%s%s: timed out after %s: %v", where, e.Condition.Name, e.Waited.Round(time.Second), e.Err)
+	ended := "timed out"
+	if e.GaveUp {
+		ended = "gave up"
+	}
+	return fmt.Sprintf("%s%s after %s waiting for %q: %v", where, ended, e.Waited.Round(time.Second), e.Condition.Name, e.Err)
 }
 
 func (e *Error) Unwrap() error { return e.Err }
@@ -93,7 +98,7 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 		if err != nil {
 			good, deadline = time.Time{}, made.extend(ctx, c, err, deadline)
 			if over := c.over(ctx, err, &doubted, deadline); over != nil {
-				return &Error{Condition: c, Waited: time.Since(began), Err: explained(ctx, c, over)}
+				return &Error{Condition: c, Waited: time.Since(began), GaveUp: time.Now().Before(deadline), Err: explained(ctx, c, over)}
 			}
 			if text := err.Error(); text != last || time.Since(told) > again {
 				last, told = text, time.Now()

@@ -86,7 +86,7 @@ func TestTimeoutGivesTheLastReason(t *testing.T) {
 		if !errors.As(err, &late) || !errors.Is(err, last) || late.Waited < 10*time.Second || late.Waited > 11*time.Second {
 			t.Fatalf("error %v", err)
 		}
-		if want := "cp-1: kube-apiserver ready: timed out after 10s: third reason"; err.Error() != want {
+		if want := "cp-1: timed out after 10s waiting for \"kube-apiserver ready\": third reason"; err.Error() != want {
 			t.Errorf("error %q, want %q", err, want)
 		}
 	})
@@ -197,7 +197,8 @@ func TestAHopelessConditionIsNotWaitedFor(t *testing.T) {
 			return crash
 		}
 		err := health.Wait(t.Context(), []health.Condition{c}, "nodes", event.Discard)
-		if took := time.Since(began); !errors.Is(err, crash) || !strings.HasSuffix(err.Error(), "2 times: not yet") || took < 9*time.Second || took > 10*time.Second {
+		if took := time.Since(began); !errors.Is(err, crash) || !strings.Contains(err.Error(), "gave up after 9s") ||
+			!strings.HasSuffix(err.Error(), "2 times: not yet") || took < 9*time.Second || took > 10*time.Second {
 			t.Errorf("error %v after %v", err, took)
 		}
 	})

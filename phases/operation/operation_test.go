@@ -291,7 +291,7 @@ func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Fill()
 	free := "if etcd is full, reclaim space: clusterctl etcd defrag " + o.Spec.Path
-	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), "etcd accepts writes: ") || !strings.HasSuffix(err.Error(), "; "+free) {
+	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), `waiting for "etcd accepts writes": `) || !strings.HasSuffix(err.Error(), "; "+free) {
 		t.Errorf("up: %v", err)
 	}
 	found, err := o.Doctor(t.Context())

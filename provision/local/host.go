@@ -135,7 +135,7 @@ func (p *Provider) inspect() (machine, error) {
 		err = caps.Load()
 	}
 	if err != nil {
-		return machine{}, fmt.Errorf("read this process's capabilities: %w", err)
+		return machine{}, fmt.Errorf("cannot read the Linux capabilities of the clusterctl process: %w", err)
 	}
 	m := machine{modules: isDir(modulesDir)}
 	for _, c := range capability.ListKnown() {

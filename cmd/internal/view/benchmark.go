@@ -43,12 +43,16 @@ func (o Output) benchmarkText(b Benchmark) string {
 		count[i.Result]++
 		what := i.Text
 		if i.Evidence != "" {
-			what += ": " + i.Evidence
+			what += ". Details: " + i.Evidence
 		}
 		if i.Remedy != "" {
-			what += "; " + i.Remedy
+			what += ". Action: " + i.Remedy
 		}
-		line := o.paragraph(fmt.Sprintf("%-8s%-8s", i.Number, i.Result), what)
+		result := i.Result
+		if result == "none" {
+			result = "n/a"
+		}
+		line := o.paragraph(fmt.Sprintf("%-8s%-8s", i.Number, result), what)
 		if color := colors[i.Result]; color != nil {
 			line = strings.Replace(line, i.Result, color(i.Result), 1)
 		}
