@@ -399,7 +399,9 @@ func (s *Secrets) Recall(name string) error {
 	return nil
 }
 
-func notRotated(m Material) error { return fmt.Errorf("no rotation of the %s is in progress", m.Title()) }
+func notRotated(m Material) error {
+	return fmt.Errorf("no rotation of the %s is in progress", m.Title())
+}
 
 // issuedBy gives the certificates of the table that one of the authorities signed, and not also the one that stays.
 func (s *Secrets) issuedBy(authorities []CA, stays CA) []string {

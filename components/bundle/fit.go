@@ -35,14 +35,14 @@ func (s store) fits(a Artifact, goos, goarch string) error {
 func (b *Bundle) Check(a Artifact) error {
 	mark, old, err := b.mark(a)
 	if err != nil {
-		return fmt.Errorf("%s cannot be sent to hosts: %w", a.Name, err)
+		return fmt.Errorf("the bundle's copy of %s is unusable: %w", a.Name, err)
 	}
 	path := b.store.checked(a.SHA256)
 	if was, err := os.ReadFile(path); err == nil && string(was) == mark {
 		return nil
 	}
 	if err := b.store.fits(a, b.OS, b.Arch); err != nil {
-		return fmt.Errorf("%s cannot be sent to hosts: %w", a.Name, err)
+		return fmt.Errorf("the bundle's copy of %s is unusable: %w", a.Name, err)
 	}
 	if old { // a store that cannot be written to is read each time
 		_ = os.MkdirAll(filepath.Dir(path), 0o755)

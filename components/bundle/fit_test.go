@@ -38,7 +38,7 @@ func TestWhatHostsMustNotGetIsFoundAndBuiltAgain(t *testing.T) {
 				b, err := Open(l.options.Dir, b.Kubernetes, b.OS, b.Arch)
 				check(t, err)
 				err = b.Check(mustArtifact(t, b, artifact))
-				if err == nil || !strings.Contains(err.Error(), artifact+" cannot be sent") {
+				if err == nil || !strings.Contains(err.Error(), artifact+" is unusable") {
 					t.Errorf("error %v", err)
 				}
 				b = l.mustBuild()

@@ -135,7 +135,7 @@ func workerRules() []rule {
 		{number: "4.2.4", text: "the kubelet read-only port is disabled", host: kubelet(func(v any) bool { return v == nil || v == 0.0 }, "readOnlyPort")},
 		{number: "4.2.5", text: "kubelet streaming connections have an idle timeout", host: kubelet(notEqual("0s"), "streamingConnectionIdleTimeout")},
 		{number: "4.2.6", text: "kubelet makeIPTablesUtilChains is enabled", host: iptablesKept},
-		{number: "4.2.7", text: "the kubelet does not override the hostname", none: "node names are set in the spec and must match the kubelet certificates"},
+		{number: "4.2.7", text: "the kubelet does not override the hostname", none: "clusterctl overrides it so that node names match the spec and the kubelet certificates"},
 		{number: "4.2.8", text: "the kubelet records events", host: kubelet(there, "eventRecordQPS")},
 		{number: "4.2.9", text: "the kubelet has a serving certificate", host: kubelet(there, "tlsCertFile")},
 		{number: "4.2.10", text: "kubelet client certificate rotation is enabled", none: "replacement certificates are issued in advance, and each host installs them automatically"},

@@ -103,7 +103,7 @@ func (d *Dir) open(sealed []byte) ([]byte, error) {
 }
 
 func damaged(file string, err error) error {
-	return remedy.With(fmt.Errorf("%s is damaged, and it holds the only copy of the cluster's keys: %w", file, err), "restore it from a backup")
+	return remedy.With(fmt.Errorf("%s is damaged (%w), and it holds the only copy of the cluster's keys", file, err), "restore it from a backup")
 }
 
 func (d *Dir) cannotOpen(err error) error {

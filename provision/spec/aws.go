@@ -170,5 +170,5 @@ func (v *validator) checkBackend(path *field.Path, text string) {
 			return
 		}
 	}
-	v.add(path, fmt.Sprintf("must be a file://, s3://, gs:// or https:// URL, got %q", text), "such as s3://my-bucket")
+	v.add(path, fmt.Sprintf("must be a file://, s3://, gs:// or https:// URL, got %q", text), "use a value such as s3://my-bucket")
 }

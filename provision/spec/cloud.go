@@ -281,7 +281,7 @@ func (v *validator) checkAWSCloudController(path *field.Path, c AWSCloudControll
 func (v *validator) checkEndpointURL(path *field.Path, text string) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || strings.ContainsAny(text, "\"\\\n #;") {
-		v.add(path, fmt.Sprintf("must be an https or http URL, got %q", text), "such as https://ec2.example.com")
+		v.add(path, fmt.Sprintf("must be an https or http URL, got %q", text), "use a value such as https://ec2.example.com")
 	}
 }
 
@@ -301,13 +301,13 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 		v.add(p, "must set exactly one of \"image\" and \"manifest\"", "specify the controller's image or its manifest file")
 	}
 	if strings.ContainsAny(c.Image, " \t\n") || strings.HasPrefix(c.Image, "/") {
-		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), "such as registry.example.com/cloud-controller-manager:v1.37.0")
+		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), "use a value such as registry.example.com/cloud-controller-manager:v1.37.0")
 	}
 	if c.Manifest != "" && len(c.Args) > 0 {
-		v.add(p.Child("args"), "is valid only when \"image\" is set", "put the arguments in the manifest file instead")
+		v.add(p.Child("args"), "is valid only when \"image\" is set", "set that field, or put the arguments in the controller's own manifest")
 	}
 	if ext := path.Ext(c.Manifest); c.Manifest != "" && ext != ".yaml" && ext != ".yml" && ext != ".json" {
-		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML or JSON file, got %q", c.Manifest), "such as cloud-controller.yaml")
+		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML or JSON file, got %q", c.Manifest), "use a value such as cloud-controller.yaml")
 	}
 	v.checkArgs(p.Child("args"), CloudControllerManager, c.Args)
 }

@@ -69,14 +69,14 @@ func (v *validator) checkExternalEtcd(etcd *field.Path) {
 	}
 	path, seen := etcd.Child("external"), v.distinct()
 	if len(e.Endpoints) == 0 {
-		v.add(path.Child("endpoints"), "must list at least one endpoint", "such as https://etcd-1.example.com:2379")
+		v.add(path.Child("endpoints"), "must list at least one endpoint", "use a value such as https://etcd-1.example.com:2379")
 	}
 	for i, text := range e.Endpoints {
 		at := path.Child("endpoints").Index(i)
 		seen.add(text, at, "the endpoint %s")
 		if u, err := url.Parse(text); err != nil || u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" || u.User != nil ||
 			!slices.Contains([]string{"", "/"}, u.Path) || u.RawQuery != "" {
-			v.add(at, fmt.Sprintf("must be https://HOST:PORT, got %q", text), "such as https://etcd-1.example.com:2379")
+			v.add(at, fmt.Sprintf("must be https://HOST:PORT, got %q", text), "use a value such as https://etcd-1.example.com:2379")
 		}
 	}
 }

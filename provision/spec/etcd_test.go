@@ -34,9 +34,9 @@ func TestWhereEtcdRuns(t *testing.T) {
 		"external, and a quota": {local(strings.Replace(externalEtcd, "{external", "{quota: 4Gi, external", 1)),
 			[]string{"9: spec.etcd.quota: applies only when clusterctl manages etcd, but spec.etcd.external on line 9 is set; remove one of them"}},
 		"external without TLS": {local(strings.Replace(externalEtcd, "https", "http", 1)),
-			[]string{`9: spec.etcd.external.endpoints[0]: must be https://HOST:PORT, got "http://etcd.example.com:2379"; such as https://etcd-1.example.com:2379`}},
+			[]string{`9: spec.etcd.external.endpoints[0]: must be https://HOST:PORT, got "http://etcd.example.com:2379"; use a value such as https://etcd-1.example.com:2379`}},
 		"external, nowhere": {local(strings.Replace(externalEtcd, "'https://etcd.example.com:2379'", "", 1)),
-			[]string{"9: spec.etcd.external.endpoints: must list at least one endpoint; such as https://etcd-1.example.com:2379"}},
+			[]string{"9: spec.etcd.external.endpoints: must list at least one endpoint; use a value such as https://etcd-1.example.com:2379"}},
 	})
 }
 

@@ -79,7 +79,7 @@ func TestAWS(t *testing.T) {
 			"10: spec.provider.aws.tags[clusterctl/cluster]: is a tag reserved by clusterctl or the cloud; choose another key",
 			"10: spec.provider.aws.tags[Name]: is a tag reserved by clusterctl or the cloud; choose another key",
 		}},
-		"strange backend": {aws(", backend: ftp://x"), []string{`10: spec.provider.aws.backend: must be a file://, s3://, gs:// or https:// URL, got "ftp://x"; such as s3://my-bucket`}},
+		"strange backend": {aws(", backend: ftp://x"), []string{`10: spec.provider.aws.backend: must be a file://, s3://, gs:// or https:// URL, got "ftp://x"; use a value such as s3://my-bucket`}},
 		"hosts listed": {strings.Replace(aws(""), "{replicas: 3}", "{hosts: []}", 1),
 			[]string{"6: spec.controlPlane.hosts: is supported only with the ssh provider; set replicas instead"}},
 	})
@@ -158,9 +158,9 @@ func TestAWSCloudController(t *testing.T) {
 			[]string{at + `endpoints[0].service: must be "ec2", "elasticloadbalancing" or "kms", got "s3"`}},
 		"no URL": {endpoint("{service: ec2}"), []string{at + "endpoints[0].url: is required"}},
 		"no URL of a server": {endpoint("{service: ec2, url: ec2.example.com}"),
-			[]string{at + `endpoints[0].url: must be an https or http URL, got "ec2.example.com"; such as https://ec2.example.com`}},
+			[]string{at + `endpoints[0].url: must be an https or http URL, got "ec2.example.com"; use a value such as https://ec2.example.com`}},
 		"line that would end the value": {endpoint(`{service: ec2, url: 'https://a/;VPC=x', signingRegion: "a b"}`), []string{
-			at + `endpoints[0].url: must be an https or http URL, got "https://a/;VPC=x"; such as https://ec2.example.com`,
+			at + `endpoints[0].url: must be an https or http URL, got "https://a/;VPC=x"; use a value such as https://ec2.example.com`,
 			at + `endpoints[0].signingRegion: must be a single word, got "a b"`}},
 		"a service twice": {endpoint("{service: ec2, url: https://a.example.com}, {service: ec2, url: https://b.example.com}"),
 			[]string{at + "endpoints[1].service: the service ec2 is already used by spec.provider.aws.cloudController.endpoints[0].service on line 10"}},
@@ -195,9 +195,9 @@ spec:
 		"manifest":  {vsphere("{manifest: ccm.yaml}"), nil},
 		"none":      {vsphere("{}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
 		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
-		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML or JSON file, got "ccm"; such as cloud-controller.yaml`}},
-		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; such as registry.example.com/cloud-controller-manager:v1.37.0`}},
-		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only when \"image\" is set; put the arguments in the manifest file instead"}},
+		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML or JSON file, got "ccm"; use a value such as cloud-controller.yaml`}},
+		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; use a value such as registry.example.com/cloud-controller-manager:v1.37.0`}},
+		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only when \"image\" is set; set that field, or put the arguments in the controller's own manifest"}},
 		"our argument": {vsphere("{image: a, args: {leader-elect: false}}"),
 			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance of the component may be active at a time"}},
 	})

@@ -106,7 +106,7 @@ func TestABundleThatIsNotWholeIsNotSigned(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "bundle.tar")
 	_, _, err := runBundle(t, "export", file, "--key", "any", "--bundle-dir", dir)
-	if err == nil || !strings.Contains(err.Error(), "cannot be sent to hosts") || !strings.Contains(err.Error(), "; build it again: clusterctl bundle build") {
+	if err == nil || !strings.Contains(err.Error(), "is unusable") || !strings.Contains(err.Error(), "; build it again: clusterctl bundle build") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -20,7 +20,7 @@ func (e *Engine) drift(ctx context.Context, s auto.Stack, ask []string) ([]Step,
 	w := watch(nil)
 	_, err := s.PreviewRefresh(ctx, optrefresh.Target(ask), optrefresh.EventStreams(w.events))
 	steps, problems := w.close()
-	return steps, e.explain("refresh cloud resources", err, problems)
+	return steps, e.explain("cannot refresh cloud resources", err, problems)
 }
 
 // drift notes what the cloud answered for one thing, as the step that puts it right.
@@ -101,5 +101,5 @@ func (e *Engine) Refresh(ctx context.Context, things []string) error {
 	w := watch(nil)
 	_, err = s.Refresh(ctx, optrefresh.Target(things), optrefresh.EventStreams(w.events), optrefresh.SuppressOutputs(), optrefresh.SuppressProgress())
 	_, problems := w.close()
-	return interrupted(ctx, e.explain("refresh cloud resources", err, problems))
+	return interrupted(ctx, e.explain("cannot refresh cloud resources", err, problems))
 }

@@ -151,7 +151,7 @@ func (e *Engine) stack(ctx context.Context, p place, program pulumi.RunFunc, mak
 		return s, false, nil
 	}
 	if err != nil {
-		return s, false, e.explain("open the Pulumi state", err, nil)
+		return s, false, e.explain("cannot open the Pulumi state", err, nil)
 	}
 	return s, true, nil
 }
@@ -185,7 +185,7 @@ func (e *Engine) preview(ctx context.Context, s auto.Stack, leave []string) ([]S
 	}
 	_, err := s.Preview(ctx, opts...)
 	steps, problems := w.close()
-	return steps, e.explain("preview", err, problems)
+	return steps, e.explain("cannot preview the cloud changes", err, problems)
 }
 
 // Ask runs a program that only looks things up. It needs no state and leaves none.
@@ -202,7 +202,7 @@ func (e *Engine) Ask(ctx context.Context, program pulumi.RunFunc) error {
 	w := watch(nil)
 	_, err = s.Preview(ctx, optpreview.EventStreams(w.events))
 	_, problems := w.close()
-	return e.explain("query the cloud", err, problems)
+	return e.explain("cannot query the cloud", err, problems)
 }
 
 // look opens the cluster's stack, or one to throw away where there is none.
@@ -256,7 +256,7 @@ func (e *Engine) Up(ctx context.Context, program pulumi.RunFunc, limits Limits, 
 	_, err = s.Up(ctx, append(opts, optup.EventStreams(w.events))...)
 	_, problems := w.close()
 	if err != nil || len(limits.Only) > 0 {
-		return interrupted(ctx, e.explain("create cloud resources", err, problems))
+		return interrupted(ctx, e.explain("cannot create cloud resources", err, problems))
 	}
 	return e.forgetPending(ctx, s)
 }
@@ -275,7 +275,7 @@ func (e *Engine) forgetPending(ctx context.Context, s auto.Stack) error {
 func (e *Engine) edit(ctx context.Context, s auto.Stack, change func(*apitype.DeploymentV3) (bool, error)) error {
 	exported, err := s.Export(ctx)
 	if err != nil {
-		return e.explain("read the Pulumi state", err, nil)
+		return e.explain("cannot read the Pulumi state", err, nil)
 	}
 	var d apitype.DeploymentV3
 	if err := json.Unmarshal(exported.Deployment, &d); err != nil {
@@ -288,7 +288,7 @@ func (e *Engine) edit(ctx context.Context, s auto.Stack, change func(*apitype.De
 	if exported.Deployment, err = json.Marshal(d); err != nil {
 		return fmt.Errorf("write the Pulumi state: %w", err)
 	}
-	return e.explain("write the Pulumi state", s.Import(ctx, exported), nil)
+	return e.explain("cannot write the Pulumi state", s.Import(ctx, exported), nil)
 }
 
 // Destroy deletes everything in the state, and then the state. Nothing there is no error.
@@ -316,10 +316,10 @@ func (e *Engine) Destroy(ctx context.Context, to func(Progress)) error {
 	_, err = s.Destroy(ctx, optdestroy.Refresh(), optdestroy.EventStreams(w.events), optdestroy.SuppressOutputs(), optdestroy.SuppressProgress())
 	_, problems := w.close()
 	if err != nil {
-		return interrupted(ctx, e.explain("delete cloud resources", err, problems))
+		return interrupted(ctx, e.explain("cannot delete cloud resources", err, problems))
 	}
 	if err := s.Workspace().RemoveStack(ctx, e.o.Stack); err != nil {
-		return e.explain("remove the Pulumi state", err, nil)
+		return e.explain("cannot remove the Pulumi state", err, nil)
 	}
 	return nil
 }
@@ -341,7 +341,7 @@ func (e *Engine) unprotect(ctx context.Context, p place, what string) error {
 	}
 	_, stderr, _, err := e.cli.Run(ctx, p.work, nil, nil, nil, env, "state", "unprotect", what, "--yes", "--stack", e.o.Stack)
 	if err != nil {
-		return e.explain("unprotect resources in the Pulumi state", fmt.Errorf("%w\n%s", err, stderr), nil)
+		return e.explain("cannot unprotect resources in the Pulumi state", fmt.Errorf("%w\n%s", err, stderr), nil)
 	}
 	return nil
 }

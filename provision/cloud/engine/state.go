@@ -35,7 +35,7 @@ func (e *Engine) State(ctx context.Context) (State, error) {
 	}
 	exported, err := s.Export(ctx)
 	if err != nil {
-		return State{}, e.explain("read the Pulumi state", err, nil)
+		return State{}, e.explain("cannot read the Pulumi state", err, nil)
 	}
 	return decode(exported)
 }

@@ -31,7 +31,7 @@ func (e *Engine) TakeOver(ctx context.Context, things []Thing) error {
 	}
 	// The rest of what is known of them comes from the cloud; what is there no more leaves the state.
 	_, err = s.Refresh(ctx, optrefresh.Target(urns), optrefresh.SuppressOutputs(), optrefresh.SuppressProgress())
-	return interrupted(ctx, e.explain("inspect leftover cloud resources", err, nil))
+	return interrupted(ctx, e.explain("cannot inspect leftover cloud resources", err, nil))
 }
 
 // add puts things into a state, and gives their URNs. They are where the cluster is, whatever the

@@ -188,6 +188,9 @@ func (r *keyring) unlock(full string, content []byte) (ssh.Signer, error) {
 		return key, nil
 	}
 	phrase, err := r.o.Passphrase(full)
+	if advised, ok := errors.AsType[*remedy.Error](err); ok {
+		return nil, &KeyError{Path: full, Reason: advised.Err.Error(), Err: err, Remedy: advised.Remedy}
+	}
 	if err != nil {
 		return nil, &KeyError{Path: full, Reason: "read passphrase: " + err.Error(), Err: err}
 	}
