@@ -232,6 +232,9 @@ func readySince(n *corev1.Node, kubelet observe.Start, previous string) error {
 	if !kubelet.Active {
 		return errors.New("the kubelet is not running")
 	}
+	if kubelet.Restarts > 0 && kubelet.For <= stable { // A crashing kubelet can report Ready just before it exits.
+		return fmt.Errorf("systemd restarted the kubelet less than %s ago", stable)
+	}
 	i := slices.IndexFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
 	began, said := kubelet.At.Truncate(time.Second), n.Status.Conditions[i].LastHeartbeatTime.Time
 	reported := n.Status.NodeInfo.KubeletVersion

@@ -56,3 +56,18 @@ func TestAnUpgradedKubeletIsIdentifiedByItsVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestAHeartbeatBetweenTwoCrashesIsNotReady(t *testing.T) {
+	started := time.Unix(100, 0)
+	n := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, LastHeartbeatTime: metav1.Unix(101, 0)}}}}
+	for _, c := range []struct {
+		restarts int
+		running  time.Duration
+		ready    bool
+	}{{0, time.Second, true}, {1, time.Second, false}, {1, stable + time.Second, true}} {
+		kubelet := observe.Start{At: started, For: c.running, Active: true, Restarts: c.restarts}
+		if err := readySince(n, kubelet, ""); (err == nil) != c.ready {
+			t.Errorf("%d restarts, running for %s: error %v", c.restarts, c.running, err)
+		}
+	}
+}
