@@ -43,7 +43,7 @@ func TestOnlyWhatAPlanSendsIsHeldAgainstIt(t *testing.T) {
 	batch := plan.Batch{Hosts: []string{"cp-1"}, Steps: map[string][]plan.Step{"cp-1": {{Verb: plan.Create, Want: runc}}}}
 	planned := []engine.Planned{{Waves: []engine.PlannedWave{{Batches: []plan.Batch{batch}}}}}
 	found := check.Unsendable(planned, b)
-	if len(found) != 1 || found[0].Severity != finding.SeverityError || !strings.HasPrefix(found[0].Message, "runc ") ||
+	if len(found) != 1 || found[0].Severity != finding.SeverityError || !strings.HasPrefix(found[0].Message, "the bundle's copy of runc ") ||
 		!strings.Contains(string(found[0].Remedy), "clusterctl bundle build --kubernetes v1.37.3") {
 		t.Errorf("findings %+v, want one of runc", found)
 	}
