@@ -145,7 +145,7 @@ type Aside struct{ Host string }
 func (a Aside) Key() Key       { return Key{a.Host, KindAside, clusterEtcdData} }
 func (a Aside) Digest() string { return gone }
 func (a Aside) Title() string {
-	return "old etcd data directory " + clusterEtcdData
+	return "old etcd data directory " + clusterEtcdData + ", keeping its contents"
 }
 func (a Aside) Ends() []Key {
 	return []Key{{a.Host, KindUnit, "etcd.service"}}

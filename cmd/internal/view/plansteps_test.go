@@ -27,7 +27,7 @@ func TestStepLinesNameTheActionAndTheKindOnce(t *testing.T) {
 		{Delete, resource.NoMember{Name: "cp-2"}, "- delete etcd member cp-2"},
 		{Delete, resource.NoPods{Node: "w-1"}, "- evict pods of node w-1"},
 		{Delete, resource.NoTree{Path: "/a"}, "- delete directory /a/ and its contents"},
-		{Delete, resource.Aside{}, "- rename old etcd data directory /var/lib/etcd/member"},
+		{Delete, resource.Aside{}, "- rename old etcd data directory /var/lib/etcd/member, keeping its contents"},
 	} {
 		if got := stepLine(false, c.verb, string(c.of.Key().Kind), c.of.Title(), plan.Absent); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
