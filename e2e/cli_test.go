@@ -57,7 +57,7 @@ func (r result) exits(t *testing.T, code int) result {
 func (r result) says(t *testing.T, texts ...string) result {
 	t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(r.stdout+r.stderr, text) {
+		if !mentions(r.stdout+r.stderr, text) {
 			t.Errorf("%s: nothing about %q in\n%s%s", r.command, text, r.stdout, r.stderr)
 		}
 	}

@@ -80,7 +80,7 @@ func (o Output) clustersText(t ClusterTable, results []ClusterResult) string {
 		}
 		rows = append(rows, append(row, outcomeCell(r)))
 		if r.Error != "" {
-			errors.WriteString(paint.red("!") + " " + paint.bold(oneLine(r.Cluster)) + ": " + strings.Join(lines(r.Error), "\n  ") + "\n")
+			errors.WriteString(o.message(paint.red("!")+" "+paint.bold(oneLine(r.Cluster))+": ", r.Error))
 		}
 	}
 	text := o.table(append(append([]string{"CLUSTER", "SPEC"}, t.Header...), "OUTCOME"), rows)

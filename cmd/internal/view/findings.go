@@ -52,10 +52,7 @@ func (o Output) findingsText(findings []Finding) string {
 			severity = paint.red(f.Severity)
 		}
 		fmt.Fprintf(&b, "%s [%s] on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
-		b.WriteString(o.paragraph("  ", f.Message))
-		if f.Remedy != "" {
-			b.WriteString(o.paragraph("  -> ", string(f.Remedy)))
-		}
+		b.WriteString(o.steps("  ", f.Message) + o.steps("  -> ", string(f.Remedy)))
 	}
 	return b.String()
 }
@@ -63,10 +60,10 @@ func (o Output) findingsText(findings []Finding) string {
 // paragraph is text behind first, wrapped to the width when that is known; the lines after the
 // first are indented as much.
 func (o Output) paragraph(first, text string) string {
-	indent := strings.Repeat(" ", len(first))
+	indent := strings.Repeat(" ", ansi.StringWidth(first))
 	wrapped := lines(text)
-	if o.Width > len(first)+narrowest {
-		wrapped = lines(ansi.Wrap(strings.Join(wrapped, "\n"), o.Width-len(first), " "))
+	if o.Width > len(indent)+narrowest {
+		wrapped = lines(ansi.Wrap(strings.Join(wrapped, "\n"), o.Width-len(indent), " "))
 	}
 	return first + strings.Join(wrapped, "\n"+indent) + "\n"
 }
@@ -74,10 +71,7 @@ func (o Output) paragraph(first, text string) string {
 // Error tells on w why a command ended, and hint, which may be empty, what to do next.
 func Error(w io.Writer, err error, hint remedy.Text) {
 	paint := palette(wantsColor(w))
-	text := paint.red("error:") + " " + strings.Join(lines(err.Error()), "\n       ") + "\n"
-	if hint != "" {
-		text += "       " + oneLine(string(hint)) + "\n"
-	}
+	text := Output{}.message(paint.red("error:")+" ", err.Error()+"\n"+string(hint))
 	_, _ = fmt.Fprint(w, text) // nowhere left to report that stderr is gone
 }
 

@@ -174,7 +174,7 @@ func (o Output) planText(p Plan, much detail) string {
 		b.WriteString("\n")
 	}
 	for _, note := range p.Notes {
-		b.WriteString(paint.yellow("note:") + " " + oneLine(note) + "\n")
+		b.WriteString(o.message(paint.yellow("note:")+" ", oneLine(note)))
 	}
 	if s := p.Summary(); s.Total > 0 {
 		b.WriteString(paint.bold("Cluster "+oneLine(p.Cluster)+": ") + s.text() + ".\n")

@@ -36,7 +36,7 @@ func (o Output) RebootPlan(cluster string, p reboot.Plan) error {
 	}{schema, cluster, orEmpty(hosts), p.MaxUnavailable, orEmpty(p.Notes)}, func() string {
 		text := o.table([]string{"HOST", "ROLE", "STEPS", "NOTE"}, rows) + fmt.Sprintf("At most %s at a time.\n", plural(p.MaxUnavailable, "worker"))
 		for _, note := range p.Notes {
-			text += "note: " + note + "\n"
+			text += o.message("note: ", note)
 		}
 		return text
 	})

@@ -133,13 +133,13 @@ func (o Output) statusText(s Status) string {
 		fmt.Fprintf(&b, "Newest off-site backup: %s.\n", humanDate(s.OffSiteBackup, s.At))
 	}
 	for _, warning := range s.Warnings {
-		fmt.Fprintf(&b, "%s %s\n", paint.yellow("warning:"), oneLine(warning))
+		b.WriteString(o.message(paint.yellow("warning:")+" ", oneLine(warning)))
 	}
 	if p := s.ProvenRestore; p != nil {
 		fmt.Fprintf(&b, "Last successful etcd restore test: %s, %d s for %d keys, on %s.\n", humanDate(p.At, s.At), p.Seconds, p.Keys, oneLine(p.Host))
 	}
 	if s.UnfinishedRun != "" {
-		fmt.Fprintf(&b, "%s %s\n", paint.yellow("unfinished run:"), oneLine(s.UnfinishedRun))
+		b.WriteString(o.message(paint.yellow("unfinished run:")+" ", oneLine(s.UnfinishedRun)))
 	}
 	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API)} {
 		if part != "" {
@@ -156,7 +156,7 @@ func (o Output) statusText(s Status) string {
 	}
 	b.WriteString("\n" + paint.bold("PROBLEMS") + "\n")
 	for _, problem := range s.Problems {
-		b.WriteString(paint.red("!") + " " + oneLine(problem) + "\n")
+		b.WriteString(o.message(paint.red("!")+" ", oneLine(problem)))
 	}
 	if !s.Verified.IsZero() {
 		fmt.Fprintf(&b, "All health checks passed when \"up\" last finished, at %s.\n", s.Verified.UTC().Format("2006-01-02 15:04:05 UTC"))

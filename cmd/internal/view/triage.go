@@ -51,8 +51,8 @@ func (o Output) triageText(t Triage) string {
 	if t.Component == "" {
 		return b.String() + "\nAll checks passed.\n"
 	}
-	fmt.Fprintf(&b, "\nFailing component: %s -> %s\n", paint.bold(oneLine(componentName(t.Component))), oneLine(string(t.Remedy)))
-	return b.String()
+	fmt.Fprintf(&b, "\nFailing component: %s\n", paint.bold(oneLine(componentName(t.Component))))
+	return b.String() + o.steps("  -> ", string(t.Remedy))
 }
 
 // componentName is the usual name of a component. JSON output keeps the released value.
