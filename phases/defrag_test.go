@@ -135,7 +135,7 @@ func TestAFullEtcdTakesWritesAgainWithoutAMember(t *testing.T) {
 				}
 			}
 			if c.alarm != "" && err != nil && !strings.HasSuffix(err.Error(), "; replace any failed member: clusterctl replace spec.yaml HOST; "+
-				"then repeat the defragmentation, otherwise etcd might soon be full again") {
+				"then defragment again before etcd fills up") {
 				t.Errorf("error %v", err)
 			}
 		})

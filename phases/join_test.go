@@ -318,7 +318,7 @@ func TestOurOwnLinkThatIsCutIsNoFirewallBetweenTheHosts(t *testing.T) {
 	}, "true")
 	synctest.Test(t, func(t *testing.T) {
 		err := join(t, s, etcd)
-		if err == nil || !strings.Contains(err.Error(), "cp-2 itself is unreachable") || strings.Contains(err.Error(), "firewall") {
+		if err == nil || !strings.Contains(err.Error(), "the source host cp-2 is unreachable") || strings.Contains(err.Error(), "firewall") {
 			t.Errorf("error %v", err)
 		}
 	})

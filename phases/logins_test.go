@@ -97,7 +97,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 			if c.want == "" && len(found) > 0 || c.want != "" && (len(found) == 0 || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, c.want)) {
 				t.Errorf("found %+v, want %q", found, c.want)
 			}
-			if c.path == "/keys" && c.want != "" && found[0].Remedy != "allow connections from the host, or correct spec.authentication.jwt[0].issuer and run clusterctl up spec.yaml" {
+			if c.path == "/keys" && c.want != "" && found[0].Remedy != "allow connections from the host, or correct spec.authentication.jwt[0].issuer and run: clusterctl up spec.yaml" {
 				t.Errorf("advice %q", found[0].Remedy)
 			}
 		})

@@ -111,7 +111,7 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 		}
 		refused := cluster.Refusals(last)
 		if (len(refused) > 0) != (c.refuses != "") || len(refused) > 0 && (refused[0].Host != c.refuses ||
-			!strings.HasPrefix(string(refused[0].Remedy), "make the host reachable; if etcd never started")) {
+			!strings.HasPrefix(string(refused[0].Remedy), "make the host reachable, so that it can be checked for etcd data")) {
 			t.Errorf("%s: refused %+v", name, refused)
 		}
 	}
@@ -210,7 +210,7 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	c := valueOf(t, s, inv, newSecrets(t))
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	c.Blank = map[string]bool{"cp-1": true, "cp-2": true, "cp-3": true}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run \"up\" again; (2) restore a backup: clusterctl etcd restore spec.yaml --from latest; (3) delete the cluster, including its keys and local backups: clusterctl down spec.yaml") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if a previous host or /var/lib/etcd/member.* still has the data, recover it and run \"up\" again; otherwise, restore a backup: clusterctl etcd restore spec.yaml --from latest; to delete the cluster instead, including its keys and local backups: clusterctl down spec.yaml") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Blank["cp-2"] = false
@@ -227,8 +227,8 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 		text, says string
 		away       []string
 	}{
-		"new disks":  {text, "etcd data is missing on every control-plane host (starting", []string{"worker-1"}},
-		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec, and cp-1, cp-2, cp-3 cannot be reached (starting", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
+		"new disks":  {text, "etcd data is missing on every control-plane host; starting", []string{"worker-1"}},
+		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec; cp-1, cp-2, cp-3 might still have the data but cannot be reached; starting", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
 	} {
 		for _, ran := range []bool{false, true} {
 			st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")

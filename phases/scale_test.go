@@ -401,7 +401,7 @@ func TestAReplacedMemberIsRemovedByItsEntryAndJoinsWithTheListThatIsLeft(t *test
 	maps.DeleteFunc(w.facts, func(k resource.Key, _ resource.Fact) bool { return k.Host == "cp-2" }) // its disk is new
 	w.facts[resource.Aside{Host: "cp-2"}.Key()] = resource.Gone()
 
-	if c, _ := w.clone().look(three); len(cluster.Refusals(c)) != 1 || !strings.Contains(string(cluster.Refusals(c)[0].Remedy), "replace it with: clusterctl replace spec.yaml cp-2") {
+	if c, _ := w.clone().look(three); len(cluster.Refusals(c)) != 1 || !strings.Contains(string(cluster.Refusals(c)[0].Remedy), "replace the host: clusterctl replace spec.yaml cp-2") {
 		t.Errorf("a voter without data is started: %+v", cluster.Refusals(c))
 	}
 	replace := func(c *cluster.Cluster) { c.Replacing = "cp-2" }
@@ -567,7 +567,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "then run \"up\" again; (2) if most members lost their data, restore from the remaining members: clusterctl etcd restore spec.yaml --from members; (3) if most hosts are gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "move it back and run \"up\" again; if most members lost their data, restore from the remaining members: clusterctl etcd restore spec.yaml --from members; if most hosts are gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
 				t.Errorf("refused %+v", r)
 			}
 		}
@@ -598,7 +598,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 			}
 		}
 		err := finding.Verdict(cluster.Refusals(c))
-		if want := "revert spec.network; to force the change instead (this terminates all pods), run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
+		if want := "revert spec.network; to force the change and terminate all pods, run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
 			err != nil && !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", lines, err, want)
 		}

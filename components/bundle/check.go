@@ -113,7 +113,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	case agent := <-agents:
 		return agent, nil
 	default:
-		return "", fmt.Errorf("%q sent no HTTP request, so its version cannot be read from the User-Agent header", strings.Join(c.Args, " "))
+		return "", fmt.Errorf("cannot determine the version: %q sent no request to the local test server", strings.Join(c.Args, " "))
 	}
 }
 

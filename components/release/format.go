@@ -45,7 +45,7 @@ func (f Format) Check() error {
 	if f.Version <= CurrentFormat {
 		return nil
 	}
-	err := fmt.Errorf("the cluster was modified by a newer release of clusterctl: its configuration format is version %d, and this release supports up to version %d", f.Version, CurrentFormat)
+	err := fmt.Errorf("the cluster was modified by a newer release of clusterctl; the cluster uses configuration format version %d, but this release supports only up to version %d", f.Version, CurrentFormat)
 	if f.Tool == "" {
 		return remedy.With(err, "upgrade to a release that supports configuration format version %d", f.Version)
 	}

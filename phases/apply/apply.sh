@@ -74,7 +74,7 @@ has_user() { # name home
   stamp users "$1" ours && useradd --system "$group" --no-create-home --home-dir "$2" --shell /usr/sbin/nologin "$1"
 }
 unit_failed() {
-  printf 'unit %s did not start; its last lines:\n' "$1" >&2
+  printf 'unit %s did not start. Last log lines:\n' "$1" >&2
   read -r now _ </proc/uptime
   journalctl --unit "$1" --since "-$((${now%.*} - ${began%.*} + 1))s" --no-pager --output cat 2>/dev/null | tail -n 20 >&2
   systemctl show --property=Result,ExecMainStatus "$1" >&2 2>/dev/null

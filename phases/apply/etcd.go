@@ -84,7 +84,7 @@ func addMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want reso
 		return api.Update(ctx, m.ID, want.PeerURL)
 	}
 	if l, ok := list.Learner(); ok {
-		return fmt.Errorf("etcd member %s is still a learner, and only one learner is allowed", l.Title())
+		return fmt.Errorf("cannot add another etcd member until the learner %s is promoted", l.Title())
 	}
 	return untilReady(ctx, func(ctx context.Context) error { return api.Add(ctx, want.PeerURL) })
 }

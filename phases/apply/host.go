@@ -209,7 +209,7 @@ func trim(err error) error {
 		return err
 	}
 	short := *exit
-	short.Args = []string{"apply"}
+	short.Args = nil
 	lines := strings.SplitAfter(exit.Stdout, "\n")
 	short.Stdout = strings.Join(slices.DeleteFunc(lines, func(l string) bool { return strings.HasPrefix(l, "ok\t") }), "")
 	if exit.Code == codeChanged {

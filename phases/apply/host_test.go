@@ -165,7 +165,7 @@ func TestInstalledArtifactsAreRemembered(t *testing.T) {
 }
 
 func TestAnErrorNamesTheStepAndNothingAfterItIsTried(t *testing.T) {
-	reason := "unit two.service did not start; its last lines:\nlisten tcp 192.0.2.11:2380: bind: address already in use\n"
+	reason := "unit two.service did not start. Last log lines:\nlisten tcp 192.0.2.11:2380: bind: address already in use\n"
 	b := operator("start\ttwo", reason)
 	over, err := do(t, b, unit("one.service", plan.Start), unit("two.service", plan.Start), unit("three.service", plan.Start), file("/z"))
 	if err == nil || !strings.Contains(err.Error(), "start two.service") || !strings.Contains(err.Error(), "address already in use") {

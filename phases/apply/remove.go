@@ -24,7 +24,7 @@ var removeScript string
 var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
-var ErrOther = errors.New("the machine was not cleaned up, because it belongs to another cluster or has joined this cluster under another name")
+var ErrOther = errors.New("the machine was not cleaned up, because it now belongs to another cluster or has another host name")
 
 // Remove takes the cluster off a host: units, files, pods, network devices, rules, data. It may be run again.
 // It returns nil when the host was seen to have nothing of the cluster any more, and the files of others that

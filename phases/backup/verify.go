@@ -46,7 +46,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 	if err != nil {
 		return cluster.KeyChange{}, err
 	}
-	note := fmt.Sprintf("%s has no metadata file, so clusterctl cannot check in advance whether this cluster's keys can decrypt the Secrets in it", k.Path)
+	note := fmt.Sprintf("cannot check whether the cluster can decrypt the Secrets in %s, because the snapshot has no metadata file", k.Path)
 	if r := k.Record; r != nil {
 		note = fmt.Sprintf("the backup of cluster %s was taken at %s, %s ago: all later changes will be lost",
 			r.Cluster, r.Taken.Format("2006-01-02 15:04:05 MST"), time.Since(r.Taken).Round(time.Second))

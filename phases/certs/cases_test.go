@@ -121,7 +121,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 	}
 	r = newRig(t, time.Now())
 	r.wants(strings.Replace(text, "{version: v1.37.3}", "{version: v1.37.3, encryption: aescbc}", 1))
-	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml is identical on all hosts but differs from what clusterctl would install")
+	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml does not have the expected content on any host")
 	if do := string(report.Findings[0].Remedy); do != "preview the changes: clusterctl plan "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}

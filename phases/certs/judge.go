@@ -261,7 +261,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
 			j.find("", checkCommon, finding.SeverityError, remedy.Textf("preview the changes: clusterctl plan %s", j.Cluster.Spec.Path),
-				"%s is identical on all hosts but differs from what clusterctl would install", c.path)
+				"%s does not have the expected content on any host", c.path)
 		default:
 			for _, name := range names {
 				text := "%s differs from the copy on the other hosts"

@@ -138,7 +138,7 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	b, err := in.OpenBundle(in.Cluster.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
 	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || runtime.GOOS != "linux" {
 		return []finding.Finding{{Check: BundleCheck, Severity: finding.SeverityWarning,
-			Message: "cannot check whether the new Kubernetes version accepts the spec's component arguments: no bundle of that version can run on this machine (" + runtime.GOOS + "/" + runtime.GOARCH + ")"}}, nil
+			Message: "the component arguments were not checked against the new Kubernetes version; this check needs a bundle of that version for this machine (" + runtime.GOOS + "/" + runtime.GOARCH + ")"}}, nil
 	}
 	if err != nil {
 		return nil, err

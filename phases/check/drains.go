@@ -62,9 +62,9 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Po
 		for _, p := range pods {
 			f := finding.Finding{Host: node, Check: "budgets", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("pod %s/%s blocks the drain: %s", p.Namespace, p.Name, p.Why),
-				Remedy:  "relax the PodDisruptionBudget; or, if a controller such as Longhorn deletes it during drains, skip this check by setting spec.host.ignorePreflight: [budgets]"}
+				Remedy:  "relax the PodDisruptionBudget; if an operator such as Longhorn removes the budget during a drain, skip this check with spec.host.ignorePreflight: [budgets]"}
 			if p.Unmanaged() {
-				f.Remedy = "run the pod under a controller, delete it, or set spec.upgradePolicy.stuckBudget: delete"
+				f.Remedy = "delete the pod, or manage it with a controller; to delete it automatically, set spec.upgradePolicy.stuckBudget: delete"
 			}
 			if policy == drain.Delete {
 				f.Severity, f.Remedy = finding.SeverityWarning, ""

@@ -95,8 +95,8 @@ func judgeExternalIPs(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 		return nil, nil
 	}
 	return []finding.Finding{{Check: "external-ips", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("Service %s/%s uses externalIPs; its existing IPs keep working, but the API server rejects new ones as a security risk", list.Items[i].Namespace, list.Items[i].Name),
-		Remedy:  "use a load balancer or an Ingress, or set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}"}}, nil
+		Message: fmt.Sprintf("Service %s/%s uses externalIPs, which is a security risk; existing external IPs keep working, but the API server rejects new ones", list.Items[i].Namespace, list.Items[i].Name),
+		Remedy:  "use a load balancer or an Ingress instead; to allow new external IPs, set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}"}}, nil
 }
 
 // judgeAttachments names volumes that are attached to nodes which do not exist: their pods may start nowhere.
@@ -135,13 +135,13 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		return nil
 	}
 	found := finding.Finding{Check: "network-policies", Severity: finding.SeverityError,
-		Message: fmt.Sprintf("the cluster's %d network policies, such as %s/%s, would ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
+		Message: fmt.Sprintf("the cluster has %d NetworkPolicies, such as %s/%s; ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
-		found.Message += "be enforced from now on and could block traffic that is allowed today"
-		found.Remedy = "set spec.network.networkPolicies to \"enforce\" to start enforcing them, or set the field to \"ignore\" to keep the current behavior"
+		found.Message += "this run would start enforcing them, which could block traffic that is allowed today"
+		found.Remedy = "to start enforcing them, set spec.network.networkPolicies: enforce; to keep the current behavior, set spec.network.networkPolicies: ignore"
 	} else {
-		found.Message += fmt.Sprintf("no longer be enforced: they are ignored by default when spec.network.kubeProxy is %q", e.Cluster.Spec.Spec.Network.KubeProxy)
-		found.Remedy = "set spec.network.networkPolicies to \"enforce\" to keep enforcing them, or set the field to \"ignore\" to allow all traffic"
+		found.Message += fmt.Sprintf("this run would stop enforcing them, because enforcement is off by default when spec.network.kubeProxy is %q", e.Cluster.Spec.Spec.Network.KubeProxy)
+		found.Remedy = "to keep enforcing them, set spec.network.networkPolicies: enforce; to allow all traffic, set spec.network.networkPolicies: ignore"
 	}
 	return []finding.Finding{found}
 }
@@ -191,7 +191,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		return nil
 	}
 	return []finding.Finding{{Check: "default-accounts", Severity: finding.SeverityWarning,
-		Message: "the default ServiceAccount's token will no longer be mounted automatically, so new pods will lose the permissions granted by " + strings.Join(used, ", "),
+		Message: "the default ServiceAccount's token will no longer be mounted automatically; new pods that use this account will lose the permissions granted by " + strings.Join(used, ", "),
 		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken: true (docs/guides/hardening.md)"}}
 }
 

@@ -61,7 +61,7 @@ func JudgeShare(c *cluster.Cluster, s etcdapi.Share) *finding.Finding {
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd has %d keys under %s that do not belong to this cluster", s.Keys, prefix),
 			remedy.Textf("choose another spec.etcd.external.prefix; or delete the keys if they are unused: etcdctl del --prefix %s/", prefix)))
 	case s.Around != "":
-		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("another cluster owns the external etcd prefix %s, and this cluster's prefix %s is nested under it", s.Around, prefix),
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix %s is inside %s, which belongs to another cluster", prefix, s.Around),
 			"choose a spec.etcd.external.prefix outside the prefixes of other clusters"))
 	case s.Keys == 0 && (c.Running.Of("kubelet") != "" || c.Identity.EtcdPrefix != "" && s.Owner == ""):
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf(

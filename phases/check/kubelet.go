@@ -22,7 +22,7 @@ func kubeletArgs(_ context.Context, e *engine.Env) []finding.Finding {
 		warn(fmt.Sprintf("[max-pods] is %d, but a node's pod CIDR has addresses for only %d pods", pods, most))
 	}
 	if hard := args["eviction-hard"]; hard != "" && (!strings.Contains(hard, "memory.available") || !strings.Contains(hard, "nodefs.available")) {
-		warn("[eviction-hard] omits memory.available or nodefs.available; the kubelet disables any omitted threshold")
+		warn("[eviction-hard] should set both memory.available and nodefs.available, because the kubelet disables omitted thresholds")
 	}
 	return out
 }

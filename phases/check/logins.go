@@ -56,7 +56,7 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 			if err != nil {
 				found[i] = append(found[i], finding.Finding{Host: h.Name, Check: "logins", Severity: finding.SeverityWarning,
 					Message: fmt.Sprintf("%s is not usable from this API server: %v", s.name, err),
-					Remedy:  remedy.Textf("allow connections from the host, or correct %s and run clusterctl up %s", s.from, e.Cluster.Spec.Path)})
+					Remedy:  remedy.Textf("allow connections from the host, or correct %s and run: clusterctl up %s", s.from, e.Cluster.Spec.Path)})
 			}
 		}
 		return nil

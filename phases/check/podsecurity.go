@@ -71,7 +71,7 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 	}
 	slices.Sort(namespaces)
 	found := finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("spec.kubernetes.podSecurity is %q, which would prevent %d existing pods from being recreated; one example is %s", wanted, len(namespaces), first),
+		Message: fmt.Sprintf("%d existing pods violate the Pod Security level %q (spec.kubernetes.podSecurity) and could not be recreated; one example is %s", len(namespaces), wanted, first),
 		Remedy: remedy.Textf("fix the listed violations, or set a Pod Security level for the pods' namespaces: clusterctl kubectl %s -- label namespace %s %s=%s",
 			e.Cluster.Spec.Path, strings.Join(slices.Compact(namespaces), " "), api.EnforceLevelLabel, complies)}
 	if ends {

@@ -41,8 +41,8 @@ func withPolicy(network spec.Network) *engine.Env {
 // TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo: in a cluster that runs traffic may count on either.
 func TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo(t *testing.T) {
 	runs := resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "kube-apiserver.service"}: {Exists: true, Active: true}}
-	const begin, cease = "set spec.network.networkPolicies to \"enforce\" to start enforcing them, or set the field to \"ignore\" to keep the current behavior",
-		"set spec.network.networkPolicies to \"enforce\" to keep enforcing them, or set the field to \"ignore\" to allow all traffic"
+	const begin, cease = "to start enforcing them, set spec.network.networkPolicies: enforce; to keep the current behavior, set spec.network.networkPolicies: ignore",
+		"to keep enforcing them, set spec.network.networkPolicies: enforce; to allow all traffic, set spec.network.networkPolicies: ignore"
 	for name, c := range map[string]struct {
 		network  spec.Network
 		enforced bool
@@ -103,7 +103,7 @@ func TestServicesWithExternalIPsAreNamed(t *testing.T) {
 	e.Kube = &kube.Client{Interface: fake.NewClientset(web)}
 	found, err := judgeExternalIPs(t.Context(), e)
 	if err != nil || len(found) != 1 || !strings.Contains(found[0].Message, "shop/web") || !strings.Contains(string(found[0].Remedy),
-		"use a load balancer or an Ingress, or set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}") {
+		"use a load balancer or an Ingress instead; to allow new external IPs, set spec.kubernetes.apiServerArgs: {disable-admission-plugins: DenyServiceExternalIPs}") {
 		t.Errorf("%v, error %v", found, err)
 	}
 	e.Cluster.Spec.Spec.Kubernetes.APIServerArgs = map[string]string{"disable-admission-plugins": "DenyServiceExternalIPs"}

@@ -23,25 +23,25 @@ const logTimeout = 3 * time.Second
 // lostQuorum explains for each reachable member why etcd is down.
 func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	c := in.Cluster
-	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, run: clusterctl etcd restore %[1]s --from %[2]s",
+	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, restore a backup: clusterctl etcd restore %[1]s --from %[2]s",
 		c.Spec.Path, c.Spec.LatestBackup("HOST"))
 	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	var stopped, running []finding.Finding
 	for _, h := range c.Inventory.Members() {
 		f := finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityError, Remedy: do,
-			Message: "etcd has no quorum, so the API is unavailable: "}
+			Message: "etcd has no quorum, so the Kubernetes API is unavailable; "}
 		switch _, reached := in.Observed.Reports[h.Name]; {
 		case !reached:
-			f.Message += "the host is unreachable"
+			f.Message += "this host is unreachable"
 		case c.Expired:
 			f.Message += "the etcd certificates have expired"
 		case in.Observed.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
-			f.Message += "the member is running but does not respond or has no leader"
+			f.Message += "this member is running but does not respond or has no leader"
 			running = append(running, f)
 			continue
 		default:
-			f.Message += "etcd.service is not running" + fatalEntry(in.LastLines(h.Name, "etcd")(ctx))
+			f.Message += "etcd.service is not running on this host" + fatalEntry(in.LastLines(h.Name, "etcd")(ctx))
 		}
 		stopped = append(stopped, f)
 	}

@@ -21,7 +21,7 @@ import (
 func staleState(ctx context.Context, in Input) []finding.Finding {
 	c, names := in.Cluster, unknownMembers(ctx, in)
 	do := func(name string) remedy.Text {
-		return remedy.Textf("get the latest spec and cluster state; or, to remove the host without draining it, run: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
+		return remedy.Textf("get the latest spec and cluster state; to remove the host instead, without draining it: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
 	}
 	if c.Restore != nil { // The API may be down, and the backup may predate the host. Only the provider knows it then.
 		names = append(names, unknownMachines(in)...)
@@ -31,7 +31,7 @@ func staleState(ctx context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	for _, name := range slices.Compact(names) {
 		out = append(out, finding.Finding{Host: name, Check: finding.StaleState, Severity: finding.SeverityError, Remedy: do(name),
-			Message: "your spec and cluster state are out of date: this host is a cluster member, but neither of them lists it"})
+			Message: "this host is a cluster member but is missing from your spec and cluster state, so they are out of date"})
 	}
 	return out
 }

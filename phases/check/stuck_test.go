@@ -34,7 +34,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; or, if a controller such as Longhorn deletes it during drains, skip this check by setting spec.host.ignorePreflight: [budgets]"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if an operator such as Longhorn removes the budget during a drain, skip this check with spec.host.ignorePreflight: [budgets]"},
 		drain.Delete: {finding.SeverityWarning, "; the pod will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
@@ -100,7 +100,7 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 			t.Errorf("%s: findings %v, error %v", name, found, err)
 		}
 		const end = "clusterctl kubectl dev.yaml -- delete pvc data-db-0 -n shop --wait=false"
-		advice, severity := "back up the data and delete the PVC: "+end+"; or, to accept the data loss, set spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
+		advice, severity := "back up the data and delete the PVC: "+end+"; to accept the data loss instead, set spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
 		if c.dead != "" {
 			advice, severity = "recover the machine if its disk is intact; otherwise delete the PVC and then its pod, so that both are recreated: "+end, finding.SeverityWarning
 		}
@@ -114,7 +114,7 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 func TestPodWithoutAControllerBlocksTheDrain(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "debug"}, Spec: corev1.PodSpec{NodeName: "worker-1"}}
 	found := foreseeStuck(t.Context(), fake.NewClientset(pod), drain.Stop, []string{"worker-1"})
-	if len(found) != 1 || found[0].Remedy != "run the pod under a controller, delete it, or set spec.upgradePolicy.stuckBudget: delete" {
+	if len(found) != 1 || found[0].Remedy != "delete the pod, or manage it with a controller; to delete it automatically, set spec.upgradePolicy.stuckBudget: delete" {
 		t.Errorf("findings %v", found)
 	}
 }

@@ -42,7 +42,7 @@ func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hos
 		f := finding.Finding{Host: hosts[i], Check: "local-volumes", Severity: finding.SeverityError,
 			Message: fmt.Sprintf("the data of PVC %s/%s exists only on this host and would be lost; pods that use it: %s",
 				claim.Namespace, claim.Name, cmp.Or(strings.Join(pods, ", "), "none")),
-			Remedy: remedy.Textf("back up the data and delete the PVC: %s; or, to accept the data loss, set spec.host.ignorePreflight: [local-volumes]", end)}
+			Remedy: remedy.Textf("back up the data and delete the PVC: %s; to accept the data loss instead, set spec.host.ignorePreflight: [local-volumes]", end)}
 		if f.Host == dead {
 			f.Severity = finding.SeverityWarning
 			f.Remedy = remedy.Textf("recover the machine if its disk is intact; otherwise delete the PVC and then its pod, so that both are recreated: %s", end)

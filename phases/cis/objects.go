@@ -317,7 +317,7 @@ func policyRules() []rule {
 		{number: "5.3.1", text: "NetworkPolicies are enforced", cluster: enforcedPolicies, judged: "check that your CNI enforces NetworkPolicies; with flannel, set spec.network.networkPolicies: enforce"},
 		{number: "5.3.2", text: "every namespace has a NetworkPolicy", cluster: openNamespaces, judged: "in each of these namespaces, add a NetworkPolicy that denies unneeded traffic"},
 		{number: "5.4.1", text: "Secrets are mounted as files", cluster: secretsInEnvironment, judged: "mount the Secrets as volumes in these pods"},
-		{number: "5.4.2", text: "external secret storage is considered", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "if you use an external secret store, install an operator that reads from it"},
+		{number: "5.4.2", text: "Secrets are kept in an external store (optional)", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "if you use an external secret store, install an operator that reads from it"},
 		{number: "5.5.1", text: "image provenance is verified", cluster: func(Cluster) string { return "clusterctl does not verify workload images" }, judged: "install a signature-verifying admission webhook through spec.addons"},
 		{number: "5.6.1", text: "namespaces separate teams", cluster: func(Cluster) string { return "cannot be checked automatically" }, judged: "create a namespace for each team"},
 		{number: "5.6.2", text: "the default seccomp profile is applied", none: "the kubelet applies the profile to all pods (see item 4.2.14)"},

@@ -20,7 +20,7 @@ import (
 func Refusals(c *Cluster) []finding.Finding {
 	var out []finding.Finding
 	for _, m := range c.lostData() {
-		do := remedy.Textf("replace it with: clusterctl replace %s %s", c.Spec.Path, m.Name)
+		do := remedy.Textf("replace the host: clusterctl replace %s %s", c.Spec.Path, m.Name)
 		if c.Members.MayRemove(m.ID) != nil {
 			do = c.regainQuorum()
 		}
@@ -29,7 +29,7 @@ func Refusals(c *Cluster) []finding.Finding {
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
 	if _, circle := c.Moved(nil); len(circle) > 0 {
-		out = append(out, finding.Refusal(circle[0].Name, "etcd members cannot swap addresses in one step: another member still uses this host's new address",
+		out = append(out, finding.Refusal(circle[0].Name, "another etcd member still uses this host's new address; members cannot swap addresses in one step",
 			remedy.Textf("move %s to an unused address, update the spec and run: clusterctl up %s; then move it to its final address", circle[0].Name, c.Spec.Path)))
 	}
 	out = append(out, c.unfounded()...)
@@ -76,7 +76,7 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 	}
 	for _, name := range c.Unknown {
 		out = append(out, finding.Refusal(name, "this unreachable host was removed from the spec, but it might hold the cluster's etcd data",
-			"make the host reachable; if etcd never started, the control-plane hosts in the spec will bootstrap it"))
+			"make the host reachable, so that it can be checked for etcd data"))
 	}
 	return out
 }
@@ -89,11 +89,11 @@ func (c *Cluster) lostEtcd() finding.Finding {
 		what = "etcd data is missing on every control-plane host"
 	}
 	if len(c.Unknown) > 0 {
-		what += fmt.Sprintf(" in the spec, and %s cannot be reached", strings.Join(c.Unknown, ", "))
+		what += fmt.Sprintf(" in the spec; %s might still have the data but cannot be reached", strings.Join(c.Unknown, ", "))
 	}
-	return finding.Refusal(members[0].Name, what+" (starting etcd without its data would terminate all pods)", remedy.Textf(
-		"choose one: (1) recover the data from a previous host or /var/lib/etcd/member.<time> and run \"up\" again; (2) restore a backup: clusterctl etcd "+
-			"restore %[1]s --from %[2]s; (3) delete the cluster, including its keys and local backups: clusterctl down %[1]s",
+	return finding.Refusal(members[0].Name, what+"; starting etcd without its data would terminate all pods", remedy.Textf(
+		"if a previous host or /var/lib/etcd/member.* still has the data, recover it and run \"up\" again; otherwise, restore a backup: clusterctl etcd "+
+			"restore %[1]s --from %[2]s; to delete the cluster instead, including its keys and local backups: clusterctl down %[1]s",
 		c.Spec.Path, c.backup()))
 }
 
@@ -196,7 +196,7 @@ func (c *Cluster) movedRanges() []finding.Finding {
 		}
 	}
 	if mask := c.Spec.Spec.Network.NodeMask; mask < c.NodeMask {
-		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, but the cluster uses %d; a shorter mask could give two nodes the same pod addresses", mask, c.NodeMask),
+		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, but the cluster uses %d; lowering it could give two nodes the same pod addresses", mask, c.NodeMask),
 			remedy.Textf("revert to spec.network.nodeMask: %d", c.NodeMask)))
 	}
 	return out
@@ -209,7 +209,7 @@ type OlderError struct {
 }
 
 func (e *OlderError) Error() string {
-	return fmt.Sprintf("the cluster state is outdated: host %s has newer keys (key rotations: %d on the host, %d in the cluster state); %s",
+	return fmt.Sprintf("the cluster state is outdated: host %s has newer keys; the host has had %d key rotations, but the cluster state records %d; %s",
 		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the cluster state saved after the last key rotation"))
 }
 
@@ -233,8 +233,9 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Cluster) regainQuorum() remedy.Text {
-	return remedy.Textf("choose one: (1) start etcd.service on the other members, or recover this member's data from "+components.EtcdMemberDir+".*, then run \"up\" again; "+
-		"(2) if most members lost their data, restore from the remaining members: clusterctl etcd restore %[1]s --from members; (3) if most hosts are gone, remove them "+
+	return remedy.Textf("if the other members are only stopped, start their etcd.service and run \"up\" again; "+
+		"if "+components.EtcdMemberDir+".* has a copy of this member's data, move it back and run \"up\" again; "+
+		"if most members lost their data, restore from the remaining members: clusterctl etcd restore %[1]s --from members; if most hosts are gone, remove them "+
 		"from the spec and restore a backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
 }
 

@@ -95,7 +95,7 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 		return out, err
 	}
 	return out, remedy.With(fmt.Errorf("etcd accepts writes again, but some members were not defragmented: %w", errors.Join(failed...)),
-		"replace any failed member: clusterctl replace %s HOST; then repeat the defragmentation, otherwise etcd might soon be full again", e.Cluster.Spec.Path)
+		"replace any failed member: clusterctl replace %s HOST; then defragment again before etcd fills up", e.Cluster.Spec.Path)
 }
 
 // onMember has a member do something that takes as long as its database is large.

@@ -202,14 +202,6 @@ func (e *Env) first(ctx context.Context, connect func(ctx context.Context, name 
 	return nil, fmt.Errorf("no API server is reachable: %w", errors.Join(errs...))
 }
 
-// At adds the host's name to an error.
-func At(name string, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("%s: %w", name, err)
-}
-
 func (e *Env) dial(ctx context.Context, name string, port int) (net.Conn, error) {
 	h, err := e.Hosts.Get(name)
 	if err != nil {

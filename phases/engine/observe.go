@@ -178,7 +178,7 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 	if invalid != nil || !exists {
 		return cmp.Or(invalid, ctx.Err())
 	}
-	out.APIError = fmt.Errorf("query the API: %w", err)
+	out.APIError = fmt.Errorf("the Kubernetes API is unavailable: %w", err)
 	for _, w := range want {
 		switch w.(type) {
 		case resource.Manifest, resource.Node, resource.Scheduling, resource.Release, resource.Hook:
@@ -345,7 +345,7 @@ func (e *Env) emulate() (changed bool, err error) {
 	}
 	for _, arch := range slices.Sorted(maps.Keys(c.Programs)) {
 		if c.FormerPrograms[arch], err = e.Bundle(former.Kubernetes, arch); err != nil {
-			return true, fmt.Errorf("upgradePolicy.emulate requires the bundle for the rollback version %s: %w", former.Kubernetes, err)
+			return true, fmt.Errorf("spec.upgradePolicy.emulate needs the bundle of the previous version, %s: %w", former.Kubernetes, err)
 		}
 		*former = cluster.BundledRelease(*former, c.FormerPrograms[arch])
 	}

@@ -286,7 +286,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 			err = apply.Host(ctx, e.transfers.On(h), steps[:n], done)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+			return At(name, err)
 		}
 		steps = steps[n:]
 	}

@@ -45,7 +45,7 @@ func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
 	if err := observeAPI(t.Context(), e, &out, []resource.Resource{node}, true); err != nil { // e has no client that could ask
 		t.Fatal(err)
 	}
-	if got := out.APIError; got == nil || got.Error() != "query the API: etcd has no quorum" || !out.Facts[node.Key()].Unknown {
+	if got := out.APIError; got == nil || got.Error() != "the Kubernetes API is unavailable: etcd has no quorum" || !out.Facts[node.Key()].Unknown {
 		t.Errorf("without a quorum: fact %+v, errors %v", out.Facts[node.Key()], out.Errors)
 	}
 }

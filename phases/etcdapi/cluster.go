@@ -109,7 +109,7 @@ func (c *Cluster) look(ctx context.Context, patience time.Duration) (list Member
 		}
 	}
 	if best.list == nil {
-		return nil, false, fmt.Errorf("list etcd members: %w", errors.Join(append(errs, over)...))
+		return nil, false, fmt.Errorf("cannot list etcd members: %w", errors.Join(append(errs, over)...))
 	}
 	return entries(best, answers), best.agreed, nil
 }

@@ -2,6 +2,7 @@ package finding
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"clusterctl/provision/remedy"
@@ -50,9 +51,14 @@ type Error struct{ Findings []Finding }
 func (e *Error) Error() string {
 	var lines []string
 	for _, f := range e.Findings {
-		if f.Blocks() {
-			lines = append(lines, f.String())
+		if !f.Blocks() {
+			continue
 		}
+		where := ""
+		if f.Host != "" {
+			where = " on " + f.Host
+		}
+		lines = append(lines, fmt.Sprintf("the %q check failed%s: %s", f.Check, where, strings.Join(strings.Fields(f.Text()), " ")))
 	}
 	return strings.Join(lines, "\n")
 }

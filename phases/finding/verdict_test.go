@@ -17,9 +17,9 @@ func TestVerdict(t *testing.T) {
 		code     int
 		text     string
 	}{
-		{"only hosts that refuse", []Finding{unreachable, noRoot, warned}, 4, "w1: reachable: no route; look\nw2: privilege: no root"},
-		{"also another error", []Finding{unreachable, full}, 1, "w1: reachable: no route; look\nw3: disk: full"},
-		{"lines stay lines", []Finding{{Check: "disk", Severity: SeverityError, Message: "a\nb"}}, 1, "disk: a b"},
+		{"only hosts that refuse", []Finding{unreachable, noRoot, warned}, 4, "the \"reachable\" check failed on w1: no route; look\nthe \"privilege\" check failed on w2: no root"},
+		{"also another error", []Finding{unreachable, full}, 1, "the \"reachable\" check failed on w1: no route; look\nthe \"disk\" check failed on w3: full"},
+		{"lines stay lines", []Finding{{Check: "disk", Severity: SeverityError, Message: "a\nb"}}, 1, `the "disk" check failed: a b`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			failed, ok := errors.AsType[*Error](Verdict(c.findings))

@@ -45,7 +45,7 @@ func Initialised(n *corev1.Node) error {
 // explainCloudController gives the last lines of the controller that leads, or says whose it is.
 func explainCloudController(ctx context.Context, e *engine.Env) string {
 	if !e.Cluster.Spec.Spec.Provider.OwnCloudController() {
-		return fmt.Sprintf("this cluster uses a custom cloud controller (the cloudController field under spec.provider); %s",
+		return fmt.Sprintf("this cluster uses a custom cloud controller; %s",
 			remedy.Textf("check that its pods are running: clusterctl kubectl %s -- get pods --all-namespaces", e.Cluster.Spec.Path))
 	}
 	name, err := cloudLeader(ctx, e)

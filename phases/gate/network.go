@@ -267,7 +267,7 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Our own link to the host may be what is silent.
 		if _, err := within(ctx, func(ctx context.Context) (host.Result, error) { return h.Run(ctx, host.Cmd{Args: []string{"true"}}) }); err != nil {
-			return fmt.Errorf("cannot test the connection from %s to %s: %s itself is unreachable: %w", from, addr, from, err)
+			return fmt.Errorf("cannot test the connection to %s, because the source host %s is unreachable: %w", addr, from, err)
 		}
 		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", reachPatience)
 	}

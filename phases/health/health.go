@@ -123,7 +123,7 @@ func (c Condition) over(ctx context.Context, err error, doubted *time.Time, dead
 	}
 	*doubted = time.Now()
 	if giveUp := check(ctx, c.GiveUp, deadline); giveUp != nil {
-		return fmt.Errorf("%w: %w", giveUp, err)
+		return fmt.Errorf("%w\nlast check: %w", giveUp, err)
 	}
 	return nil
 }

@@ -138,7 +138,7 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 	})
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase, Err: redact(r, errs[i]),
-			Text: fmt.Sprintf("cannot protect the ownership label %s on %s, so a manual \"helm upgrade\" could remove the label", kube.MadeLabel, objects[i].Title())})
+			Text: fmt.Sprintf("a manual \"helm upgrade\" could remove the ownership label %s from %s, because clusterctl could not reapply the label", kube.MadeLabel, objects[i].Title())})
 	}
 }
 

@@ -254,10 +254,10 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	live, _, err := c.find(ctx, gone)
 	switch {
 	case apierrors.IsNotFound(err):
-		return new(resource.Present("already deleted; its entry will be removed from clusterctl's inventory (ConfigMap " + recordName + ")")), nil
+		return new(resource.Present("already deleted, but still listed in the inventory ConfigMap " + recordName)), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Holding("any data stored in this object (its API is unavailable, so clusterctl cannot check: " + err.Error() + ")")), nil
+		return new(resource.Holding("the object's contents (not checked, because its API is unavailable: " + err.Error() + ")")), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}

@@ -74,7 +74,7 @@ func (o *Operation) ownsEtcd() error {
 	if o.Spec.Spec.Etcd.External == nil {
 		return nil
 	}
-	return remedy.Refuse("this command is not supported for an external etcd, because other clusters might share it; %s",
+	return remedy.Refuse("this command does not support an external etcd, which other clusters might share; %s",
 		remedy.Text("ask the etcd administrator to use etcdctl or etcdutl"))
 }
 
@@ -264,6 +264,6 @@ func (v *View) noteFormer() {
 		}
 	}
 	if len(names) > 0 {
-		v.Notes = append(v.Notes, fmt.Sprintf("%s cannot be reached and still has the old etcd data: make sure that it does not start again with that data", strings.Join(names, ", ")))
+		v.Notes = append(v.Notes, fmt.Sprintf("%s is unreachable, so its old etcd data will not be replaced; etcd must not start there again with the old data", strings.Join(names, ", ")))
 	}
 }

@@ -272,7 +272,7 @@ func TestAnEtcdThatIsGoneIsSaidToComeBackFromABackup(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	snapshot(t, filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db"), nil)
-	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest (automatic backup) or --from latest (local backup)") {
+	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest; to use the newest local backup instead: clusterctl etcd restore "+o.Spec.Path+" --from latest") {
 		t.Errorf("error %v", err)
 	}
 }

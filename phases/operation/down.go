@@ -93,7 +93,7 @@ func (o *Operation) vacant(ctx context.Context) error {
 		return err
 	})
 	if err != nil {
-		return remedy.With(fmt.Errorf("cluster %s has no state in %v: %w", o.Spec.Metadata.Name, o.State, err), "restore the cluster state from a copy, and run \"down\" again")
+		return remedy.With(fmt.Errorf("cluster %s has no state in %v\n%w", o.Spec.Metadata.Name, o.State, err), "restore the cluster state from a copy, and run \"down\" again")
 	}
 	return nil
 }
@@ -214,7 +214,7 @@ func (r *lockedRun) forgotten(ctx context.Context, e *engine.Env, to event.Sink)
 		}
 		out[name] = true
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts", Host: name, Err: err,
-			Text: "this host will not be cleaned up: if it comes back, its cluster components will start again"})
+			Text: "skipping the cleanup of this unreachable host, so its Kubernetes services stay installed and enabled"})
 	}
 	return out, nil
 }
@@ -256,6 +256,6 @@ func (o *Operation) tellMade(to event.Sink) {
 		warn("cannot list the cloud resources that Kubernetes created", err)
 	}
 	for _, text := range made {
-		warn(fmt.Sprintf("%s might be left behind (it existed after the last \"up\"); %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
+		warn(fmt.Sprintf("%s might be left behind; %s", text, remedy.Text("delete it in the cloud if it still exists")), nil)
 	}
 }

@@ -23,7 +23,7 @@ func TestDownWithoutAnAPINamesWhatMayStay(t *testing.T) {
 	}
 	var told []string
 	s.tellMade(event.Func(func(e event.Event) { told = append(told, e.Text) }))
-	if want := []string{"volume data (vol-1) of claim shop/data might be left behind (it existed after the last \"up\"); delete it in the cloud if it still exists"}; !slices.Equal(told, want) {
+	if want := []string{"volume data (vol-1) of claim shop/data might be left behind; delete it in the cloud if it still exists"}; !slices.Equal(told, want) {
 		t.Errorf("told %q, want %q", told, want)
 	}
 }
@@ -77,7 +77,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 		}
 		o, p := open(t, o.Spec.Path)
 		o.Remove.Forget = []string{cp, worker}
-		if err := o.Down(t.Context()); err != nil || o.State.Exists() || !p.warned("this host will not be cleaned up") || len(hosts.Done()) != 1 {
+		if err := o.Down(t.Context()); err != nil || o.State.Exists() || !p.warned("skipping the cleanup of this unreachable host") || len(hosts.Done()) != 1 {
 			t.Errorf("%s is forgotten: error %v, state exists: %v, done %q", name, err, o.State.Exists(), hosts.Done())
 		}
 	}

@@ -128,10 +128,11 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 // revive is what helps when etcd does not work.
 func (o *Operation) revive() remedy.Text {
 	from := o.Spec.LatestBackup("HOST")
+	do := remedy.Textf("start the stopped members: clusterctl up %[1]s; if their data is lost: clusterctl etcd restore %[1]s --from %[2]s", o.Spec.Path, from)
 	if kept, err := backup.List(o.State); err == nil && len(kept) > 0 && from != backup.Latest {
-		from += " (automatic backup) or --from " + backup.Latest + " (local backup)"
+		do += remedy.Textf("; to use the newest local backup instead: clusterctl etcd restore %s --from %s", o.Spec.Path, backup.Latest)
 	}
-	return remedy.Textf("start the stopped members: clusterctl up %[1]s; if their data is lost: clusterctl etcd restore %[1]s --from %[2]s", o.Spec.Path, from)
+	return do
 }
 
 // metricsAddress is where a member tells of itself, on its own host.

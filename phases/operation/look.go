@@ -112,7 +112,7 @@ func (v *View) cutOff() bool {
 		}
 	}
 	v.exists, v.Planned, v.left = false, nil, nil
-	v.Notes = []string{"no host is reachable, so this plan covers only the infrastructure; clusterctl will plan host changes after repairing it"}
+	v.Notes = []string{"no host is reachable, so this plan covers only the infrastructure; host changes will be planned after the infrastructure is repaired"}
 	return true
 }
 
@@ -173,7 +173,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		return err
 	}
 	if err := seen.APIError; err != nil {
-		v.Notes = []string{fmt.Sprintf("the \"up\" command will reapply all API objects, because they could not be compared with the spec: %v", err)}
+		v.Notes = []string{fmt.Sprintf("the \"up\" command will reapply all API objects, because they could not be compared with the spec; %v", err)}
 	}
 	v.Findings = preflight.Run(o.checked(v, seen))
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {
@@ -191,7 +191,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		v.Notes = append(v.Notes, fmt.Sprintf("add-on %s was installed outside clusterctl and will be left unchanged", name))
 	}
 	if o.Instead != "" {
-		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s: change it to %s after the upgrade, or the next \"up\" run will be rejected as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
+		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s; change it to %s after the upgrade, or \"up\" will reject the spec as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
 	}
 	v.skip, c.Untouched, v.left = map[string]bool{}, map[string]bool{}, nil
 	if !v.Prepared.Fresh {

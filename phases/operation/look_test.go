@@ -184,7 +184,7 @@ func TestAHostThatLeavesIsNotTakenForDeadForWantOfALogin(t *testing.T) {
 	defer answers.Close()
 	for port, want := range map[int]string{
 		1:                                  "", // nobody listens there
-		answers.Addr().(*net.TCPAddr).Port: "check keyPath; or power off the host to remove it without cleanup; then run \"up\" again",
+		answers.Addr().(*net.TCPAddr).Port: "check keyPath; to remove the host without cleaning it up, power it off and run \"up\" again",
 	} {
 		o, _, _ := living(t)
 		leaves(t, o, func(s *inventory.SSH) { s.Port, s.KeyPath = port, "/no/id" })

@@ -97,7 +97,7 @@ func TestUpTellsWhenPodsCannotLookUpOutsideNames(t *testing.T) {
 		if isolated {
 			hosts.Isolate()
 		}
-		if _, err := o.Up(t.Context()); err != nil || p.warned("cannot resolve external names", "; list working name servers in spec.network.upstreamDNS, and run clusterctl up "+o.Spec.Path) != isolated {
+		if _, err := o.Up(t.Context()); err != nil || p.warned("cannot resolve external names", "; list working name servers in spec.network.upstreamDNS, and run: clusterctl up "+o.Spec.Path) != isolated {
 			t.Errorf("isolated %v: error %v, events %+v", isolated, err, p.events)
 		}
 	}

@@ -78,7 +78,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err == nil {
 		t.Fatal("it may leave")
 	}
-	saysAt(t, o, err.Error(), "dev-cp-3; to allow it: clusterctl up SPEC --allow-remove dev-cp-3")
+	saysAt(t, o, err.Error(), "dev-cp-3; to confirm the removal: clusterctl up SPEC --allow-remove dev-cp-3")
 	if err := (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err != nil {
 		t.Error(err)
 	}
@@ -124,7 +124,7 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 	defer journal.Close()
 	for _, run := range [][2]string{ // a restore whose data is in place would lose what was written since
 		{"up", ": was interrupted; run that command again to continue"},
-		{"etcd restore", ": was interrupted; the restore has no etcd steps left, and repeating it would discard newer writes; continue with: clusterctl up SPEC"},
+		{"etcd restore", ": was interrupted; the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up SPEC"},
 	} {
 		if err := journal.Begin(time.Now(), run[0], run[0]); err != nil {
 			t.Fatal(err)

@@ -51,8 +51,8 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 		}
 	}
 	if len(missing) > 0 {
-		return remedy.Refuse("%s would be removed: %s; %s", what, strings.Join(missing, ", "),
-			remedy.Textf("to allow it: clusterctl up %s --allow-remove %s", c.Spec.Path, strings.Join(missing, " --allow-remove ")))
+		return remedy.Refuse("this run would remove %s: %s; %s", what, strings.Join(missing, ", "),
+			remedy.Textf("to confirm the removal: clusterctl up %s --allow-remove %s", c.Spec.Path, strings.Join(missing, " --allow-remove ")))
 	}
 	unnamed := func(l cluster.Leaver) bool { return !slices.Contains(r.Allow, l.Host.Name) }
 	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Leaving, unnamed) {
@@ -76,16 +76,16 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Observed) {
 	for _, l := range v.Prepared.Cluster.Leaving {
-		note := l.Host.Name + " is not recorded in the cluster state, so clusterctl cannot connect to it; its services will keep running after it is removed from etcd and Kubernetes"
+		note := l.Host.Name + " will be removed from etcd and Kubernetes; its services will keep running, because the cluster state has no SSH address for the host"
 		if err := seen.Away[l.Host.Name]; err != nil {
-			note = fmt.Sprintf("%s cannot be reached: it will be removed from etcd and Kubernetes, but its services will not be stopped: %v", l.Host.Name, err)
+			note = fmt.Sprintf("%s will be removed from etcd and Kubernetes; its services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
 		}
 		if l.Away && seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Detail == "" { // else only its node object is left, which the plan explains
 			v.Notes = append(v.Notes, note)
 		}
 	}
 	if err := seen.EtcdError; err != nil {
-		v.Notes = append(v.Notes, fmt.Sprintf("cannot read the etcd member list: %v", err))
+		v.Notes = append(v.Notes, fmt.Sprintf("etcd membership was not checked; %v", err))
 	}
 }
 
@@ -99,7 +99,7 @@ func (v *View) noteKept() {
 			continue // it goes with that
 		}
 		if o.Data != "" && !v.Prepared.Cluster.Purge {
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is no longer in the spec, but is kept because %s; %s", o.Title(), resource.HoldsData+o.Data,
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is no longer in the spec but will be kept; %s; %s", o.Title(), resource.HoldsData+o.Data,
 				remedy.Textf("to delete it: clusterctl up %s --purge", v.Prepared.Cluster.Spec.Path)))
 		}
 	}

@@ -93,7 +93,7 @@ func TestSeveralKeysAreReplacedInTheSameRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{"  introduced ", "introduced switched introduced introduced", "introduced switched switched switched", "introduced dropped dropped switched"}
-	if !slices.Equal(seen, want) || !p.warned("distribute new kubeconfigs (clusterctl kubeconfig") || !p.warned(", run: clusterctl certs rotate "+o.Spec.Path+" --service-account-key --drop-previous") {
+	if !slices.Equal(seen, want) || !p.warned("give each user a new kubeconfig: clusterctl kubeconfig") || !p.warned(", run: clusterctl certs rotate "+o.Spec.Path+" --service-account-key --drop-previous") {
 		t.Errorf("runs with the stages %q, want %q", seen, want)
 	}
 }
@@ -194,7 +194,7 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 	err = advance(t, o, rotation.Request{Materials: []pki.Material{m}}, up)
 	stage, unknown := stageOf(o, m)
 	if err != nil || unknown != nil || stage != pki.Introduced ||
-		!p.warned("distribute new kubeconfigs (clusterctl kubeconfig "+o.Spec.Path+" --user NAME), then run: clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
+		!p.warned("give each user a new kubeconfig: clusterctl kubeconfig "+o.Spec.Path+" --user NAME; then continue the rotation: clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
 		t.Errorf("stage %q, %v, %v, events %+v", stage, err, unknown, p.events)
 	}
 	if v, err := o.Look(t.Context()); err != nil || !strings.Contains(strings.Join(v.Notes, "\n"), "the rotation of the cluster CA is not finished; to see how to resume it: clusterctl status "+o.Spec.Path) {
@@ -208,7 +208,7 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 	if text, err := o.Kubeconfig(t.Context(), pki.Request{}, 0); err != nil || leaf.In(text) {
 		t.Errorf("the administrator's ends with the former authority, %v", err)
 	}
-	if err := staged(o, up).Rollback(t.Context(), m); err != nil || !p.warned("after you replace the credentials signed by the new key, run the same command again") {
+	if err := staged(o, up).Rollback(t.Context(), m); err != nil || !p.warned("replace any credentials that the new key signed; then run the same command again to drop the new key") {
 		t.Errorf("it is undone before people could replace what they have: %v", err)
 	}
 }
@@ -236,7 +236,7 @@ func TestPeopleAreToldThoughTheFirstRunWasCutOff(t *testing.T) {
 		t.Fatal("it was not cut off")
 	}
 	err = advance(t, o, r, up)
-	if stage, _ := stageOf(o, r.Materials[0]); err != nil || runs != 2 || stage != pki.Introduced || !p.warned("distribute new kubeconfigs (clusterctl kubeconfig") {
+	if stage, _ := stageOf(o, r.Materials[0]); err != nil || runs != 2 || stage != pki.Introduced || !p.warned("give each user a new kubeconfig: clusterctl kubeconfig") {
 		t.Errorf("%d runs, stage %q, %v", runs, stage, err)
 	}
 }
@@ -355,7 +355,7 @@ func TestARotationIsTakenBack(t *testing.T) {
 				if now, _ := stageOf(o, m); now == pki.Idle {
 					break
 				}
-				if !p.warned("after you replace the credentials signed by the new key, run the same command again") {
+				if !p.warned("replace any credentials that the new key signed; then run the same command again to drop the new key") {
 					t.Fatalf("%s: nobody is told of the second command", m)
 				}
 			}
@@ -399,7 +399,7 @@ func TestTheAuthorityOfAnExternalEtcdIsNotOurs(t *testing.T) {
 	if err == nil {
 		t.Fatal("it was replaced")
 	}
-	saysAt(t, o, err.Error(), "; replace the files listed in spec.etcd.external, and run clusterctl up SPEC")
+	saysAt(t, o, err.Error(), "; replace the files listed in spec.etcd.external, and run: clusterctl up SPEC")
 }
 
 // TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes: others could not read what it writes. Status names it.

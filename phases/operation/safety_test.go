@@ -64,7 +64,7 @@ func TestVolumeBoundDuringThePromptBlocksHostDeletion(t *testing.T) {
 		o, p, hosts := living(t)
 		p.answer = func(string) error { bindLocalVolume(hosts, worker); return nil }
 		_, err := run(o)
-		if err == nil || !strings.Contains(err.Error(), worker+": local-volumes: ") || len(p.asked) != 1 || len(hosts.Done()) > 0 {
+		if err == nil || !strings.Contains(err.Error(), `"local-volumes" check failed on `+worker) || len(p.asked) != 1 || len(hosts.Done()) > 0 {
 			t.Errorf("%s: error %v, prompts %q, changes %q", name, err, p.asked, hosts.Done())
 		}
 	}
@@ -79,7 +79,7 @@ func TestOutdatedCheckoutDoesNotRemoveANode(t *testing.T) {
 		if exitCode(err) != 5 || len(p.asked) > 0 {
 			t.Fatalf("Ready=%s: error %v, prompts %q", ready, err, p.asked)
 		}
-		saysAt(t, o, err.Error(), "get the latest spec and cluster state; or, to remove the host without draining it, run: clusterctl up SPEC --allow-remove worker-2")
+		saysAt(t, o, err.Error(), "get the latest spec and cluster state; to remove the host instead, without draining it: clusterctl up SPEC --allow-remove worker-2")
 		o.Remove.Allow = []string{"worker-2"}
 		if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
 			t.Errorf("Ready=%s with --allow-remove: %v", ready, err)

@@ -85,7 +85,7 @@ func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHo
 	text := fmt.Sprintf("%s %s, started %s", last.Command, last.ID, last.Started.Format("2006-01-02 15:04:05"))
 	again := again
 	if id, _, err := o.State.Identity(); err == nil && last.Command == "etcd restore" && id.Restore == nil { // again it would lose what was written since
-		again = remedy.Textf("the restore has no etcd steps left, and repeating it would discard newer writes; continue with: clusterctl up %s", o.Spec.Path)
+		again = remedy.Textf("the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up %s", o.Spec.Path)
 	}
 	if last.Finished() {
 		return fmt.Sprintf("%s: %s; %s", text, last.Result, again)

@@ -64,16 +64,16 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete it, then restore a backup, which creates "+
-			"a new machine: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
+		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete it and restore a backup "+
+			"(this creates a new machine): clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case lost:
 		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, replace it in the spec, "+
 			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case made:
 		return remedy.Textf("if the machine is permanently lost: clusterctl replace %s %s", in.Spec.Path, h.Name)
 	}
-	return remedy.Textf("if the machine is permanently lost, provide a new machine at this address, or set the new machine's address "+
-		"in the spec, and run: clusterctl replace %s %s", in.Spec.Path, h.Name)
+	return remedy.Textf("if the machine is permanently lost, prepare a new machine and set its address in the spec; "+
+		"then replace the host: clusterctl replace %s %s", in.Spec.Path, h.Name)
 }
 
 // privilege: commands run as root, directly or through sudo.
@@ -155,7 +155,7 @@ func address(m machine) []Finding {
 	have, ok := netOf(m.report.Nets, want)
 	switch {
 	case !ok && m.ours():
-		return failure("restore the host's address, or set the new address in the spec; clusterctl up then reissues the host's certificates, updates etcd and the API servers, and restarts the affected components",
+		return failure("restore the host's address, or set the new address in the spec; changing the address reissues certificates and restarts the affected components",
 			"the host no longer has the IP address that the cluster uses for it: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
 		return failure("set the host's privateAddress to an address that the other hosts can reach",

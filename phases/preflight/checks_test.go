@@ -102,7 +102,7 @@ func TestAccess(t *testing.T) {
 		{"worker away in the first run", func(in *Input) { fresh(in); lost("w1", down)(in) }, w1Error("reachable", "192.0.2.12:22", "no route to host", "switch it on")},
 		{"worker away later is omitted", lost("w1", down), w1Warning("reachable", "no route to host", "this run skips the host")},
 		{"control plane away", func(in *Input) { ofThree(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"no route to host", "switch it on", "provide a new machine at this address", "clusterctl replace clusters/dev.yaml cp1"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"no route to host", "switch it on", "if the machine is permanently lost, prepare a new machine and set its address in the spec; then replace the host: clusterctl replace ", "clusterctl replace clusters/dev.yaml cp1"}}}},
 		{"control plane away that we made", func(in *Input) { ofThree(in); made(in); lost("cp1", down)(in) },
 			[]found{{"cp1", "reachable", SeverityError, []string{"if the machine is permanently lost: clusterctl replace clusters/dev.yaml cp1"}}}},
 		{"two of three control planes away", func(in *Input) { ofThree(in); lost("cp1", down)(in); lost("cp3", down)(in) },
@@ -119,7 +119,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}},
 			{"cp2", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}}}},
 		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"delete it, then restore a backup, which creates a new machine: clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"delete it and restore a backup (this creates a new machine): clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, down)(in)
@@ -171,7 +171,7 @@ func TestIdentity(t *testing.T) {
 		{"state lost, hosts alive", func(in *Input) { in.ClusterUID, in.EtcdClusterID = "", ""; as("w1", ours)(in) },
 			w1Error("identity", "state is missing", "cluster dev", "uid uid-1", "abc",
 				"restore the state directory (clusters/.clusterctl/dev) from a copy or from the machine that last ran \"up\"")},
-		{"another cluster's host", with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" }), w1Error("identity", "another cluster", "prod", "uid-9", "nothing on the host was touched")},
+		{"another cluster's host", with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" }), w1Error("identity", "another cluster", "prod", "uid-9", "or delete the other cluster first; the host was not changed")},
 		{"another cluster's host, no state", func(in *Input) {
 			in.ClusterUID = ""
 			with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" })(in)
@@ -228,7 +228,7 @@ func TestForeignData(t *testing.T) {
 		return onW1(func(r *observe.Report) { r.Foreign, r.EtcdClusterID = paths, etcdID })
 	}
 	runCases(t, []checkCase{
-		{"another cluster's etcd member", holds("cdf818194e3a8c32", "/var/lib/etcd/member"), w1Error("foreign", "/var/lib/etcd/member", "cluster cdf818194e3a8c32", "was not touched")},
+		{"another cluster's etcd member", holds("cdf818194e3a8c32", "/var/lib/etcd/member"), w1Error("foreign", "/var/lib/etcd/member", "cluster cdf818194e3a8c32", "k3s-uninstall.sh, ...); the host was not changed")},
 		{"our own etcd member without the identity file", holds("abc", "/var/lib/etcd/member"), nil},
 		{"kubeadm", holds("", "/etc/kubernetes/manifests/kube-apiserver.yaml"), w1Error("foreign", "remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset")},
 		{"k3s", holds("", "/var/lib/rancher/k3s"), w1Error("foreign", "k3s")},
@@ -478,7 +478,7 @@ func TestClocks(t *testing.T) {
 		{"operator 4 minutes ahead of all hosts", all(-4 * time.Minute),
 			[]found{{"", "clock", SeverityWarning, []string{"4m0s behind", "correct the local machine's clock"}}}},
 		{"one host 10 minutes behind the others", onW1(off(-10 * time.Minute)),
-			w1Error("clock", "10m0s behind", "other hosts", "check that the time service can reach its servers on UDP port 123: timedatectl timesync-status, or with chrony")},
+			w1Error("clock", "10m0s behind", "other hosts", "check that the time service can reach its servers on UDP port 123; with systemd-timesyncd: timedatectl timesync-status; with chrony")},
 		{"the same without a time service", onW1(func(r *observe.Report) { off(-10 * time.Minute)(r); r.TimeSync = false }), []found{
 			{"w1", "clock", SeverityError, []string{"enable time synchronization: timedatectl set-ntp true"}}, {"w1", "time-sync", SeverityWarning, nil}}},
 		{"host in 2012", onW1(func(r *observe.Report) {
@@ -648,7 +648,7 @@ func TestInotify(t *testing.T) {
 	runCases(t, []checkCase{
 		{"eight hosts on one kernel with 128 instances", local(128, 1<<20, 8), []found{{"", "inotify", SeverityWarning,
 			[]string{"fs.inotify.max_user_instances is 128", "160",
-				"raise it on the machine: sysctl -w fs.inotify.max_user_instances=512", "/etc/sysctl.d"}}}},
+				"raise the limit: sysctl -w fs.inotify.max_user_instances=512", "/etc/sysctl.d"}}}},
 		{"three hosts on it", local(128, 1<<20, 3), nil},
 		{"few watches", local(1024, 8192, 3), []found{{"", "inotify", SeverityWarning, []string{"max_user_watches", "24576"}}}},
 		{"a machine of its own", onW1(func(r *observe.Report) { r.Inotify = 64 }), w1Warning("inotify", "64", "128")},

@@ -25,7 +25,7 @@ const (
 // clockRemedy is what helps with a wrong clock. A time service that runs and leaves it wrong hears nothing.
 func clockRemedy(m machine) remedy.Text {
 	if m.report.TimeSync {
-		return "check that the time service can reach its servers on UDP port 123: timedatectl timesync-status, or with chrony: chronyc sources"
+		return "check that the time service can reach its servers on UDP port 123; with systemd-timesyncd: timedatectl timesync-status; with chrony: chronyc sources"
 	}
 	return "enable time synchronization: timedatectl set-ntp true"
 }

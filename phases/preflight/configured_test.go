@@ -85,7 +85,7 @@ func TestKernelSettingsAfterTheNextBoot(t *testing.T) {
 	}
 	const forward, all = "net.ipv4.ip_forward", "net.ipv4.conf.all.forwarding"
 	conf := []observe.Setting{{File: "/etc/sysctl.conf", Line: 28, Name: forward, Value: "0"}}
-	wins := func(words ...string) []found { return w1Error("sysctl", append(words, "must be 1, but would be 0")...) }
+	wins := func(words ...string) []found { return w1Error("sysctl", append(words, "must be 1, but would change to 0")...) }
 	// What the first nine lead to was seen with systemd-sysctl 252 and sysctl 4.0.2.
 	runCases(t, []checkCase{
 		{"a baseline that sorts behind", has(file("zzz-baseline.conf", "a.b", "2", forward, "0")),

@@ -11,7 +11,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-const otherRemedy = "remove the host from the spec, or delete the other cluster first; nothing on the host was touched"
+const otherRemedy = "remove the host from the spec, or delete the other cluster first; the host was not changed"
 
 // identity: a host that carries another cluster's identity is never touched, and a cluster whose
 // state is lost is never made a second time over its own hosts. A host of this cluster whose identity file is
@@ -28,7 +28,7 @@ func identity(m machine) []Finding {
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
 		return failure(remedy.Textf("if the host belongs to this cluster, restore the state directory (%s) from a copy; otherwise remove the host from the spec; "+
 			"the host was not changed", path.Join(stateDir(m.in.Spec.File), name)),
-			"the host runs components of a cluster that does not match this cluster's state directory: %s", strings.Join(m.report.Traces, ", "))
+			"the host runs components of an unrecognized cluster: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
 		return nil
 	case id.UID != m.in.ClusterUID:
@@ -41,7 +41,7 @@ func identity(m machine) []Finding {
 		return failure(do, "the machine at this address is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
-		return failure("restore the state directory that matches this etcd cluster; nothing was touched",
+		return failure("restore the state directory that matches this etcd cluster; nothing was changed",
 			"the host holds data of etcd cluster %s, but the cluster state records etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
@@ -61,7 +61,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 			"an existing cluster cannot be managed without its state", path.Join(stateDir(m.in.Spec.File), name)),
 			"the cluster state is missing, but the host already belongs to %s", of)
 	}
-	return failure(otherRemedy, "the host belongs to another cluster of the same name: %s; this cluster has uid %s", of, m.in.ClusterUID)
+	return failure(otherRemedy, "the host belongs to %s; this cluster has the same name but a different uid, %s", of, m.in.ClusterUID)
 }
 
 // stateDir is the directory of all clusters' state beside the spec.
@@ -95,7 +95,7 @@ func foreign(m machine) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	return failure("remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset, k3s-uninstall.sh, ...); the data was not touched",
+	return failure("remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset, k3s-uninstall.sh, ...); the host was not changed",
 		"the host holds another cluster's data: %s", strings.Join(found, ", "))
 }
 

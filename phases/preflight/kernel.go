@@ -40,7 +40,7 @@ func sysctls(m machine) []Finding {
 			when, wins = "after the next \"sysctl --system\"", winner(system, want.Name)
 		}
 		if wins.Value != want.Value {
-			out = append(out, failure(withoutSetting(wins), "%s must be %s, but would be %s %s: line %d of %s overrides %s",
+			out = append(out, failure(withoutSetting(wins), "%s must be %s, but would change to %s %s; line %d of %s overrides the setting in %s",
 				want.Name, want.Value, orNone(wins.Value), when, wins.Line, wins.File, linux.SysctlPath)...)
 		}
 	}
@@ -58,7 +58,7 @@ func defaultRoute(m machine) []Finding {
 	for _, device := range m.report.Advertised {
 		out = append(out, failure(remedy.Textf("run on the host: sysctl -w net/ipv6/conf/%s/accept_ra=2; then persist the setting in /etc/sysctl.d or "+
 			"in the interface's configuration (for example, \"accept_ra 2\" in /etc/network/interfaces)", device),
-			"the default route through %s comes from router advertisements, and the kernel drops that route once IP forwarding is enabled", device)...)
+			"enabling IP forwarding would remove the default route on %s, because the route comes from IPv6 router advertisements", device)...)
 	}
 	return out
 }
@@ -251,7 +251,7 @@ func limit(name string, have, need, better int) []Finding {
 	if have == 0 || have >= need {
 		return nil
 	}
-	return warning(remedy.Textf("raise it on the machine: sysctl -w %s=%d, and persist the setting in /etc/sysctl.d", name, better),
+	return warning(remedy.Textf("raise the limit: sysctl -w %s=%d; then persist the setting in /etc/sysctl.d", name, better),
 		"%s is %d, but should be at least %d, or processes may fail with \"too many open files\"", name, have, need)
 }
 

@@ -65,7 +65,7 @@ func leftovers(m machine) []Finding {
 		have, want := m.report.Policies[file], cmp.Or(args[arg], "none")
 		if have != "" && !strings.EqualFold(have, want) {
 			out = append(out, failure(remedy.Textf("run on the host: rm %s", file),
-				"%s is left over from %s=%s, so the kubelet cannot start with policy %q", file, arg, have, want)...)
+				"the kubelet cannot start with %s=%s, because %s still has the previous policy %q", arg, want, file, have)...)
 		}
 	}
 	return out

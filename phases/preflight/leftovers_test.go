@@ -52,7 +52,7 @@ func TestLeftovers(t *testing.T) {
 		{"Cilium's", cilium, w1Error("leftovers", "Cilium", "reboot the host to remove them")},
 		{"Cilium as the cluster's network", without(cilium), nil},
 		{"processors given out by another policy", policy(observe.CPUManagerState, "static"),
-			w1Error("leftovers", "cpu-manager-policy=static", "run on the host: rm /var/lib/kubelet/cpu_manager_state")},
+			w1Error("leftovers", `cpu-manager-policy=none, because /var/lib/kubelet/cpu_manager_state still has the previous policy "static"`, "run on the host: rm /var/lib/kubelet/cpu_manager_state")},
 		{"memory by the same", policy(observe.MemoryManagerState, "None"), nil},
 	})
 }

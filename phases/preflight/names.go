@@ -30,7 +30,7 @@ func hostname(in Input) []Finding {
 // machineID: nodes with one machine id look like one machine to storage and monitoring; clones
 // of one image have it.
 func machineID(in Input) []Finding {
-	const do = "generate a new ID: rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; then reboot"
+	const do = "generate a new ID: rm -f /etc/machine-id /var/lib/dbus/machine-id && systemd-machine-id-setup; then reboot"
 	var out []Finding
 	for m := range in.machines() {
 		if id := m.report.MachineID; id == "" || id == "uninitialized" {

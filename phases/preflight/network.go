@@ -251,7 +251,7 @@ func podNetwork(m machine) []Finding {
 	pods := network.Of(m.spec().Network)
 	var out []Finding
 	for _, device := range m.report.Off {
-		out = append(out, failure(remedy.Textf("run on the host: ip link set %s up; and exclude the device from NetworkManager or other network managers", device),
+		out = append(out, failure(remedy.Textf("run on the host: ip link set %s up; then exclude the device from NetworkManager or other network managers", device),
 			"the pod network device %s is down", device)...)
 		if m.ours() && pods.Brought() { // up repairs it
 			out[len(out)-1].Severity = SeverityWarning

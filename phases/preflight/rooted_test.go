@@ -114,7 +114,7 @@ func TestAHostKeepsADefaultRouteFromAdvertisements(t *testing.T) {
 	}
 	const do = "sysctl -w net/ipv6/conf/eth0.7/accept_ra=2"
 	look("10.96.0.0/16", nil)
-	look("fd00:96::/112", w1Error("default-route", "the default route through eth0.7 comes from router advertisements", "run on the host: "+do+"; then persist the setting"))
+	look("fd00:96::/112", w1Error("default-route", "would remove the default route on eth0.7, because the route comes from IPv6 router advertisements", "run on the host: "+do+"; then persist the setting in /etc/sysctl.d or in the interface's configuration"))
 	if _, err := h.Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", "PATH=/usr/local/sbin:$PATH; " + do}}); err != nil {
 		t.Fatal(err)
 	}

@@ -57,7 +57,7 @@ func (o *Rotator) Managed(materials []pki.Material) ([]pki.Material, error) {
 	}
 	if len(materials) == 1 {
 		return nil, remedy.Refuse("the CA of an external etcd cannot be rotated by clusterctl; %s", remedy.Textf(
-			"replace the files listed in spec.etcd.external, and run clusterctl up %s", o.Spec.Path))
+			"replace the files listed in spec.etcd.external, and run: clusterctl up %s", o.Spec.Path))
 	}
 	return slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return m == authority }), nil
 }
@@ -262,7 +262,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			o.confirmed = true
 		}
 		if !first && stage == pki.Switched && UsedByOthers(m) {
-			o.warn("%s: the previous key is active again; %s", m.Title(), remedy.Text("after you replace the credentials signed by the new key, run the same command again to drop the new key"))
+			o.warn("%s: the previous key is active again; %s", m.Title(), remedy.Text("replace any credentials that the new key signed; then run the same command again to drop the new key"))
 			return nil
 		}
 	}
@@ -287,7 +287,7 @@ func (r Request) leaves(s *pki.Secrets, in cluster.Sources) error {
 // tellPeople says what they must have before API servers show certificates of a new authority, and notes that they know.
 func (o *Rotator) tellPeople() error {
 	o.warn("all hosts and newly issued kubeconfigs now trust the new cluster CA; %s", remedy.Textf(
-		"distribute new kubeconfigs (clusterctl kubeconfig %[1]s --user NAME), then run: clusterctl certs rotate %[1]s --ca cluster", o.Spec.Path))
+		"give each user a new kubeconfig: clusterctl kubeconfig %[1]s --user NAME; then continue the rotation: clusterctl certs rotate %[1]s --ca cluster", o.Spec.Path))
 	s, _, err := o.State.Secrets()
 	if err != nil {
 		return err

@@ -154,7 +154,7 @@ func TestWhoDoesNotTrustTheNewAuthorityIsNamed(t *testing.T) {
 		t.Errorf("%v, want %s", err, want)
 	}
 	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "of APIService v1.shop contains only the previous cluster CA; "+
-		"add the new CA to that field before the certificate of the webhook or API service is reissued; print the CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
+		"add the new CA to that CA bundle before you reissue the serving certificate; to print the new CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
 		t.Error(text)
 	}
 }

@@ -59,5 +59,5 @@ func deafError(spec string, deaf []kube.Deaf) error {
 
 func formerAlone(spec string, trusting []string) string {
 	return fmt.Sprintf("the caBundle of %s contains only the previous cluster CA; %s", strings.Join(trusting, ", "), remedy.Textf(
-		"add the new CA to that field before the certificate of the webhook or API service is reissued; print the CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
+		"add the new CA to that CA bundle before you reissue the serving certificate; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
 }

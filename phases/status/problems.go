@@ -33,7 +33,7 @@ func problems(h inventory.Host, pods network.Network, text string) []finding.Fin
 	if len(have) > 0 && !found && h.Address.IsValid() {
 		f := faultf(h.Name, "%s: the host no longer has its address %s (current addresses: %s)", h.Name, h.Address, strings.Join(have, ", "))
 		f.Code = "address"
-		f.Remedy = "restore the address, or update it in the spec and run clusterctl up SPEC"
+		f.Remedy = "restore the address, or update it in the spec and run: clusterctl up SPEC"
 		out = append(out, f)
 	}
 	return out

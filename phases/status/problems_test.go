@@ -35,7 +35,7 @@ func TestUnitsThatDoNotRunAndAnAddressThatIsGoneAreNamed(t *testing.T) {
 		units + "2: eth0    inet 192.0.2.12/24 scope global eth0\n":                                 nil,
 		units + "down flanneld.service inactive\n2: eth0    inet 192.0.2.12/24 scope global eth0\n": {"cp-2: flanneld.service is inactive"},
 		units + "2: eth0    inet 192.0.2.77/24 scope global dynamic eth0\n": {
-			"cp-2: the host no longer has its address 192.0.2.12 (current addresses: 192.0.2.77); restore the address, or update it in the spec and run clusterctl up SPEC"},
+			"cp-2: the host no longer has its address 192.0.2.12 (current addresses: 192.0.2.77); restore the address, or update it in the spec and run: clusterctl up SPEC"},
 		units: nil, // a host without the program ip says nothing
 	} {
 		if got := lines(problems(h, network.Network{}, text)); !slices.Equal(got, want) {

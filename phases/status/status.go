@@ -494,7 +494,7 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 			continue
 		}
 		if cmp.Or(s.Hosts[i].clock(), s.At).Sub(l.Spec.RenewTime.Time) > silent {
-			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+" (its kubelet stopped renewing the node lease, but Kubernetes still reports the node as Ready)"
+			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+"; its kubelet stopped renewing the node lease, although the node is still marked Ready"
 		}
 	}
 }

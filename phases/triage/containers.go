@@ -233,9 +233,9 @@ func (p *path) notPulled(pod corev1.Pod, s corev1.ContainerStatus) error {
 		by = engine
 		do = remedy.Textf("check disk usage on the host and free up space: clusterctl ssh %s %s -- 'df -h; df -i'", p.Spec, node)
 	case says("429 Too Many Requests", "toomanyrequests"):
-		do = remedy.Textf("add a mirror or credentials to spec.registries, and run clusterctl up %s", p.Spec)
+		do = remedy.Textf("add a mirror or credentials to spec.registries, and run: clusterctl up %s", p.Spec)
 	case says("x509: certificate signed by unknown authority"):
-		do = remedy.Textf("set caPath in spec.registries to the registry's CA, and run clusterctl up %s", p.Spec)
+		do = remedy.Textf("set caPath in spec.registries to the registry's CA, and run: clusterctl up %s", p.Spec)
 	case says("unauthorized", "authorization failed", "403 Forbidden", "401 Unauthorized"):
 		do = remedy.Textf("correct the image name or add a pull secret; list the Secrets: clusterctl kubectl %s -- get secrets -n %s",
 			p.Spec, pod.Namespace)

@@ -173,7 +173,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pod.Status.Conditions, s.pod.Spec.SchedulerName = nil, "nobody"
 			},
 			step: "scheduling", component: itself,
-			seen:   "it requests the custom scheduler nobody (instead of default-scheduler), which has not processed it",
+			seen:   "is waiting for the custom scheduler nobody, which has not processed it",
 			remedy: "correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
 		},
 		"gate": {
@@ -219,12 +219,12 @@ func TestAnImageThatIsNotPulledIsNamedWithWhatTheRegistrySays(t *testing.T) {
 			broken: pull("unexpected status from HEAD request to https://registry.example/v2/web/manifests/v1: 429 Too Many Requests\n" +
 				"toomanyrequests: You have reached your unauthenticated pull rate limit."),
 			step: "containers", component: registry,
-			remedy: "add a mirror or credentials to spec.registries, and run clusterctl up dev.yaml",
+			remedy: "add a mirror or credentials to spec.registries, and run: clusterctl up dev.yaml",
 		},
 		"unknown authority": {
 			broken: pull(`failed to do request: Head "https://registry.example/v2/web/manifests/v1": tls: failed to verify certificate: x509: certificate signed by unknown authority`),
 			step:   "containers", component: registry,
-			remedy: "set caPath in spec.registries to the registry's CA, and run clusterctl up dev.yaml",
+			remedy: "set caPath in spec.registries to the registry's CA, and run: clusterctl up dev.yaml",
 		},
 		"full disk": {
 			broken: pull("failed to copy: write /var/lib/containerd/io.containerd.content.v1.content/ingest/7d/data: no space left on device"),
@@ -656,7 +656,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5, reachable from each pod's own node; access from elsewhere is restricted by NetworkPolicy friends" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5; tested only from each pod's own node, because NetworkPolicy friends restricts other access" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }
@@ -711,7 +711,7 @@ func TestAnIngressNeedsAClassSomebodyWhoServesItAndBackends(t *testing.T) {
 			target: "ing/shop/web",
 			broken: enter("traefik", "http"),
 			step:   "class", component: ingress,
-			seen:   "no ready pod matches the controller name traefik.io/ingress-controller",
+			seen:   "no ready pod appears to run the controller traefik.io/ingress-controller",
 			remedy: "check that the ingress controller is running: clusterctl kubectl dev.yaml -- get pods --all-namespaces",
 		},
 		"no such port": {

@@ -68,7 +68,7 @@ func Read(ctx context.Context, api kubernetes.Interface, namespace string) (Obje
 		Pods:      list(ctx, r, "pods", api.CoreV1().Pods(namespace).List).Items,
 		Services:  list(ctx, r, "services", api.CoreV1().Services(namespace).List).Items,
 		Ingresses: list(ctx, r, "ingresses", api.NetworkingV1().Ingresses(namespace).List).Items,
-		Claims:    list(ctx, r, "volume claims", api.CoreV1().PersistentVolumeClaims(namespace).List).Items,
+		Claims:    list(ctx, r, "PVCs", api.CoreV1().PersistentVolumeClaims(namespace).List).Items,
 		Classes:   list(ctx, r, "storage classes", api.StorageV1().StorageClasses().List).Items,
 		Nodes:     list(ctx, r, "nodes", api.CoreV1().Nodes().List).Items,
 	}

@@ -130,8 +130,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 	case c.Type == "" && by != corev1.DefaultSchedulerName:
 		return faultf(itself,
 			remedy.Textf("correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
-			"pod %s is pending: it requests the custom scheduler %s (instead of %s), which has not processed it",
-			pod.Name, by, corev1.DefaultSchedulerName)
+			"pod %s is waiting for the custom scheduler %s, which has not processed it", pod.Name, by)
 	case c.Type == "":
 		return faultf(scheduler, p.status(), "pod %s is unscheduled, and %s has not processed it", pod.Name, by)
 	}

@@ -178,7 +178,7 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		}
 	}
 	if p.guarded != "" {
-		return fmt.Sprintf("%s, reachable from each pod's own node; access from elsewhere is restricted by NetworkPolicy %s",
+		return fmt.Sprintf("%s; tested only from each pod's own node, because NetworkPolicy %s restricts other access",
 			firstOf(answered), p.guarded), nil
 	}
 	return cmp.Or(firstOf(answered), "not tested: no Service or container declares a TCP port"), nil

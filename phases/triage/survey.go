@@ -248,8 +248,8 @@ func (o Objects) withoutClass(spec string) []finding.Finding {
 		}
 	}
 	return warning("storage", names,
-		remedy.Textf("enable a provisioner: set spec.addons.storage, and run clusterctl up %s", spec),
-		"volume claim", "without a provisioner")
+		remedy.Textf("enable a provisioner: set spec.addons.storage, and run: clusterctl up %s", spec),
+		"PVC", "without a provisioner")
 }
 
 func refs(list []Workload) []string {

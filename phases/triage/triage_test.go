@@ -340,7 +340,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 		"the former pod does not end": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "statefulset/db cannot create a replacement pod until pod db-0 on node worker-1 terminates (end of grace period: 2026-03-01 11:00:00 UTC)",
+			seen:   "statefulset/db is waiting for pod db-0 on node worker-1 to terminate before replacing it (deletion deadline: 2026-03-01 11:00:00 UTC)",
 			broken: func(s *shop) { set(s); s.ending("db-0", time.Hour) },
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},
@@ -362,7 +362,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 		"the former pod still ends": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "until pod db-0 on node worker-1 terminates (end of grace period: 2026-03-01 12:00:20 UTC)",
+			seen:   "for pod db-0 on node worker-1 to terminate before replacing it (deletion deadline: 2026-03-01 12:00:20 UTC)",
 			broken: func(s *shop) { set(s); s.ending("db-0", -20*time.Second) },
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},

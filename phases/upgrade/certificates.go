@@ -31,7 +31,7 @@ func (c Certificate) finding() finding.Finding {
 		f.Message += ", and this run renews it"
 	case c.Authority:
 		f.Severity = finding.SeverityError
-		f.Message = "CA " + strings.TrimPrefix(f.Message, "certificate ") + ", along with all its certificates; CAs are not renewed automatically"
+		f.Message = "CA " + strings.TrimPrefix(f.Message, "certificate ") + "; all certificates that it signed expire with it, and CAs are not renewed automatically"
 		f.Remedy = "rotate the CA before that date with \"certs rotate --ca\""
 	case c.LeftOut:
 		f.Message += " and will not be renewed, because this run skips the host"

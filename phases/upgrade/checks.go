@@ -107,7 +107,7 @@ func (s Seen) deprecated(to string) []finding.Finding {
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("a client uses the deprecated API %s, which Kubernetes %s no longer serves", name, to)
-			f.Remedy = remedy.Textf("%s; this check counts all requests since the API servers started, so if it still fails after you migrate, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Remedy = remedy.Textf("%s; this check also counts requests made before the migration; if you have already migrated, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}
 		out = append(out, f)
 	}

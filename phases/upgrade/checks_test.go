@@ -28,7 +28,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		"no quorum": {upgrade.Seen{Members: []upgrade.Member{well, away, away}},
 			[]string{"warning etcd-members", "warning etcd-members", "error etcd-members: recover the unhealthy members on their current version before you upgrade"}},
 		"API that ends": {upgrade.Seen{APIs: []upgrade.API{{Group: "flowcontrol.apiserver.k8s.io", Version: "v1beta3", Resource: "flowschemas", Removed: "1.37"}}},
-			[]string{"error deprecated-apis: migrate the clients to a newer API version; this check counts all requests since the API servers started, so if it still fails after you migrate, set spec.host.ignorePreflight: [deprecated-apis]"}},
+			[]string{"error deprecated-apis: migrate the clients to a newer API version; this check also counts requests made before the migration; if you have already migrated, set spec.host.ignorePreflight: [deprecated-apis]"}},
 		"API that stays": {upgrade.Seen{APIs: []upgrade.API{{Version: "v1", Resource: "componentstatuses"}, {Version: "v1", Resource: "endpoints", Removed: "1.40"}}},
 			[]string{"warning deprecated-apis: migrate the clients to a newer API version"}},
 		"budget": {upgrade.Seen{Budgets: []drain.Budget{{Namespace: "a", Name: "b", Never: true}}},
@@ -40,7 +40,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 			[]string{"error certificates: rotate the CA before that date"}},
 		"stored and served": {upgrade.Seen{Custom: []upgrade.CustomAPI{{Name: "a.example.test", Stored: []string{"v1"}, Served: []string{"v1", "v2"}}}}, nil},
 		"stored not served": {upgrade.Seen{Custom: []upgrade.CustomAPI{{Name: "a.example.test", Stored: []string{"v1", "v2"}, Served: []string{"v2"}}}},
-			[]string{"warning stored-versions: rewrite each object so that it is stored in the current version; then remove the old version from the CRD, starting with status.storedVersions"}},
+			[]string{"warning stored-versions: migrate the stored objects to the current version; then remove the old version from the CRD's status.storedVersions"}},
 		"API is not there": {upgrade.Seen{Silent: errors.New("no API server answers")}, []string{"warning api"}},
 	} {
 		c.seen.Quota = 100 * mib

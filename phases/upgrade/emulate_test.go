@@ -75,12 +75,12 @@ func TestWaysOfAControlPlaneThatEmulates(t *testing.T) {
 		"goes back to a newer patch":         {upgrade.Request{Running: running, Emulating: emulating, To: of("v1.33.9", "v3.6.40")}, []string{"v1.33.9"}, ""},
 		"is raised":                          {upgrade.Request{Running: running, Emulating: emulating, To: next}, []string{"v1.34.2"}, ""},
 		"goes back two minors":               {upgrade.Request{Running: running, Emulating: emulating, To: of("v1.32.9", "v3.6.40")}, nil, "older minor version"},
-		"skips the raise":                    {upgrade.Request{Running: running, Emulating: emulating, To: of("v1.35.1", "v3.6.40"), Supported: supported}, nil, "cp-1 runs kube-apiserver v1.34.2 as v1.33, and the target v1.35.1 is 2 minor versions ahead: minor versions cannot be skipped, so the next version must be v1.34"},
-		"a kubelet that is newer":            {upgrade.Request{Running: plus(running, "w-2", "kubelet", "v1.34.2"), Emulating: emulating, To: old}, nil, "w-2 runs kubelet v1.34.2, and the target v1.33.4 is an older minor version"},
-		"an API server that is raised":       {upgrade.Request{Running: plus(running, "cp-2", "kube-apiserver", "v1.34.2"), Emulating: emulating, To: old}, nil, "cp-2 runs kube-apiserver v1.34.2, and the target v1.33.4 is an older minor version"},
+		"skips the raise":                    {upgrade.Request{Running: running, Emulating: emulating, To: of("v1.35.1", "v3.6.40"), Supported: supported}, nil, "cannot upgrade directly to v1.35.1: cp-1 runs kube-apiserver v1.34.2 as v1.33; minor versions cannot be skipped, so the next version must be v1.34"},
+		"a kubelet that is newer":            {upgrade.Request{Running: plus(running, "w-2", "kubelet", "v1.34.2"), Emulating: emulating, To: old}, nil, "cannot downgrade to v1.33.4: w-2 runs kubelet v1.34.2; an older minor version"},
+		"an API server that is raised":       {upgrade.Request{Running: plus(running, "cp-2", "kube-apiserver", "v1.34.2"), Emulating: emulating, To: old}, nil, "cannot downgrade to v1.33.4: cp-2 runs kube-apiserver v1.34.2; an older minor version"},
 		"etcd that is raised":                {upgrade.Request{Running: plus(running, "cp-2", "etcd", "v3.7.40"), Emulating: emulating, To: old}, nil, "etcd cannot be downgraded to an older"},
 		"emulates again after a raise began": {upgrade.Request{Running: raised, To: emulated(next, old)}, nil, "cp-1 runs kube-apiserver v1.34.2 and no longer emulates v1.33, so rollback is not possible; set spec.upgradePolicy.emulate: false"},
-		"emulates again behind etcd":         {upgrade.Request{Running: live("v1.33.4", "v3.7.40"), To: emulated(next, old)}, nil, "emulating v1.33 requires etcd v3.6.40"},
+		"emulates again behind etcd":         {upgrade.Request{Running: live("v1.33.4", "v3.7.40"), To: emulated(next, old)}, nil, "cannot emulate v1.33, which requires etcd v3.6.40"},
 	} {
 		got, err := upgrade.Find(c.r)
 		if c.refused != "" {

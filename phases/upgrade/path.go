@@ -187,10 +187,10 @@ func (r Request) backwards(to *version.Version, all []seen) []string {
 	case s == nil || !to.LessThan(s.behaves()):
 		return nil
 	case release.Minor(to) < release.Minor(s.behaves()):
-		return []string{fmt.Sprintf("%s, and the target v%s is an older minor version, which might be unable to read the objects in etcd; %s",
-			s, to, toVersion("v"+s.v.String()))}
+		return []string{fmt.Sprintf("cannot downgrade to v%s: %s; an older minor version might be unable to read the objects in etcd; %s",
+			to, s, toVersion("v"+s.v.String()))}
 	case !r.Older:
-		return []string{fmt.Sprintf("%s, and the target v%s is an older patch version: it lacks fixes that the cluster has; %s", s, to, r.older())}
+		return []string{fmt.Sprintf("v%s is a downgrade: %s; the older patch version lacks fixes that the cluster has; %s", to, s, r.older())}
 	}
 	return nil
 }
@@ -215,7 +215,7 @@ func (r Request) stops(to *version.Version, plane []seen) (stops, reasons []stri
 		stops = append(stops, best)
 	}
 	stops = append(stops, r.To.Kubernetes)
-	text := fmt.Sprintf("%s, and the target v%s is %d minor versions ahead: minor versions cannot be skipped, so the next version must be %s", from, to, release.Minor(to)-next+1, name(next))
+	text := fmt.Sprintf("cannot upgrade directly to v%s: %s; minor versions cannot be skipped, so the next version must be %s", to, from, name(next))
 	switch {
 	case len(missing) > 0:
 		return nil, []string{fmt.Sprintf("%s; this clusterctl does not support %s; %s", text, strings.Join(missing, " and "), remedy.Text("upgrade to the intermediate versions with another release of clusterctl"))}
@@ -230,7 +230,7 @@ func (r Request) steps(stops []string) remedy.Text {
 	if r.Emulate {
 		return toVersion(stops[0])
 	}
-	return remedy.Textf("%s first, or upgrade through all versions: clusterctl upgrade %s --to %s --chain", toVersion(stops[0]), r.Spec, r.To.Kubernetes)
+	return remedy.Textf("to upgrade one version at a time, %s; to upgrade through all versions: clusterctl upgrade %s --to %s --chain", toVersion(stops[0]), r.Spec, r.To.Kubernetes)
 }
 
 // best is the newest supported version of a minor version.
@@ -261,7 +261,7 @@ func (r Request) skew(stop string, planes, nodes []seen) []string {
 	}
 	for _, s := range nodes {
 		if behind := release.Minor(to) - release.Minor(s.v); behind > nodeSkew {
-			out = append(out, fmt.Sprintf("%s, %d minor versions below the target v%s: the maximum version skew for nodes is %d; %s", s, behind, to, nodeSkew,
+			out = append(out, fmt.Sprintf("cannot upgrade to v%s: %s; the node would be %d minor versions behind, but the maximum version skew is %d; %s", to, s, behind, nodeSkew,
 				remedy.Textf("upgrade the node to the current API server version first: clusterctl upgrade %s --to %s",
 					r.Spec, cmp.Or(r.best(release.Minor(now)), "VERSION"))))
 		}
@@ -298,14 +298,14 @@ func (r Request) etcd(members []seen, stops []string) []string {
 	}
 	switch {
 	case release.Minor(to) < release.Minor(high.v) && r.To.Former != nil:
-		return []string{fmt.Sprintf("%s, but emulating v%s requires etcd v%s, and etcd cannot be downgraded; %s",
-			high, r.To.Emulated(), to, dontEmulate)}
+		return []string{fmt.Sprintf("cannot emulate v%s, which requires etcd v%s: %s; etcd cannot be downgraded; %s",
+			r.To.Emulated(), to, high, dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
-		return []string{fmt.Sprintf("%s, and the target release has etcd v%s: etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
+		return []string{fmt.Sprintf("%s, but the target release has etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
 	case to.LessThan(high.v) && !r.Older:
-		return []string{fmt.Sprintf("%s, and the target release has etcd v%s, an older patch version; %s", high, to, r.older())}
+		return []string{fmt.Sprintf("%s, but the target release has the older etcd v%s; %s", high, to, r.older())}
 	case release.Minor(to) > release.Minor(low.v)+1:
-		return []string{fmt.Sprintf("%s, and the target release has etcd v%s: etcd must be upgraded one minor version at a time", low, to)}
+		return []string{fmt.Sprintf("%s, but the target release has etcd v%s; etcd must be upgraded one minor version at a time", low, to)}
 	case release.Minor(low.v) == 3005 && release.Minor(to) == 3006 && low.v.LessThan(version.Must(version.NewSemver(firstTo36))):
 		return []string{fmt.Sprintf("%s, but etcd can be upgraded to v%s only from v%s or later", low, to, firstTo36)}
 	}
@@ -319,5 +319,5 @@ func (r Request) runtime(all []seen) []string {
 	if high == nil || err != nil || !to.LessThan(high.v) || r.Older {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s, and the target release has containerd v%s, which is older; %s", high, to, r.older())}
+	return []string{fmt.Sprintf("%s, but the target release has the older containerd v%s; %s", high, to, r.older())}
 }

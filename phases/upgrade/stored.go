@@ -20,5 +20,5 @@ func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
 	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("CRD %s does not serve version %s, but some of its objects might still be stored in that version", a.Name, strings.Join(gone, ", ")),
-		Remedy:  "rewrite each object so that it is stored in the current version; then remove the old version from the CRD, starting with status.storedVersions"}, len(gone) > 0
+		Remedy:  "migrate the stored objects to the current version; then remove the old version from the CRD's status.storedVersions"}, len(gone) > 0
 }

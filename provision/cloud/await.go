@@ -103,7 +103,7 @@ func until(ctx context.Context, name, what string, to event.Sink, holds func(con
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("failed while waiting until %s %s: %w: %w", name, what, context.Cause(ctx), err)
+			return fmt.Errorf("%s: stopped waiting for %q (%w): %w", name, "host "+what, context.Cause(ctx), err)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func (p *Provider) learn(
 	}
 	address := knownhosts.Normalize(net.JoinHostPort(h.SSH.Address, strconv.Itoa(h.SSH.Port)))
 	if err != nil {
-		return remedy.With(fmt.Errorf("%s presented the host key %s, which could not be verified: %w", h.Name, describe(key), err),
+		return remedy.With(fmt.Errorf("%s presented the host key %s, which could not be verified; %w", h.Name, describe(key), err),
 			"if that fingerprint matches the one on the machine's console, trust the key: echo '%s' >>'%s'",
 			hostKeyLine(address, key, id), p.knownHostsPath())
 	}
@@ -236,7 +236,7 @@ func isExit(err error) bool {
 // prove says why proofs, the content of a machine's layout.ProofsPath, do not hold for a host key.
 func prove(key ssh.PublicKey, nonce, proofs string) error {
 	if nonce == "" {
-		return errors.New("clusterctl has nothing to check it against, because the machine was created with an older clusterctl or a different state directory")
+		return errors.New("the cluster state has no verification data for this machine (it was created by an older clusterctl release or with another state directory)")
 	}
 	var others []string
 	for line := range strings.Lines(proofs) {
@@ -250,9 +250,9 @@ func prove(key ssh.PublicKey, nonce, proofs string) error {
 		others = append(others, describe(proven))
 	}
 	if len(others) > 0 {
-		return fmt.Errorf("the machine created for this host has different keys: %s; the connection may be intercepted", strings.Join(others, ", "))
+		return fmt.Errorf("the machine that clusterctl created has different host keys: %s; the connection may be intercepted", strings.Join(others, ", "))
 	}
-	return errors.New("the SSH server failed to prove that it is the machine created for this host; the connection may be intercepted")
+	return errors.New("the SSH server could not be identified as the machine that clusterctl created; the connection may be intercepted")
 }
 
 func describe(key ssh.PublicKey) string { return key.Type() + " " + ssh.FingerprintSHA256(key) }

@@ -108,13 +108,13 @@ func TestSomebodyInBetweenIsRefused(t *testing.T) {
 	}{
 		"who has the machine's proofs": {
 			func(c *contact) string { return layout.HostKeyProof(c.nonce, c.machine) },
-			"the machine created for this host has different keys: ssh-ed25519 SHA256:",
+			"the machine that clusterctl created has different host keys: ssh-ed25519 SHA256:",
 		},
 		"who makes up a proof": {
 			func(c *contact) string { return layout.HostKeyProof("", c.server.HostKeys()[0]) },
-			"failed to prove that it is the machine",
+			"could not be identified as the machine",
 		},
-		"who says anything": {func(*contact) string { return "yes\n" }, "failed to prove that it is the machine"},
+		"who says anything": {func(*contact) string { return "yes\n" }, "could not be identified as the machine"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, says := newContact(t, true, func(contact *contact) (string, bool) { return c.answer(contact), true }), c.says

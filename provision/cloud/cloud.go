@@ -484,7 +484,7 @@ func (k *known) mend(ctx context.Context, drifted []engine.Step, to event.Sink) 
 
 // doubt says what becomes of a thing whose making was cut off.
 func doubt(kd kind, t engine.Thing) string {
-	begun := fmt.Sprintf("a previous run was interrupted while creating %s %s: ", kd.word(t.Type), t.Name)
+	begun := fmt.Sprintf("a previous run was interrupted while creating %s %s; ", kd.word(t.Type), t.Name)
 	if kd.sought(t.Type) {
 		return begun + "if the resource exists, it will be imported into the Pulumi state"
 	}

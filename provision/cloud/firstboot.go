@@ -27,7 +27,7 @@ func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to e
 	}
 	// The log is not shown: user data can print secrets.
 	return remedy.With(fmt.Errorf("%s: package installation or userData failed with exit code %s", name, status),
-		"read %[1]s/log on the host; then either fix the cause and execute %[1]s/run as root, or correct the spec and replace the host", dir)
+		"read %[1]s/log on the host; to retry after you fix the cause, run %[1]s/run as root; if the spec is wrong, correct it and replace the host", dir)
 }
 
 // growEtcdDisk extends the mounted file system to the size of its disk. It does nothing if the sizes match.

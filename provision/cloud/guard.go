@@ -59,7 +59,7 @@ func refusePermanent(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return remedy.Refuse("%s: this change would replace %s, but an existing cluster must keep its network, API endpoint and (on GCP) host service accounts; %s",
+	return remedy.Refuse("%s: this change would replace %s; the network, API endpoint and GCP service accounts of an existing cluster cannot be replaced; %s",
 		k.kind.field, strings.Join(lines, ", "), remedy.Text("revert the change, or create a new cluster"))
 }
 

@@ -96,7 +96,7 @@ func TestGuard(t *testing.T) {
 }
 
 func TestFailedUserDataStopsUp(t *testing.T) {
-	for status, want := range map[string]string{"0\n": "", "7\n": "/log on the host; then either fix the cause and execute "} {
+	for status, want := range map[string]string{"0\n": "", "7\n": "/log on the host; to retry after you fix the cause, run "} {
 		p, k := reachableCluster(t, status)
 		k.cluster.Seen.Boot = map[string]layout.BootSettings{"aws-cp-1": {"userData": "digest"}}
 		wantError(t, p.await(t.Context(), k, p.inventory(k), event.Discard), want)

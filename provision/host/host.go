@@ -74,7 +74,11 @@ func (e *ExitError) Error() string {
 			args[i] = "(script)"
 		}
 	}
-	msg := fmt.Sprintf("%s: %s: exit code %d", e.Host, strings.Join(args, " "), e.Code)
+	msg := e.Host + ": "
+	if len(args) > 0 {
+		msg += strings.Join(args, " ") + ": "
+	}
+	msg += fmt.Sprintf("exit code %d", e.Code)
 	if said := e.Said(); said != "" {
 		msg += ": " + said
 	}

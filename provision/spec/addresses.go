@@ -277,24 +277,24 @@ func (v *validator) checkPeer(peer *validator) {
 	}
 	const suggestion = "choose ranges that do not overlap"
 	theirs := func(path *field.Path) string {
-		return fmt.Sprintf("in %s of peer cluster %s (%s)", path, peer.c.Metadata.Name, peer.placeOf(path))
+		return fmt.Sprintf("peer cluster %s (%s: %s)", peer.c.Metadata.Name, peer.placeOf(path), path)
 	}
 	for _, a := range v.ranges() {
 		for _, b := range peer.ranges() {
 			if a.Overlaps(b.Prefix) {
-				v.add(a.path, fmt.Sprintf("%s overlaps %s %s", a.Prefix, b.Prefix, theirs(b.path)), suggestion)
+				v.add(a.path, fmt.Sprintf("%s overlaps the range %s of %s", a.Prefix, b.Prefix, theirs(b.path)), suggestion)
 			}
 		}
 		for _, b := range peer.usedAddresses() {
 			if a.Contains(b.Addr) {
-				v.add(a.path, fmt.Sprintf("%s contains %s %s", a.Prefix, b.Addr, theirs(b.path)), suggestion)
+				v.add(a.path, fmt.Sprintf("%s contains the address %s of %s", a.Prefix, b.Addr, theirs(b.path)), suggestion)
 			}
 		}
 	}
 	for _, a := range v.usedAddresses() {
 		for _, b := range peer.ranges() {
 			if b.Contains(a.Addr) {
-				v.add(a.path, fmt.Sprintf("%s is inside %s %s", a.Addr, b.Prefix, theirs(b.path)), suggestion)
+				v.add(a.path, fmt.Sprintf("%s is inside the range %s of %s", a.Addr, b.Prefix, theirs(b.path)), suggestion)
 			}
 		}
 	}
@@ -306,7 +306,7 @@ func (v *validator) checkPeerHosts(peer *validator, theirs func(*field.Path) str
 	for a, at := range v.c.hosts() {
 		for b, there := range peer.c.hosts() {
 			if a.ClusterAddress().IsValid() && a.ClusterAddress() == b.ClusterAddress() {
-				v.add(at.Child("address"), fmt.Sprintf("%s is also used %s", a.ClusterAddress(), theirs(there.Child("address"))),
+				v.add(at.Child("address"), fmt.Sprintf("%s is also used by %s", a.ClusterAddress(), theirs(there.Child("address"))),
 					"remove the host from one of the clusters")
 			}
 		}

@@ -57,7 +57,7 @@ func (v *validator) checkAWS() {
 // checkCloudName refuses a cluster name that would break a rule of the cloud half way through.
 func (v *validator) checkCloudName(cloud string, most int, because string) {
 	if name := v.c.Metadata.Name; len(name) > most {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("has %d characters, but the maximum on %s is %d because %s", len(name), cloud, most, because), "shorten the name")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at most %d characters on %s, has %d; %s", most, cloud, len(name), because), "shorten the name")
 	}
 }
 

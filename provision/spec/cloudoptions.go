@@ -269,7 +269,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	bastion := g.BastionMachine()
 	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP, because the generated service account name %s-cp must have at least 6", name), "")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP; the service account name %s-cp would be too short", name), "")
 	}
 	for role, account := range map[string]GCPAccount{"controlPlane": g.IAM.ControlPlane, "workers": g.IAM.Workers} {
 		path, roles := path.Child("iam", role), v.distinct()

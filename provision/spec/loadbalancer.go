@@ -52,7 +52,7 @@ func parsePool(text string) (p AddressPool, err error) {
 	p.Last, _ = netip.ParseAddr(strings.TrimSpace(last))
 	if prefix, err := netip.ParsePrefix(text); err == nil {
 		if p = PoolOf(prefix); prefix != prefix.Masked() {
-			return p, fmt.Errorf("%s is not the first address of its CIDR, which would cover the whole range %s", text, p)
+			return p, fmt.Errorf("%s has host bits set; as a CIDR, it would cover the whole range %s", text, p)
 		}
 	}
 	usable := func(a netip.Addr) bool { return a.IsGlobalUnicast() && checkAddress(a) == nil }

@@ -106,10 +106,10 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		v.add(path, fmt.Sprintf("each node's /%d range would be larger than the whole podCIDR %s", mask, pods), "")
 		return
 	case mask > total-2:
-		v.add(path, fmt.Sprintf("a per-node /%d range has no room for pods: must be /%d or shorter", mask, total-2), "")
+		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: the maximum is %d", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
-		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into more node ranges than kube-controller-manager allows (%d)", mask, pods, 1<<maxNodeBits),
+		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges: kube-controller-manager supports at most %d", mask, pods, 1<<maxNodeBits),
 			remedy.Textf("use at most %d", pods.Bits()+maxNodeBits))
 		return
 	}
@@ -133,7 +133,7 @@ func (v *validator) checkSubnetSize(p netip.Prefix) {
 	const others = 3
 	bits := p.Addr().BitLen() - p.Bits()
 	if hosts := v.c.hostCount(); bits < 31 && 1<<bits < hosts+others {
-		v.add(at("provider", "local", "subnet"), fmt.Sprintf("%s has %d addresses but needs %d (%s, the bridge, and the network and broadcast addresses)",
+		v.add(at("provider", "local", "subnet"), fmt.Sprintf("%s is too small: it has %d addresses, but %d are needed (%s and 3 reserved addresses)",
 			p, 1<<bits, hosts+others, count(hosts, "host")), "use a shorter prefix")
 	}
 }

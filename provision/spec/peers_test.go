@@ -3,6 +3,7 @@ package spec_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -35,6 +36,7 @@ func metal(name, address, more string) string {
 }
 
 func TestPeersMustBeApart(t *testing.T) {
+	peerPlace := regexp.MustCompile(`a\.yaml:\d+(: spec\.\S+\))?;`)
 	const apart = "  network: {podCIDR: 10.200.0.0/16, serviceCIDR: 10.201.0.0/16}\n"
 	for name, c := range map[string]struct {
 		texts []string
@@ -44,16 +46,16 @@ func TestPeersMustBeApart(t *testing.T) {
 		"strangers may overlap": {[]string{named("a", ""), named("b", "")}, nil, ""},
 		"peers apart":           {[]string{named("a", "  peers: [b]\n"), named("b", apart)}, nil, ""},
 		"defaults overlap": {[]string{named("a", "  peers: [b]\n"), named("b", "")}, []string{
-			"spec.network.podCIDR: 10.244.0.0/16 overlaps 10.244.0.0/16 in spec.network.podCIDR of peer cluster a",
-			"spec.network.serviceCIDR: 10.96.0.0/16 overlaps 10.96.0.0/16 in spec.network.serviceCIDR of peer cluster a"}, "choose ranges that do not overlap"},
+			"spec.network.podCIDR: 10.244.0.0/16 overlaps the range 10.244.0.0/16 of peer cluster a",
+			"spec.network.serviceCIDR: 10.96.0.0/16 overlaps the range 10.96.0.0/16 of peer cluster a"}, "choose ranges that do not overlap"},
 		"the later one names": {[]string{named("a", "  network: {podCIDR: 10.200.0.0/15, serviceCIDR: 10.98.0.0/16}\n"), named("b", "  peers: [A]\n"+apart)}, []string{
-			"spec.network.podCIDR: 10.200.0.0/16 overlaps 10.200.0.0/15", "spec.network.serviceCIDR: 10.201.0.0/16 overlaps 10.200.0.0/15 in spec.network.podCIDR"}, "choose ranges that do not overlap"},
+			"spec.network.podCIDR: 10.200.0.0/16 overlaps the range 10.200.0.0/15", "spec.network.serviceCIDR: 10.201.0.0/16 overlaps the range 10.200.0.0/15 of peer cluster a"}, "choose ranges that do not overlap"},
 		"host in the other's pods": {[]string{metal("a", "10.200.0.9", "  peers: [b]\n"), named("b", apart)}, []string{
-			"spec.network.podCIDR: 10.200.0.0/16 contains 10.200.0.9 in spec.controlPlane.hosts[0].address of peer cluster a"}, "choose ranges that do not overlap"},
+			"spec.network.podCIDR: 10.200.0.0/16 contains the address 10.200.0.9 of peer cluster a"}, "choose ranges that do not overlap"},
 		"pods over the other's host": {[]string{named("a", apart), metal("b", "10.201.0.9", "  peers: [a]\n")}, []string{
-			"spec.controlPlane.hosts[0].address: 10.201.0.9 is inside 10.201.0.0/16 in spec.network.serviceCIDR of peer cluster a"}, "choose ranges that do not overlap"},
+			"spec.controlPlane.hosts[0].address: 10.201.0.9 is inside the range 10.201.0.0/16 of peer cluster a"}, "choose ranges that do not overlap"},
 		"one host in both": {[]string{metal("a", "192.0.2.1", apart), metal("b", "192.0.2.1", "  peers: [a]\n")}, []string{
-			"spec.controlPlane.hosts[0].address: 192.0.2.1 is also used in spec.controlPlane.hosts[0].address of peer cluster a"}, "remove the host from one of the clusters"},
+			"spec.controlPlane.hosts[0].address: 192.0.2.1 is also used by peer cluster a"}, "remove the host from one of the clusters"},
 		"same name": {[]string{named("a", ""), named("A", apart)}, []string{"metadata.name: a is also the name of the cluster in"}, "give each cluster a unique name"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -69,7 +71,7 @@ func TestPeersMustBeApart(t *testing.T) {
 				t.Fatalf("%d problems, want %d:\n%s", len(got), len(c.want), strings.Join(got, "\n"))
 			}
 			for i, want := range c.want {
-				if !strings.Contains(got[i], want) || !strings.Contains(got[i], "a.yaml:") || !strings.HasSuffix(got[i], "; "+c.do) {
+				if !strings.Contains(got[i], want) || !peerPlace.MatchString(got[i]) || !strings.HasSuffix(got[i], "; "+c.do) {
 					t.Errorf("%s\nwant %q and %q", got[i], want, c.do)
 				}
 			}

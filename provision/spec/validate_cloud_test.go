@@ -37,12 +37,12 @@ spec:
 	check(t, cases{
 		"as long as may be on AWS": {name(aws(""), strings.Repeat("a", 28)), nil},
 		"longer": {name(aws(""), strings.Repeat("a", 29)),
-			[]string{"3: metadata.name: has 29 characters, but the maximum on AWS is 28 because the load balancer name " + strings.Repeat("a", 29) + "-api is limited to 32 characters; shorten the name"}},
+			[]string{"3: metadata.name: must have at most 28 characters on AWS, has 29; the load balancer name " + strings.Repeat("a", 29) + "-api is limited to 32 characters; shorten the name"}},
 		"as long as may be on GCP": {name(gcp, strings.Repeat("a", 23)), nil},
 		"digit first on GCP":       {name(gcp, "1a"), []string{`3: metadata.name: must begin with a letter on GCP, got "1a"`}},
 		"the reported one": {name(gcp, "Prod_EU-with-a-very-long-descriptive-name-for-the-payments-team"), []string{
-			"3: metadata.name: has 63 characters, but the maximum on GCP is 23 because the service account name prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-worker is limited to 30 characters; shorten the name",
 			`3: metadata.name: must be a DNS label (letters, digits and hyphens), got "prod_eu-with-a-very-long-descriptive-name-for-the-payments-team"; write prod-eu-with-a-very-long-descriptive-name-for-the-payments-team`,
+			"3: metadata.name: must have at most 23 characters on GCP, has 63; the service account name prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-worker is limited to 30 characters; shorten the name",
 			`3: metadata.name: would make host names too long: prod_eu-with-a-very-long-descriptive-name-for-the-payments-team-cp-99 has 69 characters (maximum 63); shorten the name of the cluster or pool`,
 		}},
 	})

@@ -196,9 +196,9 @@ func TestAddressRanges(t *testing.T) {
 		"node mask larger than the pod range": {local("  network: {nodeMask: 15}\n"),
 			[]string{"9: spec.network.nodeMask: each node's /15 range would be larger than the whole podCIDR 10.244.0.0/16"}},
 		"node mask far from the pod range": {local("  network: {podCIDR: 10.0.0.0/10, nodeMask: 27}\n"),
-			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into more node ranges than kube-controller-manager allows (65536); use at most 26"}},
+			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into too many node ranges: kube-controller-manager supports at most 65536; use at most 26"}},
 		"subnet too small": {strings.Replace(local(""), "local: {}", "local: {subnet: 10.90.0.0/30}", 1),
-			[]string{"6: spec.provider.local.subnet: 10.90.0.0/30 has 4 addresses but needs 5 (2 hosts, the bridge, and the network and broadcast addresses); use a shorter prefix"}},
+			[]string{"6: spec.provider.local.subnet: 10.90.0.0/30 is too small: it has 4 addresses, but 5 are needed (2 hosts and 3 reserved addresses); use a shorter prefix"}},
 	})
 }
 

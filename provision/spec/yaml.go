@@ -268,7 +268,7 @@ func (r *reader) scalar(path *field.Path, n *yaml.Node, v reflect.Value, f field
 	case reflect.Bool:
 		r.boolean(path, n, v)
 	default:
-		panic(fmt.Sprintf("spec: field %s has type %s, which the reader does not know", pathText(path), v.Type()))
+		panic(fmt.Sprintf("spec: field %s has the unsupported Go type %s", pathText(path), v.Type()))
 	}
 }
 

@@ -310,8 +310,8 @@ func sourceRoot(flag, store string) (string, error) {
 	for !holds(dir) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", &UsageError{remedy.With(errors.New("this clusterctl binary lacks the files needed to build bundles, and the working directory is outside the clusterctl source tree"),
-				"run the command from the source tree, or install a complete binary: make install")}
+			return "", &UsageError{remedy.With(errors.New("this clusterctl binary does not include the source files for building bundles"),
+				"run the command in a source checkout, or install a complete binary: make install")}
 		}
 		dir = parent
 	}

@@ -156,7 +156,7 @@ func TestSourceRootIsTheNearestAbove(t *testing.T) {
 		t.Errorf("sourceRoot = %q, %v; want %q", got, err, root)
 	}
 	t.Chdir(t.TempDir())
-	if _, err := sourceRoot("", t.TempDir()); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; run the command from the source tree, or install a complete binary: make install") {
+	if _, err := sourceRoot("", t.TempDir()); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; run the command in a source checkout, or install a complete binary: make install") {
 		t.Errorf("outside of a checkout: %v", err)
 	}
 }

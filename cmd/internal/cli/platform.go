@@ -40,7 +40,7 @@ func (s *session) kubectlPath() (string, error) {
 	}
 	path, notFound := exec.LookPath("kubectl")
 	if notFound != nil {
-		return "", errors.Join(err, errors.New("kubectl was not found on PATH either"))
+		return "", errors.Join(err, errors.New("kubectl was also not found on PATH"))
 	}
 	return path, nil
 }

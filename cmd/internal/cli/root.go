@@ -154,7 +154,7 @@ func knownSubcommand(cmd *cobra.Command, args []string) error {
 func knownTopic(cmd *cobra.Command, args []string) error {
 	found, rest, err := cmd.Root().Find(args)
 	if err != nil || len(rest) > 0 {
-		return remedy.With(fmt.Errorf("unknown help topic %q", strings.Join(args, " ")), "see: %s --help", found.CommandPath())
+		return remedy.With(fmt.Errorf("unknown help topic %q", strings.Join(args, " ")), "list the available help topics: %s --help", found.CommandPath())
 	}
 	return nil
 }

@@ -39,12 +39,12 @@ func TestWrongUsageExitsThreeWithHint(t *testing.T) {
 		want string // in stderr
 	}{
 		{[]string{"--nonsense"}, "unknown flag: --nonsense"},
-		{[]string{"verson"}, `unknown command "verson" for "clusterctl"; did you mean version?`},
+		{[]string{"verson"}, "unknown command \"verson\" for \"clusterctl\"\n         did you mean version?"},
 		{[]string{"version", "extra"}, `"extra"`},
 		{[]string{"version", "--nonsense"}, `run "clusterctl version --help" for usage`},
 		{[]string{"version", "-o", "yaml"}, `"yaml" is not a supported format: must be "text" or "json"`},
 		{[]string{"version", "--log-level", "loud"}, "log-level"},
-		{[]string{"help", "verson"}, `unknown help topic "verson"; see: clusterctl --help`},
+		{[]string{"help", "verson"}, "unknown help topic \"verson\"\n         list the available help topics:" + "\n           clusterctl --help"},
 		{[]string{"ssh", "cluster.yaml", "cp-1", "--root"}, "--root needs a command"},
 		{[]string{"spec", "bogus"}, `unknown command "bogus" for "clusterctl spec"`},
 		{[]string{"completion", "tcsh"}, `unknown command "tcsh" for "clusterctl completion"`},

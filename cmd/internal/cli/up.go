@@ -46,8 +46,8 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "allow removing this `host`; required for control-plane hosts, etcd hosts and hosts that clusterctl has no record of (can be repeated)")
-	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete the etcd data of removed hosts, and delete namespaces, volumes and CRDs that are no longer in the spec")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this control-plane, etcd or unknown `host`; can be repeated")
+	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete data that the spec no longer needs: namespaces, volumes, CRDs and the etcd data of removed hosts")
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)
 	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase`: "+phaseNames())

@@ -55,7 +55,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	f.add(cmd)
 	o.addYesFlag(cmd)
-	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after upgrading this host or completing this `phase`; the next upgrade command resumes from there")
+	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after the host or phase with this `name`; the next upgrade resumes from there")
 	cmd.AddCommand(newUpgradePlanCommand(o, f))
 	return cmd
 }
@@ -232,9 +232,9 @@ func disruption(c *cluster.Cluster, stages []view.Stage) []string {
 		case s.Phase == "etcd":
 			out = append(out, "etcd: at most one member is unavailable; leadership is transferred before the leader restarts")
 		case s.Phase == "apiserver":
-			out = append(out, "API servers restart one at a time, after notifying load balancers; clients must reopen watches and long-running requests")
+			out = append(out, "API servers restart one at a time; clients must reconnect watches and other long-running requests")
 		case s.Drained:
-			out = append(out, fmt.Sprintf("pods on %s will be evicted, respecting PodDisruptionBudgets; nodes drain up to %d at a time", strings.Join(hosts, ", "), len(s.Batches[0])))
+			out = append(out, fmt.Sprintf("%s will be drained, %d at a time; evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), len(s.Batches[0])))
 		case slices.Contains(s.Units, "kubelet"):
 			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))
 		}

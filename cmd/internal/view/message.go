@@ -16,7 +16,7 @@ type clause struct{ text, command string }
 // programs are the first words of the commands that remedies suggest.
 var programs = []string{
 	"apt-get", "chronyc", "clusterctl", "df", "dnf", "dpkg", "du", "echo", "etcdctl", "helm", "hostnamectl", "ip", "journalctl",
-	"kubectl", "make", "mkdir", "modprobe", "mv", "nft", "openssl", "rm", "setenforce", "ss", "ssh", "ssh-add", "ssh-keygen",
+	"kubectl", "make", "mkdir", "modprobe", "mv", "nft", "openssl", "rm", "sed", "setenforce", "ss", "ssh", "ssh-add", "ssh-keygen",
 	"sysctl", "systemctl", "tail", "timedatectl", "ufw",
 }
 
@@ -72,6 +72,16 @@ func enclosed(text string, i int) int {
 		return 0
 	}
 	return strings.IndexByte(text[i+1:], closer) + 1
+}
+
+// headline returns the first clause of a message. Progress shows only this part of a failure, because the command ends
+// with the whole error.
+func headline(text string) string {
+	first, _, _ := strings.Cut(strings.ReplaceAll(strings.Join(lines(text), "\n"), ":\n", ": "), "\n")
+	if ends := separators(first, "; "); len(ends) > 0 {
+		first = first[:ends[0]]
+	}
+	return first
 }
 
 // message lays out text after the label. Each line of text is a separate problem, whose further clauses are indented.

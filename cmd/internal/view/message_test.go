@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"clusterctl/provision/event"
 )
 
 func TestErrorGivesEachClauseAndCommandALine(t *testing.T) {
@@ -54,5 +56,16 @@ func TestACommandIsNeverWrapped(t *testing.T) {
 	want := "  -> restart the ingress controller to\n     restore its rules:\n       " + command + "\n"
 	if got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestAFailedStepIsSummarizedWithoutRepetition(t *testing.T) {
+	for want, text := range map[string]string{
+		"exit code 1: address in use": "cp-1: cannot start etcd: exit code 1:\naddress in use\nlast log lines:\nfatal",
+		"the disk is full":            "cp-1: the disk is full; free some space",
+	} {
+		if got := stepFailure(event.Event{Host: "cp-1", Text: "start etcd", Err: errors.New(text)}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

@@ -72,7 +72,7 @@ func start(r renderer, interval time.Duration) (sink event.Sink, stop func()) {
 	})
 }
 
-var errInterrupted = errors.New("interrupted; the next run resumes from this step")
+var errInterrupted = errors.New("interrupted (the next run resumes from this step)")
 
 func (p *progress) emit(e event.Event) {
 	if e.Time.IsZero() {
@@ -276,7 +276,7 @@ func (p *liveProgress) permanent(e event.Event, phase *phaseWork, started time.T
 	case e.Kind == event.PhaseEnd:
 		mark, text = p.color.green("✓"), p.color.bold(oneLine(e.Phase))+" "+oneLine(phaseEndText(e, phase))
 	case e.Kind == event.StepEnd && e.Err != nil:
-		mark, text = p.color.red("✗"), firstThenIndented(joinHost(e.Host, withError(e.Text, e.Err)))
+		mark, text = p.color.red("✗"), oneLine(joinHost(e.Host, e.Text)+": "+stepFailure(e))
 	case e.Kind == event.StepEnd && tookOf(e, started) >= notableTime:
 		mark, text = " ", p.color.faint(oneLine(joinHost(e.Host, e.Text))+" "+humanDuration(tookOf(e, started)))
 	case e.Kind == event.Note:
@@ -290,7 +290,7 @@ func (p *liveProgress) permanent(e event.Event, phase *phaseWork, started time.T
 }
 
 // firstThenIndented keeps the lines of text under each other behind a mark.
-func firstThenIndented(text string) string { return strings.Join(lines(text), "\n  ") }
+func firstThenIndented(text string) string { return strings.TrimSpace(Output{}.steps("  ", text)) }
 
 // region is the live lines: phases, below each what it waits for and what its hosts do. When
 // they are more than height the last one says how many are omitted.

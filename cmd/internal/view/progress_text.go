@@ -44,7 +44,7 @@ func (p *plainProgress) event(e event.Event) {
 		took := tookOf(e, started)
 		switch {
 		case e.Err != nil:
-			p.line(e.Time, e.Phase, e.Host, e.Text, "error: "+e.Err.Error())
+			p.line(e.Time, e.Phase, e.Host, e.Text, "error: "+stepFailure(e))
 		case took >= notableTime:
 			p.line(e.Time, e.Phase, e.Host, e.Text, "done in "+humanDuration(took))
 		}
@@ -140,12 +140,18 @@ func phaseEndText(e event.Event, p *phaseWork) string {
 	case e.Err != nil && p.failed: // the step has told why
 		return "stopped after " + took
 	case e.Err != nil:
-		return fmt.Sprintf("stopped after %s: %v", took, e.Err)
+		return fmt.Sprintf("stopped after %s: %s", took, headline(e.Err.Error()))
 	}
 	if p.done == 0 {
 		return "done in " + took
 	}
 	return fmt.Sprintf("done in %s, %s", took, plural(p.done, "step"))
+}
+
+// stepFailure is the headline of a step's error, without the host and the step, which the progress line already names.
+func stepFailure(e event.Event) string {
+	text := strings.TrimPrefix(headline(e.Err.Error()), e.Host+": ")
+	return strings.TrimPrefix(text, "cannot "+e.Text+": ")
 }
 
 func tookOf(e event.Event, start time.Time) time.Duration {

@@ -136,7 +136,7 @@ func (o Output) statusText(s Status) string {
 		b.WriteString(o.message(paint.yellow("warning:")+" ", oneLine(warning)))
 	}
 	if p := s.ProvenRestore; p != nil {
-		fmt.Fprintf(&b, "Last successful etcd restore test: %s, %d s for %d keys, on %s.\n", humanDate(p.At, s.At), p.Seconds, p.Keys, oneLine(p.Host))
+		fmt.Fprintf(&b, "Last successful etcd restore test: %s on %s (%d keys restored in %d s).\n", humanDate(p.At, s.At), oneLine(p.Host), p.Keys, p.Seconds)
 	}
 	if s.UnfinishedRun != "" {
 		b.WriteString(o.message(paint.yellow("unfinished run:")+" ", oneLine(s.UnfinishedRun)))

@@ -77,11 +77,11 @@ func (s Stage) text() string {
 	for _, hosts := range s.Batches {
 		batches = append(batches, strings.Join(hosts, " and "))
 	}
-	verb := "restart"
+	text := fmt.Sprintf("%s: restart %s on %s", s.Phase, strings.Join(s.Units, ", "), strings.Join(batches, ", then "))
 	if s.Drained {
-		verb = "drain, then restart"
+		text += " (each node is drained first)"
 	}
-	return fmt.Sprintf("%s: %s %s on %s", s.Phase, verb, strings.Join(s.Units, ", "), strings.Join(batches, ", then "))
+	return text
 }
 
 // Paused is what upgrade says when it ends where it was told to.

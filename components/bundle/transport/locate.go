@@ -99,7 +99,7 @@ func (s Served) authorize(ctx context.Context, at Place) (string, error) {
 			return "", err
 		}
 		if isLogin(shown.authorization, login) {
-			return "", errors.New("the registry does not issue access tokens, and clusterctl does not send your registry credentials to hosts")
+			return "", errors.New("hosts cannot download from this registry directly, because it does not issue access tokens")
 		}
 	}
 	return shown.authorization, nil

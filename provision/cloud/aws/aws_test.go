@@ -169,7 +169,7 @@ func TestImageStaysTheOneThatWasFound(t *testing.T) {
 	var notes []string
 	c.Notes = &notes
 	run(t, c)
-	if want := "a newer image is available (ami-00000000000000001), but existing and new hosts still use ami-0000000000000000a; "; len(notes) != 1 || !strings.HasPrefix(notes[0], want) || !strings.Contains(notes[0], "; to use the newer image, set spec.provider.aws.image.id to it, then replace the hosts one at a time: clusterctl replace ") {
+	if want := "a newer image is available (ami-00000000000000001), but existing and new hosts still use ami-0000000000000000a; "; len(notes) != 1 || !strings.HasPrefix(notes[0], want) || !strings.Contains(notes[0], "; to use the newer image, set it in spec.provider.aws.image.id; then replace the hosts one at a time: clusterctl replace ") {
 		t.Errorf("the preview says %q, want one note: %s...", notes, want)
 	}
 	fixed := run(t, parse(t, bastion+"\n      image: {id: ami-0000000000000000c}"))

@@ -193,10 +193,10 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 	proven := len(p.c.Seen.Machines) > 0 && p.c.Seen.Images[p.v.Template] != ""
 	if (vm.Config.Tools == nil || vm.Config.Tools.ToolsVersion == 0) && !proven && !p.skips("guest-tools") {
 		p.add("template", fmt.Sprintf("vCenter reports no VMware Tools in %s; %s", p.v.Template,
-			remedy.Text("install open-vm-tools in the template, or set skipChecks: [guest-tools] if the tools are installed but the template was never booted")))
+			remedy.Text("install open-vm-tools in the template; if the tools are installed but the template has never been booted, set skipChecks: [guest-tools]")))
 	}
 	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
-		p.c.Note(fmt.Sprintf("cloud-init might ignore clusterctl's host configuration, because the vApp options of template %s enable an OVF environment transport; %s", p.v.Template,
+		p.c.Note(fmt.Sprintf("template %s has vApp options with an OVF environment transport; cloud-init might read those options instead of the host configuration from clusterctl; %s", p.v.Template,
 			remedy.Text("disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list")))
 	}
 	p.checkDisks(object.VirtualDeviceList(vm.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil)))

@@ -68,7 +68,7 @@ func TestPreflight(t *testing.T) {
 	const network, disk = "vsphere.network: network 'missing' not found", "vsphere.controlPlane.rootDisk.sizeGiB: must be at least 60"
 	const vApp = "; disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list"
 	expect("server: the vCenter user lacks the privileges StorageProfile.View", "folder: the vCenter user lacks the privileges VirtualMachine.Config.SwapPlacement", network,
-		"; install open-vm-tools in the template, or set skipChecks: [guest-tools] if the tools are installed but the template was never booted", disk, "datastore: has 10 GiB free", vApp)
+		"; install open-vm-tools in the template; if the tools are installed but the template has never been booted, set skipChecks: [guest-tools]", disk, "datastore: has 10 GiB free", vApp)
 
 	v.SkipChecks = []string{"guest-tools", "datastore-space", "privileges"}
 	c.Seen = layout.Seen{Images: map[string]string{v.Template: template.Config.Uuid}, Machines: map[string]string{}}

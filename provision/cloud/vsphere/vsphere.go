@@ -148,8 +148,8 @@ func (b *builder) origin() error {
 		return fmt.Errorf("cannot look up template %s in vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
-			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("the template now named %s is not the one that the hosts were cloned from; %s", b.v.Template, remedy.Textf("to use the new template, give it a different name "+
-				"and update spec.provider.vsphere.template, then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
+			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("the template %s has been replaced since the hosts were cloned from it; %s", b.v.Template, remedy.Textf("to use the new template, give it a different name "+
+				"and update spec.provider.vsphere.template; then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
 		}
 		b.template.Id = known
 	case b.template.Id == "":

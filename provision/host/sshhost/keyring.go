@@ -95,7 +95,11 @@ func (r *keyring) key(path, full string, held []ssh.Signer, agentErr error) (ssh
 		if pub := publicHalf(full); pub != nil && errors.Is(err, fs.ErrNotExist) {
 			return agents(path, pub, held, agentErr) // the private half is in a token, or was moved into the agent
 		}
-		return nil, &KeyError{Path: path, Reason: err.Error(), Remedy: "check keyPath", Err: err}
+		reason := err
+		if cause, ok := errors.AsType[*fs.PathError](err); ok && cause.Path == path { // KeyError already names the file
+			reason = cause.Err
+		}
+		return nil, &KeyError{Path: path, Reason: reason.Error(), Remedy: "check keyPath", Err: err}
 	}
 	if pub, _, _, _, err := ssh.ParseAuthorizedKey(content); err == nil {
 		if cert, ok := pub.(*ssh.Certificate); ok {
@@ -138,7 +142,7 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	}
 	if r.o.Passphrase == nil {
 		return nil, &KeyError{Path: path, Err: err,
-			Reason: "cannot prompt for the passphrase of this encrypted key, or get the key from an agent" + because(agentErr),
+			Reason: "the key is encrypted, and neither a passphrase prompt nor an SSH agent can unlock it" + because(agentErr),
 			Remedy: remedy.Textf("start ssh-agent and run: ssh-add '%s'", full)}
 	}
 	if pub == nil {

@@ -2,6 +2,7 @@ package sshhost
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -46,7 +47,7 @@ func (h *Host) password() (secret, error) {
 	}
 	switch {
 	case err != nil:
-		h.sudo.err = &privilegeError{reason: fmt.Sprintf("read the sudo password: %v", err)}
+		h.sudo.err = passwordError(err)
 	case value == "":
 		h.sudo.err = &privilegeError{reason: "sudo needs a password and none was given",
 			next: "set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password"}
@@ -54,6 +55,14 @@ func (h *Host) password() (secret, error) {
 		h.sudo.value = newSecret(value)
 	}
 	return h.sudo.value, h.sudo.err
+}
+
+// passwordError reports that the sudo password could not be obtained. It keeps the prompt's remedy separate from the cause.
+func passwordError(err error) *privilegeError {
+	if advised, ok := errors.AsType[*remedy.Error](err); ok {
+		return &privilegeError{reason: advised.Err.Error(), next: advised.Remedy}
+	}
+	return &privilegeError{reason: fmt.Sprintf("cannot read the sudo password: %v", err)}
 }
 
 // privilegeError says why sudo did not make us root.

@@ -14,6 +14,7 @@ import (
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
+	"clusterctl/provision/remedy"
 )
 
 const canary = "s3cret canary '$x"
@@ -159,6 +160,8 @@ func TestSudoRefusals(t *testing.T) {
 			"; set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password"}},
 		"empty one given": {"password", true, give(""), []string{"none was given"}},
 		"cannot ask":      {"password", true, func(string) (string, error) { return "", errors.New("no terminal") }, []string{"no terminal"}},
+		"prompt has a remedy": {"password", true, func(string) (string, error) { return "", remedy.With(errors.New("no terminal"), "use one") },
+			[]string{"): no terminal; use one"}},
 		"not said in the spec": {"password", false, nil, []string{"sudo needs a password",
 			"; set sudoPassword: true for the host and export CLUSTERCTL_SUDO_PASSWORD, or add to sudoers: ops ALL=(ALL) NOPASSWD: ALL"}},
 		"not said in the spec, to sudo-rs": {"sudo-rs", false, nil, []string{"sudo needs a password", "; set sudoPassword: true for the host"}},
