@@ -45,11 +45,11 @@ func (w *Written) once(key string, make func() ([]byte, error)) ([]byte, error) 
 func (n Node) YAML(path string, v any) (resource.File, error) {
 	fields, err := json.Marshal(v)
 	if err != nil {
-		return resource.File{}, fmt.Errorf("write %s: %w", path, err)
+		return resource.File{}, fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	text, err := n.Written.once("yaml "+string(fields), func() ([]byte, error) { return yaml.JSONToYAML(fields) })
 	if err != nil {
-		return resource.File{}, fmt.Errorf("write %s: %w", path, err)
+		return resource.File{}, fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return resource.File{Host: n.Host.Name, Path: path, Mode: 0o600, Content: text}, nil
 }
@@ -58,7 +58,7 @@ func (n Node) YAML(path string, v any) (resource.File, error) {
 func JSON(host, path string, v any) (resource.File, error) {
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return resource.File{}, fmt.Errorf("write %s: %w", path, err)
+		return resource.File{}, fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return resource.File{Host: host, Path: path, Mode: 0o644, Content: append(text, '\n')}, nil
 }

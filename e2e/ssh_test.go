@@ -137,7 +137,7 @@ func changedHostKey(t *testing.T, m *site, _ *cluster) {
 func foreignEtcd(t *testing.T, m *site, c *cluster) {
 	m.run(t, machine1, "mkdir -p /var/lib/etcd/member/wal /var/lib/etcd/member/snap && echo precious >/var/lib/etcd/member/snap/db", "")
 	before := m.content(t)
-	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, machine1, "/var/lib/etcd", "not touched")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, machine1, "/var/lib/etcd", "the host was not changed")
 	m.unchanged(t, before)
 	if got := m.run(t, machine1, "cat /var/lib/etcd/member/snap/db", ""); got != "precious" {
 		t.Errorf("the other cluster's data is %q", got)

@@ -34,7 +34,7 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 	for _, want := range []string{
 		"warning cp-1: certificates: certificate apiserver (/etc/kubernetes/pki/apiserver.pem)" + end("cp-1", pki.APIServer) + ", and this run renews it",
 		"warning cp-1: certificates: certificate scheduler (/etc/kubernetes/pki/scheduler-client.pem)" + end("cp-1", pki.Scheduler) + ", and this run renews it",
-		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + " and will not be renewed, because this run skips the host; run \"up\" to renew the certificate before you change spec.kubernetes.version",
+		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + " and will not be renewed, because this run skips the host; before you change spec.kubernetes.version, renew the certificate in a run that includes this host: clusterctl up SPEC",
 		"warning cp-1: certificates: certificate kube-proxy (/etc/kubernetes/pki/kube-proxy-client.pem)" + end("cp-1", pki.KubeProxy) + ", and this run renews it",
 	} {
 		if !slices.Contains(lines, want) {
@@ -59,7 +59,7 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})
-	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA before that date with \"certs rotate --ca\"" {
+	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate SPEC --ca NAME" {
 		t.Errorf("findings %v", findings)
 	}
 }

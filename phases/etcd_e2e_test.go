@@ -141,7 +141,7 @@ func TestDataThatWasSetAsideBringsTheQuorumBack(t *testing.T) {
 	if err := os.Rename(lost.data(), lost.data()+".20261201T120000Z"); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "recover this member's data from /var/lib/etcd/member.*, then") {
+	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "if /var/lib/etcd/member.* has a copy of this member's data, move it back") {
 		t.Fatalf("error %v", err)
 	}
 	if err := os.Rename(lost.data()+".20261201T120000Z", lost.data()); err != nil {

@@ -94,7 +94,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 		Reports: map[string]observe.Report{"cp-1": {}, "etcd-1": {}, "worker-1": {}},
 	})
 	refused := cluster.Refusals(c)
-	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "revert the host's role in the spec and run: clusterctl up spec.yaml") {
+	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "revert the spec so that this host runs etcd, and run: clusterctl up spec.yaml") {
 		t.Errorf("refused %+v", refused)
 	}
 }
@@ -117,7 +117,7 @@ func TestHostsForEtcdAreNoNodes(t *testing.T) {
 
 // TestAShareOfAnEtcdBelongsToOneCluster, and is never taken for that of another, whose objects API servers would change.
 func TestAShareOfAnEtcdBelongsToOneCluster(t *testing.T) {
-	const others, nothing = "choose another spec.etcd.external.prefix; or delete the keys if they are unused: etcdctl del --prefix /clusterctl/dev/",
+	const others, nothing = "choose another spec.etcd.external.prefix; if the existing keys are no longer needed, delete them instead: etcdctl del --prefix /clusterctl/dev/",
 		"revert the endpoints and prefix in spec.etcd.external, or restore the data"
 	c := external(t)
 	uid := c.Secrets.ClusterUID()

@@ -210,7 +210,7 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	c := valueOf(t, s, inv, newSecrets(t))
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	c.Blank = map[string]bool{"cp-1": true, "cp-2": true, "cp-3": true}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if a previous host or /var/lib/etcd/member.* still has the data, recover it and run \"up\" again; otherwise, restore a backup: clusterctl etcd restore spec.yaml --from latest; to delete the cluster instead, including its keys and local backups: clusterctl down spec.yaml") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if the data still exists on a previous etcd host or in /var/lib/etcd/member.*, recover that data and run \"up\" again; otherwise, restore a backup: clusterctl etcd restore spec.yaml --from latest; to delete the cluster instead, including its keys and local backups: clusterctl down spec.yaml") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Blank["cp-2"] = false

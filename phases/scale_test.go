@@ -546,7 +546,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefusedBeforeAnythingIsChanged(t *test
 		if len(got) != refused {
 			t.Errorf("%s\n%d refusals, want %d: %+v", text, len(got), refused, got)
 		}
-		if bad := finding.Verdict(got); bad != nil && !strings.Contains(bad.Error(), "; add the host back to the spec and recover the other members before you remove it") {
+		if bad := finding.Verdict(got); bad != nil && !strings.Contains(bad.Error(), "; revert the spec change that removes this member, and recover the other members first") {
 			t.Errorf("refused without what helps: %v", bad)
 		}
 	}

@@ -69,7 +69,7 @@ func (a Algorithm) keyUsage() x509.KeyUsage {
 func encodeKey(key crypto.Signer) (Secret, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return Secret{}, fmt.Errorf("encode private key: %w", err)
+		return Secret{}, fmt.Errorf("cannot encode private key: %w", err)
 	}
 	return NewSecret(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})), nil
 }
@@ -94,7 +94,7 @@ func decodeKey(s Secret) (crypto.Signer, error) {
 func encodePublic(pub crypto.PublicKey) ([]byte, error) {
 	der, err := x509.MarshalPKIXPublicKey(pub)
 	if err != nil {
-		return nil, fmt.Errorf("encode public key: %w", err)
+		return nil, fmt.Errorf("cannot encode public key: %w", err)
 	}
 	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), nil
 }

@@ -72,11 +72,11 @@ func (c CA) MarshalJSON() ([]byte, error) { return []byte(`"` + hidden + `"`), n
 func newCA(name Authority, alg Algorithm, now time.Time, rand io.Reader) (CA, error) {
 	key, err := alg.generate(rand)
 	if err != nil {
-		return CA{}, fmt.Errorf("generate key for %s: %w", name, err)
+		return CA{}, fmt.Errorf("cannot generate key for %s: %w", name, err)
 	}
 	serial, err := newSerial(rand)
 	if err != nil {
-		return CA{}, fmt.Errorf("generate a serial number for %s: %w", name, err)
+		return CA{}, fmt.Errorf("cannot generate a serial number for %s: %w", name, err)
 	}
 	id, err := keyID(key.Public())
 	if err != nil {
@@ -100,7 +100,7 @@ func newCA(name Authority, alg Algorithm, now time.Time, rand io.Reader) (CA, er
 	}
 	der, err := x509.CreateCertificate(rand, template, template, key.Public(), key)
 	if err != nil {
-		return CA{}, fmt.Errorf("sign %s: %w", name, err)
+		return CA{}, fmt.Errorf("cannot sign %s: %w", name, err)
 	}
 	keyPEM, err := encodeKey(key)
 	if err != nil {
@@ -144,14 +144,14 @@ func (c CA) vouched(next CA, now time.Time, rand io.Reader) (CA, error) {
 	}
 	serial, err := newSerial(rand)
 	if err != nil {
-		return next, fmt.Errorf("generate a serial number for %s: %w", next.Name, err)
+		return next, fmt.Errorf("cannot generate a serial number for %s: %w", next.Name, err)
 	}
 	template := *next.cert
 	template.SerialNumber, template.AuthorityKeyId = serial, c.cert.SubjectKeyId
 	template.MaxPathLen, template.MaxPathLenZero, template.SignatureAlgorithm = 0, true, 0
 	der, err := x509.CreateCertificate(rand, &template, c.cert, next.cert.PublicKey, c.key)
 	if err != nil {
-		return next, fmt.Errorf("cross-sign the new %s with the previous CA: %w", next.Name, err)
+		return next, fmt.Errorf("cannot cross-sign the new %s with the previous CA: %w", next.Name, err)
 	}
 	next.voucher = encodeCert(der)
 	return next, nil

@@ -49,7 +49,7 @@ func decodeCert(data []byte) (*x509.Certificate, error) {
 func newSerial(rand io.Reader) (*big.Int, error) {
 	var b [16]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
-		return nil, fmt.Errorf("read randomness: %w", err)
+		return nil, fmt.Errorf("cannot read randomness: %w", err)
 	}
 	b[0] |= 0x80 // all 128 bits are there, so never zero
 	return new(big.Int).SetBytes(b[:]), nil
@@ -60,14 +60,14 @@ func newSerial(rand io.Reader) (*big.Int, error) {
 func keyID(pub crypto.PublicKey) ([]byte, error) {
 	der, err := x509.MarshalPKIXPublicKey(pub)
 	if err != nil {
-		return nil, fmt.Errorf("encode public key: %w", err)
+		return nil, fmt.Errorf("cannot encode public key: %w", err)
 	}
 	var info struct {
 		Algorithm pkix.AlgorithmIdentifier
 		Bits      asn1.BitString
 	}
 	if _, err := asn1.Unmarshal(der, &info); err != nil {
-		return nil, fmt.Errorf("read public key: %w", err)
+		return nil, fmt.Errorf("cannot read public key: %w", err)
 	}
 	sum := sha256.Sum256(info.Bits.Bytes)
 	return sum[:20], nil

@@ -101,7 +101,7 @@ func (g *generations[T]) restore(of Material, in storedSecrets, read func(stored
 		case stored.Is == "next" && g.next == nil:
 			g.next = []T{v}
 		default:
-			return fmt.Errorf("the key rotation record of %s has a duplicate or unknown entry", of)
+			return fmt.Errorf("the rotation record of the %s has a duplicate or unknown entry", of.Title())
 		}
 	}
 	g.ending, g.back = slices.Contains(in.Ending, of), slices.Contains(in.TakenBack, of)
@@ -158,7 +158,7 @@ func (s *Secrets) Encode() ([]byte, error) {
 	}
 	data, err := json.MarshalIndent(out, "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("encode secrets: %w", err)
+		return nil, fmt.Errorf("cannot encode secrets: %w", err)
 	}
 	return append(data, '\n'), nil
 }
@@ -176,7 +176,7 @@ func (e *NewerError) Error() string {
 func Decode(data []byte) (*Secrets, error) {
 	var in storedSecrets
 	if err := json.Unmarshal(data, &in); err != nil {
-		return nil, fmt.Errorf("decode secrets: %w", withoutValue(err))
+		return nil, fmt.Errorf("cannot decode secrets: %w", withoutValue(err))
 	}
 	if in.Format > formatRotated {
 		return nil, &NewerError{in.Format}
@@ -186,7 +186,7 @@ func Decode(data []byte) (*Secrets, error) {
 	}
 	s, err := in.secrets()
 	if err != nil {
-		return nil, fmt.Errorf("decode secrets: %w", err)
+		return nil, fmt.Errorf("cannot decode secrets: %w", err)
 	}
 	return s, nil
 }
@@ -273,7 +273,7 @@ func readAuthorities(in storedSecrets) (map[Authority]*generations[CA], error) {
 	}
 	for _, name := range Authorities() {
 		if _, ok := out[name]; !ok {
-			return nil, fmt.Errorf("certificate authority %s is missing", name)
+			return nil, fmt.Errorf("the %s is missing", name.Title())
 		}
 	}
 	return out, nil

@@ -126,7 +126,7 @@ func (s *Secrets) changeFor(r Request, now time.Time) *Change {
 func differences(r Request, l Leaf, ca CA) (reasons, detail []string) {
 	cert := l.cert
 	if !ca.signed(cert) {
-		reasons = append(reasons, "not signed by the current "+string(ca.Name))
+		reasons = append(reasons, "not signed by the current "+ca.Name.Title())
 	}
 	if cert.Subject.CommonName != r.CommonName {
 		reasons = append(reasons, "common name")
@@ -279,7 +279,7 @@ func (s *Secrets) issueAll(reqs []Request, begin func(i int) time.Time, rand io.
 	for i := range reqs {
 		serial, err := newSerial(rand)
 		if err != nil {
-			return nil, fmt.Errorf("generate serial numbers: %w", err)
+			return nil, fmt.Errorf("cannot generate serial numbers: %w", err)
 		}
 		serials[i] = serial
 	}
@@ -288,7 +288,7 @@ func (s *Secrets) issueAll(reqs []Request, begin func(i int) time.Time, rand io.
 	err := fanout.Compute(reqs, func(i int, r Request) error {
 		leaf, err := issue(r, s.Signer(r.CA), serials[i], r.life(), begin(i), rand)
 		if err != nil {
-			return fmt.Errorf("issue %s: %w", r.title(), err)
+			return fmt.Errorf("cannot issue %s: %w", r.title(), err)
 		}
 		leaves[i] = leaf
 		return nil
@@ -323,7 +323,7 @@ func (s *Secrets) Sign(r Request, life time.Duration, now time.Time, rand io.Rea
 	}
 	serial, err := newSerial(rand)
 	if err != nil {
-		return Leaf{}, fmt.Errorf("generate serial number: %w", err)
+		return Leaf{}, fmt.Errorf("cannot generate serial number: %w", err)
 	}
 	ca := s.Signer(r.CA)
 	if next := s.authorities[r.CA].next; len(next) > 0 && (ca.key == nil || ca.Name == ClusterCA && s.Announced()) {
@@ -331,7 +331,7 @@ func (s *Secrets) Sign(r Request, life time.Duration, now time.Time, rand io.Rea
 	}
 	leaf, err := issue(r, ca, serial, life, now, rand)
 	if err != nil {
-		return Leaf{}, fmt.Errorf("issue %s: %w", r.title(), err)
+		return Leaf{}, fmt.Errorf("cannot issue %s: %w", r.title(), err)
 	}
 	return leaf, nil
 }

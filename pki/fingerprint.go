@@ -43,13 +43,13 @@ func FingerprintPEM(data []byte) (string, error) {
 		case "CERTIFICATE":
 			cert, err := x509.ParseCertificate(block.Bytes)
 			if err != nil {
-				return "", fmt.Errorf("read certificate: %w", err)
+				return "", fmt.Errorf("cannot read certificate: %w", err)
 			}
 			return spki(cert.PublicKey), nil
 		case "PUBLIC KEY":
 			key, err := x509.ParsePKIXPublicKey(block.Bytes)
 			if err != nil {
-				return "", fmt.Errorf("read public key: %w", err)
+				return "", fmt.Errorf("cannot read public key: %w", err)
 			}
 			return spki(key), nil
 		}

@@ -97,7 +97,7 @@ func issue(r Request, ca CA, serial *big.Int, life time.Duration, now time.Time,
 	alg := r.Algorithm.orDefault()
 	key, err := alg.generate(rand)
 	if err != nil {
-		return Leaf{}, fmt.Errorf("generate key: %w", err)
+		return Leaf{}, fmt.Errorf("cannot generate key: %w", err)
 	}
 	id, err := keyID(key.Public())
 	if err != nil {
@@ -127,11 +127,11 @@ func issue(r Request, ca CA, serial *big.Int, life time.Duration, now time.Time,
 		return Leaf{}, &RemoteError{ca.Name, err}
 	}
 	if err != nil {
-		return Leaf{}, fmt.Errorf("sign with %s: %w", ca.Name, err)
+		return Leaf{}, fmt.Errorf("cannot sign with %s: %w", ca.Name, err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return Leaf{}, fmt.Errorf("read the new certificate: %w", err)
+		return Leaf{}, fmt.Errorf("cannot read the new certificate: %w", err)
 	}
 	keyPEM, err := encodeKey(key)
 	if err != nil {

@@ -32,7 +32,7 @@ func OwnCA(name Authority, certPEM, keyPEM []byte, now time.Time) (CA, error) {
 		return CA{}, err
 	}
 	if !samePublic(cert.PublicKey, key.Public()) {
-		return CA{}, remedy.With(errForeignKey, "put the CA certificate first in the file, followed by its issuer chain")
+		return CA{}, remedy.With(errForeignKey, "check that keyPath is this CA's key, and that the certPath file has the CA certificate first, followed by its issuer chain")
 	}
 	stored, err := encodeKey(key)
 	if err != nil {
@@ -58,7 +58,9 @@ type RemoteError struct {
 	Err       error
 }
 
-func (e *RemoteError) Error() string { return fmt.Sprintf("sign with %s: %v", e.Authority, e.Err) }
+func (e *RemoteError) Error() string {
+	return fmt.Sprintf("cannot sign with the %s: %v", e.Authority.Title(), e.Err)
+}
 
 func (e *RemoteError) Unwrap() error { return e.Err }
 
@@ -151,9 +153,9 @@ func ownKey(data []byte) (crypto.Signer, error) {
 				}
 			}
 		}
-		return nil, fmt.Errorf("the private key is corrupt or has an unsupported type: %s", block.Type)
+		return nil, fmt.Errorf("the private key is corrupt or has an unsupported type (PEM block %q)", block.Type)
 	}
-	return nil, errors.New("there is no private key in the file")
+	return nil, errors.New("the keyPath file contains no PEM private key")
 }
 
 // Alone is the authority's own certificate, without those above it.

@@ -110,9 +110,9 @@ func TestOwnAuthority(t *testing.T) {
 		"for no address": {change: func(o *own) {
 			o.template.ExcludedIPRanges = []*net.IPNet{{IP: net.IPv4zero.To4(), Mask: net.CIDRMask(0, 32)}}
 		}, key: encoded(t, "PRIVATE KEY", ec), want: "name constraints"},
-		"no key":        {key: rootPEM, want: "no private key"},
-		"nothing":       {key: []byte("x"), want: "no private key"},
-		"another's key": {key: encoded(t, "PRIVATE KEY", big2048), want: "put the CA certificate first in the file"},
+		"no key":        {key: rootPEM, want: "no PEM private key"},
+		"nothing":       {key: []byte("x"), want: "no PEM private key"},
+		"another's key": {key: encoded(t, "PRIVATE KEY", big2048), want: "check that keyPath is this CA's key, and that the certPath file has the CA certificate first"},
 		"no authority":  {change: func(o *own) { o.template.IsCA = false }, key: encoded(t, "PRIVATE KEY", ec), want: "CA:FALSE"},
 		"may not sign":  {change: func(o *own) { o.template.KeyUsage = x509.KeyUsageDigitalSignature }, key: encoded(t, "PRIVATE KEY", ec), want: "key usage"},
 		"for servers alone": {change: func(o *own) { o.template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }, key: encoded(t, "PRIVATE KEY", ec),

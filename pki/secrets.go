@@ -60,7 +60,7 @@ func New(opts Options, now time.Time, rand io.Reader) (*Secrets, error) {
 	alg := opts.Algorithm.orDefault()
 	var b [16 + 8]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
-		return nil, fmt.Errorf("generate secrets: read random bytes: %w", err)
+		return nil, fmt.Errorf("cannot generate secrets: no random bytes: %w", err)
 	}
 	s := &Secrets{
 		uid:         uuid(b[:16]),
@@ -83,7 +83,7 @@ func New(opts Options, now time.Time, rand io.Reader) (*Secrets, error) {
 		}
 		ca, err := newCA(name, alg, now, rand)
 		if err != nil {
-			return nil, fmt.Errorf("generate secrets: %w", err)
+			return nil, fmt.Errorf("cannot generate secrets: %w", err)
 		}
 		s.authorities[name] = &generations[CA]{current: ca}
 	}
@@ -96,7 +96,7 @@ func New(opts Options, now time.Time, rand io.Reader) (*Secrets, error) {
 func newEncryptionKey(rand io.Reader) (EncryptionKey, error) {
 	var b [4 + encryptionKeySize]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
-		return EncryptionKey{}, fmt.Errorf("generate encryption key: read random bytes: %w", err)
+		return EncryptionKey{}, fmt.Errorf("cannot generate encryption key: no random bytes: %w", err)
 	}
 	return EncryptionKey{Name: "key-" + hex.EncodeToString(b[:4]), Key: NewSecret(b[4:])}, nil
 }
@@ -104,7 +104,7 @@ func newEncryptionKey(rand io.Reader) (EncryptionKey, error) {
 func newServiceAccount(alg Algorithm, rand io.Reader) (ServiceAccount, error) {
 	key, err := alg.generate(rand)
 	if err != nil {
-		return ServiceAccount{}, fmt.Errorf("generate service-account key: %w", err)
+		return ServiceAccount{}, fmt.Errorf("cannot generate service-account key: %w", err)
 	}
 	keyPEM, err := encodeKey(key)
 	if err != nil {

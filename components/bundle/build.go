@@ -174,7 +174,7 @@ func (b *builder) built(key string) (record, bool) {
 // builder's alone (it holds the key's lock); what a killed one left is removed.
 func (b *builder) make(ctx context.Context, t *track, c release.Component, a release.Artifact, dir, scratch string) (r record, err error) {
 	if err := errors.Join(file.RemoveTree(scratch), os.MkdirAll(scratch, 0o755)); err != nil {
-		return record{}, fmt.Errorf("create the build directory: %w", err)
+		return record{}, fmt.Errorf("cannot create the build directory: %w", err)
 	}
 	defer file.RemoveTree(scratch)
 	program := filepath.Join(scratch, "program")

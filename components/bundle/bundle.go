@@ -71,7 +71,7 @@ func read(s store, name string) (*Bundle, error) {
 	}
 	if err != nil {
 		parts := strings.Split(name, "-") // version, which may have a pre-release suffix, system, architecture
-		return nil, remedy.With(fmt.Errorf("read %s: %w", path, err), "build it again: %s", buildCommand(string(s), strings.Join(parts[:len(parts)-2], "-"), parts[len(parts)-1]))
+		return nil, remedy.With(fmt.Errorf("cannot read %s: %w", path, err), "build the bundle again: %s", buildCommand(string(s), strings.Join(parts[:len(parts)-2], "-"), parts[len(parts)-1]))
 	}
 	return b, nil
 }
@@ -128,7 +128,7 @@ func (b *Bundle) BuildCommand() remedy.Text {
 func (b *Bundle) Open(a Artifact) (io.ReadCloser, error) {
 	f, err := os.Open(b.Path(a))
 	if err != nil {
-		return nil, remedy.With(fmt.Errorf("open artifact %s: %w", a.Name, err), "build it again: %s", b.BuildCommand())
+		return nil, remedy.With(fmt.Errorf("cannot open artifact %s: %w", a.Name, err), "build the bundle again: %s", b.BuildCommand())
 	}
 	return f, nil
 }

@@ -104,7 +104,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	cmd.Dir, cmd.Env = dir, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}
 	out, err := cmd.CombinedOutput()
 	if err != nil && (c.ExitCode == 0 || cmd.ProcessState.ExitCode() != c.ExitCode) {
-		return "", fmt.Errorf("run %q: %w\n%s", strings.Join(c.Args, " "), err, lastLines(string(out), 10))
+		return "", fmt.Errorf("cannot run %q: %w\n%s", strings.Join(c.Args, " "), err, lastLines(string(out), 10))
 	}
 	if !c.Server {
 		return string(out), nil
@@ -150,7 +150,7 @@ func checkELF(name, path, goarch string) error {
 		return &ArchError{Artifact: name, Want: want.String(), Got: fmt.Sprintf("%s, %s", f.Machine, f.Class)}
 	}
 	if f.OSABI != elf.ELFOSABI_NONE && f.OSABI != elf.ELFOSABI_LINUX {
-		return &ArchError{Artifact: name, Want: "for Linux", Got: f.OSABI.String()}
+		return &ArchError{Artifact: name, Want: "Linux", Got: f.OSABI.String()}
 	}
 	if slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
 		return &ArchError{Artifact: name, Want: "static", Got: "dynamically linked"}

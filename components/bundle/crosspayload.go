@@ -66,7 +66,7 @@ func packagesIn(ctx context.Context, dir string) ([]library, error) {
 			_, err = fmt.Sscan(string(shown), &out[i].Name, &out[i].Version)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", filepath.Base(deb), err)
+			return nil, fmt.Errorf("cannot read %s: %w", filepath.Base(deb), err)
 		}
 	}
 	return out, nil

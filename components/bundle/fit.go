@@ -25,7 +25,7 @@ func (s store) fits(a Artifact, goos, goarch string) error {
 		return err
 	}
 	if image.os != goos || image.arch != goarch {
-		return &ArchError{Artifact: a.Name, Want: "for " + goos + "/" + goarch, Got: "for " + image.os + "/" + image.arch}
+		return &ArchError{Artifact: a.Name, Want: goos + "/" + goarch, Got: image.os + "/" + image.arch}
 	}
 	return nil
 }

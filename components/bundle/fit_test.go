@@ -105,7 +105,7 @@ func TestDamagedManifestIsBuiltAgain(t *testing.T) {
 		check(t, os.WriteFile(path, []byte(text), 0o644))
 		_, err := Open(l.options.Dir, "v9.9.9", "linux", l.options.Arch)
 		command := "clusterctl bundle build --kubernetes v9.9.9 --arch " + l.options.Arch + " --bundle-dir " + l.options.Dir
-		if err == nil || !strings.Contains(err.Error(), "; build it again: "+command) {
+		if err == nil || !strings.Contains(err.Error(), "; build the bundle again: "+command) {
 			t.Errorf("%s: error %v, want the command %q", name, err, command)
 		}
 		if got := l.mustBuild(); got.Digest() != want.Digest() {

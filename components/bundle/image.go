@@ -39,7 +39,7 @@ func packImage(program string, spec release.ImageSpec, goos, goarch, out string,
 	}
 	image, err := mutate.AppendLayers(mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON), layer)
 	if err != nil {
-		return "", fmt.Errorf("create the image %s: %w", spec.Reference, err)
+		return "", fmt.Errorf("cannot create the image %s: %w", spec.Reference, err)
 	}
 	config, err := image.ConfigFile()
 	if err != nil {
@@ -52,7 +52,7 @@ func packImage(program string, spec release.ImageSpec, goos, goarch, out string,
 		config.History[i].Created = v1.Time{Time: epoch}
 	}
 	if image, err = mutate.ConfigFile(image, config); err != nil {
-		return "", fmt.Errorf("create the image %s: %w", spec.Reference, err)
+		return "", fmt.Errorf("cannot create the image %s: %w", spec.Reference, err)
 	}
 	hash, err := image.Digest()
 	if err != nil {
@@ -63,7 +63,7 @@ func packImage(program string, spec release.ImageSpec, goos, goarch, out string,
 		return "", err
 	}
 	if err := errors.Join(writeLayout(f, image, spec.Reference), f.Close()); err != nil {
-		return "", fmt.Errorf("write the image %s: %w", spec.Reference, err)
+		return "", fmt.Errorf("cannot write the image %s: %w", spec.Reference, err)
 	}
 	return hash.String(), nil
 }
@@ -187,7 +187,7 @@ func readImage(path string) (imageFacts, error) {
 	}
 	var index v1.IndexManifest
 	if err := json.Unmarshal(files["index.json"], &index); err != nil {
-		return imageFacts{}, fmt.Errorf("read index.json from the image archive: %w", err)
+		return imageFacts{}, fmt.Errorf("cannot read index.json from the image archive: %w", err)
 	}
 	if len(index.Manifests) != 1 {
 		return imageFacts{}, fmt.Errorf("index.json lists %d images, expected 1", len(index.Manifests))
@@ -196,10 +196,10 @@ func readImage(path string) (imageFacts, error) {
 	var config v1.ConfigFile
 	image := index.Manifests[0]
 	if err := json.Unmarshal(files["blobs/sha256/"+image.Digest.Hex], &manifest); err != nil {
-		return imageFacts{}, fmt.Errorf("read the manifest of the image: %w", err)
+		return imageFacts{}, fmt.Errorf("cannot read the manifest of the image: %w", err)
 	}
 	if err := json.Unmarshal(files["blobs/sha256/"+manifest.Config.Digest.Hex], &config); err != nil {
-		return imageFacts{}, fmt.Errorf("read the image configuration: %w", err)
+		return imageFacts{}, fmt.Errorf("cannot read the image configuration: %w", err)
 	}
 	return imageFacts{image.Annotations[nameAnnotation], image.Digest.String(), config.OS, config.Architecture}, nil
 }
@@ -218,13 +218,13 @@ func smallFiles(path string) (map[string][]byte, error) {
 			return out, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read the image's archive: %w", err)
+			return nil, fmt.Errorf("cannot read the image's archive: %w", err)
 		}
 		if header.Size > 1<<16 {
 			continue
 		}
 		if out[header.Name], err = io.ReadAll(t); err != nil {
-			return nil, fmt.Errorf("read %s from the image archive: %w", header.Name, err)
+			return nil, fmt.Errorf("cannot read %s from the image archive: %w", header.Name, err)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func buildKey(dir string, a release.Artifact, tools []string, goos, goarch strin
 		fmt.Fprintf(h, "%d %s\n", len(part), part)
 	}
 	if err := hashSources(h, dir); err != nil {
-		return "", fmt.Errorf("read the module %s: %w", dir, err)
+		return "", fmt.Errorf("cannot read the module %s: %w", dir, err)
 	}
 	return hex.EncodeToString(h.Sum(nil)), nil
 }

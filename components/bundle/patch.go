@@ -55,7 +55,7 @@ func (t toolchain) lookUpPatch(ctx context.Context, r release.Release) (upstream
 	}
 	text, err := os.ReadFile(found.GoMod) // go list omits the required Go version if it is too new
 	if err != nil {
-		return found, fmt.Errorf("read the go.mod file of Kubernetes %s: %w", r.Kubernetes, err)
+		return found, fmt.Errorf("cannot read the go.mod file of Kubernetes %s: %w", r.Kubernetes, err)
 	}
 	m, err := modfile.ParseLax(found.GoMod, text, nil)
 	if err != nil || m.Go == nil {

@@ -92,7 +92,7 @@ func payloadFiles(p release.Payload, root, goarch string) (map[string]string, er
 		}
 		needed, err := f.ImportedLibraries()
 		if err := errors.Join(err, f.Close()); err != nil {
-			return nil, fmt.Errorf("read %s: %w", queue[0], err)
+			return nil, fmt.Errorf("cannot read %s: %w", queue[0], err)
 		}
 		for _, name := range needed {
 			if files["lib/"+name] == "" && name != layout.loader {

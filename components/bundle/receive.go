@@ -37,7 +37,7 @@ func (b *Bundle) ComesFrom(digest string) error {
 func Receive(ctx context.Context, dir string, manifest, sbom []byte, open func(Artifact) (io.ReadCloser, error)) (*Bundle, error) {
 	var m Manifest
 	if err := json.Unmarshal(manifest, &m); err != nil {
-		return nil, fmt.Errorf("read the manifest: %w", err)
+		return nil, fmt.Errorf("cannot read the manifest: %w", err)
 	}
 	name := bundleName(m.Kubernetes, m.OS, m.Arch)
 	if m.Schema != Schema || m.SBOM.Name != sbomFile || !filepath.IsLocal(name) || filepath.Base(name) != name {

@@ -39,7 +39,7 @@ func (s store) lockfile(key string) string { return filepath.Join(string(s), "bu
 // its holder, however that dies.
 func (s store) lock(ctx context.Context, key string) (unlock func(), err error) {
 	if err := os.MkdirAll(filepath.Join(string(s), "builds"), 0o755); err != nil {
-		return nil, fmt.Errorf("create the bundle store: %w", err)
+		return nil, fmt.Errorf("cannot create the bundle store: %w", err)
 	}
 	f, err := file.Lock(ctx, s.lockfile(key), "", func(string) error { return nil })
 	if err != nil {
@@ -62,10 +62,10 @@ func (s store) add(path string, mode os.FileMode) (sha string, size int64, err e
 	}
 	final := s.blob(sha)
 	if err := os.MkdirAll(filepath.Dir(final), 0o755); err != nil {
-		return "", 0, fmt.Errorf("create the bundle store: %w", err)
+		return "", 0, fmt.Errorf("cannot create the bundle store: %w", err)
 	}
 	if err := os.Rename(path, final); err != nil {
-		return "", 0, fmt.Errorf("store %s: %w", filepath.Base(path), err)
+		return "", 0, fmt.Errorf("cannot store %s: %w", filepath.Base(path), err)
 	}
 	return sha, size, file.Sync(filepath.Dir(final))
 }
@@ -93,7 +93,7 @@ func digest(path string) (sha string, size int64, err error) {
 	h := sha256.New()
 	size, err = io.Copy(h, f)
 	if err != nil {
-		return "", 0, fmt.Errorf("read %s: %w", path, err)
+		return "", 0, fmt.Errorf("cannot read %s: %w", path, err)
 	}
 	return hex.EncodeToString(h.Sum(nil)), size, nil
 }
@@ -104,7 +104,7 @@ func writeFile(path string, data []byte) error {
 		return err
 	}
 	if err := file.Write(path, data, 0o644); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ func WriteImages(dir string, wanted []string, p Programs) (written []string, err
 			err = images.AppendImage(image, layout.WithAnnotations(map[string]string{imagespec.AnnotationRefName: name}))
 		}
 		if err != nil {
-			return nil, fmt.Errorf("build the image %s: %w", name, err)
+			return nil, fmt.Errorf("cannot build the image %s: %w", name, err)
 		}
 		written = append(written, name)
 	}

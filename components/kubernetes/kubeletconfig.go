@@ -18,7 +18,7 @@ func mergedKubeletConfiguration(n components.Node) (kubeletv1.KubeletConfigurati
 	layers := n.Spec.KubeletLayers(n.Host.Pool)
 	config, err := layers.Over(kubeletConfiguration(n))
 	if err != nil {
-		return config, fmt.Errorf("merge kubeletConfig: %w", err)
+		return config, fmt.Errorf("cannot merge kubeletConfig: %w", err)
 	}
 	if layers.Sets("evictionHard") && !layers.Sets("mergeDefaultEvictionSettings") {
 		config.MergeDefaultEvictionSettings = new(true)

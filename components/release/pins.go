@@ -19,7 +19,7 @@ func UpstreamPins(source fs.FS) (map[string]string, error) {
 		}
 	}
 	if err := json.Unmarshal(text, &policy); err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read %s: %w", name, err)
 	}
 	pins := map[string]string{}
 	for library, pin := range policy.Spec.PinnedModules {

@@ -44,12 +44,12 @@ func Manifests(objects ...runtime.Object) ([]Resource, error) {
 	for _, o := range objects {
 		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
 		if err != nil {
-			return nil, fmt.Errorf("convert %T: %w", o, err)
+			return nil, fmt.Errorf("cannot convert %T: %w", o, err)
 		}
 		prune(fields)
 		m, err := ManifestOf(fields)
 		if err != nil {
-			return nil, fmt.Errorf("marshal %T: %w", o, err)
+			return nil, fmt.Errorf("cannot marshal %T: %w", o, err)
 		}
 		out = append(out, m)
 	}

@@ -32,7 +32,7 @@ func Cluster(
 	ctx context.Context, api *kube.Client, phase string, steps []plan.Step, to event.Sink, done func(plan.Step),
 ) error {
 	if err := api.Record(ctx, made(steps)); err != nil {
-		return fmt.Errorf("record managed objects: %w", err)
+		return fmt.Errorf("cannot record managed objects: %w", err)
 	}
 	for _, s := range steps {
 		var err error

@@ -125,7 +125,7 @@ func Remember(ctx context.Context, h host.Host, installed []resource.Artifact) e
 		fmt.Fprintf(&stamps, "installed\t%s\t%s\t%s\n", a.Path, a.SHA256, observe.StampName(a.Path))
 	}
 	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script, "apply"}, Stdin: &stamps, Root: true}); err != nil {
-		return fmt.Errorf("record installed files: %w", trim(err))
+		return fmt.Errorf("cannot record installed files: %w", trim(err))
 	}
 	return nil
 }

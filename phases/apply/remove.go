@@ -24,7 +24,7 @@ var removeScript string
 var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
-var ErrOther = errors.New("the machine was not cleaned up, because it now belongs to another cluster or has another host name")
+var ErrOther = errors.New("the machine was not cleaned up, because it now belongs to another cluster or is a different host of this cluster")
 
 // Remove takes the cluster off a host: units, files, pods, network devices, rules, data. It may be run again.
 // It returns nil when the host was seen to have nothing of the cluster any more, and the files of others that
@@ -58,7 +58,7 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 	args := []string{"sh", "-c", removeFunctions + removeScript, "remove", string(identity.Content), data}
 	out, err := h.Run(ctx, host.Cmd{Args: args, Stdin: owned(v.Owned), Root: true})
 	if err != nil {
-		return nil, fmt.Errorf("remove: %w", trim(err))
+		return nil, fmt.Errorf("cannot remove: %w", trim(err))
 	}
 	return removed(string(out.Stdout))
 }
@@ -108,9 +108,9 @@ func removed(out string) (foreign []string, err error) {
 	}
 	switch {
 	case len(mounted) > 0:
-		err = fmt.Errorf("cannot unmount volumes, so no files were deleted; %s:\n  %s", remedy.Text("unmount them and run the same command again"), strings.Join(mounted, "\n  "))
+		err = fmt.Errorf("cannot unmount volumes, so no files were deleted; %s; still mounted:\n  %s", remedy.Text("unmount them and run the same command again"), strings.Join(mounted, "\n  "))
 	case len(left) > 0:
-		err = fmt.Errorf("some items could not be removed; %s:\n  %s", remedy.Text("remove them manually and run the same command again"), strings.Join(left, "\n  "))
+		err = fmt.Errorf("some items could not be removed; %s; remaining items:\n  %s", remedy.Text("remove them manually and run the same command again"), strings.Join(left, "\n  "))
 	case !clean:
 		err = errors.New("the output of the cleanup script was truncated")
 	}

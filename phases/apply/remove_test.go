@@ -225,7 +225,7 @@ func TestWhatCannotBeRemovedIsNamedAndTheHostStaysTheClusters(t *testing.T) {
 	m.join(t, ours)
 	m.sh(t, "mkdir /opt/clusterctl/kept && mount -t tmpfs tmpfs /opt/clusterctl/kept && rm "+components.IdentityPath)
 	_, err := Remove(t.Context(), m, vacant(ours))
-	if err == nil || !strings.Contains(err.Error(), "remove them manually and run the same command again:\n  /opt/clusterctl/kept") {
+	if err == nil || !strings.Contains(err.Error(), "remove them manually and run the same command again; remaining items:\n  /opt/clusterctl/kept") {
 		t.Errorf("error %v", err)
 	}
 	if e, err := observe.Whose(t.Context(), m); err != nil || e.Owner(ours) != observe.Ours {

@@ -31,7 +31,7 @@ func unknownPlugins(ctx context.Context, v Vector) ([]string, error) {
 	cmd.Args[0] = v.Component
 	help, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("list the admission plugins of %s %s: %w", v.Component, v.Version, err)
+		return nil, fmt.Errorf("cannot list the admission plugins of %s %s: %w", v.Component, v.Version, err)
 	}
 	match := pluginList.FindSubmatch(help)
 	if match == nil {

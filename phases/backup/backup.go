@@ -60,7 +60,7 @@ func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (pa
 			break
 		}
 	}
-	return "", fmt.Errorf("back up etcd: %w", errors.Join(errs...))
+	return "", fmt.Errorf("cannot back up etcd: %w", errors.Join(errs...))
 }
 
 // Quietest returns the host whose member has least to do.
@@ -179,7 +179,7 @@ func Read(path string) (Kept, error) {
 		err = json.Unmarshal(about, &out.Record)
 	}
 	if err != nil {
-		return out, fmt.Errorf("read the metadata of backup %s: %w", path, err)
+		return out, fmt.Errorf("cannot read the metadata of backup %s: %w", path, err)
 	}
 	return out, nil
 }

@@ -76,7 +76,7 @@ func CopiesIn(from Copies) ([]Kept, error) {
 			err = json.Unmarshal(text, &k.Record)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read the metadata of backup %s: %w", k.Path, err)
+			return nil, fmt.Errorf("cannot read the metadata of backup %s: %w", k.Path, err)
 		}
 		k.Size = k.Record.Bytes
 		out = append([]Kept{k}, out...)

@@ -33,7 +33,7 @@ func uploadEncrypted(to Copies, name, path string, recipients []age.Recipient) e
 	defer func() { _ = os.Remove(temporary.Name()) }()
 	_, err = io.Copy(temporary, content)
 	if err := errors.Join(err, temporary.Close()); err != nil {
-		return fmt.Errorf("encrypt %s: %w", path, err)
+		return fmt.Errorf("cannot encrypt %s: %w", path, err)
 	}
 	return to.Upload(name, temporary.Name())
 }
@@ -48,9 +48,9 @@ func downloadEncrypted(from Copies, name, path string, dir *state.Dir) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("decrypt %s%s: %w", from, name, err)
+	err = fmt.Errorf("cannot decrypt %s%s: %w", from, name, err)
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
-		return remedy.With(err, "set CLUSTERCTL_AGE_IDENTITY to an age private key that matches spec.state.ageRecipients as it was at the time of the backup")
+		return remedy.With(err, "set CLUSTERCTL_AGE_IDENTITY to an age private key whose public key was in spec.state.ageRecipients when the backup was taken")
 	}
 	return err
 }

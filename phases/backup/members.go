@@ -47,7 +47,7 @@ func FromMembers(ctx context.Context, e *engine.Env, dir *state.Dir, empty func(
 			continue
 		}
 		if err != nil {
-			return "", fmt.Errorf("read the etcd database of %s: %w", member.Name, err)
+			return "", fmt.Errorf("cannot read the etcd database of %s: %w", member.Name, err)
 		}
 		if revision > record.Revision {
 			newest, record.Revision = b, revision

@@ -139,7 +139,7 @@ func (s Store) UnpackState(from string) error {
 		err = s.State.Unpack(sealed)
 	}
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
-		return remedy.With(fmt.Errorf("open %s: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients")
+		return remedy.With(fmt.Errorf("cannot open %s: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients")
 	}
 	return err
 }

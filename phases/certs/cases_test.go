@@ -104,9 +104,9 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	report := r.wantFindings(1,
-		"error cp-3 keys: /etc/kubernetes/pki/sa.key differs from the copy on the other hosts",
-		"error cp-3 keys: /etc/kubernetes/pki/sa.pub differs from the copy on the other hosts",
-		"error cp-3 keys: /etc/kubernetes/encryption.yaml differs from the copy on the other hosts",
+		"error cp-3 keys: /etc/kubernetes/pki/sa.key does not have the expected content",
+		"error cp-3 keys: /etc/kubernetes/pki/sa.pub does not have the expected content",
+		"error cp-3 keys: /etc/kubernetes/encryption.yaml does not have the expected content",
 		"error w-1 keys: /etc/kubernetes/pki/ca.crt is missing",
 	)
 	for _, f := range report.Findings {
@@ -138,7 +138,7 @@ func TestEverythingEndedWhileTheClusterWasOff(t *testing.T) {
 	ended, silent := 0, 0
 	for _, line := range got {
 		switch {
-		case strings.HasPrefix(line, "error ") && strings.Contains(line, " end: the certificate of /") && strings.Contains(line, " expired on "):
+		case strings.HasPrefix(line, "error ") && strings.Contains(line, " end: the certificate in /") && strings.Contains(line, " expired on "):
 			ended++
 		case strings.HasPrefix(line, "warning ") && strings.Contains(line, "cannot check the serving certificates of these unreachable endpoints: "):
 			silent++
@@ -160,7 +160,7 @@ func TestCertificatesThatEndSoonAreWarnings(t *testing.T) {
 	r.wantFindings(0)
 	r.in.Warn = 21 * day
 	report, got := r.check()
-	if codeOf(report.Verdict()) != 2 || len(got) != 1 || !strings.HasPrefix(got[0], "warning  end: the certificate of "+r.in.Kubeconfig+" expires on ") ||
+	if codeOf(report.Verdict()) != 2 || len(got) != 1 || !strings.HasPrefix(got[0], "warning  end: the certificate in "+r.in.Kubeconfig+" expires on ") ||
 		string(report.Findings[0].Remedy) != "to renew now: clusterctl certs rotate "+r.in.Cluster.Spec.Path {
 		t.Errorf("exit code %d: %v, %v", codeOf(report.Verdict()), got, report.Findings)
 	}
@@ -184,7 +184,7 @@ func TestAChainEndsWithItsAuthority(t *testing.T) {
 	other := newRig(t, time.Now())
 	r.machine["w-1"].write(t, clientPath, other.machine["w-1"].read(t, clientPath))
 	r.wantFindings(1, "error w-1 file: "+clientPath+" does not contain the most recently issued certificate",
-		"error w-1 signer: the certificate of "+clientPath+" was not signed by this cluster's CA (ca)")
+		"error w-1 signer: the certificate in "+clientPath+" was not signed by the cluster CA")
 }
 
 // outliving is a client certificate that ends after the authority that signed it.
@@ -258,5 +258,5 @@ func TestTheAdministratorsKubeconfigIsChecked(t *testing.T) {
 	r.wantFindings(1,
 		"error  file: "+r.in.Kubeconfig+" does not contain the most recently issued certificate",
 		"error  signer: the CAs trusted in "+r.in.Kubeconfig+" differ from the cluster's CAs",
-		"error  signer: the certificate of "+r.in.Kubeconfig+" was not signed by this cluster's CA (ca)")
+		"error  signer: the certificate in "+r.in.Kubeconfig+" was not signed by the cluster CA")
 }

@@ -131,7 +131,7 @@ func (j *judge) file(host, path string, authority pki.Authority, f file, whole b
 	if f.trusts != nil && !slices.EqualFunc(f.trusts, j.trusted(pki.ClusterCA), (*x509.Certificate).Equal) {
 		j.wrong(host, checkSigner, "the CAs trusted in %s differ from the cluster's CAs", path)
 	}
-	return j.seen(host, path, authority, f.chain[0])
+	return j.seen(host, "in "+path, authority, f.chain[0])
 }
 
 // waits reports whether a certificate is still the one that issued has followed.
@@ -162,7 +162,7 @@ func (j *judge) shown(c Certificate, of pki.Request, cert *x509.Certificate, who
 		j.find(c.Host, checkUsed, finding.SeverityError, remedy.Textf("on the host, as root: systemctl restart %s", of.Readers[0]),
 			"the %s certificate served at %s differs from the one in %s", c.Name, c.UsedAt, c.Path)
 	}
-	return j.seen(c.Host, c.Name+" at "+c.UsedAt, of.CA, cert)
+	return j.seen(c.Host, "of "+c.Name+" at "+c.UsedAt, of.CA, cert)
 }
 
 // seen judges who signed a certificate and when it ends, with all that it stands on.
@@ -172,11 +172,11 @@ func (j *judge) seen(host, where string, authority pki.Authority, cert *x509.Cer
 	i := slices.IndexFunc(signers, func(ca *x509.Certificate) bool { return cert.CheckSignatureFrom(ca) == nil })
 	switch {
 	case i < 0:
-		j.wrong(host, checkSigner, "the certificate of %s was not signed by this cluster's CA (%s)", where, authority)
+		j.wrong(host, checkSigner, "the certificate %s was not signed by the %s", where, authority.Title())
 	case signers[i].NotAfter.Before(out.End):
 		out.End = signers[i].NotAfter
 	}
-	j.end(host, "the certificate of "+where, j.up(), out.End)
+	j.end(host, "the certificate "+where, j.up(), out.End)
 	return out
 }
 
@@ -230,7 +230,7 @@ func (j *judge) drift(host string) {
 				c.Name, strings.Join(lacks, ", "))
 		case len(c.Detail) == 0:
 			j.find(host, checkNames, finding.SeverityWarning, j.up(),
-				"the certificate %s will be reissued: %s", c.Name, c.Reason)
+				"the %s certificate will be reissued (reason: %s)", c.Name, c.Reason)
 		}
 	}
 }
@@ -264,7 +264,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 				"%s does not have the expected content on any host", c.path)
 		default:
 			for _, name := range names {
-				text := "%s differs from the copy on the other hosts"
+				text := "%s does not have the expected content"
 				if c.sha256 == "" {
 					text = "%s is missing"
 				}

@@ -47,7 +47,7 @@ func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.F
 					Check:    BundleCheck,
 					Severity: finding.SeverityError,
 					Message:  err.Error(),
-					Remedy:   remedy.Textf("build it again: %s", b.BuildCommand()),
+					Remedy:   remedy.Textf("build the bundle again: %s", b.BuildCommand()),
 				})
 			}
 		}
@@ -138,7 +138,7 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	b, err := in.OpenBundle(in.Cluster.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
 	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || runtime.GOOS != "linux" {
 		return []finding.Finding{{Check: BundleCheck, Severity: finding.SeverityWarning,
-			Message: "the component arguments were not checked against the new Kubernetes version; this check needs a bundle of that version for this machine (" + runtime.GOOS + "/" + runtime.GOARCH + ")"}}, nil
+			Message: "the component arguments were not checked against the new Kubernetes version; this check runs only on Linux and needs a bundle of that version for " + runtime.GOARCH}}, nil
 	}
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -75,7 +76,7 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Po
 	}
 	if err != nil {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("cannot check whether %v can be drained: %v", nodes, err)})
+			Message: fmt.Sprintf("cannot check whether %s can be drained: %v", strings.Join(nodes, ", "), err)})
 	}
 	return out
 }
@@ -93,7 +94,7 @@ func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
 	case apierrors.IsNotFound(err):
 		return false, nil
 	case err != nil:
-		return false, fmt.Errorf("get node %s: %w", name, err)
+		return false, fmt.Errorf("cannot get node %s: %w", name, err)
 	}
 	return kube.NodeReady(n) == nil, nil
 }

@@ -69,14 +69,14 @@ func judgePolicies(ctx context.Context, e *engine.Env) ([]finding.Finding, error
 	}
 	list, err := e.Kube.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list network policies: %w", err)
+		return nil, fmt.Errorf("cannot list network policies: %w", err)
 	}
 	if len(list.Items) == 0 {
 		return nil, nil
 	}
 	first := list.Items[0]
 	return []finding.Finding{{Check: "network-policies", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("the cluster's %d NetworkPolicies, such as %s/%s, are not enforced: the %s network plugin allows all traffic",
+		Message: fmt.Sprintf("NetworkPolicies (%d in total, for example %s/%s) are not enforced: the %s network plugin allows all traffic",
 			len(list.Items), first.Namespace, first.Name, pods.Name),
 		Remedy: "set spec.network.networkPolicies: enforce, or install a policy controller (docs/guides/networking.md)"}}, nil
 }
@@ -88,7 +88,7 @@ func judgeExternalIPs(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 	}
 	list, err := e.Kube.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list services: %w", err)
+		return nil, fmt.Errorf("cannot list services: %w", err)
 	}
 	i := slices.IndexFunc(list.Items, func(s corev1.Service) bool { return len(s.Spec.ExternalIPs) > 0 })
 	if i < 0 {
@@ -103,7 +103,7 @@ func judgeExternalIPs(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 func judgeAttachments(ctx context.Context, e *engine.Env) ([]finding.Finding, error) {
 	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list nodes: %w", err)
+		return nil, fmt.Errorf("cannot list nodes: %w", err)
 	}
 	lost, err := kube.Attachments(ctx, e.Kube, func(node string) bool {
 		return !slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Name == node })
@@ -135,7 +135,7 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 		return nil
 	}
 	found := finding.Finding{Check: "network-policies", Severity: finding.SeverityError,
-		Message: fmt.Sprintf("the cluster has %d NetworkPolicies, such as %s/%s; ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
+		Message: fmt.Sprintf("the cluster has NetworkPolicies (%d in total, for example %s/%s); ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
 		found.Message += "this run would start enforcing them, which could block traffic that is allowed today"
 		found.Remedy = "to start enforcing them, set spec.network.networkPolicies: enforce; to keep the current behavior, set spec.network.networkPolicies: ignore"
@@ -192,7 +192,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	}
 	return []finding.Finding{{Check: "default-accounts", Severity: finding.SeverityWarning,
 		Message: "the default ServiceAccount's token will no longer be mounted automatically; new pods that use this account will lose the permissions granted by " + strings.Join(used, ", "),
-		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken: true (docs/guides/hardening.md)"}}
+		Remedy:  "give these pods a dedicated service account, or set automountServiceAccountToken: true in their pod specs (docs/guides/hardening.md)"}}
 }
 
 // JudgeWebhooks names admission webhooks that nobody answers for. They stop a run that moves pods: these would not

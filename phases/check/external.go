@@ -58,8 +58,8 @@ func JudgeShare(c *cluster.Cluster, s etcdapi.Share) *finding.Finding {
 	prefix, uid := c.Spec.Spec.Etcd.External.Prefix, c.Secrets.ClusterUID()
 	switch {
 	case s.Owner != uid && (s.Owner != "" || s.Keys > 0):
-		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd has %d keys under %s that do not belong to this cluster", s.Keys, prefix),
-			remedy.Textf("choose another spec.etcd.external.prefix; or delete the keys if they are unused: etcdctl del --prefix %s/", prefix)))
+		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix %s is already used by another cluster or application (key count: %d)", prefix, s.Keys),
+			remedy.Textf("choose another spec.etcd.external.prefix; if the existing keys are no longer needed, delete them instead: etcdctl del --prefix %s/", prefix)))
 	case s.Around != "":
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix %s is inside %s, which belongs to another cluster", prefix, s.Around),
 			"choose a spec.etcd.external.prefix outside the prefixes of other clusters"))

@@ -34,7 +34,7 @@ func loadBalancer(ctx context.Context, in Input) ([]finding.Finding, error) {
 		entry := fmt.Sprintf("spec.addons.loadBalancer.addresses[%d]: %s", i, s.Spec.Addons.LoadBalancer.Addresses[i])
 		onLink := slices.ContainsFunc(subnets, func(p netip.Prefix) bool { return p.Contains(pool.First) && p.Contains(pool.Last) })
 		if j := slices.IndexFunc(addresses, pool.Assigns); j >= 0 {
-			out = append(out, finding.Refusal(s.Path, fmt.Sprintf("%s contains %s, %s", entry, addresses[j], reserved[addresses[j]]), ""))
+			out = append(out, finding.Refusal(s.Path, fmt.Sprintf("%s contains %s, which is %s", entry, addresses[j], reserved[addresses[j]]), ""))
 		} else if allSeen && !onLink {
 			out = append(out, finding.Finding{Check: "load-balancer", Severity: finding.SeverityWarning,
 				Message: entry + " is outside the hosts' subnets, so clients need a route to it"})

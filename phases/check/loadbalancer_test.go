@@ -25,10 +25,10 @@ func TestLoadBalancerConflicts(t *testing.T) {
 	}{
 		{pool: "192.0.2.64/28"},
 		{pool: "198.51.100.240/28"},
-		{pool: "192.0.2.8/29", want: "addresses[0]: 192.0.2.8/29 contains 192.0.2.11, an address of cp"},
+		{pool: "192.0.2.8/29", want: "addresses[0]: 192.0.2.8/29 contains 192.0.2.11, which is an address of cp"},
 		{pool: "198.51.100.7", want: "an address of cp"},
-		{pool: "192.0.2.0/30", want: "192.0.2.1, a gateway"},
-		{pool: "192.0.2.112/28", want: "192.0.2.127, the broadcast address of 192.0.2.0/25"},
+		{pool: "192.0.2.0/30", want: "192.0.2.1, which is a gateway"},
+		{pool: "192.0.2.112/28", want: "192.0.2.127, which is the broadcast address of 192.0.2.0/25"},
 		{pool: "203.0.113.9", want: "outside the hosts' subnets"},
 		{pool: "192.0.2.64/28", installed: true, want: "uninstall MetalLB and its CRDs, or remove spec.addons.loadBalancer"},
 	} {

@@ -140,7 +140,7 @@ func askIssuer(ctx context.Context, h host.Host, issuer spec.Issuer, authority [
 		Keys []json.RawMessage `json:"keys"`
 	}
 	if err := answer(ctx, client, http.MethodGet, has.Keys, nil, &set); err != nil {
-		return fmt.Errorf("read the signing keys: %w", err)
+		return fmt.Errorf("cannot read the signing keys: %w", err)
 	}
 	if len(set.Keys) == 0 {
 		return errors.New("no signing keys found at " + has.Keys)

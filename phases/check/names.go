@@ -34,5 +34,5 @@ func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []find
 	}
 	return []finding.Finding{{Check: "outside-names", Severity: finding.SeverityWarning,
 		Message: "cluster DNS cannot resolve external names (tested over TCP): " + err.Error(),
-		Remedy:  remedy.Textf("list working name servers in spec.network.upstreamDNS, and run: clusterctl up %s", c.Path)}}
+		Remedy:  remedy.Textf("set spec.network.upstreamDNS to working name servers, then run: clusterctl up %s", c.Path)}}
 }

@@ -71,8 +71,8 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 	}
 	slices.Sort(namespaces)
 	found := finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("%d existing pods violate the Pod Security level %q (spec.kubernetes.podSecurity) and could not be recreated; one example is %s", len(namespaces), wanted, first),
-		Remedy: remedy.Textf("fix the listed violations, or set a Pod Security level for the pods' namespaces: clusterctl kubectl %s -- label namespace %s %s=%s",
+		Message: fmt.Sprintf("existing pods (%d in total) violate the Pod Security level %q (spec.kubernetes.podSecurity) and would be rejected if recreated; one example is %s", len(namespaces), wanted, first),
+		Remedy: remedy.Textf("make the pods compliant, or relax the Pod Security level of their namespaces: clusterctl kubectl %s -- label namespace %s %s=%s",
 			e.Cluster.Spec.Path, strings.Join(slices.Compact(namespaces), " "), api.EnforceLevelLabel, complies)}
 	if ends {
 		found.Severity = finding.SeverityError

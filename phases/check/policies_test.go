@@ -224,7 +224,7 @@ func TestPodsThatTheAPIWouldNotTakeAgainAreNamed(t *testing.T) {
 			continue
 		}
 		if len(found) != 1 || found[0].Severity != c.severity || !strings.Contains(found[0].Message, "shop/web: ") ||
-			string(found[0].Remedy) != "fix the listed violations, or set a Pod Security level for the pods' namespaces: "+c.remedy {
+			string(found[0].Remedy) != "make the pods compliant, or relax the Pod Security level of their namespaces: "+c.remedy {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}

@@ -25,7 +25,7 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list API server endpoints: %w", err)
+		return nil, fmt.Errorf("cannot list API server endpoints: %w", err)
 	}
 	hosts := slices.Concat(e.Cluster.Known().Hosts, e.Cluster.Before.Hosts) // a spec that up has not seen yet is no reason
 	var strange []string
@@ -42,7 +42,7 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 	}
 	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list nodes: %w", err)
+		return nil, fmt.Errorf("cannot list nodes: %w", err)
 	}
 	var out []error
 	for _, address := range strange {

@@ -62,12 +62,12 @@ func Checks() []Check {
 			Doc: "A new etcd quota is larger than the database.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return ShrunkQuota(ctx, in.Env, in.Planned) })},
 		{Code: "network-policies", Blocks: reconcile, Needs: apiResponds,
-			Doc: "NetworkPolicy enforcement is not turned on or off unless spec.network.networkPolicies is set explicitly.",
+			Doc: "NetworkPolicy enforcement changes only if spec.network.networkPolicies is set explicitly.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return TurnedPolicies(ctx, in.Env, in.Observed.Facts)
 			})},
 		{Code: "default-accounts", InPlan: changes, Needs: apiResponds,
-			Doc: "Disabling token automounting for default ServiceAccounts does not affect any account that has a role binding.",
+			Doc: "If the run disables token automounting for a default ServiceAccount, that account has no role bindings.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return NewlyTokenless(ctx, in.Env, in.Observed.Facts)
 			})},
@@ -84,7 +84,7 @@ func Checks() []Check {
 			Doc: "PodDisruptionBudgets allow draining each host that is being removed.",
 			Run: budgets},
 		{Code: "local-volumes", Blocks: reconcile,
-			Doc: "No bound PersistentVolume exists only on a host that is being removed.",
+			Doc: "Hosts that are being removed do not hold the only copy of a bound PersistentVolume.",
 			Run: plain(localVolumes)},
 		{Code: "arguments", Blocks: always, Needs: keepsVersion,
 			Doc: "Components that will be started accept the arguments in the spec. This check needs a bundle that runs on your machine.",

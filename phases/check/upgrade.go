@@ -102,7 +102,7 @@ func deprecatedAPIs(text []byte) ([]upgrade.API, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(&lines)
 	if err != nil {
-		return nil, fmt.Errorf("read metric %s: %w", deprecatedMetric, err)
+		return nil, fmt.Errorf("cannot read metric %s: %w", deprecatedMetric, err)
 	}
 	var out []upgrade.API
 	for _, m := range families[deprecatedMetric].GetMetric() {

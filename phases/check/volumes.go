@@ -23,7 +23,7 @@ import (
 func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hosts []string, dead string) (out []finding.Finding, err error) {
 	volumes, err := api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list the volumes: %w", err)
+		return nil, fmt.Errorf("cannot list the volumes: %w", err)
 	}
 	for _, v := range volumes.Items {
 		i := slices.IndexFunc(hosts, func(host string) bool { return onlyOn(v, host) })
@@ -60,7 +60,7 @@ func isKept(ctx context.Context, api kubernetes.Interface, claim corev1.ObjectRe
 		return false, nil, nil
 	}
 	if err != nil {
-		return false, nil, fmt.Errorf("get PVC %s/%s: %w", claim.Namespace, claim.Name, err)
+		return false, nil, fmt.Errorf("cannot get PVC %s/%s: %w", claim.Namespace, claim.Name, err)
 	}
 	users, err := kube.ClaimUsers(ctx, api, claim)
 	for _, p := range users {

@@ -112,8 +112,8 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"1.1.21": {Result: Fail, Evidence: "cp-1: /etc/kubernetes/pki/server.pem has mode 0640"},
 		"1.2.1":  {Result: Fail, Evidence: "cp-1: anonymous authentication is enabled for all API paths"},
 		"1.2.7":  {Result: Pass},
-		"1.2.11": {Result: None, Evidence: "system images come from the bundle and cannot be pulled"},
-		"1.2.17": {Result: Fail, Evidence: "cp-1: kube-apiserver has --audit-log-maxage=7, but the value must be at least 30"},
+		"1.2.11": {Result: None, Evidence: "clusterctl does not enable this plugin, because system images are preloaded and cannot be pulled"},
+		"1.2.17": {Result: Fail, Evidence: "cp-1: kube-apiserver has --audit-log-maxage=\"7\", but the value must be at least 30"},
 		"1.2.28": {Result: Fail, Evidence: `cp-1: Secrets use the encryption provider "identity"`},
 		"1.2.29": {Result: Fail, Evidence: `cp-1: kube-apiserver accepts the cipher suite "TLS_RSA_WITH_AES_128_CBC_SHA"`},
 		"4.1.6":  {Result: Fail, Evidence: "cp-1: /etc/kubernetes/kubelet.conf is owned by jo:root"},
@@ -121,7 +121,7 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"4.2.4":  {Result: Fail, Evidence: "cp-1: the kubelet setting readOnlyPort is 10255"},
 		"3.1.1":  {Result: Review, Evidence: "no OIDC issuer is configured (spec.authentication.jwt)", Remedy: "configure your OIDC provider (docs/guides/access.md)"},
 		"5.1.2":  {Result: Review, Evidence: "granted to: jo", Remedy: "delete unused bindings and restrict roles to specific resources"},
-		"5.2.2":  {Result: Review, Evidence: "not enforced in namespaces: shop", Remedy: "label these namespaces: pod-security.kubernetes.io/enforce=restricted"},
+		"5.2.2":  {Result: Review, Evidence: "not enforced in namespaces: shop", Remedy: "label these namespaces with pod-security.kubernetes.io/enforce=restricted"},
 		"5.3.1":  {Result: Pass},
 	} {
 		if want.Result == Fail {

@@ -75,7 +75,7 @@ func parse(text string) (Host, error) {
 			err = yaml.Unmarshal([]byte(body), &h.proxy)
 		}
 		if err != nil {
-			return h, fmt.Errorf("read its %s: %w", name, err)
+			return h, fmt.Errorf("cannot read its %s: %w", name, err)
 		}
 	}
 	return h, nil

@@ -108,7 +108,7 @@ func lacks(unit, flag, element string) func(Host) string {
 func atLeast(unit, flag string, least int) func(Host) string {
 	return func(h Host) string {
 		if n, err := strconv.Atoi(h.flags[unit][flag]); err != nil || n < least {
-			return fmt.Sprintf("%s has --%s=%s, but the value must be at least %d", unit, flag, h.flags[unit][flag], least)
+			return fmt.Sprintf("%s has --%s=%q, but the value must be at least %d", unit, flag, h.flags[unit][flag], least)
 		}
 		return ""
 	}
@@ -127,6 +127,9 @@ func kubelet(good func(any) bool, fields ...string) func(Host) string {
 		}
 		if good(value) {
 			return ""
+		}
+		if value == nil {
+			value = "not set"
 		}
 		return fmt.Sprintf("the kubelet setting %s is %v", strings.Join(fields, "."), value)
 	}
@@ -172,6 +175,9 @@ func mode(name string) func(Host) string {
 
 func strongServer(h Host) string {
 	suites := strings.Split(h.flags["kube-apiserver"]["tls-cipher-suites"], ",")
+	if suites[0] == "" {
+		return "kube-apiserver does not set --tls-cipher-suites"
+	}
 	for _, s := range suites {
 		if !slices.Contains(components.CipherSuites(), s) {
 			return fmt.Sprintf("kube-apiserver accepts the cipher suite %q", s)

@@ -262,7 +262,7 @@ func enforcedPolicies(c Cluster) string {
 	case c.Enforced:
 		return ""
 	}
-	return "NetworkPolicies are not enforced (spec.network.networkPolicies)"
+	return "enforcement is disabled (spec.network.networkPolicies)"
 }
 
 func openNamespaces(c Cluster) string {
@@ -279,7 +279,7 @@ func openNamespaces(c Cluster) string {
 // What to do about several items.
 const (
 	rights remedy.Text = "delete unused bindings and restrict roles to specific resources"
-	levels remedy.Text = "label these namespaces: pod-security.kubernetes.io/enforce=restricted"
+	levels remedy.Text = "label these namespaces with pod-security.kubernetes.io/enforce=restricted"
 )
 
 // policyRules are about what people do in the cluster. Most are theirs to judge.
@@ -300,7 +300,7 @@ func policyRules() []rule {
 		{number: "5.1.11", text: "permission to approve CSRs is limited", cluster: whoMay(change, certificates, "certificatesigningrequests/approval"), judged: rights},
 		{number: "5.1.12", text: "permission to change webhook configurations is limited", cluster: whoMay(change, admission, "validatingwebhookconfigurations", "mutatingwebhookconfigurations"), judged: rights},
 		{number: "5.1.13", text: "permission to create service account tokens is limited", cluster: whoMay(create, "", "serviceaccounts/token"), judged: rights},
-		{number: "5.1.14", text: "kubelet monitoring uses least privilege", cluster: whoMay(create, "", "nodes/proxy"), judged: rights},
+		{number: "5.1.14", text: "kubelet monitoring does not use the nodes/proxy permission", cluster: whoMay(create, "", "nodes/proxy"), judged: rights},
 		{number: "5.2.1", text: "a pod admission policy is active", cluster: enforces("baseline"), judged: levels},
 		{number: "5.2.2", text: "privileged containers are rejected", cluster: enforces("baseline"), judged: levels},
 		{number: "5.2.3", text: "hostPID pods are rejected", cluster: enforces("baseline"), judged: levels},

@@ -92,7 +92,7 @@ func (c *Cluster) lostEtcd() finding.Finding {
 		what += fmt.Sprintf(" in the spec; %s might still have the data but cannot be reached", strings.Join(c.Unknown, ", "))
 	}
 	return finding.Refusal(members[0].Name, what+"; starting etcd without its data would terminate all pods", remedy.Textf(
-		"if a previous host or /var/lib/etcd/member.* still has the data, recover it and run \"up\" again; otherwise, restore a backup: clusterctl etcd "+
+		"if the data still exists on a previous etcd host or in /var/lib/etcd/member.*, recover that data and run \"up\" again; otherwise, restore a backup: clusterctl etcd "+
 			"restore %[1]s --from %[2]s; to delete the cluster instead, including its keys and local backups: clusterctl down %[1]s",
 		c.Spec.Path, c.backup()))
 }
@@ -136,7 +136,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 				continue
 			}
 			if err := list.MayRemove(m.ID); err != nil {
-				do := remedy.Text("add the host back to the spec and recover the other members before you remove it")
+				do := remedy.Text("revert the spec change that removes this member, and recover the other members first")
 				if c.Members.Lost() {
 					do = c.regainQuorum()
 				}
@@ -176,7 +176,7 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 	}
 	for _, name := range c.elsewhere() {
 		out = append(out, finding.Refusal(name, "cannot migrate etcd data from this host: no etcd member is reachable", remedy.Textf(
-			"revert the host's role in the spec and run: clusterctl up %s; when etcd is running, retry the migration", c.Spec.Path)))
+			"revert the spec so that this host runs etcd, and run: clusterctl up %s; when etcd is running, retry the migration", c.Spec.Path)))
 	}
 	return out
 }
@@ -209,7 +209,7 @@ type OlderError struct {
 }
 
 func (e *OlderError) Error() string {
-	return fmt.Sprintf("the cluster state is outdated: host %s has newer keys; the host has had %d key rotations, but the cluster state records %d; %s",
+	return fmt.Sprintf("the cluster state is outdated: host %s has newer keys (key rotations: %d on the host, %d in the cluster state); %s",
 		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the cluster state saved after the last key rotation"))
 }
 
@@ -242,7 +242,7 @@ func (c *Cluster) regainQuorum() remedy.Text {
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.
 func replaceRefusals(c *Cluster) []finding.Finding {
 	if c.Members == nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, "no quorum: the etcd member list is unavailable", c.regainQuorum())}
+		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: the etcd member list is unavailable, so etcd might have lost quorum", c.regainQuorum())}
 	}
 	m, _ := c.Members.Find(c.Replacing, "")
 	if err := c.Members.MayRemove(m.ID); err != nil {

@@ -20,7 +20,7 @@ import (
 // where hosts may keep what they have.
 func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components.Texts, error) {
 	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
-		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because this key is stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
+		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
 	}
 	out := components.Texts{}
 	for e, field := range s.Elsewhere() {

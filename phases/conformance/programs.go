@@ -51,7 +51,7 @@ func (p Programs) command(ctx context.Context, name string, args ...string) *exe
 func (p Programs) ask(ctx context.Context, name string, args ...string) ([]string, error) {
 	out, err := p.command(ctx, name, args...).Output()
 	if err != nil {
-		return nil, fmt.Errorf("run %s %s: %w", name, strings.Join(args, " "), err)
+		return nil, fmt.Errorf("cannot run %s %s: %w", name, strings.Join(args, " "), err)
 	}
 	return strings.Fields(string(out)), nil
 }

@@ -49,7 +49,7 @@ func (r Run) ReadResults() (Results, error) {
 		} `xml:"testsuite"`
 	}
 	if err := xml.Unmarshal(text, &file); err != nil {
-		return Results{}, fmt.Errorf("read %s: %w", r.report(), err)
+		return Results{}, fmt.Errorf("cannot read %s: %w", r.report(), err)
 	}
 	out := Results{Failed: []Failure{}}
 	for _, suite := range file.Suites {

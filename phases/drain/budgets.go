@@ -21,7 +21,7 @@ type Budget struct {
 func Budgets(ctx context.Context, api kubernetes.Interface) ([]policyv1.PodDisruptionBudget, error) {
 	list, err := api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list PodDisruptionBudgets: %w", err)
+		return nil, fmt.Errorf("cannot list PodDisruptionBudgets: %w", err)
 	}
 	return list.Items, nil
 }

@@ -158,7 +158,7 @@ func leaving(ctx context.Context, api kubernetes.Interface, node string) ([]core
 	selector := fields.OneTermEqualSelector("spec.nodeName", node).String()
 	list, err := api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: selector})
 	if err != nil {
-		return nil, fmt.Errorf("list pods of node %s: %w", node, err)
+		return nil, fmt.Errorf("cannot list pods of node %s: %w", node, err)
 	}
 	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return p.Spec.NodeName != node || stays(p) }), nil
 }
@@ -171,7 +171,7 @@ func stays(p corev1.Pod) bool {
 	return static || ended || owner != nil && owner.Kind == "DaemonSet"
 }
 
-const unowned = "has no controller to recreate it"
+const unowned = "the pod has no controller to recreate it"
 
 // evict asks for one pod and says why it is still there; empty when it is gone.
 func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why string, err error) {
@@ -194,7 +194,7 @@ func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why str
 		apierrors.IsForbidden(err), apierrors.IsBadRequest(err), apierrors.IsInvalid(err): // an admission webhook or policy
 		return refusal(err), nil
 	}
-	return "", fmt.Errorf("evict pod %s/%s: %w", p.Namespace, p.Name, err)
+	return "", fmt.Errorf("cannot evict pod %s/%s: %w", p.Namespace, p.Name, err)
 }
 
 // refusal is what the server says of the budget that keeps a pod, or of who else does.
@@ -215,7 +215,7 @@ func refusal(err error) string {
 func remove(ctx context.Context, api kubernetes.Interface, pods []Pod) error {
 	for _, p := range pods {
 		if err := kube.Deleted(api.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, kube.Only(p.UID))); err != nil {
-			return fmt.Errorf("delete pod %s/%s: %w", p.Namespace, p.Name, err)
+			return fmt.Errorf("cannot delete pod %s/%s: %w", p.Namespace, p.Name, err)
 		}
 	}
 	return nil

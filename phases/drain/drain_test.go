@@ -224,7 +224,7 @@ func TestAPodWithoutControllerIsNotLostSilently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api, _ := cluster(nil, node("w1"), pod("alone", ""))
 		err := drain.Node(t.Context(), api, "w1", drain.Options{Timeout: time.Second}, event.Discard)
-		if err == nil || !strings.Contains(err.Error(), "pod default/alone: has no controller") {
+		if err == nil || !strings.Contains(err.Error(), "pod default/alone: the pod has no controller") {
 			t.Errorf("error %v", err)
 		}
 	})

@@ -60,7 +60,7 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error)
 	}
 	for _, b := range Tight(over) {
 		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
-			return fmt.Sprintf("PodDisruptionBudget %s/%s never allows its eviction: the budget %s", b.Namespace, b.Name, b.Why), nil
+			return fmt.Sprintf("PodDisruptionBudget %s/%s never allows the pod to be evicted: the budget %s", b.Namespace, b.Name, b.Why), nil
 		}
 	}
 	return "", nil

@@ -85,5 +85,5 @@ func (e *Env) syncRelease(ctx context.Context, installer helm.Installer, r resou
 		e.Cluster.Rendered[n].Objects = slices.Concat(a.Objects[:i+1], deployed)
 		return err
 	}
-	return errors.New("the Helm release is not in the plan")
+	return errors.New("internal error: the Helm release is not in the plan")
 }

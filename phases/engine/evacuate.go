@@ -27,7 +27,7 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 	policy := e.EvacuationPolicy()
 	err := drain.Node(ctx, e.Kube, node, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: policy, Phase: phase}, to)
 	if err != nil {
-		return fmt.Errorf("drain %s: %w", node, remedied(err, string(policy), `"delete"`))
+		return fmt.Errorf("cannot drain %s: %w", node, remedied(err, string(policy), `"delete"`))
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node,

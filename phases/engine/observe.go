@@ -158,7 +158,7 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 	case runs:
 		err = askAPI(ctx, e, out, want)
 	case slices.ContainsFunc(e.Cluster.Inventory.ControlPlanes(), func(h inventory.Host) bool { return out.Errors[h.Name] != nil }):
-		err = errors.New("no API server is running on a reachable host")
+		err = errors.New("every control-plane host is either unreachable or not running an API server")
 	}
 	if err == nil || ctx.Err() != nil {
 		return ctx.Err()

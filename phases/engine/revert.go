@@ -119,7 +119,7 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
 				err = &closedError{name, err}
 			} else {
-				err = fmt.Errorf("%s was rolled back and is healthy again; the remaining hosts were not changed", name)
+				err = fmt.Errorf("%s was rolled back and is healthy again; the rollout was stopped", name)
 			}
 		case cause == nil:
 			err = apply.Forget(ctx, h, b.Steps[name])

@@ -118,7 +118,7 @@ func rollBack(ctx context.Context, e *Env, phase string, want []resource.Resourc
 	for _, r := range want {
 		for _, b := range plan.Batches(plan.Diff([]resource.Resource{r}, nil), e.Cluster.Known(), plan.Order{}) {
 			if err := applyBatch(ctx, e, phase, b, parallel, to, record); err != nil {
-				return errors.Join(cause, fmt.Errorf("roll back: %w", err))
+				return errors.Join(cause, fmt.Errorf("cannot roll back: %w", err))
 			}
 		}
 	}

@@ -116,7 +116,7 @@ func Member(ctx context.Context, name string, dial Dial, cred Credentials) (Stat
 		RaftIndex: st.RaftIndex, DBSize: st.DbSize, Quota: st.DbSizeQuota, Errors: st.Errors,
 	}
 	if st.Leader == 0 {
-		return out, fmt.Errorf("the etcd member has no leader: no quorum")
+		return out, fmt.Errorf("the etcd member has no leader: it might be isolated, or etcd might have lost quorum")
 	}
 	return out, nil
 }

@@ -230,7 +230,7 @@ func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
 		return err
 	}
 	if st.IsLearner || st.Leader == 0 {
-		return errors.New("cannot change etcd membership through this member: it is a learner or has no leader")
+		return errors.New("this etcd member is a learner or has no leader")
 	}
 	return do(ctx, client)
 }
@@ -326,5 +326,5 @@ func (c *Cluster) Corrupt(ctx context.Context) ([]uint64, error) {
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", end.Name, err))
 	}
-	return nil, fmt.Errorf("list etcd alarms: %w", errors.Join(errs...))
+	return nil, fmt.Errorf("cannot list etcd alarms: %w", errors.Join(errs...))
 }

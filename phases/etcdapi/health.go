@@ -71,7 +71,7 @@ func ReadHealth(ctx context.Context, name string, dial Dial, cred Credentials, m
 	}
 	seen, err := readMetrics(ctx, dial, metrics)
 	if err != nil {
-		return out, fmt.Errorf("read metrics: %w", err)
+		return out, fmt.Errorf("cannot read metrics: %w", err)
 	}
 	out.setPace(seen)
 	out.UnreachedPeers = list.Without(st.Header.MemberId).unreached(seen["etcd_network_active_peers"])

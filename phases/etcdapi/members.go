@@ -123,7 +123,7 @@ func (l Members) MayRemove(id uint64) error {
 		return &QuorumError{fmt.Sprintf("%s is the last voting etcd member: removing it would destroy the cluster's data", l[i].Title())}
 	}
 	if rest.Alive() < rest.Quorum() {
-		return &QuorumError{fmt.Sprintf("removing etcd member %s would lose the quorum: without it, %s", l[i].Title(), rest.Arithmetic())}
+		return &QuorumError{fmt.Sprintf("removing etcd member %s would break quorum: without that member, %s", l[i].Title(), rest.Arithmetic())}
 	}
 	return nil
 }

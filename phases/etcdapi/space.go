@@ -37,7 +37,7 @@ func Compact(ctx context.Context, dial Dial, cred Credentials) error {
 		_, err = c.Compact(ctx, st.Header.Revision, clientv3.WithCompactPhysical())
 	}
 	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) { // else an API server was first
-		return fmt.Errorf("compact etcd: %w", err)
+		return fmt.Errorf("cannot compact etcd: %w", err)
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func Disarm(ctx context.Context, dial Dial, cred Credentials) error {
 	defer c.Close()
 	list, err := c.AlarmList(ctx)
 	if err != nil {
-		return fmt.Errorf("list etcd alarms: %w", err)
+		return fmt.Errorf("cannot list etcd alarms: %w", err)
 	}
 	for _, a := range list.Alarms {
 		if a.Alarm != etcdserverpb.AlarmType_NOSPACE {

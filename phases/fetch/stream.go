@@ -79,7 +79,7 @@ func writeStream(ctx context.Context, w io.Writer, encoder *zstd.Encoder, files 
 		defer close(queue)
 		for _, f := range files {
 			if err := eachChunk(f, enqueue); err != nil {
-				return fmt.Errorf("send %s: %w", f.Path, err)
+				return fmt.Errorf("cannot send %s: %w", f.Path, err)
 			}
 		}
 		return nil

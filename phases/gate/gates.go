@@ -63,7 +63,7 @@ func writeGates(e *engine.Env) []health.Condition {
 	return []health.Condition{{Name: "etcd accepts writes", Timeout: alarmTimeout, Check: func(ctx context.Context) error {
 		st, err := e.EtcdMember(ctx, members[0].Name)
 		if err == nil && slices.ContainsFunc(st.Errors, LacksSpace) {
-			return remedy.With(errors.New("etcd has no space left (alarm NOSPACE)"), "%s", FreeEtcd(e.Cluster.Spec.Path))
+			return remedy.With(errors.New("etcd has no space left (alarm NOSPACE)"), "reclaim space: clusterctl etcd defrag %s", e.Cluster.Spec.Path)
 		}
 		return nil
 	}}}
@@ -242,7 +242,7 @@ func readySince(n *corev1.Node, kubelet observe.Start, previous string) error {
 	if said.After(began) || said.Equal(began) && (kubelet.For > stable || upgraded) {
 		return nil
 	}
-	return fmt.Errorf("the kubelet started at %s and has not yet reported the node as Ready", began.UTC().Format(time.TimeOnly))
+	return fmt.Errorf("the kubelet started at %s UTC and has not yet reported the node as Ready", began.UTC().Format(time.TimeOnly))
 }
 
 // NodeRestarted: a node on which something was restarted is Ready again, and its service proxy works. Where a run was

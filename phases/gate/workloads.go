@@ -85,7 +85,7 @@ func explain(ctx context.Context, e *engine.Env, read reader, namespace, name st
 	}
 	for _, p := range podsOf(ctx, e.Kube, read, namespace, name) {
 		if why := podTrouble(p); why != "" {
-			lines = append(lines, fmt.Sprintf("pod %s/%s on %s: %s%s", p.Namespace, p.Name, cmp.Or(p.Spec.NodeName, "no node"), why, lastWarning(ctx, e.Kube, p)))
+			lines = append(lines, fmt.Sprintf("pod %s/%s (node %s): %s%s", p.Namespace, p.Name, cmp.Or(p.Spec.NodeName, "not assigned"), why, lastWarning(ctx, e.Kube, p, why)))
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -231,7 +231,7 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 			lost++
 		case p.DeletionTimestamp != nil:
 		case why != "" && trouble == "":
-			trouble = fmt.Sprintf(": pod %s: %s", p.Name, why)
+			trouble = fmt.Sprintf("; pod %s: %s", p.Name, why)
 		case why == "" && readyNodes[p.Spec.NodeName] && p.Status.Phase == corev1.PodRunning:
 			good++
 		}
@@ -282,13 +282,16 @@ func failed(ctx context.Context, e *engine.Env, namespace, name string) error {
 }
 
 // lastWarning is the newest warning of a pod's events, such as what its probe said; empty: there is none.
-func lastWarning(ctx context.Context, api kubernetes.Interface, p corev1.Pod) string {
+func lastWarning(ctx context.Context, api kubernetes.Interface, p corev1.Pod, known string) string {
 	events, err := api.CoreV1().Events(p.Namespace).List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,involvedObject.uid=" + string(p.UID)})
 	if err != nil || len(events.Items) == 0 {
 		return ""
 	}
 	newest := slices.MaxFunc(events.Items, func(a, b corev1.Event) int { return a.LastTimestamp.Compare(b.LastTimestamp.Time) })
-	return "; " + newest.Message
+	if strings.Contains(known, newest.Message) {
+		return ""
+	}
+	return "; last warning: " + newest.Message
 }
 
 // podTrouble is what keeps a pod from being ready: a container that waits, or the condition that says

@@ -51,7 +51,7 @@ type history []*release.Release
 func readHistory(api *kube.Client, r resource.Release) (history, error) {
 	stored, err := store(api, r.Namespace).History(r.Name)
 	if err != nil && !errors.Is(err, driver.ErrReleaseNotFound) {
-		return nil, fmt.Errorf("read the history of release %s: %w", r.Title(), err)
+		return nil, fmt.Errorf("cannot read the history of release %s: %w", r.Title(), err)
 	}
 	var out history
 	for _, s := range stored {

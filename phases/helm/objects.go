@@ -63,7 +63,7 @@ func find(ctx context.Context, api *kube.Client, o *unstructured.Unstructured) (
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("get %s: %w", resource.Manifest{Object: o}.Title(), err)
+		return nil, fmt.Errorf("cannot get %s: %w", resource.Manifest{Object: o}.Title(), err)
 	}
 	return live, nil
 }

@@ -166,7 +166,7 @@ func (r *renderer) verify(ctx context.Context) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.why != "" {
-		return nil, fmt.Errorf("the release that Helm stored does not match the spec (%s)", c.why)
+		return nil, fmt.Errorf("the release that Helm stored does not match the spec (a new plan would still show %q)", c.why)
 	}
 	var out []resource.Resource
 	for _, o := range slices.DeleteFunc(c.deployed.objects, selfDeleting) {

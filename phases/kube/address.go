@@ -50,5 +50,8 @@ func holder(kept *networkingv1.IPAddress) string {
 	if p == nil {
 		return "an IPAddress that belongs to no Service"
 	}
+	if p.Resource == "services" {
+		return fmt.Sprintf("Service %s/%s", p.Namespace, p.Name)
+	}
 	return fmt.Sprintf("%s %s/%s", p.Resource, p.Namespace, p.Name)
 }

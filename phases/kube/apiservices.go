@@ -30,7 +30,7 @@ var apiServices = schema.GroupVersionResource{Group: "apiregistration.k8s.io", V
 func (c *Client) DeadAPIs(ctx context.Context) ([]DeadAPI, error) {
 	list, err := c.dynamic.Resource(apiServices).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list APIServices: %w", err)
+		return nil, fmt.Errorf("cannot list APIServices: %w", err)
 	}
 	var out []DeadAPI
 	for _, o := range list.Items {
@@ -51,7 +51,7 @@ func (c *Client) DeadAPIs(ctx context.Context) ([]DeadAPI, error) {
 func (c *Client) StuckNamespaces(ctx context.Context) ([]string, error) {
 	list, err := c.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list namespaces: %w", err)
+		return nil, fmt.Errorf("cannot list namespaces: %w", err)
 	}
 	var out []string
 	for _, n := range list.Items {
@@ -76,7 +76,7 @@ type Deaf struct {
 func (c *Client) DeafAPIs(ctx context.Context) ([]Deaf, error) {
 	list, err := c.dynamic.Resource(apiServices).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list APIServices: %w", err)
+		return nil, fmt.Errorf("cannot list APIServices: %w", err)
 	}
 	var out []Deaf
 	for _, o := range list.Items {
@@ -115,7 +115,7 @@ func (c *Client) Trusting(ctx context.Context, former, present []byte) ([]string
 	for _, resource := range trusting {
 		list, err := c.dynamic.Resource(resource).List(ctx, metav1.ListOptions{})
 		if err != nil {
-			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
+			return nil, fmt.Errorf("cannot list %s: %w", resource.Resource, err)
 		}
 		for _, o := range list.Items {
 			if slices.ContainsFunc(bundles(o.Object), func(b []byte) bool { return overlap(b, former) && !overlap(b, present) }) {

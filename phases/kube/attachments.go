@@ -20,7 +20,7 @@ type Attachment struct {
 func Attachments(ctx context.Context, api kubernetes.Interface, on func(node string) bool) ([]Attachment, error) {
 	list, err := api.StorageV1().VolumeAttachments().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list VolumeAttachments: %w", err)
+		return nil, fmt.Errorf("cannot list VolumeAttachments: %w", err)
 	}
 	var out []Attachment
 	for _, a := range list.Items {
@@ -33,7 +33,7 @@ func Attachments(ctx context.Context, api kubernetes.Interface, on func(node str
 	}
 	drivers, err := api.StorageV1().CSIDrivers().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list CSIDrivers: %w", err)
+		return nil, fmt.Errorf("cannot list CSIDrivers: %w", err)
 	}
 	orphaned := false
 	for i, a := range out {
@@ -45,7 +45,7 @@ func Attachments(ctx context.Context, api kubernetes.Interface, on func(node str
 	}
 	nodes, err := api.StorageV1().CSINodes().List(ctx, metav1.ListOptions{}) // not every driver has an object of its own
 	if err != nil {
-		return nil, fmt.Errorf("list CSINodes: %w", err)
+		return nil, fmt.Errorf("cannot list CSINodes: %w", err)
 	}
 	for i, a := range out {
 		out[i].Orphaned = a.Orphaned && !slices.ContainsFunc(nodes.Items, func(n storagev1.CSINode) bool {

@@ -14,7 +14,7 @@ import (
 func ClaimUsers(ctx context.Context, api kubernetes.Interface, claim corev1.ObjectReference) ([]corev1.Pod, error) {
 	pods, err := api.CoreV1().Pods(claim.Namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list pods of namespace %s: %w", claim.Namespace, err)
+		return nil, fmt.Errorf("cannot list pods of namespace %s: %w", claim.Namespace, err)
 	}
 	return slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool {
 		return !slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {

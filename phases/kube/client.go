@@ -167,7 +167,7 @@ func (c *Client) resource(o *unstructured.Unstructured) (dynamic.ResourceInterfa
 	gvk := o.GroupVersionKind()
 	m, err := c.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
 	if err != nil {
-		return nil, fmt.Errorf("find %s: %w", gvk, err)
+		return nil, fmt.Errorf("cannot find %s: %w", gvk, err)
 	}
 	if m.Scope.Name() == meta.RESTScopeNameNamespace {
 		return c.dynamic.Resource(m.Resource).Namespace(o.GetNamespace()), nil

@@ -23,7 +23,7 @@ var definitions = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Ver
 func (c *Client) CustomAPIs(ctx context.Context) ([]CustomAPI, error) {
 	list, err := c.dynamic.Resource(definitions).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list custom resource definitions: %w", err)
+		return nil, fmt.Errorf("cannot list custom resource definitions: %w", err)
 	}
 	var out []CustomAPI
 	for _, o := range list.Items {
@@ -44,7 +44,7 @@ func (c *Client) CustomAPIs(ctx context.Context) ([]CustomAPI, error) {
 func (c *Client) Defines(ctx context.Context, o *unstructured.Unstructured) (bool, error) {
 	list, err := c.dynamic.Resource(definitions).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return false, fmt.Errorf("list custom resource definitions: %w", err)
+		return false, fmt.Errorf("cannot list custom resource definitions: %w", err)
 	}
 	want := o.GroupVersionKind()
 	return slices.ContainsFunc(list.Items, func(d unstructured.Unstructured) bool {

@@ -139,7 +139,7 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 	if _, refused := errors.AsType[*apierrors.StatusError](err); refused {
 		fact := ownedFact(live, wanted, managerOf(m, live), m.Digest())
 		if fact.Digest != m.Digest() && isWrong(err) {
-			fact.Rejected, fact.Detail = true, Refuses+Discreet(m, err).Error()
+			fact.Rejected, fact.Detail = true, Refuses+strings.TrimPrefix(Discreet(m, err).Error(), Refuses)
 		}
 		return fact
 	}

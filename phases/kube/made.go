@@ -186,7 +186,7 @@ func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resour
 	case err == nil:
 		listed = slices.Collect(maps.Values(list.Data))
 	case !apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("read the inventory in ConfigMap %s: %w", recordName, err)
+		return nil, fmt.Errorf("cannot read the inventory in ConfigMap %s: %w", recordName, err)
 	}
 	var wanted []string
 	for _, w := range want {
@@ -257,7 +257,7 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 		return new(resource.Present("already deleted, but still listed in the inventory ConfigMap " + recordName)), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Holding("the object's contents (not checked, because its API is unavailable: " + err.Error() + ")")), nil
+		return new(resource.Holding("any data that the object holds (not checked: " + err.Error() + ")")), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}
@@ -288,7 +288,7 @@ func (c *Client) find(ctx context.Context, o resource.NoObject) (*unstructured.U
 		err = c.unserved(kind, name)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("find %s: %w", kind, err)
+		return nil, nil, fmt.Errorf("cannot find %s: %w", kind, err)
 	}
 	if m.Scope.Name() != meta.RESTScopeNameNamespace {
 		namespace = ""
@@ -306,7 +306,7 @@ func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, 
 		if err != nil || len(claims.Items) == 0 {
 			return "everything in the namespace", err
 		}
-		return fmt.Sprintf("everything in the namespace, including the volumes of %d PVCs", len(claims.Items)), nil
+		return fmt.Sprintf("everything in the namespace, including its PVCs (%d) and their volumes", len(claims.Items)), nil
 	case "PersistentVolumeClaim", "PersistentVolume":
 		return "the contents of the volume", nil
 	case "StorageClass.storage.k8s.io":
@@ -326,7 +326,7 @@ func (c *Client) volumesOf(ctx context.Context, class string) (string, error) {
 	if len(of) == 0 {
 		return "", err
 	}
-	return "the volumes of PVCs " + strings.Join(firstOf(of), ", ") + ", which still need this StorageClass's provisioner", nil
+	return "volumes that still need this StorageClass's provisioner (PVCs: " + strings.Join(firstOf(of), ", ") + ")", nil
 }
 
 // Volumes returns the claims of a class's volumes that are in a phase and whose data goes with their claims: released ones are

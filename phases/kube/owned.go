@@ -20,7 +20,7 @@ func AppliedFields(live *unstructured.Unstructured, manager string) (*unstructur
 			continue
 		}
 		if err := json.Unmarshal(e.FieldsV1.Raw, &fields); err != nil {
-			return nil, fmt.Errorf("read managedFields: %w", err)
+			return nil, fmt.Errorf("cannot read managedFields: %w", err)
 		}
 	}
 	ours := &unstructured.Unstructured{Object: ownPart(live.Object, fields).(map[string]any)}

@@ -27,7 +27,7 @@ func (c *Client) refusal(ctx context.Context, m resource.Manifest, missing error
 		return nil
 	}
 	if _, err := c.apply(ctx, marked(m.Object, nil), managerOf(m, nil), []string{metav1.DryRunAll}); isWrong(err) {
-		return &resource.Fact{Rejected: true, Detail: Refuses + Discreet(m, err).Error()}
+		return &resource.Fact{Rejected: true, Detail: Refuses + strings.TrimPrefix(Discreet(m, err).Error(), Refuses)}
 	}
 	return nil
 }

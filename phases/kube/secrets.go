@@ -31,7 +31,7 @@ func (c *Client) RewriteSecrets(ctx context.Context) (n int, err error) {
 			continue
 		}
 		if err != nil {
-			return n, fmt.Errorf("list Secrets: %w", err)
+			return n, fmt.Errorf("cannot list Secrets: %w", err)
 		}
 		for _, s := range page.Items {
 			_, err := c.CoreV1().Secrets(s.Namespace).Update(ctx, &s, metav1.UpdateOptions{FieldManager: FieldManager})
@@ -77,7 +77,7 @@ func (c *Client) KeptTokens(ctx context.Context, keys []byte) (out []string, err
 	}
 	list, err := c.CoreV1().Secrets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "type=" + string(corev1.SecretTypeServiceAccountToken)})
 	if err != nil {
-		return nil, fmt.Errorf("list tokens of service accounts: %w", err)
+		return nil, fmt.Errorf("cannot list tokens of service accounts: %w", err)
 	}
 	for _, s := range list.Items {
 		var by struct {

@@ -15,7 +15,7 @@ func (c *Client) RenewTokens(ctx context.Context, namespace, account string) err
 	// A consistent list waits up to 100 ms for the watch cache. The cache already has the pods that predate the account.
 	list, err := c.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{ResourceVersion: "0", FieldSelector: "spec.serviceAccountName=" + account})
 	if err != nil {
-		return fmt.Errorf("list pods: %w", err)
+		return fmt.Errorf("cannot list pods: %w", err)
 	}
 	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return !readsTrust(p) || p.DeletionTimestamp != nil })
 	if len(pods) == 0 {
@@ -27,7 +27,7 @@ func (c *Client) RenewTokens(ctx context.Context, namespace, account string) err
 	}
 	sets, err := c.AppsV1().ReplicaSets(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("list replica sets: %w", err)
+		return fmt.Errorf("cannot list replica sets: %w", err)
 	}
 	restarted := map[Workload]bool{}
 	for _, p := range pods {

@@ -49,11 +49,11 @@ func (c *Client) Distrusting(ctx context.Context, authorities []byte, moment tim
 	}
 	pods, err := c.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
 	if err != nil {
-		return nil, fmt.Errorf("list pods: %w", err)
+		return nil, fmt.Errorf("cannot list pods: %w", err)
 	}
 	sets, err := c.AppsV1().ReplicaSets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list replica sets: %w", err)
+		return nil, fmt.Errorf("cannot list replica sets: %w", err)
 	}
 	var out []Workload
 	for _, p := range pods.Items {
@@ -72,7 +72,7 @@ func (c *Client) Distrusting(ctx context.Context, authorities []byte, moment tim
 func (c *Client) trustedSince(ctx context.Context, authorities []byte) (map[string]time.Time, error) {
 	list, err := c.CoreV1().ConfigMaps(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + trustName})
 	if err != nil {
-		return nil, fmt.Errorf("list root CA ConfigMaps: %w", err)
+		return nil, fmt.Errorf("cannot list root CA ConfigMaps: %w", err)
 	}
 	out := map[string]time.Time{}
 	for _, m := range list.Items {
@@ -99,7 +99,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		return nil // they trust nobody until an API server has made it
 	}
 	if err != nil {
-		return fmt.Errorf("read the CAs of extension API servers: %w", err)
+		return fmt.Errorf("cannot read the CAs of extension API servers: %w", err)
 	}
 	former := false
 	for key, authorities := range map[string][]byte{"client-ca-file": clients, "requestheader-client-ca-file": proxies} {
@@ -126,7 +126,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
 		return fmt.Errorf("cannot remove the previous CA from extension API servers: %w", err)
 	}
-	return errors.New("waiting for extension API servers to drop the previous CA")
+	return errors.New("the removal of the previous CA is not confirmed yet")
 }
 
 // readsTrust reports whether a pod is given the object, as all are that may ask the API.

@@ -77,11 +77,11 @@ const (
 func mandatory(ctx context.Context, api kubernetes.Interface, resources []schema.GroupResource) ([]Webhook, error) {
 	validators, err := api.AdmissionregistrationV1().ValidatingWebhookConfigurations().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list validating webhooks: %w", err)
+		return nil, fmt.Errorf("cannot list validating webhooks: %w", err)
 	}
 	mutators, err := api.AdmissionregistrationV1().MutatingWebhookConfigurations().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list mutating webhooks: %w", err)
+		return nil, fmt.Errorf("cannot list mutating webhooks: %w", err)
 	}
 	var all []Webhook
 	add := func(kind, configuration, name string, policy *admissionv1.FailurePolicyType, client admissionv1.WebhookClientConfig, rules []admissionv1.RuleWithOperations) {
@@ -135,7 +135,7 @@ func mayAnswer(ctx context.Context, api kubernetes.Interface, server string) (bo
 	namespace, name, _ := strings.Cut(service, "/")
 	list, err := api.DiscoveryV1().EndpointSlices(namespace).List(ctx, metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=" + name})
 	if err != nil {
-		return false, fmt.Errorf("list endpoints of service %s: %w", service, err)
+		return false, fmt.Errorf("cannot list endpoints of service %s: %w", service, err)
 	}
 	for _, slice := range list.Items {
 		for _, e := range slice.Endpoints {

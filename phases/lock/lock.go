@@ -85,7 +85,7 @@ func (e *LostError) Error() string {
 			remedy.Text("check who holds the lock: clusterctl unlock SPEC; then run the same command again to continue"))
 	}
 	return fmt.Sprintf("the connection to the control plane was lost, so the run stopped: %v; %s", e.Err,
-		remedy.Text("the cluster keeps running; when the connection is restored, run the same command again to continue"))
+		remedy.Text("a lost connection does not stop the cluster; when the connection is restored, run the same command again to continue"))
 }
 
 // ExitCode is what the program ends with, whatever else went wrong over a link that is gone.
@@ -106,7 +106,7 @@ func Take(ctx context.Context, hosts []host.Host, who state.Holder, o Options) (
 	o.Silence, o.Lease = timescale.Of(ctx, o.Silence), timescale.Of(ctx, o.Lease)
 	text, err := json.Marshal(who)
 	if err != nil {
-		return nil, nil, fmt.Errorf("lock: %w", err)
+		return nil, nil, fmt.Errorf("cannot lock: %w", err)
 	}
 	work, cancel := context.WithCancelCause(ctx)
 	held := &Held{need: o.Need, cancel: cancel, hosts: hosts, who: string(text), options: o}

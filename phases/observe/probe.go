@@ -138,8 +138,8 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 }
 
 // Unremembered is the Detail of an artifact whose digest was computed, since none was remembered
-// in this boot of the host.
-const Unremembered = "not remembered in this boot"
+// in this boot of the host. A plan shows the text only if the artifact differs.
+const Unremembered = "checksum, mode or owner differs"
 
 // hashScript prints "SUM *PATH" for each file, by the program that uses the processor's
 // instructions for it where there is one.

@@ -264,6 +264,6 @@ func (v *View) noteFormer() {
 		}
 	}
 	if len(names) > 0 {
-		v.Notes = append(v.Notes, fmt.Sprintf("%s is unreachable, so its old etcd data will not be replaced; etcd must not start there again with the old data", strings.Join(names, ", ")))
+		v.Notes = append(v.Notes, fmt.Sprintf("the old etcd data on unreachable hosts (%s) will not be replaced; make sure that etcd does not start there again with that data", strings.Join(names, ", ")))
 	}
 }

@@ -185,7 +185,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		for _, m := range under {
 			titles = append(titles, m.Title())
 		}
-		v.Notes = append(v.Notes, fmt.Sprintf("the rotation of the %s is not finished; %s", strings.Join(titles, " and the "), remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
+		v.Notes = append(v.Notes, fmt.Sprintf("a rotation is not finished (%s); %s", strings.Join(titles, ", "), remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
 	}
 	for _, name := range c.Foreign {
 		v.Notes = append(v.Notes, fmt.Sprintf("add-on %s was installed outside clusterctl and will be left unchanged", name))

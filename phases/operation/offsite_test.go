@@ -73,7 +73,7 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	}
 
 	_, err = o.backups().Locate("s3://latest")
-	requireErrorText(t, err, "; set CLUSTERCTL_AGE_IDENTITY to an age private key that matches spec.state.ageRecipients as it was at the time of the backup")
+	requireErrorText(t, err, "; set CLUSTERCTL_AGE_IDENTITY to an age private key whose public key was in spec.state.ageRecipients when the backup was taken")
 	o.State.Sealed.Identities = func() ([]age.Identity, error) { return []age.Identity{identity}, nil }
 	path, err := o.backups().Locate("s3://latest")
 	must(err)

@@ -97,7 +97,7 @@ func TestUpTellsWhenPodsCannotLookUpOutsideNames(t *testing.T) {
 		if isolated {
 			hosts.Isolate()
 		}
-		if _, err := o.Up(t.Context()); err != nil || p.warned("cannot resolve external names", "; list working name servers in spec.network.upstreamDNS, and run: clusterctl up "+o.Spec.Path) != isolated {
+		if _, err := o.Up(t.Context()); err != nil || p.warned("cannot resolve external names", "; set spec.network.upstreamDNS to working name servers, then run: clusterctl up "+o.Spec.Path) != isolated {
 			t.Errorf("isolated %v: error %v, events %+v", isolated, err, p.events)
 		}
 	}
@@ -290,13 +290,13 @@ func TestWhatTheRequestCannotMeanIsRefused(t *testing.T) {
 func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Fill()
-	free := "if etcd is full, reclaim space: clusterctl etcd defrag " + o.Spec.Path
+	free := "reclaim space: clusterctl etcd defrag " + o.Spec.Path
 	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), `waiting for "etcd accepts writes": `) || !strings.HasSuffix(err.Error(), "; "+free) {
 		t.Errorf("up: %v", err)
 	}
 	found, err := o.Doctor(t.Context())
 	if err != nil || !slices.ContainsFunc(found.Findings, func(f finding.Finding) bool {
-		return f.Host == cp && strings.Contains(f.Message, "alarm:NOSPACE") && string(f.Remedy) == free
+		return f.Host == cp && strings.Contains(f.Message, "alarm:NOSPACE") && string(f.Remedy) == "if etcd is full, "+free
 	}) {
 		t.Errorf("doctor: %v, %v", found.Findings, err)
 	}

@@ -110,7 +110,7 @@ func (v View) Unsure() error {
 	if n == 0 {
 		return skipped
 	}
-	return errors.Join(skipped, fmt.Errorf("cannot determine drift: %d resources could not be inspected", n))
+	return errors.Join(skipped, fmt.Errorf("cannot determine drift: %d of the resources could not be inspected", n))
 }
 
 // Verdict is nil when nothing that was found stands in the way.

@@ -90,7 +90,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err = (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err == nil {
 		t.Fatal("two containers have one address")
 	}
-	saysAt(t, o, err.Error(), "; remove the old host from the spec and run \"up\" before you add the new host")
+	saysAt(t, o, err.Error(), "; run \"up\" with neither host in the spec to remove the old host; then add the new host")
 }
 
 func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
@@ -149,7 +149,7 @@ func TestDoctorSaysWhatHelpsWhereAProgramDoesNotRun(t *testing.T) {
 	found := o.problems(v, seen, []finding.Finding{{Host: "b"}})
 	for i, want := range []string{
 		"read the host's log: clusterctl ssh SPEC a --root -- journalctl -n 50",
-		"start the stopped components: clusterctl up SPEC",
+		"apply the pending changes: clusterctl up SPEC",
 	} {
 		saysAt(t, o, string(found[i].Remedy), want)
 	}

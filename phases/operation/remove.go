@@ -47,7 +47,7 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 		}
 		if by := takers(c, l); len(by) > 0 && c.Spec.Spec.Provider.Local != nil {
 			return remedy.Refuse("%s: host %s reuses the address of %s; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
-				remedy.Text("remove the old host from the spec and run \"up\" before you add the new host"))
+				remedy.Text("run \"up\" with neither host in the spec to remove the old host; then add the new host"))
 		}
 	}
 	if len(missing) > 0 {
@@ -76,9 +76,9 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Observed) {
 	for _, l := range v.Prepared.Cluster.Leaving {
-		note := l.Host.Name + " will be removed from etcd and Kubernetes; its services will keep running, because the cluster state has no SSH address for the host"
+		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because the cluster state has no SSH address for the host"
 		if err := seen.Away[l.Host.Name]; err != nil {
-			note = fmt.Sprintf("%s will be removed from etcd and Kubernetes; its services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
+			note = fmt.Sprintf("%s will be removed from the cluster; its systemd services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
 		}
 		if l.Away && seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Detail == "" { // else only its node object is left, which the plan explains
 			v.Notes = append(v.Notes, note)

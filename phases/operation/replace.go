@@ -115,7 +115,7 @@ func (r Replacement) keepOthers(v *View) {
 	for i, c := range v.Provider {
 		if r.Host != "" && c.Kind == "host" && c.Verb == provision.Replace && c.Name != r.Host {
 			v.Provider[i].Verb = provision.Keep
-			v.Notes = append(v.Notes, fmt.Sprintf("%s also needs to be replaced: the spec changes its %s", c.Name, c.Detail))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s also needs to be replaced, because its machine differs from the spec: %s", c.Name, c.Detail))
 		}
 	}
 }

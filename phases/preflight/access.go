@@ -64,8 +64,8 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete it and restore a backup "+
-			"(this creates a new machine): clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
+		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete it at the provider and restore a backup "+
+			"(the restore recreates the machine): clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
 	case lost:
 		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, replace it in the spec, "+
 			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
@@ -80,7 +80,7 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 func privilege(in Input) []Finding {
 	var out []Finding
 	for _, h := range in.Inventory.Hosts {
-		const do = "log in as root, or let sudo run all commands for the login user"
+		const do = "log in as root, or allow the login user to run all commands with sudo"
 		if err := in.Errors[h.Name]; errors.Is(err, host.ErrPrivilege) {
 			out = append(out, refusal(h.Name, err, do))
 		}

@@ -119,7 +119,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}},
 			{"cp2", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}}}},
 		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"delete it and restore a backup (this creates a new machine): clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"delete it at the provider and restore a backup (the restore recreates the machine): clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, down)(in)
@@ -147,7 +147,7 @@ func TestAccess(t *testing.T) {
 			}
 		}, []found{{"cp1", "privilege", SeverityError, []string{"sudo needs a password", "set sudoPassword"}}, {"w1", "privilege", SeverityError, nil}, {"w2", "privilege", SeverityError, nil}}},
 		{"not root", onW1(func(r *observe.Report) { r.UID = "1000" }),
-			w1Error("privilege", "uid 1000", "log in as root, or let sudo run all commands")},
+			w1Error("privilege", "uid 1000", "log in as root, or allow the login user to run all commands with sudo")},
 		{"sshd forwards nothing", onW1(func(r *observe.Report) {
 			r.Forwarding = []observe.Forwarding{{Setting: "allowtcpforwarding", Value: "no", Where: "/etc/ssh/sshd_config.d/00-hard.conf:1"}}
 		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "set AllowTcpForwarding local in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd")},
@@ -184,7 +184,7 @@ func TestIdentity(t *testing.T) {
 		{"another etcd cluster", func(in *Input) {
 			as("w1", ours)(in)
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
-		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches this etcd cluster")},
+		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches the etcd data on the host")},
 		{"an etcd cluster that never started", with(func(id *linux.IdentityFile) { id.EtcdClusterID = "def" }), nil},
 		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if the machine is host w1 of this cluster", "uid-1")},
 		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if the machine is host w1")},
@@ -237,7 +237,7 @@ func TestForeignData(t *testing.T) {
 			w1Error("runtime", "/usr/lib/systemd/system/docker.service", "remove the packages (containerd, containerd.io")},
 		{"a containerd that was started by hand", holds("", "/run/containerd/containerd.sock"), w1Error("runtime", "/run/containerd/containerd.sock")},
 		{"mirrors in the former way", onW1(func(r *observe.Report) { r.Mirrors = []string{"/etc/containerd/conf.d/m.toml"} }),
-			w1Error("runtime", "/etc/containerd/conf.d/m.toml sets mirrors", "move the mirrors from that file to spec.registries")},
+			w1Error("runtime", "mirror settings in /etc/containerd/conf.d/m.toml", "move the mirror settings to spec.registries")},
 		{"our own containerd", func(in *Input) {
 			holds("", "/run/containerd/containerd.sock")(in)
 			onW1(func(r *observe.Report) {
@@ -354,7 +354,7 @@ func TestModulesAndPrograms(t *testing.T) {
 		{"conntrack", lacks("nf_conntrack"), w1Error("conntrack")},
 		{"vxlan", lacks("vxlan"), w1Error("vxlan")},
 		{"vxlan in a container", func(in *Input) { lacks("vxlan")(in); onW1(func(r *observe.Report) { r.Container = "oci" })(in) },
-			w1Error("vxlan", "load it on the container's host machine: modprobe vxlan")},
+			w1Error("vxlan", "load the module on the container's host machine: modprobe vxlan")},
 		{"vxlan without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; lacks("vxlan")(in) }, nil},
 		{"no nft", onW1(func(r *observe.Report) { r.NFT = "" }),
 			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or rebuild the bundle on Debian or Ubuntu: clusterctl bundle build --kubernetes v1.37.3")},
@@ -386,7 +386,7 @@ func TestModulesAndPrograms(t *testing.T) {
 			{"w2", "runtime-classes", SeverityWarning, []string{"gvisor"}}, {"w2", "runtime-classes", SeverityWarning, []string{"second cannot start: the binary /usr/sbin/runc"}},
 		}},
 		{"no ipset", network("flannel", "ipvs", without("ipset")),
-			w1Error("ipvs", "requires ipset", "apt-get install ipset")},
+			w1Error("ipvs", "ipset is missing from the host and the bundle", "apt-get install ipset")},
 	})
 }
 
@@ -397,8 +397,8 @@ func TestSwap(t *testing.T) {
 	const active, fstab, zram = "active /dev/sda2 partition 999 0 -2", "fstab UUID=1 none swap sw 0 0", "unit dev-zram0.swap"
 	runCases(t, []checkCase{
 		{"now and at boot", has("", active, fstab, zram),
-			w1Warning("swap", "swap: /dev/sda2;", "next boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "no action needed: swap will be disabled automatically")},
-		{"only at boot", has("", zram), w1Warning("swap", "swap: none", "dev-zram0.swap")},
+			w1Warning("swap", "active now: /dev/sda2;", "at boot: fstab UUID=1 none swap sw 0 0, unit dev-zram0.swap", "no action needed: swap will be disabled automatically")},
+		{"only at boot", has("", zram), w1Warning("swap", "active now: none", "dev-zram0.swap")},
 		{"a container cannot disable it", has("oci", active),
 			w1Error("swap", "/dev/sda2", "disable swap on the container's host machine (swapoff -a)")},
 		{"a container's fstab means nothing", has("oci", fstab), nil},
@@ -478,7 +478,7 @@ func TestClocks(t *testing.T) {
 		{"operator 4 minutes ahead of all hosts", all(-4 * time.Minute),
 			[]found{{"", "clock", SeverityWarning, []string{"4m0s behind", "correct the local machine's clock"}}}},
 		{"one host 10 minutes behind the others", onW1(off(-10 * time.Minute)),
-			w1Error("clock", "10m0s behind", "other hosts", "check that the time service can reach its servers on UDP port 123; with systemd-timesyncd: timedatectl timesync-status; with chrony")},
+			w1Error("clock", "10m0s behind", "exceeds the limit of 30s", "check that the time service can reach its servers on UDP port 123; with systemd-timesyncd: timedatectl timesync-status; with chrony")},
 		{"the same without a time service", onW1(func(r *observe.Report) { off(-10 * time.Minute)(r); r.TimeSync = false }), []found{
 			{"w1", "clock", SeverityError, []string{"enable time synchronization: timedatectl set-ntp true"}}, {"w1", "time-sync", SeverityWarning, nil}}},
 		{"host in 2012", onW1(func(r *observe.Report) {

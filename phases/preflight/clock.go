@@ -64,7 +64,7 @@ func clockOf(m machine, reference time.Duration, apart bool) []Finding {
 	case beyond(r.Offset, r.OffsetError, maxOffset):
 		return failure(do, "the host's clock is %s the local machine's clock, so certificates could be rejected as not yet valid or expired", offset(r.Offset))
 	case apart && beyond(distance, r.OffsetError, maxSpread/2):
-		return failure(do, "the clock is %s the other hosts' clocks; the maximum skew between hosts is %s", offset(distance), maxSpread)
+		return failure(do, "the clock is %s the median of the hosts' clocks; the skew between the hosts exceeds the limit of %s", offset(distance), maxSpread)
 	case beyond(distance, r.OffsetError, noticeable):
 		return warning(do, "the clock is %s the other hosts' clocks", offset(distance))
 	}

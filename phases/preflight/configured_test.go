@@ -39,7 +39,7 @@ func TestDropIns(t *testing.T) {
 				"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/10-kubeadm.conf && systemctl daemon-reload")},
 		{"an administrator's user", merged(own, "", "User", "kube", "kubelet.service"), w1Error("drop-ins", "User=kube", "mv "+own+" "+own+".off && systemctl daemon-reload")},
 		{"of all services", merged(all, "", "ProtectSystem", "strict", "etcd.service", "kubelet.service"),
-			w1Error("drop-ins", "ProtectSystem=strict", "for u in etcd.service kubelet.service; do", "/etc/systemd/system/$u.d/a.conf; done")},
+			w1Error("drop-ins", "ProtectSystem=strict", "/etc/systemd/system/etcd.service.d/a.conf && ", "/etc/systemd/system/kubelet.service.d/a.conf && ")},
 		{"a condition", condition, w1Error("drop-ins", "ConditionPathExists=/mnt/data", "ignorePreflight: [drop-ins]")},
 		{"a condition that holds", runs(condition), w1Warning("drop-ins", "ConditionPathExists=/mnt/data")},
 		{"another command, running", runs(merged(own, "", "ExecStart", "/bin/x", "kubelet.service")), w1Error("drop-ins", "/bin/x")},
@@ -85,7 +85,9 @@ func TestKernelSettingsAfterTheNextBoot(t *testing.T) {
 	}
 	const forward, all = "net.ipv4.ip_forward", "net.ipv4.conf.all.forwarding"
 	conf := []observe.Setting{{File: "/etc/sysctl.conf", Line: 28, Name: forward, Value: "0"}}
-	wins := func(words ...string) []found { return w1Error("sysctl", append(words, "must be 1, but would change to 0")...) }
+	wins := func(words ...string) []found {
+		return w1Error("sysctl", append(words, "must be 1, but would change to 0")...)
+	}
 	// What the first nine lead to was seen with systemd-sysctl 252 and sysctl 4.0.2.
 	runCases(t, []checkCase{
 		{"a baseline that sorts behind", has(file("zzz-baseline.conf", "a.b", "2", forward, "0")),

@@ -94,7 +94,7 @@ func (f fileSystem) shortage(m machine) []Finding {
 }
 
 func deleteFiles(mount string) remedy.Text {
-	return remedy.Textf("delete unused files; find them with: du --inodes -x %s | sort -n | tail", mount)
+	return remedy.Textf("delete unused files; to list the directories with the most files: du --inodes -x %s | sort -n | tail", mount)
 }
 
 // blocks reports whether a shortage stops the run. A host that is already in the cluster must not block repairs, unless
@@ -121,8 +121,12 @@ func pressure(m machine) []Finding {
 		}
 		total, free, mount := m.report.DiskKiB[dir]*1024, max(m.report.DiskFreeKiB[dir]*1024-pending, 0), m.report.DiskMount[dir]
 		if least := total / 100 * percent; free < least {
-			return find(freeSpace, "%s of %s left on %s; the kubelet reports DiskPressure and evicts pods if less than %d%% (%s) is free",
-				size(free), size(total), mount, percent, size(least))
+			when := ""
+			if pending > 0 {
+				when = " after the installation"
+			}
+			return find(freeSpace, "%s of %s left on %s%s; the kubelet reports DiskPressure and evicts pods if less than %d%% (%s) is free",
+				size(free), size(total), mount, when, percent, size(least))
 		}
 		if inodes, percent := m.report.Inodes[dir], min(threshold, 5); inodes.Free < inodes.Total/100*percent {
 			return find(deleteFiles(mount), "%d of %d inodes left on %s; the kubelet reports DiskPressure and evicts pods if less than %d%% are free",

@@ -86,10 +86,5 @@ func withoutDropIn(d observe.DropIn) remedy.Text {
 		dir := path.Join(components.UnitDir, u+".d")
 		hide = append(hide, fmt.Sprintf("mkdir -p %s && ln -s /dev/null %s/%s", dir, dir, name))
 	}
-	if len(hide) > 1 {
-		dir := components.UnitDir + "/$u.d"
-		hide = []string{fmt.Sprintf("for u in %s; do mkdir -p %s && ln -s /dev/null %s/%s; done",
-			strings.Join(d.Units, " "), dir, dir, name)}
-	}
-	return remedy.Textf("run on the host: %s && systemctl daemon-reload", hide[0])
+	return remedy.Textf("run on the host: %s && systemctl daemon-reload", strings.Join(hide, " && "))
 }

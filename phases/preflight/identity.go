@@ -41,7 +41,7 @@ func identity(m machine) []Finding {
 		return failure(do, "the machine at this address is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
-		return failure("restore the state directory that matches this etcd cluster; nothing was changed",
+		return failure("restore the state directory that matches the etcd data on the host; nothing was changed",
 			"the host holds data of etcd cluster %s, but the cluster state records etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
@@ -61,7 +61,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 			"an existing cluster cannot be managed without its state", path.Join(stateDir(m.in.Spec.File), name)),
 			"the cluster state is missing, but the host already belongs to %s", of)
 	}
-	return failure(otherRemedy, "the host belongs to %s; this cluster has the same name but a different uid, %s", of, m.in.ClusterUID)
+	return failure(otherRemedy, "the host belongs to another cluster with the same name (%s); the cluster state records uid %s", of, m.in.ClusterUID)
 }
 
 // stateDir is the directory of all clusters' state beside the spec.

@@ -136,7 +136,7 @@ func module(names ...string) func(machine) []Finding {
 			line, blocked := m.report.Blocked[name]
 			switch {
 			case m.container():
-				do = remedy.Textf("load it on the container's host machine: modprobe %s", name)
+				do = remedy.Textf("load the module on the container's host machine: modprobe %s", name)
 			case blocked:
 				out = append(out, failure(withoutSetting(line), "the kernel module %s is blocked: line %d of %s makes modprobe run %s",
 					name, line.Line, line.File, line.Value)...)
@@ -158,7 +158,7 @@ func (m machine) supplied(tool string) bool {
 // missingTool is the finding for a netfilter tool that neither the host nor the bundle has.
 func missingTool(m machine, tool, user string) []Finding {
 	return failure(remedy.Textf("%s; or rebuild the bundle on Debian or Ubuntu: clusterctl bundle build --kubernetes %s", m.install(tool), m.spec().Kubernetes.Version),
-		"%s requires %s, which is missing from the host and the bundle", user, tool)
+		"%s is missing from the host and the bundle, but is required by the setting spec.%s", tool, user)
 }
 
 func nftables(m machine) []Finding {
@@ -175,7 +175,7 @@ func nftables(m machine) []Finding {
 	}
 	found := missingTool(m, "nft", user)
 	if m.report.NFT != "" {
-		found[0].Message = fmt.Sprintf("nft %s is too old: %s requires %s or newer", m.report.NFT, user, netfilter.MinNFT)
+		found[0].Message = fmt.Sprintf("nft %s is too old: %s or newer is required by the setting spec.%s", m.report.NFT, netfilter.MinNFT, user)
 	}
 	return append(found, out...)
 }
@@ -272,12 +272,12 @@ func swap(m machine) []Finding {
 	switch {
 	case m.container() && len(now) > 0:
 		return failure("disable swap on the container's host machine (swapoff -a), or set spec.host.swap: allow",
-			"swap is enabled on the host machine (%s), and a container cannot disable it", strings.Join(now, ", "))
+			"this host is a container and cannot disable swap (%s) on the machine that runs it", strings.Join(now, ", "))
 	case m.container() || len(now)+len(boot) == 0:
 		return nil
 	}
 	return warning("no action needed: swap will be disabled automatically, now and for the next boot; to keep swap enabled, set spec.host.swap: allow",
-		"active swap: %s; swap enabled at the next boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
+		"swap is enabled on the host; active now: %s; activated at boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 
 func firstWord(s string) string {

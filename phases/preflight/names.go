@@ -21,7 +21,7 @@ func hostname(in Input) []Finding {
 			continue
 		}
 		out = append(out, Finding{Host: m.host.Name, Severity: SeverityWarning,
-			Message: fmt.Sprintf("the hostname is %q; the node will be named %s", m.report.Hostname, m.host.Name),
+			Message: fmt.Sprintf("the hostname %q differs from the name that the node will have, %s", m.report.Hostname, m.host.Name),
 			Remedy:  remedy.Textf("optionally run: hostnamectl set-hostname %s", m.host.Name)})
 	}
 	return out

@@ -138,7 +138,7 @@ func closedPorts(m machine) []Finding {
 		return warning(remedy.Textf("allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
 			"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
-	return warning(remedy.Textf("allow these ports from the cluster's hosts and all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
+	return warning(remedy.Textf("allow these ports from the cluster's hosts, and allow all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
 		m.spec().Network.PodCIDR, m.report.Firewall),
 		"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }

@@ -34,7 +34,7 @@ func TestEachDataFileSystemIsChecked(t *testing.T) {
 		{"nothing to install", running(false, mount("w1", "/opt", 560, unlimited)), w1Warning("disk", "560 MiB")},
 		{"an upgrade", running(true, mount("w1", "/opt", 560, unlimited)), w1Error("disk", "560 MiB")},
 		{"no inodes", mount("w1", "/var/log", 9000, observe.Inodes{Total: 65536, Free: 7}),
-			w1Error("disk", "7 inodes are free for /var/log", "delete unused files; find them with: du --inodes -x /var/log")},
+			w1Error("disk", "7 inodes are free for /var/log", "delete unused files; to list the directories with the most files: du --inodes -x /var/log")},
 		{"inodes below the eviction threshold", mount("w1", "/var/lib/kubelet", 9000, observe.Inodes{Total: 100000, Free: 4999}), w1Warning("disk", "less than 5%")},
 	})
 }

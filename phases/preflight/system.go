@@ -141,7 +141,7 @@ func kernel(m machine) []Finding {
 	}
 	for _, n := range kernelNeeds(m) {
 		if n.wanted && have.LessThan(version.Must(version.NewVersion(n.least))) {
-			return failure(n.remedy, "kernel %s is too old: %s needs %s or newer", m.report.Kernel, n.feature, n.least)
+			return failure(n.remedy, "kernel %s is too old: %s or newer is required by %s", m.report.Kernel, n.least, n.feature)
 		}
 	}
 	return nil
@@ -156,8 +156,8 @@ func isRuntime(path string) bool {
 // distribution or Docker brought would lose its containers to ours.
 func runtimes(m machine) []Finding {
 	if len(m.report.Mirrors) > 0 { // containerd runs then, and nodes are never Ready (containerd, internal/cri/config: ValidateImageConfig)
-		return failure("move the mirrors from that file to spec.registries",
-			"%s sets mirrors in a deprecated format that containerd rejects", strings.Join(m.report.Mirrors, ", "))
+		return failure("move the mirror settings to spec.registries",
+			"containerd rejects the deprecated registry mirror settings in %s", strings.Join(m.report.Mirrors, ", "))
 	}
 	if m.report.Identity.UID != "" || m.ours() {
 		return nil

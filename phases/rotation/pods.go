@@ -72,7 +72,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 
 func unreplaced(spec string, left []kube.Workload) error {
 	first := left[0]
-	return remedy.With(fmt.Errorf("old pods are still running for %s", listed(left)), "if they are not being replaced, diagnose the workload: clusterctl doctor %s --for %s/%s/%s",
+	return remedy.With(fmt.Errorf("these workloads still have old pods: %s", listed(left)), "if they are not being replaced, diagnose the workload: clusterctl doctor %s --for %s/%s/%s",
 		spec, strings.ToLower(first.Kind), first.Namespace, first.Name)
 }
 
@@ -86,7 +86,7 @@ func (o *Rotator) overtaken(context.Context) error {
 }
 
 func distrust(spec string, left []kube.Workload) error {
-	return remedy.Refuse("these pods started before the new CA was published and might not trust it: %s; %s", listed(left), remedy.Textf(
+	return remedy.Refuse("these workloads have pods that started before the new CA was published and might not trust it: %s; %s", listed(left), remedy.Textf(
 		"restart them and run the same command again, or restart them automatically: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
 }
 
@@ -104,7 +104,7 @@ func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) err
 	if len(alone) == 0 {
 		return nil
 	}
-	return remedy.Refuse("cannot automatically restart the pods of %s; %s", listed(alone), remedy.Text("delete those pods or wait for them to finish, then run the same command again"))
+	return remedy.Refuse("cannot automatically restart pods that are not part of a Deployment, DaemonSet or StatefulSet: %s; %s", listed(alone), remedy.Text("delete those pods or wait for them to finish, then run the same command again"))
 }
 
 func listed(all []kube.Workload) string {

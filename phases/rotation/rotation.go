@@ -214,7 +214,7 @@ func (o *Rotator) leftToDrop(m pki.Material) error {
 	s, _, err := o.State.Secrets()
 	if err == nil {
 		o.warn("tokens signed by the previous service account key are still accepted; %s", remedy.Textf("after %s, run: clusterctl certs rotate %s --service-account-key --drop-previous",
-			s.TokensSince().Add(tokenLife).Format("2006-01-02 15:04:05"), o.Spec.Path))
+			s.TokensSince().Add(tokenLife).UTC().Format("2006-01-02 15:04:05 UTC"), o.Spec.Path))
 	}
 	return err
 }
@@ -313,7 +313,9 @@ func (o *Rotator) stage(m pki.Material) (pki.Stage, error) {
 }
 
 // warnAlone is for a material of which no former generation is trusted: a run ended what was begun, and dropped nothing.
-func (o *Rotator) warnAlone(m pki.Material) { o.warn("%s: only the current key is trusted", m.Title()) }
+func (o *Rotator) warnAlone(m pki.Material) {
+	o.warn("%s: no key is left to drop; only the current key is trusted", m.Title())
+}
 
 // passed waits for what nobody can see from outside, and what is so after a time at the latest.
 func (o *Rotator) passed(ctx context.Context, what string, long time.Duration) error {

@@ -148,13 +148,13 @@ func TestWhoDoesNotTrustTheNewAuthorityIsNamed(t *testing.T) {
 	metrics := kube.Deaf{Name: "v1beta1.metrics.k8s.io", Namespace: "kube-system", Selector: "k8s-app=metrics-server"}
 	other := metrics
 	other.Name = "v1beta2.metrics.k8s.io"
-	const want = "the server for v1beta1.metrics.k8s.io, v1beta2.metrics.k8s.io does not trust the new front proxy CA; " +
-		"restart it: clusterctl kubectl dev.yaml -- rollout restart deployments -n kube-system -l k8s-app=metrics-server"
+	const want = "the backends of these APIServices do not trust the new front proxy CA: v1beta1.metrics.k8s.io, v1beta2.metrics.k8s.io; " +
+		"restart the backend: clusterctl kubectl dev.yaml -- rollout restart deployments -n kube-system -l k8s-app=metrics-server"
 	if err := deafError("dev.yaml", []kube.Deaf{metrics, other}); err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
-	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "of APIService v1.shop contains only the previous cluster CA; "+
-		"add the new CA to that CA bundle before you reissue the serving certificate; to print the new CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
+	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "but not the new one: APIService v1.shop; "+
+		"add the new CA to each caBundle before you reissue the backend's serving certificate; to print the new CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
 		t.Error(text)
 	}
 }

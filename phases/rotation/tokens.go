@@ -24,7 +24,7 @@ func (o *Rotator) tokensEnded(now time.Time) error {
 	if s.TokensSince().IsZero() || !now.Before(end) {
 		return nil
 	}
-	return remedy.Refuse("tokens signed by the previous key might still be in use until %s; %s", end.Format("2006-01-02 15:04:05"),
+	return remedy.Refuse("tokens signed by the previous key might still be in use until %s; %s", end.UTC().Format("2006-01-02 15:04:05 UTC"),
 		remedy.Text("run the same command after that time, or pass --immediate to invalidate the tokens now"))
 }
 

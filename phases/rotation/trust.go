@@ -50,14 +50,14 @@ func deafError(spec string, deaf []kube.Deaf) error {
 	var names, restarts []string
 	for _, d := range deaf {
 		names = append(names, d.Name)
-		restarts = append(restarts, string(remedy.Textf("restart it: clusterctl kubectl %s -- rollout restart deployments -n %s -l %s", spec, d.Namespace, d.Selector)))
+		restarts = append(restarts, string(remedy.Textf("restart the backend: clusterctl kubectl %s -- rollout restart deployments -n %s -l %s", spec, d.Namespace, d.Selector)))
 	}
 	slices.Sort(restarts)
-	return remedy.With(fmt.Errorf("the server for %s does not trust the new front proxy CA", strings.Join(names, ", ")),
+	return remedy.With(fmt.Errorf("the backends of these APIServices do not trust the new front proxy CA: %s", strings.Join(names, ", ")),
 		"%s", strings.Join(slices.Compact(restarts), "; "))
 }
 
 func formerAlone(spec string, trusting []string) string {
-	return fmt.Sprintf("the caBundle of %s contains only the previous cluster CA; %s", strings.Join(trusting, ", "), remedy.Textf(
-		"add the new CA to that CA bundle before you reissue the serving certificate; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
+	return fmt.Sprintf("these objects have a caBundle that contains the previous cluster CA but not the new one: %s; %s", strings.Join(trusting, ", "), remedy.Textf(
+		"add the new CA to each caBundle before you reissue the backend's serving certificate; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
 }

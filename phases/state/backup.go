@@ -32,14 +32,14 @@ func (d *Dir) NewBackup(name string) (*Backup, error) {
 	}
 	dir := d.file(backupsName)
 	if err := os.Mkdir(dir, dirMode); err != nil && !errors.Is(err, os.ErrExist) {
-		return nil, fmt.Errorf("create the backup directory: %w", err)
+		return nil, fmt.Errorf("cannot create the backup directory: %w", err)
 	}
 	if err := d.tighten(dir, dirMode); err != nil {
 		return nil, err
 	}
 	f, err := file.New(filepath.Join(dir, name), fileMode)
 	if err != nil {
-		return nil, fmt.Errorf("write backup: %w", err)
+		return nil, fmt.Errorf("cannot write backup: %w", err)
 	}
 	return &Backup{Pending: f, dir: d, name: name}, nil
 }
@@ -75,7 +75,7 @@ func (b *Backup) Commit(about any) (string, error) {
 		err = b.Pending.Commit()
 	}
 	if err != nil {
-		return "", fmt.Errorf("save backup %s: %w", path, errors.Join(err, b.Cleanup()))
+		return "", fmt.Errorf("cannot save backup %s: %w", path, errors.Join(err, b.Cleanup()))
 	}
 	return path, nil
 }
@@ -87,7 +87,7 @@ func (d *Dir) Backups() ([]string, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list backups: %w", err)
+		return nil, fmt.Errorf("cannot list backups: %w", err)
 	}
 	var out []string
 	for _, e := range slices.Backward(entries) {
@@ -102,7 +102,7 @@ func (d *Dir) Backups() ([]string, error) {
 func (d *Dir) RemoveBackup(path string) error {
 	for _, name := range []string{path, path + PackedSuffix, path + ".json"} {
 		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("delete backup: %w", err)
+			return fmt.Errorf("cannot delete backup: %w", err)
 		}
 	}
 	return nil

@@ -144,12 +144,12 @@ func (d *Dir) stored() ([]string, error) {
 func (d *Dir) removeShared() error {
 	names, err := d.stored()
 	if err != nil {
-		return fmt.Errorf("remove state: %w", err)
+		return fmt.Errorf("cannot remove state: %w", err)
 	}
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(last(a), last(b)) })
 	for _, name := range names {
 		if err := d.Shared.Remove(name); err != nil {
-			return fmt.Errorf("remove state: %w", err)
+			return fmt.Errorf("cannot remove state: %w", err)
 		}
 	}
 	return nil
@@ -176,19 +176,19 @@ func (d *Dir) Remove() error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("remove state: %w", err)
+		return fmt.Errorf("cannot remove state: %w", err)
 	}
 	for _, e := range entries {
 		if isSecrets(e.Name()) || e.Name() == lockName {
 			continue
 		}
 		if err := file.RemoveTree(d.file(e.Name())); err != nil {
-			return fmt.Errorf("remove state: %w", err)
+			return fmt.Errorf("cannot remove state: %w", err)
 		}
 	}
 	for _, path := range []string{d.file(secretsName), d.file(sealedName), d.file(lockName), d.path} {
 		if err := file.RemoveTree(path); err != nil {
-			return fmt.Errorf("remove state: %w", err)
+			return fmt.Errorf("cannot remove state: %w", err)
 		}
 	}
 	root := filepath.Dir(d.path)
@@ -198,7 +198,7 @@ func (d *Dir) Remove() error {
 	}
 	for _, e := range rest {
 		if err := os.Remove(filepath.Join(root, e.Name())); err != nil {
-			return fmt.Errorf("remove state: %w", err)
+			return fmt.Errorf("cannot remove state: %w", err)
 		}
 	}
 	if err := os.Remove(root); err == nil { // fails, rightly, while another cluster's state is in it

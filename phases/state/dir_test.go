@@ -319,7 +319,7 @@ func TestWhatAnotherRunWroteIsNeitherReadNorReplaced(t *testing.T) {
 			was, err := os.ReadFile(first.file(name))
 			check(t, err)
 			for what, err := range map[string]error{"look": late.Unchanged(), "read": read(late), "write": save(late, "late")} {
-				if changed, ok := errors.AsType[*ChangedError](err); !ok || changed.File != first.file(name) || !strings.HasSuffix(err.Error(), "; run the same command again to create a new plan") {
+				if changed, ok := errors.AsType[*ChangedError](err); !ok || changed.File != first.file(name) || !strings.HasSuffix(err.Error(), "; run the same command again") {
 					t.Errorf("%s, founded %v: %s: error %v", name, founded, what, err)
 				}
 			}

@@ -40,11 +40,11 @@ func (d *Dir) write(name string, data []byte) error {
 	path := d.file(name)
 	if d.isLoose(name) { // replaced anyway, but reported
 		if err := d.tighten(path, fileMode); err != nil {
-			return fmt.Errorf("write %s: %w", path, err)
+			return fmt.Errorf("cannot write %s: %w", path, err)
 		}
 	}
 	if err := file.Write(path, data, fileMode); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	d.wrote(name, versionOf(data))
 	return nil
@@ -114,7 +114,7 @@ func (d *Dir) load(name string) ([]byte, string, error) {
 		return nil, "", nil
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("read state: %w", err)
+		return nil, "", fmt.Errorf("cannot read state: %w", err)
 	}
 	return data, versionOf(data), nil
 }
@@ -122,7 +122,7 @@ func (d *Dir) load(name string) ([]byte, string, error) {
 func (d *Dir) writeJSON(name string, v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return fmt.Errorf("encode %s: %w", name, err)
+		return fmt.Errorf("cannot encode %s: %w", name, err)
 	}
 	return d.write(name, append(data, '\n'))
 }
@@ -152,8 +152,8 @@ type ChangedError struct {
 }
 
 func (e *ChangedError) Error() string {
-	return fmt.Sprintf("%s was not overwritten, because another clusterctl process changed it after this plan was created; %s", e.File,
-		remedy.Text("run the same command again to create a new plan"))
+	return fmt.Sprintf("another clusterctl process changed %s while this command was running; %s", e.File,
+		remedy.Text("run the same command again"))
 }
 
 // ExitCode is what the program ends with: the same as for a lock that another run holds.

@@ -67,11 +67,11 @@ func (d *Dir) LockLocal(ctx context.Context, who Holder) (unlock func(), err err
 	}
 	text, err := json.Marshal(who)
 	if err != nil {
-		return nil, fmt.Errorf("lock: %w", err)
+		return nil, fmt.Errorf("cannot lock: %w", err)
 	}
 	path := d.file(lockName)
 	if err := d.tighten(path, fileMode); err != nil {
-		return nil, fmt.Errorf("lock: %w", err)
+		return nil, fmt.Errorf("cannot lock: %w", err)
 	}
 	f, err := file.Lock(ctx, path, string(text), func(owner string) error { return &LockedError{Path: path, Holder: holder(owner)} })
 	if err != nil {
@@ -87,7 +87,7 @@ func (d *Dir) LockLocal(ctx context.Context, who Holder) (unlock func(), err err
 func (d *Dir) LockOwner() (Holder, bool, error) {
 	owner, held, err := file.Owner(d.file(lockName))
 	if err != nil {
-		return Holder{}, false, fmt.Errorf("lock: %w", err)
+		return Holder{}, false, fmt.Errorf("cannot lock: %w", err)
 	}
 	return holder(owner), held, nil
 }

@@ -46,11 +46,11 @@ func (d *Dir) Pack() ([]byte, error) {
 		}
 	}
 	if all.SSH, err = readTree(d.file(sshName)); err != nil {
-		return nil, fmt.Errorf("pack the cluster state: %w", err)
+		return nil, fmt.Errorf("cannot add the cluster state to the backup: %w", err)
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
-		return nil, fmt.Errorf("pack the cluster state: %w", err)
+		return nil, fmt.Errorf("cannot add the cluster state to the backup: %w", err)
 	}
 	return d.Sealed.seal(text)
 }
@@ -98,25 +98,25 @@ func (d *Dir) Unpack(sealed []byte) error {
 	}
 	var all packed
 	if err := json.Unmarshal(text, &all); err != nil {
-		return fmt.Errorf("unpack the cluster state: %w", err)
+		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
 	keys, err := pki.Decode(all.Secrets)
 	if err != nil {
-		return fmt.Errorf("unpack the cluster state: %w", err)
+		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
 	if err := d.make(); err != nil {
 		return err
 	}
 	if err := file.Write(d.file(unpackedName), nil, fileMode); err != nil {
-		return fmt.Errorf("unpack the cluster state: %w", err)
+		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
 	for name, data := range all.SSH {
 		path := filepath.Join(d.file(sshName), name)
 		if !filepath.IsLocal(name) {
-			return fmt.Errorf("unpack the cluster state: %q is outside the state directory", name)
+			return fmt.Errorf("cannot restore the cluster state from the backup: the path %q is outside the state directory", name)
 		}
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), dirMode), file.Write(path, data, fileMode)); err != nil {
-			return fmt.Errorf("unpack the cluster state: %w", err)
+			return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 		}
 	}
 	for name, data := range all.Files {

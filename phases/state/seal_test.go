@@ -105,7 +105,7 @@ func TestAKeyThatDoesNotOpenIsNoDamage(t *testing.T) {
 		return nil, remedy.With(errors.New("wrong passphrase"), "type it again")
 	}
 	_, found, err := d.Secrets()
-	if want := "open " + d.file(sealedName) + ": wrong passphrase; type it again"; found || err == nil || err.Error() != want {
+	if want := "cannot open " + d.file(sealedName) + ": wrong passphrase; type it again"; found || err == nil || err.Error() != want {
 		t.Errorf("found %v, error %v, want %s", found, err, want)
 	}
 }

@@ -25,7 +25,7 @@ func (d *Dir) Secrets() (*pki.Secrets, bool, error) {
 	}
 	s, err := pki.Decode(data)
 	if _, newer := errors.AsType[*pki.NewerError](err); newer {
-		return nil, false, fmt.Errorf("read %s: %w", d.where(name), err)
+		return nil, false, fmt.Errorf("cannot read %s: %w", d.where(name), err)
 	}
 	if err != nil {
 		return nil, false, damaged(d.where(name), err)
@@ -103,16 +103,16 @@ func (d *Dir) open(sealed []byte) ([]byte, error) {
 }
 
 func damaged(file string, err error) error {
-	return remedy.With(fmt.Errorf("%s is damaged (%w), and it holds the only copy of the cluster's keys", file, err), "restore it from a backup")
+	return remedy.With(fmt.Errorf("%s is damaged (%w), so the cluster's keys cannot be read", file, err), "restore it from a backup")
 }
 
 func (d *Dir) cannotOpen(err error) error {
 	if _, told := errors.AsType[*remedy.Error](err); told {
-		return fmt.Errorf("open %s: %w", d.where(sealedName), err)
+		return fmt.Errorf("cannot open %s: %w", d.where(sealedName), err)
 	}
 	if _, locked := errors.AsType[*SealedError](err); locked {
 		readers, _, _ := d.read(readersName) // only for the message
-		return remedy.With(fmt.Errorf("open %s: %w", d.where(sealedName), err), "set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers))
+		return remedy.With(fmt.Errorf("cannot open %s: %w", d.where(sealedName), err), "set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers))
 	}
 	return damaged(d.where(sealedName), err)
 }
@@ -199,7 +199,7 @@ func (d *Dir) remove(name string) error {
 			return err
 		}
 	} else if err := os.Remove(d.file(name)); err != nil {
-		return fmt.Errorf("remove %s: %w", d.file(name), err)
+		return fmt.Errorf("cannot remove %s: %w", d.file(name), err)
 	}
 	d.wrote(name, "")
 	return nil
@@ -235,7 +235,7 @@ func (s Sealed) seal(data []byte) ([]byte, error) {
 		err = text.Close()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("encrypt the secrets: %w", err)
+		return nil, fmt.Errorf("cannot encrypt the secrets: %w", err)
 	}
 	return out.Bytes(), nil
 }
@@ -261,7 +261,7 @@ func (s Sealed) open(data []byte) ([]byte, error) {
 		out, err = io.ReadAll(r)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("decrypt: %w", err)
+		return nil, fmt.Errorf("cannot decrypt: %w", err)
 	}
 	return out, nil
 }

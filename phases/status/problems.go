@@ -1,12 +1,14 @@
 package status
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
 
 	"clusterctl/components/network"
 	"clusterctl/phases/finding"
+	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )
 
@@ -37,4 +39,12 @@ func problems(h inventory.Host, pods network.Network, text string) []finding.Fin
 		out = append(out, f)
 	}
 	return out
+}
+
+// unreachableText names the host once, although an error of the SSH transport starts with the name too.
+func unreachableText(name string, err error) string {
+	if away, ok := errors.AsType[*host.UnreachableError](err); ok && away.Host == name {
+		return fmt.Sprintf("%s cannot be reached: %s", name, strings.TrimSuffix(fmt.Sprintf("%s: %v; %s", away.Addr, away.Err, away.Remedy), "; "))
+	}
+	return name + " cannot be reached: " + strings.TrimPrefix(err.Error(), name+": ")
 }

@@ -151,7 +151,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	err := fanout.Each(ctx, parallel, c.Inventory.Hosts, func(i int, h inventory.Host) error {
 		var err error
 		if s.Hosts[i], err = readHost(ctx, e, stored, h, note); err != nil {
-			note(finding.Finding{Host: h.Name, Code: finding.Reachable, Message: fmt.Sprintf("%s cannot be reached: %v", h.Name, err)})
+			note(finding.Finding{Host: h.Name, Code: finding.Reachable, Message: unreachableText(h.Name, err)})
 			mu.Lock()
 			s.unreachable = err
 			mu.Unlock()
@@ -600,7 +600,11 @@ func (s *Status) judge(spec string, ownEtcd bool, note func(finding.Finding)) {
 			}
 		}
 		if !h.CertEnd.IsZero() && h.CertEnd.Sub(s.At) < nearEnd {
-			note(faultf(h.Name, "%s: certificate %s expires on %s", h.Name, h.CertName, h.CertEnd.Format(time.DateOnly)))
+			verb := "expires"
+			if h.CertEnd.Before(s.At) {
+				verb = "expired"
+			}
+			note(faultf(h.Name, "%s: certificate %s %s on %s", h.Name, h.CertName, verb, h.CertEnd.Format(time.DateOnly)))
 		}
 	}
 }

@@ -39,7 +39,7 @@ func Release(ctx context.Context, api kubernetes.Interface, to event.Sink) error
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts", Text: text})
 	}
 	err := health.Wait(ctx, []health.Condition{{
-		Name: "delete the cloud resources that Kubernetes created", Timeout: releaseTime, Every: time.Second,
+		Name: "cloud load balancers and volumes deleted", Timeout: releaseTime, Every: time.Second,
 		Check: func(ctx context.Context) error {
 			err := releaseRound(ctx, api)
 			if err != nil {
@@ -86,7 +86,7 @@ func dismissWebhooks(ctx context.Context, api kubernetes.Interface, refused erro
 		switch {
 		case apierrors.IsNotFound(err): // it went with another webhook of the same object
 		case err != nil:
-			return fmt.Errorf("delete %s %s: %w", w.Kind, w.Configuration, err)
+			return fmt.Errorf("cannot delete %s %s: %w", w.Kind, w.Configuration, err)
 		default:
 			warn(engine.Refuses(w) + "; the webhook configuration was deleted so that teardown can continue")
 		}
@@ -104,7 +104,7 @@ var released = []string{
 func tellRetained(ctx context.Context, api kubernetes.Interface, warn func(string)) error {
 	list, err := api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("list the volumes: %w", err)
+		return fmt.Errorf("cannot list the volumes: %w", err)
 	}
 	for _, v := range list.Items {
 		if v.Annotations[provisionedBy] != "" && v.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain {
@@ -127,7 +127,7 @@ func titleOf(v corev1.PersistentVolume) string {
 func releaseRound(ctx context.Context, api kubernetes.Interface) error {
 	nodes, err := api.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("list the nodes: %w", err)
+		return fmt.Errorf("cannot list the nodes: %w", err)
 	}
 	dead := map[string]bool{}
 	for _, n := range nodes.Items {
@@ -161,7 +161,7 @@ func releaseRound(ctx context.Context, api kubernetes.Interface) error {
 func emptySets(ctx context.Context, api kubernetes.Interface) error {
 	list, err := api.AppsV1().StatefulSets("").List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("list the StatefulSets: %w", err)
+		return fmt.Errorf("cannot list the StatefulSets: %w", err)
 	}
 	for _, s := range list.Items {
 		if len(s.Spec.VolumeClaimTemplates) == 0 || s.Spec.Replicas != nil && *s.Spec.Replicas == 0 {
@@ -169,7 +169,7 @@ func emptySets(ctx context.Context, api kubernetes.Interface) error {
 		}
 		_, err := api.AppsV1().StatefulSets(s.Namespace).Patch(ctx, s.Name, types.MergePatchType, []byte(`{"spec":{"replicas":0}}`), metav1.PatchOptions{FieldManager: kube.FieldManager})
 		if err := kube.Deleted(err); err != nil {
-			return fmt.Errorf("scale StatefulSet %s/%s to 0: %w", s.Namespace, s.Name, err)
+			return fmt.Errorf("cannot scale StatefulSet %s/%s to 0: %w", s.Namespace, s.Name, err)
 		}
 	}
 	return nil
@@ -180,7 +180,7 @@ func emptySets(ctx context.Context, api kubernetes.Interface) error {
 func releaseServices(ctx context.Context, api kubernetes.Interface) (left []string, err error) {
 	list, err := api.CoreV1().Services("").List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list the Services: %w", err)
+		return nil, fmt.Errorf("cannot list the Services: %w", err)
 	}
 	for _, s := range list.Items {
 		if s.Spec.Type != corev1.ServiceTypeLoadBalancer {
@@ -189,7 +189,7 @@ func releaseServices(ctx context.Context, api kubernetes.Interface) (left []stri
 		left = append(left, "Service "+s.Namespace+"/"+s.Name)
 		if s.DeletionTimestamp == nil {
 			if err := kube.Deleted(api.CoreV1().Services(s.Namespace).Delete(ctx, s.Name, kube.Only(s.UID))); err != nil {
-				return nil, fmt.Errorf("delete Service %s/%s: %w", s.Namespace, s.Name, err)
+				return nil, fmt.Errorf("cannot delete Service %s/%s: %w", s.Namespace, s.Name, err)
 			}
 		}
 	}
@@ -200,7 +200,7 @@ func releaseServices(ctx context.Context, api kubernetes.Interface) (left []stri
 func releaseVolumes(ctx context.Context, api kubernetes.Interface, dead map[string]bool) (left []string, err error) {
 	list, err := api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list the volumes: %w", err)
+		return nil, fmt.Errorf("cannot list the volumes: %w", err)
 	}
 	for _, v := range list.Items {
 		if v.Annotations[provisionedBy] == "" || v.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
@@ -209,7 +209,7 @@ func releaseVolumes(ctx context.Context, api kubernetes.Interface, dead map[stri
 		left = append(left, titleOf(v))
 		if c := v.Spec.ClaimRef; c != nil {
 			if err := releaseClaim(ctx, api, *c, dead); err != nil {
-				return nil, fmt.Errorf("delete claim %s/%s: %w", c.Namespace, c.Name, err)
+				return nil, fmt.Errorf("cannot delete claim %s/%s: %w", c.Namespace, c.Name, err)
 			}
 		}
 	}
@@ -239,11 +239,11 @@ func releaseClaim(ctx context.Context, api kubernetes.Interface, claim corev1.Ob
 func Outliving(ctx context.Context, api kubernetes.Interface) ([]string, error) {
 	services, err := api.CoreV1().Services("").List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list the Services: %w", err)
+		return nil, fmt.Errorf("cannot list the Services: %w", err)
 	}
 	volumes, err := api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list the volumes: %w", err)
+		return nil, fmt.Errorf("cannot list the volumes: %w", err)
 	}
 	var out []string
 	for _, s := range services.Items {

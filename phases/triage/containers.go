@@ -122,7 +122,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 	if ended == nil {
 		ended, previous = s.LastTerminationState.Terminated, true
 	}
-	text := fmt.Sprintf("pod %s: container %s has exited %s, most recently with exit code %d (%s)", pod.Name, s.Name,
+	text := fmt.Sprintf("pod %s: container %s has exited %s (last exit code: %d, reason: %s)", pod.Name, s.Name,
 		times(s.RestartCount+1), ended.ExitCode, ended.Reason)
 	if s.State.Running != nil {
 		text = fmt.Sprintf("pod %s: container %s was restarted %s, most recently after exit code %d (%s)", pod.Name, s.Name,
@@ -136,7 +136,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 		return err
 	}
 	if strings.HasPrefix(probe.Message, "Liveness") || strings.HasPrefix(probe.Message, "Startup") {
-		text += "; the restarts are caused by a failing probe: " + strings.TrimSpace(probe.Message)
+		text += "; a failing probe might be causing the restarts: " + strings.TrimSpace(probe.Message)
 	}
 	log := p.lastLines(ctx, pod, s.Name, previous)
 	switch {

@@ -91,8 +91,8 @@ func TestAVolumeThatWaitsForItsPodIsNoFault(t *testing.T) {
 				s.worker.Spec.Unschedulable = true
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "no node fits pod web-7d9c5: 1 node: cordoned; 1 node: untolerated taint node-role.kubernetes.io/control-plane",
-			remedy: "uncordon the node when maintenance is complete: clusterctl kubectl dev.yaml -- uncordon worker-1",
+			seen:   "no node fits pod web-7d9c5; 1 node: cordoned; 1 node: untolerated taint node-role.kubernetes.io/control-plane",
+			remedy: "when maintenance is complete, uncordon each cordoned node: clusterctl kubectl dev.yaml -- uncordon worker-1",
 		},
 	})
 }
@@ -255,19 +255,19 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 		"crash loop": {
 			broken: crash("Error", 1),
 			step:   "containers", component: itself,
-			seen:   "container web has exited 7 times, most recently with exit code 1 (Error)\nlast log lines:\nfake logs",
+			seen:   "container web has exited 7 times (last exit code: 1, reason: Error)\nlast log lines:\nfake logs",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"crash loop with hidden logs": {
 			broken: func(s *shop) { crash("Error", 1)(s); s.hideLogs = true },
 			step:   "containers", component: itself,
-			seen:   "exit code 1 (Error); log lines are hidden because they may contain a secret value",
+			seen:   "exit code: 1, reason: Error); log lines are hidden because they may contain a secret value",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"out of memory": {
 			broken: crash("OOMKilled", 137),
 			step:   "containers", component: itself,
-			seen:   "exit code 137 (OOMKilled)",
+			seen:   "exit code: 137, reason: OOMKilled)",
 			remedy: "raise the memory limit: clusterctl kubectl dev.yaml -- set resources deployment/web -n shop -c web --limits=memory=512Mi",
 		},
 		"out of memory before it began": {
@@ -276,7 +276,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.pod.Status.ContainerStatuses[0].LastTerminationState.Terminated.Message = "unable to start container process: container init was OOM-killed (memory limit too low?)"
 			},
 			step: "containers", component: itself,
-			seen:   "exit code 128 (StartError): unable to start",
+			seen:   "exit code: 128, reason: StartError): unable to start",
 			remedy: "raise the memory limit: clusterctl kubectl dev.yaml -- set resources deployment/web -n shop -c web --limits=memory=512Mi",
 		},
 		"no such command": {
@@ -303,7 +303,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.warns("Pod", "web-7d9c5", "Unhealthy", "Liveness probe failed: HTTP probe failed with statuscode: 500")
 			},
 			step: "containers", component: itself,
-			seen:   "the restarts are caused by a failing probe: Liveness probe failed: HTTP probe failed with statuscode: 500",
+			seen:   "a failing probe might be causing the restarts: Liveness probe failed: HTTP probe failed with statuscode: 500",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"between two crashes": {
@@ -475,7 +475,7 @@ func TestAJobThatFailedSaysHowItsPodsEnded(t *testing.T) {
 			target: "job/shop/report",
 			broken: job,
 			step:   "containers", component: itself,
-			seen:   "container web has exited once, most recently with exit code 3 (Error)",
+			seen:   "container web has exited once (last exit code: 3, reason: Error)",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
 		},
 		"its pod is gone": {
@@ -561,7 +561,7 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 				s.closed = map[string]error{"cp-1 10.244.1.4:81": errRefused, "worker-1 10.244.1.4:81": errRefused}
 			},
 			step: "network", component: theService,
-			seen:   "cannot connect to port 81 of pod web-7d9c5, the target port of Service web: ssh: rejected",
+			seen:   "cannot connect to pod web-7d9c5 on port 81, the target port of Service web: ssh: rejected",
 			remedy: "if the pod listens on another port, correct the Service's target port: clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"no endpoint": {
@@ -575,7 +575,7 @@ func TestAServiceThatLeadsNowhereIsNamed(t *testing.T) {
 			broken: func(s *shop) { s.service.Spec.Type = corev1.ServiceTypeLoadBalancer },
 			step:   "services", component: theService,
 			seen: "Service web has no load balancer: EXTERNAL-IP is pending",
-			remedy: "set spec.addons.loadBalancer, install a load balancer controller, or change the Service type to NodePort: " +
+			remedy: "set spec.addons.loadBalancer or install your own load balancer controller; alternatively, change the Service type to NodePort: " +
 				"clusterctl kubectl dev.yaml -- edit service web -n shop",
 		},
 		"a load balancer that the cloud refuses": {
@@ -620,7 +620,7 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 				s.closed, s.more = map[string]error{far: errRefused}, append(s.more, policy)
 			},
 			step: "network", component: policies,
-			seen:   "NetworkPolicy deny-all denies all ingress to pod web-7d9c5",
+			seen:   "all ingress to pod web-7d9c5 is denied by NetworkPolicy deny-all",
 			remedy: "add an ingress rule: clusterctl kubectl dev.yaml -- edit networkpolicy deny-all -n shop",
 		},
 		"service address": {
@@ -656,7 +656,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5; tested only from each pod's own node, because NetworkPolicy friends restricts other access" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5; tested only from each pod's own node, because other access is restricted by NetworkPolicy friends" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }

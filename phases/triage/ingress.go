@@ -22,7 +22,7 @@ const formerClass = "kubernetes.io/ingress.class"
 func (p *path) class(ctx context.Context) (string, error) {
 	list, err := p.API.NetworkingV1().IngressClasses().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return "", fmt.Errorf("list ingress classes: %w", err)
+		return "", fmt.Errorf("cannot list ingress classes: %w", err)
 	}
 	name := cmp.Or(ptr.Deref(p.ingress.Spec.IngressClassName, ""), p.ingress.Annotations[formerClass])
 	i := slices.IndexFunc(list.Items, func(c networkingv1.IngressClass) bool {
@@ -55,7 +55,7 @@ func (p *path) class(ctx context.Context) (string, error) {
 func (p *path) hasServer(ctx context.Context, c networkingv1.IngressClass) (bool, error) {
 	pods, err := p.API.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return false, fmt.Errorf("list pods: %w", err)
+		return false, fmt.Errorf("cannot list pods: %w", err)
 	}
 	return slices.ContainsFunc(pods.Items, func(pod corev1.Pod) bool {
 		name := cmp.Or(pod.Labels["app.kubernetes.io/name"], pod.Labels["app"])

@@ -55,7 +55,7 @@ func list[L any](ctx context.Context, r *reader, what string,
 	}
 	out, err := from(ctx, metav1.ListOptions{})
 	if err != nil {
-		r.err = fmt.Errorf("list %s: %w", what, err)
+		r.err = fmt.Errorf("cannot list %s: %w", what, err)
 		return new(L)
 	}
 	return out

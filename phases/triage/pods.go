@@ -265,7 +265,7 @@ func (p *path) lastEvent(ctx context.Context, kind, name string, reasons ...stri
 	only := fields.OneTermEqualSelector("involvedObject.name", name).String()
 	events, err := p.API.CoreV1().Events(p.Namespace).List(ctx, metav1.ListOptions{FieldSelector: only})
 	if err != nil {
-		return last, fmt.Errorf("list events of %s %s: %w", kind, name, err)
+		return last, fmt.Errorf("cannot list events of %s %s: %w", kind, name, err)
 	}
 	for _, e := range events.Items {
 		about := strings.EqualFold(e.InvolvedObject.Kind, kind) && e.InvolvedObject.Name == name

@@ -150,7 +150,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 		}
 		texts = append(texts, text)
 	}
-	return faultf(scheduler, p.makeRoom(pod, obstacles[0]), "no node fits pod %s: %s", pod.Name,
+	return faultf(scheduler, p.makeRoom(pod, obstacles[0]), "no node fits pod %s; %s", pod.Name,
 		strings.Join(texts, "; "))
 }
 
@@ -219,8 +219,8 @@ func (p *path) makeRoom(pod corev1.Pod, o obstacle) remedy.Text {
 		return remedy.Textf("lower the requests or add a worker; check current allocations: clusterctl kubectl %s -- describe nodes",
 			p.Spec)
 	case o.reason == unschedulable:
-		return remedy.Textf("uncordon the node when maintenance is complete: clusterctl kubectl %s -- uncordon %s",
-			p.Spec, firstOf(p.cordoned()))
+		return remedy.Textf("when maintenance is complete, uncordon each cordoned node: clusterctl kubectl %s -- uncordon %s",
+			p.Spec, strings.Join(p.cordoned(), " "))
 	case o.reason == untolerated && slices.ContainsFunc(p.taints(pod), ofCondition):
 		return p.doctor()
 	case o.reason == untolerated:
@@ -272,7 +272,7 @@ func (p *path) cordoned() []string {
 func (p *path) room(ctx context.Context, pod corev1.Pod, name corev1.ResourceName) (asked, most string, err error) {
 	pods, err := p.API.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return "", "", fmt.Errorf("list pods: %w", err)
+		return "", "", fmt.Errorf("cannot list pods: %w", err)
 	}
 	var left resource.Quantity
 	for _, n := range p.all.Nodes {

@@ -66,7 +66,7 @@ func (p *path) entered(ctx context.Context, s corev1.Service) error {
 		return faultf(theService, p.describe("service/"+s.Name), "%s: %s", text, e.Message)
 	}
 	return faultf(theService,
-		remedy.Textf("set spec.addons.loadBalancer, install a load balancer controller, or change the Service type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
+		remedy.Textf("set spec.addons.loadBalancer or install your own load balancer controller; alternatively, change the Service type to NodePort: clusterctl kubectl %s -- edit service %s -n %s",
 			p.Spec, s.Name, s.Namespace), "%s", text)
 }
 
@@ -130,7 +130,7 @@ func (p *path) listed(ctx context.Context, s corev1.Service) error {
 	slicesOf := labels.SelectorFromSet(labels.Set{discoveryv1.LabelServiceName: s.Name}).String()
 	list, err := p.API.DiscoveryV1().EndpointSlices(s.Namespace).List(ctx, metav1.ListOptions{LabelSelector: slicesOf})
 	if err != nil {
-		return fmt.Errorf("list endpoints of service %s: %w", s.Name, err)
+		return fmt.Errorf("cannot list endpoints of service %s: %w", s.Name, err)
 	}
 	ready := map[string]bool{} // by pod; others have no name
 	for _, slice := range list.Items {
@@ -178,7 +178,7 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		}
 	}
 	if p.guarded != "" {
-		return fmt.Sprintf("%s; tested only from each pod's own node, because NetworkPolicy %s restricts other access",
+		return fmt.Sprintf("%s; tested only from each pod's own node, because other access is restricted by NetworkPolicy %s",
 			firstOf(answered), p.guarded), nil
 	}
 	return cmp.Or(firstOf(answered), "not tested: no Service or container declares a TCP port"), nil
@@ -229,7 +229,7 @@ func saysNo(err error) (why, unasked error) {
 func (p *path) podAnswers(ctx context.Context, hosts []string, pod corev1.Pod, port int32) error {
 	addr, err := netip.ParseAddr(pod.Status.PodIP)
 	if err != nil {
-		return fmt.Errorf("parse the IP address of pod %s: %w", pod.Name, err)
+		return fmt.Errorf("cannot parse the IP address of pod %s: %w", pod.Name, err)
 	}
 	to, own := netip.AddrPortFrom(addr, uint16(port)), pod.Spec.NodeName
 	from := own
@@ -271,7 +271,7 @@ func (p *path) closed(ctx context.Context, pod corev1.Pod, why error) error {
 	return faultf(policies,
 		remedy.Textf("add an ingress rule: clusterctl kubectl %s -- edit networkpolicy %s -n %s", p.Spec,
 			guards[0].Name, pod.Namespace),
-		"NetworkPolicy %s denies all ingress to pod %s; the pod is reachable only from its own node", names, pod.Name)
+		"all ingress to pod %s is denied by NetworkPolicy %s; the pod is reachable only from its own node", pod.Name, names)
 }
 
 // deaf: nothing answers on a port of a pod, not even to its own host.
@@ -288,7 +288,7 @@ func (p *path) deaf(pod corev1.Pod, port int32, why error) error {
 			return faultf(theService,
 				remedy.Textf("if the pod listens on another port, correct the Service's target port: clusterctl kubectl %s -- edit service %s -n %s",
 					p.Spec, s.Name, s.Namespace),
-				"cannot connect to port %d of pod %s, the target port of Service %s: %v", port, pod.Name, s.Name, why)
+				"cannot connect to pod %s on port %d, the target port of Service %s: %v", pod.Name, port, s.Name, why)
 		}
 	}
 	return faultf(itself, p.logs(pod, pod.Spec.Containers[0].Name, ""), "cannot connect to port %d of pod %s: %v",
@@ -302,7 +302,7 @@ func (p *path) guards(ctx context.Context, pod corev1.Pod) ([]networkingv1.Netwo
 	}
 	list, err := p.API.NetworkingV1().NetworkPolicies(pod.Namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list network policies: %w", err)
+		return nil, fmt.Errorf("cannot list network policies: %w", err)
 	}
 	return slices.DeleteFunc(list.Items, func(n networkingv1.NetworkPolicy) bool {
 		selector, err := metav1.LabelSelectorAsSelector(&n.Spec.PodSelector)

@@ -46,7 +46,7 @@ func Survey(ctx context.Context, api kubernetes.Interface, spec string, parallel
 func peoples(ctx context.Context, api kubernetes.Interface) (map[string]bool, error) {
 	list, err := api.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("list namespaces: %w", err)
+		return nil, fmt.Errorf("cannot list namespaces: %w", err)
 	}
 	out := map[string]bool{}
 	for _, n := range list.Items {
@@ -86,7 +86,7 @@ func judgeStuck(spec string, stuck []drain.Pod) []finding.Finding {
 		names = append(names, fmt.Sprintf("%s/%s (%s)", p.Namespace, p.Name, p.Why))
 	}
 	return warning("drains", names,
-		remedy.Textf("manage these pods with a controller, or relax their PodDisruptionBudget: clusterctl kubectl %s -- get pdb -A", spec),
+		remedy.Textf("manage these pods with a controller, or relax their PodDisruptionBudgets; list the budgets: clusterctl kubectl %s -- get pdb -A", spec),
 		"pod", "that cannot be evicted")
 }
 

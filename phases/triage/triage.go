@@ -214,7 +214,7 @@ func (w Walk) To(ctx context.Context, t Target) (Report, error) {
 			case faulty:
 				step.Result, step.Seen, out.Fault = Faulty, fault.Text, fault
 			case err != nil:
-				return out, fmt.Errorf("cannot check the %s of %s: %w", s.name, t.String(), err)
+				return out, fmt.Errorf("cannot run the %q check for %s: %w", s.name, t.String(), err)
 			default:
 				step.Result, step.Seen = OK, seen
 			}

@@ -31,11 +31,11 @@ func (c Certificate) finding() finding.Finding {
 		f.Message += ", and this run renews it"
 	case c.Authority:
 		f.Severity = finding.SeverityError
-		f.Message = "CA " + strings.TrimPrefix(f.Message, "certificate ") + "; all certificates that it signed expire with it, and CAs are not renewed automatically"
-		f.Remedy = "rotate the CA before that date with \"certs rotate --ca\""
+		f.Message = "CA " + f.Message + "; all certificates that it signed expire with it, and CAs are not renewed automatically"
+		f.Remedy = "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate SPEC --ca NAME"
 	case c.LeftOut:
 		f.Message += " and will not be renewed, because this run skips the host"
-		f.Remedy = "run \"up\" to renew the certificate before you change spec.kubernetes.version"
+		f.Remedy = "before you change spec.kubernetes.version, renew the certificate in a run that includes this host: clusterctl up SPEC"
 	}
 	return f
 }

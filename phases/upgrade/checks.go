@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/go-version"
 
@@ -76,8 +77,12 @@ func (s Seen) members() []finding.Finding {
 			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-members", Severity: finding.SeverityWarning, Message: fmt.Sprintf("etcd member is unhealthy: %v", m.Err)})
 			continue
 		case len(m.Alarms) > 0:
+			alarms, do := strings.Join(m.Alarms, ", "), remedy.Textf("find the cause: clusterctl etcd status %s", s.Spec)
+			if strings.Contains(alarms, "NOSPACE") {
+				do = remedy.Textf("compact and defragment etcd: clusterctl etcd defrag %s", s.Spec)
+			}
 			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityError,
-				Message: fmt.Sprintf("etcd has an alarm: %v; writes are rejected", m.Alarms), Remedy: remedy.Textf("compact and defragment etcd: clusterctl etcd defrag %s", s.Spec)})
+				Message: "etcd rejects writes because of an alarm: " + alarms, Remedy: do})
 		case m.Size > s.Quota*8/10:
 			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityWarning,
 				Message: fmt.Sprintf("the etcd database uses %d MiB of its %d MiB quota", m.Size>>20, s.Quota>>20), Remedy: remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", s.Spec)})
@@ -107,7 +112,7 @@ func (s Seen) deprecated(to string) []finding.Finding {
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("a client uses the deprecated API %s, which Kubernetes %s no longer serves", name, to)
-			f.Remedy = remedy.Textf("%s; this check also counts requests made before the migration; if you have already migrated, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Remedy = remedy.Textf("%s; this check counts all requests since each API server started; if you have already migrated the clients, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}
 		out = append(out, f)
 	}

@@ -280,7 +280,7 @@ func (r Request) withEtcd(have *version.Version) remedy.Text {
 			return toVersion(v)
 		}
 	}
-	return "use the release that performed the last etcd upgrade"
+	return "use the same release of this tool that last upgraded etcd"
 }
 
 // firstTo36 is the first etcd 3.5 that etcd 3.6 can follow (etcd, "Upgrade etcd from v3.5 to v3.6").

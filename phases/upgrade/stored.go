@@ -19,6 +19,6 @@ type CustomAPI struct {
 func (a CustomAPI) finding() (finding.Finding, bool) {
 	gone := slices.DeleteFunc(slices.Clone(a.Stored), func(v string) bool { return slices.Contains(a.Served, v) })
 	return finding.Finding{Check: "stored-versions", Severity: finding.SeverityWarning,
-		Message: fmt.Sprintf("CRD %s does not serve version %s, but some of its objects might still be stored in that version", a.Name, strings.Join(gone, ", ")),
-		Remedy:  "migrate the stored objects to the current version; then remove the old version from the CRD's status.storedVersions"}, len(gone) > 0
+		Message: fmt.Sprintf("CRD %s might still have objects stored in versions that it does not serve: %s", a.Name, strings.Join(gone, ", ")),
+		Remedy:  "migrate the stored objects to the current version; then remove the old versions from the CRD's status.storedVersions"}, len(gone) > 0
 }

@@ -122,7 +122,7 @@ func (p *Provider) readHostKeys() (*hostKeys, error) {
 		return &hostKeys{}, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the SSH host keys: %w", err)
+		return nil, fmt.Errorf("cannot read the SSH host keys: %w", err)
 	}
 	return &hostKeys{lines: strings.Split(strings.TrimSpace(string(data)), "\n")}, nil
 }
@@ -213,7 +213,7 @@ func (p *Provider) learn(
 	address := knownhosts.Normalize(net.JoinHostPort(h.SSH.Address, strconv.Itoa(h.SSH.Port)))
 	if err != nil {
 		return remedy.With(fmt.Errorf("%s presented the host key %s, which could not be verified; %w", h.Name, describe(key), err),
-			"if that fingerprint matches the one on the machine's console, trust the key: echo '%s' >>'%s'",
+			"if the machine's console shows the fingerprint of the presented key, trust that key: echo '%s' >>'%s'",
 			hostKeyLine(address, key, id), p.knownHostsPath())
 	}
 	p.opts.Log.Debug("host key learned", "host", h.Name, "key", ssh.FingerprintSHA256(key))
@@ -236,7 +236,7 @@ func isExit(err error) bool {
 // prove says why proofs, the content of a machine's layout.ProofsPath, do not hold for a host key.
 func prove(key ssh.PublicKey, nonce, proofs string) error {
 	if nonce == "" {
-		return errors.New("the cluster state has no verification data for this machine (it was created by an older clusterctl release or with another state directory)")
+		return errors.New("the cluster state has no verification data for the machine, which was created by an older clusterctl release or with another state directory")
 	}
 	var others []string
 	for line := range strings.Lines(proofs) {

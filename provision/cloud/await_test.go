@@ -138,7 +138,7 @@ func TestAMachineWithoutASecretIsForAPersonToJudge(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "older clusterctl") || c.knows(t) {
 		t.Fatalf("got %v", err)
 	}
-	_, command, ok := strings.Cut(err.Error(), "if that fingerprint matches the one on the machine's console, trust the key: ")
+	_, command, ok := strings.Cut(err.Error(), "if the machine's console shows the fingerprint of the presented key, trust that key: ")
 	if out, err := exec.CommandContext(t.Context(), "sh", "-c", command).CombinedOutput(); !ok || err != nil {
 		t.Fatalf("%s: %v %s", command, err, out)
 	}

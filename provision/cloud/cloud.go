@@ -499,7 +499,11 @@ type LeftError struct {
 }
 
 func (e *LeftError) Error() string {
-	return fmt.Sprintf("%v\nleft in the cloud:\n  %s\n%s", e.Err, strings.Join(e.Left, "\n  "), remedy.Text("delete these resources in the cloud, or fix the error and run \"down\" again"))
+	text := fmt.Sprintf("%v\nleft in the cloud:\n  %s", e.Err, strings.Join(e.Left, "\n  "))
+	if _, advised := errors.AsType[*remedy.Error](e.Err); advised {
+		return text
+	}
+	return fmt.Sprintf("%s\n%s", text, remedy.Text("delete these resources in the cloud, or fix the error and run \"down\" again"))
 }
 
 func (e *LeftError) Unwrap() error { return e.Err }

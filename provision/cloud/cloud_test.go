@@ -1,6 +1,7 @@
 package cloud
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -125,9 +126,13 @@ func TestDisksOfHostsAreNeverReplaced(t *testing.T) {
 func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 	k := awsCluster(t)
 	left := k.refuseLeftovers([]layout.Leftover{{Text: "load balancer a1"}}).Error()
+	const general = "delete these resources in the cloud, or fix the error and run \"down\" again"
+	if failed := (&LeftError{Err: errors.New("denied"), Left: []string{"vpc"}}).Error(); !strings.HasSuffix(failed, general) || strings.Contains(left, general) {
+		t.Errorf("the general remedy must appear only if the cause has none:\n%s\n%s", failed, left)
+	}
 	for _, want := range []string{
-		"; delete the LoadBalancer Services that created these resources, or delete the resources along with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers\n",
-		"\n  load balancer a1\ndelete these resources in the cloud, or fix the error and run \"down\" again",
+		"; if LoadBalancer Services created the resources listed below, delete those Services; alternatively, delete the resources along with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers\n",
+		"\n  load balancer a1",
 	} {
 		if !strings.Contains(left, want) {
 			t.Errorf("%s\ndoes not say %s", left, want)

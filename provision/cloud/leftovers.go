@@ -44,7 +44,7 @@ func (k known) findLeftovers(ctx context.Context) (volumes, holding []layout.Lef
 // refuseLeftovers says what holds the network, and what can be done about it.
 func (k known) refuseLeftovers(holding []layout.Leftover) error {
 	out := &LeftError{Err: remedy.With(fmt.Errorf("%s has leftover resources that would block deletion of the cluster's network", k.kind.name),
-		"delete the LoadBalancer Services that created these resources, or delete the resources along with the cluster: clusterctl down %s --delete-leftovers", k.cluster.Spec.Path)}
+		"if LoadBalancer Services created the resources listed below, delete those Services; alternatively, delete the resources along with the cluster: clusterctl down %s --delete-leftovers", k.cluster.Spec.Path)}
 	for _, l := range holding {
 		out.Left = append(out.Left, l.Text)
 	}

@@ -50,7 +50,7 @@ func (p *Provider) publicKey(s *spec.Cluster, founded bool) (string, error) {
 		return "ssh-ed25519 to-be-made clusterctl", nil
 	}
 	if err != nil {
-		return "", fmt.Errorf("read the SSH login key: %w", err)
+		return "", fmt.Errorf("cannot read the SSH login key: %w", err)
 	}
 	return publicHalf(path, data)
 }
@@ -86,7 +86,7 @@ func (p *Provider) ensureKey(s *spec.Cluster, founded bool) (string, error) {
 	if s.Spec.Provider.Cloud().KeyPath == "" {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && !founded {
 			if _, err := sshkey.Make(path, "clusterctl"); err != nil {
-				return "", fmt.Errorf("create the SSH login key: %w", err)
+				return "", fmt.Errorf("cannot create the SSH login key: %w", err)
 			}
 		}
 	}
@@ -96,14 +96,14 @@ func (p *Provider) ensureKey(s *spec.Cluster, founded bool) (string, error) {
 // writeKnownHosts replaces the file of the hosts' keys.
 func (p *Provider) writeKnownHosts(lines []string) error {
 	if err := os.MkdirAll(p.sshDir(), 0o700); err != nil {
-		return fmt.Errorf("store the SSH host keys: %w", err)
+		return fmt.Errorf("cannot store the SSH host keys: %w", err)
 	}
 	data := []byte(strings.Join(lines, "\n") + "\n")
 	if have, err := os.ReadFile(p.knownHostsPath()); err == nil && bytes.Equal(have, data) {
 		return nil
 	}
 	if err := file.Write(p.knownHostsPath(), data, 0o600); err != nil {
-		return fmt.Errorf("store the SSH host keys: %w", err)
+		return fmt.Errorf("cannot store the SSH host keys: %w", err)
 	}
 	return nil
 }

@@ -71,7 +71,7 @@ func lock(ctx context.Context, path string, flag int, busy func(*os.File) error)
 		case <-tick.C:
 		}
 	}
-	return nil, fmt.Errorf("lock %s: %w", path, context.Cause(ctx))
+	return nil, fmt.Errorf("cannot lock %s: %w", path, context.Cause(ctx))
 }
 
 // open gives a file that it makes its mode whatever the umask is.

@@ -25,7 +25,7 @@ func Mounts(path string) ([]string, error) {
 	}
 	mounts, err := mountinfo.GetMounts(mountinfo.PrefixFilter(resolved))
 	if err != nil {
-		return nil, fmt.Errorf("list mounts in %s: %w", path, err)
+		return nil, fmt.Errorf("cannot list mounts in %s: %w", path, err)
 	}
 	points := make([]string, len(mounts))
 	for i, m := range mounts {

@@ -50,7 +50,7 @@ func (p *Pool) Close() error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(open)) {
 		if err := open[name].Close(); err != nil {
-			errs = append(errs, fmt.Errorf("close %s: %w", name, err))
+			errs = append(errs, fmt.Errorf("cannot close %s: %w", name, err))
 		}
 	}
 	return errors.Join(errs...)

@@ -150,7 +150,7 @@ func (p *Provider) ensureBase(ctx context.Context, to event.Sink) (string, error
 	}
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("create the cache directory for the root file system: %w", err)
+		return "", fmt.Errorf("cannot create the cache directory for the root file system: %w", err)
 	}
 	lock, err := lockCache(ctx, dir, "the root file system of local hosts", to)
 	if err != nil {
@@ -161,7 +161,7 @@ func (p *Provider) ensureBase(ctx context.Context, to event.Sink) (string, error
 		return path, nil
 	}
 	if err := r.build(ctx, path, lock, to); err != nil {
-		return "", fmt.Errorf("build the root file system of local hosts: %w", err)
+		return "", fmt.Errorf("cannot build the root file system of local hosts: %w", err)
 	}
 	return path, nil
 }

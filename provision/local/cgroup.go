@@ -28,7 +28,7 @@ func cgroupName(cluster string, host ...string) string {
 func cgroupDirs(name string) ([]string, error) {
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
-		return nil, fmt.Errorf("list cgroups: %w", err)
+		return nil, fmt.Errorf("cannot list cgroups: %w", err)
 	}
 	var dirs []string
 	for _, m := range mounts {
@@ -50,13 +50,13 @@ func killCgroup(ctx context.Context, name string) error {
 		}
 		for _, pid := range pids {
 			if err := unix.Kill(pid, unix.SIGKILL); err != nil && !errors.Is(err, unix.ESRCH) {
-				return false, fmt.Errorf("kill process %d: %w", pid, err)
+				return false, fmt.Errorf("cannot kill process %d: %w", pid, err)
 			}
 		}
 		return len(pids) == 0, err
 	})
 	if err != nil {
-		return fmt.Errorf("kill the processes of cgroup %s: %w", name, err)
+		return fmt.Errorf("cannot kill the processes of cgroup %s: %w", name, err)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func cgroupTree(name string) ([]string, error) {
 			return err
 		})
 		if err != nil {
-			return nil, fmt.Errorf("list cgroup %s: %w", name, err)
+			return nil, fmt.Errorf("cannot list cgroup %s: %w", name, err)
 		}
 	}
 	slices.Reverse(dirs) // WalkDir lists a directory before what is in it
@@ -139,7 +139,7 @@ func removeCgroup(ctx context.Context, name string) error {
 		return last == nil, nil
 	})
 	if err != nil {
-		return fmt.Errorf("remove cgroup %s: %w", name, errors.Join(err, last))
+		return fmt.Errorf("cannot remove cgroup %s: %w", name, errors.Join(err, last))
 	}
 	return nil
 }

@@ -49,11 +49,11 @@ func (p *Provider) running(ctx context.Context, l layout, host string) (bool, er
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("inspect host %s: %w", host, err)
+		return false, fmt.Errorf("cannot inspect host %s: %w", host, err)
 	}
 	c, err := p.containerState(ctx, l, host)
 	if err != nil {
-		return false, fmt.Errorf("inspect host %s: %w", host, errors.Join(ctx.Err(), err))
+		return false, fmt.Errorf("cannot inspect host %s: %w", host, errors.Join(ctx.Err(), err))
 	}
 	if c.Status != "running" {
 		return false, nil
@@ -97,19 +97,19 @@ func (m maker) boot(ctx context.Context, h inventory.Host) error {
 		hostname: h.Name, netns: netnsPath(l.namespace(h.Name)), cgroupPath: cgroupName(l.cluster, h.Name), dir: d.dir,
 	}, m.machine), "", "  ")
 	if err != nil {
-		return fmt.Errorf("configure host %s: %w", h.Name, err)
+		return fmt.Errorf("cannot configure host %s: %w", h.Name, err)
 	}
 	if err := writeFile(d.path("config.json"), config, 0o600); err != nil {
 		return err
 	}
 	console, err := openConsole(d.path("console.log"))
 	if err != nil {
-		return fmt.Errorf("open the console of host %s: %w", h.Name, err)
+		return fmt.Errorf("cannot open the console of host %s: %w", h.Name, err)
 	}
 	defer console.Close()
 	if _, err := m.runtime(l).Run(ctx, h.Name, d.dir, &runc.CreateOpts{IO: console, Detach: true, ExtraFiles: []*os.File{m.claim.dir}}); err != nil {
 		said, _ := os.ReadFile(d.path("console.log"))
-		return fmt.Errorf("start host %s: %w: %s", h.Name, errors.Join(ctx.Err(), err), bytes.TrimSpace(said))
+		return fmt.Errorf("cannot start host %s: %w: %s", h.Name, errors.Join(ctx.Err(), err), bytes.TrimSpace(said))
 	}
 	return nil
 }

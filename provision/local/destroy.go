@@ -86,7 +86,7 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 func (p *Provider) hostsOf(l layout) ([]string, error) {
 	entries, err := os.ReadDir(filepath.Join(p.clusterDir(l), "hosts"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list the hosts of cluster %s: %w", l.cluster, err)
+		return nil, fmt.Errorf("cannot list the hosts of cluster %s: %w", l.cluster, err)
 	}
 	var names []string
 	for _, e := range entries {
@@ -142,7 +142,7 @@ func (p *Provider) removeCluster(ctx context.Context, l layout) error {
 		removeAll(p.sshDir()),
 	)
 	if err != nil {
-		return fmt.Errorf("remove cluster %s: %w", l.cluster, err)
+		return fmt.Errorf("cannot remove cluster %s: %w", l.cluster, err)
 	}
 	if err := removeAll(p.clusterDir(l)); err != nil {
 		return err
@@ -163,7 +163,7 @@ func removeParents() error {
 
 func removeAll(path string) error {
 	if err := file.RemoveTree(path); err != nil {
-		return fmt.Errorf("remove %s: %w", path, err)
+		return fmt.Errorf("cannot remove %s: %w", path, err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (d disk) prepare(layers []string, address netip.Addr) ([]string, error) {
 	}
 	for _, name := range names {
 		if err := os.MkdirAll(d.path(name), 0o755); err != nil {
-			return nil, fmt.Errorf("create the disk %s: %w", d.dir, err)
+			return nil, fmt.Errorf("cannot create the disk %s: %w", d.dir, err)
 		}
 	}
 	if err := writeFile(d.path("address"), []byte(address.String()), 0o600); err != nil {
@@ -68,7 +68,7 @@ func (d disk) checkAddress(h inventory.Host) error {
 		return nil // new, or interrupted before it ever ran
 	}
 	if err != nil {
-		return fmt.Errorf("read the address of host %s: %w", h.Name, err)
+		return fmt.Errorf("cannot read the address of host %s: %w", h.Name, err)
 	}
 	if string(have) != h.Address.String() {
 		return remedy.With(fmt.Errorf("the spec would change the address of existing host %s from %s to %s", h.Name, have, h.Address),
@@ -114,7 +114,7 @@ func (d disk) mounted() (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("list the mounts of disk %s: %w", d.dir, err)
+		return false, fmt.Errorf("cannot list the mounts of disk %s: %w", d.dir, err)
 	}
 	return ok, nil
 }
@@ -124,7 +124,7 @@ func (d disk) mounted() (bool, error) {
 func (d disk) unmount() error {
 	mounts, err := file.Mounts(d.dir)
 	if err != nil {
-		return fmt.Errorf("list the mounts of disk %s: %w", d.dir, err)
+		return fmt.Errorf("cannot list the mounts of disk %s: %w", d.dir, err)
 	}
 	slices.Reverse(mounts)
 	var errs []error
@@ -134,7 +134,7 @@ func (d disk) unmount() error {
 			err = unix.Unmount(m, unix.UMOUNT_NOFOLLOW|unix.MNT_DETACH)
 		}
 		if err != nil && !errors.Is(err, unix.EINVAL) { // EINVAL: went with its parent
-			errs = append(errs, fmt.Errorf("unmount %s: %w", m, err))
+			errs = append(errs, fmt.Errorf("cannot unmount %s: %w", m, err))
 		}
 	}
 	return errors.Join(errs...)
@@ -145,7 +145,7 @@ func (d disk) unmount() error {
 func (d disk) remove(grave string) error {
 	mounts, err := file.Mounts(d.dir)
 	if err == nil && len(mounts) > 0 {
-		err = fmt.Errorf("%d file systems are still mounted, including %s", len(mounts), mounts[0])
+		err = fmt.Errorf("a file system is still mounted at %s", mounts[0])
 	}
 	if err == nil {
 		err = file.RemoveTree(grave)
@@ -163,7 +163,7 @@ func (d disk) remove(grave string) error {
 		err = file.RemoveTree(grave)
 	}
 	if err != nil {
-		return fmt.Errorf("remove the disk %s: %w", d.dir, err)
+		return fmt.Errorf("cannot remove the disk %s: %w", d.dir, err)
 	}
 	return nil
 }

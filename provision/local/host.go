@@ -121,11 +121,11 @@ func (p *Provider) inspect() (machine, error) {
 		return machine{}, errNotRoot
 	}
 	if _, err := exec.LookPath(p.opts.Runc); err != nil {
-		return machine{}, remedy.With(fmt.Errorf("cannot find runc for local hosts: %w", err), "build the bundle for the spec's Kubernetes version: clusterctl bundle build --kubernetes VERSION")
+		return machine{}, remedy.With(fmt.Errorf("local hosts need runc from a bundle, but it was not found: %w", err), "build the bundle for the spec's Kubernetes version: clusterctl bundle build --kubernetes VERSION")
 	}
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {
-		return machine{}, fmt.Errorf("list cgroups: %w", err)
+		return machine{}, fmt.Errorf("cannot list cgroups: %w", err)
 	}
 	if err := checkCgroups(mounts); err != nil {
 		return machine{}, err

@@ -129,7 +129,7 @@ func (p *Provider) hostKeyPath(host string) string {
 // ensureKeys reads the keys or makes those that are missing, and writes known_hosts.
 func (p *Provider) ensureKeys(inv inventory.Inventory) (keys, error) {
 	if err := os.MkdirAll(filepath.Join(p.sshDir(), "host-keys"), 0o700); err != nil {
-		return keys{}, fmt.Errorf("create the directory of SSH keys: %w", err)
+		return keys{}, fmt.Errorf("cannot create the directory of SSH keys: %w", err)
 	}
 	k := keys{hosts: map[string]hostKeyPair{}}
 	_, login, err := ensureKey(p.loginKeyPath(), "clusterctl")
@@ -164,7 +164,7 @@ func ensureKey(path, comment string) ([]byte, ssh.PublicKey, error) {
 	}
 	signer, err := ssh.ParsePrivateKey(data)
 	if err != nil {
-		return nil, nil, remedy.With(fmt.Errorf("read SSH key %s: %w", path, err), "restore the file, or remove the cluster: clusterctl down SPEC")
+		return nil, nil, remedy.With(fmt.Errorf("cannot read SSH key %s: %w", path, err), "restore the file, or remove the cluster: clusterctl down SPEC")
 	}
 	return data, signer.PublicKey(), nil
 }
@@ -175,7 +175,7 @@ func writeFile(path string, data []byte, mode fs.FileMode) error {
 		return os.Chmod(path, mode)
 	}
 	if err := file.Write(path, data, mode); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
+		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return nil
 }

@@ -326,5 +326,5 @@ func greet(ctx context.Context, addr string) error {
 	if strings.HasPrefix(string(buf[:n]), "SSH-2.0") {
 		return nil
 	}
-	return errors.Join(fmt.Errorf("%s is not an SSH server", addr), err)
+	return errors.Join(fmt.Errorf("%s did not send an SSH banner", addr), err)
 }

@@ -33,12 +33,12 @@ func (n namespace) close() {
 func openNamespace(name string) (namespace, error) {
 	if !isNamespace(name) {
 		if err := makeNamespace(name); err != nil {
-			return namespace{}, fmt.Errorf("create network namespace %s: %w", name, err)
+			return namespace{}, fmt.Errorf("cannot create network namespace %s: %w", name, err)
 		}
 	}
 	fd, err := netns.GetFromName(name)
 	if err != nil {
-		return namespace{}, fmt.Errorf("open network namespace %s: %w", name, err)
+		return namespace{}, fmt.Errorf("cannot open network namespace %s: %w", name, err)
 	}
 	return enter(name, fd)
 }
@@ -47,7 +47,7 @@ func openNamespace(name string) (namespace, error) {
 func ownNamespace() (namespace, error) {
 	fd, err := netns.Get()
 	if err != nil {
-		return namespace{}, fmt.Errorf("open the machine's network namespace: %w", err)
+		return namespace{}, fmt.Errorf("cannot open the machine's network namespace: %w", err)
 	}
 	return enter("of the machine", fd)
 }
@@ -55,7 +55,7 @@ func ownNamespace() (namespace, error) {
 func enter(name string, fd netns.NsHandle) (namespace, error) {
 	link, err := netlink.NewHandleAt(fd, unix.NETLINK_ROUTE)
 	if err != nil {
-		return namespace{}, errors.Join(fmt.Errorf("open network namespace %s: %w", name, err), fd.Close())
+		return namespace{}, errors.Join(fmt.Errorf("cannot open network namespace %s: %w", name, err), fd.Close())
 	}
 	return namespace{fd, link}, nil
 }
@@ -111,7 +111,7 @@ func deleteNamespace(name string) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("delete network namespace %s: %w", name, err)
+		return fmt.Errorf("cannot delete network namespace %s: %w", name, err)
 	}
 	return nil
 }

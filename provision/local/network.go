@@ -50,7 +50,7 @@ func ensureSwitch(l layout) error {
 		err = sw.link.LinkSetUp(bridge)
 	}
 	if err != nil {
-		return fmt.Errorf("create the bridge of network %s: %w", l.net, err)
+		return fmt.Errorf("cannot create the bridge of local network %s: %w", l.net, err)
 	}
 	own, err := ownNamespace()
 	if err != nil {
@@ -58,7 +58,7 @@ func ensureSwitch(l layout) error {
 	}
 	defer own.close()
 	if err := plug(sw, own, cable{machinePort, l.net, netip.PrefixFrom(l.gateway, l.subnet.Bits())}); err != nil {
-		return fmt.Errorf("connect this machine to network %s: %w", l.net, err)
+		return fmt.Errorf("cannot connect this machine to local network %s: %w", l.net, err)
 	}
 	return nil
 }
@@ -76,10 +76,10 @@ func ensurePort(l layout, h inventory.Host) error {
 	}
 	defer host.close()
 	if err := plug(sw, host, cable{portName(h.Name), hostDevice, netip.PrefixFrom(h.Address, l.subnet.Bits())}); err != nil {
-		return fmt.Errorf("connect host %s to network %s: %w", h.Name, l.net, err)
+		return fmt.Errorf("cannot connect host %s to local network %s: %w", h.Name, l.net, err)
 	}
 	if err := route(host.link, l.gateway); err != nil {
-		return fmt.Errorf("configure routing for host %s: %w", h.Name, err)
+		return fmt.Errorf("cannot configure routing for host %s: %w", h.Name, err)
 	}
 	return nil
 }
@@ -180,7 +180,7 @@ func unplug(h *netlink.Handle, name string) error {
 		err = h.LinkDel(link)
 	}
 	if err != nil {
-		return fmt.Errorf("delete interface %s: %w", name, err)
+		return fmt.Errorf("cannot delete interface %s: %w", name, err)
 	}
 	return nil
 }
@@ -205,7 +205,7 @@ func (p *Provider) checkOverlap(l layout) error {
 	}
 	routes, err := netlink.RouteList(nil, unix.AF_INET)
 	if err != nil {
-		return fmt.Errorf("list this machine's routes: %w", err)
+		return fmt.Errorf("cannot list this machine's routes: %w", err)
 	}
 	for _, r := range routes {
 		if r.Dst == nil || r.Dst.IP.IsUnspecified() {

@@ -95,7 +95,7 @@ func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 	}
 	for p, pool := range s.Spec.Workers {
 		if pool.Replicas > poolSize {
-			return nil, remedy.With(fmt.Errorf("spec.workers[%d].replicas: %d local hosts exceed the maximum of %d", p, pool.Replicas, poolSize),
+			return nil, remedy.With(fmt.Errorf("spec.workers[%d].replicas: %d local hosts exceed the maximum of %d per pool", p, pool.Replicas, poolSize),
 				"move the extra hosts to a new pool at the end of spec.workers")
 		}
 		for i := range pool.Replicas {

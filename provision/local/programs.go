@@ -62,7 +62,7 @@ func (p *Provider) ensurePrograms(ctx context.Context, to event.Sink) (string, e
 	defer file.RemoveTree(tmp) // nothing is there any more after the rename
 	for _, program := range p.opts.programs {
 		if err := place(program, tmp); err != nil {
-			return "", fmt.Errorf("place %s: %w", program.Path, err)
+			return "", fmt.Errorf("cannot place %s: %w", program.Path, err)
 		}
 	}
 	return path, os.Rename(tmp, path)

@@ -42,10 +42,10 @@ func (p *Provider) ownerPath(l layout) string  { return filepath.Join(p.clusterD
 // create makes a cluster's directory when it is missing, and claims it.
 func (p *Provider) create(ctx context.Context, l layout) (claim, error) {
 	if err := os.MkdirAll(dataDir, 0o755); err != nil {
-		return claim{}, fmt.Errorf("create the directory of local clusters: %w", err)
+		return claim{}, fmt.Errorf("cannot create the directory of local clusters: %w", err)
 	}
 	if err := os.Mkdir(p.clusterDir(l), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return claim{}, fmt.Errorf("create the directory of cluster %s: %w", l.cluster, err)
+		return claim{}, fmt.Errorf("cannot create the directory of cluster %s: %w", l.cluster, err)
 	}
 	c, err := p.claim(ctx, l)
 	if errors.Is(err, fs.ErrNotExist) {

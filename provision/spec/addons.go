@@ -133,7 +133,7 @@ func (v *validator) checkAddons() {
 		}
 		for value, variable := range c.SecretValues {
 			if !variableName.MatchString(variable) {
-				v.add(path.Child("secretValues").Key(value), "is not the name of an environment variable", "specify the variable's name, not its value")
+				v.add(path.Child("secretValues").Key(value), "must be set to the name of an environment variable", "specify the variable's name, not its value")
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func TestAddons(t *testing.T) {
 		"one name twice": {addons("    manifests: [{name: a, path: a}]\n    charts: [{name: a, chart: a}]\n"),
 			[]string{"11: spec.addons.charts[0].name: add-on name a is already used by spec.addons.manifests[0].name on line 10"}},
 		"a secret in the place of its variable": {addons("    charts: [{name: a, chart: a, secretValues: {auth.password: 'hunter-2'}}]\n"),
-			[]string{"10: spec.addons.charts[0].secretValues[auth.password]: is not the name of an environment variable; specify the variable's name, not its value"}},
+			[]string{"10: spec.addons.charts[0].secretValues[auth.password]: must be set to the name of an environment variable; specify the variable's name, not its value"}},
 		"zone without a server": {addons("    dns: {zones: {corp.example: []}}\n"), []string{"10: spec.addons.dns.zones[corp.example]: must list at least one server"}},
 		"zone of the cluster": {addons("    dns: {zones: {cluster.local: [192.0.2.53]}}\n"),
 			[]string{"10: spec.addons.dns.zones[cluster.local]: is inside the cluster domain; use a zone outside cluster.local"}},

@@ -89,7 +89,7 @@ func (v *validator) checkGCPDisk(machine *field.Path, name, machineType, diskTyp
 			v.add(path.Child("iops"), fmt.Sprintf("requires disk type %s, which machine type %s does not support", diskType, machineType), "")
 			return
 		}
-		v.add(path.Child("type"), fmt.Sprintf("machine type %s supports only these disk types: %s; got %q", machineType, strings.Join(supported, ", "), diskType), "")
+		v.add(path.Child("type"), fmt.Sprintf("machine type %s does not support disk type %q; supported disk types: %s", machineType, diskType, strings.Join(supported, ", ")), "")
 		return
 	}
 	var limits diskLimits

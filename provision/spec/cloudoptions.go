@@ -207,7 +207,7 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	}
 	for prefix, resource := range map[string]string{"internal-": "load balancer", "sg-": "security group"} {
 		if strings.HasPrefix(v.c.Metadata.Name+"-", prefix) {
-			v.add(field.NewPath("metadata", "name"), fmt.Sprintf("AWS rejects %s names that start with %q", resource, prefix), "")
+			v.add(field.NewPath("metadata", "name"), fmt.Sprintf("is used as the prefix of %s names, and AWS rejects names that start with %q", resource, prefix), "")
 		}
 	}
 	for _, arg := range []string{"image-credential-provider-config", "image-credential-provider-bin-dir"} {

@@ -109,7 +109,7 @@ func (v *validator) checkKubeletLayer(path *field.Path, below, layer map[string]
 		case managed:
 			v.add(p, "clusterctl manages this field"+rule.reason(), rule.Instead)
 		case mistyped:
-			v.add(p, fmt.Sprintf("invalid value: expected %s, found %s", mismatch.Type, mismatch.Value), "")
+			v.add(p, fmt.Sprintf("contains a value of the wrong type: expected %s, found %s", mismatch.Type, mismatch.Value), "")
 		case err != nil:
 			v.add(p, "invalid value: "+strings.ReplaceAll(err.Error(), "\n", ", "), "")
 		case hasFlag && name != "featureGates": // The kubelet merges feature gates.

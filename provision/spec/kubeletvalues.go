@@ -36,7 +36,7 @@ func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c
 		{low < 0 || low >= high, "imageGCLowThresholdPercent", fmt.Sprintf("must be at least 0 and less than imageGCHighThresholdPercent (%d), got %d", high, low)},
 		{grace != 0 && grace < time.Second, "shutdownGracePeriod", "must be 0s or at least 1s"},
 		{critical != 0 && critical < time.Second, "shutdownGracePeriodCriticalPods", "must be 0s or at least 1s"},
-		{critical > max(grace, 0), "shutdownGracePeriodCriticalPods", "must not be longer than shutdownGracePeriod"},
+		{critical > max(grace, 0), "shutdownGracePeriodCriticalPods", "requires shutdownGracePeriod to be set to the same or a longer duration"},
 		{grace > 0 && len(c.ShutdownGracePeriodByPodPriority) > 0, "shutdownGracePeriodByPodPriority", "cannot be set when shutdownGracePeriod is longer than 0s"},
 		{ptr.Deref(c.SerializeImagePulls, false) && ptr.Deref(c.MaxParallelImagePulls, 1) > 1, "maxParallelImagePulls", "must be 1 when serializeImagePulls is true"},
 		{ptr.Deref(c.ContainerLogMaxFiles, 2) < 2, "containerLogMaxFiles", "must be at least 2"},

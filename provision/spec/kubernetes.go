@@ -41,7 +41,7 @@ func (v *validator) checkEtcd() {
 	case err != nil:
 		v.add(path, fmt.Sprintf("must be a size such as 8Gi, got %q", text), "")
 	case q.Value() < minQuota:
-		v.add(path, fmt.Sprintf("%s is %d bytes; the minimum is 256Mi", text, q.Value()), "use a size such as 8Gi")
+		v.add(path, fmt.Sprintf("%s (%d bytes) is below the minimum of 256Mi", text, q.Value()), "use a size such as 8Gi")
 	case q.Value() > maxQuota:
 		v.add(path, fmt.Sprintf("%s exceeds the maximum of 64Gi: etcd takes too long to restart with a larger database", text), "use a size such as 8Gi")
 	}
@@ -131,7 +131,7 @@ func (v *validator) checkArgs(path *field.Path, component string, args map[strin
 			// Kubernetes' flags take _ for -, which would let a second spelling past the checks.
 			v.add(p, "a flag name must use hyphens instead of underscores", remedy.Textf("write %s", plain))
 		case !argumentName.MatchString(name):
-			v.add(p, fmt.Sprintf("must be the name of a %s flag, got %q", component, name), "")
+			v.add(p, fmt.Sprintf("must be a valid %s flag name, got %q", component, name), "")
 		}
 		if rule, ok := owner(component, plain); ok {
 			v.add(p, cmp.Or(rule.Why, fmt.Sprintf("this %s flag is managed by clusterctl", component)+rule.reason()), rule.Instead)
@@ -382,7 +382,7 @@ func kubeletOwned() []OwnedArg {
 		OwnedArg{Name: "pod-cidr", Instead: "set spec.network.podCIDR"},
 		OwnedArg{Name: "pod-manifest-path", Instead: noStaticPods},
 		OwnedArg{Name: "static-pod-path", Instead: noStaticPods},
-		OwnedArg{Name: "register-with-taints", Instead: "set the taints of the pool"},
+		OwnedArg{Name: "register-with-taints", Instead: "set taints on a worker pool in spec.workers"},
 	)
 }
 

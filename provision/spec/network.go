@@ -64,7 +64,7 @@ func (v *validator) checkNetwork() {
 // whoever wrote them meant something else than what they get.
 func (v *validator) checkRange(path *field.Path, text string) (p netip.Prefix, ok bool) {
 	if strings.Contains(text, ",") {
-		v.add(path, fmt.Sprintf("must be a single CIDR, got %q: dual-stack is not supported", text), "keep one of them")
+		v.add(path, fmt.Sprintf("must be a single CIDR, got %q: dual-stack is not supported", text), "keep only one CIDR")
 		return p, false
 	}
 	p, err := netip.ParsePrefix(text)
@@ -106,11 +106,11 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		v.add(path, fmt.Sprintf("each node's /%d range would be larger than the whole podCIDR %s", mask, pods), "")
 		return
 	case mask > total-2:
-		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: the maximum is %d", mask, total-2), "")
+		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: nodeMask must be at most %d", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
 		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges: kube-controller-manager supports at most %d", mask, pods, 1<<maxNodeBits),
-			remedy.Textf("use at most %d", pods.Bits()+maxNodeBits))
+			remedy.Textf("set nodeMask to %d or lower", pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
@@ -167,7 +167,7 @@ func (v *validator) checkServers(list *field.Path, servers []string) {
 		case err != nil:
 			v.add(path, fmt.Sprintf("must be an IP address, with or without port, got %q", text), "")
 		case a.IsLoopback():
-			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), "list the DNS servers that the host itself forwards queries to")
+			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), "list the upstream servers of the host's local resolver instead")
 		case a == v.c.DNSAddress():
 			v.add(path, fmt.Sprintf("%s is the address of cluster DNS itself: queries would loop", a), "")
 		default:

@@ -34,12 +34,13 @@ func ownedReasons() []ownedReason {
 		{"every request must be authenticated and authorized", []string{
 			"anonymous-auth", "authentication-token-webhook", "authorization-mode", "read-only-port", "client-cert-auth", "peer-client-cert-auth",
 			"use-service-account-credentials"}},
-		{"the value is derived from spec.authentication", []string{"authentication-config", "authentication-token-webhook-config-file", "token-auth-file"}},
+		{"authentication is configured in spec.authentication", []string{"authentication-config", "authentication-token-webhook-config-file", "token-auth-file"}},
 		{"the value is derived from spec.authorization", []string{"authorization-config"}},
 		{"changing service account token settings could break running pods and key rotation", []string{
-			"api-audiences", "service-account-issuer", "service-account-jwks-uri", "service-account-max-token-expiration"}},
+			"api-audiences", "service-account-max-token-expiration"}},
+		{"the value is derived from spec.kubernetes.serviceAccountIssuer", []string{"service-account-issuer", "service-account-jwks-uri"}},
 		{"privileged pods are controlled by spec.kubernetes.podSecurity", []string{"allow-privileged"}},
-		{"the value is derived from spec.etcd", []string{
+		{"etcd membership and storage are configured in spec.etcd", []string{
 			"etcd-prefix", "etcd-servers", "etcd-servers-overrides", "storage-backend", "discovery*", "initial-cluster*", "force-new-cluster"}},
 		{"the path is fixed, but you can mount another disk there", []string{"audit-log-path", "data-dir", "wal-dir", "root-dir"}},
 		{"a different configuration file would override the managed settings", []string{"config", "config-file"}},

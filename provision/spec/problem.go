@@ -61,7 +61,7 @@ func (e *Error) ExitCode() int { return 3 }
 // ReadError says that there is no spec file, or that nobody may read it.
 type ReadError struct{ Err error }
 
-func (e *ReadError) Error() string { return "read spec: " + e.Err.Error() }
+func (e *ReadError) Error() string { return "cannot read the spec: " + e.Err.Error() }
 func (e *ReadError) Unwrap() error { return e.Err }
 
 // ExitCode is the process's exit code for a spec that cannot be read.

@@ -121,7 +121,7 @@ func (v *validator) checkBundleSource() {
 	}
 	place, ok := strings.CutPrefix(b.Registry, "oci://")
 	if _, name, named := strings.Cut(place, "/"); !ok || !named || name == "" || strings.ContainsAny(name, "@: ") {
-		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "do not add a tag: the tag is always the Kubernetes version")
+		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "use a value such as oci://registry.example.com/bundles, without a tag (the tag is always the Kubernetes version)")
 	}
 	if (b.KeyPath == "") == (b.Digest == "") {
 		v.add(at("bundle"), "requires exactly one of keyPath and digest", "set keyPath to the public key that verifies the bundle, or set digest to the value that \"bundle push\" prints")
@@ -177,7 +177,7 @@ func (v *validator) checkCredentials(path *field.Path, c Credentials) {
 	case (c.PasswordVariable == "") == (c.PasswordPath == ""):
 		v.add(path, "requires exactly one password source", "set passwordVariable or passwordPath")
 	case c.PasswordVariable != "" && !variableName.MatchString(c.PasswordVariable):
-		v.add(path.Child("passwordVariable"), "is not the name of an environment variable", "specify the variable's name, not the password")
+		v.add(path.Child("passwordVariable"), "is not a valid environment variable name", "specify the variable's name, not the password")
 	}
 	if c.Username == "" || strings.Contains(c.Username, ":") {
 		v.add(path.Child("username"), "must be a name without a colon", "")
@@ -192,7 +192,7 @@ func (v *validator) checkRuntimeClasses() {
 		names.add(r.Name, path.Child("name"), "the runtime class %s")
 		v.checkLabel(path.Child("name"), r.Name)
 		if r.Name == "runc" {
-			v.add(path.Child("name"), "is reserved for the default runtime", "choose another name")
+			v.add(path.Child("name"), "the name \"runc\" is reserved for the default runtime", "choose another name")
 		}
 		if r.BinaryPath != "" && r.Type != RuncShim {
 			v.add(path.Child("binaryPath"), "is supported only when the runtime type is "+RuncShim+" (the default)", remedy.Textf("remove \"type: %s\"", r.Type))

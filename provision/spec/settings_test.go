@@ -28,7 +28,7 @@ func TestSettingsOfTheKubelet(t *testing.T) {
 		"maxPod: 1":                 "spec.kubernetes.kubeletConfig.maxPod: unknown field",
 		"MaxPods: 1":                "MaxPods: unknown field",
 		"memorySwap: {behavior: x}": `unknown field "memorySwap.behavior"`,
-		"maxPods: many":             "maxPods: invalid value: expected int32, found string",
+		"maxPods: many":             "maxPods: contains a value of the wrong type: expected int32, found string",
 		"maxPods: 254":              "has addresses for only 253 pods; lower this value, or create the cluster with a lower spec.network.nodeMask",
 		"clusterDNS: [10.0.0.1]":    "clusterDNS: clusterctl manages this field: other components",
 		"authentication: {anonymous: {enabled: true}}":                 "every request must be authenticated",
@@ -37,7 +37,7 @@ func TestSettingsOfTheKubelet(t *testing.T) {
 		"evictionHard: {memory.available: 120%}":                       "must be a quantity or a percentage",
 		"evictionSoft: {memory.available: 1Gi}":                        "evictionSoftGracePeriod[memory.available]",
 		"kubeReserved: {memory: 1GB}":                                  "kubeReserved[memory]: must be a quantity",
-		"shutdownGracePeriod: 5s, shutdownGracePeriodCriticalPods: 9s": "must not be longer than shutdownGracePeriod",
+		"shutdownGracePeriod: 5s, shutdownGracePeriodCriticalPods: 9s": "requires shutdownGracePeriod to be set to the same or a longer duration",
 	} {
 		expectProblem(t, withKubernetes("kubeletConfig: {"+config+"}", ""), want)
 	}
@@ -80,7 +80,7 @@ func TestSettingsOfTheVirtualIP(t *testing.T) {
 	} {
 		expectProblem(t, ssh("name: a, address: 192.0.2.1")+"    virtualIP: "+ip+"\n", want)
 	}
-	for ip, want := range map[string]string{"10.89.7.2": "", "10.89.7.1": "in use by", "10.89.7.255": "not a host address", "10.89.8.2": "not a host address"} {
+	for ip, want := range map[string]string{"10.89.7.2": "", "10.89.7.1": "in use by", "10.89.7.255": "not a usable address", "10.89.8.2": "not a usable address"} {
 		expectProblem(t, strings.NewReplacer("local: {}", "local: {subnet: 10.89.7.0/24}", "{replicas: 1}", "{replicas: 1, virtualIP: "+ip+"}").Replace(local("")), want)
 	}
 	for _, cloud := range []string{"aws", "gcp"} {

@@ -267,7 +267,7 @@ func (v *validator) checkState() {
 	state := at("state")
 	for i, text := range v.c.Spec.State.AgeRecipients {
 		if _, err := ParseAgeRecipient(text); err != nil {
-			v.add(state.Child("ageRecipients").Index(i), "is not a valid age recipient: "+err.Error(), "use a public key from age-keygen (age1...), or a line of an SSH .pub file")
+			v.add(state.Child("ageRecipients").Index(i), "is not a valid age recipient: "+strings.TrimPrefix(err.Error(), "error at line 1: "), "use a public key from age-keygen (age1...), or a line of an SSH .pub file")
 		}
 	}
 	v.checkBucket(state.Child("s3"), v.c.Spec.State.S3)

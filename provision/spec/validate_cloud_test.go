@@ -197,7 +197,7 @@ spec:
 		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
 		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML or JSON file, got "ccm"; use a value such as cloud-controller.yaml`}},
 		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; use a value such as registry.example.com/cloud-controller-manager:v1.37.0`}},
-		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only when \"image\" is set; set that field, or put the arguments in the controller's own manifest"}},
+		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only when \"image\" is set; put the arguments in the manifest file, or use \"image\" instead of \"manifest\""}},
 		"our argument": {vsphere("{image: a, args: {leader-elect: false}}"),
 			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance of the component may be active at a time"}},
 	})

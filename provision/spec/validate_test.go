@@ -186,7 +186,7 @@ func TestAddressRanges(t *testing.T) {
 			[]string{"10: spec.network.serviceCIDR: 2001:db8:3::/107 is larger than kube-apiserver allows: the prefix must be /108 or longer"}},
 		"IPv6": {ssh("name: a, address: '2001:db8:2::1'") + "  network: {podCIDR: '2001:db8:1::/56', serviceCIDR: '2001:db8:3::/108'}\n", nil},
 		"two families in one field": {local("  network: {podCIDR: '10.1.0.0/16,2001:db8::/56'}\n"),
-			[]string{`9: spec.network.podCIDR: must be a single CIDR, got "10.1.0.0/16,2001:db8::/56": dual-stack is not supported; keep one of them`}},
+			[]string{`9: spec.network.podCIDR: must be a single CIDR, got "10.1.0.0/16,2001:db8::/56": dual-stack is not supported; keep only one CIDR`}},
 		"two families in two fields": {ssh("name: a, address: 192.0.2.1") + "  network: {podCIDR: 10.1.0.0/16, serviceCIDR: '2001:db8::/112'}\n",
 			[]string{"10: spec.network.serviceCIDR: 2001:db8::/112 is not in the same IP family as 10.1.0.0/16 of spec.network.podCIDR on line 10; use only IPv4 or only IPv6 for pods, services and hosts"}},
 		"not a range": {local("  network: {podCIDR: 10.1.0.0}\n"),
@@ -196,7 +196,7 @@ func TestAddressRanges(t *testing.T) {
 		"node mask larger than the pod range": {local("  network: {nodeMask: 15}\n"),
 			[]string{"9: spec.network.nodeMask: each node's /15 range would be larger than the whole podCIDR 10.244.0.0/16"}},
 		"node mask far from the pod range": {local("  network: {podCIDR: 10.0.0.0/10, nodeMask: 27}\n"),
-			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into too many node ranges: kube-controller-manager supports at most 65536; use at most 26"}},
+			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into too many node ranges: kube-controller-manager supports at most 65536; set nodeMask to 26 or lower"}},
 		"subnet too small": {strings.Replace(local(""), "local: {}", "local: {subnet: 10.90.0.0/30}", 1),
 			[]string{"6: spec.provider.local.subnet: 10.90.0.0/30 is too small: it has 4 addresses, but 5 are needed (2 hosts and 3 reserved addresses); use a shorter prefix"}},
 	})
@@ -314,7 +314,7 @@ func TestArguments(t *testing.T) {
 		"ignored by kube-proxy": {with("kubeProxyArgs", "strict-arp: 'true', v: '2', ipvs-strict-arp: 'true'"),
 			[]string{"5: spec.kubernetes.kubeProxyArgs[strict-arp]: kube-proxy uses a configuration file and ignores this argument"}},
 		"no name": {with("kubeProxyArgs", "'a b': 1"),
-			[]string{`5: spec.kubernetes.kubeProxyArgs[a b]: must be the name of a kube-proxy flag, got "a b"`}},
+			[]string{`5: spec.kubernetes.kubeProxyArgs[a b]: must be a valid kube-proxy flag name, got "a b"`}},
 		"name and value in one": {with("apiServerArgs", "'v=4': ''"),
 			[]string{"5: spec.kubernetes.apiServerArgs[v=4]: a flag name must not contain =; write the flag as NAME: VALUE"}},
 		"label of Kubernetes": {with("kubeletArgs", "node-labels: 'a=b,node-role.kubernetes.io/x='"),
@@ -328,7 +328,7 @@ func TestArguments(t *testing.T) {
 				`9: spec.upgradePolicy.drainTimeout: must be a duration from 1s to 24h, got "soon"`}},
 		"etcd": {local("  etcd: {args: {data-dir: /x, snapshot-count: 5000}, quota: 8, backupEvery: 5s}\n"),
 			[]string{"9: spec.etcd.args[data-dir]: this etcd flag is managed by clusterctl: the path is fixed, but you can mount another disk there",
-				"9: spec.etcd.quota: 8 is 8 bytes; the minimum is 256Mi; use a size such as 8Gi",
+				"9: spec.etcd.quota: 8 (8 bytes) is below the minimum of 256Mi; use a size such as 8Gi",
 				`9: spec.etcd.backupEvery: must be "never" or a duration from 1m to 24h, got "5s"`}},
 		"certificates": {local("  pki: {certificateValidityPeriod: 1y, successors: 21}\n"),
 			[]string{`9: spec.pki.certificateValidityPeriod: must be a duration from 2m to 87600h (10 years), got "1y"`,
@@ -351,9 +351,9 @@ func TestArguments(t *testing.T) {
 func TestUpstreamDNSMustNotLoop(t *testing.T) {
 	check(t, cases{
 		"loopback": {local("  network: {upstreamDNS: [127.0.0.53]}\n"),
-			[]string{"9: spec.network.upstreamDNS[0]: 127.0.0.53 is a loopback address, so CoreDNS would forward queries to itself; list the DNS servers that the host itself forwards queries to"}},
+			[]string{"9: spec.network.upstreamDNS[0]: 127.0.0.53 is a loopback address, so CoreDNS would forward queries to itself; list the upstream servers of the host's local resolver instead"}},
 		"IPv6 loopback": {local("  network: {upstreamDNS: ['[::1]:53']}\n"),
-			[]string{"9: spec.network.upstreamDNS[0]: ::1 is a loopback address, so CoreDNS would forward queries to itself; list the DNS servers that the host itself forwards queries to"}},
+			[]string{"9: spec.network.upstreamDNS[0]: ::1 is a loopback address, so CoreDNS would forward queries to itself; list the upstream servers of the host's local resolver instead"}},
 		"cluster DNS": {local("  network: {upstreamDNS: [192.0.2.53, 10.96.0.10]}\n"),
 			[]string{"9: spec.network.upstreamDNS[1]: 10.96.0.10 is the address of cluster DNS itself: queries would loop"}},
 		"name": {local("  network: {upstreamDNS: [dns.example.com]}\n"),
@@ -466,7 +466,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 		"a registry with a path": {local("  registries: [{name: docker.io/library, servers: [{url: 'https://mirror.example'}]}]\n"), []string{
 			`9: spec.registries[0].name: must be a host, with or without port, got "docker.io/library"; write docker.io`}},
 		"a password": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example', credentials: {username: robot, passwordVariable: pass-word}}]}]\n"), []string{
-			"9: spec.registries[0].servers[0].credentials.passwordVariable: is not the name of an environment variable; specify the variable's name, not the password"}},
+			"9: spec.registries[0].servers[0].credentials.passwordVariable: is not a valid environment variable name; specify the variable's name, not the password"}},
 		"a password in a URL": {local("  registries: [{name: docker.io, servers: [{url: 'https://robot:geheim@mirror.example'}]}]\n"), []string{
 			"9: spec.registries[0].servers[0].url: must not contain credentials; remove the part before the @"}},
 		"no password": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example', credentials: {username: robot}}]}]\n"), []string{
@@ -477,8 +477,8 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 			"9: spec.runtimeClasses[0].binaryPath: is supported only when the runtime type is io.containerd.runc.v2 (the default); remove \"type: io.containerd.runsc.v1\""}},
 		"bundles that nobody vouches for": {local("  bundle: {registry: 'oci://registry.example/bundles:v1'}\n"), []string{
 			"9: spec.bundle: requires exactly one of keyPath and digest; set keyPath to the public key that verifies the bundle, or set digest to the value that \"bundle push\" prints",
-			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; do not add a tag: the tag is always the Kubernetes version`}},
+			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; use a value such as oci://registry.example.com/bundles, without a tag (the tag is always the Kubernetes version)`}},
 		"runc again": {local("  runtimeClasses: [{name: runc}]\n"), []string{
-			"9: spec.runtimeClasses[0].name: is reserved for the default runtime; choose another name"}},
+			"9: spec.runtimeClasses[0].name: the name \"runc\" is reserved for the default runtime; choose another name"}},
 	})
 }

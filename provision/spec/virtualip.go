@@ -35,7 +35,7 @@ func (v *validator) checkVirtualIP() {
 	}
 	for _, r := range v.ranges() {
 		if r.forHosts && !IsHostAddress(r.Prefix, ip) {
-			v.add(path, fmt.Sprintf("%s is not a host address in %s", ip, v.nameRange(r)), "")
+			v.add(path, fmt.Sprintf("%s is not a usable address in the range %s", ip, v.nameRange(r)), "")
 		}
 	}
 	for _, r := range v.occupied() {

@@ -72,7 +72,10 @@ func (said *settings) login(s inventory.SSH) (inventory.SSH, error) {
 	s.Address = cmp.Or(at, s.Address)
 	if s.Port == 0 {
 		text, err := said.first("Port")
-		if err == nil && text != "" {
+		if err != nil {
+			return s, err
+		}
+		if text != "" {
 			s.Port, err = parsePort(text)
 		}
 		if err != nil {

@@ -46,7 +46,7 @@ func readConfigFile(home, path string, depth int) ([]configLine, error) {
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("read the SSH configuration: %w", err)
+		return nil, fmt.Errorf("cannot read the SSH configuration: %w", err)
 	}
 	var out []configLine
 	for i, line := range strings.Split(string(text), "\n") {
@@ -57,6 +57,9 @@ func readConfigFile(home, path string, depth int) ([]configLine, error) {
 		l := configLine{at: fmt.Sprintf("%s:%d", path, i+1), keyword: strings.ToLower(words[0]), args: words[1:]}
 		if l.keyword == "include" {
 			if l.files, err = readIncluded(home, l.args, depth+1); err != nil {
+				if depth > 0 {
+					return nil, err
+				}
 				return nil, fmt.Errorf("%s: include: %w", l.at, err)
 			}
 		}

@@ -93,7 +93,7 @@ func TestTheUsersSSHConfigurationSaysWhatTheSpecDoesNot(t *testing.T) {
 
 func TestAnSSHConfigurationThatCannotBeFollowedIsRefused(t *testing.T) {
 	for name, c := range map[string]struct{ config, says string }{
-		"match":          {"Host x\nMatch host cp1 exec true\n Port 1\n", ":2: Match host cp1 exec true: this condition is not supported, so clusterctl cannot determine the Port setting for cp1; set the host's port field in the spec, or add a Host section before the Match line"},
+		"match":          {"Host x\nMatch host cp1 exec true\n Port 1\n", ":2: Match host cp1 exec true: this condition is not supported, so clusterctl cannot determine the Port setting for cp1; set the host's port field in the spec, or move Port from the Match section to a Host section"},
 		"included match": {"Include more\n", "more:1: Match exec true: this condition is not supported, so clusterctl cannot determine the User setting for cp1"},
 		"agent":          {"Match localnetwork 192.0.2.0/24\n IdentityAgent ~/a\n", "cannot determine the IdentityAgent setting for cp1"},
 		"proxy command":  {"Host cp1\n ProxyCommand nc %h\n", "cp1 uses ProxyCommand, which is not supported; use ProxyJump, or set bastion in the spec"},

@@ -176,7 +176,7 @@ func (o *bundleOptions) verify(ctx context.Context) error {
 		return err
 	}
 	if len(findings) > 0 {
-		return remedy.With(fmt.Errorf("bundle verification found %d problems", len(findings)), "build it again: %s", b.BuildCommand())
+		return remedy.With(fmt.Errorf("bundle verification failed (problems found: %d)", len(findings)), "build the bundle again: %s", b.BuildCommand())
 	}
 	return nil
 }
@@ -311,7 +311,7 @@ func sourceRoot(flag, store string) (string, error) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
 			return "", &UsageError{remedy.With(errors.New("this clusterctl binary does not include the source files for building bundles"),
-				"run the command in a source checkout, or install a complete binary: make install")}
+				"run this command in a source checkout; or, from that checkout, install a binary that includes the files: make install")}
 		}
 		dir = parent
 	}

@@ -106,7 +106,7 @@ func TestABundleThatIsNotWholeIsNotSigned(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "bundle.tar")
 	_, _, err := runBundle(t, "export", file, "--key", "any", "--bundle-dir", dir)
-	if err == nil || !strings.Contains(err.Error(), "is unusable") || !strings.Contains(err.Error(), "; build it again: clusterctl bundle build") {
+	if err == nil || !strings.Contains(err.Error(), "is unusable") || !strings.Contains(err.Error(), "; build the bundle again: clusterctl bundle build") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -156,7 +156,7 @@ func TestSourceRootIsTheNearestAbove(t *testing.T) {
 		t.Errorf("sourceRoot = %q, %v; want %q", got, err, root)
 	}
 	t.Chdir(t.TempDir())
-	if _, err := sourceRoot("", t.TempDir()); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; run the command in a source checkout, or install a complete binary: make install") {
+	if _, err := sourceRoot("", t.TempDir()); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; run this command in a source checkout; or, from that checkout, install a binary that includes the files: make install") {
 		t.Errorf("outside of a checkout: %v", err)
 	}
 }

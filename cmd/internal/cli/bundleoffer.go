@@ -156,7 +156,7 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 		with = " --with " + strings.Join(options.With, ",")
 	}
 	if b != nil {
-		missing = remedy.With(fmt.Errorf("%s lacks %s", title, strings.Join(artifacts, ", ")), "build it again: %s", string(b.BuildCommand())+with)
+		missing = remedy.With(fmt.Errorf("%s lacks %s", title, strings.Join(artifacts, ", ")), "build the bundle again: %s", string(b.BuildCommand())+with)
 	}
 	if options.Extend {
 		title = strings.Join(options.With, ", ") + " support in " + title

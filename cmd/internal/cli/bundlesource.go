@@ -71,7 +71,7 @@ func (s *session) allowRecordedBundle() {
 		if !ok || s.Spec.Spec.Bundle != nil { // a failed download or signature check must not be hidden
 			return nil, errors.Join(err, unreadable)
 		}
-		s.notice("", fmt.Sprintf("using the checksums in the cluster state, because this machine has no Kubernetes %s bundle for %s", kubernetes, arch))
+		s.notice("", fmt.Sprintf("this machine has no Kubernetes %s bundle for %s, so the binaries on the hosts are compared with the checksums in the cluster state", kubernetes, arch))
 		return bundle.Describe(missing.Dir, m), nil
 	}
 }

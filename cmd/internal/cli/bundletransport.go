@@ -125,7 +125,7 @@ func (o *bundleOptions) push(ctx context.Context, to, keyPath string) error {
 	}
 	sum, err := transport.Store(ctx, b, at, at.Reference, key)
 	if err != nil {
-		return fmt.Errorf("push to %s: %w", to, err)
+		return fmt.Errorf("cannot push to %s: %w", to, err)
 	}
 	if o.format == view.JSON {
 		return view.NewOutput(o.streams.Out, o.format).JSON(struct {
@@ -151,7 +151,7 @@ func (o *bundleOptions) outgoing(keyPath string) (*bundle.Bundle, crypto.Signer,
 	}
 	for _, a := range b.Artifacts() {
 		if err := b.Check(a); err != nil {
-			return nil, nil, remedy.With(err, "build it again: %s", b.BuildCommand())
+			return nil, nil, remedy.With(err, "build the bundle again: %s", b.BuildCommand())
 		}
 	}
 	if keyPath == "" {

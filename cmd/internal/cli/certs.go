@@ -60,7 +60,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			for _, name := range of {
 				ca, ok := authorities[name]
 				if !ok {
-					return usagef("invalid --ca %q: valid values are %s", name, strings.Join(slices.Sorted(maps.Keys(authorities)), ", "))
+					return usagef("invalid --ca %q: valid values are %s and all", name, strings.Join(slices.Sorted(maps.Keys(authorities)), ", "))
 				}
 				r.Materials = append(r.Materials, pki.Material(ca))
 			}
@@ -92,7 +92,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates with these `names`, or on these hosts")
+	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates that match these certificate or host `names`")
 	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d")
 	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")
 	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until you pass --drop-previous")

@@ -62,7 +62,7 @@ func (s *session) benchmark(ctx context.Context) error {
 		return err
 	}
 	if n := cis.Count(items, cis.Fail); n > 0 {
-		return fmt.Errorf("%d CIS checks failed", n)
+		return fmt.Errorf("failed CIS checks: %d", n)
 	}
 	return nil
 }

@@ -101,7 +101,7 @@ type dialer func(context.Context) (net.Conn, error)
 func throughTunnel(ctx context.Context, dial dialer, program func(ctx context.Context, address string) *exec.Cmd) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
-		return fmt.Errorf("listen on the loopback interface: %w", err)
+		return fmt.Errorf("cannot open a local port for the tunnel to the Kubernetes API: %w", err)
 	}
 	defer l.Close()
 	ctx, end := context.WithCancelCause(ctx)

@@ -36,7 +36,7 @@ func (s *session) kubectlPath() (string, error) {
 		if a, ok := b.Artifact("kubernetes"); ok {
 			return b.Path(a), nil
 		}
-		err = remedy.With(fmt.Errorf("the bundle for %s has no kubectl", b.Kubernetes), "build it again: %s", b.BuildCommand())
+		err = remedy.With(fmt.Errorf("the bundle for %s has no kubectl", b.Kubernetes), "build the bundle again: %s", b.BuildCommand())
 	}
 	path, notFound := exec.LookPath("kubectl")
 	if notFound != nil {

@@ -147,7 +147,7 @@ func readSecret(ctx context.Context, s Streams, prompt string) (string, error) {
 	}
 	before, err := term.GetState(int(in.Fd()))
 	if err != nil {
-		return "", fmt.Errorf("read from the terminal: %w", err)
+		return "", fmt.Errorf("cannot prompt for input on this terminal: %w", err)
 	}
 	if _, err := io.WriteString(s.Err, prompt); err != nil {
 		return "", err

@@ -55,7 +55,7 @@ func specPaths(args []string) ([]string, error) {
 func specsIn(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, &UsageError{fmt.Errorf("read specs: %w", err)}
+		return nil, &UsageError{fmt.Errorf("cannot read specs: %w", err)}
 	}
 	var out []string
 	for _, e := range entries {
@@ -66,7 +66,7 @@ func specsIn(dir string) ([]string, error) {
 		path := filepath.Join(dir, e.Name())
 		text, err := os.ReadFile(path)
 		if err != nil {
-			return nil, &UsageError{fmt.Errorf("read specs: %w", err)}
+			return nil, &UsageError{fmt.Errorf("cannot read specs: %w", err)}
 		}
 		if specFile.Match(text) {
 			out = append(out, path)

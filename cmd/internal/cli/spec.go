@@ -72,12 +72,12 @@ func createFile(path string, text []byte) error {
 		return &UsageError{remedy.With(fmt.Errorf("%s already exists", path), "choose another file name, or remove the existing file")}
 	}
 	if err != nil {
-		return fmt.Errorf("write spec: %w", err)
+		return fmt.Errorf("cannot write spec: %w", err)
 	}
 	_, err = f.Write(text)
 	if err := errors.Join(err, f.Close()); err != nil {
 		_ = os.Remove(path) // half a spec would be refused the next time
-		return fmt.Errorf("write spec: %w", err)
+		return fmt.Errorf("cannot write spec: %w", err)
 	}
 	return nil
 }

@@ -107,7 +107,7 @@ func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 	want := first + ":16: spec.kubernetes.version: must be x.y.z, got 1.30\n" +
 		second + ":19: spec.provider: requires exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} or ssh: {}\n" +
 		second + ":20: spec.provider.loca: unknown field; did you mean local?\n" +
-		"read spec: open " + missing + ": no such file or directory"
+		"cannot read the spec: open " + missing + ": no such file or directory"
 	if diff := cmp.Diff(want, message); diff != "" {
 		t.Errorf("error (-want +got):\n%s", diff)
 	}

@@ -46,7 +46,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this control-plane, etcd or unknown `host`; can be repeated")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this `host`; required for control-plane hosts, etcd hosts and hosts that are missing from the cluster state; can be repeated")
 	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete data that the spec no longer needs: namespaces, volumes, CRDs and the etcd data of removed hosts")
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)
@@ -85,7 +85,11 @@ func (s *session) told(r *operation.Result, err error) error {
 	case s.Only != "":
 		wrote = out.PhaseDone(view.PhaseDone{Cluster: name, Phase: s.Only, Spec: path})
 	case s.PauseAfter != "":
-		wrote = out.Paused(view.Paused{Cluster: name, After: s.PauseAfter, Spec: path})
+		paused := view.Paused{Cluster: name, After: s.PauseAfter, Spec: path}
+		if s.Instead != "" {
+			paused.To = s.Spec.Spec.Kubernetes.Version
+		}
+		wrote = out.Paused(paused)
 	default:
 		kubeconfig, wrong := filepath.Abs(r.Kubeconfig) // a shell keeps it when it changes its directory
 		wrote = errors.Join(wrong, out.Done(view.Done{

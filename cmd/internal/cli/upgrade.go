@@ -234,7 +234,7 @@ func disruption(c *cluster.Cluster, stages []view.Stage) []string {
 		case s.Phase == "apiserver":
 			out = append(out, "API servers restart one at a time; clients must reconnect watches and other long-running requests")
 		case s.Drained:
-			out = append(out, fmt.Sprintf("%s will be drained, %d at a time; evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), len(s.Batches[0])))
+			out = append(out, fmt.Sprintf("%s will be drained (batch size: %d); evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), len(s.Batches[0])))
 		case slices.Contains(s.Units, "kubelet"):
 			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))
 		}

@@ -25,7 +25,9 @@ func clauses(line string) []clause {
 	var out []clause
 	start := 0
 	for _, end := range append(separators(line, "; "), len(line)) {
-		out = append(out, cutCommand(line[start:end]))
+		if start < end {
+			out = append(out, cutCommand(line[start:end]))
+		}
 		start = end + len("; ")
 	}
 	return out

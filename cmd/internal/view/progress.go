@@ -72,7 +72,7 @@ func start(r renderer, interval time.Duration) (sink event.Sink, stop func()) {
 	})
 }
 
-var errInterrupted = errors.New("interrupted (the next run resumes from this step)")
+var errInterrupted = errors.New("interrupted")
 
 func (p *progress) emit(e event.Event) {
 	if e.Time.IsZero() {

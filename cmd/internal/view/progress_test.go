@@ -56,7 +56,7 @@ func TestWhatAnInterruptCutOffSaysSo(t *testing.T) {
 	sink, stop := Progress(&b, false, Text)
 	sink.Emit(event.Event{Kind: event.StepEnd, Phase: "objects", Text: "create manifest x", Err: fmt.Errorf("create: %w", context.Canceled)})
 	stop()
-	if got := b.String(); !strings.HasSuffix(got, "create manifest x: error: interrupted (the next run resumes from this step)\n") {
+	if got := b.String(); !strings.HasSuffix(got, "create manifest x: error: interrupted\n") {
 		t.Error(got)
 	}
 }

@@ -126,7 +126,7 @@ func (o Output) statusText(s Status) string {
 	if len(s.Rotations) > 0 {
 		fmt.Fprintf(&b, "%s %s\n", paint.yellow("unfinished rotation:"), strings.Join(s.Rotations, ", "))
 		for _, name := range s.Rotations {
-			fmt.Fprintf(&b, "  %s\n", continues[name])
+			b.WriteString(o.steps("  ", string(continues[name])))
 		}
 	}
 	if !s.OffSiteBackup.IsZero() {
@@ -270,9 +270,9 @@ func dash(s string) string {
 
 // continues is how a rotation goes on, by the name of what is rotated.
 var continues = map[string]string{
-	"ca":              "resume with \"certs rotate --ca cluster\"; add --drop-previous to finish or --rollback to undo",
+	"ca":              "resume with \"certs rotate --ca cluster\"; as the last step, add --drop-previous to stop trusting the previous CA; add --rollback to undo",
 	"etcd-ca":         "resume with \"certs rotate --ca etcd\"; add --rollback to undo",
 	"front-proxy-ca":  "resume with \"certs rotate --ca front-proxy\"; add --rollback to undo",
-	"service-account": "resume with \"certs rotate --service-account-key\"; add --drop-previous to finish or --rollback to undo",
+	"service-account": "resume with \"certs rotate --service-account-key\"; as the last step, add --drop-previous to stop trusting the previous key; add --rollback to undo",
 	"encryption":      "resume with \"certs rotate --encryption-key\"; add --rollback to undo",
 }

@@ -8,7 +8,7 @@ import (
 func TestTriage(t *testing.T) {
 	seen := Triage{
 		At: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Cluster: "dev", Target: "deployment/shop/web",
-		Steps:     []TriageStep{{"object", "ok", "it exists"}, {"scheduling", "ok", "on worker-1"}, {"containers", "fault", "pod web-7d9c5: container web has exited 7 times, most recently with exit code 1 (Error)\nlast log lines:\npanic: no database"}, {"readiness", "not reached", ""}},
+		Steps:     []TriageStep{{"object", "ok", "it exists"}, {"scheduling", "ok", "on worker-1"}, {"containers", "fault", "pod web-7d9c5: container web has exited 7 times (last exit code: 1, reason: Error)\nlast log lines:\npanic: no database"}, {"readiness", "not reached", ""}},
 		Component: "the workload itself", Remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 --container web --previous",
 	}
 	goldens(t, "triage", func(o Output) error { return o.Triage(seen) }, "txt", "80.txt", "color.txt", "json")

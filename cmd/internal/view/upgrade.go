@@ -89,6 +89,7 @@ type Paused struct {
 	Cluster string `json:"cluster"`
 	After   string `json:"pausedAfter"` // host or phase
 	Spec    string `json:"spec"`        // path
+	To      string `json:"-"`           // the target version, if it differs from the one in the spec
 }
 
 // Paused writes the end of a part of an upgrade and what to do next.
@@ -98,8 +99,11 @@ func (o Output) Paused(p Paused) error {
 		Paused
 	}{schema, p}
 	return o.write(answer, func() string {
-		return fmt.Sprintf("Cluster %s: paused after %s; %s\n", oneLine(p.Cluster), oneLine(p.After),
-			remedy.Textf("to continue: clusterctl upgrade %s", remedy.Word(oneLine(p.Spec))))
+		args := remedy.Word(oneLine(p.Spec))
+		if p.To != "" {
+			args += " --to " + oneLine(p.To)
+		}
+		return fmt.Sprintf("Cluster %s: paused after %s; %s\n", oneLine(p.Cluster), oneLine(p.After), remedy.Textf("to continue: clusterctl upgrade %s", args))
 	})
 }
 

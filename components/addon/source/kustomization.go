@@ -53,7 +53,7 @@ func kustomized(dir string) ([]object, error) {
 	return out, nil
 }
 
-var errNotLocal = errors.New("is not a local file, and remote resources are not fetched")
+var errNotLocal = errors.New("does not exist on this machine, and clusterctl does not fetch remote resources")
 
 // disk is that of this machine. A kustomization that names something else cannot be read from it: kustomize would
 // fetch whatever is there on that day, with git or over HTTP.
@@ -73,7 +73,7 @@ func (d *disk) ReadFile(path string) ([]byte, error) {
 			continue // it is written out, or a file
 		}
 		d.refusal = remedy.With(fmt.Errorf("%s: %s %w", path, name, errNotLocal),
-			"save a copy next to the kustomization file and reference that copy")
+			"correct the path, or download the resource and reference the local copy")
 		return nil, d.refusal
 	}
 	return text, nil

@@ -81,8 +81,8 @@ func TestAKustomizationIsBuilt(t *testing.T) {
 }
 
 func TestAKustomizationFetchesAndRunsNothing(t *testing.T) {
-	const fetches = " is not a local file, and remote resources are not fetched; " +
-		"save a copy next to the kustomization file and reference that copy"
+	const fetches = " does not exist on this machine, and clusterctl does not fetch remote resources; " +
+		"correct the path, or download the resource and reference the local copy"
 	for name, c := range map[string]struct{ text, says string }{
 		"repository":           {"resources:\n- github.com/example/app//a?ref=v1\n", "app//a?ref=v1" + fetches},
 		"repository, with SSH": {"components: ['git@github.com:example/app']\n", "git@github.com:example/app" + fetches},

@@ -58,7 +58,7 @@ func OfBinary(ctx context.Context, info *debug.BuildInfo) ([]Notice, error) {
 		}
 		text, err := ofModule(env.GOMODCACHE, m)
 		if err != nil {
-			return nil, fmt.Errorf("read the license of %s: %w", m.Path, err)
+			return nil, fmt.Errorf("cannot read the license of %s: %w", m.Path, err)
 		}
 		all = append(all, Notice{m.Path, m.Version, cmp.Or(text, notFound)})
 	}

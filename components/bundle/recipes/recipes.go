@@ -58,7 +58,7 @@ func Pack(checkout fs.FS) ([]byte, error) {
 			return err
 		})
 		if err != nil {
-			return nil, fmt.Errorf("pack %s: %w", dir, err)
+			return nil, fmt.Errorf("cannot pack %s: %w", dir, err)
 		}
 	}
 	err := archive.Close()

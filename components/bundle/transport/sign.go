@@ -119,7 +119,7 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 	case ed25519.PrivateKey:
 		return key, nil
 	}
-	return nil, fmt.Errorf("keys of type %T cannot sign bundles", key)
+	return nil, fmt.Errorf("only ECDSA and Ed25519 keys can sign bundles, got %T", key)
 }
 
 // ParsePublicKey reads the key that signatures are checked with, as PEM ("openssl pkey -pubout").
@@ -154,7 +154,7 @@ func sign(s statement, key crypto.Signer) ([]byte, error) {
 		Sig []byte `json:"sig"`
 	}{})
 	if out.Envelope.Signatures[0].Sig, err = key.Sign(rand.Reader, text, hash); err != nil {
-		return nil, fmt.Errorf("sign: %w", err)
+		return nil, fmt.Errorf("cannot sign: %w", err)
 	}
 	return json.Marshal(out)
 }

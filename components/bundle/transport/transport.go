@@ -4,6 +4,7 @@ package transport
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"crypto"
 	"encoding/json"
@@ -111,7 +112,7 @@ func pack(ctx context.Context, b *bundle.Bundle, to oras.Target) (ocispec.Descri
 	for _, a := range b.Artifacts() {
 		layer, err := packArtifact(ctx, b, a, to)
 		if err != nil {
-			return ocispec.Descriptor{}, fmt.Errorf("pack %s: %w", a.Name, err)
+			return ocispec.Descriptor{}, fmt.Errorf("cannot pack %s: %w", a.Name, err)
 		}
 		layers = append(layers, layer)
 	}
@@ -259,7 +260,7 @@ func (e *NoneForError) Error() string {
 func checkSignatures(ctx context.Context, from oras.ReadOnlyGraphTarget, manifest ocispec.Descriptor, key crypto.PublicKey) error {
 	referring, err := from.Predecessors(ctx, manifest)
 	if err != nil {
-		return fmt.Errorf("list signatures: %w", err)
+		return fmt.Errorf("cannot list signatures: %w", err)
 	}
 	found := 0
 	for _, r := range referring {
@@ -306,7 +307,7 @@ func receive(ctx context.Context, from oras.ReadOnlyTarget, manifest ocispec.Des
 		}
 	}
 	if is.Arch != want.Arch || want.Kubernetes != "" && is.Kubernetes != want.Kubernetes {
-		return nil, fmt.Errorf("the bundle has Kubernetes %s for %s, expected %s for %s", is.Kubernetes, is.Arch, want.Kubernetes, want.Arch)
+		return nil, fmt.Errorf("the bundle has Kubernetes %s for %s, expected %s for %s", is.Kubernetes, is.Arch, cmp.Or(want.Kubernetes, is.Kubernetes), want.Arch)
 	}
 	return bundle.Receive(ctx, dir, config, sbom, func(a bundle.Artifact) (io.ReadCloser, error) {
 		l, ok := layers[a.Name]
@@ -386,7 +387,7 @@ func Export(ctx context.Context, b *bundle.Bundle, path string, key crypto.Signe
 func Import(ctx context.Context, path string, want Wanted, trust Trust, dir string) (*bundle.Bundle, error) {
 	from, err := oci.NewFromTar(ctx, path)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
+		return nil, fmt.Errorf("cannot read %s: %w", path, err)
 	}
 	var tags []string
 	if err := from.Tags(ctx, "", func(found []string) error { tags = append(tags, found...); return nil }); err != nil {

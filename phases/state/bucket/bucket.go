@@ -166,7 +166,7 @@ func (s *Store) explain(verb, name string, err error) error {
 	case minio.NoSuchBucket:
 		return remedy.With(said, "create the bucket, or correct its name in the spec")
 	case minio.AccessDenied, "InvalidAccessKeyId", "SignatureDoesNotMatch":
-		return remedy.With(said, "check that AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY have read, write, list and delete permissions on the bucket")
+		return remedy.With(said, "check that your AWS credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role) are valid and have read, write, list and delete permissions on the bucket")
 	}
 	return said
 }

@@ -70,7 +70,7 @@ func TestCredentialsThatAreRefusedAreNamed(t *testing.T) {
 	}))
 	defer server.Close()
 	_, _, err := open(t, Place{Endpoint: server.URL, Bucket: "states", Prefix: "dev", Region: "us-east-1"}).Read("secrets")
-	if err == nil || !strings.HasSuffix(err.Error(), "; check that AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY have read, write, list and delete permissions on the bucket") {
+	if err == nil || !strings.HasSuffix(err.Error(), "; check that your AWS credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile or a role) are valid and have read, write, list and delete permissions on the bucket") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -37,14 +37,14 @@ func (c *sdkChain) RetrieveWithCredContext(*credentials.CredContext) (credential
 func (c *sdkChain) Retrieve() (credentials.Value, error) {
 	cfg, err := c.load()
 	if err != nil {
-		return credentials.Value{}, fmt.Errorf("load the AWS configuration: %w", err)
+		return credentials.Value{}, fmt.Errorf("cannot load the AWS configuration: %w", err)
 	}
 	key, err := cfg.Credentials.Retrieve(c.ctx)
 	if err == nil {
 		return credentials.Value{AccessKeyID: key.AccessKeyID, SecretAccessKey: key.SecretAccessKey, SessionToken: key.SessionToken, SignerType: credentials.SignatureV4}, nil
 	}
 	if os.Getenv("AWS_PROFILE") != "" || !aws.IsCredentialsProvider(cfg.Credentials, (*ec2rolecreds.Provider)(nil)) {
-		return credentials.Value{}, fmt.Errorf("get AWS credentials: %w", err)
+		return credentials.Value{}, fmt.Errorf("cannot get AWS credentials: %w", err)
 	}
 	c.anonymous = true
 	return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil

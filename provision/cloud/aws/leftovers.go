@@ -105,7 +105,7 @@ func (b *builder) balancerIn(subnets []string, function string, by map[string]an
 	}
 	err := b.Look(function, by, &balancer)
 	if err != nil && !missing(err) {
-		return false, fmt.Errorf("list load balancers in AWS: %w", err)
+		return false, fmt.Errorf("cannot list load balancers in AWS: %w", err)
 	}
 	return slices.ContainsFunc(balancer.Subnets, func(id string) bool { return slices.Contains(subnets, id) }), nil
 }
@@ -150,7 +150,7 @@ func (b *builder) classicBalancers(subnets []string) ([]layout.Leftover, error) 
 		"resourceTypeFilters": []string{"elasticloadbalancing:loadbalancer"},
 	}, &out)
 	if err != nil {
-		return nil, fmt.Errorf("list load balancers in AWS: %w", err)
+		return nil, fmt.Errorf("cannot list load balancers in AWS: %w", err)
 	}
 	var found []layout.Leftover
 	for _, t := range out.Tagged {

@@ -130,7 +130,7 @@ func (b *builder) find(by lookup, tags map[string]string, filters ...map[string]
 	}
 	var out map[string]any
 	if err := b.Look(by.token, args, &out); err != nil {
-		return nil, fmt.Errorf("list AWS resources: %w", err)
+		return nil, fmt.Errorf("cannot list AWS resources: %w", err)
 	}
 	var ids []string
 	list, _ := out[by.result].([]any)

@@ -53,7 +53,7 @@ func findCommand(ctx context.Context, built string, env []string) (*command, err
 	c := &command{path: path, env: env}
 	out, _, _, err := c.Run(ctx, "", nil, nil, nil, nil, "version")
 	if err != nil {
-		return nil, fmt.Errorf("get the version of %s: %w", path, err)
+		return nil, fmt.Errorf("cannot get the version of %s: %w", path, err)
 	}
 	if c.version, err = semver.ParseTolerant(strings.TrimSpace(out)); err != nil {
 		return nil, fmt.Errorf("get the version of %s: unexpected output %q", path, strings.TrimSpace(out))

@@ -77,7 +77,7 @@ func (e *Engine) own() (place, error) {
 	p := place{work: filepath.Join(e.o.Dir, "work"), backend: cmp.Or(e.o.Backend, "file://"+e.stateDir()), passphrase: e.passphrasePath()}
 	for _, dir := range []string{e.o.Dir, e.stateDir(), p.work} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return place{}, fmt.Errorf("create the Pulumi state directory: %w", err)
+			return place{}, fmt.Errorf("cannot create the Pulumi state directory: %w", err)
 		}
 	}
 	return p, e.ensurePassphrase()
@@ -87,7 +87,7 @@ func (e *Engine) own() (place, error) {
 func passing() (place, func(), error) {
 	dir, err := os.MkdirTemp("", "clusterctl-preview-")
 	if err != nil {
-		return place{}, nil, fmt.Errorf("create a directory for the Pulumi preview: %w", err)
+		return place{}, nil, fmt.Errorf("cannot create a directory for the Pulumi preview: %w", err)
 	}
 	p := place{work: filepath.Join(dir, "work"), backend: "file://" + dir, passphrase: filepath.Join(dir, "passphrase")}
 	err = errors.Join(os.Mkdir(p.work, 0o700), os.WriteFile(p.passphrase, []byte("preview"), 0o600))
@@ -108,10 +108,10 @@ func (e *Engine) ensurePassphrase() error {
 	}
 	b := make([]byte, 24)
 	if _, err := rand.Read(b); err != nil {
-		return fmt.Errorf("generate the passphrase of the Pulumi state: %w", err)
+		return fmt.Errorf("cannot generate the passphrase of the Pulumi state: %w", err)
 	}
 	if err := file.Write(path, []byte(hex.EncodeToString(b)+"\n"), 0o600); err != nil {
-		return fmt.Errorf("store the passphrase of the Pulumi state: %w", err)
+		return fmt.Errorf("cannot store the passphrase of the Pulumi state: %w", err)
 	}
 	return nil
 }
@@ -279,14 +279,14 @@ func (e *Engine) edit(ctx context.Context, s auto.Stack, change func(*apitype.De
 	}
 	var d apitype.DeploymentV3
 	if err := json.Unmarshal(exported.Deployment, &d); err != nil {
-		return fmt.Errorf("read the Pulumi state: %w", err)
+		return fmt.Errorf("cannot read the Pulumi state: %w", err)
 	}
 	changed, err := change(&d)
 	if err != nil || !changed {
 		return err
 	}
 	if exported.Deployment, err = json.Marshal(d); err != nil {
-		return fmt.Errorf("write the Pulumi state: %w", err)
+		return fmt.Errorf("cannot write the Pulumi state: %w", err)
 	}
 	return e.explain("cannot write the Pulumi state", s.Import(ctx, exported), nil)
 }

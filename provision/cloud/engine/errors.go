@@ -62,7 +62,7 @@ func (e *Engine) lacks(text string) (*PluginError, bool) {
 type CredentialsError struct{ Text string }
 
 func (e *CredentialsError) Error() string {
-	return fmt.Sprintf("the cloud rejected the credentials: %s; %s", e.Text, remedy.Text("renew the credentials and run the same command again"))
+	return fmt.Sprintf("cannot authenticate to the cloud: %s; %s", e.Text, remedy.Text("set or renew the cloud credentials, and run the same command again"))
 }
 
 // ExitCode is the contract's code for a host, here the cloud, that refuses.

@@ -29,15 +29,15 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		},
 		"credentials ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::aws:ec2/vpc:Vpc::dev", text: "ExpiredToken: the security token included in the request is expired"}},
-			want: "*engine.CredentialsError: the cloud rejected the credentials: ExpiredToken: the security token included in the request is expired; renew the credentials and run the same command again",
+			want: "*engine.CredentialsError: cannot authenticate to the cloud: ExpiredToken: the security token included in the request is expired; set or renew the cloud credentials, and run the same command again",
 		},
 		"credentials of GCP ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::gcp:compute/network:Network::dev", text: "googleapi: Error 401: Request had invalid authentication credentials. Expected OAuth 2 access token, login cookie or other valid authentication credential., authError"}},
-			want: "*engine.CredentialsError: the cloud rejected the credentials: googleapi: Error 401: ",
+			want: "*engine.CredentialsError: cannot authenticate to the cloud: googleapi: Error 401: ",
 		},
 		"session of vSphere ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::vsphere:index/folder:Folder::dev", text: "cannot locate folder: ServerFaultCode: The session is not authenticated."}},
-			want: "*engine.CredentialsError: the cloud rejected the credentials: cannot locate folder: ServerFaultCode: ",
+			want: "*engine.CredentialsError: cannot authenticate to the cloud: cannot locate folder: ServerFaultCode: ",
 		},
 		"GCP forbids": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::gcp:compute/network:Network::dev", text: "googleapi: Error 403: Required 'compute.networks.create' permission"}},

@@ -52,7 +52,7 @@ func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string
 	defer cancel()
 	var err error
 	if p.client, err = govmomi.NewClient(ctx, &url.URL{Scheme: "https", Host: p.v.Server, Path: "/sdk"}, p.v.AllowUnverifiedTLS); err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", p.v.Server, err)
+		return nil, fmt.Errorf("cannot connect to %s: %w", p.v.Server, err)
 	}
 	if err := p.client.Login(ctx, url.UserPassword(getenv("VSPHERE_USER"), getenv("VSPHERE_PASSWORD"))); err != nil {
 		return nil, fmt.Errorf("cannot log in to %s: %w", p.v.Server, err)
@@ -60,7 +60,7 @@ func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string
 	defer func() { _ = p.client.Logout(ctx) }()
 	session, err := p.client.SessionManager.UserSession(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("get the vCenter login session from %s: %w", p.v.Server, err)
+		return nil, fmt.Errorf("cannot get the vCenter login session from %s: %w", p.v.Server, err)
 	}
 	if session != nil {
 		p.session = session.Key

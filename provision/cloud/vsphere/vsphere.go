@@ -99,7 +99,7 @@ func (b *builder) id(getter, what, name string, more map[string]any) (string, er
 		return "", fmt.Errorf("cannot look up %s %s in vCenter: %w", what, name, err)
 	}
 	if out.Id == "" {
-		return "", fmt.Errorf("the vCenter has no %s %s", what, name)
+		return "", fmt.Errorf("the vCenter has no %s named %q", what, name)
 	}
 	return out.Id, nil
 }

@@ -104,12 +104,12 @@ func (c *credentials) openAgent(socket string) ([]ssh.Signer, error) {
 	}
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
-		return nil, fmt.Errorf("connect to the SSH agent: %w", err)
+		return nil, fmt.Errorf("cannot connect to the SSH agent: %w", err)
 	}
 	signers, err := agent.NewClient(conn).Signers()
 	if err != nil {
 		_ = conn.Close() // the agent is of no use
-		return nil, fmt.Errorf("list the SSH agent's keys: %w", err)
+		return nil, fmt.Errorf("cannot list the SSH agent's keys: %w", err)
 	}
 	c.agent = conn
 	return signers, nil
@@ -184,7 +184,7 @@ func (k *offeredKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm st
 	k.creds.waitForPerson()
 	sig, err := sign(k.Signer, rand, data, algorithm)
 	if err != nil {
-		k.creds.err = fmt.Errorf("sign with key %s: %w", name, err)
+		k.creds.err = fmt.Errorf("cannot sign the SSH login request with key %s: %w", name, err)
 		return nil, err
 	}
 	k.creds.waitForServer()

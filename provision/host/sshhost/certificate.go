@@ -88,7 +88,7 @@ func invalid(key ssh.Signer, user string, now time.Time) string {
 	case at < cert.ValidAfter:
 		return fmt.Sprintf("%s is not valid before %s", name, time.Unix(int64(cert.ValidAfter), 0).UTC().Format(time.RFC3339))
 	case !slices.Contains(cert.ValidPrincipals, user):
-		return fmt.Sprintf("%s is valid for %s, but not for user %s", name, strings.Join(cert.ValidPrincipals, ", "), user)
+		return fmt.Sprintf("%s is not valid for user %s (principals: %q)", name, user, cert.ValidPrincipals)
 	}
 	return ""
 }

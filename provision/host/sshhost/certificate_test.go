@@ -94,8 +94,8 @@ func TestCertificateThatIsOfNoUseIsToldWithItsReason(t *testing.T) {
 		end  time.Time
 	}{
 		"certificate " + inv.SSH.KeyPath + "-cert.pub expired at " + ended.UTC().Format(time.RFC3339): {"root", ended},
-		"-cert.pub is not valid before ":                    {"root", ended.Add(48 * time.Hour)},
-		"-cert.pub is valid for ops, but not for user root": {"ops", ended.Add(2 * time.Hour)},
+		"-cert.pub is not valid before ":       {"root", ended.Add(48 * time.Hour)},
+		"-cert.pub is not valid for user root": {"ops", ended.Add(2 * time.Hour)},
 	} {
 		certify(t, ca, key, inv.SSH.KeyPath+"-cert.pub", c.user, c.end)
 		err := hello(t, open(t, inv, sshhost.Options{}))

@@ -183,7 +183,7 @@ func TestCommandThatWasGivenUpBeforeItBeganNeverRuns(t *testing.T) {
 	s.bashrc(t, "echo $$ >"+path("pid")+"; until [ -e "+path("go")+" ]; do sleep 0.05; done")
 	h := open(t, s.inventory("root"), sshhost.Options{StartTimeout: time.Second})
 	_, err := h.Run(t.Context(), host.Cmd{Args: []string{"touch", path("late")}})
-	wantUnreachable(t, err, "no output within 1s")
+	wantUnreachable(t, err, "timed out after 1s")
 	writeFile(t, s.home, "go", nil)
 	pid, err := os.ReadFile(path("pid"))
 	if err != nil {
@@ -208,7 +208,7 @@ func TestRealSudoRefusals(t *testing.T) {
 		want     string
 	}{
 		{"ctl-e2e-tty", "", "requiretty"},
-		{"ctl-e2e-pw", "", "sudoPassword: true"},
+		{"ctl-e2e-pw", "", "sudoPassword to true"},
 		{"ctl-e2e-pw", "wrong", "sudo does not accept the password"},
 		{"ctl-e2e-none", "", "sudo"},
 		{"ctl-e2e-none", canary, "sudoers"},

@@ -80,7 +80,7 @@ func (h *Host) hostKeyCheck(remote net.Addr) (*hostKeyCheck, error) {
 	}
 	db, err := knownhosts.NewDB(h.knownHostsFiles()...)
 	if err != nil {
-		return nil, fmt.Errorf("read known hosts: %w", err)
+		return nil, fmt.Errorf("cannot read known hosts: %w", err)
 	}
 	name := h.addr
 	if known := db.HostKeyAlgorithms(name); len(known) == 0 {

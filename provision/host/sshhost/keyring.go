@@ -242,7 +242,7 @@ func (r *keyring) several(s inventory.SSH, held []ssh.Signer, agentErr error) ([
 	slices.SortStableFunc(keys, func(a, b ssh.Signer) int { return cmp.Compare(place(a), place(b)) })
 	if len(keys) == 0 {
 		return nil, &KeyError{
-			Reason: "no SSH key is available: " + strings.Join(append(notes, "no usable key file"), "; "),
+			Reason: "no SSH key is available: " + strings.Join(append(notes, "no usable key file was found"), "; "),
 			Remedy: "start ssh-agent and add a key with ssh-add, or set keyPath"}
 	}
 	return keys, nil

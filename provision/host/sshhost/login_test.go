@@ -83,10 +83,10 @@ func TestLoginShellThatGetsNoFurtherIsTold(t *testing.T) {
 		"becomes another":   {"exec true", "(exit code 0): no output"},
 		"reads a line":      {"read answer", "a shell startup file consumed the standard input"},
 		"reads all":         {"cat >/dev/null", "a shell startup file consumed the standard input"},
-		"waits":             {"echo are you sure; sleep 86400", "(no output within 1s): are you sure"},
+		"waits":             {"echo are you sure; sleep 86400", "(timed out after 1s): are you sure"},
 		"redirects output":  {"exec >/dev/null", "exit code 0"},
 		"redirects errors":  {"exec 2>/dev/null", "exit code 0"},
-		"asks until it can": {`while [ "$a" != yes ]; do read a || sleep 86400; done`, "no output within 1s"},
+		"asks until it can": {`while [ "$a" != yes ]; do read a || sleep 86400; done`, "timed out after 1s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

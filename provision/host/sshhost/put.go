@@ -117,7 +117,7 @@ func sendContent(w io.Writer, f host.File, buf []byte) error {
 	// One byte more than announced is asked for, to see a source that grew.
 	src := &sized{r: io.LimitReader(r, f.Size+1), left: f.Size}
 	if _, err := io.CopyBuffer(struct{ io.Writer }{w}, src, buf); err != nil {
-		return fmt.Errorf("put %s: %w", f.Path, err)
+		return fmt.Errorf("cannot put %s: %w", f.Path, err)
 	}
 	return nil
 }
@@ -146,11 +146,11 @@ func (h *Host) putError(exit *host.ExitError, files []host.File) error {
 	_, line, found := cutLast(exit.Stderr, putMark+" ")
 	fields := strings.SplitN(strings.TrimSpace(line), " ", 3)
 	if !found || len(fields) < 2 {
-		return fmt.Errorf("put %s: %w", files[0].Path, exit)
+		return fmt.Errorf("cannot put %s: %w", files[0].Path, exit)
 	}
 	i, err := strconv.Atoi(fields[0])
 	if err != nil || i < 0 || i >= len(files) {
-		return fmt.Errorf("put %s: %w", files[0].Path, exit)
+		return fmt.Errorf("cannot put %s: %w", files[0].Path, exit)
 	}
 	f, detail := files[i], strings.Join(fields[2:], " ")
 	if fields[1] == "nospace" {

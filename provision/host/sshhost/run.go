@@ -132,7 +132,7 @@ func (h *Host) runIn(ctx context.Context, s *session, line string, pass secret, 
 	case <-ctx.Done():
 	case <-time.After(h.o.StartTimeout):
 		s.close() // its outputs end with it, and so does what would still say the start mark
-		return w.said(), h.unreachable(h.notStarted(w, x, in, fmt.Sprintf("no output within %v", h.o.StartTimeout)))
+		return w.said(), h.unreachable(h.notStarted(w, x, in, fmt.Sprintf("timed out after %v", h.o.StartTimeout)))
 	}
 	select {
 	case <-over:
@@ -154,7 +154,7 @@ func (h *Host) outcome(s *session, w *wire, x execution, in *input, exit error) 
 	var code *ssh.ExitError
 	switch {
 	case exit != nil && !errors.As(exit, &code):
-		return h.lost(s.link, fmt.Errorf("run %s: %w", x.args[0], exit))
+		return h.lost(s.link, fmt.Errorf("cannot run %s: %w", x.args[0], exit))
 	case !w.isStarted() && code == nil:
 		return h.unreachable(h.notStarted(w, x, in, "exit code 0"))
 	case !w.isStarted():

@@ -19,18 +19,18 @@ import (
 func Make(path, comment string) ([]byte, error) {
 	_, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("generate an SSH key: %w", err)
+		return nil, fmt.Errorf("cannot generate an SSH key: %w", err)
 	}
 	block, err := ssh.MarshalPrivateKey(private, comment)
 	if err != nil {
-		return nil, fmt.Errorf("generate an SSH key: %w", err)
+		return nil, fmt.Errorf("cannot generate an SSH key: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("store the SSH key: %w", err)
+		return nil, fmt.Errorf("cannot store the SSH key: %w", err)
 	}
 	data := pem.EncodeToMemory(block)
 	if err := file.Write(path, data, 0o600); err != nil {
-		return nil, fmt.Errorf("store the SSH key %s: %w", path, err)
+		return nil, fmt.Errorf("cannot store the SSH key %s: %w", path, err)
 	}
 	return data, nil
 }
