@@ -205,6 +205,7 @@ func report(s Streams, cmd *cobra.Command, err error, code int) {
 			hint = remedy.Textf("run \"%s --help\" for usage", cmd.CommandPath())
 		}
 	}
+	err = withSpecPath(err, cmd.Flags().Arg(0))
 	if f := cmd.Flags().Lookup("output"); f != nil && f.Value.String() == string(view.JSON) {
 		view.ErrorLine(s.Err, err, hint, code)
 		return

@@ -41,12 +41,12 @@ func (o Output) benchmarkText(b Benchmark) string {
 	count := map[string]int{}
 	for _, i := range b.Items {
 		count[i.Result]++
-		what := i.Text
+		what := "Ensure that " + i.Text
 		if i.Evidence != "" {
-			what += ". Details: " + i.Evidence
+			what += "\nDetails: " + i.Evidence
 		}
 		if i.Remedy != "" {
-			what += ". Action: " + i.Remedy
+			what += "\nAction: " + i.Remedy
 		}
 		result := i.Result
 		if result == "none" {
