@@ -114,7 +114,7 @@ var layers = []struct {
 	{"phases/defrag", append(below, "phases/engine", "phases/etcdapi", "phases/gate")},
 	{"phases/reboot", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube", "phases/lock", "phases/plan", "phases/state")},
 	{"phases/rotation", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/kube", "phases/state")},
-	{"phases/teardown", append(below, "phases/engine", "phases/health", "phases/kube")},
+	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
 	{"phases/status", append(below, "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe")},
 	{"phases/operation", append(below, "phases*")},

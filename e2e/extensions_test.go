@@ -22,7 +22,7 @@ func deadExtensionsAreNamed(t *testing.T, c *cluster) {
 		}
 		return nil
 	})
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0).says(t, "No changes", "ValidatingWebhookConfiguration dead-policy")
+	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0).says(t, "No changes", `ValidatingWebhookConfiguration "dead-policy"`)
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 	doctor := c.cli(t, "doctor", c.spec, "-o", "json").exits(t, 1).says(t, "dead-policy", "default/nobody", "v1beta1.external.metrics.k8s.io",
 		"restore its backend, or delete the APIService: clusterctl kubectl")

@@ -35,7 +35,7 @@ func otherMachinesAreLockedOut(t *testing.T, c *cluster) {
 	other.cli(t, "unlock", other.spec).exits(t, 3).says(t, "host e2e-cp-1", strconv.Itoa(first.cmd.Process.Pid), "--yes")
 	first.signal(t, syscall.SIGKILL)
 	first.wait(t)
-	c.cli(t, "status", c.spec).says(t, "unfinished run: up", "was interrupted")
+	c.cli(t, "status", c.spec).says(t, `unfinished run: "clusterctl up"`, "was interrupted")
 	other.cli(t, "up", other.spec, "--yes").exits(t, 0) // at once: the lock died with its holder
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 
@@ -43,7 +43,7 @@ func otherMachinesAreLockedOut(t *testing.T, c *cluster) {
 	second := command{args: []string{"up", c.spec, "--yes"}}.start(t)
 	second.prints(t, time.Minute, "apiserver: started")
 	other.cli(t, "unlock", other.spec, "--yes", "-o", "json").exits(t, 0).says(t, `"where": "host e2e-cp-3"`)
-	second.wait(t).exits(t, 1).says(t, "lock was lost", "released on the host")
+	second.wait(t).exits(t, 1).says(t, "the run stopped because its cluster lock was released on ")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 	c.well(t)
 }

@@ -72,7 +72,7 @@ func aCompanysLoginAndRegistry(t *testing.T, c *cluster) {
 	if strings.Contains(changed.stdout+changed.stderr, mirrorPassword) {
 		t.Error("the registry's password was printed")
 	}
-	const deaf = "is not usable from this API server"
+	const deaf = "the API server cannot use the "
 	if strings.Contains(changed.stderr, deaf) {
 		t.Errorf("provider and webhooks answer, and up says: %s", changed.stderr)
 	}

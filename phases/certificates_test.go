@@ -34,7 +34,7 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 	for _, want := range []string{
 		"warning cp-1: certificates: certificate apiserver (/etc/kubernetes/pki/apiserver.pem)" + end("cp-1", pki.APIServer) + ", and this run renews it",
 		"warning cp-1: certificates: certificate scheduler (/etc/kubernetes/pki/scheduler-client.pem)" + end("cp-1", pki.Scheduler) + ", and this run renews it",
-		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + " and will not be renewed, because this run skips the host; before you change spec.kubernetes.version, renew the certificate in a run that includes this host: clusterctl up SPEC",
+		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + "; this run will not renew it, because the host is unreachable or excluded; renew it before you upgrade, without changing spec.kubernetes.version: clusterctl up SPEC",
 		"warning cp-1: certificates: certificate kube-proxy (/etc/kubernetes/pki/kube-proxy-client.pem)" + end("cp-1", pki.KubeProxy) + ", and this run renews it",
 	} {
 		if !slices.Contains(lines, want) {

@@ -220,7 +220,7 @@ func TestAVoterThatIsAwayKeepsOthersFromJoining(t *testing.T) {
 	etcd.young = 1 << 20
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		if err := join(t, s, etcd); !errors.Is(err, etcdapi.ErrDisconnected) || time.Since(began) > time.Minute {
+		if err := join(t, s, etcd); !errors.Is(err, etcdapi.ErrDisconnected) || !strings.Contains(err.Error(), "; retry when all etcd members are healthy") || time.Since(began) > time.Minute {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
@@ -318,7 +318,7 @@ func TestOurOwnLinkThatIsCutIsNoFirewallBetweenTheHosts(t *testing.T) {
 	}, "true")
 	synctest.Test(t, func(t *testing.T) {
 		err := join(t, s, etcd)
-		if err == nil || !strings.Contains(err.Error(), "the source host cp-2 is unreachable") || strings.Contains(err.Error(), "firewall") {
+		if err == nil || !strings.Contains(err.Error(), "clusterctl cannot reach cp-2 to test") || strings.Contains(err.Error(), "firewall") {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -368,7 +368,7 @@ func TestALearnerThatVotesByNowStays(t *testing.T) {
 	etcd := &fakeEtcd{list: etcdapi.Members{{ID: 1, Name: "a", Voter: true, Alive: true}, {ID: 2, Name: "b", Voter: true, Alive: true}}}
 	r := resource.NoMember{Name: "b", Learner: true}
 	err := apply.Etcd(t.Context(), etcd, []plan.Step{{Key: r.Key(), Verb: plan.Delete, Want: r}}, func(plan.Step) {})
-	if err == nil || !strings.Contains(err.Error(), "was not removed, because it has become a voting member; run \"up\" again to continue") || len(etcd.list) != 2 {
+	if err == nil || !strings.Contains(err.Error(), "expected a learner, but the member was promoted to a voter during this run; run \"up\" again to continue") || len(etcd.list) != 2 {
 		t.Errorf("error %v, members %v", err, etcd.list)
 	}
 }

@@ -61,9 +61,10 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 		want         string
 	}{
 		"all is well":           {},
-		"another issuer":        {path: "/.well-known/openid-configuration", answer: `{"issuer": "https://old.example"}`, want: `the OIDC issuer https://example.com is not usable from this API server: the discovery document reports a different issuer, "https://old.example"`},
+		"another issuer":        {path: "/.well-known/openid-configuration", answer: `{"issuer": "https://old.example"}`, want: `the API server cannot use the OIDC issuer https://example.com: the discovery document reports a different issuer, "https://old.example"`},
+		"no CAs":                {want: "the host has no trusted CA certificates"},
 		"no keys":               {path: "/keys", answer: "{}", want: "no signing keys found at https://example.com/keys"},
-		"a page":                {path: "/review", answer: "<html>", want: "the authentication webhook is not usable from this API server: https://example.com/review: invalid JSON"},
+		"a page":                {path: "/review", answer: "<html>", want: "the API server cannot use the authentication webhook: https://example.com/review: invalid JSON"},
 		"something else":        {path: "/review", answer: `{"kind": "Login"}`, want: `the response has kind "Login" instead of TokenReview or SubjectAccessReview`},
 		"by a proxy of its own": {path: "/keys", answer: "{}", seen: own},
 	} {
@@ -80,8 +81,12 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 			value.Texts = components.Texts{{Path: "ca.crt"}: authority, {Path: "hook"}: fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Config",
 				"clusters": [{"name": "a", "cluster": {"server": "https://example.com/review", "certificate-authority-data": %q}}],
 				"contexts": [{"name": "a", "context": {"cluster": "a"}}], "current-context": "a"}`, base64.StdEncoding.EncodeToString(authority))}
+			if name == "no CAs" {
+				value.Spec.Spec.Authentication.JWT[0].Issuer.CertificateAuthorityPath = ""
+			}
 			env, err := engine.NewEnv(value, host.NewPool(value.Inventory, func(h inventory.Host) host.Host {
 				fake := hosttest.NewFake(h.Name)
+				fake.Handle(func(context.Context, host.Cmd) (host.Result, error) { return host.Result{}, nil }, "sh")
 				fake.HandleDial(func(ctx context.Context, _, addr string) (net.Conn, error) {
 					return new(net.Dialer).DialContext(ctx, "tcp", server.Listener.Addr().String())
 				})
@@ -96,6 +101,14 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 			found := check.JudgeLogins(t.Context(), env, c.seen)
 			if c.want == "" && len(found) > 0 || c.want != "" && (len(found) == 0 || found[0].Host != "cp-1" || !strings.Contains(found[0].Message, c.want)) {
 				t.Errorf("found %+v, want %q", found, c.want)
+			}
+			do, ok := map[string]string{
+				"another issuer": "make sure that spec.authentication.jwt[0].issuer has the correct URL, then run: clusterctl up spec.yaml",
+				"something else": "make sure that hook has the correct URL, then run: clusterctl up spec.yaml",
+				"no CAs":         "install the ca-certificates package on the host, then run there as root: systemctl restart kube-apiserver",
+			}[name]
+			if ok && len(found) > 0 && string(found[0].Remedy) != do {
+				t.Errorf("advice %q, want %q", found[0].Remedy, do)
 			}
 			if c.path == "/keys" && c.want != "" && found[0].Remedy != "allow connections from the host, or correct spec.authentication.jwt[0].issuer and run: clusterctl up spec.yaml" {
 				t.Errorf("advice %q", found[0].Remedy)

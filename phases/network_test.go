@@ -85,7 +85,7 @@ func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
 	var told []string
 	for _, name := range slices.Sorted(maps.Keys(faults)) {
 		for _, err := range faults[name] {
-			if text, ok := strings.CutPrefix(err.Error(), "the kubelet on "); ok {
+			if text, ok := strings.CutPrefix(err.Error(), "cannot reach the kubelet on "); ok {
 				told = append(told, name+" to "+strings.Split(text, " ")[0])
 			}
 		}

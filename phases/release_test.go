@@ -116,8 +116,8 @@ func TestReleaseIsNotStoppedByAWebhookThatDoesNotAnswer(t *testing.T) {
 				}
 				return true, nil, apierrors.NewInternalError(errors.New(`failed calling webhook "all.example.com": failed to call webhook: EOF`))
 			})
-			want := []string{"MutatingWebhookConfiguration policy: webhook all.example.com intercepts changes to nodes, but its backend " + server +
-				" is unavailable: failed to call webhook: EOF; the webhook configuration was deleted so that teardown can continue"}
+			want := []string{`deleted MutatingWebhookConfiguration "policy" so that teardown can continue; its webhook all.example.com cannot be called, because ` + server +
+				" is unavailable: failed to call webhook: EOF"}
 			if told, err := released(t, api); err != nil || !slices.Equal(told, want) {
 				t.Errorf("error %v, told %q, want %q", err, told, want)
 			}

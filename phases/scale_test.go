@@ -567,7 +567,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "move it back and run \"up\" again; if most members lost their data, restore from the remaining members: clusterctl etcd restore spec.yaml --from members; if most hosts are gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "if etcd is only stopped on the other hosts, start etcd.service there and retry; if only a minority of members still has data, rebuild etcd from that data: clusterctl etcd restore spec.yaml --from members; if most hosts are gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
 				t.Errorf("refused %+v", r)
 			}
 		}

@@ -287,7 +287,7 @@ func (s *Secrets) Drop(m Material) error {
 	case Idle:
 		return notRotated(m)
 	case Introduced:
-		return fmt.Errorf("cannot drop the previous %s: it is still active", m.Title())
+		return fmt.Errorf("cannot drop the previous %s: the rotation has not switched to the new key yet", m.Title())
 	case Dropped:
 		return nil
 	}
@@ -362,7 +362,7 @@ func (s *Secrets) Finish(m Material) error {
 		return err
 	}
 	if stage := r.stage(); stage != Idle && stage != Dropped {
-		return fmt.Errorf("cannot finish the rotation of the %s: the previous key is still trusted", m.Title())
+		return fmt.Errorf("cannot finish the rotation of the %s: the previous key must be dropped first", m.Title())
 	}
 	if m == Leaves {
 		if left := s.titles(func(l Leaf) bool { return l.renew }); len(left) > 0 {

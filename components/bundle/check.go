@@ -30,8 +30,8 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("component %s: binary %s has the wrong version: %q reports %q, expected %q",
-		e.Component, e.Artifact, e.Question, e.Got, e.Want)
+	return fmt.Sprintf("component %s has the wrong version: %q reports %q, expected %q",
+		e.Component, e.Question, e.Got, e.Want)
 }
 
 // ArchError says that a program is made for another machine, or is not static.
@@ -63,7 +63,7 @@ func checkProgram(ctx context.Context, component string, a release.Artifact, pat
 	for _, c := range a.Checks {
 		answer, err := ask(ctx, dir, qemu, path, c)
 		if err != nil {
-			return fmt.Errorf("component %s: cannot check binary %s: %w", component, a.Name, err)
+			return fmt.Errorf("component %s: cannot check the version of %s: %w", component, c.Args[0], err)
 		}
 		got := strings.TrimSpace(answer)
 		if m := regexp.MustCompile(c.Pattern).FindStringSubmatch(answer); m != nil {
@@ -113,7 +113,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	case agent := <-agents:
 		return agent, nil
 	default:
-		return "", fmt.Errorf("cannot determine the version: %q sent no request to the local test server", strings.Join(c.Args, " "))
+		return "", errors.New("the check reads the version from an HTTP request, but the binary sent no request")
 	}
 }
 
@@ -121,7 +121,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 func listenForAgents(agents chan<- string) (url string, stop func(), err error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return "", nil, fmt.Errorf("cannot start a local test server to check the binary's version: %w", err)
+		return "", nil, fmt.Errorf("the check could not open a local port: %w", err)
 	}
 	server := &http.Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		select {

@@ -124,7 +124,7 @@ func Unchecked(b *Bundle) []Finding {
 		case cannotRun != nil:
 			out = append(out, Finding{a.Name, cannotRun.Error()})
 		case !known:
-			out = append(out, Finding{a.Name, "this version of clusterctl does not recognize the binary"})
+			out = append(out, Finding{a.Name, "your clusterctl release has no check for this binary"})
 		}
 	}
 	return out

@@ -108,7 +108,7 @@ func (s *State) bridgeDrift(subnet netip.Prefix) string {
 	_, routedAway := s.Tunnels[subnet]
 	switch {
 	case !subnet.IsValid() && (len(s.Bridge) > 0 || len(s.Tunnels) > 0):
-		return "the Node will be assigned a new pod CIDR"
+		return "the Node has no pod CIDR, but the host still has old pod network settings"
 	case len(s.Bridge) > 0 && !slices.ContainsFunc(s.Bridge, func(p netip.Prefix) bool { return p.Masked() == subnet }):
 		return fmt.Sprintf("cni0 has address %s, but the Node's pod CIDR is %s", s.Bridge[0], subnet)
 	case routedAway:

@@ -67,9 +67,9 @@ func (d Data) Title() string {
 }
 func (Data) resource() {}
 
-// HoldsData begins the Detail of an object with which more would go than what was applied; what that is follows it: what
+// HoldsData begins the Data of an object with which more would go than what was applied; what that is follows it: what
 // is in a namespace or on a volume, the objects of a definition.
-const HoldsData = "deleting it would destroy data: "
+const HoldsData = "deleting it would destroy "
 
 // NoObject is an object of the API that this program made and that is there no more. What others made stays.
 type NoObject struct {
@@ -102,7 +102,7 @@ func Holding(data string) Fact {
 	if data == "" {
 		return Present("")
 	}
-	fact := Present(HoldsData + data)
+	fact := Present(data)
 	fact.Data = data
 	return fact
 }

@@ -58,7 +58,7 @@ func Cluster(
 		case resource.Node:
 			err = api.SetNode(ctx, r)
 		default:
-			err = fmt.Errorf("unsupported resource kind %s", s.Key.Kind)
+			err = fmt.Errorf("internal error: unsupported resource kind %q", s.Key.Kind)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot %s: %w", s.Describe(), err)
@@ -82,7 +82,7 @@ func released(ctx context.Context, api *kube.Client, o resource.NoObject, phase 
 		Check: func(ctx context.Context) error {
 			left, err := api.Volumes(ctx, o.Class, corev1.VolumeReleased)
 			if err == nil && len(left) > 0 {
-				err = fmt.Errorf("volumes remain for these deleted PVCs: %s", strings.Join(left, ", "))
+				err = fmt.Errorf("these deleted PVCs still have volumes: %s", strings.Join(left, ", "))
 			}
 			return err
 		},
@@ -90,12 +90,15 @@ func released(ctx context.Context, api *kube.Client, o resource.NoObject, phase 
 	if ctx.Err() != nil {
 		return err
 	}
+	if late, ok := errors.AsType[*health.Error](err); ok {
+		err = late.Err
+	}
 	if err != nil {
-		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Text: "volume data was left behind and will not be deleted automatically: " + err.Error()})
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Text: "volume data was left behind and will not be deleted automatically; " + err.Error()})
 	}
 	used, err := api.Volumes(ctx, o.Class, corev1.VolumeBound)
 	if err == nil && len(used) > 0 {
-		err = remedy.With(fmt.Errorf("the storage provisioner cannot be removed while these PVCs use its volumes: %s", strings.Join(used, ", ")), "delete the PVCs first, or restore spec.addons.storage to its previous value")
+		err = remedy.With(fmt.Errorf("these PVCs still use volumes of this storage provisioner: %s", strings.Join(used, ", ")), "delete the PVCs first, or restore spec.addons.storage to its previous value")
 	}
 	return err
 }

@@ -73,7 +73,7 @@ func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want res
 	case resource.NoMember:
 		return removeMember(ctx, api, list, r)
 	}
-	return fmt.Errorf("unsupported resource kind %s", want.Key().Kind)
+	return fmt.Errorf("internal error: unsupported resource kind %q", want.Key().Kind)
 }
 
 func addMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want resource.Member) error {
@@ -102,6 +102,9 @@ func untilReady(ctx context.Context, do func(context.Context) error) error {
 		}
 		select {
 		case <-ctx.Done():
+			if errors.Is(err, etcdapi.ErrDisconnected) {
+				return remedy.With(err, "retry when all etcd members are healthy")
+			}
 			return err
 		case <-ticker.C:
 		}
@@ -114,7 +117,7 @@ func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want r
 		return nil
 	}
 	if m.Voter && want.Learner {
-		return remedy.With(fmt.Errorf("etcd member %s was not removed, because it has become a voting member", m.Title()), "run \"up\" again to continue")
+		return remedy.With(errors.New("expected a learner, but the member was promoted to a voter during this run"), "run \"up\" again to continue")
 	}
 	if err := list.MayRemove(m.ID); err != nil {
 		return err
@@ -123,7 +126,7 @@ func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want r
 		for _, o := range list.Without(m.ID).Voters() {
 			if o.Alive {
 				if err := api.Lead(ctx, o.ID); err != nil {
-					return err
+					return fmt.Errorf("the member is the leader, and the leadership transfer to %s failed; %w", o.Name, err)
 				}
 				break
 			}

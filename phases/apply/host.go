@@ -213,10 +213,28 @@ func trim(err error) error {
 	lines := strings.SplitAfter(exit.Stdout, "\n")
 	short.Stdout = strings.Join(slices.DeleteFunc(lines, func(l string) bool { return strings.HasPrefix(l, "ok\t") }), "")
 	if exit.Code == codeChanged {
-		return remedy.With(&short, "run the same command again to restore the file")
+		return remedy.With(changedError{&short}, "run the same command again to restore the file")
 	}
 	return &short
 }
+
+// changedError names the files that sha256sum reported, in place of the script's output.
+type changedError struct{ exit *host.ExitError }
+
+func (e changedError) Error() string {
+	var paths []string
+	for line := range strings.Lines(e.exit.Stderr) {
+		if path, _, failed := strings.Cut(line, ": FAILED"); failed {
+			paths = append(paths, path)
+		}
+	}
+	if len(paths) == 0 {
+		return e.exit.Error()
+	}
+	return "another process changed " + strings.Join(paths, ", ") + " during this run"
+}
+
+func (e changedError) Unwrap() error { return e.exit }
 
 func operation(s plan.Step) (string, error) {
 	switch r := s.Want.(type) {
@@ -267,7 +285,7 @@ func operation(s plan.Step) (string, error) {
 		}
 		return line, nil
 	}
-	return "", fmt.Errorf("%s: unsupported resource kind %s", s.Key, s.Key.Kind)
+	return "", fmt.Errorf("internal error: unsupported resource kind %q", s.Key.Kind)
 }
 
 // sums is what the script holds a unit's files to: "SUM PATH SUM PATH ..."; none of ours has a space.

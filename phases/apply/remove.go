@@ -24,7 +24,7 @@ var removeScript string
 var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
-var ErrOther = errors.New("the machine was not cleaned up, because it now belongs to another cluster or is a different host of this cluster")
+var ErrOther = errors.New("the cleanup was skipped")
 
 // Remove takes the cluster off a host: units, files, pods, network devices, rules, data. It may be run again.
 // It returns nil when the host was seen to have nothing of the cluster any more, and the files of others that
@@ -39,13 +39,13 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 	case observe.Nobody:
 		return nil, nil
 	case observe.Other:
-		return nil, ErrOther
+		return nil, fmt.Errorf("%w, because the machine now belongs to another cluster", ErrOther)
 	case observe.Unknown:
 		what, do := seen.Unclaimed(v.Cluster, v.Host)
 		return nil, &remedy.Error{Err: fmt.Errorf("%s; the host was not changed", what), Remedy: do}
 	}
-	if !v.Any && seen.Successor(v.Cluster.UID, v.Host) != "" {
-		return nil, ErrOther
+	if name := seen.Successor(v.Cluster.UID, v.Host); !v.Any && name != "" {
+		return nil, fmt.Errorf("%w, because this cluster now uses the machine as host %s", ErrOther, name)
 	}
 	identity, err := linux.Identity(v.Cluster, v.Host)
 	if err != nil {

@@ -35,7 +35,7 @@ func unknownPlugins(ctx context.Context, v Vector) ([]string, error) {
 	}
 	match := pluginList.FindSubmatch(help)
 	if match == nil {
-		return nil, fmt.Errorf("the --help output of %s %s does not list its admission plugins", v.Component, v.Version)
+		return nil, fmt.Errorf("cannot check the admission plugins in the spec: %s %s --help prints no list of plugins", v.Component, v.Version)
 	}
 	var reasons []string
 	for _, name := range named {

@@ -39,8 +39,11 @@ func Prove(ctx context.Context, h host.Host, path string, content io.Reader, siz
 	}
 	p := Proof{Host: h.Name()}
 	said, seconds := strings.TrimSpace(string(out.Stdout)), 0
+	if said == "" {
+		return Proof{}, fmt.Errorf("cannot verify the snapshot: the restore test on %s printed no result", h.Name())
+	}
 	if _, err := fmt.Sscanf(said[strings.LastIndex(said, ": ")+1:], " revision %d, %d keys, %d Secrets, restored in %d s", &p.Revision, &p.Keys, &p.Secrets, &seconds); err != nil {
-		return Proof{}, fmt.Errorf("the restore test on %s printed unexpected output %q: %w", h.Name(), said, err)
+		return Proof{}, fmt.Errorf("cannot verify the snapshot: the restore test on %s printed unexpected output %q", h.Name(), said)
 	}
 	p.Took = time.Duration(seconds) * time.Second
 	return p, nil

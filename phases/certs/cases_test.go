@@ -136,12 +136,15 @@ func TestEverythingEndedWhileTheClusterWasOff(t *testing.T) {
 	}
 	report, got := r.check()
 	ended, silent := 0, 0
-	for _, line := range got {
+	for i, line := range got {
 		switch {
 		case strings.HasPrefix(line, "error ") && strings.Contains(line, " end: the certificate in /") && strings.Contains(line, " expired on "):
 			ended++
 		case strings.HasPrefix(line, "warning ") && strings.Contains(line, "cannot check the serving certificates of these unreachable endpoints: "):
 			silent++
+			if do := string(report.Findings[i].Remedy); do != "to start any stopped components, run: clusterctl up "+r.in.Cluster.Spec.Path {
+				t.Errorf("remedy: %s", do)
+			}
 		default:
 			t.Errorf("unexpected: %s", line)
 		}
@@ -150,6 +153,18 @@ func TestEverythingEndedWhileTheClusterWasOff(t *testing.T) {
 	// alone, and the administrator's kubeconfig.
 	if ended != 3*(10+5)+5+1 || silent != 4 || codeOf(report.Verdict()) != 1 {
 		t.Errorf("%d ended, %d silent, exit code %d", ended, silent, codeOf(report.Verdict()))
+	}
+}
+
+func TestACertificateThatNeedsReissuingIsAWarning(t *testing.T) {
+	r := newRig(t, time.Now())
+	r.in.Wanted = []pki.Change{{Host: "cp-1", Name: "apiserver", Action: pki.Reissue, Reason: "key rsa, was ecdsa"}}
+	report, got := r.check()
+	if len(got) != 1 || !strings.HasPrefix(got[0], "warning cp-1 names: the apiserver certificate ") {
+		t.Fatalf("got %v", got)
+	}
+	if do := string(report.Findings[0].Remedy); do != "to reissue the certificate, run: clusterctl up "+r.in.Cluster.Spec.Path {
+		t.Errorf("remedy: %s", do)
 	}
 }
 

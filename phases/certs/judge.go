@@ -93,7 +93,7 @@ func (j *judge) host(name string, places []place, a answer) {
 		j.report.Certificates = append(j.report.Certificates, c)
 	}
 	if len(silent) > 0 {
-		j.find(name, checkUsed, finding.SeverityWarning, j.up(),
+		j.find(name, checkUsed, finding.SeverityWarning, remedy.Textf("to start any stopped components, run: clusterctl up %s", j.Cluster.Spec.Path),
 			"cannot check the serving certificates of these unreachable endpoints: %s", strings.Join(silent, ", "))
 	}
 	if len(invalid) > 0 {
@@ -229,8 +229,8 @@ func (j *judge) drift(host string) {
 			j.wrong(host, checkNames, "the %s certificate is missing names that the spec requires: %s",
 				c.Name, strings.Join(lacks, ", "))
 		case len(c.Detail) == 0:
-			j.find(host, checkNames, finding.SeverityWarning, j.up(),
-				"the %s certificate will be reissued (reason: %s)", c.Name, c.Reason)
+			j.find(host, checkNames, finding.SeverityWarning, remedy.Textf("to reissue the certificate, run: clusterctl up %s", j.Cluster.Spec.Path),
+				"the %s certificate needs to be reissued: %s", c.Name, c.Reason)
 		}
 	}
 }

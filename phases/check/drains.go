@@ -64,8 +64,11 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Po
 			f := finding.Finding{Host: node, Check: "budgets", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("pod %s/%s blocks the drain: %s", p.Namespace, p.Name, p.Why),
 				Remedy:  "relax the PodDisruptionBudget; if an operator such as Longhorn removes the budget during a drain, skip this check with spec.host.ignorePreflight: [budgets]"}
+			if p.Overlapping() {
+				f.Remedy = "change the selectors so that only one PodDisruptionBudget matches the pod"
+			}
 			if p.Unmanaged() {
-				f.Remedy = "delete the pod, or manage it with a controller; to delete it automatically, set spec.upgradePolicy.stuckBudget: delete"
+				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete any pod that blocks them, set spec.upgradePolicy.stuckBudget: delete"
 			}
 			if policy == drain.Delete {
 				f.Severity, f.Remedy = finding.SeverityWarning, ""

@@ -137,7 +137,7 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	found := finding.Finding{Check: "network-policies", Severity: finding.SeverityError,
 		Message: fmt.Sprintf("the cluster has NetworkPolicies (%d in total, for example %s/%s); ", len(list.Items), list.Items[0].Namespace, list.Items[0].Name)}
 	if pods.Enforces {
-		found.Message += "this run would start enforcing them, which could block traffic that is allowed today"
+		found.Message += "they are not enforced today, and enforcing them could block traffic; an explicit choice is required"
 		found.Remedy = "to start enforcing them, set spec.network.networkPolicies: enforce; to keep the current behavior, set spec.network.networkPolicies: ignore"
 	} else {
 		found.Message += fmt.Sprintf("this run would stop enforcing them, because enforcement is off by default when spec.network.kubeProxy is %q", e.Cluster.Spec.Spec.Network.KubeProxy)

@@ -28,7 +28,7 @@ func outdatedMachines(_ context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	for _, c := range in.Provider {
 		if c.Kind == "host" && c.Verb == provision.Replace && c.Name != in.Replaced {
-			out = append(out, finding.Refusal(c.Name, "the spec change requires recreating the machine: "+c.Detail,
+			out = append(out, finding.Refusal(c.Name, "the spec change requires recreating the machine (changed: "+c.Detail+")",
 				remedy.Textf("revert the change, or replace the hosts one at a time: clusterctl replace %s %s --force", in.Cluster.Spec.Path, c.Name)))
 		}
 	}

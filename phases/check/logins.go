@@ -55,13 +55,28 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 			}
 			if err != nil {
 				found[i] = append(found[i], finding.Finding{Host: h.Name, Check: "logins", Severity: finding.SeverityWarning,
-					Message: fmt.Sprintf("%s is not usable from this API server: %v", s.name, err),
-					Remedy:  remedy.Textf("allow connections from the host, or correct %s and run: clusterctl up %s", s.from, e.Cluster.Spec.Path)})
+					Message: fmt.Sprintf("the API server cannot use %s: %v", s.name, err),
+					Remedy:  loginRemedy(err, s.from, e.Cluster.Spec.Path)})
 			}
 		}
 		return nil
 	})
 	return slices.Concat(found...)
+}
+
+var errNoAuthorities = errors.New("the host has no trusted CA certificates")
+
+// wrongService is a response from a different service than the configured one.
+type wrongService struct{ error }
+
+func loginRemedy(err error, from, specPath string) remedy.Text {
+	if errors.Is(err, errNoAuthorities) {
+		return "install the ca-certificates package on the host, then run there as root: systemctl restart kube-apiserver"
+	}
+	if _, wrong := errors.AsType[wrongService](err); wrong {
+		return remedy.Textf("make sure that %s has the correct URL, then run: clusterctl up %s", from, specPath)
+	}
+	return remedy.Textf("allow connections from the host, or correct %s and run: clusterctl up %s", from, specPath)
 }
 
 // hasOwnProxy reports whether somebody has given the API server a web proxy (docs/guides/networking.md).
@@ -134,7 +149,7 @@ func askIssuer(ctx context.Context, h host.Host, issuer spec.Issuer, authority [
 		return err
 	}
 	if has.Issuer != issuer.URL {
-		return fmt.Errorf("the discovery document reports a different issuer, %q", has.Issuer)
+		return wrongService{fmt.Errorf("the discovery document reports a different issuer, %q", has.Issuer)}
 	}
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
@@ -154,7 +169,7 @@ func systemAuthorities(ctx context.Context, h host.Host) ([]byte, error) {
 		"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/pki/tls/cacert.pem",
 		"/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/cert.pem"}})
 	if err == nil && len(out.Stdout) == 0 {
-		err = errors.New("the host has no trusted CAs: the ca-certificates package is missing")
+		err = errNoAuthorities
 	}
 	return out.Stdout, err
 }
@@ -180,7 +195,7 @@ func askWebhook(ctx context.Context, h host.Host, config []byte, review any) err
 		return err
 	}
 	if !strings.HasSuffix(is.Kind, "Review") {
-		return fmt.Errorf("the response has kind %q instead of TokenReview or SubjectAccessReview", is.Kind)
+		return wrongService{fmt.Errorf("the response has kind %q instead of TokenReview or SubjectAccessReview", is.Kind)}
 	}
 	return nil
 }

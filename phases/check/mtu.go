@@ -47,7 +47,7 @@ func podMTU(ctx context.Context, in Input) ([]finding.Finding, error) {
 		have, err := strconv.Atoi(strings.TrimSpace(string(out.Stdout)))
 		if err == nil && want > have-overhead {
 			found[i] = append(found[i], finding.Refusal(h.Name,
-				fmt.Sprintf("spec.network.mtu is %d, but interface %s has MTU %d, which leaves only %d for pods after VXLAN overhead", want, device.Interface, have, have-overhead), ""))
+				fmt.Sprintf("spec.network.mtu must be at most %d, but is %d; interface %s has MTU %d, and VXLAN needs %d bytes of each packet", have-overhead, want, device.Interface, have, overhead), ""))
 		}
 		return err
 	})

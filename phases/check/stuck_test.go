@@ -49,6 +49,15 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 	}
 }
 
+func TestOverlappingBudgetsHaveTheirOwnRemedy(t *testing.T) {
+	all := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "all"},
+		Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}}}
+	found := foreseeStuck(t.Context(), fake.NewClientset(append(stuckObjects(), all)...), drain.Stop, []string{"worker-1"})
+	if len(found) != 1 || found[0].Remedy != "change the selectors so that only one PodDisruptionBudget matches the pod" {
+		t.Errorf("findings %v", found)
+	}
+}
+
 func TestAnAPIThatDoesNotAnswerIsAWarning(t *testing.T) {
 	api := fake.NewClientset()
 	api.PrependReactor("list", "poddisruptionbudgets", func(ktest.Action) (bool, runtime.Object, error) {
@@ -114,7 +123,7 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 func TestPodWithoutAControllerBlocksTheDrain(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "debug"}, Spec: corev1.PodSpec{NodeName: "worker-1"}}
 	found := foreseeStuck(t.Context(), fake.NewClientset(pod), drain.Stop, []string{"worker-1"})
-	if len(found) != 1 || found[0].Remedy != "delete the pod, or manage it with a controller; to delete it automatically, set spec.upgradePolicy.stuckBudget: delete" {
+	if len(found) != 1 || found[0].Remedy != "delete the pod, or manage it with a controller; to let drains delete any pod that blocks them, set spec.upgradePolicy.stuckBudget: delete" {
 		t.Errorf("findings %v", found)
 	}
 }

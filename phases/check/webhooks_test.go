@@ -32,7 +32,7 @@ func TestADeadWebhookStopsARunThatMovesPods(t *testing.T) {
 		if len(got) != 1 || got[0].Severity != severity {
 			t.Fatalf("findings %+v, want one of severity %s", got, severity)
 		}
-		for _, part := range []string{"ValidatingWebhookConfiguration policy", "nodes, pods", "service default/nobody is unavailable: it has no ready endpoint", "restore service default/nobody, or temporarily delete the webhook configuration: clusterctl kubectl dev.yaml -- delete validatingwebhookconfiguration policy"} {
+		for _, part := range []string{`ValidatingWebhookConfiguration "policy"`, "nodes and pods", "(service default/nobody) is unavailable: it has no ready endpoint", "make the backend (service default/nobody) available again, or temporarily delete the webhook configuration: clusterctl kubectl dev.yaml -- delete validatingwebhookconfiguration policy"} {
 			if !strings.Contains(got[0].String(), part) {
 				t.Errorf("%s: does not say %s", got[0], part)
 			}

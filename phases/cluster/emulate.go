@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/upgrade"
+	"clusterctl/provision/remedy"
 )
 
 // Former is the release that the cluster comes from and that its control plane emulates; nil when the
@@ -19,7 +20,7 @@ func Former(c *Cluster) (*release.Release, error) {
 	}
 	former, err := release.For(v)
 	if err != nil {
-		return nil, fmt.Errorf("spec.upgradePolicy.emulate cannot be used with the version that the cluster runs: %w", err)
+		return nil, remedy.With(fmt.Errorf("cannot emulate Kubernetes %s, which the cluster runs: this clusterctl does not support that version", v), "set spec.upgradePolicy.emulate: false")
 	}
 	return &former, nil
 }

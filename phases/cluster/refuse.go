@@ -22,7 +22,7 @@ func Refusals(c *Cluster) []finding.Finding {
 	for _, m := range c.lostData() {
 		do := remedy.Textf("replace the host: clusterctl replace %s %s", c.Spec.Path, m.Name)
 		if c.Members.MayRemove(m.ID) != nil {
-			do = c.regainQuorum()
+			do = c.regainQuorum(m.Name)
 		}
 		out = append(out, finding.Refusal(m.Name, "this voting etcd member has lost its data and cannot safely restart", do))
 	}
@@ -89,7 +89,7 @@ func (c *Cluster) lostEtcd() finding.Finding {
 		what = "etcd data is missing on every control-plane host"
 	}
 	if len(c.Unknown) > 0 {
-		what += fmt.Sprintf(" in the spec; %s might still have the data but cannot be reached", strings.Join(c.Unknown, ", "))
+		what += fmt.Sprintf(" in the spec; %s (no longer in the spec) might still have the data but cannot be reached", strings.Join(c.Unknown, ", "))
 	}
 	return finding.Refusal(members[0].Name, what+"; starting etcd without its data would terminate all pods", remedy.Textf(
 		"if the data still exists on a previous etcd host or in /var/lib/etcd/member.*, recover that data and run \"up\" again; otherwise, restore a backup: clusterctl etcd "+
@@ -138,7 +138,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 			if err := list.MayRemove(m.ID); err != nil {
 				do := remedy.Text("revert the spec change that removes this member, and recover the other members first")
 				if c.Members.Lost() {
-					do = c.regainQuorum()
+					do = c.regainQuorum(h.Name)
 				}
 				out = append(out, finding.Refusal(h.Name, err.Error(), do))
 			}
@@ -232,21 +232,24 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 }
 
 // regainQuorum is what helps where no member can be replaced.
-func (c *Cluster) regainQuorum() remedy.Text {
-	return remedy.Textf("if the other members are only stopped, start their etcd.service and run \"up\" again; "+
-		"if "+components.EtcdMemberDir+".* has a copy of this member's data, move it back and run \"up\" again; "+
-		"if most members lost their data, restore from the remaining members: clusterctl etcd restore %[1]s --from members; if most hosts are gone, remove them "+
+func (c *Cluster) regainQuorum(name string) remedy.Text {
+	do := remedy.Textf("if etcd is only stopped on the other hosts, start etcd.service there and retry; "+
+		"if only a minority of members still has data, rebuild etcd from that data: clusterctl etcd restore %[1]s --from members; if most hosts are gone, remove them "+
 		"from the spec and restore a backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
+	if !c.Blank[name] {
+		return do
+	}
+	return remedy.Textf("if %[1]s has a copy of its data in a directory %[2]s.*, rename that directory to %[2]s and retry; %[3]s", name, components.EtcdMemberDir, do)
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.
 func replaceRefusals(c *Cluster) []finding.Finding {
 	if c.Members == nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: the etcd member list is unavailable, so etcd might have lost quorum", c.regainQuorum())}
+		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: etcd might have lost quorum (its members cannot be listed)", c.regainQuorum(c.Replacing))}
 	}
 	m, _ := c.Members.Find(c.Replacing, "")
 	if err := c.Members.MayRemove(m.ID); err != nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, err.Error(), c.regainQuorum())}
+		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: "+err.Error(), c.regainQuorum(c.Replacing))}
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ const dnsPort = 53
 // Ask asks everything at the same time and returns an error for each thing that does not answer.
 func Ask(ctx context.Context, h host.Host, t Target) []error {
 	questions := []func(context.Context) error{func(ctx context.Context) error {
-		return about(ctx, "API server through the host's local load balancer", kube.ReadyAt(ctx, h.Dial, t.CA, components.BalancerPort, "/readyz"))
+		return about(ctx, "cannot reach the API server through the host's local load balancer", kube.ReadyAt(ctx, h.Dial, t.CA, components.BalancerPort, "/readyz"))
 	}}
 	if t.Service.IsValid() {
 		questions = append(questions, func(ctx context.Context) error { return askService(ctx, h, t) })
@@ -137,11 +137,10 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 }
 
 func askPod(ctx context.Context, h host.Host, p Pod) error {
-	ask := connect
 	if p.TLS {
-		ask = fill
+		return fill(ctx, h, p)
 	}
-	return about(ctx, fmt.Sprintf("%s on %s at %s", p.Name, p.Host, p.Address), ask(ctx, h, p.Address))
+	return about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", p.Name, p.Host, p.Address), connect(ctx, h, p.Address))
 }
 
 // askKubelet connects. Where one is just being restarted its host refuses: the way there is open. A firewall is silent, or has
@@ -151,19 +150,20 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 	if err == nil || !errors.Is(err, context.DeadlineExceeded) && !strings.Contains(strings.ToLower(err.Error()), "no route to host") {
 		return nil
 	}
-	return about(ctx, fmt.Sprintf("%s on %s at %s", k.Name, k.Host, k.Address),
+	return about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", k.Name, k.Host, k.Address),
 		remedy.With(silence(ctx, err), "check that TCP port %d is reachable from the control-plane hosts", k.Address.Port()))
 }
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less
 // than the hosts' devices say. Who answers does not matter.
-func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
-	conn, err := h.Dial(ctx, "tcp", to.String())
+func fill(ctx context.Context, h host.Host, p Pod) error {
+	unreachable := fmt.Sprintf("cannot reach %s (%s) over the pod network", p.Host, p.Address)
+	conn, err := h.Dial(ctx, "tcp", p.Address.String())
 	if errors.Is(err, context.DeadlineExceeded) { // a refusal has come from there
-		return remedy.With(tunnelTimeout{silence(ctx, err)}, "check that UDP port %d is open between the hosts", components.VXLANPort)
+		return remedy.With(tunnelTimeout{about(ctx, unreachable, err)}, "check that UDP port %d (VXLAN) is open between the hosts", components.VXLANPort)
 	}
 	if err != nil {
-		return err
+		return about(ctx, unreachable, err)
 	}
 	defer conn.Close()
 	protocols := []string{"http/1.1"} // the other side chooses one that it knows
@@ -172,10 +172,10 @@ func fill(ctx context.Context, h host.Host, to netip.AddrPort) error {
 	}
 	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: protocols}).HandshakeContext(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return remedy.With(errors.New("connections succeed but full-size packets are lost: the path MTU may be lower than the hosts' interface MTU"),
+		return remedy.With(fmt.Errorf("full-size packets to %s (%s) are lost on the pod network, but small ones arrive; the path MTU may be lower than the hosts' interface MTU", p.Host, p.Address),
 			"lower spec.network.mtu or the MTU of all hosts, then reboot the hosts")
 	}
-	return err
+	return about(ctx, unreachable, err)
 }
 
 func connect(ctx context.Context, h host.Host, to netip.AddrPort) error {

@@ -47,13 +47,13 @@ func TestEverythingThatDoesNotAnswerIsNamed(t *testing.T) {
 			{Name: "the kubelet", Host: "worker-5", Address: netip.MustParseAddrPort("192.0.2.5:10250")},
 			{Name: "the kubelet that is being restarted", Host: "worker-3", Address: netip.MustParseAddrPort("10.244.3.1:10250")}},
 	})
-	want := []string{"API server through the host's local load balancer: ", "service address 10.96.0.1:443: ", "lookup of kubernetes.default.svc.cluster.local through cluster DNS at 10.96.0.10:53: ",
-		"pod dns on worker-3 at 10.244.3.9:53: connection refused",
-		"the pod network on worker-2 at 10.244.2.0:10250: connections succeed but full-size packets are lost: the path MTU may be lower than " +
+	want := []string{"cannot reach the API server through the host's local load balancer: ", "service address 10.96.0.1:443: ", "lookup of kubernetes.default.svc.cluster.local through cluster DNS at 10.96.0.10:53: ",
+		"cannot reach pod dns on worker-3 (10.244.3.9:53): connection refused",
+		"full-size packets to worker-2 (10.244.2.0:10250) are lost on the pod network, but small ones arrive; the path MTU may be lower than " +
 			"the hosts' interface MTU; lower spec.network.mtu or the MTU of all hosts, then reboot the hosts",
-		"the pod network on worker-4 at 10.244.4.0:10250: no response within 3s; check that UDP port 8472 is open between the hosts",
-		"the kubelet on worker-4 at 10.244.4.1:10250: no response within 3s; check that TCP port 10250 is reachable from the control-plane hosts",
-		"the kubelet on worker-5 at 192.0.2.5:10250: ssh: rejected: connect failed (No route to host); check that TCP port 10250 is reachable from the control-plane hosts"}
+		"cannot reach worker-4 (10.244.4.0:10250) over the pod network: no response within 3s; check that UDP port 8472 (VXLAN) is open between the hosts",
+		"cannot reach the kubelet on worker-4 (10.244.4.1:10250): no response within 3s; check that TCP port 10250 is reachable from the control-plane hosts",
+		"cannot reach the kubelet on worker-5 (192.0.2.5:10250): ssh: rejected: connect failed (No route to host); check that TCP port 10250 is reachable from the control-plane hosts"}
 	if len(got) != len(want) {
 		t.Fatalf("got %q", got)
 	}

@@ -36,7 +36,11 @@ func Tight(budgets []policyv1.PodDisruptionBudget) []Budget {
 			continue
 		}
 		never := st.DesiredHealthy >= st.ExpectedPods || zero(b.Spec.MaxUnavailable)
-		out = append(out, Budget{b.Namespace, b.Name, never, fmt.Sprintf("requires %d of %d pods to be healthy (currently healthy: %d)", st.DesiredHealthy, st.ExpectedPods, st.CurrentHealthy)})
+		why := fmt.Sprintf("has %d of %d pods healthy, and at least %d must remain healthy after an eviction", st.CurrentHealthy, st.ExpectedPods, st.DesiredHealthy)
+		if never {
+			why = fmt.Sprintf("requires %d of %d pods to be healthy (currently healthy: %d)", st.DesiredHealthy, st.ExpectedPods, st.CurrentHealthy)
+		}
+		out = append(out, Budget{b.Namespace, b.Name, never, why})
 	}
 	return out
 }

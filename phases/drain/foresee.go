@@ -3,6 +3,7 @@ package drain
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -56,11 +57,11 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error)
 		}
 	}
 	if len(over) > 1 {
-		return fmt.Sprintf("PodDisruptionBudgets %s/%s and %s both select the pod, and Kubernetes cannot evict a pod that has more than one budget", over[0].Namespace, over[0].Name, over[1].Name), nil
+		return fmt.Sprintf("%s (%q and %q)", overlapping, p.Namespace+"/"+over[0].Name, p.Namespace+"/"+over[1].Name), nil
 	}
 	for _, b := range Tight(over) {
 		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
-			return fmt.Sprintf("PodDisruptionBudget %s/%s never allows the pod to be evicted: the budget %s", b.Namespace, b.Name, b.Why), nil
+			return fmt.Sprintf("PodDisruptionBudget %s/%s never allows the pod to be evicted, because the budget %s", b.Namespace, b.Name, b.Why), nil
 		}
 	}
 	return "", nil
@@ -77,3 +78,8 @@ func ready(p corev1.Pod) bool {
 
 // Unmanaged reports whether the pod stays because no controller would recreate it.
 func (p Pod) Unmanaged() bool { return p.Why == unowned }
+
+const overlapping = "Kubernetes cannot evict a pod that matches more than one PodDisruptionBudget"
+
+// Overlapping reports whether the pod stays because several PodDisruptionBudgets select it.
+func (p Pod) Overlapping() bool { return strings.HasPrefix(p.Why, overlapping) }

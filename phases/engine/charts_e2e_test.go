@@ -344,8 +344,7 @@ func interruptedReleasesResume(c *chartTest) {
 	c.holds("app", "false")
 	c.history("failed", "superseded", "superseded", "deployed")
 	c.editRevision(4, func(r *helmrelease.Release) { r.Info.Status, r.Labels = common.StatusPendingUpgrade, nil })
-	c.fails("another tool is deploying revision 4; wait for that tool to finish; after ")
-	c.fails(" the revision is treated as interrupted")
+	c.fails("another tool is deploying revision 4 of this Helm release; wait for that tool to finish; if that tool was interrupted, run the same command again after ")
 	c.editRevision(4, func(r *helmrelease.Release) { r.Info.LastDeployed = r.Info.LastDeployed.Add(-time.Hour) })
 	c.up()
 }

@@ -30,8 +30,11 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 		return fmt.Errorf("cannot drain %s: %w", node, remedied(err, string(policy), `"delete"`))
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
+		if waited, ok := errors.AsType[*health.Error](err); ok {
+			err = waited.Err
+		}
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node,
-			Text: "pods whose volumes are still attached to this host can take several minutes to start on other nodes", Err: err})
+			Text: "stopped waiting for volumes to detach, so pods that use them can take several minutes to start on other nodes", Err: err})
 	}
 	return context.Cause(ctx)
 }
@@ -157,7 +160,7 @@ type attachedError struct{ volumes []kube.Attachment }
 func (e *attachedError) Error() string {
 	names := make([]string, len(e.volumes))
 	for i, a := range e.volumes {
-		names[i] = fmt.Sprintf("%s of driver %s", a.Name, a.Driver)
+		names[i] = fmt.Sprintf("%s (driver %s)", a.Name, a.Driver)
 	}
 	return "VolumeAttachments still present: " + strings.Join(names, ", ")
 }

@@ -119,7 +119,7 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
 				err = &closedError{name, err}
 			} else {
-				err = fmt.Errorf("%s was rolled back and is healthy again; the rollout was stopped", name)
+				err = fmt.Errorf("after that failure, %s was rolled back and is healthy again; the rollout was stopped", name)
 			}
 		case cause == nil:
 			err = apply.Forget(ctx, h, b.Steps[name])
@@ -148,7 +148,7 @@ func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b pl
 	}
 	alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
 	if err := health.Wait(ctx, batchGates(e, w, alone), phase, to); err != nil {
-		return fmt.Errorf("%s was rolled back but is unhealthy: %w", name, err)
+		return At(name, fmt.Errorf("the host was rolled back after that failure but is still unhealthy: %w", err))
 	}
 	return nil
 }

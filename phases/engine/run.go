@@ -35,7 +35,7 @@ func Apply(ctx context.Context, e *Env, planned []Planned, parallel int, to even
 		err := applyPhase(ctx, e, p, parallel, to, record)
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: p.Phase.Name, Took: time.Since(began), Err: err})
 		if err != nil {
-			return errors.Join(fmt.Errorf("phase %s: %w", p.Phase.Name, err), e.Left())
+			return errors.Join(fmt.Errorf("phase %q: %w", p.Phase.Name, err), e.Left())
 		}
 	}
 	return e.Left()

@@ -47,13 +47,17 @@ func Refuses(w kube.Webhook) string {
 	for i, r := range w.Resources {
 		names[i] = r.Resource
 	}
-	return fmt.Sprintf("%s %s: webhook %s intercepts changes to %s, but its backend %s is unavailable: %s",
-		w.Kind, w.Configuration, w.Name, strings.Join(names, ", "), w.Server, w.Fault)
+	list := strings.Join(names, ", ")
+	if last := len(names) - 1; last > 0 {
+		list = strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return fmt.Sprintf("webhook %s (%s %q) can block changes to %s; its backend (%s) is unavailable: %s",
+		w.Name, w.Kind, w.Configuration, list, w.Server, w.Fault)
 }
 
 // Revive is what helps against it.
 func Revive(c *cluster.Cluster, w kube.Webhook) remedy.Text {
-	return remedy.Textf("restore %s, or temporarily delete the webhook configuration: clusterctl kubectl %s -- delete %s %s",
+	return remedy.Textf("make the backend (%s) available again, or temporarily delete the webhook configuration: clusterctl kubectl %s -- delete %s %s",
 		w.Server, c.Spec.Path, strings.ToLower(w.Kind), w.Configuration)
 }
 
@@ -66,7 +70,7 @@ func (e *Env) blame(ctx context.Context, err error) error {
 	want, _ := Wants(e.Cluster, e.Runbook, e.Skip)
 	failed, _ := kube.FailedWebhooks(ctx, e.Kube, touched(want), err)
 	for _, w := range failed {
-		err = errors.Join(err, &remedy.Error{Err: fmt.Errorf("webhook %s is defined in %s %s", w.Name, w.Kind, w.Configuration), Remedy: Revive(e.Cluster, w)})
+		err = errors.Join(err, &remedy.Error{Err: fmt.Errorf("webhook %s is defined in %s %q", w.Name, w.Kind, w.Configuration), Remedy: Revive(e.Cluster, w)})
 	}
 	return err
 }

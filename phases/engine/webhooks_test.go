@@ -59,7 +59,7 @@ func TestAnErrorOfAWebhookSaysWhereItIsRegistered(t *testing.T) {
 	e := &Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{Path: "dev.yaml"}}}, Kube: &kube.Client{Interface: api}}
 	refused := apierrors.NewInternalError(errors.New(`failed calling webhook "all.example.com": failed to call webhook: EOF`))
 	err := e.blame(t.Context(), fmt.Errorf("cordon node w: %w", refused))
-	want := "webhook all.example.com is defined in ValidatingWebhookConfiguration policy; restore https://192.0.2.7, or temporarily delete the webhook configuration: " +
+	want := "webhook all.example.com is defined in ValidatingWebhookConfiguration \"policy\"; make the backend (https://192.0.2.7) available again, or temporarily delete the webhook configuration: " +
 		"clusterctl kubectl dev.yaml -- delete validatingwebhookconfiguration policy"
 	if !errors.Is(err, refused) || !strings.HasSuffix(err.Error(), "EOF\n"+want) {
 		t.Errorf("error %v, want %s", err, want)

@@ -186,29 +186,29 @@ type request = func(context.Context, *clientv3.Client) error
 // change has one member after the other make a change until one did. The link may break after the change was made
 // and before the answer came, and an earlier run may have made it: after an error the member list decides. As long
 // as nobody tells the list nothing else is tried.
-func (c *Cluster) change(ctx context.Context, what string, made func(Members) bool, do request) error {
+func (c *Cluster) change(ctx context.Context, made func(Members) bool, do request) error {
 	var errs []error
 	for _, end := range c.ordered() {
 		err := c.on(ctx, end, do)
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, fmt.Errorf("%s: %w", end.Name, err))
+		errs = append(errs, fmt.Errorf("request to %s failed: %w", end.Name, err))
 		if isRefusal(err) {
 			break
 		}
 		list, err := c.Agreed(ctx, readTimeout)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("cannot determine whether the change was applied: %w", err))
+			errs = append(errs, fmt.Errorf("the change might have been applied anyway, but that cannot be checked: %w", err))
 			break
 		}
 		if made(list) {
 			return nil
 		}
 	}
-	err := fmt.Errorf("%s: %w", what, errors.Join(errs...))
+	err := errors.Join(errs...)
 	if errors.Is(err, rpctypes.ErrUnhealthy) {
-		return fmt.Errorf("%w: %w", ErrDisconnected, err)
+		return fmt.Errorf("%w; %w", ErrDisconnected, err)
 	}
 	return err
 }
@@ -229,8 +229,11 @@ func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
 	if err != nil {
 		return err
 	}
-	if st.IsLearner || st.Leader == 0 {
-		return errors.New("this etcd member is a learner or has no leader")
+	if st.IsLearner {
+		return errors.New("etcd on that host is not a voting member yet")
+	}
+	if st.Leader == 0 {
+		return errors.New("etcd on that host has no leader")
 	}
 	return do(ctx, client)
 }
@@ -244,13 +247,13 @@ func isRefusal(err error) bool {
 
 // Add adds a learner, unless the list has a member at peerURL.
 func (c *Cluster) Add(ctx context.Context, peerURL string) error {
-	what, at := "add etcd learner "+peerURL, func(m Entry) bool { return m.PeerURL == peerURL }
-	err := c.change(ctx, what, has(at), func(ctx context.Context, client *clientv3.Client) error {
+	at := func(m Entry) bool { return m.PeerURL == peerURL }
+	err := c.change(ctx, has(at), func(ctx context.Context, client *clientv3.Client) error {
 		_, err := client.MemberAddAsLearner(ctx, []string{peerURL})
 		return err
 	})
 	if errors.Is(err, rpctypes.ErrMemberNotFound) { // ids are made of address and second: it has that of a removed entry
-		return fmt.Errorf("%w: %w", ErrDisconnected, err)
+		return fmt.Errorf("%w; %w", ErrDisconnected, err)
 	}
 	return err
 }
@@ -261,25 +264,25 @@ func has(is func(Entry) bool) func(Members) bool {
 }
 
 // ErrNotReady says that a learner has not caught up with the leader yet.
-var ErrNotReady = errors.New("the learner has not caught up yet")
+var ErrNotReady = errors.New("the new member has not caught up with the leader yet")
 
 // Promote makes a learner a voter, unless it is one.
 func (c *Cluster) Promote(ctx context.Context, id uint64) error {
-	what, votes := fmt.Sprintf("promote etcd member %x", id), func(m Entry) bool { return m.ID == id && m.Voter }
-	err := c.change(ctx, what, has(votes), func(ctx context.Context, client *clientv3.Client) error {
+	votes := func(m Entry) bool { return m.ID == id && m.Voter }
+	err := c.change(ctx, has(votes), func(ctx context.Context, client *clientv3.Client) error {
 		_, err := client.MemberPromote(ctx, id)
 		return err
 	})
 	if errors.Is(err, rpctypes.ErrMemberLearnerNotReady) {
-		return fmt.Errorf("%w: %w", ErrNotReady, err)
+		return fmt.Errorf("%w; %w", ErrNotReady, err)
 	}
 	return err
 }
 
 // Remove takes a member out of the list, unless it is gone.
 func (c *Cluster) Remove(ctx context.Context, id uint64) error {
-	what, gone := fmt.Sprintf("remove etcd member %x", id), func(l Members) bool { return len(l.Without(id)) == len(l) }
-	return c.change(ctx, what, gone, func(ctx context.Context, client *clientv3.Client) error {
+	gone := func(l Members) bool { return len(l.Without(id)) == len(l) }
+	return c.change(ctx, gone, func(ctx context.Context, client *clientv3.Client) error {
 		_, err := client.MemberRemove(ctx, id)
 		return err
 	})
@@ -287,8 +290,8 @@ func (c *Cluster) Remove(ctx context.Context, id uint64) error {
 
 // Update gives a member another peer URL, unless it has it.
 func (c *Cluster) Update(ctx context.Context, id uint64, peerURL string) error {
-	what, at := fmt.Sprintf("update etcd member %x", id), func(m Entry) bool { return m.ID == id && m.PeerURL == peerURL }
-	return c.change(ctx, what, has(at), func(ctx context.Context, client *clientv3.Client) error {
+	at := func(m Entry) bool { return m.ID == id && m.PeerURL == peerURL }
+	return c.change(ctx, has(at), func(ctx context.Context, client *clientv3.Client) error {
 		_, err := client.MemberUpdate(ctx, id, []string{peerURL})
 		return err
 	})
@@ -296,8 +299,8 @@ func (c *Cluster) Update(ctx context.Context, id uint64, peerURL string) error {
 
 // Lead transfers leadership to a member, unless it leads. Only the leader itself can.
 func (c *Cluster) Lead(ctx context.Context, to uint64) error {
-	what, leads := fmt.Sprintf("transfer leadership to etcd member %x", to), func(m Entry) bool { return m.ID == to && m.Leader }
-	return c.change(ctx, what, has(leads), func(ctx context.Context, client *clientv3.Client) error {
+	leads := func(m Entry) bool { return m.ID == to && m.Leader }
+	return c.change(ctx, has(leads), func(ctx context.Context, client *clientv3.Client) error {
 		_, err := client.MoveLeader(ctx, to)
 		return err
 	})

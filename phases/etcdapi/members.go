@@ -113,7 +113,7 @@ func (l Members) MayRemove(id uint64) error {
 		return nil
 	}
 	if l.Alive() < l.Quorum() {
-		return &QuorumError{fmt.Sprintf("no quorum: %s; membership changes require quorum", l.Arithmetic())}
+		return &QuorumError{fmt.Sprintf("etcd has no quorum (%s)", l.Arithmetic())}
 	}
 	if !l[i].Voter {
 		return nil

@@ -52,7 +52,7 @@ func (d *Distributor) install(ctx context.Context, j *job, command string, reque
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if i := slices.IndexFunc(j.items, func(it *item) bool { return !it.done }); i >= 0 {
-		return fmt.Errorf("%s: %s did not install %s", j.to.Host.Name(), Helper, j.items[i].Path)
+		return fmt.Errorf("%s: the transfer ended without writing %s", j.to.Host.Name(), j.items[i].Path)
 	}
 	return nil
 }
@@ -86,10 +86,15 @@ func (d *Distributor) notify(ctx context.Context, j *job, err error) {
 	switch j.route {
 	case fromPeer:
 		d.peerNotice.Do(func() {
-			d.note(fmt.Sprintf("cannot copy files from %s (TCP port %d), falling back to another host or SSH: %v", j.source.Host.Name(), j.source.Address.Port(), err))
+			why := err.Error()
+			if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Said() != "" {
+				why = exit.Said()
+			}
+			d.note(fmt.Sprintf("%s cannot copy files from %s on TCP port %d (%s); trying another host or SSH instead",
+				j.to.Host.Name(), j.source.Host.Name(), j.source.Address.Port(), why))
 		})
 	case compressed:
-		d.helperNotice.Do(func() { d.note(fmt.Sprintf("falling back to an uncompressed upload: %v", err)) })
+		d.helperNotice.Do(func() { d.note(fmt.Sprintf("compressed upload failed, retrying without compression: %v", err)) })
 	}
 }
 

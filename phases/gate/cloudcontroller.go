@@ -50,7 +50,7 @@ func explainCloudController(ctx context.Context, e *engine.Env) string {
 	}
 	name, err := cloudLeader(ctx, e)
 	if err != nil {
-		return fmt.Sprintf("cannot determine the leader of %s: %v", cloudcontroller.AWSName, err)
+		return fmt.Sprintf("%s should remove the taint, but its log is unavailable: %v", cloudcontroller.AWSName, err)
 	}
 	return e.LastLines(name, cloudcontroller.AWSName)(ctx)
 }
@@ -71,5 +71,8 @@ func cloudLeader(ctx context.Context, e *engine.Env) (string, error) {
 			return h.Name, nil
 		}
 	}
-	return "", fmt.Errorf("the leader lease is held by %q, which is not a reachable control-plane host", holder)
+	if holder == "" {
+		return "", errors.New("no leader is elected")
+	}
+	return "", fmt.Errorf("the leader runs on %s, which is not a reachable control-plane host", holder)
 }

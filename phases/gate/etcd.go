@@ -44,7 +44,7 @@ func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
 		case !led:
 			return fmt.Errorf("etcd has no leader")
 		case m.Index+lag < leader.Index:
-			return fmt.Errorf("the member is behind the leader, with %d of %d log entries", m.Index, leader.Index)
+			return fmt.Errorf("the member has received %d of the leader's %d log entries", m.Index, leader.Index)
 		}
 		return nil
 	}}}

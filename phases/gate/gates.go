@@ -307,7 +307,10 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 		if !own.Leader || next == 0 {
 			return nil
 		}
-		return e.Etcd().Lead(ctx, next)
+		if err := e.Etcd().Lead(ctx, next); err != nil {
+			return fmt.Errorf("cannot transfer leadership to etcd member %x: %w", next, err)
+		}
+		return nil
 	}}}
 }
 

@@ -209,7 +209,7 @@ const peersTimeout = 20 * time.Second
 func PeersReachable(e *engine.Env, h inventory.Host) []health.Condition {
 	members := slices.DeleteFunc(e.Cluster.Standing(e.Skip), func(m inventory.Host) bool { return m.Name == h.Name })
 	own := peerAddress(h)
-	return []health.Condition{{Name: "etcd peers reach each other", Host: h.Name, Timeout: peersTimeout, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "etcd peer connectivity", Host: h.Name, Timeout: peersTimeout, Check: func(ctx context.Context) error {
 		return listening(ctx, e, h.Name, own, func(ctx context.Context) error {
 			return fanout.Each(ctx, len(members), members, func(_ int, m inventory.Host) error {
 				return errors.Join(Reach(ctx, e, h.Name, peerAddress(m)), Reach(ctx, e, m.Name, own))
@@ -242,6 +242,9 @@ func listening(ctx context.Context, e *engine.Env, name, addr string, do func(co
 		defer end.Close()
 		lines := bufio.NewReader(out)
 		line, _ := lines.ReadString('\n') // an end without a word says as much
+		if strings.Contains(line, "Address already in use") {
+			return fmt.Errorf("another process already listens on %s", addr)
+		}
 		if !strings.HasPrefix(line, "Listening on ") {
 			return fmt.Errorf("cannot start a test listener at %s on %s with systemd-socket-activate: %s", addr, name, strings.TrimSpace(line))
 		}
@@ -267,7 +270,7 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Our own link to the host may be what is silent.
 		if _, err := within(ctx, func(ctx context.Context) (host.Result, error) { return h.Run(ctx, host.Cmd{Args: []string{"true"}}) }); err != nil {
-			return fmt.Errorf("cannot test the connection to %s, because the source host %s is unreachable: %w", addr, from, err)
+			return fmt.Errorf("clusterctl cannot reach %s to test that host's connection to %s: %w", from, addr, err)
 		}
 		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", reachPatience)
 	}

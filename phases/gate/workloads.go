@@ -84,8 +84,18 @@ func explain(ctx context.Context, e *engine.Env, read reader, namespace, name st
 		lines = append(lines, why)
 	}
 	for _, p := range podsOf(ctx, e.Kube, read, namespace, name) {
-		if why := podTrouble(p); why != "" {
-			lines = append(lines, fmt.Sprintf("pod %s/%s (node %s): %s%s", p.Namespace, p.Name, cmp.Or(p.Spec.NodeName, "not assigned"), why, lastWarning(ctx, e.Kube, p, why)))
+		why := podTrouble(p)
+		if why == "" {
+			continue
+		}
+		pod := fmt.Sprintf("pod %s (node %s)", p.Name, cmp.Or(p.Spec.NodeName, "not assigned"))
+		switch warning := lastWarning(ctx, e.Kube, p, why); {
+		case warning == "":
+			lines = append(lines, pod+": "+why)
+		case strings.HasSuffix(why, "ContainerCreating"):
+			lines = append(lines, "last warning for "+pod+": "+warning)
+		default:
+			lines = append(lines, pod+": "+why+"; last warning: "+warning)
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -291,7 +301,7 @@ func lastWarning(ctx context.Context, api kubernetes.Interface, p corev1.Pod, kn
 	if strings.Contains(known, newest.Message) {
 		return ""
 	}
-	return "; last warning: " + newest.Message
+	return newest.Message
 }
 
 // podTrouble is what keeps a pod from being ready: a container that waits, or the condition that says

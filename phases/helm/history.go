@@ -93,8 +93,10 @@ func (h history) outdated(r resource.Release) string {
 	switch {
 	case last.Info.Status != common.StatusDeployed:
 		return fmt.Sprintf("revision %d has status %s", last.Version, last.Info.Status)
+	case !ours(last) && deployed == r.Chart:
+		return fmt.Sprintf("adopt revision %d from another tool and redeploy %s", last.Version, r.Chart)
 	case !ours(last):
-		return fmt.Sprintf("adopt revision %d (%s), which another tool deployed, and upgrade to %s", last.Version, deployed, r.Chart)
+		return fmt.Sprintf("adopt revision %d from another tool and upgrade %s to %s", last.Version, deployed, r.Chart)
 	case deployed != r.Chart:
 		return fmt.Sprintf("upgrade from %s to %s", deployed, r.Chart)
 	case last.Labels[chartLabel] != revisionLabels(r, 0)[chartLabel]:
@@ -127,8 +129,8 @@ func (h history) closeInterrupted(api *kube.Client, r resource.Release, now time
 	}
 	last := h[0]
 	if until := last.Info.LastDeployed.Add(r.Timeout); !ours(last) && now.Before(until) {
-		return remedy.With(fmt.Errorf("another tool is deploying revision %d", last.Version),
-			"wait for that tool to finish; after %s the revision is treated as interrupted", until.UTC().Format(time.RFC3339))
+		return remedy.With(fmt.Errorf("another tool is deploying revision %d of this Helm release", last.Version),
+			"wait for that tool to finish; if that tool was interrupted, run the same command again after %s", until.UTC().Format(time.RFC3339))
 	}
 	status := common.StatusFailed
 	if last.Info.Status == common.StatusUninstalling { // its delete hooks have run, so the install hooks must run again

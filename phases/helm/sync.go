@@ -138,7 +138,7 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 	})
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase, Err: redact(r, errs[i]),
-			Text: fmt.Sprintf("a manual \"helm upgrade\" could remove the ownership label %s from %s, because clusterctl could not reapply the label", kube.MadeLabel, objects[i].Title())})
+			Text: fmt.Sprintf("cannot protect the label %s on %s from removal by a manual \"helm upgrade\"", kube.MadeLabel, objects[i].Title())})
 	}
 }
 
@@ -166,7 +166,7 @@ func (r *renderer) verify(ctx context.Context) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.why != "" {
-		return nil, fmt.Errorf("the release that Helm stored does not match the spec (a new plan would still show %q)", c.why)
+		return nil, fmt.Errorf("Helm reported success, but the stored release still differs from the spec (%s)", c.why)
 	}
 	var out []resource.Resource
 	for _, o := range slices.DeleteFunc(c.deployed.objects, selfDeleting) {

@@ -83,7 +83,7 @@ func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
 			delete(facts, resource.NoObject{Name: name}.Key())
 		}
 	}
-	return resource.Holding("the custom resources of " + objects[inUse].Title() + ", which the chart's delete hooks might remove")
+	return resource.Holding("the chart's delete hooks might destroy all " + objects[inUse].Object.GetName() + " custom resources")
 }
 
 // Uninstall runs a release's delete hooks and removes its history. Later steps of the plan delete its objects, so that

@@ -32,8 +32,12 @@ func (c *Client) FreeAddress(ctx context.Context, o *unstructured.Unstructured) 
 	if err != nil {
 		return false, err
 	}
+	if kept.Spec.ParentRef == nil {
+		return false, remedy.With(fmt.Errorf("an orphaned IPAddress object reserves %s", ip),
+			"delete the orphaned object: clusterctl kubectl SPEC -- delete ipaddress %s", ip)
+	}
 	own := networkingv1.ParentReference{Resource: "services", Namespace: o.GetNamespace(), Name: o.GetName()}
-	if p := kept.Spec.ParentRef; p == nil || *p != own {
+	if *kept.Spec.ParentRef != own {
 		return false, remedy.With(fmt.Errorf("%s already uses the address %s", holder(kept), ip),
 			"delete that Service and recreate it with another address")
 	}
@@ -47,9 +51,6 @@ func (c *Client) FreeAddress(ctx context.Context, o *unstructured.Unstructured) 
 // holder names what an address is kept for.
 func holder(kept *networkingv1.IPAddress) string {
 	p := kept.Spec.ParentRef
-	if p == nil {
-		return "an IPAddress that belongs to no Service"
-	}
 	if p.Resource == "services" {
 		return fmt.Sprintf("Service %s/%s", p.Namespace, p.Name)
 	}

@@ -33,6 +33,7 @@ func TestAnAddressIsFreedOnlyForTheServiceItWasKeptFor(t *testing.T) {
 		"cut off":            {want: dns, have: []runtime.Object{kept("kube-dns")}, freed: true, gone: true},
 		"the Service is":     {want: dns, have: []runtime.Object{kept("kube-dns"), there}},
 		"another's":          {want: dns, have: []runtime.Object{kept("other")}, err: "Service kube-system/other already uses the address 10.96.0.10; delete that Service and recreate it with another address"},
+		"orphaned":           {want: dns, have: []runtime.Object{&networkingv1.IPAddress{ObjectMeta: metav1.ObjectMeta{Name: ip}}}, err: "; delete the orphaned object: clusterctl kubectl SPEC -- delete ipaddress 10.96.0.10"},
 		"nobody's":           {want: dns, gone: true},
 		"any address":        {want: service(object{}), have: []runtime.Object{kept("kube-dns")}},
 		"not even a Service": {want: configMap(t, "a").Object, have: []runtime.Object{kept("kube-dns")}},

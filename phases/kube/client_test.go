@@ -548,7 +548,7 @@ func TestANodeObjectThatOthersHoldIsNotGone(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 	gone := resource.NoNode{Name: "worker-1"}
-	if f := factOf(t, api, gone); f == resource.Gone() || f.Detail != "its deletion is blocked by finalizers: example.test/hold" {
+	if f := factOf(t, api, gone); f == resource.Gone() || f.Detail != "already terminating; waiting for finalizers: example.test/hold" {
 		t.Errorf("fact %+v", f)
 	}
 	n.UID, n.Finalizers = "next", nil

@@ -253,8 +253,11 @@ func (c *Client) SetNode(ctx context.Context, want resource.Node) error {
 // staying is the fact of a node object that is there and must not be: its id, and what holds it.
 func staying(n corev1.Node) resource.Fact {
 	fact := resource.Fact{Exists: true, Digest: string(n.UID)}
-	if held := heldBy(&n); held != nil {
-		fact.Detail = held.Error()
+	if heldBy(&n) != nil {
+		fact.Detail = "already terminating"
+		if len(n.Finalizers) > 0 {
+			fact.Detail += "; waiting for finalizers: " + strings.Join(n.Finalizers, ", ")
+		}
 	}
 	return fact
 }

@@ -257,7 +257,7 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 		return new(resource.Present("already deleted, but still listed in the inventory ConfigMap " + recordName)), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Holding("any data that the object holds (not checked: " + err.Error() + ")")), nil
+		return new(resource.Holding("it might hold data, and clusterctl cannot check: " + cmp.Or(errors.Unwrap(err), err).Error())), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}
@@ -304,18 +304,18 @@ func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, 
 	case "Namespace":
 		claims, err := c.CoreV1().PersistentVolumeClaims(live.GetName()).List(ctx, metav1.ListOptions{})
 		if err != nil || len(claims.Items) == 0 {
-			return "everything in the namespace", err
+			return resource.HoldsData + "everything in the namespace", err
 		}
-		return fmt.Sprintf("everything in the namespace, including its PVCs (%d) and their volumes", len(claims.Items)), nil
+		return resource.HoldsData + fmt.Sprintf("everything in the namespace, including its PVCs (%d) and their volumes", len(claims.Items)), nil
 	case "PersistentVolumeClaim", "PersistentVolume":
-		return "the contents of the volume", nil
+		return resource.HoldsData + "the contents of the volume", nil
 	case "StorageClass.storage.k8s.io":
 		held, err = c.volumesOf(ctx, live.GetName())
 	case "CustomResourceDefinition.apiextensions.k8s.io":
 		held, err = c.othersOf(ctx, live, leaving)
 	}
 	if held == "" && keptByPolicy(live) {
-		held = "content marked " + resourcePolicy + ": keep"
+		held = "it has the annotation " + resourcePolicy + ": keep"
 	}
 	return held, err
 }
@@ -326,7 +326,7 @@ func (c *Client) volumesOf(ctx context.Context, class string) (string, error) {
 	if len(of) == 0 {
 		return "", err
 	}
-	return "volumes that still need this StorageClass's provisioner (PVCs: " + strings.Join(firstOf(of), ", ") + ")", nil
+	return "PVCs still use this StorageClass: " + strings.Join(firstOf(of), ", "), nil
 }
 
 // Volumes returns the claims of a class's volumes that are in a phase and whose data goes with their claims: released ones are
@@ -360,7 +360,7 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 	const most = 3
 	list, err := c.dynamic.Resource(kind).List(ctx, metav1.ListOptions{Limit: int64(len(leaving)) + most + 1}) // so many are not
 	if err != nil {                                                                                            // its conversion webhook may be gone for good: the CRD stays, and the plan says why
-		return "all custom resources of this CRD (listing them failed: " + err.Error() + ")", ctx.Err()
+		return resource.HoldsData + "all of its custom resources; clusterctl cannot check whether any exist: " + err.Error(), ctx.Err()
 	}
 	var others []string
 	for _, o := range list.Items {
@@ -371,7 +371,10 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 	if len(others) > most {
 		others = append(others[:most], "and more")
 	}
-	return strings.Join(others, ", "), nil
+	if len(others) == 0 {
+		return "", nil
+	}
+	return resource.HoldsData + strings.Join(others, ", "), nil
 }
 
 // RemoveObject deletes an object that we made, and returns nil when it is gone and listed no more. One that others hold
@@ -382,7 +385,7 @@ func (c *Client) RemoveObject(ctx context.Context, o resource.NoObject) error {
 		if held, err := c.heldData(ctx, live, nil); err != nil {
 			return err
 		} else if held != "" && o.Data == "" {
-			return errors.New("not deleted: " + resource.HoldsData + held)
+			return errors.New("not deleted: " + held)
 		}
 		if err := Deleted(all.Delete(ctx, live.GetName(), Only(live.GetUID()))); err != nil {
 			return err

@@ -183,7 +183,7 @@ func TestAStorageClassHoldsTheDataOfItsVolumes(t *testing.T) {
 			"spec": object{"persistentVolumeReclaimPolicy": "Delete", "storageClassName": class, "claimRef": object{"namespace": "shop", "name": claim}}}
 	}
 	s.volumes = []object{volume("a", "fast", "Bound"), volume("b", "fast", "Released"), volume("c", "slow", "Released")}
-	if got, err := c.volumesOf(t.Context(), "fast"); err != nil || got != "volumes that still need this StorageClass's provisioner (PVCs: shop/a)" {
+	if got, err := c.volumesOf(t.Context(), "fast"); err != nil || got != "PVCs still use this StorageClass: shop/a" {
 		t.Errorf("it holds %q", got)
 	}
 	if got, err := c.volumesOf(t.Context(), "slow"); err != nil || got != "" {

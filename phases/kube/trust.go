@@ -109,7 +109,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		}
 		have, _ := cert.ParseCertsPEM([]byte(told.Data[key])) // what cannot be read is added again
 		if slices.ContainsFunc(trusted, func(t *x509.Certificate) bool { return now.Before(t.NotAfter) && !slices.ContainsFunc(have, t.Equal) }) {
-			return fmt.Errorf("extension API servers have not received the new CA yet (%s)", key)
+			return errors.New("kube-apiserver has not added the new CA yet")
 		}
 		kept := slices.DeleteFunc(slices.Clone(have), func(h *x509.Certificate) bool { return !slices.ContainsFunc(trusted, h.Equal) })
 		if len(kept) < len(have) {
@@ -124,9 +124,9 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		return nil
 	}
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
-		return fmt.Errorf("cannot remove the previous CA from extension API servers: %w", err)
+		return fmt.Errorf("cannot remove the previous CA from the bundle: %w", err)
 	}
-	return errors.New("the removal of the previous CA is not confirmed yet")
+	return errors.New("checking that the previous CA stays removed")
 }
 
 // readsTrust reports whether a pod is given the object, as all are that may ask the API.

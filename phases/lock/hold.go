@@ -127,12 +127,12 @@ func (h *hold) watch(o Options, lost func(error)) {
 // gone is why a session ended that held the lock.
 func (h *hold) gone() error {
 	if _, ended := errors.AsType[*host.ExitError](h.err); ended || h.err == nil {
-		return fmt.Errorf("%s: %w", h.host, errTaken)
+		return fmt.Errorf("%w on %s", errTaken, h.host)
 	}
 	return h.err
 }
 
-var errTaken = errors.New("the lock was released on the host")
+var errTaken = errors.New("its cluster lock was released")
 
 // answers has the host answer again; it is false when the lock there is lost instead.
 func (h *hold) answers(ctx context.Context) bool {

@@ -81,11 +81,14 @@ type LostError struct{ Err error }
 // Error says what became of the lock, and what to do next.
 func (e *LostError) Error() string {
 	if errors.Is(e.Err, errTaken) {
-		return fmt.Sprintf("the cluster's lock was lost, so the run stopped: %v; %s", e.Err,
-			remedy.Text("check who holds the lock: clusterctl unlock SPEC; then run the same command again to continue"))
+		return fmt.Sprintf("the run stopped because %v; %s", e.Err,
+			remedy.Text("when no other run is changing the cluster, run the same command again to continue"))
 	}
-	return fmt.Sprintf("the connection to the control plane was lost, so the run stopped: %v; %s", e.Err,
-		remedy.Text("a lost connection does not stop the cluster; when the connection is restored, run the same command again to continue"))
+	again := remedy.Text("when the connection is restored, run the same command again to continue")
+	if errors.Is(e.Err, errNotReacquired) {
+		return fmt.Sprintf("the run stopped because %v; %s", e.Err, again)
+	}
+	return fmt.Sprintf("the connection to the control plane was lost, so the run stopped: %v; a lost connection does not stop the cluster; %s", e.Err, again)
 }
 
 // ExitCode is what the program ends with, whatever else went wrong over a link that is gone.
@@ -125,7 +128,7 @@ func Take(ctx context.Context, hosts []host.Host, who state.Holder, o Options) (
 	}
 	if len(held.holds) < o.Need {
 		held.Release()
-		return nil, nil, fmt.Errorf("cannot lock the cluster: %d of %d control-plane hosts are reachable, %d required: %w",
+		return nil, nil, fmt.Errorf("cannot lock the cluster: too few control-plane hosts are reachable (%d of %d, need %d); these hosts are unreachable:\n%w",
 			len(held.holds), len(hosts), o.Need, errors.Join(away...))
 	}
 	held.alive = len(held.holds)

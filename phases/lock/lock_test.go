@@ -293,7 +293,7 @@ func TestMajorityOfControlPlanesIsEnough(t *testing.T) {
 	lost(t, ctx)
 	held.Release()
 	_, _, err := Take(t.Context(), hosts, kim, o)
-	if _, ok := errors.AsType[*host.UnreachableError](err); !ok || !strings.Contains(err.Error(), "1 of 3 control-plane hosts are reachable, 2 required") {
+	if _, ok := errors.AsType[*host.UnreachableError](err); !ok || !strings.Contains(err.Error(), "too few control-plane hosts are reachable (1 of 3, need 2)") {
 		t.Errorf("a minority is enough: %v", err)
 	}
 }
@@ -367,7 +367,7 @@ func TestBreakTakesTheLockFromItsOwner(t *testing.T) {
 	if err := Break(t.Context(), h, owner, p.options()); err != nil {
 		t.Fatal(err)
 	}
-	if err := lost(t, ctx); !strings.HasSuffix(err.Error(), "the lock was released on the host; check who holds the lock: clusterctl unlock SPEC; then run the same command again to continue") {
+	if err := lost(t, ctx); !strings.HasSuffix(err.Error(), "; when no other run is changing the cluster, run the same command again to continue") {
 		t.Errorf("the owner is told %v", err)
 	}
 	take(t, kim, p.options(), h)

@@ -2,11 +2,14 @@ package lock
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"clusterctl/provision/host"
 )
+
+var errNotReacquired = errors.New("it could not reacquire the cluster lock")
 
 // Across calls reboot, which returns when the named host is back, and then takes the lock on that host again. The other
 // control planes keep the majority meanwhile. The lock of a single control plane lapses: if another run takes it first,
@@ -18,7 +21,7 @@ func (h *Held) Across(ctx context.Context, name string, reboot func() error) err
 	}
 	if len(h.hosts) == 1 {
 		h.gained()
-		defer h.lost(fmt.Errorf("the cluster lock was not reacquired on %s after the reboot", name))
+		defer h.lost(fmt.Errorf("%w after rebooting %s", errNotReacquired, name))
 	}
 	if err := reboot(); err != nil {
 		return err

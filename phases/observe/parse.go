@@ -334,7 +334,7 @@ func (r raw) noUnit(want resource.NoUnit) resource.Fact {
 	case fact.Active:
 		fact.Detail = "running"
 	case strings.HasPrefix(u["UnitFileState"], "enabled"):
-		fact.Detail = "it would start at the next boot"
+		fact.Detail = "currently set to start at boot"
 	default:
 		return resource.Gone()
 	}
@@ -361,7 +361,10 @@ func (r raw) vacancy(want resource.Vacant) resource.Fact {
 	if owner == Nobody || owner == Other || !want.Any && seen.Successor(want.Cluster.UID, want.Host) != "" {
 		return resource.Gone()
 	}
-	return resource.Present("not in the spec")
+	if want.Any {
+		return resource.Present("the cluster is being deleted")
+	}
+	return resource.Present("the host is not in the spec")
 }
 
 // StampName is the name of the file that remembers an artifact, in /var/lib/clusterctl/artifacts.

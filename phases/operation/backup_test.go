@@ -267,12 +267,12 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 func TestAnEtcdThatIsGoneIsSaidToComeBackFromABackup(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Stop(0)
-	restore := "start the stopped members: clusterctl up " + o.Spec.Path + "; if their data is lost: clusterctl etcd restore " + o.Spec.Path + " --from "
+	restore := "start the stopped members: clusterctl up " + o.Spec.Path + "; if their data is lost, restore the newest backup stored on an etcd host: clusterctl etcd restore " + o.Spec.Path + " --from "
 	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest") {
 		t.Errorf("error %v", err)
 	}
 	snapshot(t, filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db"), nil)
-	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest; to use the newest local backup instead: clusterctl etcd restore "+o.Spec.Path+" --from latest") {
+	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest; or restore the newest backup stored on this machine: clusterctl etcd restore "+o.Spec.Path+" --from latest") {
 		t.Errorf("error %v", err)
 	}
 }

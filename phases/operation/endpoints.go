@@ -59,7 +59,7 @@ func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Cluster) [
 	}
 	if private {
 		o.Notice("", fmt.Sprintf("the kubeconfig uses the private address %s; %s", planes[0].Address,
-			remedy.Textf("from outside the cluster's private network, connect through SSH: clusterctl kubectl %s -- get nodes", c.Spec.Path)))
+			remedy.Textf("from outside the cluster's private network, use this command instead, which tunnels through SSH: clusterctl kubectl %s -- get nodes", c.Spec.Path)))
 	}
 	return servers
 }

@@ -34,7 +34,7 @@ func TestKubeconfigDefaultsToAnAddressThatResponds(t *testing.T) {
 		if got := o.kubeconfigServers(t.Context(), e.Cluster); !slices.Equal(got, want[2:]) {
 			t.Errorf("port closed: servers %v", got)
 		}
-		saysAt(t, o, notice, "from outside the cluster's private network, connect through SSH: clusterctl kubectl SPEC -- get nodes")
+		saysAt(t, o, notice, "from outside the cluster's private network, use this command instead, which tunnels through SSH: clusterctl kubectl SPEC -- get nodes")
 		return nil
 	})
 	if err != nil {

@@ -128,9 +128,17 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 // revive is what helps when etcd does not work.
 func (o *Operation) revive() remedy.Text {
 	from := o.Spec.LatestBackup("HOST")
-	do := remedy.Textf("start the stopped members: clusterctl up %[1]s; if their data is lost: clusterctl etcd restore %[1]s --from %[2]s", o.Spec.Path, from)
+	where := "in the backup bucket"
+	switch from {
+	case "HOST:" + backup.Latest:
+		where = "on an etcd host"
+	case backup.Latest:
+		where = "on this machine"
+	}
+	do := remedy.Textf("start the stopped members: clusterctl up %[1]s; if their data is lost, restore the newest backup stored %[3]s: clusterctl etcd restore %[1]s --from %[2]s",
+		o.Spec.Path, from, where)
 	if kept, err := backup.List(o.State); err == nil && len(kept) > 0 && from != backup.Latest {
-		do += remedy.Textf("; to use the newest local backup instead: clusterctl etcd restore %s --from %s", o.Spec.Path, backup.Latest)
+		do += remedy.Textf("; or restore the newest backup stored on this machine: clusterctl etcd restore %s --from %s", o.Spec.Path, backup.Latest)
 	}
 	return do
 }

@@ -271,7 +271,7 @@ func TestARunOnAnotherMachineIsInProgress(t *testing.T) {
 	release, _ := lockedBy(t, other, false)
 	defer release()
 	seen, err := o.Status(t.Context())
-	if want := ": in progress, process 7 of jo@desk"; err != nil || !strings.HasSuffix(seen.UnfinishedRun, want) {
+	if want := " by jo@desk, PID 7)"; err != nil || !strings.HasSuffix(seen.UnfinishedRun, want) {
 		t.Errorf("unfinished run %q, want %q; error %v", seen.UnfinishedRun, want, err)
 	}
 }

@@ -90,21 +90,21 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err = (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err == nil {
 		t.Fatal("two containers have one address")
 	}
-	saysAt(t, o, err.Error(), "; run \"up\" with neither host in the spec to remove the old host; then add the new host")
+	saysAt(t, o, err.Error(), "; then add the new host back and run \"up\" again")
 }
 
 func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	o := about(t, "local")
 	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: o.Spec},
-		Seen: cluster.Seen{Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: "everything in the namespace"}}}}}}
+		Seen: cluster.Seen{Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: resource.HoldsData + "everything in the namespace"}}}}}}
 	restore := View{Prepared: v.Prepared, run: Run{Operation: check.Restore}}
 	if restore.noteKept(); len(restore.Notes) > 0 {
 		t.Errorf("notes of a restore: %q", restore.Notes)
 	}
-	if v.noteKept(); len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "deleting it would destroy data: everything in the namespace") {
+	if v.noteKept(); len(v.Notes) != 1 || !strings.Contains(v.Notes[0], "deleting it would destroy everything in the namespace") {
 		t.Fatalf("notes %q", v.Notes)
 	}
-	saysAt(t, o, v.Notes[0], "; to delete it: clusterctl up SPEC --purge")
+	saysAt(t, o, v.Notes[0], "; to delete the Namespace anyway: clusterctl up SPEC --purge")
 }
 
 func TestAHostWithTwoEntriesInEtcdsListIsNotReplaced(t *testing.T) {
@@ -123,8 +123,8 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 	}
 	defer journal.Close()
 	for _, run := range [][2]string{ // a restore whose data is in place would lose what was written since
-		{"up", ": was interrupted; run that command again to continue"},
-		{"etcd restore", ": was interrupted; the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up SPEC"},
+		{"up", "); run that command again to continue"},
+		{"etcd restore", "); the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up SPEC"},
 	} {
 		if err := journal.Begin(time.Now(), run[0], run[0]); err != nil {
 			t.Fatal(err)
@@ -132,6 +132,9 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 		var seen status.Status
 		if err := o.lastRun(t.Context(), &seen, openHosts{}); err != nil {
 			t.Fatal(err)
+		}
+		if want := `"clusterctl ` + run[0] + `" was interrupted (run `; !strings.HasPrefix(seen.UnfinishedRun, want) {
+			t.Errorf("unfinished run %q, want %q", seen.UnfinishedRun, want)
 		}
 		saysAt(t, o, seen.UnfinishedRun, run[1])
 	}

@@ -46,8 +46,8 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 			}
 		}
 		if by := takers(c, l); len(by) > 0 && c.Spec.Spec.Provider.Local != nil {
-			return remedy.Refuse("%s: host %s reuses the address of %s; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
-				remedy.Text("run \"up\" with neither host in the spec to remove the old host; then add the new host"))
+			return remedy.Refuse("%s: new host %s has the same address as %s, which is still in the cluster; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
+				remedy.Textf("take the new host out of the spec and run \"up\", which removes %s; then add the new host back and run \"up\" again", l.Host.Name))
 		}
 	}
 	if len(missing) > 0 {
@@ -95,12 +95,13 @@ func (v *View) noteKept() {
 		return // Its runbook has no objects, so all of them look obsolete.
 	}
 	for _, o := range v.Prepared.Cluster.Obsolete {
-		if kind, _, _ := o.Object(); o.Class != "" && kind.Kind != "StorageClass" {
+		kind, _, _ := o.Object()
+		if o.Class != "" && kind.Kind != "StorageClass" {
 			continue // it goes with that
 		}
 		if o.Data != "" && !v.Prepared.Cluster.Purge {
-			v.Notes = append(v.Notes, fmt.Sprintf("%s is no longer in the spec but will be kept; %s; %s", o.Title(), resource.HoldsData+o.Data,
-				remedy.Textf("to delete it: clusterctl up %s --purge", v.Prepared.Cluster.Spec.Path)))
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is no longer in the spec but will be kept; %s; %s", o.Title(), o.Data,
+				remedy.Textf("to delete the %s anyway: clusterctl up %s --purge", kind.Kind, v.Prepared.Cluster.Spec.Path)))
 		}
 	}
 }

@@ -53,7 +53,7 @@ func (o *Operation) saveKeys(ctx context.Context) error {
 		return err
 	}
 	if _, err := o.Backup(ctx, nil); err != nil {
-		o.warn("certificates", "the etcd backup after the rotation failed: %v; %s", err, remedy.Textf("take a backup that includes the new keys: clusterctl etcd backup %s", o.Spec.Path))
+		o.warn("certificates", "the post-rotation backup failed: %v; %s", err, remedy.Textf("take a backup that includes the new keys: clusterctl etcd backup %s", o.Spec.Path))
 	}
 	return nil
 }

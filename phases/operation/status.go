@@ -82,16 +82,20 @@ func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there open
 
 // unfinished tells of a run that did not come to its end, or not yet.
 func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHosts) string {
-	text := fmt.Sprintf("%s %s, started %s", last.Command, last.ID, last.Started.Format("2006-01-02 15:04:05"))
+	command := "clusterctl " + last.Command
+	run := fmt.Sprintf("run %s, started %s", last.ID, last.Started.Format("2006-01-02 15:04:05"))
 	again := again
 	if id, _, err := o.State.Identity(); err == nil && last.Command == "etcd restore" && id.Restore == nil { // again it would lose what was written since
 		again = remedy.Textf("the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up %s", o.Spec.Path)
 	}
-	if last.Finished() {
-		return fmt.Sprintf("%s: %s; %s", text, last.Result, again)
+	if !last.Finished() {
+		if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
+			return fmt.Sprintf("%q is still running (%s by %s@%s, PID %d)", command, run, by.Holder.User, by.Holder.Machine, by.Holder.PID)
+		}
 	}
-	if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
-		return fmt.Sprintf("%s: in progress, process %d of %s@%s", text, by.Holder.PID, by.Holder.User, by.Holder.Machine)
+	outcome := "was interrupted"
+	if last.Result == state.Failed {
+		outcome = "failed"
 	}
-	return fmt.Sprintf("%s: was interrupted; %s", text, again)
+	return fmt.Sprintf("%q %s (%s); %s", command, outcome, run, again)
 }

@@ -132,7 +132,7 @@ func (o *Operation) ensureHosts(ctx context.Context, v *View, to event.Sink) err
 	inv, err := o.Provider.Ensure(ctx, o.Spec, to)
 	to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "hosts", Took: time.Since(began), Err: err})
 	if err != nil {
-		return fmt.Errorf("phase hosts: %w", err)
+		return fmt.Errorf("phase \"hosts\": %w", err)
 	}
 	before := v.Prepared
 	if v.Prepared, err = o.Prepare(ctx, v.run, inv); err != nil {
@@ -271,7 +271,7 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "backup", Text: "saved an etcd snapshot to " + path})
 	if _, err := o.backups().Keep(path, nil); err != nil {
-		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved only locally, in " + path, Err: err})
+		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved locally, but copying it to the backup location failed", Err: err})
 	}
 	return nil
 }

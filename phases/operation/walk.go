@@ -24,7 +24,7 @@ func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen
 			e.Skip = v.skip
 		}
 		if err := v.observed.APIError; err != nil && phase.NeedsAPI {
-			return remedy.With(fmt.Errorf("phase %s: cannot determine what to delete: %w", phase.Name, err),
+			return remedy.With(fmt.Errorf("cannot check for hosts or objects that were removed from the spec: %w", err),
 				"when the Kubernetes API responds, run: clusterctl up %s", r.Spec.Path)
 		}
 	}

@@ -58,7 +58,7 @@ func TestStoppingAUnitInterruptsAndDisablingOneDoesNot(t *testing.T) {
 		interrupts bool
 	}{
 		{resource.Fact{Exists: true, Active: true, Digest: on.Digest(), Detail: "it runs"}, Stop, true},
-		{resource.Fact{Exists: true, Detail: "it would start at the next boot"}, Disable, false},
+		{resource.Fact{Exists: true, Detail: "currently set to start at boot"}, Disable, false},
 	} {
 		have := maps.Clone(runs)
 		have[off.Key()] = c.have

@@ -314,7 +314,7 @@ func TestCgroups(t *testing.T) {
 			w1Error("cgroup", "missing: memory", "enable them on the kernel command line (for example, cgroup_enable=memory) and reboot")},
 		{"no memory controller in a container", onW1(func(r *observe.Report) {
 			r.Controllers, r.Container = []string{"cpu", "cpuset", "pids"}, "oci"
-		}), w1Error("cgroup", "missing: memory", "delegate these controllers to the container")},
+		}), w1Error("cgroup", "missing: memory", "this host is a container, so delegate these controllers from the machine that runs the container")},
 	})
 }
 
@@ -354,10 +354,10 @@ func TestModulesAndPrograms(t *testing.T) {
 		{"conntrack", lacks("nf_conntrack"), w1Error("conntrack")},
 		{"vxlan", lacks("vxlan"), w1Error("vxlan")},
 		{"vxlan in a container", func(in *Input) { lacks("vxlan")(in); onW1(func(r *observe.Report) { r.Container = "oci" })(in) },
-			w1Error("vxlan", "load the module on the container's host machine: modprobe vxlan")},
+			w1Error("vxlan", "this host is a container, so load the module on the machine that runs the container: modprobe vxlan")},
 		{"vxlan without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; lacks("vxlan")(in) }, nil},
 		{"no nft", onW1(func(r *observe.Report) { r.NFT = "" }),
-			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or rebuild the bundle on Debian or Ubuntu: clusterctl bundle build --kubernetes v1.37.3")},
+			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or add nft to the bundle by rebuilding it on Debian or Ubuntu: clusterctl bundle build --kubernetes v1.37.3")},
 		{"old nft", onW1(func(r *observe.Report) { r.NFT = "1.0.0" }), w1Error("nftables", "1.0.0", "1.0.1")},
 		{"oldest nft", onW1(func(r *observe.Report) { r.NFT = "1.0.1" }), nil},
 		{"no nf_tables", lacks("nf_tables"), w1Error("nftables", "nf_tables")},
@@ -430,7 +430,7 @@ func TestCapacity(t *testing.T) {
 			[]found{{"cp1", "cpus", SeverityWarning, []string{"give the host at least 2 CPUs"}}}},
 		{"one processor is enough for a worker", onW1(func(r *observe.Report) { r.CPUs = 1 }), nil},
 		{"disk full", onW1(free(300 * 1024)),
-			w1Error("disk", "300 MiB is free for /opt and /var/lib on /", "1.5 GiB", "free up space on that file system, or enlarge it")},
+			w1Error("disk", "mounted at / has only 300 MiB free", "1.5 GiB is needed for /opt and /var/lib", "free up space on that file system, or enlarge it")},
 		{"disk just too small", onW1(free(need - 1)), w1Error("disk")},
 		{"disk just large enough", onW1(free(need)), nil},
 		{"disk with all of it installed", func(in *Input) {
@@ -440,11 +440,11 @@ func TestCapacity(t *testing.T) {
 		{"two small disks", onW1(func(r *observe.Report) {
 			free(1024)(r)
 			r.DiskMount = map[string]string{"/var/lib": "/var", "/opt": "/opt"}
-		}), []found{{"w1", "disk", SeverityError, []string{"/opt on /opt"}}, {"w1", "disk", SeverityError, []string{"/var/lib on /var"}}}},
+		}), []found{{"w1", "disk", SeverityError, []string{"mounted at /opt has"}}, {"w1", "disk", SeverityError, []string{"mounted at /var has", "needed for /var/lib"}}}},
 		{"small file system for the binaries", onW1(func(r *observe.Report) {
 			r.DiskMount["/opt/clusterctl"], r.DiskFreeKiB["/opt/clusterctl"] = "/mnt/binaries", 1024
-		}), w1Error("disk", "1 MiB is free for /opt/clusterctl on /mnt/binaries")},
-		{"too full for pods", pressed(14<<20, ""), w1Error("disk", "13.6 GiB of 100.0 GiB left on /", "15%", "15.0 GiB", "DiskPressure")},
+		}), w1Error("disk", "mounted at /mnt/binaries has only 1 MiB free", "needed for /opt/clusterctl")},
+		{"too full for pods", pressed(14<<20, ""), w1Error("disk", "mounted at / would have only 13.6 GiB of 100.0 GiB free after the installation", "15%", "15.0 GiB", "DiskPressure")},
 		{"too full for pods later", pressed(14<<20, "uid"), w1Warning("disk", "14.0 GiB of 100.0 GiB", "DiskPressure")},
 		{"just enough for pods", pressed(15<<20, "uid"), nil},
 		{"a host in a container, whose disk is that of others", func(in *Input) {
@@ -622,7 +622,7 @@ func TestResolver(t *testing.T) {
 			on("cp1", func(r *observe.Report) { r.Domain = "cluster.local" })(in)
 			conf(lines("nameserver 192.0.2.1", "search cluster.local"))(in)
 		}, w1Error("resolver", "; remove the search domain from /etc/resolv.conf")},
-		{"cluster's domain under a search domain", conf(lines("nameserver 192.0.2.1", "search local")), w1Error("resolver", "search domain local")},
+		{"cluster's domain under a search domain", conf(lines("nameserver 192.0.2.1", "search local")), w1Error("resolver", `search domain "local"`)},
 		{"inside another cluster", conf(lines("nameserver 192.0.2.1", "search svc.cluster.local")), w1Warning("resolver", "svc.cluster.local")},
 		{"not a suffix of labels", conf(lines("nameserver 192.0.2.1", "search ter.local")), nil},
 		{"wildcard record", onW1(func(r *observe.Report) { r.Wildcards = []string{"example.com"} }), w1Warning("resolver", "example.com", "has a wildcard record", "remove the domain from the resolver's configuration")},

@@ -80,15 +80,18 @@ func disk(m machine) []Finding {
 func (f fileSystem) shortage(m machine) []Finding {
 	dir, names := f.dirs[0], strings.Join(f.dirs, " and ")
 	free, inodes, mount := m.report.DiskFreeKiB[dir]*1024, m.report.Inodes[dir], m.report.DiskMount[dir]
-	effect := ""
+	purpose, effect := "", ""
+	if names != mount {
+		purpose = " for " + names
+	}
 	if slices.Contains(f.dirs, components.EtcdDataDir) {
 		effect = " (etcd crashes if its file system fills up)"
 	}
 	switch {
 	case free < f.need:
-		return failure(freeSpace, "only %s is free for %s on %s, but %s is needed%s", size(free), names, mount, size(f.need), effect)
+		return failure(freeSpace, "the file system mounted at %s has only %s free, but %s is needed%s%s", mount, size(free), size(f.need), purpose, effect)
 	case inodes.Total > 0 && inodes.Free < minInodes:
-		return failure(deleteFiles(mount), "only %d inodes are free for %s on %s, but %d are needed%s", inodes.Free, names, mount, minInodes, effect)
+		return failure(deleteFiles(mount), "the file system mounted at %s has only %d free inodes, but %d are needed%s%s", mount, inodes.Free, minInodes, purpose, effect)
 	}
 	return nil
 }
@@ -121,16 +124,16 @@ func pressure(m machine) []Finding {
 		}
 		total, free, mount := m.report.DiskKiB[dir]*1024, max(m.report.DiskFreeKiB[dir]*1024-pending, 0), m.report.DiskMount[dir]
 		if least := total / 100 * percent; free < least {
-			when := ""
+			has, when := "has", ""
 			if pending > 0 {
-				when = " after the installation"
+				has, when = "would have", " after the installation"
 			}
-			return find(freeSpace, "%s of %s left on %s%s; the kubelet reports DiskPressure and evicts pods if less than %d%% (%s) is free",
-				size(free), size(total), mount, when, percent, size(least))
+			return find(freeSpace, "the file system mounted at %s %s only %s of %s free%s; the kubelet reports DiskPressure and evicts pods if less than %d%% (%s) is free",
+				mount, has, size(free), size(total), when, percent, size(least))
 		}
 		if inodes, percent := m.report.Inodes[dir], min(threshold, 5); inodes.Free < inodes.Total/100*percent {
-			return find(deleteFiles(mount), "%d of %d inodes left on %s; the kubelet reports DiskPressure and evicts pods if less than %d%% are free",
-				inodes.Free, inodes.Total, mount, percent)
+			return find(deleteFiles(mount), "the file system mounted at %s has only %d of %d inodes free; the kubelet reports DiskPressure and evicts pods if less than %d%% are free",
+				mount, inodes.Free, inodes.Total, percent)
 		}
 	}
 	return nil

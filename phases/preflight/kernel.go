@@ -40,8 +40,8 @@ func sysctls(m machine) []Finding {
 			when, wins = "after the next \"sysctl --system\"", winner(system, want.Name)
 		}
 		if wins.Value != want.Value {
-			out = append(out, failure(withoutSetting(wins), "%s must be %s, but would change to %s %s; line %d of %s overrides the setting in %s",
-				want.Name, want.Value, orNone(wins.Value), when, wins.Line, wins.File, linux.SysctlPath)...)
+			out = append(out, failure(withoutSetting(wins), "%s must be %s, but line %d of %s would change it to %s %s",
+				want.Name, want.Value, wins.Line, wins.File, orNone(wins.Value), when)...)
 		}
 	}
 	return out
@@ -120,6 +120,7 @@ func withoutSetting(s observe.Setting) remedy.Text {
 	edit := fmt.Sprintf("sed -i '%d s/^/# /' %s", s.Line, s.File)
 	if !strings.HasPrefix(s.File, "/etc/") {
 		edit = fmt.Sprintf("sed '%d s/^/# /' %s > /etc/%s/%s", s.Line, s.File, path.Base(path.Dir(s.File)), path.Base(s.File))
+		return remedy.Textf("to override that file with a copy in /etc that comments out the line, run on the host: %s", edit)
 	}
 	return remedy.Textf("run on the host: %s", edit)
 }
@@ -136,13 +137,13 @@ func module(names ...string) func(machine) []Finding {
 			line, blocked := m.report.Blocked[name]
 			switch {
 			case m.container():
-				do = remedy.Textf("load the module on the container's host machine: modprobe %s", name)
+				do = remedy.Textf("this host is a container, so load the module on the machine that runs the container: modprobe %s", name)
 			case blocked:
 				out = append(out, failure(withoutSetting(line), "the kernel module %s is blocked: line %d of %s makes modprobe run %s",
 					name, line.Line, line.File, line.Value)...)
 				continue
 			}
-			out = append(out, failure(do, "the kernel has no module %s", name)...)
+			out = append(out, failure(do, "the kernel module %s is not available", name)...)
 		}
 		return out
 	}
@@ -157,7 +158,8 @@ func (m machine) supplied(tool string) bool {
 
 // missingTool is the finding for a netfilter tool that neither the host nor the bundle has.
 func missingTool(m machine, tool, user string) []Finding {
-	return failure(remedy.Textf("%s; or rebuild the bundle on Debian or Ubuntu: clusterctl bundle build --kubernetes %s", m.install(tool), m.spec().Kubernetes.Version),
+	return failure(remedy.Textf("%s; or add %s to the bundle by rebuilding it on Debian or Ubuntu: clusterctl bundle build --kubernetes %s",
+		m.install(tool), tool, m.spec().Kubernetes.Version),
 		"%s is missing from the host and the bundle, but is required by the setting spec.%s", tool, user)
 }
 
@@ -175,7 +177,7 @@ func nftables(m machine) []Finding {
 	}
 	found := missingTool(m, "nft", user)
 	if m.report.NFT != "" {
-		found[0].Message = fmt.Sprintf("nft %s is too old: %s or newer is required by the setting spec.%s", m.report.NFT, netfilter.MinNFT, user)
+		found[0].Message = fmt.Sprintf("nft %s is too old: the setting \"spec.%s\" requires %s or newer", m.report.NFT, user, netfilter.MinNFT)
 	}
 	return append(found, out...)
 }

@@ -103,7 +103,7 @@ func searchDomains(m machine, file string, lines []string) []Finding {
 		case d == "":
 		case d == cluster || strings.HasSuffix(cluster, "."+d):
 			out = append(out, failure(elsewhere(m.in, file),
-				"the cluster domain %s overlaps the host's DNS search domain %s, so DNS names could collide", cluster, d)...)
+				"the cluster domain %q overlaps the host's DNS search domain %q, so DNS names could collide", cluster, d)...)
 		case strings.HasSuffix(d, "."+cluster):
 			out = append(out, warning(elsewhere(m.in, file),
 				"the host's search domain %s is a subdomain of the cluster domain %s, which suggests that the host runs inside another Kubernetes cluster", d, cluster)...)

@@ -127,7 +127,7 @@ func firewall(m machine) []Finding {
 	}
 	found := closedPorts(m)
 	if manageable {
-		found[0].Remedy = remedy.Textf("set spec.host.firewalld: manage, or %s", found[0].Remedy)
+		found[0].Remedy = remedy.Textf("to configure firewalld automatically, set spec.host.firewalld: manage; or %s", found[0].Remedy)
 	}
 	return append(out, found...)
 }
@@ -138,7 +138,7 @@ func closedPorts(m machine) []Finding {
 		return warning(remedy.Textf("allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
 			"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
-	return warning(remedy.Textf("allow these ports from the cluster's hosts, and allow all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
+	return warning(remedy.Textf("allow these ports from the cluster's hosts and all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
 		m.spec().Network.PodCIDR, m.report.Firewall),
 		"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }
@@ -235,7 +235,7 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("edit the file to flush only its own table, and reload nftables.service instead of restarting it; see docs/guides/networking.md")
+	do := remedy.Text("edit the file to flush only the tables that it defines; even then, do not restart nftables.service, because a restart flushes all rules; see docs/guides/networking.md")
 	switch m.report.NFTFlush {
 	case "":
 		return nil

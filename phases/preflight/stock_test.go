@@ -26,7 +26,7 @@ func TestEachDataFileSystemIsChecked(t *testing.T) {
 		}
 	}
 	var unlimited observe.Inodes // as btrfs reports them
-	etcd := []string{"3 MiB is free for /var/lib/etcd", "etcd crashes"}
+	etcd := []string{"mounted at /var/lib/etcd has only 3 MiB free", "etcd crashes"}
 	runCases(t, []checkCase{
 		{"etcd of a new host", mount("cp1", "/var/lib/etcd", 3, unlimited), []found{{"cp1", "disk", SeverityError, etcd}}},
 		{"etcd of a running host", running(true, mount("cp1", "/var/lib/etcd", 3, unlimited)), []found{{"cp1", "disk", SeverityWarning, etcd}}},
@@ -34,7 +34,7 @@ func TestEachDataFileSystemIsChecked(t *testing.T) {
 		{"nothing to install", running(false, mount("w1", "/opt", 560, unlimited)), w1Warning("disk", "560 MiB")},
 		{"an upgrade", running(true, mount("w1", "/opt", 560, unlimited)), w1Error("disk", "560 MiB")},
 		{"no inodes", mount("w1", "/var/log", 9000, observe.Inodes{Total: 65536, Free: 7}),
-			w1Error("disk", "7 inodes are free for /var/log", "delete unused files; to list the directories with the most files: du --inodes -x /var/log")},
+			w1Error("disk", "mounted at /var/log has only 7 free inodes", "delete unused files; to list the directories with the most files: du --inodes -x /var/log")},
 		{"inodes below the eviction threshold", mount("w1", "/var/lib/kubelet", 9000, observe.Inodes{Total: 100000, Free: 4999}), w1Warning("disk", "less than 5%")},
 	})
 }
@@ -48,7 +48,7 @@ func TestStockHosts(t *testing.T) {
 	}
 	runCases(t, []checkCase{
 		{"firewalld in a new cluster", firewalld("", release.NewFormat()), nil},
-		{"firewalld in an older cluster", firewalld("", release.Format{}), w1Warning("firewall", "set spec.host.firewalld: manage, or ")},
+		{"firewalld in an older cluster", firewalld("", release.Format{}), w1Warning("firewall", "to configure firewalld automatically, set spec.host.firewalld: manage; or ")},
 		{"an older cluster opts in", firewalld("manage", release.Format{}), nil},
 		{"a new cluster opts out", firewalld("ignore", release.NewFormat()), w1Warning("firewall", "udp 8472")},
 		{"another CNI plugin", func(in *Input) { firewalld("manage", release.Format{})(in); in.Spec.Spec.Network.CNI = "none" },

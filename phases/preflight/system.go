@@ -119,7 +119,7 @@ func kernelNeeds(m machine) []kernelNeed {
 	foreign := network.ForeignOf(m.spec().Network)
 	return []kernelNeed{
 		// kube-proxy, pkg/proxy/nftables: refuses older kernels.
-		{"network.kubeProxy: nftables", components.ServicesOf(m.spec().Network).NFTables, "5.13",
+		{"kube-proxy's nftables mode", components.ServicesOf(m.spec().Network).NFTables, "5.13",
 			"upgrade the kernel, or set spec.network.kubeProxy: iptables, which disables NetworkPolicy enforcement by default"},
 		{"the pod network " + foreign.Name, foreign.Name != "", cmp.Or(foreign.Kernel, "0"), "upgrade the operating system"},
 		// kubeadm's system validator accepts 4.19 and later, and RHEL 8's 4.18.
@@ -141,7 +141,7 @@ func kernel(m machine) []Finding {
 	}
 	for _, n := range kernelNeeds(m) {
 		if n.wanted && have.LessThan(version.Must(version.NewVersion(n.least))) {
-			return failure(n.remedy, "kernel %s is too old: %s or newer is required by %s", m.report.Kernel, n.least, n.feature)
+			return failure(n.remedy, "kernel %s is too old: %s requires %s or newer", m.report.Kernel, n.feature, n.least)
 		}
 	}
 	return nil
@@ -203,7 +203,7 @@ func cgroupControllers(m machine) []Finding {
 	}
 	do := remedy.Text("enable them on the kernel command line (for example, cgroup_enable=memory) and reboot")
 	if m.container() {
-		do = "delegate these controllers to the container"
+		do = "this host is a container, so delegate these controllers from the machine that runs the container"
 	}
 	return failure(do, "cgroup controllers are missing: %s", strings.Join(missing, ", "))
 }

@@ -45,7 +45,7 @@ func (r *Rollout) runCommand(ctx context.Context, name string) error {
 
 // commandError omits the exit code, which is that of systemd-run and not of the user's command.
 func commandError(exit *host.ExitError) error {
-	return remedy.With(fmt.Errorf("the command failed: %s", cmp.Or(exit.Said(), "it printed nothing")),
+	return remedy.With(fmt.Errorf("the --run command failed: %s", cmp.Or(exit.Said(), "it printed nothing")),
 		"fix the cause and run the same reboot command again to resume")
 }
 

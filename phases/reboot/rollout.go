@@ -94,6 +94,9 @@ func (a applier) host(ctx context.Context, t Target) error {
 		a.to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: t.Name, Text: string(step), Took: time.Since(began), Err: err})
 		if err != nil {
 			a.record(phase, t.Name, string(step), "failed")
+			if step == Run {
+				return fmt.Errorf("%s: %w", t.Name, err)
+			}
 			return fmt.Errorf("%s: %s: %w", t.Name, step, err)
 		}
 		a.record(phase, t.Name, string(step), "done")

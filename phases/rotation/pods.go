@@ -50,7 +50,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 			return err
 		}
 		published := health.Condition{Name: "new CA published to all namespaces", Timeout: publishTimeout, Every: time.Second, Check: look, GiveUp: o.overtaken}
-		if err := health.Wait(ctx, []health.Condition{published}, "pods", to); err != nil || len(left) == 0 {
+		if err := onlyOvertaken(health.Wait(ctx, []health.Condition{published}, "pods", to)); err != nil || len(left) == 0 {
 			return err
 		}
 		if !r.RestartPods {
@@ -66,7 +66,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 			}
 			return unreplaced(o.Spec.Path, left)
 		}
-		return health.Wait(ctx, []health.Condition{begun}, "pods", to)
+		return onlyOvertaken(health.Wait(ctx, []health.Condition{begun}, "pods", to))
 	})
 }
 
@@ -82,7 +82,17 @@ func (o *Rotator) overtaken(context.Context) error {
 	if err != nil || stage == pki.Introduced {
 		return nil // a state that cannot be read for a moment is no reason
 	}
-	return remedy.With(errors.New("another clusterctl process has continued or rolled back this CA rotation"), "check the rotation's progress: clusterctl status %s", o.Spec.Path)
+	return remedy.With(errOvertaken, "check the rotation's progress: clusterctl status %s", o.Spec.Path)
+}
+
+var errOvertaken = errors.New("stopped waiting, because another clusterctl process continued or rolled back this CA rotation")
+
+// onlyOvertaken omits the wait's last check from the error if another run has changed the rotation.
+func onlyOvertaken(err error) error {
+	if reason, ok := errors.AsType[*remedy.Error](err); ok && errors.Is(reason, errOvertaken) {
+		return reason
+	}
+	return err
 }
 
 func distrust(spec string, left []kube.Workload) error {

@@ -252,7 +252,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		var change cluster.KeyChange
 		if !first {
 			change = cluster.KeyChange{Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
-				pki.Switched: "%s: switching back to the previous key; the new key is still trusted", pki.Introduced: "%s: dropping the new key",
+				pki.Switched: "%s: switching back to the previous key; the new key is still trusted", pki.Introduced: "%s: rolling back the rotation; the new key will no longer be trusted",
 			}[stage], m.Title())}}
 		}
 		if err := o.Up(ctx, change, o.confirmed); err != nil {

@@ -154,7 +154,7 @@ func TestWhoDoesNotTrustTheNewAuthorityIsNamed(t *testing.T) {
 		t.Errorf("%v, want %s", err, want)
 	}
 	if text := formerAlone("dev.yaml", []string{"APIService v1.shop"}); !strings.Contains(text, "but not the new one: APIService v1.shop; "+
-		"add the new CA to each caBundle before you reissue the backend's serving certificate; to print the new CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
+		"add the new CA to each caBundle before you reissue the serving certificate of the webhook or aggregated API server; to print the new CA: clusterctl kubectl dev.yaml -- get configmap kube-root-ca.crt -o yaml") {
 		t.Error(text)
 	}
 }

@@ -59,5 +59,5 @@ func deafError(spec string, deaf []kube.Deaf) error {
 
 func formerAlone(spec string, trusting []string) string {
 	return fmt.Sprintf("these objects have a caBundle that contains the previous cluster CA but not the new one: %s; %s", strings.Join(trusting, ", "), remedy.Textf(
-		"add the new CA to each caBundle before you reissue the backend's serving certificate; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
+		"add the new CA to each caBundle before you reissue the serving certificate of the webhook or aggregated API server; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
 }

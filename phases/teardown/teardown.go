@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
 
-	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/event"
@@ -88,7 +87,8 @@ func dismissWebhooks(ctx context.Context, api kubernetes.Interface, refused erro
 		case err != nil:
 			return fmt.Errorf("cannot delete %s %s: %w", w.Kind, w.Configuration, err)
 		default:
-			warn(engine.Refuses(w) + "; the webhook configuration was deleted so that teardown can continue")
+			warn(fmt.Sprintf("deleted %s %q so that teardown can continue; its webhook %s cannot be called, because %s is unavailable: %s",
+				w.Kind, w.Configuration, w.Name, w.Server, w.Fault))
 		}
 	}
 	return nil

@@ -125,7 +125,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 	text := fmt.Sprintf("pod %s: container %s has exited %s (last exit code: %d, reason: %s)", pod.Name, s.Name,
 		times(s.RestartCount+1), ended.ExitCode, ended.Reason)
 	if s.State.Running != nil {
-		text = fmt.Sprintf("pod %s: container %s was restarted %s, most recently after exit code %d (%s)", pod.Name, s.Name,
+		text = fmt.Sprintf("pod %s: container %s has restarted %s (last exit code: %d, reason: %s)", pod.Name, s.Name,
 			times(s.RestartCount), ended.ExitCode, ended.Reason)
 	}
 	if ended.Message != "" {
@@ -136,7 +136,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 		return err
 	}
 	if strings.HasPrefix(probe.Message, "Liveness") || strings.HasPrefix(probe.Message, "Startup") {
-		text += "; a failing probe might be causing the restarts: " + strings.TrimSpace(probe.Message)
+		text += "\npossible cause: " + strings.TrimSpace(probe.Message)
 	}
 	log := p.lastLines(ctx, pod, s.Name, previous)
 	switch {
@@ -280,7 +280,7 @@ func (p *path) unconfigured(pod corev1.Pod, why string) error {
 	says := func(part string) bool { return strings.Contains(strings.ToLower(why), part) }
 	switch m := missingKey.FindStringSubmatch(why); {
 	case asRoot.MatchString(why):
-		do = remedy.Textf("in the securityContext, set runAsUser to a non-root UID or runAsNonRoot to false: clusterctl kubectl %s -- %s",
+		do = remedy.Textf("in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false: clusterctl kubectl %s -- %s",
 			p.Spec, p.edit(pod))
 	case m != nil:
 		do = remedy.Textf("add the key or correct its name; list the keys: clusterctl kubectl %s -- describe %s %s -n %s",

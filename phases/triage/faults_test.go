@@ -40,7 +40,7 @@ func TestClaimsWithoutAVolumeAreNamedWithWhatTheyWaitFor(t *testing.T) {
 		"no class": {
 			broken: func(s *shop) { s.claims(nil, "") },
 			step:   "volumes", component: storage,
-			seen:   "PVC data is pending: the cluster has no StorageClass",
+			seen:   `PVC "data" is pending: the cluster has no StorageClass`,
 			remedy: classes,
 		},
 		"no default": {
@@ -69,13 +69,13 @@ func TestClaimsWithoutAVolumeAreNamedWithWhatTheyWaitFor(t *testing.T) {
 					`failed to provision volume with StorageClass "fast": disk quota exceeded`)
 			},
 			step: "volumes", component: storage,
-			seen:   `PVC data is pending: failed to provision volume with StorageClass "fast": disk quota exceeded`,
+			seen:   `PVC "data" is pending: failed to provision volume with StorageClass "fast": disk quota exceeded`,
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pvc/data -n shop",
 		},
 		"no such claim": {
 			broken: func(s *shop) { s.claims(nil, "").Name = "other" },
 			step:   "volumes", component: itself,
-			seen:   "is waiting for PVC data, which does not exist",
+			seen:   `is waiting for PVC "data", which does not exist`,
 			remedy: "list the PVCs: clusterctl kubectl dev.yaml -- get pvc -n shop",
 		},
 	})
@@ -241,7 +241,7 @@ func TestAnImageThatIsNotPulledIsNamedWithWhatTheRegistrySays(t *testing.T) {
 
 func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 	const describe = "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop"
-	const otherUser = "in the securityContext, set runAsUser to a non-root UID or runAsNonRoot to false: clusterctl kubectl dev.yaml -- "
+	const otherUser = "in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false: clusterctl kubectl dev.yaml -- "
 	crash := func(reason string, code int32) func(*shop) {
 		return func(s *shop) {
 			s.waits("CrashLoopBackOff", "back-off 5m0s restarting failed container=web pod=web-7d9c5_shop(4fd0)")
@@ -303,7 +303,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.warns("Pod", "web-7d9c5", "Unhealthy", "Liveness probe failed: HTTP probe failed with statuscode: 500")
 			},
 			step: "containers", component: itself,
-			seen:   "a failing probe might be causing the restarts: Liveness probe failed: HTTP probe failed with statuscode: 500",
+			seen:   "\npossible cause: Liveness probe failed: HTTP probe failed with statuscode: 500",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"between two crashes": {
@@ -312,7 +312,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: before(time.Second)}}
 			},
 			step: "containers", component: itself,
-			seen:   "container web was restarted 6 times, most recently after exit code 2 (Error)",
+			seen:   "container web has restarted 6 times (last exit code: 2, reason: Error)",
 			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web --previous",
 		},
 		"missing ConfigMap": {
@@ -656,7 +656,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5; tested only from each pod's own node, because other access is restricted by NetworkPolicy friends" {
+	if got.Fault != nil || got.Steps[7].Seen != "reachable from the pod's own node: port 8080 of web-7d9c5; NetworkPolicy friends restricts access from other nodes" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }

@@ -47,7 +47,7 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 	if i < 0 {
 		return faultf(itself,
 			remedy.Textf("list the PVCs: clusterctl kubectl %s -- get pvc -n %s", p.Spec, p.Namespace),
-			"pod %s is waiting for PVC %s, which does not exist", pod.Name, name)
+			"pod %s is waiting for PVC %q, which does not exist", pod.Name, name)
 	}
 	c := p.all.Claims[i]
 	if c.Status.Phase == corev1.ClaimBound {
@@ -56,7 +56,7 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 	if why := p.all.classless(c); why != "" {
 		return faultf(storage,
 			remedy.Textf("list the storage classes: clusterctl kubectl %s -- get storageclasses", p.Spec),
-			"PVC %s is pending: %s", name, why)
+			"PVC %q is pending: %s", name, why)
 	}
 	if p.all.waitsForPod(c) {
 		return nil
@@ -69,7 +69,7 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 	if err != nil {
 		return err
 	}
-	return faultf(storage, p.describe("pvc/"+name), "PVC %s is %s: %s", name,
+	return faultf(storage, p.describe("pvc/"+name), "PVC %q is %s: %s", name,
 		strings.ToLower(string(c.Status.Phase)),
 		cmp.Or(e.Message, "its provisioner has not created a volume"))
 }

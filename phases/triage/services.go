@@ -178,7 +178,7 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		}
 	}
 	if p.guarded != "" {
-		return fmt.Sprintf("%s; tested only from each pod's own node, because other access is restricted by NetworkPolicy %s",
+		return fmt.Sprintf("reachable from the pod's own node: %s; NetworkPolicy %s restricts access from other nodes",
 			firstOf(answered), p.guarded), nil
 	}
 	return cmp.Or(firstOf(answered), "not tested: no Service or container declares a TCP port"), nil

@@ -108,7 +108,7 @@ func (o Objects) refused(spec string) []finding.Finding {
 		return nil
 	}
 	w := lacking[0]
-	return warning("pods", refs(lacking), seeWhy(spec, w.Kind, w.Namespace, w.Name), "workload", "whose pods the API server rejects")
+	return warning("pods", refs(lacking), seeWhy(spec, w.Kind, w.Namespace, w.Name), "workload", "cannot create pods (rejected by the API server)")
 }
 
 // paused names the deployments that have no pods because they are.

@@ -42,7 +42,7 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 			Message: "100 Services whose selector matches no pod: shop/w00, shop/w01, shop/w02, and 97 more",
 			Remedy:  "compare their selectors with the pods' labels: clusterctl kubectl dev.yaml -- get pods -A --show-labels"},
 		{Check: "drains",
-			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows the pod to be evicted: the budget requires 1 of 1 pods to be healthy (currently healthy: 1)), ",
+			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows the pod to be evicted, because the budget requires 1 of 1 pods to be healthy (currently healthy: 1)), ",
 			Remedy:  "manage these pods with a controller, or relax their PodDisruptionBudgets; list the budgets: clusterctl kubectl dev.yaml -- get pdb -A"},
 		{Check: "replicas", Message: "100 workloads with a single replica (unavailable during a node drain): shop/w00, ",
 			Remedy: "add a second replica if the workload supports it: clusterctl kubectl dev.yaml -- scale deployment/w00 -n shop --replicas=2"},
@@ -120,7 +120,7 @@ func TestWorkloadsWithoutPodsAreNamedWhereTheAPIRefusesThem(t *testing.T) {
 		pod   *corev1.Pod
 		want  string
 	}{
-		"no pod":                 {time.Hour, &corev1.Pod{}, "1 workload whose pods the API server rejects: shop/web"},
+		"no pod":                 {time.Hour, &corev1.Pod{}, "1 workload cannot create pods (rejected by the API server): shop/web"},
 		"no pod yet":             {time.Second, &corev1.Pod{}, ""},
 		"the old pod is there":   {time.Hour, running, "1 workload with a single replica (unavailable during a node drain): shop/web"},
 		"the old pod still ends": {time.Hour, ending, ""},

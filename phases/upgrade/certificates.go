@@ -34,8 +34,8 @@ func (c Certificate) finding() finding.Finding {
 		f.Message = "CA " + f.Message + "; all certificates that it signed expire with it, and CAs are not renewed automatically"
 		f.Remedy = "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate SPEC --ca NAME"
 	case c.LeftOut:
-		f.Message += " and will not be renewed, because this run skips the host"
-		f.Remedy = "before you change spec.kubernetes.version, renew the certificate in a run that includes this host: clusterctl up SPEC"
+		f.Message += "; this run will not renew it, because the host is unreachable or excluded"
+		f.Remedy = "renew it before you upgrade, without changing spec.kubernetes.version: clusterctl up SPEC"
 	}
 	return f
 }

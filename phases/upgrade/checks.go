@@ -53,7 +53,7 @@ func Check(to string, s Seen) []finding.Finding {
 	for _, b := range s.Budgets {
 		f := finding.Finding{Check: "budgets", Severity: finding.SeverityWarning,
 			Message: fmt.Sprintf("PodDisruptionBudget %s/%s currently allows no evictions: it %s", b.Namespace, b.Name, b.Why),
-			Remedy:  "wait until its pods are healthy"}
+			Remedy:  "wait until more of its pods are healthy"}
 		if b.Never {
 			f.Message = fmt.Sprintf("PodDisruptionBudget %s/%s never allows an eviction: it %s", b.Namespace, b.Name, b.Why)
 			f.Remedy = "relax the budget, or set spec.upgradePolicy.stuckBudget to \"skip\" or \"delete\""
@@ -74,7 +74,7 @@ func (s Seen) members() []finding.Finding {
 	for _, m := range s.Members {
 		switch {
 		case m.Err != nil:
-			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-members", Severity: finding.SeverityWarning, Message: fmt.Sprintf("etcd member is unhealthy: %v", m.Err)})
+			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-members", Severity: finding.SeverityWarning, Message: fmt.Sprintf("cannot confirm that the etcd member is healthy: %v", m.Err)})
 			continue
 		case len(m.Alarms) > 0:
 			alarms, do := strings.Join(m.Alarms, ", "), remedy.Textf("find the cause: clusterctl etcd status %s", s.Spec)

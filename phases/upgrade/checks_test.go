@@ -36,7 +36,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		"budget": {upgrade.Seen{Budgets: []drain.Budget{{Namespace: "a", Name: "b", Never: true}}},
 			[]string{"warning budgets: relax the budget, or set spec.upgradePolicy.stuckBudget to \"skip\" or \"delete\""}},
 		"a pod is not well": {upgrade.Seen{Budgets: []drain.Budget{{Namespace: "a", Name: "b"}}},
-			[]string{"warning budgets: wait until its pods are healthy"}},
+			[]string{"warning budgets: wait until more of its pods are healthy"}},
 		"a leaf ends": {upgrade.Seen{Ending: []upgrade.Certificate{{Host: "w-1", Name: "kubelet-serving"}}}, []string{"warning certificates"}},
 		"an authority ends": {upgrade.Seen{Ending: []upgrade.Certificate{{Name: "etcd-ca", Authority: true}}},
 			[]string{"error certificates: rotate the CA (cluster, etcd or front-proxy) before it expires"}},

@@ -298,7 +298,7 @@ func (r Request) etcd(members []seen, stops []string) []string {
 	}
 	switch {
 	case release.Minor(to) < release.Minor(high.v) && r.To.Former != nil:
-		return []string{fmt.Sprintf("cannot emulate v%s, which requires etcd v%s: %s; etcd cannot be downgraded; %s",
+		return []string{fmt.Sprintf("cannot upgrade with rollback support: emulating v%s requires etcd v%s, but %s; etcd cannot be downgraded; to upgrade without rollback support, %s",
 			r.To.Emulated(), to, high, dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
 		return []string{fmt.Sprintf("%s, but the target release has etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}

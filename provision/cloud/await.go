@@ -103,7 +103,7 @@ func until(ctx context.Context, name, what string, to event.Sink, holds func(con
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%s: stopped waiting for %q (%w): %w", name, "host "+what, context.Cause(ctx), err)
+			return fmt.Errorf("%s: %w while waiting for %q: %w", name, context.Cause(ctx), "host "+what, err)
 		}
 	}
 }
@@ -195,7 +195,7 @@ func (p *Provider) learn(
 	stranger := fleet.Meet(h)
 	defer stranger.Close()
 	var proofs beginning
-	err := until(ctx, h.Name, "presents a verified host key", to, func(ctx context.Context) error {
+	err := until(ctx, h.Name, "has booted and accepts SSH logins", to, func(ctx context.Context) error {
 		proofs = nil
 		_, err := stranger.Run(ctx, host.Cmd{Args: []string{"cat", layout.ProofsPath}, Stdout: &proofs})
 		if isExit(err) && nonce == "" {

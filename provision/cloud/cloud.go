@@ -499,7 +499,11 @@ type LeftError struct {
 }
 
 func (e *LeftError) Error() string {
-	text := fmt.Sprintf("%v\nleft in the cloud:\n  %s", e.Err, strings.Join(e.Left, "\n  "))
+	list := "\nleft in the cloud:\n  " + strings.Join(e.Left, "\n  ")
+	if advised, ok := e.Err.(*remedy.Error); ok {
+		return fmt.Sprintf("%v%s\n%s", advised.Err, list, advised.Remedy)
+	}
+	text := fmt.Sprintf("%v%s", e.Err, list)
 	if _, advised := errors.AsType[*remedy.Error](e.Err); advised {
 		return text
 	}

@@ -131,7 +131,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 		t.Errorf("the general remedy must appear only if the cause has none:\n%s\n%s", failed, left)
 	}
 	for _, want := range []string{
-		"; if LoadBalancer Services created the resources listed below, delete those Services; alternatively, delete the resources along with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers\n",
+		"\nto delete these resources with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers; if a LoadBalancer Service created one of them, you can delete that Service instead",
 		"\n  load balancer a1",
 	} {
 		if !strings.Contains(left, want) {

@@ -2,6 +2,7 @@ package cloud
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -17,9 +18,12 @@ func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to e
 		return nil
 	}
 	dir, status := layout.FirstBootDir(k.cluster.Seen.Nonces[name]), ""
-	err := until(ctx, name, "has installed packages and run userData", to, func(ctx context.Context) error {
+	err := until(ctx, name, "has finished installing packages and running userData", to, func(ctx context.Context) error {
 		result, err := h.Run(ctx, host.Cmd{Args: []string{"cat", dir + "/status"}, Root: true})
 		status = strings.TrimSpace(string(result.Stdout))
+		if isExit(err) && strings.Contains(err.Error(), "No such file") {
+			return errors.New("not finished yet")
+		}
 		return err
 	})
 	if err != nil || status == "0" {

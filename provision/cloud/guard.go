@@ -30,10 +30,13 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 	var closed []string
 	for _, s := range steps {
 		switch {
+		case s.Op == engine.Replace && s.Type == k.kind.keyPair && len(hosts) == 0:
+			return remedy.Refuse("%s.keyPath: cannot test the new login key, because the hosts are missing from %s; %s", k.kind.field, p.knownHostsPath(),
+				remedy.Textf("revert the change, then rebuild that file: clusterctl up %s; after that, change keyPath again", k.cluster.Spec.Path))
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair:
 			if _, err := p.probe(ctx, hosts); err != nil {
 				return remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key: %v; %s", k.kind.field, err,
-					remedy.Text("add the key to authorized_keys on the bastion and on every host first, or revert the change"))
+					remedy.Text("add the new public key to authorized_keys on the bastion and on every host first, or revert the change"))
 			}
 		case s.Op == engine.Delete && s.Type == k.kind.machine && s.Name == bastionOf(k.cluster.Spec) && !s.Drifted && len(hosts) > 0:
 			if _, err := p.probe(ctx, withoutBastion(hosts)); err != nil {
@@ -59,7 +62,7 @@ func refusePermanent(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return remedy.Refuse("%s: this change would replace %s; the network, API endpoint and GCP service accounts of an existing cluster cannot be replaced; %s",
+	return remedy.Refuse("%s: cannot apply this change to an existing cluster, because it would replace %s; %s",
 		k.kind.field, strings.Join(lines, ", "), remedy.Text("revert the change, or create a new cluster"))
 }
 

@@ -91,8 +91,11 @@ func TestGuard(t *testing.T) {
 	p.opts.SSH.ConnectTimeout = time.Millisecond
 	p.opts.SSH.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
 	wantError(t, guard(closes("203.0.113.0/24")), "")
-	wantError(t, guard(key), "; add the key to authorized_keys on the bastion and on every host first, or revert the change")
+	wantError(t, guard(key), "; add the new public key to authorized_keys on the bastion and on every host first, or revert the change")
 	wantError(t, guard(bastion), "; first allow tcp/22 from your private network in access.additionalRules, or revert the change")
+
+	wantError(t, p.writeKnownHosts(nil), "")
+	wantError(t, guard(key), "; revert the change, then rebuild that file: clusterctl up ")
 }
 
 func TestFailedUserDataStopsUp(t *testing.T) {

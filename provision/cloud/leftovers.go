@@ -43,8 +43,8 @@ func (k known) findLeftovers(ctx context.Context) (volumes, holding []layout.Lef
 
 // refuseLeftovers says what holds the network, and what can be done about it.
 func (k known) refuseLeftovers(holding []layout.Leftover) error {
-	out := &LeftError{Err: remedy.With(fmt.Errorf("%s has leftover resources that would block deletion of the cluster's network", k.kind.name),
-		"if LoadBalancer Services created the resources listed below, delete those Services; alternatively, delete the resources along with the cluster: clusterctl down %s --delete-leftovers", k.cluster.Spec.Path)}
+	out := &LeftError{Err: remedy.With(fmt.Errorf("cannot delete the cluster: leftover %s resources still use its network", k.kind.name),
+		"to delete these resources with the cluster: clusterctl down %s --delete-leftovers; if a LoadBalancer Service created one of them, you can delete that Service instead", k.cluster.Spec.Path)}
 	for _, l := range holding {
 		out.Left = append(out.Left, l.Text)
 	}

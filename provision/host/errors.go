@@ -33,5 +33,5 @@ type UploadError struct {
 }
 
 func (e *UploadError) Error() string {
-	return fmt.Sprintf("%s: upload %s: %s; any existing file at that path is unchanged", e.Host, e.Path, e.Reason)
+	return fmt.Sprintf("%s: cannot write %s: %s", e.Host, e.Path, e.Reason)
 }

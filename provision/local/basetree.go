@@ -123,7 +123,7 @@ func (r recipe) hash() (string, error) {
 func (p *Provider) basePath() (string, recipe, error) {
 	r, err := p.opts.baseRecipe()
 	if err != nil {
-		return "", recipe{}, fmt.Errorf("cannot read the built-in files for the root file system of local hosts: %w", err)
+		return "", recipe{}, fmt.Errorf("internal error: cannot read the files embedded in the clusterctl binary: %w", err)
 	}
 	h, err := r.hash()
 	return filepath.Join(p.opts.CacheDir, "base", h), r, err

@@ -71,8 +71,8 @@ func (d disk) checkAddress(h inventory.Host) error {
 		return fmt.Errorf("cannot read the address of host %s: %w", h.Name, err)
 	}
 	if string(have) != h.Address.String() {
-		return remedy.With(fmt.Errorf("the spec would change the address of existing host %s from %s to %s", h.Name, have, h.Address),
-			"restore the previous order of the pools in spec.workers, and add new pools at the end")
+		return remedy.With(fmt.Errorf("the address of host %s would change from %s to %s, because addresses follow the order of the pools in spec.workers", h.Name, have, h.Address),
+			"restore the previous order, and add new pools at the end")
 	}
 	return nil
 }

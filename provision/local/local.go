@@ -15,6 +15,7 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -302,8 +303,12 @@ func (p *Provider) waitForSSH(ctx context.Context, l layout, h inventory.Host) e
 		looked = time.Now()
 		return false, err
 	})
+	console := p.disk(l, h.Name).path("console.log")
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("timed out waiting for sshd on host %s: %w; console log: %s", h.Name, cmp.Or(last, err), console)
+	}
 	if err != nil {
-		return fmt.Errorf("sshd on host %s did not become ready (console log: %s): %w", h.Name, p.disk(l, h.Name).path("console.log"), errors.Join(err, last))
+		return fmt.Errorf("sshd on host %s did not become ready: %w; console log: %s", h.Name, err, console)
 	}
 	return nil
 }
@@ -322,9 +327,9 @@ func greet(ctx context.Context, addr string) error {
 		}
 	}
 	buf := make([]byte, len("SSH-2.0-"))
-	n, err := conn.Read(buf)
+	n, _ := conn.Read(buf)
 	if strings.HasPrefix(string(buf[:n]), "SSH-2.0") {
 		return nil
 	}
-	return errors.Join(fmt.Errorf("%s did not send an SSH banner", addr), err)
+	return fmt.Errorf("%s did not send an SSH banner", addr)
 }

@@ -50,7 +50,7 @@ func TestADiskKeepsItsAddressAndWhatItStandsOn(t *testing.T) {
 	if err := d.checkAddress(inventory.Host{Address: address}); err != nil {
 		t.Error(err)
 	}
-	wantEnd(t, d.checkAddress(inventory.Host{Address: address.Next()}), "; restore the previous order of the pools in spec.workers, and add new pools at the end")
+	wantEnd(t, d.checkAddress(inventory.Host{Address: address.Next()}), "; restore the previous order, and add new pools at the end")
 	if err := os.Remove(tree); err != nil {
 		t.Fatal(err)
 	}

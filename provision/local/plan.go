@@ -134,7 +134,7 @@ func checkHosts(hosts []inventory.Host, subnet netip.Prefix) error {
 	seen := map[string]bool{}
 	for _, h := range hosts {
 		if seen[h.Name] {
-			return remedy.With(fmt.Errorf("two local hosts would be named %s", h.Name), "rename the worker pool")
+			return remedy.With(fmt.Errorf("worker pool %q would create host %s, but a control-plane host has the same name", h.Pool, h.Name), "rename the worker pool")
 		}
 		seen[h.Name] = true
 		if !subnet.Contains(h.Address) || h.Address == lastAddress(subnet) {

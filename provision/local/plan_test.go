@@ -116,7 +116,7 @@ func TestPlanRefuses(t *testing.T) {
 		"end of IPv4":            {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "255.255.255.240/28" }, "larger range"},
 		"too many control":       {func(s *spec.Cluster) { s.Spec.ControlPlane.Replicas = 11 }, "maximum of 9"},
 		"too large a pool":       {func(s *spec.Cluster) { s.Spec.Workers[1].Replicas = 21 }, "spec.workers[1].replicas: 21 local hosts exceed the maximum of 20 per pool; move the extra hosts to a new pool at the end of spec.workers"},
-		"a pool like the others": {func(s *spec.Cluster) { s.Spec.Workers[0].Name = "cp" }, "two local hosts would be named dev-cp-1; rename the worker pool"},
+		"a pool like the others": {func(s *spec.Cluster) { s.Spec.Workers[0].Name = "cp" }, `worker pool "cp" would create host dev-cp-1, but a control-plane host has the same name; rename the worker pool`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := example()

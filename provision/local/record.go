@@ -84,7 +84,7 @@ func lockDir(ctx context.Context, dir string) (claim, error) {
 func (p *Provider) recordOwner(l layout) error {
 	data, err := json.Marshal(owner{p.opts.StateDir, l.subnet.String()})
 	if err != nil {
-		return fmt.Errorf("cannot record which state directory owns cluster %s: %w", l.cluster, err)
+		return fmt.Errorf("internal error: cannot encode the metadata of local cluster %s: %w", l.cluster, err)
 	}
 	return writeFile(p.ownerPath(l), append(data, '\n'), 0o600)
 }
@@ -121,13 +121,15 @@ func (p *Provider) readOwner(l layout) (owner, error) {
 		return o, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(data, &o)
+		if err = json.Unmarshal(data, &o); err != nil {
+			err = fmt.Errorf("%s is damaged: %w", p.ownerPath(l), err)
+		}
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		return o, errNotRoot
 	}
 	if err != nil {
-		return o, fmt.Errorf("cannot determine which state directory owns cluster %s: %w", l.cluster, err)
+		return o, fmt.Errorf("cannot read the metadata of local cluster %s: %w", l.cluster, err)
 	}
 	return o, nil
 }

@@ -143,7 +143,8 @@ func (v *validator) checkAddons() {
 
 func (v *validator) checkAddonLevel(path *field.Path, namespace, level string) {
 	if first := v.c.Spec.Addons.PodSecurityLevels()[namespace]; level != "" && level != first {
-		v.add(path.Child("podSecurity"), fmt.Sprintf("an earlier add-on already sets the Pod Security level of namespace %s to %s", namespace, first), "")
+		v.add(path.Child("podSecurity"), fmt.Sprintf("conflicts with an earlier add-on, which sets level %q for namespace %s", first, namespace),
+			"use the same level for all add-ons in that namespace")
 	}
 }
 

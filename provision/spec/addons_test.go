@@ -21,7 +21,7 @@ func TestAddons(t *testing.T) {
 		"version of a local chart": {addons("    charts: [{name: a, chart: a, version: 1.0.0}]\n"),
 			[]string{`10: spec.addons.charts[0].version: can be used only with "repo" or with an untagged oci:// chart`}},
 		"two levels": {addons("    charts: [{name: a, chart: a, podSecurity: baseline}, {name: b, chart: b, podSecurity: privileged}]\n"),
-			[]string{`10: spec.addons.charts[1].podSecurity: an earlier add-on already sets the Pod Security level of namespace default to baseline`}},
+			[]string{`10: spec.addons.charts[1].podSecurity: conflicts with an earlier add-on, which sets level "baseline" for namespace default; use the same level for all add-ons in that namespace`}},
 		"one name twice": {addons("    manifests: [{name: a, path: a}]\n    charts: [{name: a, chart: a}]\n"),
 			[]string{"11: spec.addons.charts[0].name: add-on name a is already used by spec.addons.manifests[0].name on line 10"}},
 		"a secret in the place of its variable": {addons("    charts: [{name: a, chart: a, secretValues: {auth.password: 'hunter-2'}}]\n"),

@@ -110,7 +110,7 @@ func (r *reader) entries(path *field.Path, n *yaml.Node, at func(string) *field.
 			key = key.Alias
 		}
 		if key.Kind != yaml.ScalarNode || isNull(key) || key.Value == "" {
-			r.report(path, positionOf(n.Content[i]), "expected a name before the colon, found "+describe(key), "")
+			r.report(path, positionOf(n.Content[i]), "invalid YAML key: expected a name, found "+describe(key), "")
 			continue
 		}
 		if key.ShortTag() == "!!merge" {

@@ -40,7 +40,7 @@ func TestWrongTypesSayWhatWasExpected(t *testing.T) {
 		"port too high":    {ssh("name: a, address: 192.0.2.1, port: 70000"), []string{"9: spec.controlPlane.hosts[0].port: must be at most 65535, got 70000"}},
 		"document is text": {"hello\n", []string{`1: expected a mapping of fields, found "hello"`}},
 		"document is list": {"- a\n", []string{"1: expected a mapping of fields, found a list"}},
-		"key is a list":    {local("  network: {[a]: b}\n"), []string{"9: spec.network: expected a name before the colon, found a list"}},
+		"key is a list":    {local("  network: {[a]: b}\n"), []string{"9: spec.network: invalid YAML key: expected a name, found a list"}},
 		"null is unset":    {local("  network:\n  etcd: ~\n  pki: {algorithm: null}\n"), nil},
 	})
 }

@@ -182,7 +182,8 @@ func (v *validator) checkProvider() {
 	case len(set) > 1:
 		v.add(path, fmt.Sprintf("has %s, but only one provider is allowed", strings.Join(set, " and ")), "remove all but one")
 	case len(set) == 0:
-		v.add(path, "requires exactly one provider: "+oneOf(providerNames()), v.emptyProvider())
+		message, suggestion := v.emptyProvider()
+		v.add(path, message, suggestion)
 	case p.SSH != nil:
 		v.checkListed()
 	default:
@@ -212,13 +213,13 @@ func providerNames() []string {
 }
 
 // emptyProvider explains a provider that is named but null.
-func (v *validator) emptyProvider() remedy.Text {
+func (v *validator) emptyProvider() (string, remedy.Text) {
 	for _, name := range []string{"local", "ssh"} {
 		if v.isSet(at("provider", name)) {
-			return remedy.Textf("write %s: {} to use the provider's defaults", name)
+			return fmt.Sprintf("%q has no value", name), remedy.Textf("write %s: {} to use that provider with its defaults", name)
 		}
 	}
-	return "write local: {} or ssh: {}"
+	return "requires exactly one of " + oneOf(providerNames()), "for example, write local: {}"
 }
 
 // checkCounted is for providers that make the hosts.

@@ -367,9 +367,9 @@ func TestUpstreamDNSMustNotLoop(t *testing.T) {
 func TestProviderDecidesHowHostsAreGiven(t *testing.T) {
 	check(t, cases{
 		"none": {strings.Replace(local(""), "local: {}", "", 1),
-			[]string{"6: spec.provider: requires exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} or ssh: {}"}},
+			[]string{"6: spec.provider: requires exactly one of local, ssh, aws, gcp or vsphere; for example, write local: {}"}},
 		"null": {strings.Replace(local(""), "local: {}", "local: ", 1),
-			[]string{"6: spec.provider: requires exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} to use the provider's defaults"}},
+			[]string{"6: spec.provider: \"local\" has no value; write local: {} to use that provider with its defaults"}},
 		"two": {strings.Replace(local(""), "local: {}", "local: {}, ssh: {}", 1),
 			[]string{"6: spec.provider: has local and ssh, but only one provider is allowed; remove all but one"}},
 		"hosts with local": {strings.Replace(local(""), "replicas: 1}\n", "hosts: [{name: a, address: 192.0.2.1}]}\n", 1),

@@ -36,6 +36,9 @@ func TestBuildsStartOnlyAfterAllChecksAndConsent(t *testing.T) {
 }
 
 func TestLinuxOnlyFeaturesNameAnAlternative(t *testing.T) {
+	if err := noKubectl(nil, "darwin"); !strings.HasSuffix(err.Error(), "; install kubectl, or run this command in a Linux virtual machine") {
+		t.Errorf("error %v", err)
+	}
 	if err := requireLinux("the local provider", "darwin"); err == nil || !strings.HasSuffix(err.Error(), "; run this command in a Linux virtual machine") {
 		t.Errorf("error %v", err)
 	}

@@ -92,8 +92,9 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates that match these certificate or host `names`")
-	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d")
+	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only these certificates; `names` are certificate names or host names")
+	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d (default: all certificates)")
+	cmd.Flags().Lookup("before").DefValue = "" // hides "(default 0s)"
 	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")
 	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until you pass --drop-previous")
 	cmd.Flags().BoolVar(&drop, "drop-previous", false, "stop trusting the previous service account key or cluster CA")

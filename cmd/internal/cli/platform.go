@@ -40,7 +40,14 @@ func (s *session) kubectlPath() (string, error) {
 	}
 	path, notFound := exec.LookPath("kubectl")
 	if notFound != nil {
-		return "", errors.Join(err, errors.New("kubectl was also not found on PATH"))
+		return "", noKubectl(err, runtime.GOOS)
 	}
 	return path, nil
+}
+
+func noKubectl(bundleErr error, goos string) error {
+	if goos != "linux" {
+		return remedy.With(errors.New("kubectl is not on PATH, and the bundled kubectl runs only on Linux"), "install kubectl, or run this command in a Linux virtual machine")
+	}
+	return fmt.Errorf("kubectl is not on PATH, and the bundled kubectl is unavailable: %w", bundleErr)
 }

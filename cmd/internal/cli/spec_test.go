@@ -105,7 +105,7 @@ func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 		t.Errorf("code %d, stdout %q, want 3 and %q", code, out, want)
 	}
 	want := first + ":16: spec.kubernetes.version: must be x.y.z, got 1.30\n" +
-		second + ":19: spec.provider: requires exactly one provider: local, ssh, aws, gcp or vsphere; write local: {} or ssh: {}\n" +
+		second + ":19: spec.provider: requires exactly one of local, ssh, aws, gcp or vsphere; for example, write local: {}\n" +
 		second + ":20: spec.provider.loca: unknown field; did you mean local?\n" +
 		"cannot read the spec: open " + missing + ": no such file or directory"
 	if diff := cmp.Diff(want, message); diff != "" {

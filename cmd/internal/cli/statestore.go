@@ -86,7 +86,7 @@ func (o *clusterOptions) identities() ([]age.Identity, error) {
 		ids, err = age.ParseIdentities(bytes.NewReader(text))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a valid age or SSH private key: %w", from, hideKey(err))
+		return nil, fmt.Errorf("%s is not a private key in SSH or \"age\" format: %w", from, hideKey(err))
 	}
 	return ids, nil
 }
@@ -100,7 +100,7 @@ func unlocked(text []byte, from string, ask func(prompt string) (string, error))
 	}
 	passphrase, err := ask(fmt.Sprintf("passphrase of %s: ", from))
 	if errors.Is(err, errNoTerminal) {
-		return nil, remedy.With(fmt.Errorf("%s is encrypted, but no terminal is available for a passphrase prompt", from), "set "+ageVariable+" to a key without a passphrase")
+		return nil, remedy.With(fmt.Errorf("the decryption key %s requires a passphrase, but no terminal is available for a prompt", from), "set "+ageVariable+" to a key without a passphrase")
 	}
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func unlocked(text []byte, from string, ask func(prompt string) (string, error))
 func hideKey(err error) error {
 	text := err.Error()
 	if i := strings.IndexByte(text, '"'); i >= 0 {
-		text = strings.TrimSpace(text[:i])
+		text = strings.TrimRight(text[:i], ": ")
 	}
-	return errors.New(text)
+	return errors.New(strings.NewReplacer("error at line", "line", ": unknown identity type", " is not a recognized key").Replace(text))
 }

@@ -128,7 +128,9 @@ func (o *clusterOptions) upgrade(ctx context.Context, path string, f *upgradeFla
 		if s, err = o.openUpgrade(path, f, stop); err != nil {
 			return err
 		}
-		if err := s.up(ctx); err != nil {
+		if err := s.up(ctx); errors.Is(err, errDeclined) {
+			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) was canceled at the prompt: %w", i+1, len(stops), stop, err)
+		} else if err != nil {
 			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) failed: %w", i+1, len(stops), stop, err)
 		}
 	}

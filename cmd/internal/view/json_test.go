@@ -123,7 +123,7 @@ func TestMarkdownOfAHugePlanFitsAComment(t *testing.T) {
 	}
 	p := Plan{Cluster: "dev", Phases: []PhasePlan{{Name: "nodes", Hosts: []HostPlan{{"w", steps}}}}}
 	got := Output{}.planMarkdown(p)
-	if len(got) > markdownSize || !strings.Contains(got, "the rest exceeds the size limit of a comment; to list every step: clusterctl plan SPEC --full\n") || !strings.HasSuffix(got, "```\n\n</details>\n") {
+	if len(got) > markdownSize || !strings.Contains(got, "the plan was truncated to fit in a pull request comment; to list every step: clusterctl plan SPEC --full\n") || !strings.HasSuffix(got, "```\n\n</details>\n") {
 		t.Errorf("%d bytes, ends with %q", len(got), got[len(got)-200:])
 	}
 }

@@ -91,7 +91,7 @@ func markdownDetails(text string, most int) string {
 		fence += "`"
 	}
 	const frame = markdownSteps + "<summary>All steps</summary>\n\n%sdiff\n%s%s\n\n</details>\n"
-	left := fmt.Sprintf("... and more: the rest exceeds the size limit of a comment; %s\n", markdownRest)
+	left := fmt.Sprintf("... the plan was truncated to fit in a pull request comment; %s\n", markdownRest)
 	if room := most - len(frame) - 2*len(fence) - len(left); len(text) > room {
 		text = text[:max(0, room)]
 		text = text[:strings.LastIndex(text, "\n")+1] + left

@@ -1,9 +1,12 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
+
+	"clusterctl/provision/remedy"
 )
 
 // soon is how long before its end a certificate is named in the table.
@@ -123,11 +126,9 @@ func (o Output) statusText(s Status) string {
 		b.WriteString(soaks(s.Former))
 	}
 	b.WriteString(unattended(s.UnattendedUntil))
-	if len(s.Rotations) > 0 {
-		fmt.Fprintf(&b, "%s %s\n", paint.yellow("unfinished rotation:"), strings.Join(s.Rotations, ", "))
-		for _, name := range s.Rotations {
-			b.WriteString(o.steps("  ", string(continues[name])))
-		}
+	for _, name := range s.Rotations {
+		fmt.Fprintf(&b, "%s %s\n", paint.yellow("unfinished rotation:"), cmp.Or(rotationTitles[name], name))
+		b.WriteString(o.steps("  ", string(continues[name])))
 	}
 	if !s.OffSiteBackup.IsZero() {
 		fmt.Fprintf(&b, "Newest off-site backup: %s.\n", humanDate(s.OffSiteBackup, s.At))
@@ -269,10 +270,18 @@ func dash(s string) string {
 }
 
 // continues is how a rotation goes on, by the name of what is rotated.
-var continues = map[string]string{
-	"ca":              "resume with \"certs rotate --ca cluster\"; as the last step, add --drop-previous to stop trusting the previous CA; add --rollback to undo",
-	"etcd-ca":         "resume with \"certs rotate --ca etcd\"; add --rollback to undo",
-	"front-proxy-ca":  "resume with \"certs rotate --ca front-proxy\"; add --rollback to undo",
-	"service-account": "resume with \"certs rotate --service-account-key\"; as the last step, add --drop-previous to stop trusting the previous key; add --rollback to undo",
-	"encryption":      "resume with \"certs rotate --encryption-key\"; add --rollback to undo",
+var continues = map[string]remedy.Text{
+	"ca":              "to resume: clusterctl certs rotate SPEC --ca cluster; to finish and stop trusting the previous CA: clusterctl certs rotate SPEC --ca cluster --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --ca cluster --rollback",
+	"etcd-ca":         "to resume: clusterctl certs rotate SPEC --ca etcd; to undo the rotation instead: clusterctl certs rotate SPEC --ca etcd --rollback",
+	"front-proxy-ca":  "to resume: clusterctl certs rotate SPEC --ca front-proxy; to undo the rotation instead: clusterctl certs rotate SPEC --ca front-proxy --rollback",
+	"service-account": "to resume: clusterctl certs rotate SPEC --service-account-key; to finish and stop trusting the previous key: clusterctl certs rotate SPEC --service-account-key --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --service-account-key --rollback",
+	"encryption":      "to resume: clusterctl certs rotate SPEC --encryption-key; to undo the rotation instead: clusterctl certs rotate SPEC --encryption-key --rollback",
+}
+
+var rotationTitles = map[string]string{
+	"ca":              "cluster CA",
+	"etcd-ca":         "etcd CA",
+	"front-proxy-ca":  "front-proxy CA",
+	"service-account": "service account key",
+	"encryption":      "encryption key",
 }

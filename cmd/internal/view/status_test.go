@@ -33,6 +33,21 @@ func TestStatus(t *testing.T) {
 	goldens(t, "status", func(o Output) error { return o.Status(exampleStatus()) }, "txt", "80.txt", "120.txt", "color.txt", "json")
 }
 
+func TestUnfinishedRotationShowsItsCommands(t *testing.T) {
+	for name, want := range map[string]string{
+		"ca":              "clusterctl certs rotate SPEC --ca cluster --rollback",
+		"etcd-ca":         "clusterctl certs rotate SPEC --ca etcd --rollback",
+		"front-proxy-ca":  "clusterctl certs rotate SPEC --ca front-proxy --rollback",
+		"service-account": "clusterctl certs rotate SPEC --service-account-key --rollback",
+		"encryption":      "clusterctl certs rotate SPEC --encryption-key --rollback",
+	} {
+		got := Output{}.statusText(Status{Rotations: []string{name}})
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+}
+
 func TestSilentEtcdMemberShowsNoValues(t *testing.T) {
 	table := Output{}.etcdTable([]EtcdMember{{Name: "cp-1", Quota: 8 << 30}})
 	if got, want := strings.Join(strings.Fields(table), " "), "cp-1 unhealthy - - - - -"; !strings.HasSuffix(got, want) {

@@ -94,8 +94,8 @@ func (r Reader) open(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 		return loader.LoadArchive(bytes.NewReader(archive))
 	}
 	out, err := loader.Load(beside(r.Dir, c.Chart))
-	if errors.Is(err, fs.ErrNotExist) {
-		err = remedy.With(err, "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
+	if missing, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrNotExist) {
+		err = remedy.With(fmt.Errorf("the local path %q does not exist", missing.Path), "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
 	}
 	return out, err
 }

@@ -174,7 +174,7 @@ func (r Reader) resources(objects []object) ([]resource.Resource, error) {
 			out = append(out, m)
 		case !o.spare && had.Digest() != m.Digest():
 			return nil, remedy.With(fmt.Errorf("%s: an earlier add-on also defines %s", o.at, m.Title()),
-				"remove one of the two definitions; if the earlier definition is in another chart's crds/ directory, you can instead list this chart first in the spec")
+				"remove one of the two definitions")
 		}
 	}
 	return out, nil

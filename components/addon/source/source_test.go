@@ -119,7 +119,7 @@ func TestWhatTheClusterGetsBeforeIsKnownAndNotThereTwice(t *testing.T) {
 		"new.yaml":  {"Factory south", ""}, // its definition, and the namespace, are there
 		"same.yaml": {"", ""},
 		"other.yaml": {"", "other.yaml: line 1: an earlier add-on also defines Secret shop/settings; " +
-			"remove one of the two definitions; if the earlier definition is in another chart's crds/ directory, you can instead list this chart first in the spec"},
+			"remove one of the two definitions"},
 	} {
 		objects, err := source.Reader{Dir: dir, Before: before}.Manifests(spec.Manifests{Path: name, Namespace: "shop"})
 		says := ""

@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -99,7 +98,7 @@ func (s Served) authorize(ctx context.Context, at Place) (string, error) {
 			return "", err
 		}
 		if isLogin(shown.authorization, login) {
-			return "", errors.New("hosts cannot download from this registry directly, because it does not issue access tokens")
+			return "", fmt.Errorf("registry %s issues no temporary access tokens, and clusterctl does not give the hosts your login to download binaries", at.Repository.Reference.Host())
 		}
 	}
 	return shown.authorization, nil

@@ -110,8 +110,11 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 		return key, nil
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	if err != nil && block.Type == "RSA PRIVATE KEY" {
+		return nil, errors.New("only ECDSA and Ed25519 keys can sign bundles, got an RSA key")
+	}
 	if err != nil {
-		return nil, fmt.Errorf("expected an unencrypted private key: %w", err)
+		return nil, fmt.Errorf("expected an ECDSA or Ed25519 private key in unencrypted PKCS#8 format: %w", err)
 	}
 	switch key := key.(type) {
 	case *ecdsa.PrivateKey:

@@ -85,7 +85,7 @@ func indexAt(ctx context.Context, at oras.ReadOnlyTarget, tag string) (ocispec.I
 		return index, nil
 	}
 	if err == nil && root.MediaType != ocispec.MediaTypeImageIndex {
-		err = fmt.Errorf("tag %s is not a bundle: its media type is %s", tag, root.MediaType)
+		err = fmt.Errorf("tag %s already exists and is not a bundle (media type %s)", tag, root.MediaType)
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &index)
@@ -325,7 +325,11 @@ func read(ctx context.Context, from content.Fetcher, manifest ocispec.Descriptor
 		err = json.Unmarshal(text, &m)
 	}
 	if err == nil && m.ArtifactType != artifactType {
-		err = fmt.Errorf("expected a bundle, got artifact type %q", m.ArtifactType)
+		found := "no artifact type"
+		if m.ArtifactType != "" {
+			found = fmt.Sprintf("artifact type %q", m.ArtifactType)
+		}
+		err = fmt.Errorf("the requested OCI artifact is not a bundle: its manifest has %s", found)
 	}
 	if err == nil {
 		config, err = content.FetchAll(ctx, from, m.Config)

@@ -44,7 +44,7 @@ func (e *Engine) add(d *apitype.DeploymentV3, things []Thing) (urns []string, er
 		}
 	}
 	if provider == "" {
-		return nil, errors.New("cannot import leftover cloud resources: the Pulumi state has no provider configuration")
+		return nil, errors.New("cannot delete leftover cloud resources: the Pulumi state has no cloud provider configuration")
 	}
 	for _, t := range things {
 		urn := resource.NewURN(tokens.QName(e.o.Stack), project, "", tokens.Type(t.Type), t.Name)

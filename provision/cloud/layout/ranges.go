@@ -21,7 +21,7 @@ func Ranges(s *spec.Cluster) ([]netip.Prefix, error) {
 		r, err := netip.ParsePrefix(p.VSphere.Addresses.HostCIDR)
 		return []netip.Prefix{r}, err
 	}
-	return nil, errors.New("spec.provider is not a cloud provider")
+	return nil, errors.New("this operation requires spec.provider to be aws, gcp or vsphere")
 }
 
 // Plan lists the machines of a spec with their addresses; those that were seen keep theirs, and their
@@ -75,7 +75,7 @@ func awsRanges(a *spec.AWS) ([]netip.Prefix, error) {
 			return nil, err
 		}
 		if out[i], err = netip.ParsePrefix(s.HostCIDR); err != nil {
-			return nil, fmt.Errorf("invalid hostCIDR of subnet %s: %w", s.ID, err)
+			return nil, fmt.Errorf("hostCIDR of subnet %s must be a CIDR such as 10.0.1.0/24, got %q", s.ID, s.HostCIDR)
 		}
 	}
 	return out, nil

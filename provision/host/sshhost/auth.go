@@ -25,8 +25,10 @@ type loginError struct {
 }
 
 func (e *loginError) Error() string {
-	text := fmt.Sprintf("login as %s refused (keys offered: %s): %v", e.user, strings.Join(e.offered, ", "), e.err)
-	return strings.Join(append([]string{text}, e.invalid...), "; ")
+	if len(e.invalid) > 0 {
+		return fmt.Sprintf("login as %s refused: %s", e.user, strings.Join(e.invalid, "; "))
+	}
+	return fmt.Sprintf("login as %s refused (keys offered: %s): %v", e.user, strings.Join(e.offered, ", "), e.err)
 }
 
 func (e *loginError) Unwrap() error { return e.err }

@@ -160,7 +160,7 @@ func TestTokensKeyIsSignedByTheAgentHoweverLongTheTouchTakes(t *testing.T) {
 	}
 	o.LoginTimeout, k.touched = 100*time.Millisecond, time.Hour
 	wantUnreachable(t, hello(t, open(t, inv, o)),
-		"log in as root: timed out after ", "; run the command again and respond sooner: touch the security key, or answer the prompt from the SSH agent or server")
+		"login as root timed out after ", "; run the command again, then touch your security key or answer the SSH prompt")
 	o.AgentSocket = ""
 	wantUnreachable(t, hello(t, open(t, inv, o)), "is not available (no SSH agent is configured)", "ssh-add")
 }
@@ -174,7 +174,7 @@ func TestAServerMayTakeItsTimeToLogIn(t *testing.T) {
 		t.Error(err)
 	}
 	o.LoginTimeout = 200 * time.Millisecond
-	wantUnreachable(t, hello(t, open(t, inv, o)), "log in as root: timed out after ",
+	wantUnreachable(t, hello(t, open(t, inv, o)), "login as root timed out after ",
 		"; check the host's DNS servers and PAM modules for delays, or set \"UseDNS no\" in sshd_config")
 }
 

@@ -331,14 +331,18 @@ type slowLoginError struct {
 }
 
 func (e *slowLoginError) Error() string {
-	return fmt.Sprintf("log in as %s: timed out after %v", e.user, e.within)
+	text := fmt.Sprintf("login as %s timed out after %v", e.user, e.within)
+	if e.person {
+		text += " while waiting for your response"
+	}
+	return text
 }
 
 func (e *slowLoginError) remedy() remedy.Text {
 	if !e.person {
 		return "check the host's DNS servers and PAM modules for delays, or set \"UseDNS no\" in sshd_config"
 	}
-	return "run the command again and respond sooner: touch the security key, or answer the prompt from the SSH agent or server"
+	return "run the command again, then touch your security key or answer the SSH prompt"
 }
 
 // remedyOf finds what to do next about an error of this package.

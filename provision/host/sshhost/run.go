@@ -62,7 +62,7 @@ type execution struct {
 // script is what sh has to do to execute x.
 func (h *Host) script(x execution, withPassword bool) (string, error) {
 	if len(x.args) == 0 || x.args[0] == "" || strings.HasPrefix(x.args[0], "-") {
-		return "", fmt.Errorf("%s: run %q: the command is empty", h.name, x.args)
+		return "", fmt.Errorf("%s: internal error: tried to run an empty or invalid command", h.name)
 	}
 	for _, a := range x.args {
 		if strings.ContainsRune(a, 0) {
