@@ -33,7 +33,7 @@ func dnsSettingsStay(t *testing.T, c *cluster) {
 	}
 	system("patch", "configmap", "coredns", "--type=merge", "--patch="+string(byHand))
 
-	c.cli(t, "plan", c.spec, "--detailed-exitcode", "-o", "json").exits(t, 2).says(t, `extra lines in the cluster, starting with \"by-hand.example.test:53 {\"`)
+	c.cli(t, "plan", c.spec, "--detailed-exitcode", "-o", "json").exits(t, 2).says(t, `has the line \"by-hand.example.test:53 {\", which is not in the manifest`)
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
 

@@ -70,7 +70,7 @@ func TestExternalEtcd(t *testing.T) {
 	etcdctl("put", "/registry/of-others", "theirs")
 	etcdctl("put", "/clusterctl/"+name+"/old", "of a former cluster")
 	for range 2 { // the second one has keys in its state already
-		c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "has 1 keys under /clusterctl/"+name)
+		c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "/clusterctl/"+name+" is already used by another cluster or application (key count: 1)")
 	}
 	etcdctl("del", "--prefix", "/clusterctl/"+name+"/")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)

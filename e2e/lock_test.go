@@ -43,7 +43,7 @@ func otherMachinesAreLockedOut(t *testing.T, c *cluster) {
 	second := command{args: []string{"up", c.spec, "--yes"}}.start(t)
 	second.prints(t, time.Minute, "apiserver: started")
 	other.cli(t, "unlock", other.spec, "--yes", "-o", "json").exits(t, 0).says(t, `"where": "host e2e-cp-3"`)
-	second.wait(t).exits(t, 1).says(t, "the run stopped because its cluster lock was released on ")
+	second.wait(t).exits(t, 1).says(t, "this run lost its cluster lock on ")
 	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 	c.well(t)
 }

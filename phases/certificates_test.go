@@ -24,7 +24,7 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	var lines []string
-	for _, f := range upgrade.Check(newVersion, upgrade.Seen{Ending: got}) {
+	for _, f := range upgrade.Check(newVersion, upgrade.Seen{Spec: "dev.yaml", Ending: got}) {
 		lines = append(lines, string(f.Severity)+" "+f.String())
 	}
 	end := func(host, name string) string { // of the one in store
@@ -34,7 +34,7 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 	for _, want := range []string{
 		"warning cp-1: certificates: certificate apiserver (/etc/kubernetes/pki/apiserver.pem)" + end("cp-1", pki.APIServer) + ", and this run renews it",
 		"warning cp-1: certificates: certificate scheduler (/etc/kubernetes/pki/scheduler-client.pem)" + end("cp-1", pki.Scheduler) + ", and this run renews it",
-		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + "; this run will not renew it, because the host is unreachable or excluded; renew it before you upgrade, without changing spec.kubernetes.version: clusterctl up SPEC",
+		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + "; this run will not renew it, because the host is unreachable or excluded; restore access to the host if it is unreachable; then renew the certificate before the upgrade, with the old Kubernetes version still in the spec: clusterctl up dev.yaml",
 		"warning cp-1: certificates: certificate kube-proxy (/etc/kubernetes/pki/kube-proxy-client.pem)" + end("cp-1", pki.KubeProxy) + ", and this run renews it",
 	} {
 		if !slices.Contains(lines, want) {
@@ -55,7 +55,7 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	findings := upgrade.Check(newVersion, upgrade.Seen{Ending: got})
+	findings := upgrade.Check(newVersion, upgrade.Seen{Spec: "dev.yaml", Ending: got})
 	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})

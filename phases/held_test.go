@@ -169,7 +169,7 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 		}}
 		planned := planOf(t, s.env.Cluster, []engine.Phase{leave}, nil)
 		err := s.run(t.Context(), planned)
-		if err == nil || !strings.Contains(err.Error(), "still present: csi-1 (driver x.csi); the Node object is kept until the volumes are detached; "+
+		if err == nil || !strings.Contains(err.Error(), "VolumeAttachment csi-1 (driver x.csi) still exists; the Node object is kept until the volumes are detached; "+
 			"if the machine is permanently shut down, taint the node: clusterctl kubectl spec.yaml -- taint node worker-9 node.kubernetes.io/out-of-service=") {
 			t.Errorf("error %v", err)
 		}

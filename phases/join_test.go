@@ -318,7 +318,7 @@ func TestOurOwnLinkThatIsCutIsNoFirewallBetweenTheHosts(t *testing.T) {
 	}, "true")
 	synctest.Test(t, func(t *testing.T) {
 		err := join(t, s, etcd)
-		if err == nil || !strings.Contains(err.Error(), "clusterctl cannot reach cp-2 to test") || strings.Contains(err.Error(), "firewall") {
+		if err == nil || !strings.Contains(err.Error(), "from cp-2 to cp-1; clusterctl cannot reach cp-2") || strings.Contains(err.Error(), "firewall") {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -368,7 +368,7 @@ func TestALearnerThatVotesByNowStays(t *testing.T) {
 	etcd := &fakeEtcd{list: etcdapi.Members{{ID: 1, Name: "a", Voter: true, Alive: true}, {ID: 2, Name: "b", Voter: true, Alive: true}}}
 	r := resource.NoMember{Name: "b", Learner: true}
 	err := apply.Etcd(t.Context(), etcd, []plan.Step{{Key: r.Key(), Verb: plan.Delete, Want: r}}, func(plan.Step) {})
-	if err == nil || !strings.Contains(err.Error(), "expected a learner, but the member was promoted to a voter during this run; run \"up\" again to continue") || len(etcd.list) != 2 {
+	if err == nil || !strings.Contains(err.Error(), "the plan was to remove a learner that had not finished joining, but that learner has since become a voting member; run \"up\" again to continue") || len(etcd.list) != 2 {
 		t.Errorf("error %v, members %v", err, etcd.list)
 	}
 }

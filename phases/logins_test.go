@@ -63,7 +63,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 		"all is well":           {},
 		"another issuer":        {path: "/.well-known/openid-configuration", answer: `{"issuer": "https://old.example"}`, want: `the API server cannot use the OIDC issuer https://example.com: the discovery document reports a different issuer, "https://old.example"`},
 		"no CAs":                {want: "the host has no trusted CA certificates"},
-		"no keys":               {path: "/keys", answer: "{}", want: "no signing keys found at https://example.com/keys"},
+		"no keys":               {path: "/keys", answer: "{}", want: "the issuer publishes no signing keys at https://example.com/keys"},
 		"a page":                {path: "/review", answer: "<html>", want: "the API server cannot use the authentication webhook: https://example.com/review: invalid JSON"},
 		"something else":        {path: "/review", answer: `{"kind": "Login"}`, want: `the response has kind "Login" instead of TokenReview or SubjectAccessReview`},
 		"by a proxy of its own": {path: "/keys", answer: "{}", seen: own},
@@ -106,12 +106,11 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 				"another issuer": "make sure that spec.authentication.jwt[0].issuer has the correct URL, then run: clusterctl up spec.yaml",
 				"something else": "make sure that hook has the correct URL, then run: clusterctl up spec.yaml",
 				"no CAs":         "install the ca-certificates package on the host, then run there as root: systemctl restart kube-apiserver",
+				"no keys":        "configure a signing key in your identity provider",
+				"a page":         "check that the host can reach the service, or correct hook and run: clusterctl up spec.yaml",
 			}[name]
 			if ok && len(found) > 0 && string(found[0].Remedy) != do {
 				t.Errorf("advice %q, want %q", found[0].Remedy, do)
-			}
-			if c.path == "/keys" && c.want != "" && found[0].Remedy != "allow connections from the host, or correct spec.authentication.jwt[0].issuer and run: clusterctl up spec.yaml" {
-				t.Errorf("advice %q", found[0].Remedy)
 			}
 		})
 	}

@@ -330,8 +330,8 @@ func TestWhatHappensToDataIsSaidWhereThereIsAny(t *testing.T) {
 				said[s.Key.Host] = s.Want.Title()
 			}
 		}
-		plane := map[bool]string{false: "; the etcd data is renamed and kept", true: ", including the etcd data"}[purge]
-		want := map[string]string{"cp-1": "units, files and pods on cp-1" + plane, "worker-1": "units, files and pods on worker-1"}
+		plane := map[bool]string{false: "systemd units, files and pods, but not the etcd data,", true: "systemd units, files, pods and etcd data"}[purge]
+		want := map[string]string{"cp-1": plane + " on cp-1", "worker-1": "systemd units, files and pods on worker-1"}
 		if !maps.Equal(said, want) {
 			t.Errorf("purge %v: said %q, want %q", purge, said, want)
 		}
@@ -567,7 +567,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "if etcd is only stopped on the other hosts, start etcd.service there and retry; if only a minority of members still has data, rebuild etcd from that data: clusterctl etcd restore spec.yaml --from members; if most hosts are gone, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "start any stopped etcd.service on the other hosts to regain quorum, then retry; if too few members still have data for a quorum, rebuild etcd from their data: clusterctl etcd restore spec.yaml --from members; if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
 				t.Errorf("refused %+v", r)
 			}
 		}

@@ -146,7 +146,7 @@ func differences(r Request, l Leaf, ca CA) (reasons, detail []string) {
 		reasons = append(reasons, "usage")
 	}
 	if want, have := r.Algorithm.orDefault(), algorithmOf(cert.PublicKey); want != have {
-		reasons = append(reasons, fmt.Sprintf("key %s, was %s", want, have))
+		reasons = append(reasons, fmt.Sprintf("its key type is %s but the spec requires %s", have, want))
 	}
 	return reasons, detail
 }

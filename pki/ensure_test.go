@@ -152,7 +152,7 @@ func TestChangedRequestIsReissuedWithReason(t *testing.T) {
 		{"common name", func(r *Request) { r.CommonName = "y" }},
 		{"organization", func(r *Request) { r.Organization = nil }},
 		{"usage", func(r *Request) { r.Usage = Both }},
-		{"key rsa, was ecdsa", func(r *Request) { r.Algorithm = RSA }},
+		{"its key type is ecdsa but the spec requires rsa", func(r *Request) { r.Algorithm = RSA }},
 		{"not signed by the current etcd CA", func(r *Request) { r.CA = EtcdCA }},
 		{"SAN +1 -1", func(r *Request) { r.IPs = []netip.Addr{netip.MustParseAddr("192.0.2.77")} }},
 		{"common name, SAN +1", func(r *Request) { r.CommonName = "z"; r.DNSNames = []string{"a", "b"} }},

@@ -346,7 +346,7 @@ func (s *Secrets) Back(m Material) error {
 		s.encryption.withdraw(s.encryption.next...)
 	default:
 		if left := s.issuedBy(g.next, g.current); len(left) > 0 {
-			return fmt.Errorf("cannot drop the new %s, because it signed these certificates, which are still in use: %s", m.Title(), firstOf(left))
+			return fmt.Errorf("cannot finish the rollback: the new %s must stay trusted until the previous CA has reissued these certificates: %s", m.Title(), firstOf(left))
 		}
 		g.withdraw(keyless(g.next)...)
 	}
@@ -362,7 +362,7 @@ func (s *Secrets) Finish(m Material) error {
 		return err
 	}
 	if stage := r.stage(); stage != Idle && stage != Dropped {
-		return fmt.Errorf("cannot finish the rotation of the %s: the previous key must be dropped first", m.Title())
+		return fmt.Errorf("internal error: tried to mark the rotation of the %s as finished before all of its steps had run", m.Title())
 	}
 	if m == Leaves {
 		if left := s.titles(func(l Leaf) bool { return l.renew }); len(left) > 0 {

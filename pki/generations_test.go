@@ -290,7 +290,7 @@ func TestWhatIsStillNeededIsNotDropped(t *testing.T) {
 	refused(s.Introduce("other", "", noon, rand.Reader), `unknown key material "other"`)
 	mustRun(t, s, steps(t, ca, reqs, noon)[:1])
 	refused(s.Drop(ca), "drop the previous cluster CA: the rotation has not switched to the new key yet")
-	refused(s.Finish(ca), "the previous key must be dropped first")
+	refused(s.Finish(ca), "as finished before all of its steps had run")
 	mustRun(t, s, steps(t, ca, reqs, noon)[:3])
 	refused(s.Drop(ca), "are still in use: admin certificate, clusterctl certificate, apiserver certificate of cp1, and 9 more")
 	mustEnsure(t, s, reqs[:len(reqs)-1], noon) // all but one

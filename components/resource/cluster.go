@@ -97,7 +97,7 @@ type Node struct {
 }
 
 // OtherMachine is the Detail of a node object whose provider id is another machine's than the host's.
-const OtherMachine = "the Node's provider ID refers to a previous machine"
+const OtherMachine = "they must be reapplied because the node's machine was replaced"
 
 func (n Node) Key() Key { return Key{"", KindNode, n.Host} }
 func (n Node) Digest() string {

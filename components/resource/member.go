@@ -125,15 +125,14 @@ type Vacant struct {
 func (v Vacant) Key() Key       { return Key{v.Host, KindVacant, "host"} }
 func (v Vacant) Digest() string { return gone }
 func (v Vacant) Title() string {
-	title := "units, files and pods on " + v.Host
 	etcd := slices.ContainsFunc(v.Owned, func(r Resource) bool { return r.Key().Kind == KindUnit && r.Key().Name == "etcd.service" })
 	switch {
 	case !etcd:
-		return title
+		return "systemd units, files and pods on " + v.Host
 	case v.Purge:
-		return title + ", including the etcd data"
+		return "systemd units, files, pods and etcd data on " + v.Host
 	}
-	return title + "; the etcd data is renamed and kept"
+	return "systemd units, files and pods, but not the etcd data, on " + v.Host
 }
 func (v Vacant) Ends() []Key { return nil }
 func (Vacant) resource()     {}

@@ -87,7 +87,7 @@ func TestNamesThatTheSpecWantsAndNoCertificateHasAreNamed(t *testing.T) {
 	for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
 		want = append(want, "error "+name+" names: the apiserver certificate is missing names that the spec requires: 203.0.113.50, api2.example.test")
 	}
-	if do := string(r.wantFindings(1, want...).Findings[0].Remedy); do != "clusterctl up "+r.in.Cluster.Spec.Path {
+	if do := string(r.wantFindings(1, want...).Findings[0].Remedy); do != "to fix the problem, run: clusterctl up "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}
 	r.wants(text)
@@ -122,7 +122,7 @@ func TestKeysThatDifferBetweenControlPlanesAreNamed(t *testing.T) {
 	r = newRig(t, time.Now())
 	r.wants(strings.Replace(text, "{version: v1.37.3}", "{version: v1.37.3, encryption: aescbc}", 1))
 	report = r.wantFindings(1, "error  keys: /etc/kubernetes/encryption.yaml does not have the expected content on any host")
-	if do := string(report.Findings[0].Remedy); do != "preview the changes: clusterctl plan "+r.in.Cluster.Spec.Path {
+	if do := string(report.Findings[0].Remedy); do != "to see what \"up\" would change, run: clusterctl plan "+r.in.Cluster.Spec.Path {
 		t.Errorf("what helps: %s", do)
 	}
 }
@@ -158,7 +158,7 @@ func TestEverythingEndedWhileTheClusterWasOff(t *testing.T) {
 
 func TestACertificateThatNeedsReissuingIsAWarning(t *testing.T) {
 	r := newRig(t, time.Now())
-	r.in.Wanted = []pki.Change{{Host: "cp-1", Name: "apiserver", Action: pki.Reissue, Reason: "key rsa, was ecdsa"}}
+	r.in.Wanted = []pki.Change{{Host: "cp-1", Name: "apiserver", Action: pki.Reissue, Reason: "its key type is ecdsa but the spec requires rsa"}}
 	report, got := r.check()
 	if len(got) != 1 || !strings.HasPrefix(got[0], "warning cp-1 names: the apiserver certificate ") {
 		t.Fatalf("got %v", got)
@@ -228,7 +228,7 @@ func TestDamagedFilesAreNamed(t *testing.T) {
 	clear(m.shows)
 	_, got := r.check()
 	for _, want := range []string{
-		"error cp-1 file: certificate and private key in /etc/kubernetes/pki/scheduler.pem do not match",
+		"error cp-1 file: the certificate and private key in /etc/kubernetes/pki/scheduler.pem do not match",
 		"error cp-1 file: /etc/kubernetes/pki/controller-manager.pem contains no readable certificate",
 		"error cp-1 file: /etc/kubernetes/pki/kubelet-client.pem does not contain the most recently issued certificate",
 	} {
@@ -270,8 +270,11 @@ func TestTheAdministratorsKubeconfigIsChecked(t *testing.T) {
 	if _, err := r.state.WriteKubeconfig("admin", text); err != nil {
 		t.Fatal(err)
 	}
-	r.wantFindings(1,
+	report := r.wantFindings(1,
 		"error  file: "+r.in.Kubeconfig+" does not contain the most recently issued certificate",
 		"error  signer: the CAs trusted in "+r.in.Kubeconfig+" differ from the cluster's CAs",
 		"error  signer: the certificate in "+r.in.Kubeconfig+" was not signed by the cluster CA")
+	if do := string(report.Findings[1].Remedy); do != "to rewrite the file, run: clusterctl up "+r.in.Cluster.Spec.Path {
+		t.Errorf("remedy: %s", do)
+	}
 }

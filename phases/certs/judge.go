@@ -45,7 +45,13 @@ func (j *judge) find(host, check string, severity finding.Severity, do remedy.Te
 }
 
 // up is what mends most of it.
-func (j *judge) up() remedy.Text { return remedy.Textf("clusterctl up %s", j.Cluster.Spec.Path) }
+func (j *judge) up() remedy.Text {
+	return remedy.Textf("to fix the problem, run: clusterctl up %s", j.Cluster.Spec.Path)
+}
+
+func (j *judge) rewrite() remedy.Text {
+	return remedy.Textf("to rewrite the file, run: clusterctl up %s", j.Cluster.Spec.Path)
+}
 
 // wrong is an error that up mends.
 func (j *judge) wrong(host, check, format string, args ...any) {
@@ -119,7 +125,7 @@ func (j *judge) file(host, path string, authority pki.Authority, f file, whole b
 	same, known := serial(f.chain[0]) == issued.Serial(), slices.Contains(keyDigests(issued), f.key)
 	switch {
 	case !whole && same != known:
-		j.wrong(host, checkFile, "certificate and private key in %s do not match", path)
+		j.find(host, checkFile, finding.SeverityError, j.rewrite(), "the certificate and private key in %s do not match", path)
 	case !same && j.waits(f.chain[0], issued):
 		if valid(f.chain[0], j.Now) { // else its end says more
 			j.find(host, checkFile, finding.SeverityWarning, j.up(), "%s was due for automatic renewal on %s but was not renewed",
@@ -129,7 +135,7 @@ func (j *judge) file(host, path string, authority pki.Authority, f file, whole b
 		j.wrong(host, checkFile, "%s does not contain the most recently issued certificate", path)
 	}
 	if f.trusts != nil && !slices.EqualFunc(f.trusts, j.trusted(pki.ClusterCA), (*x509.Certificate).Equal) {
-		j.wrong(host, checkSigner, "the CAs trusted in %s differ from the cluster's CAs", path)
+		j.find(host, checkSigner, finding.SeverityError, j.rewrite(), "the CAs trusted in %s differ from the cluster's CAs", path)
 	}
 	return j.seen(host, "in "+path, authority, f.chain[0])
 }
@@ -260,7 +266,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		switch {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
-			j.find("", checkCommon, finding.SeverityError, remedy.Textf("preview the changes: clusterctl plan %s", j.Cluster.Spec.Path),
+			j.find("", checkCommon, finding.SeverityError, remedy.Textf("to see what \"up\" would change, run: clusterctl plan %s", j.Cluster.Spec.Path),
 				"%s does not have the expected content on any host", c.path)
 		default:
 			for _, name := range names {

@@ -47,7 +47,7 @@ func addonPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 			}
 			if result := evaluate(level); !result.Allowed {
 				out = append(out, finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
-					Message: fmt.Sprintf("add-on %s: Pod Security level %s rejects the pods of %s: %s", a.Title, level, m.Title(), result.ForbiddenReason()),
+					Message: fmt.Sprintf("the pods of %s in add-on %q violate the Pod Security level %q (%s)", m.Title(), a.Title, level, result.ForbiddenReason()),
 					Remedy:  podSecurityRemedy(in.Cluster.Spec.Spec.Addons, a.Title, m.Object.GetNamespace(), needed)})
 			}
 		}
@@ -71,7 +71,7 @@ func podSecurityRemedy(addons spec.Addons, name, namespace string, level api.Lev
 	if own == namespace {
 		return remedy.Textf("make the pods compliant, or set podSecurity: %s on the add-on", level)
 	}
-	return remedy.Textf("make the pods compliant, or define Namespace %s in spec.addons.manifests with the label %s: %s", namespace, api.EnforceLevelLabel, level)
+	return remedy.Textf("make the pods compliant, or define the Namespace %q in spec.addons.manifests with the label %s=%s", namespace, api.EnforceLevelLabel, level)
 }
 
 // podTemplate returns the pod that a built-in workload creates.

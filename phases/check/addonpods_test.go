@@ -17,7 +17,7 @@ import (
 
 func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 	const agent = "{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: agent, namespace: shop}, spec: {template: {spec: {hostNetwork: true}}}}\n---\n"
-	const warning = "add-on shop: Pod Security level baseline rejects the pods of DaemonSet shop/agent: host namespaces; " +
+	const warning = "the pods of DaemonSet shop/agent in add-on \"shop\" violate the Pod Security level \"baseline\" (host namespaces); " +
 		"make the pods compliant, or set podSecurity: privileged on the add-on"
 	for _, c := range []struct{ planned, live, want string }{
 		{"", "", warning}, {"privileged", "", ""}, {"", "privileged", ""}, {"baseline", "privileged", warning},
@@ -48,7 +48,7 @@ func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 
 func TestPodSecurityRemedyDoesNotMoveTheAddon(t *testing.T) {
 	addons := spec.Addons{Manifests: []spec.Manifests{{Name: "shop", Namespace: "shop"}}}
-	const want = "make the pods compliant, or define Namespace agents in spec.addons.manifests with the label pod-security.kubernetes.io/enforce: privileged"
+	const want = "make the pods compliant, or define the Namespace \"agents\" in spec.addons.manifests with the label pod-security.kubernetes.io/enforce=privileged"
 	if got := podSecurityRemedy(addons, "shop", "agents", api.LevelPrivileged); got != want {
 		t.Errorf("got %q", got)
 	}

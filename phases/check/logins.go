@@ -66,6 +66,8 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 
 var errNoAuthorities = errors.New("the host has no trusted CA certificates")
 
+var errNoSigningKeys = errors.New("the issuer publishes no signing keys")
+
 // wrongService is a response from a different service than the configured one.
 type wrongService struct{ error }
 
@@ -73,10 +75,13 @@ func loginRemedy(err error, from, specPath string) remedy.Text {
 	if errors.Is(err, errNoAuthorities) {
 		return "install the ca-certificates package on the host, then run there as root: systemctl restart kube-apiserver"
 	}
+	if errors.Is(err, errNoSigningKeys) {
+		return "configure a signing key in your identity provider"
+	}
 	if _, wrong := errors.AsType[wrongService](err); wrong {
 		return remedy.Textf("make sure that %s has the correct URL, then run: clusterctl up %s", from, specPath)
 	}
-	return remedy.Textf("allow connections from the host, or correct %s and run: clusterctl up %s", from, specPath)
+	return remedy.Textf("check that the host can reach the service, or correct %s and run: clusterctl up %s", from, specPath)
 }
 
 // hasOwnProxy reports whether somebody has given the API server a web proxy (docs/guides/networking.md).
@@ -158,7 +163,7 @@ func askIssuer(ctx context.Context, h host.Host, issuer spec.Issuer, authority [
 		return fmt.Errorf("cannot read the signing keys: %w", err)
 	}
 	if len(set.Keys) == 0 {
-		return errors.New("no signing keys found at " + has.Keys)
+		return fmt.Errorf("%w at %s", errNoSigningKeys, has.Keys)
 	}
 	return nil
 }

@@ -35,7 +35,8 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 		case !reached:
 			f.Message += "this host is unreachable"
 		case c.Expired:
-			f.Message += "the etcd certificates have expired"
+			f.Message = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable"
+			f.Remedy = remedy.Textf("to renew the certificates, run: clusterctl certs recover %s", c.Spec.Path)
 		case in.Observed.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
 			f.Message += "this member is running but does not respond or has no leader"
 			running = append(running, f)

@@ -32,6 +32,17 @@ func TestLostQuorumNamesTheStoppedMemberFirst(t *testing.T) {
 	}
 }
 
+func TestLostQuorumNamesExpiredCertificates(t *testing.T) {
+	in := Input{Env: withPolicy(spec.Network{})}
+	in.Cluster.Expired = true
+	in.Observed.Reports = map[string]observe.Report{"cp-1": {}}
+	const want = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable; " +
+		"to renew the certificates, run: clusterctl certs recover dev.yaml"
+	if found := lostQuorum(t.Context(), in); len(found) != 1 || !strings.Contains(found[0].Text(), want) {
+		t.Errorf("findings %v", found)
+	}
+}
+
 func TestEtcdMajorityInOneZoneIsReported(t *testing.T) {
 	for zones, want := range map[string]int{"a b c": 0, "a a b": 1, "a a a": 0, "a a b b c": 0} {
 		e := withPolicy(spec.Network{})

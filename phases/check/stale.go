@@ -31,7 +31,7 @@ func staleState(ctx context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	for _, name := range slices.Compact(names) {
 		out = append(out, finding.Finding{Host: name, Check: finding.StaleState, Severity: finding.SeverityError, Remedy: do(name),
-			Message: "this host is a cluster member but is missing from your spec and cluster state, so they are out of date"})
+			Message: "your spec and cluster state are out of date: neither lists this host, but it is a member of the cluster"})
 	}
 	return out
 }

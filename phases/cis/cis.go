@@ -97,7 +97,7 @@ func (r rule) judge(hosts []Host, c Cluster) Item {
 
 // differs is what to do about most items that fail.
 func differs(s *spec.Cluster) remedy.Text {
-	return remedy.Textf("check for drift: clusterctl plan %s; if there is none, change the spec (docs/guides/hardening.md)", s.Path)
+	return remedy.Textf("if the cluster has drifted from the spec, run \"up\" to repair it; otherwise, change the spec setting that causes this failure (docs/guides/hardening.md); to check for drift: clusterctl plan %s", s.Path)
 }
 
 // of returns what is asked of a host; nil: nothing.

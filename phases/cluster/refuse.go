@@ -20,11 +20,12 @@ import (
 func Refusals(c *Cluster) []finding.Finding {
 	var out []finding.Finding
 	for _, m := range c.lostData() {
+		why := "this voting etcd member has lost its data and cannot safely restart"
 		do := remedy.Textf("replace the host: clusterctl replace %s %s", c.Spec.Path, m.Name)
 		if c.Members.MayRemove(m.ID) != nil {
-			do = c.regainQuorum(m.Name)
+			why, do = "this etcd member has lost its data and cannot be replaced until the other members have a quorum", c.regainQuorum(m.Name)
 		}
-		out = append(out, finding.Refusal(m.Name, "this voting etcd member has lost its data and cannot safely restart", do))
+		out = append(out, finding.Refusal(m.Name, why, do))
 	}
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
@@ -233,13 +234,13 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Cluster) regainQuorum(name string) remedy.Text {
-	do := remedy.Textf("if etcd is only stopped on the other hosts, start etcd.service there and retry; "+
-		"if only a minority of members still has data, rebuild etcd from that data: clusterctl etcd restore %[1]s --from members; if most hosts are gone, remove them "+
+	do := remedy.Textf("start any stopped etcd.service on the other hosts to regain quorum, then retry; "+
+		"if too few members still have data for a quorum, rebuild etcd from their data: clusterctl etcd restore %[1]s --from members; if most etcd hosts no longer exist, remove them "+
 		"from the spec and restore a backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
 	if !c.Blank[name] {
 		return do
 	}
-	return remedy.Textf("if %[1]s has a copy of its data in a directory %[2]s.*, rename that directory to %[2]s and retry; %[3]s", name, components.EtcdMemberDir, do)
+	return remedy.Textf("if %[1]s has a copy of its data in a directory %[2]s.*, rename that directory to %[2]s and retry; otherwise, %[3]s", name, components.EtcdMemberDir, do)
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.

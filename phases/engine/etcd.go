@@ -82,7 +82,7 @@ func Through(h host.Host, address string) etcdapi.Dial {
 func (e *Env) dialThrough(ctx context.Context, address string) (net.Conn, error) {
 	planes := e.Cluster.Planes(e.Skip)
 	if len(planes) == 0 {
-		return nil, errors.New("no control-plane host is reachable")
+		return nil, errors.New("clusterctl connects to etcd through a control-plane host, and none is reachable")
 	}
 	var errs []error
 	for _, h := range planes {
@@ -140,7 +140,7 @@ func (e *Env) EtcdOn(name string) (etcdapi.Dial, etcdapi.Credentials, error) {
 	}
 	leaf, ok := e.Cluster.Secrets.Leaf(name, pki.APIServerEtcdClient)
 	if !ok {
-		return nil, etcdapi.Credentials{}, fmt.Errorf("no etcd client certificate for %s", name)
+		return nil, etcdapi.Credentials{}, fmt.Errorf("the cluster state has no etcd client certificate for %s", name)
 	}
 	return h.Dial, etcdapi.Credentials{CA: e.Cluster.Secrets.Trusted(pki.EtcdCA), Cert: leaf.CertPEM, Key: leaf.KeyPEM.Reveal()}, nil
 }

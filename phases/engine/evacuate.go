@@ -34,7 +34,7 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 			err = waited.Err
 		}
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node,
-			Text: "stopped waiting for volumes to detach, so pods that use them can take several minutes to start on other nodes", Err: err})
+			Text: "stopped waiting for volumes to detach", Err: fmt.Errorf("%w; pods that use the volumes can take several minutes to start on other nodes", err)})
 	}
 	return context.Cause(ctx)
 }
@@ -162,7 +162,10 @@ func (e *attachedError) Error() string {
 	for i, a := range e.volumes {
 		names[i] = fmt.Sprintf("%s (driver %s)", a.Name, a.Driver)
 	}
-	return "VolumeAttachments still present: " + strings.Join(names, ", ")
+	if len(names) == 1 {
+		return "VolumeAttachment " + names[0] + " still exists"
+	}
+	return "VolumeAttachments " + strings.Join(names, ", ") + " still exist"
 }
 
 // schedule does a step about where pods may go.

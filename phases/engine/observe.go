@@ -114,7 +114,7 @@ func askHosts(ctx context.Context, e *Env, absent map[string]bool, parallel int)
 		if err != nil {
 			out.Errors[h.Name] = err
 			for _, w := range byHost[h.Name] {
-				out.Facts[w.Key()] = resource.Unknown("the host was not reached")
+				out.Facts[w.Key()] = resource.Unknown("the host could not be reached")
 			}
 			return nil
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/phases/apply"
@@ -108,6 +109,7 @@ func (e *Env) keep(ctx context.Context, b plan.Batch, name string) error {
 // or argument costs one restart and no host. The run ends with the cause in any case.
 func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause error, phase string, to event.Sink) error {
 	bad := broken(cause)
+	var outcomes []string
 	for _, name := range b.Hosts {
 		if !b.InterruptsOn(name) || e.Skipped(name) || ctx.Err() != nil {
 			continue
@@ -118,13 +120,17 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 		case slices.Contains(bad, name):
 			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
 				err = &closedError{name, err}
+				outcomes = append(outcomes, "a rollback did not repair "+name)
 			} else {
-				err = fmt.Errorf("after that failure, %s was rolled back and is healthy again; the rollout was stopped", name)
+				outcomes = append(outcomes, name+" was rolled back and is healthy again")
 			}
 		case cause == nil:
 			err = apply.Forget(ctx, h, b.Steps[name])
 		}
 		cause = joined(cause, err)
+	}
+	if len(outcomes) > 0 {
+		return fmt.Errorf("the rollout failed and was stopped; %s\nbefore the rollback: %w", strings.Join(outcomes, "; "), cause)
 	}
 	return cause
 }
@@ -148,7 +154,7 @@ func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b pl
 	}
 	alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
 	if err := health.Wait(ctx, batchGates(e, w, alone), phase, to); err != nil {
-		return At(name, fmt.Errorf("the host was rolled back after that failure but is still unhealthy: %w", err))
+		return fmt.Errorf("after the rollback: %w", At(name, err))
 	}
 	return nil
 }

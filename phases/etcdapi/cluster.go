@@ -189,7 +189,11 @@ type request = func(context.Context, *clientv3.Client) error
 func (c *Cluster) change(ctx context.Context, made func(Members) bool, do request) error {
 	var errs []error
 	for _, end := range c.ordered() {
-		err := c.on(ctx, end, do)
+		sent := false
+		err := c.on(ctx, end, func(ctx context.Context, client *clientv3.Client) error {
+			sent = true
+			return do(ctx, client)
+		})
 		if err == nil {
 			return nil
 		}
@@ -199,7 +203,10 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 		}
 		list, err := c.Agreed(ctx, readTimeout)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("the change might have been applied anyway, but that cannot be checked: %w", err))
+			if sent {
+				errs = append(errs, errors.New("etcd might have applied the request despite the error"))
+			}
+			errs = append(errs, err)
 			break
 		}
 		if made(list) {

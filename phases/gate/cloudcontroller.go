@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/cloudcontroller"
@@ -49,11 +50,16 @@ func explainCloudController(ctx context.Context, e *engine.Env) string {
 			remedy.Textf("check that its pods are running: clusterctl kubectl %s -- get pods --all-namespaces", e.Cluster.Spec.Path))
 	}
 	name, err := cloudLeader(ctx, e)
+	if apierrors.IsNotFound(err) || errors.Is(err, errNoCloudLeader) {
+		return cloudcontroller.AWSName + " should remove the taint, but has no active instance"
+	}
 	if err != nil {
 		return fmt.Sprintf("%s should remove the taint, but its log is unavailable: %v", cloudcontroller.AWSName, err)
 	}
 	return e.LastLines(name, cloudcontroller.AWSName)(ctx)
 }
+
+var errNoCloudLeader = errors.New("no leader is elected")
 
 // cloudLeader is the control plane whose cloud controller leads. Who leads is written down as the host's
 // name and what makes it unique.
@@ -72,7 +78,7 @@ func cloudLeader(ctx context.Context, e *engine.Env) (string, error) {
 		}
 	}
 	if holder == "" {
-		return "", errors.New("no leader is elected")
+		return "", errNoCloudLeader
 	}
-	return "", fmt.Errorf("the leader runs on %s, which is not a reachable control-plane host", holder)
+	return "", fmt.Errorf("its active instance runs on %s, which clusterctl cannot reach", holder)
 }

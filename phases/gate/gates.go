@@ -173,7 +173,7 @@ func nodeReadyGate(e *engine.Env, h inventory.Host) health.Condition {
 func steadyGates(e *engine.Env, h inventory.Host) []health.Condition {
 	units := cluster.Units(e.Cluster, h)
 	return []health.Condition{{
-		Name: "node Ready, units stable", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, units),
+		Name: "node Ready and systemd services stable", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, units),
 		Check: func(ctx context.Context) error {
 			starts, err := askNode(ctx, e, h, units...)
 			return errors.Join(err, engine.Restless(starts))
@@ -196,6 +196,9 @@ func askNode(ctx context.Context, e *engine.Env, h inventory.Host, units ...stri
 	n, err := e.Node(ctx, h.Name)
 	if err == nil {
 		err = kube.NodeReady(n)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, fmt.Errorf("the API server did not respond: %w", err)
 	}
 	if err != nil {
 		return nil, err

@@ -270,11 +270,21 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Our own link to the host may be what is silent.
 		if _, err := within(ctx, func(ctx context.Context) (host.Result, error) { return h.Run(ctx, host.Cmd{Args: []string{"true"}}) }); err != nil {
-			return fmt.Errorf("clusterctl cannot reach %s to test that host's connection to %s: %w", from, addr, err)
+			return fmt.Errorf("cannot test the connection from %s to %s; clusterctl cannot reach %s: %w", from, peerName(e, addr), from, err)
 		}
 		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", reachPatience)
 	}
 	return remedy.With(fmt.Errorf("%s is unreachable from %s: %w", addr, from, err), "open TCP port %s between the two hosts", addr[strings.LastIndex(addr, ":")+1:])
+}
+
+// peerName returns the host with this etcd peer address, or else the address.
+func peerName(e *engine.Env, addr string) string {
+	for _, h := range e.Cluster.Inventory.Hosts {
+		if peerAddress(h) == addr {
+			return h.Name
+		}
+	}
+	return addr
 }
 
 // reachPatience is more than a connection between two control planes takes.

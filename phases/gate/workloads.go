@@ -58,6 +58,7 @@ func Workloads(e *engine.Env, title string, objects []resource.Resource) []healt
 
 func workloadGate(e *engine.Env, title string, read reader, namespace, name string) health.Condition {
 	var before *metav1.Time // of the last refusal when this was asked first: somebody may have mended what led to it
+	var noImage error
 	return health.Condition{Name: title + " available", Timeout: addonTimeout,
 		Check: func(ctx context.Context) error { return available(ctx, e, read, namespace, name) },
 		GiveUp: func(ctx context.Context) error {
@@ -68,9 +69,15 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 			if last.LastTimestamp.After(before.Time) && strings.Contains(last.Message, violates) {
 				return errors.New("the API server rejects the workload's pods")
 			}
-			return hopeless(ctx, e.Kube, read, namespace, name)
+			noImage = hopeless(ctx, e.Kube, read, namespace, name)
+			return noImage
 		},
-		Explain: func(ctx context.Context) string { return explain(ctx, e, read, namespace, name) },
+		Explain: func(ctx context.Context) string {
+			if noImage != nil {
+				return ""
+			}
+			return explain(ctx, e, read, namespace, name)
+		},
 	}
 }
 
@@ -223,7 +230,7 @@ func hopeless(ctx context.Context, api kubernetes.Interface, read reader, namesp
 	for _, p := range podsOf(ctx, api, read, namespace, name) {
 		for _, c := range append(p.Status.InitContainerStatuses, p.Status.ContainerStatuses...) {
 			if wait := c.State.Waiting; wait != nil && slices.Contains([]string{"ErrImageNeverPull", "InvalidImageName"}, wait.Reason) {
-				return fmt.Errorf("pod %s/%s cannot start: %s", namespace, p.Name, wait.Message)
+				return fmt.Errorf("%s cannot pull image %q (%s)", p.Spec.NodeName, c.Image, wait.Reason)
 			}
 		}
 	}

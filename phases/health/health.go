@@ -81,7 +81,7 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 		case !errors.Is(err, context.DeadlineExceeded):
 			reason = err
 		case time.Now().After(deadline): // the last response says more than a check that timed out
-			err = cmp.Or(reason, remedy.With(fmt.Errorf("no response: %w", err), "if the hosts are slow, raise spec.host.timeoutScale"))
+			err = cmp.Or(reason, remedy.With(unanswered(err), "if the hosts are slow, raise spec.host.timeoutScale"))
 		}
 		if err == nil && good.IsZero() {
 			good = time.Now()
@@ -113,6 +113,14 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 	}
 }
 
+// unanswered explains a timeout that has no description of its own.
+func unanswered(err error) error {
+	if err.Error() != context.DeadlineExceeded.Error() {
+		return err
+	}
+	return fmt.Errorf("no response: %w", err)
+}
+
 // over gives the reason to wait no longer for what did not hold because of err; nil to continue.
 func (c Condition) over(ctx context.Context, err error, doubted *time.Time, deadline time.Time) error {
 	if time.Now().After(deadline) {
@@ -123,7 +131,7 @@ func (c Condition) over(ctx context.Context, err error, doubted *time.Time, dead
 	}
 	*doubted = time.Now()
 	if giveUp := check(ctx, c.GiveUp, deadline); giveUp != nil {
-		return fmt.Errorf("%w\nlast check: %w", giveUp, err)
+		return fmt.Errorf("%[2]w; %[1]w", giveUp, err)
 	}
 	return nil
 }

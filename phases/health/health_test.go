@@ -198,7 +198,7 @@ func TestAHopelessConditionIsNotWaitedFor(t *testing.T) {
 		}
 		err := health.Wait(t.Context(), []health.Condition{c}, "nodes", event.Discard)
 		if took := time.Since(began); !errors.Is(err, crash) || !strings.Contains(err.Error(), "gave up after 9s") ||
-			!strings.HasSuffix(err.Error(), "2 times\nlast check: not yet") || took < 9*time.Second || took > 10*time.Second {
+			!strings.HasSuffix(err.Error(), "not yet; kubelet ends and was started again 2 times") || took < 9*time.Second || took > 10*time.Second {
 			t.Errorf("error %v after %v", err, took)
 		}
 	})

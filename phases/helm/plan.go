@@ -82,7 +82,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	charts := &renderer{api: p.API, reader: p.reader(r), release: r}
 	c, err := charts.decide(ctx)
 	if failure, ok := errors.AsType[*ChartError](err); ok && p.mayRenderLater(charts, c) {
-		c.why += "; obsolete objects stay until the next run; the chart will be rendered when this step runs, because rendering fails now: " + strings.TrimSpace(failure.Err.Error())
+		c.why += "; the chart cannot be rendered yet, so this step will retry it and keep obsolete objects until the next run; render error: " + strings.TrimSpace(failure.Err.Error())
 		c.target, r.Unrendered, p.blind = rendering{}, true, true
 	} else if err != nil {
 		return err

@@ -137,8 +137,9 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 		return nil
 	})
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
-		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase, Err: redact(r, errs[i]),
-			Text: fmt.Sprintf("cannot protect the label %s on %s from removal by a manual \"helm upgrade\"", kube.MadeLabel, objects[i].Title())})
+		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase,
+			Text: fmt.Sprintf("cannot reapply the label %s to %s", kube.MadeLabel, objects[i].Title()),
+			Err:  fmt.Errorf("%w; if you run \"helm upgrade\" yourself, Helm might remove the label", redact(r, errs[i]))})
 	}
 }
 
@@ -166,7 +167,7 @@ func (r *renderer) verify(ctx context.Context) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.why != "" {
-		return nil, fmt.Errorf("Helm reported success, but the stored release still differs from the spec (%s)", c.why)
+		return nil, fmt.Errorf("the Helm operation succeeded, but the stored release still differs from the spec (%s)", c.why)
 	}
 	var out []resource.Resource
 	for _, o := range slices.DeleteFunc(c.deployed.objects, selfDeleting) {

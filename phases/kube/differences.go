@@ -60,7 +60,7 @@ func shown(have, want any) string {
 		lines := strings.Split(wanted, "\n")
 		for line := range strings.Lines(is) {
 			if line = strings.TrimSpace(line); line != "" && !slices.ContainsFunc(lines, func(l string) bool { return strings.TrimSpace(l) == line }) {
-				return fmt.Sprintf(" has extra lines in the cluster, starting with %q", line)
+				return fmt.Sprintf(" has the line %q, which is not in the manifest", line)
 			}
 		}
 		return " lacks lines"

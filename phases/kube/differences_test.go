@@ -18,7 +18,7 @@ func TestWhatSomebodyChangedByHandIsNamed(t *testing.T) {
 		text       string
 	}{
 		{"ConfigMap", map[string]any{"Corefile": ".:53 {\n}\ncorp.example.test:53 {\n  forward . 192.0.2.53\n}\n"}, map[string]any{"Corefile": ".:53 {\n}\n"},
-			`data.Corefile has extra lines in the cluster, starting with "corp.example.test:53 {"`},
+			`data.Corefile has the line "corp.example.test:53 {", which is not in the manifest`},
 		{"ConfigMap", map[string]any{"a": "1", "n": int64(4)}, map[string]any{"a": "2", "b": "3", "n": int64(2)}, "data.a is 1; data.b is missing; data.n is 4"},
 		{"Secret", map[string]any{"password": "hunter2"}, map[string]any{"password": "x"}, "data.password differs"},
 	} {

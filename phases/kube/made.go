@@ -254,7 +254,7 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	live, _, err := c.find(ctx, gone)
 	switch {
 	case apierrors.IsNotFound(err):
-		return new(resource.Present("already deleted, but still listed in the inventory ConfigMap " + recordName)), nil
+		return new(resource.Present("the object no longer exists, so only clusterctl's record of it is removed")), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
 		return new(resource.Holding("it might hold data, and clusterctl cannot check: " + cmp.Or(errors.Unwrap(err), err).Error())), nil

@@ -126,7 +126,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
 		return fmt.Errorf("cannot remove the previous CA from the bundle: %w", err)
 	}
-	return errors.New("checking that the previous CA stays removed")
+	return errors.New("verifying the update, which removed the previous CA from the bundle")
 }
 
 // readsTrust reports whether a pod is given the object, as all are that may ask the API.

@@ -132,7 +132,7 @@ func (h *hold) gone() error {
 	return h.err
 }
 
-var errTaken = errors.New("its cluster lock was released")
+var errTaken = errors.New("this run lost its cluster lock")
 
 // answers has the host answer again; it is false when the lock there is lost instead.
 func (h *hold) answers(ctx context.Context) bool {

@@ -81,8 +81,8 @@ type LostError struct{ Err error }
 // Error says what became of the lock, and what to do next.
 func (e *LostError) Error() string {
 	if errors.Is(e.Err, errTaken) {
-		return fmt.Sprintf("the run stopped because %v; %s", e.Err,
-			remedy.Text("when no other run is changing the cluster, run the same command again to continue"))
+		return fmt.Sprintf("%v and stopped; %s", e.Err,
+			remedy.Text("make sure that no other run is changing the cluster; then run the same command again to continue"))
 	}
 	again := remedy.Text("when the connection is restored, run the same command again to continue")
 	if errors.Is(e.Err, errNotReacquired) {

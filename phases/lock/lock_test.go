@@ -367,7 +367,7 @@ func TestBreakTakesTheLockFromItsOwner(t *testing.T) {
 	if err := Break(t.Context(), h, owner, p.options()); err != nil {
 		t.Fatal(err)
 	}
-	if err := lost(t, ctx); !strings.HasSuffix(err.Error(), "; when no other run is changing the cluster, run the same command again to continue") {
+	if err := lost(t, ctx); !strings.HasSuffix(err.Error(), "; make sure that no other run is changing the cluster; then run the same command again to continue") {
 		t.Errorf("the owner is told %v", err)
 	}
 	take(t, kim, p.options(), h)

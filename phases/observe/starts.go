@@ -37,7 +37,7 @@ const tick = 10 * time.Millisecond
 func Starts(ctx context.Context, h host.Host, names ...string) (map[string]Start, error) {
 	out, err := h.Run(ctx, host.Cmd{Args: append([]string{"sh", "-c", StartsScript, "starts"}, names...), Root: true}) // /proc may hide processes of others
 	if err != nil {
-		return nil, fmt.Errorf("cannot query unit start times: %w", err)
+		return nil, fmt.Errorf("cannot query systemd on the host: %w", err)
 	}
 	return ReadStarts(string(out.Stdout)), nil
 }

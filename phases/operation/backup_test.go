@@ -222,7 +222,7 @@ func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 // TestAQuorumIsLostWhereNobodyKnowsALeader, and not where members are out of reach from here alone.
 func TestAQuorumIsLostWhereNobodyKnowsALeader(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members, 1 healthy: etcd has a leader, but the other members could not be checked",
+	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members: 1 healthy, 2 could not be checked; etcd has a leader",
 		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: to keep quorum, at most 1 may fail"} {
 		if got := quorum(list); got != want {
 			t.Errorf("got %q, want %q", got, want)

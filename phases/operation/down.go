@@ -88,12 +88,12 @@ func (o *Operation) vacant(ctx context.Context) error {
 		}
 		found, err := observe.Whose(ctx, handle)
 		if err == nil && found.Owner(resource.Claim{}) != observe.Nobody {
-			err = fmt.Errorf("%s: the host is part of a cluster and was left unchanged", h.Name)
+			err = fmt.Errorf("%s: left unchanged, because clusterctl needs the state to verify that the host belongs to cluster %s", h.Name, o.Spec.Metadata.Name)
 		}
 		return err
 	})
 	if err != nil {
-		return remedy.With(fmt.Errorf("cluster %s has no state in %v\n%w", o.Spec.Metadata.Name, o.State, err), "restore the cluster state from a copy, and run \"down\" again")
+		return remedy.With(fmt.Errorf("cannot delete cluster %s: its state is missing from %v\n%w", o.Spec.Metadata.Name, o.State, err), "restore the cluster state from a copy, and run \"down\" again")
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func TestWithoutItsKeysAClusterIsNotTakenForGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := o.Down(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "the host is part of a cluster") || !strings.HasSuffix(err.Error(), "; restore the cluster state from a copy, and run \"down\" again") {
+	if err == nil || !strings.Contains(err.Error(), "needs the state to verify that the host belongs to cluster") || !strings.HasSuffix(err.Error(), "; restore the cluster state from a copy, and run \"down\" again") {
 		t.Errorf("down: error %v", err)
 	}
 	if len(hosts.Done()) > 0 || !o.State.Exists() {

@@ -169,7 +169,7 @@ func quorum(l etcdapi.Members) string {
 	case l.Lost():
 		return fmt.Sprintf("%s, %d healthy: the quorum is lost, so etcd rejects writes", members, alive)
 	case spare < 0:
-		return fmt.Sprintf("%s, %d healthy: etcd has a leader, but the other members could not be checked", members, alive)
+		return fmt.Sprintf("%s: %d healthy, %d could not be checked; etcd has a leader", members, alive, len(l.Voters())-alive)
 	case spare == 0:
 		return fmt.Sprintf("%s, %d healthy: no failure can be tolerated", members, alive)
 	}
@@ -252,6 +252,9 @@ func claimExternalEtcd(ctx context.Context, e *engine.Env) error {
 	external := e.Cluster.Spec.Spec.Etcd.External
 	if external == nil {
 		return nil
+	}
+	if len(e.Cluster.Planes(e.Skip)) == 0 {
+		return fmt.Errorf("cannot reserve key prefix %s in the external etcd: clusterctl connects to etcd through a control-plane host, and none is reachable", external.Prefix)
 	}
 	dial, cred, err := e.EtcdOn(e.EtcdNames()[0])
 	if err == nil {

@@ -46,8 +46,8 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 			}
 		}
 		if by := takers(c, l); len(by) > 0 && c.Spec.Spec.Provider.Local != nil {
-			return remedy.Refuse("%s: new host %s has the same address as %s, which is still in the cluster; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
-				remedy.Textf("take the new host out of the spec and run \"up\", which removes %s; then add the new host back and run \"up\" again", l.Host.Name))
+			return remedy.Refuse("%s: new host %s has the same address as %s, which is no longer in the spec but is still in the cluster; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
+				remedy.Textf("to remove %s first, run \"up\" without the new host in the spec; then add the new host back and run \"up\" again", l.Host.Name))
 		}
 	}
 	if len(missing) > 0 {

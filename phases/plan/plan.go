@@ -102,7 +102,7 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	case !fact.Active:
 		return Start, "not running"
 	case fact.Digest == resource.Touched:
-		return Restart, "its files changed, and it was last started outside clusterctl"
+		return Restart, "its files changed, and the running process may not have loaded the changes"
 	case fact.Digest == resource.OtherProgram:
 		return Restart, "it runs " + fact.Detail + ", not the binary that its unit file specifies"
 	case fact.Digest != r.Digest():

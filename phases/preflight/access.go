@@ -28,7 +28,7 @@ func reachable(in Input) []Finding {
 			continue
 		}
 		if err == nil {
-			err = errors.New("the host was not probed")
+			err = errors.New("the host's state is unknown, because clusterctl collected no information from it")
 		}
 		f := refusal(h.Name, err, "check that the host is running and reachable over SSH")
 		if in.ClusterUID != "" && in.gone(err) {
@@ -139,10 +139,13 @@ func forbidden(f observe.Forwarding) []Finding {
 		return failure(remedy.Textf("set %s %s in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd", s[0], s[1]), message, fmt.Sprintf("%s %s (%s)", s[0], f.Value, at))
 	}
 	if at == "" {
-		at = "authorized_keys, or the certificate"
+		at = "authorized_keys"
 	}
-	return failure("in the SSH key's options, add \"port-forwarding\" after \"restrict\", and remove \"no-port-forwarding\" and \"permitopen\"", message,
-		"the SSH key's options forbid forwarding ("+at+")")
+	do := remedy.Textf("in %s, add \"port-forwarding\" after \"restrict\", and remove \"no-port-forwarding\" and \"permitopen\"", at)
+	if f.Where == "" {
+		do = remedy.Textf("%s; if you log in with an SSH certificate, request one that permits port forwarding", do)
+	}
+	return failure(do, "the SSH key's options forbid TCP forwarding, which clusterctl needs to reach the API server and etcd")
 }
 
 // address: certificates, member URLs and node addresses all hold the one cluster address, so the

@@ -140,7 +140,7 @@ func TestAccess(t *testing.T) {
 		}, []found{{"cp1", "reachable", SeverityError, []string{"login as root refused", "add the key"}}}},
 		{"answer cut short", lost("cp1", errors.New("cp1: the response was truncated")), []found{{"cp1", "reachable", SeverityError, []string{"truncated"}}}},
 		{"nobody asked", func(in *Input) { delete(in.Reports, "cp1") },
-			[]found{{"cp1", "reachable", SeverityError, []string{"not probed", "check that the host is running and reachable over SSH"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"state is unknown", "check that the host is running and reachable over SSH"}}}},
 		{"sudo wants a password on all hosts at once", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, sudo)(in)
@@ -152,7 +152,9 @@ func TestAccess(t *testing.T) {
 			r.Forwarding = []observe.Forwarding{{Setting: "allowtcpforwarding", Value: "no", Where: "/etc/ssh/sshd_config.d/00-hard.conf:1"}}
 		}), w1Error("forwarding", "AllowTcpForwarding no (/etc/ssh/sshd_config.d/00-hard.conf:1)", "set AllowTcpForwarding local in the sshd configuration and run: systemctl reload ssh || systemctl reload sshd")},
 		{"the key is restricted", onW1(func(r *observe.Report) { r.Forwarding = []observe.Forwarding{{Setting: "key"}} }),
-			w1Error("forwarding", "the SSH key's options", "add \"port-forwarding\" after \"restrict\"")},
+			w1Error("forwarding", "the SSH key's options",
+				"in authorized_keys, add \"port-forwarding\" after \"restrict\", and remove \"no-port-forwarding\" and \"permitopen\"",
+				"; if you log in with an SSH certificate, request one that permits port forwarding")},
 		{"an API that is down is no host", func(in *Input) { in.Errors[""] = errors.New("query the API: refused") }, nil},
 	})
 }

@@ -86,5 +86,10 @@ func withoutDropIn(d observe.DropIn) remedy.Text {
 		dir := path.Join(components.UnitDir, u+".d")
 		hide = append(hide, fmt.Sprintf("mkdir -p %s && ln -s /dev/null %s/%s", dir, dir, name))
 	}
-	return remedy.Textf("run on the host: %s && systemctl daemon-reload", strings.Join(hide, " && "))
+	last := len(d.Units) - 1
+	units := d.Units[last]
+	if last > 0 {
+		units = strings.Join(d.Units[:last], ", ") + " and " + units
+	}
+	return remedy.Textf("to disable that file for %s only, run on the host: %s && systemctl daemon-reload", units, strings.Join(hide, " && "))
 }

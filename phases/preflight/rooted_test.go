@@ -60,7 +60,7 @@ func TestWhatOthersLeftOnAHostIsFoundThere(t *testing.T) {
 			[]string{"chain FORWARD in table ip filter"}},
 		{"proxy", "/etc/systemd/system/service.d/proxy.conf", "[Service]\nEnvironmentFile = -" + dir + "/we*",
 			"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/proxy.conf && systemctl daemon-reload",
-			[]string{"/etc/systemd/system/service.d/proxy.conf sets an HTTP proxy for all services"}},
+			[]string{"/etc/systemd/system/service.d/proxy.conf sets an HTTP proxy for all services", "to disable that file for kubelet.service only, run on the host: "}},
 		{"static-pods", "/etc/kubernetes/manifests/vip.yaml", "kind: Pod\n", "", []string{"keepalived"}},
 	} {
 		files := maps.Clone(harmless)

@@ -48,7 +48,14 @@ func nodeReady(n corev1.Node) bool {
 
 func (p *path) containers(ctx context.Context, pod corev1.Pod) error {
 	if st := pod.Status; st.Phase == corev1.PodFailed && st.Reason != "" { // Evicted and the like: no container's doing
-		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s was terminated: %s: %s", pod.Name, st.Reason, st.Message)
+		what := "was terminated with reason " + st.Reason
+		if st.Reason == "Evicted" {
+			what = "was evicted"
+		}
+		if why := strings.TrimRight(st.Message, ". "); why != "" {
+			what += " (" + why + ")"
+		}
+		return faultf(kubelet, p.describe("pod/"+pod.Name), "pod %s %s", pod.Name, what)
 	}
 	for _, s := range pod.Status.InitContainerStatuses {
 		if err := p.container(ctx, pod, s); err != nil {
@@ -127,6 +134,8 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 	if s.State.Running != nil {
 		text = fmt.Sprintf("pod %s: container %s has restarted %s (last exit code: %d, reason: %s)", pod.Name, s.Name,
 			times(s.RestartCount), ended.ExitCode, ended.Reason)
+	} else if ended.Reason == "StartError" {
+		text = fmt.Sprintf("pod %s: container %s cannot start", pod.Name, s.Name)
 	}
 	if ended.Message != "" {
 		text += ": " + strings.TrimSpace(ended.Message)
@@ -147,8 +156,7 @@ func (p *path) crashed(ctx context.Context, pod corev1.Pod, s corev1.ContainerSt
 		text += "\nlast log lines:\n" + log
 	}
 	if lacksToken(pod, s.Name, text+log) {
-		return faultf(itself, remedy.Textf("set automountServiceAccountToken: true in the pod template: clusterctl kubectl %s -- %s",
-			p.Spec, p.edit(pod)), "%s", text)
+		return faultf(itself, p.change(pod, "to mount the service account token, set automountServiceAccountToken to true in the pod spec"), "%s", text)
 	}
 	return faultf(itself, p.afterCrash(pod, s.Name, ended, previous), "%s", text)
 }
@@ -172,7 +180,7 @@ func (p *path) afterCrash(pod corev1.Pod, name string, end *corev1.ContainerStat
 	case starved && more != "":
 		return more
 	case end.Reason == "StartError":
-		return remedy.Textf("correct the container's command or image: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod))
+		return p.change(pod, "correct the container's command or image")
 	case previous:
 		return p.logs(pod, name, " --previous")
 	}
@@ -237,15 +245,18 @@ func (p *path) notPulled(pod corev1.Pod, s corev1.ContainerStatus) error {
 	case says("x509: certificate signed by unknown authority"):
 		do = remedy.Textf("set caPath in spec.registries to the registry's CA, and run: clusterctl up %s", p.Spec)
 	case says("unauthorized", "authorization failed", "403 Forbidden", "401 Unauthorized"):
-		do = remedy.Textf("correct the image name or add a pull secret; list the Secrets: clusterctl kubectl %s -- get secrets -n %s",
+		do = remedy.Textf("correct the image name, or add an image pull secret; to list the existing Secrets, run: clusterctl kubectl %s -- get secrets -n %s",
 			p.Spec, pod.Namespace)
 	case says("not found", "manifest unknown"), s.State.Waiting.Reason == "InvalidImageName":
 		do = remedy.Textf("correct the name of the image: clusterctl kubectl %s -- set image %s -n %s %s=IMAGE",
 			p.Spec, p.template(pod), pod.Namespace, s.Name)
 	}
-	return faultf(by, do, "pod %s: container %s cannot pull its image: %s", pod.Name, s.Name,
-		cmp.Or(why, s.State.Waiting.Reason))
+	return faultf(by, do, "pod %s: container %s cannot pull image %q: %s", pod.Name, s.Name, s.Image,
+		cmp.Or(pullPrefix.ReplaceAllString(why, ""), s.State.Waiting.Reason))
 }
+
+// pullPrefix matches the start of a pull error, which only repeats that the pull failed.
+var pullPrefix = regexp.MustCompile(`^((Back-off pulling|failed to pull( and unpack)?) image "[^"]*": |ErrImagePull: )+`)
 
 // template names what a pod is made from, as an argument of kubectl: itself where nothing makes it.
 func (p *path) template(pod corev1.Pod) string {
@@ -267,6 +278,16 @@ func (p *path) edit(pod corev1.Pod) string {
 	return "edit " + from + " -n " + pod.Namespace
 }
 
+// change adds the command that applies a change to a pod's spec.
+func (p *path) change(pod corev1.Pod, what remedy.Text) remedy.Text {
+	command := p.edit(pod)
+	if strings.HasPrefix(command, "replace ") {
+		return remedy.Textf("%s; then recreate %s from your corrected manifest file: clusterctl kubectl %s -- %s",
+			what, p.template(pod), p.Spec, command)
+	}
+	return remedy.Textf("%s; to edit the workload, run: clusterctl kubectl %s -- %s", what, p.Spec, command)
+}
+
 // missingKey is what the kubelet says of a key that is not there (Kubernetes, pkg/kubelet/kubelet_pods.go).
 var missingKey = regexp.MustCompile(`couldn't find key \S+ in (ConfigMap|Secret) \S+/(\S+)`)
 
@@ -280,8 +301,8 @@ func (p *path) unconfigured(pod corev1.Pod, why string) error {
 	says := func(part string) bool { return strings.Contains(strings.ToLower(why), part) }
 	switch m := missingKey.FindStringSubmatch(why); {
 	case asRoot.MatchString(why):
-		do = remedy.Textf("in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false: clusterctl kubectl %s -- %s",
-			p.Spec, p.edit(pod))
+		do = p.change(pod, "in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false")
+		why = strings.Replace(why, "container has runAsNonRoot and image will run as root", "runAsNonRoot is true, but the image runs as root", 1)
 	case m != nil:
 		do = remedy.Textf("add the key or correct its name; list the keys: clusterctl kubectl %s -- describe %s %s -n %s",
 			p.Spec, strings.ToLower(m[1]), m[2], pod.Namespace)

@@ -41,7 +41,7 @@ func TestClaimsWithoutAVolumeAreNamedWithWhatTheyWaitFor(t *testing.T) {
 			broken: func(s *shop) { s.claims(nil, "") },
 			step:   "volumes", component: storage,
 			seen:   `PVC "data" is pending: the cluster has no StorageClass`,
-			remedy: classes,
+			remedy: "to install a storage provisioner, set spec.addons.storage and run: clusterctl up dev.yaml",
 		},
 		"no default": {
 			broken: func(s *shop) { s.claims(nil, storagev1.VolumeBindingImmediate) },
@@ -234,14 +234,15 @@ func TestAnImageThatIsNotPulledIsNamedWithWhatTheRegistrySays(t *testing.T) {
 		"no login": {
 			broken: pull("pull access denied, repository does not exist or may require authorization: authorization failed: no basic auth credentials"),
 			step:   "containers", component: registry,
-			remedy: "correct the image name or add a pull secret; list the Secrets: clusterctl kubectl dev.yaml -- get secrets -n shop",
+			remedy: "correct the image name, or add an image pull secret; to list the existing Secrets, run: clusterctl kubectl dev.yaml -- get secrets -n shop",
 		},
 	})
 }
 
 func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 	const describe = "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop"
-	const otherUser = "in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false: clusterctl kubectl dev.yaml -- "
+	const otherUser = "in the securityContext, either set runAsUser to a non-root UID, or set runAsNonRoot to false"
+	const edit = "; to edit the workload, run: clusterctl kubectl dev.yaml -- edit deployment/web -n shop"
 	crash := func(reason string, code int32) func(*shop) {
 		return func(s *shop) {
 			s.waits("CrashLoopBackOff", "back-off 5m0s restarting failed container=web pod=web-7d9c5_shop(4fd0)")
@@ -276,7 +277,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.pod.Status.ContainerStatuses[0].LastTerminationState.Terminated.Message = "unable to start container process: container init was OOM-killed (memory limit too low?)"
 			},
 			step: "containers", component: itself,
-			seen:   "exit code: 128, reason: StartError): unable to start",
+			seen:   "container web cannot start: unable to start",
 			remedy: "raise the memory limit: clusterctl kubectl dev.yaml -- set resources deployment/web -n shop -c web --limits=memory=512Mi",
 		},
 		"no such command": {
@@ -286,7 +287,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   `exec: "/nope": stat /nope: no such file or directory`,
-			remedy: "correct the container's command or image: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
+			remedy: "correct the container's command or image" + edit,
 		},
 		"without a token": {
 			broken: func(s *shop) {
@@ -295,7 +296,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   "serviceaccount/token: no such file",
-			remedy: "set automountServiceAccountToken: true in the pod template: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
+			remedy: "to mount the service account token, set automountServiceAccountToken to true in the pod spec" + edit,
 		},
 		"killed by its probe": {
 			broken: func(s *shop) {
@@ -336,7 +337,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 			},
 			step: "containers", component: itself,
 			seen:   "runAsUser breaks non-root policy",
-			remedy: otherUser + "edit deployment/web -n shop",
+			remedy: otherUser + edit,
 		},
 		"root by its image, asked for the pod": {
 			target: "po/shop/web-7d9c5",
@@ -344,7 +345,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.waits("CreateContainerConfigError", `container has runAsNonRoot and image will run as root (pod: "web-7d9c5_shop(4fd0)", container: web)`)
 			},
 			step: "containers", component: itself,
-			remedy: otherUser + "edit deployment/web -n shop",
+			remedy: otherUser + edit,
 		},
 		"a user with a name, in a pod that nothing makes": {
 			target: "po/shop/secret-1",
@@ -354,7 +355,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 				s.pod.Name, s.pod.Labels = "secret-1", nil
 			},
 			step: "containers", component: itself,
-			remedy: otherUser + "replace --force -n shop -f MANIFEST",
+			remedy: otherUser + "; then recreate pod/secret-1 from your corrected manifest file: clusterctl kubectl dev.yaml -- replace --force -n shop -f MANIFEST",
 		},
 		"a path that is none": {
 			broken: func(s *shop) {
@@ -451,7 +452,7 @@ func TestContainersThatDoNotRunSayWhy(t *testing.T) {
 					Message: "The node was low on resource: memory."}
 			},
 			step: "containers", component: kubelet,
-			seen:   "was terminated: Evicted: The node was low on resource: memory.",
+			seen:   "was evicted (The node was low on resource: memory)",
 			remedy: describe,
 		},
 	})
@@ -607,7 +608,7 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 			broken: func(s *shop) { s.closed = map[string]error{far: errRefused, near: errRefused} },
 			step:   "network", component: itself,
 			seen:   "cannot connect to port 8080 of pod web-7d9c5: ssh: rejected",
-			remedy: "read the full log: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
+			remedy: "check the log to see whether the container listens on that port: clusterctl kubectl dev.yaml -- logs -n shop web-7d9c5 -c web",
 		},
 		"pod network": {
 			broken: func(s *shop) { s.closed = map[string]error{far: errRefused} },
@@ -656,7 +657,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "reachable from the pod's own node: port 8080 of web-7d9c5; NetworkPolicy friends restricts access from other nodes" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5 is reachable from the pod's own node; NetworkPolicy friends blocked the test from another node" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }

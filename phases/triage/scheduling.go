@@ -54,9 +54,11 @@ func (p *path) claim(ctx context.Context, pod corev1.Pod, name string) error {
 		return nil
 	}
 	if why := p.all.classless(c); why != "" {
-		return faultf(storage,
-			remedy.Textf("list the storage classes: clusterctl kubectl %s -- get storageclasses", p.Spec),
-			"PVC %q is pending: %s", name, why)
+		do := remedy.Textf("list the storage classes: clusterctl kubectl %s -- get storageclasses", p.Spec)
+		if c.Spec.StorageClassName == nil && len(p.all.Classes) == 0 {
+			do = remedy.Textf("to install a storage provisioner, set spec.addons.storage and run: clusterctl up %s", p.Spec)
+		}
+		return faultf(storage, do, "PVC %q is pending: %s", name, why)
 	}
 	if p.all.waitsForPod(c) {
 		return nil

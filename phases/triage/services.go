@@ -178,8 +178,12 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		}
 	}
 	if p.guarded != "" {
-		return fmt.Sprintf("reachable from the pod's own node: %s; NetworkPolicy %s restricts access from other nodes",
-			firstOf(answered), p.guarded), nil
+		verb := "is"
+		if len(answered) > 1 {
+			verb = "are"
+		}
+		return fmt.Sprintf("%s %s reachable from the pod's own node; NetworkPolicy %s blocked the test from another node",
+			firstOf(answered), verb, p.guarded), nil
 	}
 	return cmp.Or(firstOf(answered), "not tested: no Service or container declares a TCP port"), nil
 }
@@ -291,8 +295,9 @@ func (p *path) deaf(pod corev1.Pod, port int32, why error) error {
 				"cannot connect to pod %s on port %d, the target port of Service %s: %v", pod.Name, port, s.Name, why)
 		}
 	}
-	return faultf(itself, p.logs(pod, pod.Spec.Containers[0].Name, ""), "cannot connect to port %d of pod %s: %v",
-		port, pod.Name, why)
+	do := remedy.Textf("check the log to see whether the container listens on that port: clusterctl kubectl %s -- logs -n %s %s -c %s",
+		p.Spec, pod.Namespace, pod.Name, pod.Spec.Containers[0].Name)
+	return faultf(itself, do, "cannot connect to port %d of pod %s: %v", port, pod.Name, why)
 }
 
 // guards returns the NetworkPolicies that say who may connect to a pod.

@@ -85,9 +85,15 @@ func judgeStuck(spec string, stuck []drain.Pod) []finding.Finding {
 	for _, p := range stuck {
 		names = append(names, fmt.Sprintf("%s/%s (%s)", p.Namespace, p.Name, p.Why))
 	}
-	return warning("drains", names,
-		remedy.Textf("manage these pods with a controller, or relax their PodDisruptionBudgets; list the budgets: clusterctl kubectl %s -- get pdb -A", spec),
-		"pod", "that cannot be evicted")
+	const manage remedy.Text = "manage each standalone pod with a controller such as a Deployment, or delete the pod before a drain"
+	do := remedy.Textf("change the PodDisruptionBudgets to allow evictions; list the budgets: clusterctl kubectl %s -- get pdb -A", spec)
+	switch {
+	case !slices.ContainsFunc(stuck, func(p drain.Pod) bool { return !p.Unmanaged() }):
+		do = manage
+	case slices.ContainsFunc(stuck, drain.Pod.Unmanaged):
+		do = remedy.Textf("%s; %s", manage, do)
+	}
+	return warning("drains", names, do, "pod", "would block a node drain")
 }
 
 // seeWhy has one command tell why an object does not work.

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/utils/ptr"
 
+	"clusterctl/phases/drain"
 	"clusterctl/phases/finding"
 )
 
@@ -42,8 +43,8 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 			Message: "100 Services whose selector matches no pod: shop/w00, shop/w01, shop/w02, and 97 more",
 			Remedy:  "compare their selectors with the pods' labels: clusterctl kubectl dev.yaml -- get pods -A --show-labels"},
 		{Check: "drains",
-			Message: "100 pods that cannot be evicted: shop/w00 (PodDisruptionBudget shop/w00 never allows the pod to be evicted, because the budget requires 1 of 1 pods to be healthy (currently healthy: 1)), ",
-			Remedy:  "manage these pods with a controller, or relax their PodDisruptionBudgets; list the budgets: clusterctl kubectl dev.yaml -- get pdb -A"},
+			Message: "100 pods would block a node drain: shop/w00 (PodDisruptionBudget shop/w00 never allows the pod to be evicted, because the budget requires 1 of 1 pods to be healthy (currently healthy: 1)), ",
+			Remedy:  "change the PodDisruptionBudgets to allow evictions; list the budgets: clusterctl kubectl dev.yaml -- get pdb -A"},
 		{Check: "replicas", Message: "100 workloads with a single replica (unavailable during a node drain): shop/w00, ",
 			Remedy: "add a second replica if the workload supports it: clusterctl kubectl dev.yaml -- scale deployment/w00 -n shop --replicas=2"},
 		{Check: "requests",
@@ -55,6 +56,18 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 			b.Message) && a.Remedy == b.Remedy
 	}) {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestTheDrainRemedyMatchesTheCause(t *testing.T) {
+	const manage = "manage each standalone pod with a controller such as a Deployment, or delete the pod before a drain"
+	stuck := []drain.Pod{{Namespace: "shop", Name: "debug", Why: "the pod has no controller to recreate it"}}
+	if got := judgeStuck("dev.yaml", stuck); len(got) != 1 || got[0].Remedy != manage {
+		t.Errorf("standalone pod: %+v", got)
+	}
+	stuck = append(stuck, drain.Pod{Namespace: "shop", Name: "db-0", Why: "budget"})
+	if got := judgeStuck("dev.yaml", stuck); len(got) != 1 || !strings.HasPrefix(string(got[0].Remedy), manage+"; change the PodDisruptionBudgets") {
+		t.Errorf("both causes: %+v", got)
 	}
 }
 

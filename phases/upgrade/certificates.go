@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/phases/finding"
+	"clusterctl/provision/remedy"
 )
 
 // Soak is how long an upgrade may take with all that people wait for in it: no certificate may end
@@ -22,7 +23,7 @@ type Certificate struct {
 	LeftOut   bool // this run leaves its host as it is
 }
 
-func (c Certificate) finding() finding.Finding {
+func (c Certificate) finding(spec string) finding.Finding {
 	f := finding.Finding{Host: c.Host, Check: "certificates", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("certificate %s (%s) expires %s",
 			c.Name, strings.Join(c.Files, ", "), c.End.UTC().Format("2006-01-02 15:04 MST"))}
@@ -35,7 +36,7 @@ func (c Certificate) finding() finding.Finding {
 		f.Remedy = "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate SPEC --ca NAME"
 	case c.LeftOut:
 		f.Message += "; this run will not renew it, because the host is unreachable or excluded"
-		f.Remedy = "renew it before you upgrade, without changing spec.kubernetes.version: clusterctl up SPEC"
+		f.Remedy = remedy.Textf("restore access to the host if it is unreachable; then renew the certificate before the upgrade, with the old Kubernetes version still in the spec: clusterctl up %s", spec)
 	}
 	return f
 }

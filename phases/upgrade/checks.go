@@ -42,7 +42,7 @@ type API struct {
 func Check(to string, s Seen) []finding.Finding {
 	out := s.members()
 	for _, c := range s.Ending {
-		out = append(out, c.finding())
+		out = append(out, c.finding(s.Spec))
 	}
 	out = append(out, s.deprecated(to)...)
 	for _, a := range s.Custom {

@@ -280,7 +280,7 @@ func (r Request) withEtcd(have *version.Version) remedy.Text {
 			return toVersion(v)
 		}
 	}
-	return "use the same release of this tool that last upgraded etcd"
+	return "use a newer release of clusterctl"
 }
 
 // firstTo36 is the first etcd 3.5 that etcd 3.6 can follow (etcd, "Upgrade etcd from v3.5 to v3.6").
@@ -301,7 +301,7 @@ func (r Request) etcd(members []seen, stops []string) []string {
 		return []string{fmt.Sprintf("cannot upgrade with rollback support: emulating v%s requires etcd v%s, but %s; etcd cannot be downgraded; to upgrade without rollback support, %s",
 			r.To.Emulated(), to, high, dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
-		return []string{fmt.Sprintf("%s, but the target release has etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
+		return []string{fmt.Sprintf("%s, but this clusterctl would install etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
 	case to.LessThan(high.v) && !r.Older:
 		return []string{fmt.Sprintf("%s, but the target release has the older etcd v%s; %s", high, to, r.older())}
 	case release.Minor(to) > release.Minor(low.v)+1:

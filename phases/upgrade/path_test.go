@@ -89,7 +89,7 @@ func TestWaysThatAreClosed(t *testing.T) {
 			"cannot downgrade to v1.33.9: cp-2 runs kube-scheduler v1.34.2; an older minor version might be unable to read the objects in etcd; set spec.kubernetes.version: v1.34.2"},
 		"a kubelet that is newer": {upgrade.Request{Running: with(base(), "w-1", "kubelet", "v1.35.0"), To: of("v1.34.2", "v3.6.40")}, "w-1 runs kubelet v1.35.0"},
 		"etcd back": {upgrade.Request{Running: live("v1.33.4", "v3.7.40"), To: of("v1.34.2", "v3.6.40")},
-			"etcd cannot be downgraded to an older minor version; use the same release of this tool that last upgraded etcd"},
+			"etcd cannot be downgraded to an older minor version; use a newer release of clusterctl"},
 		"etcd older patch":         {upgrade.Request{Running: live("v1.33.4", "v3.6.41"), To: of("v1.34.2", "v3.6.40")}, "has the older etcd v3.6.40"},
 		"etcd two minors":          {upgrade.Request{Running: live("v1.33.4", "v3.5.30"), To: of("v1.34.2", "v3.7.40")}, "etcd must be upgraded one minor version at a time"},
 		"etcd from an early 3.5":   {upgrade.Request{Running: live("v1.33.4", "v3.5.25"), To: of("v1.34.2", "v3.6.40")}, "only from v3.5.26 or later"},

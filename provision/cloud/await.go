@@ -82,7 +82,10 @@ func works(ctx context.Context, h host.Host, role inventory.Role) error {
 		cmd.Args = []string{"mountpoint", "-q", layout.EtcdMount}
 	}
 	_, err := h.Run(ctx, cmd)
-	if _, ok := errors.AsType[*host.ExitError](err); ok && role != inventory.Worker {
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && role != inventory.Worker {
+		if exit.Said() == "" {
+			return fmt.Errorf("the etcd disk is not mounted at %s", layout.EtcdMount)
+		}
 		return fmt.Errorf("%s is not mounted: %w", layout.EtcdMount, err)
 	}
 	return err
@@ -103,7 +106,7 @@ func until(ctx context.Context, name, what string, to event.Sink, holds func(con
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("%s: %w while waiting for %q: %w", name, context.Cause(ctx), "host "+what, err)
+			return fmt.Errorf("%s: %w while waiting until the host %s; %w", name, context.Cause(ctx), what, err)
 		}
 	}
 }
@@ -212,8 +215,8 @@ func (p *Provider) learn(
 	}
 	address := knownhosts.Normalize(net.JoinHostPort(h.SSH.Address, strconv.Itoa(h.SSH.Port)))
 	if err != nil {
-		return remedy.With(fmt.Errorf("%s presented the host key %s, which could not be verified; %w", h.Name, describe(key), err),
-			"if the machine's console shows the fingerprint of the presented key, trust that key: echo '%s' >>'%s'",
+		return remedy.With(fmt.Errorf("cannot verify the SSH host key of %s (%s); %w", h.Name, describe(key), err),
+			"if the machine's console shows the same fingerprint, trust the key: echo '%s' >>'%s'",
 			hostKeyLine(address, key, id), p.knownHostsPath())
 	}
 	p.opts.Log.Debug("host key learned", "host", h.Name, "key", ssh.FingerprintSHA256(key))
@@ -236,7 +239,7 @@ func isExit(err error) bool {
 // prove says why proofs, the content of a machine's layout.ProofsPath, do not hold for a host key.
 func prove(key ssh.PublicKey, nonce, proofs string) error {
 	if nonce == "" {
-		return errors.New("the cluster state has no verification data for the machine, which was created by an older clusterctl release or with another state directory")
+		return errors.New("the cluster state has no record to check the key against, because the machine was created by an older clusterctl or with another state directory")
 	}
 	var others []string
 	for line := range strings.Lines(proofs) {

@@ -118,7 +118,7 @@ func TestSomebodyInBetweenIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, says := newContact(t, true, func(contact *contact) (string, bool) { return c.answer(contact), true }), c.says
-			err, shown := c.begin(t), "presented the host key "+describe(c.server.HostKeys()[0])
+			err, shown := c.begin(t), " ("+describe(c.server.HostKeys()[0])+"); "
 			if err == nil || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), shown) {
 				t.Errorf("got %v", err)
 			}
@@ -138,7 +138,7 @@ func TestAMachineWithoutASecretIsForAPersonToJudge(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "older clusterctl") || c.knows(t) {
 		t.Fatalf("got %v", err)
 	}
-	_, command, ok := strings.Cut(err.Error(), "if the machine's console shows the fingerprint of the presented key, trust that key: ")
+	_, command, ok := strings.Cut(err.Error(), "if the machine's console shows the same fingerprint, trust the key: ")
 	if out, err := exec.CommandContext(t.Context(), "sh", "-c", command).CombinedOutput(); !ok || err != nil {
 		t.Fatalf("%s: %v %s", command, err, out)
 	}

@@ -79,7 +79,7 @@ func kindOf(s *spec.Cluster) (kind, error) {
 			words: vsphere.Words(), sought: vsphere.Sought, program: vsphere.Program, place: vsphere.Place,
 		}, nil
 	}
-	return kind{}, errors.New("this operation requires spec.provider to be aws, gcp or vsphere")
+	return kind{}, errors.New("internal error: tried to manage cloud resources, but spec.provider is not aws, gcp or vsphere")
 }
 
 // textOf finds a text in inputs; a number in the path is an index of a list.

@@ -83,7 +83,7 @@ func (p *Provider) containerState(ctx context.Context, l layout, host string) (*
 		Init int `json:"init_process_pid"`
 	}
 	if err := json.Unmarshal(data, &record); err != nil || record.Init == 0 {
-		return nil, errors.Join(errors.New("cannot find the host's init process: the container's state.json has no process ID"), err)
+		return nil, errors.Join(errors.New("the host is a runc container, and the container's state.json has no process ID"), err)
 	}
 	return &runc.Container{ID: host, Pid: record.Init, Status: "running"}, nil
 }

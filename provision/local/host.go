@@ -121,7 +121,11 @@ func (p *Provider) inspect() (machine, error) {
 		return machine{}, errNotRoot
 	}
 	if _, err := exec.LookPath(p.opts.Runc); err != nil {
-		return machine{}, remedy.With(fmt.Errorf("local hosts need runc from a bundle, but it was not found: %w", err), "build the bundle for the spec's Kubernetes version: clusterctl bundle build --kubernetes VERSION")
+		err = fmt.Errorf("local hosts need runc, but the bundle's runc binary is unusable: %w", err)
+		if p.opts.Runc == "" {
+			err = errors.New("local hosts need runc, but no bundle that contains runc was found")
+		}
+		return machine{}, remedy.With(err, "build the bundle for the spec's Kubernetes version: clusterctl bundle build --kubernetes VERSION")
 	}
 	mounts, err := mountinfo.GetMounts(mountinfo.FSTypeFilter("cgroup", "cgroup2"))
 	if err != nil {

@@ -207,7 +207,8 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	}
 	for prefix, resource := range map[string]string{"internal-": "load balancer", "sg-": "security group"} {
 		if strings.HasPrefix(v.c.Metadata.Name+"-", prefix) {
-			v.add(field.NewPath("metadata", "name"), fmt.Sprintf("is used as the prefix of %s names, and AWS rejects names that start with %q", resource, prefix), "")
+			v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must not be %q or start with %q; %s names start with the cluster name, and AWS reserves that prefix",
+				strings.TrimSuffix(prefix, "-"), prefix, resource), "")
 		}
 	}
 	for _, arg := range []string{"image-credential-provider-config", "image-credential-provider-bin-dir"} {

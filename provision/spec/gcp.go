@@ -205,7 +205,7 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	}
 	for _, name := range []string{"cidr", "nat"} {
 		if v.isSet(path.Child(name)) {
-			v.add(path.Child(name), "is valid only for a new network", "remove either this field or network.name")
+			v.add(path.Child(name), "cannot be used with network.name, which selects an existing network", "remove either this field or network.name")
 		}
 	}
 	if n.Subnetwork == "" {

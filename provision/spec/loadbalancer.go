@@ -1,12 +1,15 @@
 package spec
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"clusterctl/provision/remedy"
 )
 
 // LoadBalancerAddon configures MetalLB in layer-2 mode.
@@ -52,7 +55,7 @@ func parsePool(text string) (p AddressPool, err error) {
 	p.Last, _ = netip.ParseAddr(strings.TrimSpace(last))
 	if prefix, err := netip.ParsePrefix(text); err == nil {
 		if p = PoolOf(prefix); prefix != prefix.Masked() {
-			return p, fmt.Errorf("%s has host bits set; as a CIDR, it would cover the whole range %s", text, p)
+			return p, remedy.With(fmt.Errorf("%s is ambiguous", text), "write %s for one address, or %s for the whole range %s", prefix.Addr(), prefix.Masked(), p)
 		}
 	}
 	usable := func(a netip.Addr) bool { return a.IsGlobalUnicast() && checkAddress(a) == nil }
@@ -102,6 +105,10 @@ func (v *validator) checkAddressPools(list *field.Path, entries []string) {
 	for i, text := range entries {
 		path := list.Index(i)
 		pool, err := parsePool(text)
+		if advised, ok := errors.AsType[*remedy.Error](err); ok {
+			v.add(path, advised.Err.Error(), advised.Remedy)
+			continue
+		}
 		if err != nil {
 			v.add(path, err.Error(), "")
 			continue

@@ -90,7 +90,7 @@ func (o *bundleOptions) listCommand() *cobra.Command {
 }
 
 func (o *bundleOptions) addSource(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.source, "source", "", "clusterctl source `checkout` to build from")
+	cmd.Flags().StringVar(&o.source, "source", "", "build from the clusterctl source code in this `directory`")
 }
 
 func (o *bundleOptions) addTarget(cmd *cobra.Command) {

@@ -66,7 +66,7 @@ func (o *bundleOptions) pullCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "pull oci://REGISTRY/NAME[:TAG|@DIGEST]",
 		Short: "Pull a bundle from an OCI registry",
-		Long:  "Pulls a bundle and verifies it against --key or against the digest in the reference.",
+		Long:  "Pulls a bundle from an OCI registry and verifies its signature with --key.\nIf the URL ends in @DIGEST, the bundle must have that digest, and --key is optional.",
 		Example: "  clusterctl bundle pull oci://registry.corp.example/clusterctl/bundle --key bundle.pub\n" +
 			"  clusterctl bundle pull oci://registry.corp.example/clusterctl/bundle@sha256:4b1d...",
 		Args: cobra.ExactArgs(1),

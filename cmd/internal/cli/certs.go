@@ -92,7 +92,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only these certificates; `names` are certificate names or host names")
+	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates with these `names`, such as apiserver; a host name selects all certificates on that host")
 	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d (default: all certificates)")
 	cmd.Flags().Lookup("before").DefValue = "" // hides "(default 0s)"
 	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")

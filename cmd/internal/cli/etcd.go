@@ -212,7 +212,7 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "`snapshot` to restore: a file path, \"latest\" (newest local snapshot), \"HOST:latest\" (a host's newest automatic backup), \"s3://latest\" (newest in the backup bucket) or \"members\" (the most recent database among the etcd members)")
+	cmd.Flags().StringVar(&from, "from", "", "restore from this `source`: a snapshot file; \"latest\" (newest snapshot on this machine); \"HOST:latest\" (newest automatic backup on HOST); \"s3://latest\" (newest in the backup bucket); or \"members\" (the data of the most up-to-date etcd member)")
 	cmd.Flags().BoolVar(&database, "database", false, "treat the --from file as a copy of etcd's database file (member/snap/db), which has no checksum")
 	cmd.Flags().BoolVar(&verify, "verify-only", false, "test the restore in a temporary etcd without changing the cluster")
 	_ = cmd.MarkFlagRequired("from") // the error is for a flag that does not exist

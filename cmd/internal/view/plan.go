@@ -210,7 +210,7 @@ func phaseText(paint palette, phase PhasePlan, much detail) string {
 			steps = rest
 		}
 		if much == counted && len(steps) > mostAdded && !slices.ContainsFunc(steps, func(s Step) bool { return s.Verb != Check || s.Why != steps[0].Why }) {
-			steps = []Step{{Verb: Check, Kind: "all", Title: plural(len(steps), "resource"), Why: steps[0].Why}}
+			steps = []Step{{Verb: Check, Title: plural(len(steps), "resource"), Why: steps[0].Why}}
 		}
 		for _, s := range steps {
 			b.WriteString("    " + stepLine(paint, s.Verb, s.Kind, s.Title, s.Why) + "\n")

@@ -101,9 +101,9 @@ func TestPlanFoldsManyHosts(t *testing.T) {
 }
 
 func TestAnUnreachableHostIsOneLine(t *testing.T) {
-	unknown := slices.Repeat([]Step{{Check, "file", "/etc/a", "the host was not reached"}}, 9)
+	unknown := slices.Repeat([]Step{{Check, "file", "/etc/a", "the host could not be reached"}}, 9)
 	got := phaseText(false, PhasePlan{Name: "os", Hosts: []HostPlan{{"w-1", unknown}}}, counted)
-	if want := "os\n  w-1: 9 steps\n    ? check all 9 resources (the host was not reached)\n"; got != want {
+	if want := "os\n  w-1: 9 steps\n    ? cannot check 9 resources (the host could not be reached)\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -106,7 +106,7 @@ func stepLine(paint palette, verb Verb, kind, title, why string) string {
 	case Delete:
 		return paint.red("-") + " " + line
 	case Check:
-		return paint.yellow("?") + " " + line
+		return paint.yellow("?") + " cannot " + line
 	}
 	return paint.yellow("~") + " " + line
 }

@@ -18,7 +18,7 @@ func TestStepLinesNameTheActionAndTheKindOnce(t *testing.T) {
 		{Update, resource.Data{Path: "/member", Former: "/member.1"}, "~ replace etcd data directory /member and keep the old data as member.1"},
 		{Create, resource.Seed{File: resource.File{Path: "/a"}}, "+ create file /a"},
 		{Create, resource.Module{Name: "overlay"}, "+ load kernel module overlay"},
-		{Check, resource.Module{Name: "overlay"}, "? check kernel module overlay"},
+		{Check, resource.Module{Name: "overlay"}, "? cannot check kernel module overlay"},
 		{Create, resource.Swap{}, "+ turn swap off"},
 		{Create, resource.Reload{Daemon: "firewalld"}, "+ reload firewalld"},
 		{Update, resource.Bridge{}, "~ repair pod bridge cni0 and restart disconnected pods"},

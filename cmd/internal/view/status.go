@@ -271,10 +271,10 @@ func dash(s string) string {
 
 // continues is how a rotation goes on, by the name of what is rotated.
 var continues = map[string]remedy.Text{
-	"ca":              "to resume: clusterctl certs rotate SPEC --ca cluster; to finish and stop trusting the previous CA: clusterctl certs rotate SPEC --ca cluster --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --ca cluster --rollback",
+	"ca":              "first, resume the rotation to switch to the new CA: clusterctl certs rotate SPEC --ca cluster; then stop trusting the previous CA: clusterctl certs rotate SPEC --ca cluster --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --ca cluster --rollback",
 	"etcd-ca":         "to resume: clusterctl certs rotate SPEC --ca etcd; to undo the rotation instead: clusterctl certs rotate SPEC --ca etcd --rollback",
 	"front-proxy-ca":  "to resume: clusterctl certs rotate SPEC --ca front-proxy; to undo the rotation instead: clusterctl certs rotate SPEC --ca front-proxy --rollback",
-	"service-account": "to resume: clusterctl certs rotate SPEC --service-account-key; to finish and stop trusting the previous key: clusterctl certs rotate SPEC --service-account-key --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --service-account-key --rollback",
+	"service-account": "first, resume the rotation if it was interrupted: clusterctl certs rotate SPEC --service-account-key; then, after at least one hour, stop trusting the previous key: clusterctl certs rotate SPEC --service-account-key --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --service-account-key --rollback",
 	"encryption":      "to resume: clusterctl certs rotate SPEC --encryption-key; to undo the rotation instead: clusterctl certs rotate SPEC --encryption-key --rollback",
 }
 

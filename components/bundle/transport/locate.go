@@ -98,7 +98,7 @@ func (s Served) authorize(ctx context.Context, at Place) (string, error) {
 			return "", err
 		}
 		if isLogin(shown.authorization, login) {
-			return "", fmt.Errorf("registry %s issues no temporary access tokens, and clusterctl does not give the hosts your login to download binaries", at.Repository.Reference.Host())
+			return "", fmt.Errorf("a direct download from %s would expose your registry credentials to the hosts", at.Repository.Reference.Host())
 		}
 	}
 	return shown.authorization, nil

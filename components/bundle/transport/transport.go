@@ -202,7 +202,7 @@ func Fetch(ctx context.Context, from oras.ReadOnlyGraphTarget, reference string,
 		return nil, err
 	}
 	if trust.Digest != "" && root.Digest != trust.Digest {
-		return nil, fmt.Errorf("%s has the digest %s, expected %s", reference, root.Digest, trust.Digest)
+		return nil, fmt.Errorf("bundle digest mismatch: got %s, expected %s", root.Digest, trust.Digest)
 	}
 	manifest, err := platform(ctx, from, root, want.Arch)
 	if err != nil {

@@ -148,7 +148,7 @@ func TestWhatNobodyVouchesForIsRefused(t *testing.T) {
 		"for another architecture": {"unsigned", version, "arm64", Trust{Digest: root}, "there is no bundle for arm64, only for amd64"},
 		"of another version":       {"unsigned", "v1.36.8", "amd64", Trust{Digest: root}, "the bundle has Kubernetes v1.37.3 for amd64"},
 		"with its digest":          {"unsigned", version, "amd64", Trust{Digest: root}, ""},
-		"that is not what it was":  {"foreign", version, "arm64", Trust{Digest: root}, "has the digest"},
+		"that is not what it was":  {"foreign", version, "arm64", Trust{Digest: root}, "bundle digest mismatch"},
 		"that is not there":        {"nowhere", version, "amd64", Trust{Digest: root}, "not found"},
 	} {
 		dir := t.TempDir()

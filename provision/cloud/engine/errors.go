@@ -123,7 +123,11 @@ func (e *Engine) explain(doing string, err error, problems []problem) error {
 		if strings.Contains(text, "signal: ") {
 			return remedy.With(fmt.Errorf("%s: the Pulumi CLI was killed", doing), "run the same command again to continue")
 		}
-		return fmt.Errorf("%s: %w", doing, errors.New(lineWith(text, "error:")))
+		reason := lineWith(text, "error:")
+		for _, prefix := range []string{"stderr: ", "error: ", "could not import deployment: "} {
+			reason = strings.TrimPrefix(reason, prefix)
+		}
+		return fmt.Errorf("%s: %w", doing, errors.New(reason))
 	}
 	out := &FailedError{Doing: doing}
 	for _, p := range problems {

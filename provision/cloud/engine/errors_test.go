@@ -49,7 +49,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 			want: "*engine.FailedError: create cloud resources: dev: VpcLimitExceeded",
 		},
 		"killed":       {err: "exit: signal: killed", want: "*remedy.Error: create cloud resources: the Pulumi CLI was killed; run the same command again to continue"},
-		"anything":     {err: "code: 1\nstdout: much\nerror: the disk is full\nmore", want: "*fmt.wrapError: create cloud resources: error: the disk is full"},
+		"anything":     {err: "code: 1\nstdout: much\nerror: the disk is full\nmore", want: "*fmt.wrapError: create cloud resources: the disk is full"},
 		"not an error": {want: "<nil>: <nil>"},
 	}
 	e := New(Options{Home: "/cache", Dir: "/state"})

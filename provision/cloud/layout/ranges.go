@@ -21,7 +21,7 @@ func Ranges(s *spec.Cluster) ([]netip.Prefix, error) {
 		r, err := netip.ParsePrefix(p.VSphere.Addresses.HostCIDR)
 		return []netip.Prefix{r}, err
 	}
-	return nil, errors.New("this operation requires spec.provider to be aws, gcp or vsphere")
+	return nil, errors.New("internal error: tried to manage cloud resources, but spec.provider is not aws, gcp or vsphere")
 }
 
 // Plan lists the machines of a spec with their addresses; those that were seen keep theirs, and their

@@ -331,7 +331,7 @@ type slowLoginError struct {
 }
 
 func (e *slowLoginError) Error() string {
-	text := fmt.Sprintf("login as %s timed out after %v", e.user, e.within)
+	text := fmt.Sprintf("SSH login as %s timed out after %v", e.user, e.within)
 	if e.person {
 		text += " while waiting for your response"
 	}

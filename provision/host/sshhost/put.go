@@ -57,7 +57,7 @@ func checkFile(f host.File) error {
 	case len(f.SHA256) != 64 || strings.Trim(f.SHA256, "0123456789abcdef") != "":
 		return fmt.Errorf("the expected checksum %q is not a valid SHA-256 (64 lowercase hexadecimal digits)", f.SHA256)
 	case f.Size < 0 || f.Open == nil:
-		return errors.New("the file has no content")
+		return errors.New("internal error: clusterctl did not prepare the content to upload")
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func sendContent(w io.Writer, f host.File, buf []byte) error {
 	// One byte more than announced is asked for, to see a source that grew.
 	src := &sized{r: io.LimitReader(r, f.Size+1), left: f.Size}
 	if _, err := io.CopyBuffer(struct{ io.Writer }{w}, src, buf); err != nil {
-		return fmt.Errorf("cannot send %s: %w", f.Path, err)
+		return fmt.Errorf("cannot upload %s: %w", f.Path, err)
 	}
 	return nil
 }
@@ -133,9 +133,9 @@ func (s *sized) Read(p []byte) (int, error) {
 	s.left -= int64(n)
 	switch {
 	case s.left < 0:
-		return 0, errors.New("the source file is larger than expected")
+		return 0, errors.New("the local copy has grown since its checksum was recorded and may be corrupt")
 	case err == io.EOF && s.left > 0:
-		return n, fmt.Errorf("the source file is %d bytes smaller than expected", s.left)
+		return n, fmt.Errorf("the local copy has shrunk by %d bytes since its checksum was recorded and may be corrupt", s.left)
 	}
 	return n, err
 }
@@ -146,11 +146,11 @@ func (h *Host) putError(exit *host.ExitError, files []host.File) error {
 	_, line, found := cutLast(exit.Stderr, putMark+" ")
 	fields := strings.SplitN(strings.TrimSpace(line), " ", 3)
 	if !found || len(fields) < 2 {
-		return fmt.Errorf("cannot send %s: %w", files[0].Path, exit)
+		return fmt.Errorf("cannot upload %s: %w", files[0].Path, exit)
 	}
 	i, err := strconv.Atoi(fields[0])
 	if err != nil || i < 0 || i >= len(files) {
-		return fmt.Errorf("cannot send %s: %w", files[0].Path, exit)
+		return fmt.Errorf("cannot upload %s: %w", files[0].Path, exit)
 	}
 	f, detail := files[i], strings.Join(fields[2:], " ")
 	if fields[1] == "nospace" {

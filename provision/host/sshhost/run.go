@@ -66,7 +66,7 @@ func (h *Host) script(x execution, withPassword bool) (string, error) {
 	}
 	for _, a := range x.args {
 		if strings.ContainsRune(a, 0) {
-			return "", fmt.Errorf("%s: run %s: an argument contains a NUL byte", h.name, x.args[0])
+			return "", fmt.Errorf("%s: cannot run %s: an argument contains a NUL byte", h.name, x.args[0])
 		}
 	}
 	name := "clusterctl"
