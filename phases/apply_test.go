@@ -154,7 +154,7 @@ func TestApplyStopsAtTheFirstBadGateAndTouchesNothingElse(t *testing.T) {
 		planned := planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate("cp-2"), planes...), phase("y", nil, every...)}, running("x", planes...))
 		err := s.run(t.Context(), planned)
 		var late *health.Error
-		if !errors.As(err, &late) || late.Condition.Host != "cp-2" || !strings.HasPrefix(err.Error(), "phase \"x\": the rollout failed and was stopped; a rollback did not repair cp-2\nbefore the rollback: cp-2: timed out after 1s waiting for \"ready\": not ready") {
+		if !errors.As(err, &late) || late.Condition.Host != "cp-2" || !strings.HasPrefix(err.Error(), "phase \"x\": the rollout failed and was stopped; a rollback did not repair cp-2\noriginal error: cp-2: timed out after 1s waiting for \"ready\": not ready") {
 			t.Errorf("error %v", err)
 		}
 	})

@@ -82,7 +82,7 @@ func released(ctx context.Context, api *kube.Client, o resource.NoObject, phase 
 		Check: func(ctx context.Context) error {
 			left, err := api.Volumes(ctx, o.Class, corev1.VolumeReleased)
 			if err == nil && len(left) > 0 {
-				err = fmt.Errorf("these deleted PVCs still have volumes: %s", strings.Join(left, ", "))
+				err = fmt.Errorf("the storage provisioner did not delete the volumes of these former PVCs: %s", strings.Join(left, ", "))
 			}
 			return err
 		},

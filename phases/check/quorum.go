@@ -23,8 +23,14 @@ const logTimeout = 3 * time.Second
 // lostQuorum explains for each reachable member why etcd is down.
 func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	c := in.Cluster
+	var reachable []string
+	for _, h := range c.Inventory.Members() {
+		if _, reached := in.Observed.Reports[h.Name]; reached {
+			reachable = append(reachable, h.Name)
+		}
+	}
 	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, restore a backup: clusterctl etcd restore %[1]s --from %[2]s",
-		c.Spec.Path, c.Spec.LatestBackup("HOST"))
+		c.Spec.Path, c.Spec.LatestBackup(append(reachable, "HOST")...))
 	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	var stopped, running []finding.Finding
@@ -33,16 +39,16 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 			Message: "etcd has no quorum, so the Kubernetes API is unavailable; "}
 		switch _, reached := in.Observed.Reports[h.Name]; {
 		case !reached:
-			f.Message += "this host is unreachable"
+			f.Message += "the host is unreachable"
 		case c.Expired:
 			f.Message = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable"
 			f.Remedy = remedy.Textf("to renew the certificates, run: clusterctl certs recover %s", c.Spec.Path)
 		case in.Observed.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
-			f.Message += "this member is running but does not respond or has no leader"
+			f.Message += "the member is running but does not respond or has no leader"
 			running = append(running, f)
 			continue
 		default:
-			f.Message += "etcd.service is not running on this host" + fatalEntry(in.LastLines(h.Name, "etcd")(ctx))
+			f.Message += "etcd.service is not running" + fatalEntry(in.LastLines(h.Name, "etcd")(ctx))
 		}
 		stopped = append(stopped, f)
 	}

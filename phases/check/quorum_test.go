@@ -25,7 +25,7 @@ func TestLostQuorumNamesTheStoppedMemberFirst(t *testing.T) {
 		}, "journalctl")
 		return f
 	})
-	const want = "etcd.service is not running on this host; its last error was: failed to commit tx: no space left on device; " +
+	const want = "etcd.service is not running; its last error was: failed to commit tx: no space left on device; " +
 		"fix the cause and run: clusterctl up dev.yaml; if the data is lost, restore a backup: clusterctl etcd restore dev.yaml --from "
 	if found := lostQuorum(t.Context(), in); len(found) != 2 || found[0].Host != "cp-2" || !strings.Contains(found[0].Text(), want) {
 		t.Errorf("findings %v", found)

@@ -130,7 +130,7 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 		cause = joined(cause, err)
 	}
 	if len(outcomes) > 0 {
-		return fmt.Errorf("the rollout failed and was stopped; %s\nbefore the rollback: %w", strings.Join(outcomes, "; "), cause)
+		return fmt.Errorf("the rollout failed and was stopped; %s\noriginal error: %w", strings.Join(outcomes, "; "), cause)
 	}
 	return cause
 }
@@ -154,7 +154,7 @@ func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b pl
 	}
 	alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
 	if err := health.Wait(ctx, batchGates(e, w, alone), phase, to); err != nil {
-		return fmt.Errorf("after the rollback: %w", At(name, err))
+		return fmt.Errorf("error after the rollback: %w", At(name, err))
 	}
 	return nil
 }

@@ -113,7 +113,7 @@ func maskedUnits() []string {
 func (r recipe) hash() (string, error) {
 	data, err := json.Marshal(r) // maps are marshalled in the order of their keys
 	if err != nil {
-		return "", fmt.Errorf("cannot compute the cache key for the root file system of local hosts: %w", err)
+		return "", fmt.Errorf("internal error: cannot compute the checksum of the local provider's host image: %w", err)
 	}
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:8]), nil
