@@ -118,7 +118,7 @@ func aCompanysLoginAndRegistry(t *testing.T, c *cluster) {
 		t.Errorf("containerd and the settings of others, before and after those of a registry changed: %q, %q", before, got)
 	}
 	_ = judge.Close()
-	c.cli(t, "doctor", c.spec).says(t, "the authentication webhook "+deaf, "the authorization webhook corp "+deaf)
+	c.cli(t, "doctor", c.spec).says(t, deaf+"authentication webhook", deaf+"authorization webhook corp")
 	c.kubectl(t, "get", "pods", "--namespace", "never-asked") // it is not asked about the cluster's own administrators
 
 	c.edit(t, strings.NewReplacer(companyAccess, "", "serversOnly: true", "serversOnly: false").Replace(settings), "")
