@@ -3,7 +3,6 @@ package fetch
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"log/slog"
 	"slices"
@@ -104,11 +103,7 @@ func (f fetching) fetch(ctx context.Context, files []host.File) map[string]bool 
 	}
 	there, err := f.run(ctx, arch, wanted)
 	if err != nil {
-		why := err.Error()
-		if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Said() != "" {
-			why = exit.Said()
-		}
-		f.from.Log.Info("the host cannot download binaries from the registry, so they are uploaded over SSH", "host", f.Name(), "why", why)
+		f.from.Log.Info("the host cannot download binaries from the registry, so they are uploaded over SSH", "host", f.Name(), "why", helperFailure(err))
 	}
 	return there
 }

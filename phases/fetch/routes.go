@@ -86,12 +86,8 @@ func (d *Distributor) notify(ctx context.Context, j *job, err error) {
 	switch j.route {
 	case fromPeer:
 		d.peerNotice.Do(func() {
-			why := err.Error()
-			if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Said() != "" {
-				why = exit.Said()
-			}
 			d.note(fmt.Sprintf("%s cannot copy files from %s on TCP port %d (%s); trying another host or SSH instead",
-				j.to.Host.Name(), j.source.Host.Name(), j.source.Address.Port(), why))
+				j.to.Host.Name(), j.source.Host.Name(), j.source.Address.Port(), helperFailure(err)))
 		})
 	case compressed:
 		d.helperNotice.Do(func() { d.note(fmt.Sprintf("compressed upload failed, retrying without compression: %v", err)) })
@@ -99,3 +95,11 @@ func (d *Distributor) notify(ctx context.Context, j *job, err error) {
 }
 
 func (d *Distributor) note(text string) { d.events.Emit(event.Event{Kind: event.Note, Text: text}) }
+
+// helperFailure returns what the transfer helper printed, or the whole error if it printed nothing.
+func helperFailure(err error) string {
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Said() != "" {
+		return exit.Said()
+	}
+	return err.Error()
+}
