@@ -59,7 +59,7 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})
-	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate SPEC --ca NAME" {
+	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate dev.yaml --ca NAME" {
 		t.Errorf("findings %v", findings)
 	}
 }

@@ -33,7 +33,7 @@ func (c Certificate) finding(spec string) finding.Finding {
 	case c.Authority:
 		f.Severity = finding.SeverityError
 		f.Message = "CA " + f.Message + "; all certificates that it signed expire with it, and CAs are not renewed automatically"
-		f.Remedy = "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate SPEC --ca NAME"
+		f.Remedy = remedy.Textf("rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate %s --ca NAME", spec)
 	case c.LeftOut:
 		f.Message += "; this run will not renew it, because the host is unreachable or excluded"
 		f.Remedy = remedy.Textf("restore access to the host if it is unreachable; then renew the certificate before the upgrade, with the old Kubernetes version still in the spec: clusterctl up %s", spec)

@@ -58,7 +58,7 @@ func (s *session) benchmark(ctx context.Context) error {
 	for _, i := range items {
 		out.Items = append(out.Items, view.BenchmarkItem{Number: i.Number, Text: i.Text, Result: string(i.Result), Evidence: i.Evidence, Remedy: string(i.Remedy)})
 	}
-	if err := view.NewOutput(s.streams.Out, s.format).Benchmark(out); err != nil {
+	if err := s.results().Benchmark(out); err != nil {
 		return err
 	}
 	if n := cis.Count(items, cis.Fail); n > 0 {
@@ -74,7 +74,7 @@ func (s *session) doctor(ctx context.Context) error {
 		return err
 	}
 	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Hosts: clocks(found.View), Findings: shownFindings(found.Findings)}
-	if err := view.NewOutput(s.streams.Out, s.format).Checkup(out); err != nil {
+	if err := s.results().Checkup(out); err != nil {
 		return err
 	}
 	return found.Verdict()
@@ -93,7 +93,7 @@ func (s *session) triage(ctx context.Context, target triage.Target) error {
 	if found.Fault != nil {
 		out.Component, out.Remedy = found.Fault.Component, found.Fault.Remedy
 	}
-	if err := view.NewOutput(s.streams.Out, s.format).Triage(out); err != nil {
+	if err := s.results().Triage(out); err != nil {
 		return err
 	}
 	return found.Verdict()

@@ -31,7 +31,7 @@ func (s *session) status(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := view.NewOutput(s.streams.Out, s.format).Status(shownStatus(seen)); err != nil {
+	if err := s.results().Status(shownStatus(seen)); err != nil {
 		return err
 	}
 	return seen.Verdict()

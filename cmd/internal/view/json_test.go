@@ -51,7 +51,7 @@ func TestDocumentedLinesAreWhatIsWritten(t *testing.T) {
 		lines.event(e)
 	}
 	FindingLines(&b, []Finding{{Host: "cp-1", Check: "swap", Severity: "error", Message: "swap is on: /swapfile", Remedy: "set host.swap to allow"}})
-	ErrorLine(&b, errors.New("cp-1 is locked by jo@desk"), "wait for that run to finish", 5)
+	ErrorLine(&b, errors.New("interrupted"), "run the same command again to continue", 130)
 	got := regexp.MustCompile(`"time":"[^"]*"`).ReplaceAllString(b.String(), `"time":"2026-03-01T09:00:00Z"`)
 	_, example, _ := strings.Cut(readDoc(t), "```json\n")
 	example, _, _ = strings.Cut(example, "```")

@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
+
+	"clusterctl/provision/remedy"
 )
 
 // A message is stored on one line, which is the form that JSON and logs use. A semicolon separates its clauses, and a
@@ -100,7 +102,7 @@ func (o Output) steps(label, text string) string {
 func (o Output) layout(label, hanging, text string) string {
 	var b strings.Builder
 	margin := strings.Repeat(" ", ansi.StringWidth(label))
-	for _, line := range lines(text) {
+	for _, line := range lines(remedy.FillSpec(text, o.Spec)) {
 		for _, c := range clauses(line) {
 			b.WriteString(o.paragraph(label, c.text))
 			if c.command != "" {

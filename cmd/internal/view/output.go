@@ -22,8 +22,9 @@ const schema = "v1"
 type Output struct {
 	W      io.Writer
 	Format Format
-	Width  int  // of the terminal in cells; 0 means do not cut or wrap
-	Color  bool // paint text
+	Width  int    // of the terminal in cells; 0 means do not cut or wrap
+	Color  bool   // paint text
+	Spec   string // path of the spec file, which replaces SPEC in the suggested commands of text output
 }
 
 // NewOutput fits the output to what w is: on a terminal its width is known and colour is used.

@@ -18,6 +18,8 @@ const (
 	heartbeatTime = 10 * time.Second
 	// notableTime is how long a step must take to get a line of its own.
 	notableTime = 5 * time.Second
+	// progressTime is the layout of the time that starts a line.
+	progressTime = "15:04:05Z"
 )
 
 // plainProgress writes one line per start and end of a phase, per step that failed or took
@@ -49,9 +51,9 @@ func (p *plainProgress) event(e event.Event) {
 			p.line(e.Time, e.Phase, e.Host, e.Text, "done in "+humanDuration(took))
 		}
 	case event.Note:
-		p.line(e.Time, e.Phase, e.Host, withError(e.Text, e.Err))
+		p.message("", e)
 	case event.Warning:
-		p.line(e.Time, e.Phase, e.Host, "warning: "+withError(e.Text, e.Err))
+		p.message("warning: ", e)
 	}
 }
 
@@ -75,7 +77,13 @@ func (p *plainProgress) line(at time.Time, parts ...string) {
 		parts[i] = strings.ReplaceAll(strings.Join(lines(part), "; "), ":; ", ": ")
 	}
 	parts = slices.DeleteFunc(parts, func(s string) bool { return s == "" })
-	_, _ = fmt.Fprintf(p.w, "%s %s\n", at.UTC().Format("15:04:05Z"), strings.Join(parts, ": ")) // see Progress on write errors
+	_, _ = fmt.Fprintf(p.w, "%s %s\n", at.UTC().Format(progressTime), strings.Join(parts, ": ")) // see Progress on write errors
+}
+
+// message writes a note or a warning with each clause on its own line.
+func (p *plainProgress) message(label string, e event.Event) {
+	stamp := e.Time.UTC().Format(progressTime) + " "
+	_, _ = io.WriteString(p.w, Output{}.steps(stamp, label+joinHost(e.Host, withError(e.Text, e.Err)))) // see Progress on write errors
 }
 
 // heartbeat says what a phase waits for: its gates when there are such, else its steps.
