@@ -29,7 +29,7 @@ func TestEmulation(t *testing.T) {
 	if strings.Contains(plan.stdout, "restart etcd") || strings.Contains(plan.stdout, "kubelet") {
 		t.Errorf("the plan moves more than the control plane:\n%s", plan.stdout)
 	}
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0).says(t, "Rollback is possible")
+	c.cli(t, "up", c.spec, "--yes").exits(t, 0).says(t, "you can still roll back")
 	c.emulates(t, old)
 	c.kubectl(t, "create", "configmap", "second", "--from-literal=from=emulated")
 

@@ -24,7 +24,7 @@ func stuckPodIsNamed(t *testing.T, c *cluster, worker, without string) {
 	c.kubectl(t, "wait", "--for=jsonpath={.status.expectedPods}=1", "pdb/stuck", "--timeout=30s")
 	c.write(t, without)
 	for _, command := range [][]string{{"plan", c.spec}, {"up", c.spec, "--yes"}} {
-		c.cli(t, command...).exits(t, 1).says(t, "pod default/stuck-", "PodDisruptionBudget default/stuck never allows the pod to be evicted", "requires 1 of 1 pods to be healthy")
+		c.cli(t, command...).exits(t, 1).says(t, "pod default/stuck-", "PodDisruptionBudget default/stuck requires all of its pods to stay available")
 	}
 	if cordoned := c.kubectl(t, "get", "node", worker, "-o", "jsonpath={.spec.unschedulable}"); cordoned != "" {
 		t.Errorf("%s was cordoned by a run that was refused", worker)

@@ -154,7 +154,7 @@ func TestApplyStopsAtTheFirstBadGateAndTouchesNothingElse(t *testing.T) {
 		planned := planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate("cp-2"), planes...), phase("y", nil, every...)}, running("x", planes...))
 		err := s.run(t.Context(), planned)
 		var late *health.Error
-		if !errors.As(err, &late) || late.Condition.Host != "cp-2" || !strings.HasPrefix(err.Error(), "phase \"x\": the rollout failed and was stopped; a rollback did not repair cp-2\noriginal error: cp-2: timed out after 1s waiting for \"ready\": not ready") {
+		if !errors.As(err, &late) || late.Condition.Host != "cp-2" || !strings.HasPrefix(err.Error(), "phase \"x\": the rollout failed and was stopped; the automatic rollback did not repair cp-2\noriginal error: cp-2: timed out after 1s waiting for \"ready\"; reason: not ready") {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -176,7 +176,7 @@ func TestApplyStopsAtABadGateOfThePhaseItself(t *testing.T) {
 			return []health.Condition{{Name: "quorum", Timeout: time.Second, Check: func(context.Context) error { return errors.New("no leader") }}}
 		}
 		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{first, phase("y", nil, planes...)}, nil))
-		if err == nil || !strings.HasPrefix(err.Error(), "phase \"x\": timed out after 1s waiting for \"quorum\": no leader") {
+		if err == nil || !strings.HasPrefix(err.Error(), "phase \"x\": timed out after 1s waiting for \"quorum\"; reason: no leader") {
 			t.Errorf("error %v", err)
 		}
 	})

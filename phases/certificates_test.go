@@ -32,10 +32,10 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 		return " expires " + l.Next()[0].NotAfter().Format("2006-01-02 15:04 MST")
 	}
 	for _, want := range []string{
-		"warning cp-1: certificates: certificate apiserver (/etc/kubernetes/pki/apiserver.pem)" + end("cp-1", pki.APIServer) + ", and this run renews it",
-		"warning cp-1: certificates: certificate scheduler (/etc/kubernetes/pki/scheduler-client.pem)" + end("cp-1", pki.Scheduler) + ", and this run renews it",
-		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + "; this run will not renew it, because the host is unreachable or excluded; restore access to the host if it is unreachable; then renew the certificate before the upgrade, with the old Kubernetes version still in the spec: clusterctl up dev.yaml",
-		"warning cp-1: certificates: certificate kube-proxy (/etc/kubernetes/pki/kube-proxy-client.pem)" + end("cp-1", pki.KubeProxy) + ", and this run renews it",
+		"warning cp-1: certificates: this run will renew certificate apiserver (/etc/kubernetes/pki/apiserver.pem), which" + end("cp-1", pki.APIServer),
+		"warning cp-1: certificates: this run will renew certificate scheduler (/etc/kubernetes/pki/scheduler-client.pem), which" + end("cp-1", pki.Scheduler),
+		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + "; this run skips the host, so the certificate will not be renewed; if the host is unreachable, restore access to it; to renew the certificate before you upgrade, put the old Kubernetes version back in the spec and run: clusterctl up dev.yaml",
+		"warning cp-1: certificates: this run will renew certificate kube-proxy (/etc/kubernetes/pki/kube-proxy-client.pem), which" + end("cp-1", pki.KubeProxy),
 	} {
 		if !slices.Contains(lines, want) {
 			t.Errorf("not said: %s; said is\n%s", want, strings.Join(lines, "\n"))
@@ -59,7 +59,7 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})
-	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate dev.yaml --ca NAME" {
+	if i < 0 || !strings.HasPrefix(findings[i].Message, "CA ") || findings[i].Remedy != "rotate the CA before it expires: clusterctl certs rotate dev.yaml --ca etcd" {
 		t.Errorf("findings %v", findings)
 	}
 }

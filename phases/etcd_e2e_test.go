@@ -141,7 +141,7 @@ func TestDataThatWasSetAsideBringsTheQuorumBack(t *testing.T) {
 	if err := os.Rename(lost.data(), lost.data()+".20261201T120000Z"); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "if cp-2 has a copy of its data in a directory /var/lib/etcd/member.*, rename that directory to /var/lib/etcd/member and retry") {
+	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "first look on cp-2 for a saved data directory, /var/lib/etcd/member.*, rename it to /var/lib/etcd/member and retry; if there is none, ") {
 		t.Fatalf("error %v", err)
 	}
 	if err := os.Rename(lost.data()+".20261201T120000Z", lost.data()); err != nil {

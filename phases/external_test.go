@@ -94,7 +94,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 		Reports: map[string]observe.Report{"cp-1": {}, "etcd-1": {}, "worker-1": {}},
 	})
 	refused := cluster.Refusals(c)
-	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "revert the spec so that this host runs etcd, and run: clusterctl up spec.yaml") {
+	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "undo that spec change, then start etcd: clusterctl up spec.yaml; when etcd is running, redo the spec change and run \"up\" again") {
 		t.Errorf("refused %+v", refused)
 	}
 }

@@ -65,7 +65,7 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 		"no CAs":                {want: "the host has no trusted CA certificates"},
 		"no keys":               {path: "/keys", answer: "{}", want: "the issuer publishes no signing keys at https://example.com/keys"},
 		"a page":                {path: "/review", answer: "<html>", want: "the API server cannot use the authentication webhook: https://example.com/review: invalid JSON"},
-		"something else":        {path: "/review", answer: `{"kind": "Login"}`, want: `the response has kind "Login" instead of TokenReview or SubjectAccessReview`},
+		"something else":        {path: "/review", answer: `{"kind": "Login"}`, want: `the response has kind "Login" instead of "TokenReview"`},
 		"by a proxy of its own": {path: "/keys", answer: "{}", seen: own},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -126,7 +126,7 @@ func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 	text = strings.Replace(strings.Replace(text, moves, "", 1), "{name: cp-2, address: 192.0.2.12}\n", "{name: cp-4, address: 192.0.2.14}\n"+"      - {name: cp-5, address: 192.0.2.15}\n", 1) + moves
 	c, _ := nextRun(t, st, text, func(cluster.Observed) {})
 	err := finding.Verdict(cluster.Refusals(c))
-	if err == nil || !strings.Contains(err.Error(), "cp-3: the role cannot change from a control plane to a worker; remove the host from the spec and run: clusterctl up spec.yaml --allow-remove cp-3; then add it as a worker") {
+	if err == nil || !strings.Contains(err.Error(), "cp-3: a control plane cannot be converted to a worker in place; remove the host from the spec and run: clusterctl up spec.yaml --allow-remove cp-3; then add it as a worker") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -146,7 +146,7 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	}
 	s, inv := parse(t, text)
 	_, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
-	if err == nil || !strings.Contains(err.Error(), "is missing the keys for its cluster (UID of-another-one); restore the keys from a backup of the cluster state") {
+	if err == nil || !strings.Contains(err.Error(), "is missing the cluster's keys (cluster UID of-another-one); restore the keys from a backup of the cluster state") {
 		t.Errorf("error %v", err)
 	}
 }

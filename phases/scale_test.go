@@ -567,7 +567,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "start any stopped etcd.service on the other hosts to regain quorum, then retry; if too few members still have data for a quorum, rebuild etcd from their data: clusterctl etcd restore spec.yaml --from members; if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on any other host where it is stopped, then retry; if half or more of the members lost their data, rebuild etcd from the surviving members: clusterctl etcd restore spec.yaml --from members; if most etcd hosts no longer exist, remove them from the spec and restore the latest backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
 				t.Errorf("refused %+v", r)
 			}
 		}
@@ -598,7 +598,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 			}
 		}
 		err := finding.Verdict(cluster.Refusals(c))
-		if want := "revert spec.network; to force the change and terminate all pods, run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
+		if want := "to keep the pods running, revert spec.network; or, to switch anyway and terminate all pods, run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
 			err != nil && !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", lines, err, want)
 		}

@@ -22,7 +22,7 @@ import (
 // screen. Nothing in it knows whether this is the first run.
 func Up() []engine.Phase {
 	return []engine.Phase{
-		{Name: "vacate", Doc: "remove hosts that were deleted from the spec and have a failed etcd member or a reused address", Waves: leaveWaves(cluster.Early)},
+		{Name: "vacate", Doc: "remove a host that is no longer in the spec early, if its etcd member is down or another host needs its address", Waves: leaveWaves(cluster.Early)},
 		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: osWaves},
 		{Name: "bundle", Doc: "install binaries", Waves: programWaves},
 		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},

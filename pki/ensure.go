@@ -279,7 +279,7 @@ func (s *Secrets) issueAll(reqs []Request, begin func(i int) time.Time, rand io.
 	for i := range reqs {
 		serial, err := newSerial(rand)
 		if err != nil {
-			return nil, fmt.Errorf("cannot generate serial numbers: %w", err)
+			return nil, fmt.Errorf("cannot read random data for certificate serial numbers: %w", err)
 		}
 		serials[i] = serial
 	}

@@ -346,7 +346,7 @@ func (s *Secrets) Back(m Material) error {
 		s.encryption.withdraw(s.encryption.next...)
 	default:
 		if left := s.issuedBy(g.next, g.current); len(left) > 0 {
-			return fmt.Errorf("cannot finish the rollback: the new %s must stay trusted until the previous CA has reissued these certificates: %s", m.Title(), firstOf(left))
+			return fmt.Errorf("internal error: tried to finish the rollback of the %s before these certificates were reissued: %s", m.Title(), firstOf(left))
 		}
 		g.withdraw(keyless(g.next)...)
 	}
@@ -366,7 +366,7 @@ func (s *Secrets) Finish(m Material) error {
 	}
 	if m == Leaves {
 		if left := s.titles(func(l Leaf) bool { return l.renew }); len(left) > 0 {
-			return fmt.Errorf("cannot finish the rotation of the %s: these certificates have not been reissued: %s", m.Title(), firstOf(left))
+			return fmt.Errorf("cannot finish the rotation, because these certificates have not been reissued: %s", firstOf(left))
 		}
 	}
 	r.finish()

@@ -92,7 +92,7 @@ func leafEnd(ca CA, life time.Duration, now time.Time) time.Time {
 // issue signs one leaf with a new key.
 func issue(r Request, ca CA, serial *big.Int, life time.Duration, now time.Time, rand io.Reader) (Leaf, error) {
 	if ca.key == nil {
-		return Leaf{}, &RemoteError{ca.Name, errors.New("the private key is external, but no signCommand is configured")}
+		return Leaf{}, &RemoteError{ca.Name, errors.New("its private key is not in the cluster state, and no signCommand is configured for it in spec.pki.authorities")}
 	}
 	alg := r.Algorithm.orDefault()
 	key, err := alg.generate(rand)

@@ -184,7 +184,7 @@ func (s *Secrets) IntroduceCA(ca CA) error {
 		return nil
 	}
 	if g.current.cert.Equal(ca.cert) {
-		return fmt.Errorf("the supplied certificate is already the current %s", ca.Name.Title())
+		return fmt.Errorf("spec.pki.authorities still points to the current %s, so there is no new CA to rotate to", ca.Name.Title())
 	}
 	for _, name := range Authorities() {
 		if name != ca.Name {

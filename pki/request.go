@@ -73,13 +73,13 @@ func (r Request) life() time.Duration { return cmp.Or(r.Life, LeafLife) }
 func (r Request) check() error {
 	switch {
 	case r.Name == "":
-		return errors.New("certificate request has no name")
+		return errors.New("internal error: clusterctl tried to issue a certificate without a name")
 	case !slices.Contains(Authorities(), r.CA):
-		return fmt.Errorf("%s: unknown certificate authority %q", r.title(), r.CA)
+		return fmt.Errorf("internal error: %s: unknown certificate authority %q", r.title(), r.CA)
 	case r.Usage.extKeyUsages() == nil:
-		return fmt.Errorf("%s: usage %q is not one of %s, %s, %s", r.title(), r.Usage, Server, Client, Both)
+		return fmt.Errorf("internal error: %s: usage %q is not one of %s, %s, %s", r.title(), r.Usage, Server, Client, Both)
 	case r.CommonName == "":
-		return fmt.Errorf("%s: common name is empty", r.title())
+		return fmt.Errorf("internal error: %s: common name is empty", r.title())
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func New(opts Options, now time.Time, rand io.Reader) (*Secrets, error) {
 	alg := opts.Algorithm.orDefault()
 	var b [16 + 8]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
-		return nil, fmt.Errorf("cannot generate secrets: no random bytes: %w", err)
+		return nil, fmt.Errorf("cannot read random data to generate the cluster's keys: %w", err)
 	}
 	s := &Secrets{
 		uid:         uuid(b[:16]),
@@ -96,7 +96,7 @@ func New(opts Options, now time.Time, rand io.Reader) (*Secrets, error) {
 func newEncryptionKey(rand io.Reader) (EncryptionKey, error) {
 	var b [4 + encryptionKeySize]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
-		return EncryptionKey{}, fmt.Errorf("cannot generate encryption key: no random bytes: %w", err)
+		return EncryptionKey{}, fmt.Errorf("cannot read random data to generate an encryption key: %w", err)
 	}
 	return EncryptionKey{Name: "key-" + hex.EncodeToString(b[:4]), Key: NewSecret(b[4:])}, nil
 }

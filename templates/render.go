@@ -19,7 +19,7 @@ var all = template.Must(template.New("").Option("missingkey=error").ParseFS(file
 func Render(name string, data any) ([]byte, error) {
 	var out bytes.Buffer
 	if err := all.ExecuteTemplate(&out, name, data); err != nil {
-		return nil, fmt.Errorf("cannot fill template %s: %w", name, err)
+		return nil, fmt.Errorf("internal error: cannot render the built-in template %s: %w", name, err)
 	}
 	return out.Bytes(), nil
 }

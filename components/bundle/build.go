@@ -189,7 +189,7 @@ func (b *builder) make(ctx context.Context, t *track, c release.Component, a rel
 	}
 	t.step(StepPack)
 	if err := r.describe(ctx, program); err != nil {
-		return record{}, fmt.Errorf("cannot read the Go build information of binary %s: %w", a.Name, err)
+		return record{}, fmt.Errorf("binary %s: %w", a.Name, err)
 	}
 	r.Artifact, err = b.pack(ctx, c, a, program, filepath.Join(scratch, "image.tar"))
 	if err != nil {

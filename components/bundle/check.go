@@ -113,7 +113,7 @@ func ask(ctx context.Context, dir, qemu, path string, c release.Check) (string, 
 	case agent := <-agents:
 		return agent, nil
 	default:
-		return "", errors.New("the binary should report its version in the User-Agent header of a test request, but it sent no request")
+		return "", errors.New("the binary exited without reporting a version")
 	}
 }
 

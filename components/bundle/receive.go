@@ -92,8 +92,11 @@ func (s store) receive(ctx context.Context, a Artifact, open func(Artifact) (io.
 	if err != nil {
 		return err
 	}
+	if size < a.Size {
+		return fmt.Errorf("the file is truncated: received %d of %d bytes", size, a.Size)
+	}
 	if sha != a.SHA256 || size != a.Size {
-		return fmt.Errorf("received %d bytes with the digest %s, expected %d bytes with the digest %s", size, sha, a.Size, a.SHA256)
+		return errors.New("the file does not match the digest in the bundle's manifest")
 	}
 	_, _, err = s.add(f.Name(), a.mode())
 	return err

@@ -77,7 +77,7 @@ func (s store) holds(sha string, size int64) error {
 	case err != nil:
 		return err
 	case n != size:
-		return fmt.Errorf("blob %s has %d bytes, expected %d", sha, n, size)
+		return fmt.Errorf("the file has %d bytes, expected %d", n, size)
 	case got != sha:
 		return fmt.Errorf("blob %s is corrupt: its actual digest is %s", sha, got)
 	}

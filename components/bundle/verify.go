@@ -73,8 +73,11 @@ func (b *Bundle) verifyArtifact(ctx context.Context, a Artifact, r release.Relea
 	if err != nil {
 		return err
 	}
-	if image.reference != a.Reference || image.digest != a.ImageDigest {
-		return fmt.Errorf("the archive holds the image %s@%s, expected %s@%s", image.reference, image.digest, a.Reference, a.ImageDigest)
+	if image.reference != a.Reference {
+		return fmt.Errorf("the image is %s, expected %s", image.reference, a.Reference)
+	}
+	if image.digest != a.ImageDigest {
+		return fmt.Errorf("the image has the digest %s, expected %s", image.digest, a.ImageDigest)
 	}
 	return nil
 }
@@ -124,7 +127,7 @@ func Unchecked(b *Bundle) []Finding {
 		case cannotRun != nil:
 			out = append(out, Finding{a.Name, cannotRun.Error()})
 		case !known:
-			out = append(out, Finding{a.Name, "your clusterctl release has no check for this binary"})
+			out = append(out, Finding{a.Name, "this binary is unknown to your clusterctl release"})
 		}
 	}
 	return out

@@ -108,15 +108,15 @@ func (s *State) bridgeDrift(subnet netip.Prefix) string {
 	_, routedAway := s.Tunnels[subnet]
 	switch {
 	case !subnet.IsValid() && (len(s.Bridge) > 0 || len(s.Tunnels) > 0):
-		return "the Node has no pod CIDR, but the host still has old pod network settings"
+		return "routes or addresses remain from a pod CIDR that the Node no longer has"
 	case len(s.Bridge) > 0 && !slices.ContainsFunc(s.Bridge, func(p netip.Prefix) bool { return p.Masked() == subnet }):
 		return fmt.Sprintf("cni0 has address %s, but the Node's pod CIDR is %s", s.Bridge[0], subnet)
 	case routedAway:
-		return fmt.Sprintf("the Node's pod CIDR %s is routed to another host", subnet)
+		return fmt.Sprintf("a stale route sends traffic for the Node's pod CIDR %s to another host", subnet)
 	case s.Detached > 0:
 		return "pods are not attached to cni0"
 	case s.Unmapped:
-		return "the hostPort forwarding rules of some pods are missing"
+		return "some pods have lost their hostPort forwarding rules"
 	case s.Attached > 0 && (s.BridgeDown || !s.Partial && len(s.Bridge) == 0):
 		return "cni0 is down or has lost its address"
 	}

@@ -52,7 +52,7 @@ func TestCompare(t *testing.T) {
 		"old pod CIDR restored": {api: func(n *corev1.Node) { n.Spec.PodCIDR = "10.244.7.0/24" }, n2: Drift{Daemon: tunnelTo1},
 			n1: Drift{"flannel's subnet file does not have the Node's pod CIDR 10.244.7.0/24", "cni0 has address 10.244.1.1/24, but the Node's pod CIDR is 10.244.7.0/24"}},
 		"Node deleted": {api: func(n *corev1.Node) { *n = corev1.Node{} }, n2: Drift{Daemon: "the tunnel to n1 still exists although that Node was deleted"},
-			n1: Drift{"the Node has no flannel annotations", "the Node has no pod CIDR, but the host still has old pod network settings"}},
+			n1: Drift{"the Node has no flannel annotations", "routes or addresses remain from a pod CIDR that the Node no longer has"}},
 		"device recreated":  {kernel: []string{":01", ":09"}, n1: Drift{Daemon: "the Node advertises VXLAN MAC address 02:00:00:00:00:01 instead of 02:00:00:00:00:09"}},
 		"device down":       {kernel: []string{"[address]", "[none]"}, n1: Drift{Daemon: "the VXLAN device is down or has lost its address"}},
 		"routes flushed":    {kernel: []string{"[route]", "[none]"}, n1: Drift{Daemon: tunnelTo2}},
@@ -63,7 +63,7 @@ func TestCompare(t *testing.T) {
 		"bridge down":       {kernel: []string{"[bridge]", "[down]\ncni0\n[bridge]"}, n1: Drift{Bridge: "cni0 is down or has lost its address"}},
 		"no pod yet":        {kernel: []string{"[bridge]", "[none]", "attached", ""}},
 		"stale route": {kernel: []string{"[route]", "[route]\n10.244.1.0/24 via 10.244.1.0 onlink"},
-			n1: Drift{Bridge: "the Node's pod CIDR 10.244.1.0/24 is routed to another host"}},
+			n1: Drift{Bridge: "a stale route sends traffic for the Node's pod CIDR 10.244.1.0/24 to another host"}},
 	} {
 		var hosts []inventory.Host
 		var nodes []corev1.Node

@@ -8,5 +8,5 @@ type Bridge struct{ Host string }
 
 func (b Bridge) Key() Key     { return Key{b.Host, KindBridge, "cni0"} }
 func (Bridge) Digest() string { return "attached" }
-func (Bridge) Title() string  { return "pod bridge cni0 and restart disconnected pods" }
+func (Bridge) Title() string  { return "pod network and restart affected pods" }
 func (Bridge) resource()      {}

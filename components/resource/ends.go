@@ -63,7 +63,7 @@ type Data struct {
 func (d Data) Key() Key       { return Key{d.Host, KindData, d.Path} }
 func (d Data) Digest() string { return d.Former }
 func (d Data) Title() string {
-	return d.Path + " and keep the old data as " + path.Base(d.Former)
+	return d.Path + " and keep the old data in directory " + path.Base(d.Former)
 }
 func (Data) resource() {}
 

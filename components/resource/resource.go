@@ -66,7 +66,7 @@ const Touched = "touched"
 const OtherProgram = "other program"
 
 // NotReloaded is the reason to start a unit whose file is not the one that systemd has in memory.
-const NotReloaded = "already running, so systemd only reloads the changed unit file"
+const NotReloaded = "no restart: systemd only rereads the changed unit file"
 
 // Flushed is the drift of a unit that runs while a table of its rules is gone.
 const Flushed = "its packet filter rules were flushed"

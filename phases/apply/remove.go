@@ -45,7 +45,7 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 		return nil, &remedy.Error{Err: fmt.Errorf("%s; the host was not changed", what), Remedy: do}
 	}
 	if name := seen.Successor(v.Cluster.UID, v.Host); !v.Any && name != "" {
-		return nil, fmt.Errorf("%w, because this cluster now uses the machine as host %s", ErrOther, name)
+		return nil, fmt.Errorf("%w, because the same machine is now in the cluster under the name %s", ErrOther, name)
 	}
 	identity, err := linux.Identity(v.Cluster, v.Host)
 	if err != nil {
@@ -112,7 +112,7 @@ func removed(out string) (foreign []string, err error) {
 	case len(left) > 0:
 		err = fmt.Errorf("some items could not be removed; %s; remaining items:\n  %s", remedy.Text("remove them manually and run the same command again"), strings.Join(left, "\n  "))
 	case !clean:
-		err = errors.New("the output of the cleanup script was truncated")
+		err = remedy.With(errors.New("cannot confirm that the cleanup finished, because its output was truncated"), "run the same command again")
 	}
 	return foreign, err
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -90,6 +91,10 @@ func ask(ctx context.Context, v Vector, args []string) (string, error) {
 	err := cmd.Run()
 	if _, exited := errors.AsType[*exec.ExitError](err); exited && ctx.Err() == nil {
 		return reason(out.String()), nil
+	}
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return "", remedy.With(fmt.Errorf("cannot validate the arguments of %s %s, because a test run of the binary on your machine timed out: %w",
+			v.Component, v.Version, ctx.Err()), "run the same command again")
 	}
 	if err != nil {
 		return "", fmt.Errorf("cannot validate the arguments of %s %s: %w", v.Component, v.Version, errors.Join(err, ctx.Err()))

@@ -35,7 +35,7 @@ func unknownPlugins(ctx context.Context, v Vector) ([]string, error) {
 	}
 	match := pluginList.FindSubmatch(help)
 	if match == nil {
-		return nil, fmt.Errorf("cannot check the admission plugins in the spec: %s %s --help prints no list of plugins", v.Component, v.Version)
+		return nil, fmt.Errorf("cannot validate the spec's admission plugins, because the help text of %s %s does not list the supported plugins", v.Component, v.Version)
 	}
 	var reasons []string
 	for _, name := range named {

@@ -32,7 +32,9 @@ func (s Store) Keep(path string, prune *time.Duration) (out []Kept, err error) {
 		out = append(out, Kept{Path: copied, Size: here.Size, Record: here.Record})
 	}
 	if prune != nil {
-		err = errors.Join(err, s.Prune(*prune))
+		if failed := s.Prune(*prune); failed != nil {
+			err = errors.Join(err, fmt.Errorf("cannot delete old backups: %w", failed))
+		}
 	}
 	return out, err
 }

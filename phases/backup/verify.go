@@ -77,8 +77,8 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 // fits refuses a backup of another cluster, and one of a newer Kubernetes.
 func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
-		return remedy.Refuse("%s is from cluster %s (uid %s), but the current cluster state has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
-			remedy.Text("use the original cluster's state, because the restore needs that cluster's keys"))
+		return remedy.Refuse("%s is a backup of a different cluster; the backup is from cluster %s with uid %s; your cluster has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
+			remedy.Text("use the saved state of the cluster that was backed up, because the restore needs its keys"))
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {

@@ -43,7 +43,7 @@ func TestWhatHostsRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
 func TestAHostWithoutTheNextCertificatesIsNamed(t *testing.T) {
 	r := newRig(t, time.Now())
 	r.machine["cp-2"].write(t, renewal.StorePath, r.machine["cp-1"].read(t, renewal.StorePath))
-	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json does not contain the certificates that the host needs for automatic renewal")
+	r.wantFindings(1, "error cp-2 store: /etc/kubernetes/pki/renewal.json is missing or outdated, so automatic certificate renewal may fail")
 }
 
 // TestARenewedCertificateThatNoProgramTookIsNamed: the file is new, and the API server still serves the old one.
@@ -272,7 +272,7 @@ func TestTheAdministratorsKubeconfigIsChecked(t *testing.T) {
 	}
 	report := r.wantFindings(1,
 		"error  file: "+r.in.Kubeconfig+" does not contain the most recently issued certificate",
-		"error  signer: the CAs trusted in "+r.in.Kubeconfig+" differ from the cluster's CAs",
+		"error  signer: the CA bundle in "+r.in.Kubeconfig+" does not match the cluster's CAs",
 		"error  signer: the certificate in "+r.in.Kubeconfig+" was not signed by the cluster CA")
 	if do := string(report.Findings[1].Remedy); do != "to rewrite the file, run: clusterctl up "+r.in.Cluster.Spec.Path {
 		t.Errorf("remedy: %s", do)

@@ -68,7 +68,7 @@ func (j *judge) host(name string, places []place, a answer) {
 	for _, p := range places {
 		f, there := a.files[p.path]
 		if p.own && f.sha256 != p.sha256 {
-			j.wrong(name, checkStore, "%s does not contain the certificates that the host needs for automatic renewal", p.path)
+			j.wrong(name, checkStore, "%s is missing or outdated, so automatic certificate renewal may fail", p.path)
 		}
 		if p.leaf.Name == "" {
 			j.authorities(name, p, f)
@@ -135,7 +135,7 @@ func (j *judge) file(host, path string, authority pki.Authority, f file, whole b
 		j.wrong(host, checkFile, "%s does not contain the most recently issued certificate", path)
 	}
 	if f.trusts != nil && !slices.EqualFunc(f.trusts, j.trusted(pki.ClusterCA), (*x509.Certificate).Equal) {
-		j.find(host, checkSigner, finding.SeverityError, j.rewrite(), "the CAs trusted in %s differ from the cluster's CAs", path)
+		j.find(host, checkSigner, finding.SeverityError, j.rewrite(), "the CA bundle in %s does not match the cluster's CAs", path)
 	}
 	return j.seen(host, "in "+path, authority, f.chain[0])
 }

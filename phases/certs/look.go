@@ -174,7 +174,7 @@ func readFiles(ctx context.Context, h host.Host, places []place) (map[string]fil
 	middle := before.Add(time.Since(before) / 2)
 	files, clock := parse(string(out.Stdout))
 	if clock.IsZero() {
-		return nil, 0, errors.New("the output of the certificate check was truncated")
+		return nil, 0, errors.New("the host sent an incomplete response")
 	}
 	return files, clock.Sub(middle), nil
 }

@@ -68,7 +68,7 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Po
 				f.Remedy = "change the selectors so that only one PodDisruptionBudget matches the pod"
 			}
 			if p.Unmanaged() {
-				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete any pod that blocks them, set spec.upgradePolicy.stuckBudget: delete"
+				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete"
 			}
 			if policy == drain.Delete {
 				f.Severity, f.Remedy = finding.SeverityWarning, ""

@@ -15,7 +15,7 @@ func kubeletArgs(_ context.Context, e *engine.Env) []finding.Finding {
 	var out []finding.Finding
 	warn := func(message string) {
 		out = append(out, finding.Finding{Check: "kubelet-args", Severity: finding.SeverityWarning,
-			Message: "spec.kubernetes.kubeletArgs" + message, Remedy: "correct the flag, or remove it and set a valid value in spec.kubernetes.kubeletConfig"})
+			Message: "spec.kubernetes.kubeletArgs" + message, Remedy: "correct this entry, or replace it with a valid setting in spec.kubernetes.kubeletConfig"})
 	}
 	args, most := e.Cluster.Spec.Spec.Kubernetes.KubeletArgs, e.Cluster.Spec.PodAddresses()
 	if pods, err := strconv.Atoi(args["max-pods"]); err == nil && pods > most {

@@ -17,7 +17,7 @@ func TestAPartialEvictionFlagIsAWarning(t *testing.T) {
 		if (len(found) == 1) != warned {
 			t.Fatalf("%s: found %+v", thresholds, found)
 		}
-		if warned && !strings.Contains(string(found[0].Remedy), "correct the flag, or remove it and set a valid value in spec.kubernetes.kubeletConfig") {
+		if warned && !strings.Contains(string(found[0].Remedy), "correct this entry, or replace it with a valid setting in spec.kubernetes.kubeletConfig") {
 			t.Errorf("remedy %q", found[0].Remedy)
 		}
 	}

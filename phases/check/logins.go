@@ -114,7 +114,7 @@ func loginServices(c *cluster.Cluster) []loginService {
 		}
 		out = append(out, loginService{"the authentication webhook", w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
-				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review)
+				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review.Kind, review)
 			}})
 	}
 	for _, w := range c.Spec.Spec.Authorization.Webhooks {
@@ -125,7 +125,7 @@ func loginServices(c *cluster.Cluster) []loginService {
 		}
 		out = append(out, loginService{"the authorization webhook " + w.Name, w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
-				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review)
+				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review.Kind, review)
 			}})
 	}
 	return out
@@ -180,7 +180,7 @@ func systemAuthorities(ctx context.Context, h host.Host) ([]byte, error) {
 }
 
 // askWebhook sends a review, as the API server does with config, and wants one back.
-func askWebhook(ctx context.Context, h host.Host, config []byte, review any) error {
+func askWebhook(ctx context.Context, h host.Host, config []byte, kind string, review any) error {
 	to, err := clientcmd.RESTConfigFromKubeConfig(config)
 	if err != nil {
 		return err
@@ -200,7 +200,7 @@ func askWebhook(ctx context.Context, h host.Host, config []byte, review any) err
 		return err
 	}
 	if !strings.HasSuffix(is.Kind, "Review") {
-		return wrongService{fmt.Errorf("the response has kind %q instead of TokenReview or SubjectAccessReview", is.Kind)}
+		return wrongService{fmt.Errorf("the response has kind %q instead of %q", is.Kind, kind)}
 	}
 	return nil
 }

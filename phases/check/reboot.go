@@ -1,7 +1,9 @@
 package check
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"clusterctl/phases/cluster"
@@ -17,7 +19,7 @@ func Reboot(ctx context.Context, e *engine.Env, seen cluster.Observed, hosts, dr
 		h, _ := e.Cluster.Inventory.Get(name)
 		claim, report := e.Cluster.Node(h).Claim(), seen.Reports[name]
 		if report.Owner(claim) != observe.Ours || report.Successor(claim.UID, name) != "" {
-			out = append(out, finding.Refusal(name, "the machine at this address is not the expected cluster member", ""))
+			out = append(out, wrongMachine(name, cmp.Or(h.SSH.Address, h.Address.String()), report.Owner(claim), report.Successor(claim.UID, name)))
 		}
 	}
 	out = slices.Concat(out, ForeseeStuck(ctx, e, drained))
@@ -25,4 +27,17 @@ func Reboot(ctx context.Context, e *engine.Env, seen cluster.Observed, hosts, dr
 		out = append(out, inadmissible(ctx, e, true)...)
 	}
 	return finding.Ignore(out, e.Cluster.Spec.Spec.Host.IgnorePreflight)
+}
+
+// wrongMachine refuses to reboot a machine that does not identify itself as the named host.
+func wrongMachine(name, address string, owner observe.Owner, successor string) finding.Finding {
+	why := "has no record of belonging to this cluster"
+	switch {
+	case owner == observe.Other:
+		why = "belongs to another cluster"
+	case successor != "":
+		why = "identifies itself as " + successor
+	}
+	return finding.Refusal(name, fmt.Sprintf("cannot reboot %s, because the machine at %s %s", name, address, why),
+		"check whether the address was reassigned or the machine was reinstalled")
 }

@@ -21,17 +21,19 @@ import (
 func staleState(ctx context.Context, in Input) []finding.Finding {
 	c, names := in.Cluster, unknownMembers(ctx, in)
 	do := func(name string) remedy.Text {
-		return remedy.Textf("get the latest spec and cluster state; to remove the host instead, without draining it: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
+		return remedy.Textf("get the updated spec and saved state from whoever added the host; to remove the host instead, without draining it: clusterctl up %s --allow-remove %s", c.Spec.Path, name)
 	}
 	if c.Restore != nil { // The API may be down, and the backup may predate the host. Only the provider knows it then.
 		names = append(names, unknownMachines(in)...)
-		do = func(string) remedy.Text { return "get the latest spec and cluster state, or add the host to the spec" }
+		do = func(string) remedy.Text {
+			return "get the updated spec and saved state from whoever added the host, or add the host to the spec"
+		}
 	}
 	slices.Sort(names)
 	var out []finding.Finding
 	for _, name := range slices.Compact(names) {
 		out = append(out, finding.Finding{Host: name, Check: finding.StaleState, Severity: finding.SeverityError, Remedy: do(name),
-			Message: "your spec and cluster state are out of date: neither lists this host, but it is a member of the cluster"})
+			Message: "this host belongs to the cluster, but is missing from your spec and from clusterctl's saved state"})
 	}
 	return out
 }

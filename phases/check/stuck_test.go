@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/phases/drain"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/observe"
 )
 
 // stuckObjects are a pod on worker-1 and the budget that never lets it go.
@@ -41,7 +42,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {
 			t.Fatalf("%s: findings %v", policy, found)
 		}
-		for _, part := range []string{"pod shop/db-0", "PodDisruptionBudget shop/db", "requires 1 of 1 pods to be healthy", want.says} {
+		for _, part := range []string{"pod shop/db-0", "PodDisruptionBudget shop/db", "requires all of its pods to stay available", want.says} {
 			if text := found[0].String(); !strings.Contains(text, part) {
 				t.Errorf("%s: %q says nothing of %q", policy, text, part)
 			}
@@ -120,10 +121,23 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 	}
 }
 
+func TestRebootRefusalDescribesTheMachine(t *testing.T) {
+	for why, f := range map[string]finding.Finding{
+		"belongs to another cluster":                 wrongMachine("w1", "192.0.2.22", observe.Other, ""),
+		"identifies itself as w2":                    wrongMachine("w1", "192.0.2.22", observe.Ours, "w2"),
+		"has no record of belonging to this cluster": wrongMachine("w1", "192.0.2.22", observe.Nobody, ""),
+	} {
+		if f.Message != "cannot reboot w1, because the machine at 192.0.2.22 "+why ||
+			f.Remedy != "check whether the address was reassigned or the machine was reinstalled" {
+			t.Errorf("%s: finding %v", why, f)
+		}
+	}
+}
+
 func TestPodWithoutAControllerBlocksTheDrain(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "debug"}, Spec: corev1.PodSpec{NodeName: "worker-1"}}
 	found := foreseeStuck(t.Context(), fake.NewClientset(pod), drain.Stop, []string{"worker-1"})
-	if len(found) != 1 || found[0].Remedy != "delete the pod, or manage it with a controller; to let drains delete any pod that blocks them, set spec.upgradePolicy.stuckBudget: delete" {
+	if len(found) != 1 || found[0].Remedy != "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete" {
 		t.Errorf("findings %v", found)
 	}
 }

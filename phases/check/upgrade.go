@@ -86,7 +86,7 @@ func deprecated(ctx context.Context, e *engine.Env, name string) ([]upgrade.API,
 	}
 	text, err := api.Discovery().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("%s: read the API server's metrics: %w", name, err)
+		return nil, fmt.Errorf("cannot query the API server on %s: %w", name, err)
 	}
 	return deprecatedAPIs(text)
 }
@@ -102,7 +102,7 @@ func deprecatedAPIs(text []byte) ([]upgrade.API, error) {
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(&lines)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read metric %s: %w", deprecatedMetric, err)
+		return nil, fmt.Errorf("the API server returned an invalid %s metric: %w", deprecatedMetric, err)
 	}
 	var out []upgrade.API
 	for _, m := range families[deprecatedMetric].GetMetric() {

@@ -127,10 +127,13 @@ func keepsEncryption(s *spec.Cluster, secrets *pki.Secrets) error {
 	case secrets.Stage(pki.EncryptionKeys) != pki.Idle, want == nil && have.Socket == "", want != nil && want.Name == have.Name:
 		return nil
 	}
-	by := "the cluster's local key"
+	by, selected := "a key from the cluster state", "no KMS provider"
+	if want != nil {
+		selected = "the KMS provider " + want.Name
+	}
 	if have.Socket != "" {
 		by = "the KMS provider " + have.Name
 	}
-	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("the spec selects a different encryption provider, but Secrets are still encrypted with %s", by),
+	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("the spec selects %s, but Secrets are still encrypted with %s", selected, by),
 		"to re-encrypt them: clusterctl certs rotate %s --encryption-key", s.Path))
 }

@@ -20,7 +20,7 @@ func Former(c *Cluster) (*release.Release, error) {
 	}
 	former, err := release.For(v)
 	if err != nil {
-		return nil, remedy.With(fmt.Errorf("the upgraded control plane cannot emulate the previous Kubernetes version, because this clusterctl does not support %s; you can upgrade only without emulation, which rules out a rollback", v), "set spec.upgradePolicy.emulate: false")
+		return nil, remedy.With(fmt.Errorf("cannot use spec.upgradePolicy.emulate to upgrade from %s, because this clusterctl does not support that version; you can upgrade without emulation, but then you cannot roll back", v), "set spec.upgradePolicy.emulate: false")
 	}
 	return &former, nil
 }

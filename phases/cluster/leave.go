@@ -22,7 +22,7 @@ type Leaver struct {
 // SucceededError says that a host which leaves cannot be reached, since its address leads to another one of the cluster.
 type SucceededError struct{ By string }
 
-func (e *SucceededError) Error() string { return "its address now belongs to host " + e.By }
+func (e *SucceededError) Error() string { return "the address was reassigned to " + e.By }
 
 // Succeeded returns a *SucceededError where the machine at the address of a host that leaves is another host of the cluster.
 // One that does not say which it is may be any host that was in the cluster and has the address now.

@@ -37,7 +37,7 @@ func Refusals(c *Cluster) []finding.Finding {
 	out = append(out, c.HalfRestored()...)
 	out = append(out, c.keptNetwork()...)
 	for _, r := range c.Recast {
-		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("the role cannot change from %s to %s", r.From, r.To), remedy.Textf(
+		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remedy.Textf(
 			"remove the host from the spec and run: clusterctl up %s --allow-remove %s; then add it as %s", c.Spec.Path, r.Host, r.To)))
 	}
 	out = append(out, c.movedRanges()...)
@@ -176,8 +176,8 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 		}
 	}
 	for _, name := range c.elsewhere() {
-		out = append(out, finding.Refusal(name, "cannot migrate etcd data from this host: no etcd member is reachable", remedy.Textf(
-			"revert the spec so that this host runs etcd, and run: clusterctl up %s; when etcd is running, retry the migration", c.Spec.Path)))
+		out = append(out, finding.Refusal(name, "the spec moves etcd off this host, but the data cannot be copied because no etcd member is reachable", remedy.Textf(
+			"undo that spec change, then start etcd: clusterctl up %s; when etcd is running, redo the spec change and run \"up\" again", c.Spec.Path)))
 	}
 	return out
 }
@@ -234,13 +234,13 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Cluster) regainQuorum(name string) remedy.Text {
-	do := remedy.Textf("start any stopped etcd.service on the other hosts to regain quorum, then retry; "+
-		"if too few members still have data for a quorum, rebuild etcd from their data: clusterctl etcd restore %[1]s --from members; if most etcd hosts no longer exist, remove them "+
-		"from the spec and restore a backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
+	do := remedy.Textf("start etcd.service on any other host where it is stopped, then retry; "+
+		"if half or more of the members lost their data, rebuild etcd from the surviving members: clusterctl etcd restore %[1]s --from members; if most etcd hosts no longer exist, remove them "+
+		"from the spec and restore the latest backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
 	if !c.Blank[name] {
 		return do
 	}
-	return remedy.Textf("if %[1]s has a copy of its data in a directory %[2]s.*, rename that directory to %[2]s and retry; otherwise, %[3]s", name, components.EtcdMemberDir, do)
+	return remedy.Textf("first look on %[1]s for a saved data directory, %[2]s.*, rename it to %[2]s and retry; if there is none, %[3]s", name, components.EtcdMemberDir, do)
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.

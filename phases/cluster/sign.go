@@ -49,7 +49,7 @@ func (k commandKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]
 	input := digest
 	if _, ok := k.public.(*rsa.PublicKey); ok {
 		if opts.HashFunc() != crypto.SHA256 {
-			return nil, fmt.Errorf("cannot sign a %v digest with RSA: only SHA-256 is supported", opts.HashFunc())
+			return nil, fmt.Errorf("internal error: RSA signing needs a SHA-256 digest, but got %v", opts.HashFunc())
 		}
 		input = slices.Concat(sha256Info, digest)
 	}

@@ -94,7 +94,7 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 	if err := onMember(ctx, e, out[0].Member, etcdapi.Disarm); err != nil || len(failed) == 0 {
 		return out, err
 	}
-	return out, remedy.With(fmt.Errorf("etcd accepts writes again, but some members were not defragmented: %w", errors.Join(failed...)),
+	return out, remedy.With(fmt.Errorf("some members were not defragmented, although etcd accepts writes again; %w", errors.Join(failed...)),
 		"replace any failed member: clusterctl replace %s HOST; then defragment again before etcd fills up", e.Cluster.Spec.Path)
 }
 
@@ -121,18 +121,21 @@ func leaderLast(a, b etcdapi.Health) int {
 
 // defragment returns the size of the member's database in bytes after it.
 func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.Sink) (size int64, err error) {
-	began, text := time.Now(), fmt.Sprintf("reclaim %d of %d MB", (m.Bytes-m.BytesInUse)/1e6, m.Bytes/1e6)
+	began, text := time.Now(), fmt.Sprintf("free %d MB of the %d MB etcd database", (m.Bytes-m.BytesInUse)/1e6, m.Bytes/1e6)
 	to.Emit(event.Event{Time: began, Kind: event.StepStart, Phase: "defrag", Host: m.Name, Text: text})
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: "defrag", Host: m.Name, Text: text, Took: time.Since(began), Err: err})
 	}()
 	plane, _ := e.Cluster.Inventory.Get(m.Name)
 	if err := gate.EtcdCanSpare(e, plane)[0].Check(ctx); err != nil { // the others are healthy, and one of them leads
-		return 0, engine.At(m.Name, err)
+		return 0, engine.At(m.Name, fmt.Errorf("cannot start defragmenting etcd: %w", err))
 	}
 	if err := onMember(ctx, e, m.Name, etcdapi.Defragment); err != nil {
 		return 0, err
 	}
 	st, err := e.EtcdMember(ctx, m.Name)
+	if err != nil {
+		err = fmt.Errorf("the etcd member was defragmented, but its status check failed: %w", err)
+	}
 	return st.DBSize, engine.At(m.Name, err)
 }

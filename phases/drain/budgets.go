@@ -38,7 +38,7 @@ func Tight(budgets []policyv1.PodDisruptionBudget) []Budget {
 		never := st.DesiredHealthy >= st.ExpectedPods || zero(b.Spec.MaxUnavailable)
 		why := fmt.Sprintf("has %d of %d pods healthy, and at least %d must remain healthy after an eviction", st.CurrentHealthy, st.ExpectedPods, st.DesiredHealthy)
 		if never {
-			why = fmt.Sprintf("requires %d of %d pods to be healthy (currently healthy: %d)", st.DesiredHealthy, st.ExpectedPods, st.CurrentHealthy)
+			why = fmt.Sprintf("requires %d of %d pods to be healthy", st.DesiredHealthy, st.ExpectedPods)
 		}
 		out = append(out, Budget{b.Namespace, b.Name, never, why})
 	}

@@ -359,7 +359,7 @@ func TestPodsThatNoTimeLetsGo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]string{"db-0": "PodDisruptionBudget default/all never", "sick-ready": "PodDisruptionBudget default/sick never", "two-0": `more than one PodDisruptionBudget ("default/twice" and "default/again")`, "alone": "no controller"}
+	want := map[string]string{"db-0": "PodDisruptionBudget default/all requires all", "sick-ready": "PodDisruptionBudget default/sick requires all", "two-0": `more than one PodDisruptionBudget ("default/twice" and "default/again")`, "alone": "no controller"}
 	for _, p := range got {
 		if why, ok := want[p.Name]; !ok || !strings.Contains(p.Why, why) {
 			t.Errorf("pod %s: %s", p.Name, p.Why)

@@ -61,7 +61,7 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error)
 	}
 	for _, b := range Tight(over) {
 		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
-			return fmt.Sprintf("PodDisruptionBudget %s/%s never allows the pod to be evicted, because the budget %s", b.Namespace, b.Name, b.Why), nil
+			return fmt.Sprintf("PodDisruptionBudget %s/%s requires all of its pods to stay available", b.Namespace, b.Name), nil
 		}
 	}
 	return "", nil

@@ -66,7 +66,7 @@ func (e *Env) note(k resource.Key) {
 func NewEnv(c *cluster.Cluster, hosts *host.Pool, runbook []Phase) (*Env, error) {
 	leaf, ok := c.Secrets.Leaf("", pki.Tool)
 	if !ok {
-		return nil, errors.New("the cluster state has no client certificate for clusterctl")
+		return nil, errors.New("cannot log in to the Kubernetes API, because the external CA did not issue a client certificate for clusterctl and the cluster state has none")
 	}
 	e := &Env{Cluster: c, Hosts: hosts, Runbook: runbook}
 	return e, e.logIn(leaf)

@@ -27,7 +27,7 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 	policy := e.EvacuationPolicy()
 	err := drain.Node(ctx, e.Kube, node, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: policy, Phase: phase}, to)
 	if err != nil {
-		return fmt.Errorf("cannot drain %s: %w", node, remedied(err, string(policy), `"delete"`))
+		return At(node, fmt.Errorf("cannot drain the node: %w", remedied(err, string(policy), `"delete"`)))
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		if waited, ok := errors.AsType[*health.Error](err); ok {
@@ -198,7 +198,7 @@ func (e *Env) vacate(ctx context.Context, h host.Host, v resource.Vacant, phase 
 	if !e.Cluster.Ends {
 		// Its node object may be held for long, and pods that came to it meanwhile would start nowhere.
 		if err := kube.Cordon(ctx, e.Kube, v.Host); err != nil {
-			warn("new pods may still be scheduled on the host", err)
+			warn("cannot cordon the node, so new pods might be scheduled on it", err)
 		}
 	}
 	foreign, err := apply.Remove(ctx, h, v)

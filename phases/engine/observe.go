@@ -345,7 +345,7 @@ func (e *Env) emulate() (changed bool, err error) {
 	}
 	for _, arch := range slices.Sorted(maps.Keys(c.Programs)) {
 		if c.FormerPrograms[arch], err = e.Bundle(former.Kubernetes, arch); err != nil {
-			return true, fmt.Errorf("spec.upgradePolicy.emulate needs the bundle of the previous version, %s: %w", former.Kubernetes, err)
+			return true, fmt.Errorf("cannot load the %s bundle, which spec.upgradePolicy.emulate needs for a rollback: %w", former.Kubernetes, err)
 		}
 		*former = cluster.BundledRelease(*former, c.FormerPrograms[arch])
 	}

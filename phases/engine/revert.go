@@ -120,7 +120,7 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 		case slices.Contains(bad, name):
 			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
 				err = &closedError{name, err}
-				outcomes = append(outcomes, "a rollback did not repair "+name)
+				outcomes = append(outcomes, "the automatic rollback did not repair "+name)
 			} else {
 				outcomes = append(outcomes, name+" was rolled back and is healthy again")
 			}

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -79,7 +80,7 @@ func (c *Cluster) List(ctx context.Context, patience time.Duration) (Members, er
 func (c *Cluster) Agreed(ctx context.Context, patience time.Duration) (Members, error) {
 	list, agreed, err := c.look(ctx, patience)
 	if err == nil && !agreed {
-		err = &QuorumError{"cannot read the etcd member list without quorum: " + list.Arithmetic()}
+		err = &QuorumError{"etcd has no quorum (" + list.Arithmetic() + ")"}
 	}
 	if err != nil {
 		return nil, err
@@ -188,6 +189,7 @@ type request = func(context.Context, *clientv3.Client) error
 // as nobody tells the list nothing else is tried.
 func (c *Cluster) change(ctx context.Context, made func(Members) bool, do request) error {
 	var errs []error
+	unhealthy := false // the last attempt failed because members are down
 	for _, end := range c.ordered() {
 		sent := false
 		err := c.on(ctx, end, func(ctx context.Context, client *clientv3.Client) error {
@@ -197,16 +199,17 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, fmt.Errorf("request to %s failed: %w", end.Name, err))
+		errs = append(errs, fmt.Errorf("attempt through %s failed: %w", end.Name, err))
+		unhealthy = !sent
 		if isRefusal(err) {
 			break
 		}
 		list, err := c.Agreed(ctx, readTimeout)
 		if err != nil {
 			if sent {
-				errs = append(errs, errors.New("etcd might have applied the request despite the error"))
+				err = fmt.Errorf("it is unknown whether the change took effect: %w", err)
 			}
-			errs = append(errs, err)
+			errs, unhealthy = append(errs, err), true
 			break
 		}
 		if made(list) {
@@ -216,6 +219,9 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 	err := errors.Join(errs...)
 	if errors.Is(err, rpctypes.ErrUnhealthy) {
 		return fmt.Errorf("%w; %w", ErrDisconnected, err)
+	}
+	if unhealthy && ctx.Err() == nil {
+		return remedy.With(err, "retry when all etcd members are healthy")
 	}
 	return err
 }
@@ -237,10 +243,10 @@ func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
 		return err
 	}
 	if st.IsLearner {
-		return errors.New("etcd on that host is not a voting member yet")
+		return fmt.Errorf("%s is not a voting etcd member yet", end.Name)
 	}
 	if st.Leader == 0 {
-		return errors.New("etcd on that host has no leader")
+		return fmt.Errorf("%s sees no etcd leader", end.Name)
 	}
 	return do(ctx, client)
 }
@@ -271,7 +277,7 @@ func has(is func(Entry) bool) func(Members) bool {
 }
 
 // ErrNotReady says that a learner has not caught up with the leader yet.
-var ErrNotReady = errors.New("the new member has not caught up with the leader yet")
+var ErrNotReady = errors.New("the new member did not catch up with the leader in time")
 
 // Promote makes a learner a voter, unless it is one.
 func (c *Cluster) Promote(ctx context.Context, id uint64) error {
@@ -281,7 +287,7 @@ func (c *Cluster) Promote(ctx context.Context, id uint64) error {
 		return err
 	})
 	if errors.Is(err, rpctypes.ErrMemberLearnerNotReady) {
-		return fmt.Errorf("%w; %w", ErrNotReady, err)
+		return ErrNotReady
 	}
 	return err
 }
@@ -334,7 +340,7 @@ func (c *Cluster) Corrupt(ctx context.Context) ([]uint64, error) {
 		if err == nil {
 			return ids, nil
 		}
-		errs = append(errs, fmt.Errorf("%s: %w", end.Name, err))
+		errs = append(errs, fmt.Errorf("attempt through %s failed: %w", end.Name, err))
 	}
 	return nil, fmt.Errorf("cannot list etcd alarms: %w", errors.Join(errs...))
 }

@@ -72,7 +72,7 @@ func ClaimShare(ctx context.Context, dial Dial, cred Credentials, prefix, uid st
 		return err
 	}
 	if kvs := res.Responses[0].GetResponseRange().Kvs; len(kvs) != 1 || string(kvs[0].Value) != uid {
-		return fmt.Errorf("another cluster has just reserved the key prefix %s", prefix)
+		return fmt.Errorf("another cluster reserved %s first", prefix)
 	}
 	return nil
 }

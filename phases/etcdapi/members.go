@@ -123,7 +123,7 @@ func (l Members) MayRemove(id uint64) error {
 		return &QuorumError{fmt.Sprintf("%s is the last voting etcd member: removing it would destroy the cluster's data", l[i].Title())}
 	}
 	if rest.Alive() < rest.Quorum() {
-		return &QuorumError{fmt.Sprintf("removing etcd member %s would break quorum: without that member, %s", l[i].Title(), rest.Arithmetic())}
+		return &QuorumError{fmt.Sprintf("removing etcd member %s would break quorum: only %d of the other %d voting members are reachable, and quorum would need %d", l[i].Title(), rest.Alive(), len(rest.Voters()), rest.Quorum())}
 	}
 	return nil
 }

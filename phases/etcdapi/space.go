@@ -19,7 +19,7 @@ func Defragment(ctx context.Context, dial Dial, cred Credentials) error {
 	}
 	defer c.Close()
 	if _, err := c.Defragment(ctx, endpoint); err != nil {
-		return fmt.Errorf("defragment: %w", err)
+		return fmt.Errorf("cannot defragment etcd: %w", err)
 	}
 	return nil
 }

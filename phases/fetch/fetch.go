@@ -103,7 +103,7 @@ func (f fetching) fetch(ctx context.Context, files []host.File) map[string]bool 
 	}
 	there, err := f.run(ctx, arch, wanted)
 	if err != nil {
-		f.from.Log.Info("the host cannot download binaries from the registry, so they are uploaded over SSH", "host", f.Name(), "why", helperFailure(err))
+		f.from.Log.Info("the host cannot download binaries from the registry, so they are uploaded instead", "host", f.Name(), "why", helperFailure(err))
 	}
 	return there
 }

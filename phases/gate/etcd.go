@@ -38,7 +38,7 @@ func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
 		leader, led := list.Leader()
 		switch {
 		case !ok:
-			return fmt.Errorf("not in the etcd member list")
+			return fmt.Errorf("the host is not in the etcd member list")
 		case !m.Started || !m.Alive:
 			return fmt.Errorf("the member has not started or is not healthy")
 		case !led:
@@ -66,7 +66,7 @@ func QuorumWithout(e *engine.Env, leaves resource.NoMember) health.Condition {
 		}
 		for _, o := range list.Without(m.ID).Voters() {
 			if !o.Alive && m.Alive {
-				return fmt.Errorf("etcd member %s is unreachable, so removing a healthy member now would put quorum at risk", o.Title())
+				return fmt.Errorf("etcd member %s is unreachable, so removing %s now would put quorum at risk", o.Title(), leaves.Name)
 			}
 		}
 		return nil

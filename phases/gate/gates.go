@@ -292,7 +292,7 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 		if err != nil {
 			return err
 		}
-		next := uint64(0)
+		next, nextName := uint64(0), ""
 		for _, o := range e.Cluster.Standing(e.Skip) {
 			other := o.Name
 			if other == h.Name {
@@ -303,15 +303,15 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 			case err != nil:
 				return fmt.Errorf("member %s: %w", other, err)
 			case slices.Contains(corrupt, st.MemberID):
-				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT) and must be replaced before a healthy member can be stopped", other)
+				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT) and must be replaced first", other)
 			}
-			next = st.MemberID
+			next, nextName = st.MemberID, other
 		}
 		if !own.Leader || next == 0 {
 			return nil
 		}
 		if err := e.Etcd().Lead(ctx, next); err != nil {
-			return fmt.Errorf("cannot transfer leadership to etcd member %x: %w", next, err)
+			return fmt.Errorf("cannot transfer leadership to %s: %w", nextName, err)
 		}
 		return nil
 	}}}

@@ -36,7 +36,7 @@ const networkTimeout = time.Minute
 // pathGate: the network that people's pods use works from every host. Programs that say that they are healthy prove
 // nothing about it: rules may have been flushed, and the way between two hosts may be closed.
 func pathGate(e *engine.Env) []health.Condition {
-	return []health.Condition{{Name: "API, Services, DNS and pods reachable from every host", Timeout: networkTimeout, Every: time.Second / 2, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "cluster network healthy", Timeout: networkTimeout, Every: time.Second / 2, Check: func(ctx context.Context) error {
 		faults, err := AskNetwork(ctx, e, len(e.Cluster.Inventory.Hosts))
 		if err != nil {
 			return err
@@ -244,6 +244,10 @@ func listening(ctx context.Context, e *engine.Env, name, addr string, do func(co
 		line, _ := lines.ReadString('\n') // an end without a word says as much
 		if strings.Contains(line, "Address already in use") {
 			return fmt.Errorf("another process already listens on %s", addr)
+		}
+		if strings.Contains(line, "Cannot assign requested address") {
+			ip, _, _ := net.SplitHostPort(addr)
+			return fmt.Errorf("no network interface on %s has the address %s, so etcd cannot listen on it", name, ip)
 		}
 		if !strings.HasPrefix(line, "Listening on ") {
 			return fmt.Errorf("cannot start a test listener at %s on %s with systemd-socket-activate: %s", addr, name, strings.TrimSpace(line))

@@ -229,8 +229,12 @@ func available(ctx context.Context, e *engine.Env, read reader, namespace, name 
 func hopeless(ctx context.Context, api kubernetes.Interface, read reader, namespace, name string) error {
 	for _, p := range podsOf(ctx, api, read, namespace, name) {
 		for _, c := range append(p.Status.InitContainerStatuses, p.Status.ContainerStatuses...) {
-			if wait := c.State.Waiting; wait != nil && slices.Contains([]string{"ErrImageNeverPull", "InvalidImageName"}, wait.Reason) {
-				return fmt.Errorf("%s cannot pull image %q (%s)", p.Spec.NodeName, c.Image, wait.Reason)
+			switch wait := c.State.Waiting; {
+			case wait == nil:
+			case wait.Reason == "InvalidImageName":
+				return fmt.Errorf("%q is not a valid image name", c.Image)
+			case wait.Reason == "ErrImageNeverPull":
+				return fmt.Errorf("image %q is not on %s, and the pod's imagePullPolicy is Never", c.Image, p.Spec.NodeName)
 			}
 		}
 	}
@@ -280,7 +284,7 @@ func finished(ctx context.Context, api kubernetes.Interface, namespace, name str
 			return nil
 		}
 	}
-	return fmt.Errorf("job %s/%s is not finished", namespace, name)
+	return errors.New("the Job has not succeeded")
 }
 
 // failed tells why a job will not do its work any more.

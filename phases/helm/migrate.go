@@ -36,7 +36,7 @@ func (r *renderer) migrate(ctx context.Context, c *change, live liveObjects) err
 		return err
 	}
 	now := time.Now()
-	c.operation, c.why = none, "record the existing objects as a Helm release"
+	c.operation, c.why = none, "adopt the existing objects into a new Helm release"
 	c.baseline = &release.Release{
 		Name: r.release.Name, Namespace: r.release.Namespace, Version: 1, Chart: loaded, Config: values,
 		Manifest: c.target.manifest, Hooks: c.target.hooks,

@@ -82,7 +82,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	charts := &renderer{api: p.API, reader: p.reader(r), release: r}
 	c, err := charts.decide(ctx)
 	if failure, ok := errors.AsType[*ChartError](err); ok && p.mayRenderLater(charts, c) {
-		c.why += "; the chart cannot be rendered yet, so this step will retry it and keep obsolete objects until the next run; render error: " + strings.TrimSpace(failure.Err.Error())
+		c.why += "; cannot preview the chart yet, but \"up\" will still attempt this step; objects removed from the spec stay until a later run; preview error: " + strings.TrimSpace(failure.Err.Error())
 		c.target, r.Unrendered, p.blind = rendering{}, true, true
 	} else if err != nil {
 		return err
@@ -144,7 +144,10 @@ func (p *planner) objects(r resource.Release, c change) ([]resource.Resource, er
 			addon.Replace(p.addons, m)
 		case had != nil:
 			if same, err := stamped(r, had.(resource.Manifest).Object); err != nil || same.Digest() != m.Digest() && !p.dropOwnCRD(m) {
-				return nil, remedy.With(fmt.Errorf("an earlier add-on also defines %s", m.Title()), "remove one of the two definitions")
+				other := slices.IndexFunc(p.addons, func(a addon.Addon) bool {
+					return slices.ContainsFunc(a.Objects, func(o resource.Resource) bool { return o.Key() == m.Key() })
+				})
+				return nil, remedy.With(fmt.Errorf("%s is defined both by this chart and by add-on %q", m.Title(), p.addons[other].Title), "remove one of the two definitions")
 			} else if p.earlier(m) == nil {
 				out = append(out, m)
 			}

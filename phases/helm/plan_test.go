@@ -183,7 +183,7 @@ func TestWhatAChartRefusesIsSaidWithoutSecrets(t *testing.T) {
 		"values, missing": {spec.Chart{ValuesFiles: []string{"none.yaml"}},
 			"chart web: open testdata/none.yaml: no such file or directory"},
 		"chart, missing": {spec.Chart{Values: values{"missing": values{"enabled": true}}},
-			"chart web: dependencies are missing from the charts/ directory: missing; helm dependency build testdata/web"},
+			"chart web: dependencies are missing from the chart's charts/ subdirectory: missing; download them: helm dependency build testdata/web"},
 		"repository alias": {spec.Chart{Chart: "jetstack/web"}, "chart jetstack/web: the local path \"testdata/jetstack/web\" does not exist; " +
 			"for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\""},
 	} {

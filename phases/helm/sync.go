@@ -167,7 +167,7 @@ func (r *renderer) verify(ctx context.Context) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.why != "" {
-		return nil, fmt.Errorf("the Helm operation succeeded, but the stored release still differs from the spec (%s)", c.why)
+		return nil, fmt.Errorf("Helm reported no error, but the release in the cluster still differs from the spec (%s)", c.why)
 	}
 	var out []resource.Resource
 	for _, o := range slices.DeleteFunc(c.deployed.objects, selfDeleting) {

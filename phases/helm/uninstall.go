@@ -76,7 +76,7 @@ func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
 		return definedKind(m) != nil && (!leaves || fact.Data != "")
 	})
 	if inUse < 0 {
-		return resource.Present("not in the spec; uninstalling it will run these Helm hooks: " + strings.Join(hooks, ", "))
+		return resource.Present("this Helm release is not in the spec; uninstalling it will run these hooks: " + strings.Join(hooks, ", "))
 	}
 	if !purge {
 		for _, name := range names(objects) {

@@ -214,7 +214,7 @@ func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resour
 	for i, name := range names {
 		gone := resource.NoObject{Name: name}
 		if errs[i] != nil {
-			return nil, fmt.Errorf("cannot determine whether %s must be deleted: %w", gone.Title(), errs[i])
+			return nil, fmt.Errorf("cannot inspect %s: %w", gone.Title(), errs[i])
 		}
 		if found[i] != nil {
 			facts[gone.Key()] = *found[i]
@@ -254,10 +254,10 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	live, _, err := c.find(ctx, gone)
 	switch {
 	case apierrors.IsNotFound(err):
-		return new(resource.Present("the object no longer exists, so only clusterctl's record of it is removed")), nil
+		return new(resource.Present("already deleted, but still in clusterctl's records")), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Holding("it might hold data, and clusterctl cannot check: " + cmp.Or(errors.Unwrap(err), err).Error())), nil
+		return new(resource.Holding("cannot check whether it holds data, because " + cmp.Or(errors.Unwrap(err), err).Error())), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}

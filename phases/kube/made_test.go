@@ -221,7 +221,7 @@ func TestAFailedQueryNeverDropsADeletion(t *testing.T) {
 		s, c := connect(t)
 		bring(t, c, manifests(t, "goes")...)
 		s.lost = path
-		if facts, err := c.Facts(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "must be deleted") {
+		if facts, err := c.Facts(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "cannot inspect ") {
 			t.Errorf("%s: facts %v, error %v", path, facts, err)
 		}
 	}

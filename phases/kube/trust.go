@@ -99,7 +99,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		return nil // they trust nobody until an API server has made it
 	}
 	if err != nil {
-		return fmt.Errorf("cannot read the CAs of extension API servers: %w", err)
+		return fmt.Errorf("cannot read ConfigMap kube-system/%s: %w", extensionTrustName, err)
 	}
 	former := false
 	for key, authorities := range map[string][]byte{"client-ca-file": clients, "requestheader-client-ca-file": proxies} {
@@ -124,9 +124,9 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		return nil
 	}
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
-		return fmt.Errorf("cannot remove the previous CA from the bundle: %w", err)
+		return fmt.Errorf("cannot remove the previous CA from ConfigMap kube-system/%s: %w", extensionTrustName, err)
 	}
-	return errors.New("verifying the update, which removed the previous CA from the bundle")
+	return errors.New("confirming the removal of the previous CA")
 }
 
 // readsTrust reports whether a pod is given the object, as all are that may ask the API.

@@ -38,7 +38,7 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 			return errors.Join(err, finding.Verdict(e.Cluster.HalfRestored()))
 		}
 		if out, err = o.backups().Keep(path, prune); err != nil {
-			return fmt.Errorf("the snapshot was saved to %s, but a later step failed: %w", path, err)
+			return fmt.Errorf("the snapshot was saved to %s; %w", path, err)
 		}
 		return nil
 	})
@@ -149,7 +149,11 @@ func missing(before, after map[string]sets.Set[string]) string {
 	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(before)) {
 		if gone := sets.List(before[kind].Difference(after[kind])); len(gone) > 0 {
-			parts = append(parts, fmt.Sprintf("%s (%d): %s", kind, len(gone), strings.Join(gone[:min(most, len(gone))], ", ")))
+			part := kind + " " + strings.Join(gone[:min(most, len(gone))], ", ")
+			if len(gone) > most {
+				part += fmt.Sprintf(" and %d more", len(gone)-most)
+			}
+			parts = append(parts, part)
 		}
 	}
 	return strings.Join(parts, "; ")
@@ -231,7 +235,7 @@ func (o *Operation) choose(ctx context.Context, from string) (backup.Kept, error
 	if from == backup.Members && missing != nil {
 		err := o.withCluster(ctx, func(e *engine.Env) (err error) {
 			from, err = backup.FromMembers(ctx, e, o.State, func(member string) {
-				o.warn("backup", "%s has no etcd data; writes that had not reached the remaining members will be lost", member)
+				o.warn("backup", "%s has no etcd data, so any writes that it had not replicated to the remaining members will be lost", member)
 			})
 			return err
 		})

@@ -142,7 +142,7 @@ func (v View) drift(spec string) []finding.Finding {
 	var out []finding.Finding
 	for _, why := range slices.Sorted(maps.Keys(unknown)) {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityError,
-			Message: "cannot check " + firstOf(unknown[why]) + " for drift from the spec: " + why})
+			Message: "cannot check for drift from the spec: " + why + "; not checked: " + firstOf(unknown[why])})
 	}
 	for _, path := range sharedKeys {
 		if len(differ[path]) == len(v.Prepared.Cluster.Inventory.ControlPlanes()) {
@@ -187,7 +187,7 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 		switch {
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
-			f.Remedy = remedy.Textf("apply the pending changes: clusterctl up %s", o.Spec.Path)
+			f.Remedy = remedy.Textf("drift from the spec may be the cause, so apply the spec: clusterctl up %s", o.Spec.Path)
 		case there:
 			f.Remedy = remedy.Textf("read the host's log: clusterctl ssh %s %s --root -- journalctl -n 50", o.Spec.Path, p.Host)
 		}

@@ -175,11 +175,12 @@ func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 		if away, ok := errors.AsType[*host.UnreachableError](err); ok {
 			do = remedy.Textf("fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down %s --forget %s", r.Spec.Path, away.Host)
 		}
-		err = fmt.Errorf("%w\nkeys and state are kept; %s", err, do)
+		err = fmt.Errorf("%w\nthe cluster is not fully deleted, so its keys and state are kept", err)
 		if len(clean) > 0 {
 			slices.Sort(clean)
 			err = fmt.Errorf("%w; hosts already cleaned up: %s", err, strings.Join(clean, ", "))
 		}
+		err = fmt.Errorf("%w; %s", err, do)
 		rest := e.Cluster.Known()
 		rest.Hosts = slices.DeleteFunc(rest.Hosts, func(h inventory.Host) bool {
 			return gone[h.Name] || slices.Contains(clean, h.Name)
@@ -239,7 +240,7 @@ func (r *lockedRun) destroy(ctx context.Context, to event.Sink) (err error) {
 func (o *Operation) release(ctx context.Context, e *engine.Env, to event.Sink) error {
 	if _, err := e.Kube.Discovery().ServerVersionWithContext(ctx); err != nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts",
-			Text: "the Kubernetes API is unreachable, so Kubernetes cannot delete the cloud resources that it created", Err: err})
+			Text: "skipping the cleanup of cloud resources that Kubernetes created, because its API is unreachable", Err: err})
 		o.tellMade(to)
 		return nil
 	}

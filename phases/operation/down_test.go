@@ -64,7 +64,7 @@ func TestDownKeepsTheKeysOfAHostThatItDidNotReach(t *testing.T) {
 		o, _, hosts := living(t)
 		hosts.Stop(i)
 		err := o.Down(t.Context())
-		for _, part := range []string{name, "keys and state are kept; fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "hosts already cleaned up: " + []string{worker, cp}[i]} {
+		for _, part := range []string{name, "keys and state are kept; ", "; fix the error and run \"down\" again, or, if the host no longer exists: clusterctl down " + o.Spec.Path + " --forget " + name, "hosts already cleaned up: " + []string{worker, cp}[i]} {
 			if err == nil || !strings.Contains(err.Error(), part) {
 				t.Errorf("%s is off: error %v, want %q in it", name, err, part)
 			}
@@ -88,7 +88,7 @@ func TestDownNamesWhatStaysOnAHost(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Busy(1, "mount /var/lib/kubelet/pods/x")
 	err := o.Down(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "mount /var/lib/kubelet/pods/x") || !strings.Contains(err.Error(), "; fix the error and run \"down\" again; hosts already cleaned up: "+cp) || !o.State.Exists() {
+	if err == nil || !strings.Contains(err.Error(), "mount /var/lib/kubelet/pods/x") || !strings.Contains(err.Error(), "; hosts already cleaned up: "+cp+"; fix the error and run \"down\" again") || !o.State.Exists() {
 		t.Errorf("error %v, state exists: %v", err, o.State.Exists())
 	}
 }

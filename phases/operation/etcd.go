@@ -169,7 +169,7 @@ func quorum(l etcdapi.Members) string {
 	case l.Lost():
 		return fmt.Sprintf("%s, %d healthy: the quorum is lost, so etcd rejects writes", members, alive)
 	case spare < 0:
-		return fmt.Sprintf("%s: %d healthy, %d could not be checked; etcd has a leader", members, alive, len(l.Voters())-alive)
+		return fmt.Sprintf("%s, %d healthy, %d could not be checked, but etcd has a leader", members, alive, len(l.Voters())-alive)
 	case spare == 0:
 		return fmt.Sprintf("%s, %d healthy: no failure can be tolerated", members, alive)
 	}

@@ -184,7 +184,7 @@ func TestAHostThatLeavesIsNotTakenForDeadForWantOfALogin(t *testing.T) {
 	defer answers.Close()
 	for port, want := range map[int]string{
 		1:                                  "", // nobody listens there
-		answers.Addr().(*net.TCPAddr).Port: "check keyPath; to remove the host without cleaning it up, power it off and run \"up\" again",
+		answers.Addr().(*net.TCPAddr).Port: "check keyPath; to remove the host without cleaning it up, power it off so that it is treated as lost, then run \"up\" again",
 	} {
 		o, _, _ := living(t)
 		leaves(t, o, func(s *inventory.SSH) { s.Port, s.KeyPath = port, "/no/id" })
@@ -210,7 +210,7 @@ func TestAHostThatStaysIsNotEmptiedForOneThatLeaves(t *testing.T) {
 	for s := range engine.Each(v.Planned) {
 		t.Errorf("%s %s", s.Verb, s.Key)
 	}
-	if want := "its address now belongs to host " + worker; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
+	if want := "the address was reassigned to " + worker; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
 		t.Errorf("notes %q, want one that ends in %q", v.Notes, want)
 	}
 }

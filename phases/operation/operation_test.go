@@ -69,7 +69,7 @@ func TestAPlanThatGrewIsAskedForAgain(t *testing.T) {
 			return second
 		}
 		_, err := o.Up(t.Context())
-		if !errors.Is(err, second) || len(p.plans) != 2 || len(p.asked) != 2 || !p.warned("additional steps", forwarding) {
+		if !errors.Is(err, second) || len(p.plans) != 2 || len(p.asked) != 2 || !p.warned("the plan now also includes", forwarding) {
 			t.Errorf("error %v, %d plans, asked %q, events %+v", err, len(p.plans), p.asked, p.events)
 		}
 		if want := map[error]int{nil: 2, errNo: 0}[second]; len(hosts.Done()) != want {
@@ -291,7 +291,7 @@ func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Fill()
 	free := "reclaim space: clusterctl etcd defrag " + o.Spec.Path
-	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), `waiting for "etcd accepts writes": `) || !strings.HasSuffix(err.Error(), "; "+free) {
+	if _, err := o.Up(t.Context()); err == nil || !strings.Contains(err.Error(), `waiting for "etcd accepts writes"; reason: `) || !strings.HasSuffix(err.Error(), "; "+free) {
 		t.Errorf("up: %v", err)
 	}
 	found, err := o.Doctor(t.Context())

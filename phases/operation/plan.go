@@ -126,7 +126,8 @@ func (o *Operation) paused(v View) ([]engine.Planned, error) {
 		for _, p := range v.Planned {
 			names = append(names, p.Phase.Name)
 		}
-		return nil, remedy.Refuse("--pause-after %s: no host or phase has this name; the phases are %s", o.PauseAfter, strings.Join(names, ", "))
+		return nil, remedy.Refuse("--pause-after %s: no host or phase has this name; the hosts are %s; the phases are %s",
+			o.PauseAfter, firstOf(v.Prepared.Cluster.Inventory.Names()), strings.Join(names, ", "))
 	}
 	return cut, nil
 }

@@ -76,7 +76,7 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Observed) {
 	for _, l := range v.Prepared.Cluster.Leaving {
-		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because the cluster state has no SSH address for the host"
+		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because clusterctl has no SSH address to log in and stop them"
 		if err := seen.Away[l.Host.Name]; err != nil {
 			note = fmt.Sprintf("%s will be removed from the cluster; its systemd services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
 		}

@@ -208,7 +208,7 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 	if text, err := o.Kubeconfig(t.Context(), pki.Request{}, 0); err != nil || leaf.In(text) {
 		t.Errorf("the administrator's ends with the former authority, %v", err)
 	}
-	if err := staged(o, up).Rollback(t.Context(), m); err != nil || !p.warned("replace any credentials that the new key signed; then run the same command again to drop the new key") {
+	if err := staged(o, up).Rollback(t.Context(), m); err != nil || !p.warned(" issued during the rotation, because they will stop working; then run the same command again to finish the rollback") {
 		t.Errorf("it is undone before people could replace what they have: %v", err)
 	}
 }
@@ -332,7 +332,7 @@ func TestARotationIsTakenBack(t *testing.T) {
 				}
 				return errors.Join(err, p.FinishRotations(o.State))
 			}
-			if err := staged(o, up).Rollback(t.Context(), m); err == nil || !strings.Contains(err.Error(), "start a new rotation to replace the current key") {
+			if err := staged(o, up).Rollback(t.Context(), m); err == nil || !strings.Contains(err.Error(), "there is nothing to roll back") {
 				t.Errorf("%s: without a rotation: %v", m, err)
 			}
 			before, _, _ := o.State.Secrets()
@@ -355,7 +355,7 @@ func TestARotationIsTakenBack(t *testing.T) {
 				if now, _ := stageOf(o, m); now == pki.Idle {
 					break
 				}
-				if !p.warned("replace any credentials that the new key signed; then run the same command again to drop the new key") {
+				if !p.warned(" issued during the rotation, because they will stop working; then run the same command again to finish the rollback") {
 					t.Fatalf("%s: nobody is told of the second command", m)
 				}
 			}

@@ -79,7 +79,7 @@ func TestOutdatedCheckoutDoesNotRemoveANode(t *testing.T) {
 		if exitCode(err) != 5 || len(p.asked) > 0 {
 			t.Fatalf("Ready=%s: error %v, prompts %q", ready, err, p.asked)
 		}
-		saysAt(t, o, err.Error(), "get the latest spec and cluster state; to remove the host instead, without draining it: clusterctl up SPEC --allow-remove worker-2")
+		saysAt(t, o, err.Error(), "get the updated spec and saved state from whoever added the host; to remove the host instead, without draining it: clusterctl up SPEC --allow-remove worker-2")
 		o.Remove.Allow = []string{"worker-2"}
 		if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
 			t.Errorf("Ready=%s with --allow-remove: %v", ready, err)
@@ -110,7 +110,7 @@ func TestOutdatedCheckoutDoesNotRestore(t *testing.T) {
 		if exitCode(err) != 5 || len(p.asked) > 0 {
 			t.Fatalf("%s: error %v, prompts %q", name, err, p.asked)
 		}
-		saysAt(t, o, err.Error(), "get the latest spec and cluster state, or add the host to the spec")
+		saysAt(t, o, err.Error(), "get the updated spec and saved state from whoever added the host, or add the host to the spec")
 	}
 }
 

@@ -253,7 +253,7 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *scree
 		texts = append(texts, s.Describe())
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "preflight",
-		Text: "the cluster has changed since the plan was made; additional steps: " + firstOf(texts)})
+		Text: "the cluster has changed since the plan was made; the plan now also includes: " + firstOf(texts)})
 	return to.aside(func() error {
 		if err := r.Person.ShowPlan(v.Plan()); err != nil {
 			return err
@@ -285,7 +285,7 @@ func (o *Operation) finish(ctx context.Context, v View) (*Result, error) {
 	}
 	leaf, ok := c.Secrets.Leaf("", pki.Admin)
 	if !ok {
-		return nil, errors.New("the administrator's certificate was not issued")
+		return nil, errors.New("internal error: cannot write admin.kubeconfig, because its client certificate is missing from the cluster state")
 	}
 	text := pki.Kubeconfig(c.Spec.Metadata.Name, o.kubeconfigServers(ctx, c), c.Secrets.Chains(pki.ClusterCA), leaf)
 	var err error

@@ -32,7 +32,11 @@ func reachable(in Input) []Finding {
 		}
 		f := refusal(h.Name, err, "check that the host is running and reachable over SSH")
 		if in.ClusterUID != "" && in.gone(err) {
-			f.Remedy = remedy.Textf("%s; %s", f.Remedy, in.replace(h))
+			do, noQuorum := in.replace(h)
+			f.Remedy = remedy.Textf("%s; %s", f.Remedy, do)
+			if noQuorum {
+				f.Message += "; etcd has no quorum without this host"
+			}
 		}
 		if in.ClusterUID != "" && h.Role == inventory.Worker {
 			f.Severity, f.Message = SeverityWarning, f.Message+"; this run skips the host"
@@ -50,7 +54,7 @@ func (in Input) gone(err error) bool {
 
 // replace is what to do when it is. A machine that nobody makes has to be there before. With the quorum of etcd gone no
 // member can be replaced.
-func (in Input) replace(h inventory.Host) remedy.Text {
+func (in Input) replace(h inventory.Host) (do remedy.Text, noQuorum bool) {
 	made := in.Spec.Spec.Provider.MakesHosts()
 	var run, left []string // members that may be alive; those that run have the newest backups
 	for _, m := range in.Inventory.Members() {
@@ -64,16 +68,16 @@ func (in Input) replace(h inventory.Host) remedy.Text {
 	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, delete it at the provider and restore a backup "+
-			"(the restore recreates the machine): clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
+		return remedy.Textf("if the machine is permanently lost, delete it at the provider and restore a backup "+
+			"(the restore recreates the machine): clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...)), true
 	case lost:
-		return remedy.Textf("etcd has no quorum without this host; if the machine is permanently lost, replace it in the spec, "+
-			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...))
+		return remedy.Textf("if the machine is permanently lost, replace it in the spec, "+
+			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...)), true
 	case made:
-		return remedy.Textf("if the machine is permanently lost: clusterctl replace %s %s", in.Spec.Path, h.Name)
+		return remedy.Textf("if the machine is permanently lost: clusterctl replace %s %s", in.Spec.Path, h.Name), false
 	}
 	return remedy.Textf("if the machine is permanently lost, prepare a new machine and set its address in the spec; "+
-		"then replace the host: clusterctl replace %s %s", in.Spec.Path, h.Name)
+		"then replace the host: clusterctl replace %s %s", in.Spec.Path, h.Name), false
 }
 
 // privilege: commands run as root, directly or through sudo.

@@ -173,7 +173,7 @@ func TestIdentity(t *testing.T) {
 		{"state lost, hosts alive", func(in *Input) { in.ClusterUID, in.EtcdClusterID = "", ""; as("w1", ours)(in) },
 			w1Error("identity", "state is missing", "cluster dev", "uid uid-1", "abc",
 				"restore the state directory (clusters/.clusterctl/dev) from a copy or from the machine that last ran \"up\"")},
-		{"another cluster's host", with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" }), w1Error("identity", "another cluster", "prod", "uid-9", "or delete the other cluster first; the host was not changed")},
+		{"another cluster's host", with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" }), w1Error("identity", "another cluster", "prod", "uid-9", "or delete the other cluster first")},
 		{"another cluster's host, no state", func(in *Input) {
 			in.ClusterUID = ""
 			with(func(id *linux.IdentityFile) { id.Cluster, id.UID = "prod", "uid-9" })(in)
@@ -359,7 +359,7 @@ func TestModulesAndPrograms(t *testing.T) {
 			w1Error("vxlan", "this host is a container, so load the module on the machine that runs the container: modprobe vxlan")},
 		{"vxlan without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; lacks("vxlan")(in) }, nil},
 		{"no nft", onW1(func(r *observe.Report) { r.NFT = "" }),
-			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or add nft to the bundle by rebuilding it on Debian or Ubuntu: clusterctl bundle build --kubernetes v1.37.3")},
+			w1Error("nftables", "nft", "missing", "apt-get install nftables", "; or rebuild the bundle on Debian or Ubuntu to include nft: clusterctl bundle build --kubernetes v1.37.3")},
 		{"old nft", onW1(func(r *observe.Report) { r.NFT = "1.0.0" }), w1Error("nftables", "1.0.0", "1.0.1")},
 		{"oldest nft", onW1(func(r *observe.Report) { r.NFT = "1.0.1" }), nil},
 		{"no nf_tables", lacks("nf_tables"), w1Error("nftables", "nf_tables")},
@@ -432,7 +432,7 @@ func TestCapacity(t *testing.T) {
 			[]found{{"cp1", "cpus", SeverityWarning, []string{"give the host at least 2 CPUs"}}}},
 		{"one processor is enough for a worker", onW1(func(r *observe.Report) { r.CPUs = 1 }), nil},
 		{"disk full", onW1(free(300 * 1024)),
-			w1Error("disk", "mounted at / has only 300 MiB free", "1.5 GiB is needed for /opt and /var/lib", "free up space on that file system, or enlarge it")},
+			w1Error("disk", "mounted at / has only 300 MiB free", "1.5 GiB is needed for /opt, /var/lib", "free up space on that file system, or enlarge it")},
 		{"disk just too small", onW1(free(need - 1)), w1Error("disk")},
 		{"disk just large enough", onW1(free(need)), nil},
 		{"disk with all of it installed", func(in *Input) {

@@ -49,8 +49,7 @@ func clock(in Input) []Finding {
 		if !slices.ContainsFunc(hosts, func(m machine) bool { return m.report.TimeSync || m.container() }) {
 			return warning(clockRemedy(hosts[0]), "all hosts' clocks are %s the local machine's clock, and no host runs a time service", offset(reference))
 		}
-		return warning(remedy.Textf("correct the local machine's clock; until then, new certificates still work because they are backdated by %v", pki.Backdate),
-			"all hosts' clocks are %s the local machine's clock", offset(reference))
+		return warning("correct the local machine's clock", "all hosts' clocks are %s the local machine's clock", offset(reference))
 	}
 	return out
 }

@@ -126,6 +126,6 @@ func TestRulesThatEndAllOthers(t *testing.T) {
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
 			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "edit the file to flush only the tables that it defines; even then, do not restart nftables.service")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
-			w1Warning("ruleset", "nftables.service contains \"flush ruleset\"", "override the unit's ExecReload= setting so that it does not flush the ruleset")},
+			w1Warning("ruleset", "its ExecReload= command contains \"flush ruleset\"", "override the unit's ExecReload= setting so that it does not flush the ruleset")},
 	})
 }

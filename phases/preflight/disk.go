@@ -78,14 +78,14 @@ func disk(m machine) []Finding {
 }
 
 func (f fileSystem) shortage(m machine) []Finding {
-	dir, names := f.dirs[0], strings.Join(f.dirs, " and ")
+	dir, names := f.dirs[0], strings.Join(f.dirs, ", ")
 	free, inodes, mount := m.report.DiskFreeKiB[dir]*1024, m.report.Inodes[dir], m.report.DiskMount[dir]
 	purpose, effect := "", ""
 	if names != mount {
 		purpose = " for " + names
 	}
 	if slices.Contains(f.dirs, components.EtcdDataDir) {
-		effect = " (etcd crashes if its file system fills up)"
+		effect = "; etcd crashes if this file system fills up"
 	}
 	switch {
 	case free < f.need:

@@ -117,7 +117,7 @@ func TestAHostForEtcdNeedsNothingOfPods(t *testing.T) {
 	})
 	f := only(t, Run(in))
 	compare(t, f, found{"w1", "firewall", SeverityWarning, []string{"ufw is active", "tcp 2379, tcp 2380, tcp 10245 on this host",
-		"allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now ufw"}})
+		"allow these ports from the control-plane hosts and the other etcd hosts; or disable the firewall: systemctl disable --now ufw"}})
 	in.ClusterUID = "" // a first up
 	change(in, "w1", func(r *observe.Report) { r.Listening, r.Firewall = everyAddress(2379), "" })
 	compare(t, only(t, Run(in)), found{"w1", "ports", SeverityError, []string{"port 2379 is in use", "etcd needs it"}})

@@ -11,7 +11,7 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-const otherRemedy = "remove the host from the spec, or delete the other cluster first; the host was not changed"
+const otherRemedy = "remove the host from the spec, or delete the other cluster first"
 
 // identity: a host that carries another cluster's identity is never touched, and a cluster whose
 // state is lost is never made a second time over its own hosts. A host of this cluster whose identity file is
@@ -26,8 +26,8 @@ func identity(m machine) []Finding {
 		}
 		return failure(do, "%s", what)
 	case id.UID == "" && m.owner() == observe.Other && len(m.report.Traces) > 0:
-		return failure(remedy.Textf("if the host belongs to this cluster, restore the state directory (%s) from a copy; otherwise remove the host from the spec; "+
-			"the host was not changed", path.Join(stateDir(m.in.Spec.File), name)),
+		return failure(remedy.Textf("if the host belongs to this cluster, restore the state directory (%s) from a copy; otherwise remove the host from the spec",
+			path.Join(stateDir(m.in.Spec.File), name)),
 			"the host runs components of an unrecognized cluster: %s", strings.Join(m.report.Traces, ", "))
 	case id.UID == "":
 		return nil
@@ -61,7 +61,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 			"an existing cluster cannot be managed without its state", path.Join(stateDir(m.in.Spec.File), name)),
 			"the cluster state is missing, but the host already belongs to %s", of)
 	}
-	return failure(otherRemedy, "the host belongs to another cluster with the same name (%s); the cluster state records uid %s", of, m.in.ClusterUID)
+	return failure(otherRemedy, "the host belongs to another cluster with the same name; the other cluster has uid %s, and yours has uid %s", id.UID, m.in.ClusterUID)
 }
 
 // stateDir is the directory of all clusters' state beside the spec.

@@ -158,9 +158,9 @@ func (m machine) supplied(tool string) bool {
 
 // missingTool is the finding for a netfilter tool that neither the host nor the bundle has.
 func missingTool(m machine, tool, user string) []Finding {
-	return failure(remedy.Textf("%s; or add %s to the bundle by rebuilding it on Debian or Ubuntu: clusterctl bundle build --kubernetes %s",
+	return failure(remedy.Textf("%s; or rebuild the bundle on Debian or Ubuntu to include %s: clusterctl bundle build --kubernetes %s",
 		m.install(tool), tool, m.spec().Kubernetes.Version),
-		"%s is missing from the host and the bundle, but is required by the setting spec.%s", tool, user)
+		"%s is missing from the host and the bundle; the setting \"spec.%s\" requires it", tool, user)
 }
 
 func nftables(m machine) []Finding {
@@ -278,7 +278,7 @@ func swap(m machine) []Finding {
 	case m.container() || len(now)+len(boot) == 0:
 		return nil
 	}
-	return warning("no action needed: swap will be disabled automatically, now and for the next boot; to keep swap enabled, set spec.host.swap: allow",
+	return warning("no action needed: swap will be disabled automatically and will stay off after reboots; to keep swap enabled, set spec.host.swap: allow",
 		"swap is enabled on the host; active now: %s; activated at boot: %s", orNone(strings.Join(now, ", ")), orNone(strings.Join(boot, ", ")))
 }
 

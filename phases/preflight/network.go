@@ -135,7 +135,7 @@ func firewall(m machine) []Finding {
 // closedPorts names the ports that the operator must open in the host's firewall.
 func closedPorts(m machine) []Finding {
 	if !m.node() {
-		return warning(remedy.Textf("allow these ports from control planes and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
+		return warning(remedy.Textf("allow these ports from the control-plane hosts and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
 			"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
 	return warning(remedy.Textf("allow these ports from the cluster's hosts and all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
@@ -236,13 +236,15 @@ func openPorts(m machine) []string {
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
 	do := remedy.Text("edit the file to flush only the tables that it defines; even then, do not restart nftables.service, because a restart flushes all rules; see docs/guides/networking.md")
-	switch m.report.NFTFlush {
+	source := m.report.NFTFlush
+	switch source {
 	case "":
 		return nil
 	case observe.NFTUnit:
-		do = "override the unit's ExecReload= setting so that it does not flush the ruleset; see docs/guides/networking.md"
+		do = "override the unit's ExecReload= setting so that it does not flush the ruleset; for an example, see docs/guides/networking.md"
+		source = "its ExecReload= command"
 	}
-	return warning(do, "%s contains \"flush ruleset\", so a reload of nftables.service removes the rules for Services and pods", m.report.NFTFlush)
+	return warning(do, "a reload of nftables.service would remove the rules for Services and pods, because %s contains \"flush ruleset\"", source)
 }
 
 // podNetwork: containerd takes the first network configuration by name, whoever wrote it, and the resets of other

@@ -46,7 +46,7 @@ func architecture(m machine) []Finding {
 			"the host's architecture is %s, but bundles exist only for %s", own, built)
 	}
 	return failure(remedy.Textf("use hosts with architecture %s", strings.Join(release.Architectures(), " or ")),
-		"the host's architecture is %s, but the bundle is for %s", orNone(own), built)
+		"the host's architecture (%s) is not supported", orNone(own))
 }
 
 // minSystemd is the oldest that is accepted; Debian 11 has 247, Debian 12, which the tests run on, 252.

@@ -33,7 +33,7 @@ func (a applier) admit(ctx context.Context, queue []Target, limit int) (n int, e
 			return err
 		}
 		if n = batchSize(queue, down, limit); n == 0 {
-			return fmt.Errorf("rebooting another worker would exceed spec.upgradePolicy.maxUnavailable (%d), because these workers are not Ready: %s", limit, strings.Join(sets.List(down), ", "))
+			return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limit, strings.Join(sets.List(down), ", "))
 		}
 		return nil
 	}})
@@ -121,7 +121,7 @@ func (a applier) nodeReported(name string) health.Condition {
 		case err != nil:
 			return err
 		case !strings.HasPrefix(boot, n.Status.NodeInfo.BootID+"/"):
-			return errors.New("the kubelet has not reported the new boot ID")
+			return errors.New("the host is up, but its kubelet has not updated the node status since the boot")
 		case a.networked:
 			return kube.NodeReady(n)
 		}

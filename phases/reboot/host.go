@@ -62,13 +62,13 @@ func (r *Rollout) order(ctx context.Context, name, boot string) error {
 
 // booted holds when the host responds in any boot other than previous.
 func (r *Rollout) booted(name, previous string) health.Condition {
-	return health.Condition{Name: "host booted", Host: name, Timeout: r.Timeout, Every: time.Second, Check: func(ctx context.Context) error {
+	return health.Condition{Name: "host rebooted", Host: name, Timeout: r.Timeout, Every: time.Second, Check: func(ctx context.Context) error {
 		if err := r.PowerOn(ctx, name); err != nil {
 			return err
 		}
 		boot, err := r.call(ctx, name, "", "boot")
 		if err == nil && boot == previous {
-			return errors.New("the host has not shut down yet")
+			return errors.New("the host is still up and has not restarted")
 		}
 		if h, unknown := r.Env.Hosts.Get(name); err != nil && unknown == nil {
 			_ = h.Close() // The next attempt reconnects.

@@ -95,9 +95,9 @@ func (a applier) host(ctx context.Context, t Target) error {
 		if err != nil {
 			a.record(phase, t.Name, string(step), "failed")
 			if step == Run {
-				return fmt.Errorf("%s: %w", t.Name, err)
+				return engine.At(t.Name, err)
 			}
-			return fmt.Errorf("%s: %s: %w", t.Name, step, err)
+			return engine.At(t.Name, fmt.Errorf("the %q step failed: %w", step, err))
 		}
 		a.record(phase, t.Name, string(step), "done")
 	}

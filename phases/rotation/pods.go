@@ -96,7 +96,7 @@ func onlyOvertaken(err error) error {
 }
 
 func distrust(spec string, left []kube.Workload) error {
-	return remedy.Refuse("these workloads have pods that started before the new CA was published and might not trust it: %s; %s", listed(left), remedy.Textf(
+	return remedy.Refuse("these workloads have pods that might not trust the new CA until they restart: %s; %s", listed(left), remedy.Textf(
 		"restart them and run the same command again, or restart them automatically: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
 }
 

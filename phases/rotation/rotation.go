@@ -243,7 +243,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		case stage == pki.Dropped || stage == pki.Idle && !first:
 			return nil
 		case stage == pki.Idle:
-			return remedy.Refuse("%s: no rotation is in progress, so there is nothing to roll back; %s", m.Title(), remedy.Text("start a new rotation to replace the current key"))
+			return remedy.Refuse("%s: no rotation is in progress, so there is nothing to roll back; a finished rotation cannot be undone", m.Title())
 		case stage == pki.Introduced && m == pki.EncryptionKeys && !first:
 			if err := o.rewriteSecrets(ctx); err != nil {
 				return err
@@ -262,7 +262,11 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			o.confirmed = true
 		}
 		if !first && stage == pki.Switched && UsedByOthers(m) {
-			o.warn("%s: the previous key is active again; %s", m.Title(), remedy.Text("replace any credentials that the new key signed; then run the same command again to drop the new key"))
+			issued := "kubeconfigs and certificates"
+			if m == pki.ServiceAccountKeys {
+				issued = "service account tokens"
+			}
+			o.warn("%s: the rollback is paused; %s", m.Title(), remedy.Textf("replace any %s issued during the rotation, because they will stop working; then run the same command again to finish the rollback", issued))
 			return nil
 		}
 	}
@@ -286,7 +290,7 @@ func (r Request) leaves(s *pki.Secrets, in cluster.Sources) error {
 
 // tellPeople says what they must have before API servers show certificates of a new authority, and notes that they know.
 func (o *Rotator) tellPeople() error {
-	o.warn("all hosts and newly issued kubeconfigs now trust the new cluster CA; %s", remedy.Textf(
+	o.warn("the rotation is paused, because older kubeconfigs do not trust the new cluster CA; %s", remedy.Textf(
 		"give each user a new kubeconfig: clusterctl kubeconfig %[1]s --user NAME; then continue the rotation: clusterctl certs rotate %[1]s --ca cluster", o.Spec.Path))
 	s, _, err := o.State.Secrets()
 	if err != nil {

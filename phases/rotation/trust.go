@@ -58,6 +58,10 @@ func deafError(spec string, deaf []kube.Deaf) error {
 }
 
 func formerAlone(spec string, trusting []string) string {
-	return fmt.Sprintf("these objects have a caBundle that contains the previous cluster CA but not the new one: %s; %s", strings.Join(trusting, ", "), remedy.Textf(
-		"add the new CA to each caBundle before you reissue the serving certificate of the webhook or aggregated API server; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
+	var names []string
+	for _, object := range trusting {
+		names = append(names, strings.Replace(object, " ", "/", 1))
+	}
+	return fmt.Sprintf("the new cluster CA is missing from the caBundle of %s; %s", strings.Join(names, ", "), remedy.Textf(
+		"add it, or calls to the backend will fail once the backend uses a certificate from the new CA; to print the new CA: clusterctl kubectl %s -- get configmap kube-root-ca.crt -o yaml", spec))
 }

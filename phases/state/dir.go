@@ -95,7 +95,7 @@ func (d *Dir) file(name string) string { return filepath.Join(d.path, name) }
 // check keeps a strange cluster name from leading out of the directory.
 func (d *Dir) check() error {
 	if filepath.Base(filepath.Dir(d.path)) != rootName || !plainElement(filepath.Base(d.path)) {
-		return fmt.Errorf("state directory %s: the cluster's name must be a plain file name, not a path", d.path)
+		return fmt.Errorf("invalid cluster name: metadata.name must not be empty, contain a slash or start with a dot (state directory %s)", d.path)
 	}
 	return nil
 }

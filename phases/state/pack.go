@@ -84,7 +84,7 @@ func (d *Dir) Unpacked() bool {
 // Accept notes that hosts may get what the state says from now on.
 func (d *Dir) Accept() error {
 	if err := os.Remove(d.file(unpackedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("cannot mark the restored cluster state as in use: %w", err)
+		return fmt.Errorf("cannot start changing the cluster, because the temporary file %s cannot be deleted: %w", d.file(unpackedName), errors.Unwrap(err))
 	}
 	return nil
 }

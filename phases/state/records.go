@@ -164,7 +164,7 @@ const kubeconfigSuffix = ".kubeconfig"
 // WriteKubeconfig stores a kubeconfig as <name>.kubeconfig and gives its path.
 func (d *Dir) WriteKubeconfig(name string, data []byte) (path string, err error) {
 	if !plainElement(name) {
-		return "", fmt.Errorf("write kubeconfig: name %q must be a plain file name, not a path", name)
+		return "", fmt.Errorf("internal error: %q is not a valid name for a kubeconfig file", name)
 	}
 	file := name + kubeconfigSuffix
 	if err := d.write(file, data); err != nil {

@@ -235,7 +235,7 @@ func (s Sealed) seal(data []byte) ([]byte, error) {
 		err = text.Close()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot encrypt the secrets: %w", err)
+		return nil, fmt.Errorf("cannot encrypt the cluster state with the public keys in spec.state.ageRecipients: %w", err)
 	}
 	return out.Bytes(), nil
 }

@@ -87,7 +87,7 @@ func dismissWebhooks(ctx context.Context, api kubernetes.Interface, refused erro
 		case err != nil:
 			return fmt.Errorf("cannot delete %s %s: %w", w.Kind, w.Configuration, err)
 		default:
-			warn(fmt.Sprintf("deleted %s %q so that teardown can continue; its webhook %s cannot be called, because %s is unavailable: %s",
+			warn(fmt.Sprintf("deleted %s %q because its webhook %s would block the teardown; %s is unavailable: %s",
 				w.Kind, w.Configuration, w.Name, w.Server, w.Fault))
 		}
 	}
@@ -209,7 +209,7 @@ func releaseVolumes(ctx context.Context, api kubernetes.Interface, dead map[stri
 		left = append(left, titleOf(v))
 		if c := v.Spec.ClaimRef; c != nil {
 			if err := releaseClaim(ctx, api, *c, dead); err != nil {
-				return nil, fmt.Errorf("cannot delete claim %s/%s: %w", c.Namespace, c.Name, err)
+				return nil, fmt.Errorf("cannot delete PersistentVolumeClaim %s/%s: %w", c.Namespace, c.Name, err)
 			}
 		}
 	}

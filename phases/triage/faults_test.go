@@ -91,7 +91,7 @@ func TestAVolumeThatWaitsForItsPodIsNoFault(t *testing.T) {
 				s.worker.Spec.Unschedulable = true
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "no node fits pod web-7d9c5; 1 node: cordoned; 1 node: untolerated taint node-role.kubernetes.io/control-plane",
+			seen:   "pod web-7d9c5 cannot be scheduled; 1 node ruled out: cordoned; 1 node ruled out: untolerated taint node-role.kubernetes.io/control-plane",
 			remedy: "when maintenance is complete, uncordon each cordoned node: clusterctl kubectl dev.yaml -- uncordon worker-1",
 		},
 	})
@@ -108,7 +108,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 1 Insufficient memory, 1 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "1 node: insufficient memory (64Gi requested, at most 3677Mi available); 1 node: untolerated taint",
+			seen:   "1 node ruled out: insufficient memory (64Gi requested, at most 3677Mi available); 1 node ruled out: untolerated taint",
 			remedy: "lower the requests or add a worker; check current allocations: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"labels": {
@@ -117,7 +117,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 2 node(s) didn't match Pod's node affinity/selector." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "2 nodes: labels do not match the node selector disk=fast",
+			seen:   "2 nodes ruled out: labels do not match the node selector disk=fast",
 			remedy: "list the node labels: clusterctl kubectl dev.yaml -- get nodes --show-labels",
 		},
 		"taints": {
@@ -126,7 +126,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 2 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "2 nodes: untolerated taint node-role.kubernetes.io/control-plane, team",
+			seen:   "2 nodes ruled out: untolerated taint node-role.kubernetes.io/control-plane, team",
 			remedy: "add a toleration to the pod, or add an untainted worker; list the taints: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"dead node": {
@@ -144,7 +144,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 1 node(s) didn't match PersistentVolume's node affinity, 1 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "1 node: volume node affinity conflict",
+			seen:   "1 node ruled out: volume node affinity conflict",
 			remedy: "check the volume's node affinity: clusterctl kubectl dev.yaml -- describe persistentvolumes",
 		},
 		"another reason": {
@@ -152,7 +152,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 2 node(s) didn't have free ports for the requested pod ports." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "2 nodes: node(s) didn't have free ports",
+			seen:   "2 nodes ruled out: node(s) didn't have free ports",
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
 		},
 		"no node at all": {
@@ -174,7 +174,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 			},
 			step: "scheduling", component: itself,
 			seen:   "is waiting for the custom scheduler nobody, which has not processed it",
-			remedy: "correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
+			remedy: "install that scheduler, or correct the pod's schedulerName: clusterctl kubectl dev.yaml -- edit deployment/web -n shop",
 		},
 		"gate": {
 			broken: func(s *shop) {
@@ -627,7 +627,7 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhoCarriesIt(t *testing.T) {
 		"service address": {
 			broken: func(s *shop) { s.closed = map[string]error{"cp-1 10.96.3.4:80": errRefused} },
 			step:   "network", component: proxy,
-			seen:   "port 80 of Service web at 10.96.3.4 is unreachable from host cp-1, although the Service's pods are reachable",
+			seen:   "the Service's pods are reachable, but port 80 of Service web at 10.96.3.4 is unreachable from host cp-1",
 			remedy: "check whether other Services are reachable from that host: clusterctl status dev.yaml",
 		},
 		"name": {
@@ -657,7 +657,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5 is reachable from the pod's own node; NetworkPolicy friends blocked the test from another node" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5 is reachable from the pod's own node; access from other nodes is restricted by NetworkPolicy friends, which is not a fault" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }

@@ -44,8 +44,8 @@ func (p *path) class(ctx context.Context) (string, error) {
 	seen, err := p.hasServer(ctx, c)
 	if err == nil && !seen {
 		err = faultf(ingress, remedy.Textf("check that the ingress controller is running: clusterctl kubectl %s -- get pods --all-namespaces", p.Spec),
-			"no controller found for IngressClass %s; the Ingress has no address, and no ready pod appears to run the controller %s",
-			c.Name, c.Spec.Controller)
+			"the Ingress has no address, and no ready pod appears to run the controller %s (IngressClass %s)",
+			c.Spec.Controller, c.Name)
 	}
 	return c.Name, err
 }

@@ -212,7 +212,7 @@ func (p *path) undead(w Workload, pod corev1.Pod) error {
 	return faultf(kubelet,
 		remedy.Textf("recover the node or, if it is permanently shut down, mark it out of service: clusterctl "+
 			"kubectl %s -- taint node %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute", p.Spec, pod.Spec.NodeName),
-		"%s; the pod's node is not ready", text)
+		"node %s is not ready; %s", pod.Spec.NodeName, text)
 }
 
 // idle says why a workload wants no pods.

@@ -131,7 +131,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 	switch {
 	case c.Type == "" && by != corev1.DefaultSchedulerName:
 		return faultf(itself,
-			remedy.Textf("correct the pod's schedulerName, or install a scheduler of that name: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
+			remedy.Textf("install that scheduler, or correct the pod's schedulerName: clusterctl kubectl %s -- %s", p.Spec, p.edit(pod)),
 			"pod %s is waiting for the custom scheduler %s, which has not processed it", pod.Name, by)
 	case c.Type == "":
 		return faultf(scheduler, p.status(), "pod %s is unscheduled, and %s has not processed it", pod.Name, by)
@@ -152,7 +152,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 		}
 		texts = append(texts, text)
 	}
-	return faultf(scheduler, p.makeRoom(pod, obstacles[0]), "no node fits pod %s; %s", pod.Name,
+	return faultf(scheduler, p.makeRoom(pod, obstacles[0]), "pod %s cannot be scheduled; %s", pod.Name,
 		strings.Join(texts, "; "))
 }
 
@@ -211,7 +211,7 @@ func (p *path) inWords(ctx context.Context, pod corev1.Pod, o obstacle) (string,
 	case o.reason == otherVolume:
 		text = "volume node affinity conflict"
 	}
-	return count(o.nodes, "node") + ": " + text, nil
+	return count(o.nodes, "node") + " ruled out: " + text, nil
 }
 
 // makeRoom says what to do about an obstacle.

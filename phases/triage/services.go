@@ -182,10 +182,10 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		if len(answered) > 1 {
 			verb = "are"
 		}
-		return fmt.Sprintf("%s %s reachable from the pod's own node; NetworkPolicy %s blocked the test from another node",
+		return fmt.Sprintf("%s %s reachable from the pod's own node; access from other nodes is restricted by NetworkPolicy %s, which is not a fault",
 			firstOf(answered), verb, p.guarded), nil
 	}
-	return cmp.Or(firstOf(answered), "not tested: no Service or container declares a TCP port"), nil
+	return cmp.Or(firstOf(answered), "nothing to test: no Service or container declares a TCP port"), nil
 }
 
 // hosts are those that can be asked and whose nodes are ready.
@@ -370,7 +370,7 @@ func (p *path) proxied(ctx context.Context, from string, s corev1.Service) error
 		}
 		if why != nil {
 			return faultf(proxy, remedy.Textf("check whether other Services are reachable from that host: clusterctl status %s", p.Spec),
-				"port %d of Service %s at %s is unreachable from host %s, although the Service's pods are reachable: %v",
+				"the Service's pods are reachable, but port %d of Service %s at %s is unreachable from host %s: %v",
 				port.Port, s.Name, addr, from, why)
 		}
 	}

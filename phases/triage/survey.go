@@ -241,7 +241,7 @@ func (o Objects) withoutPods(spec string) []finding.Finding {
 		}
 	}
 	return warning("selectors", names,
-		remedy.Textf("compare their selectors with the pods' labels: clusterctl kubectl %s -- get pods -A --show-labels", spec),
+		remedy.Textf("compare each Service's selector with the pods' labels: clusterctl kubectl %s -- get pods -A --show-labels", spec),
 		"Service", "whose selector matches no pod")
 }
 

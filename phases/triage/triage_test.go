@@ -347,7 +347,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 		"one of several pods is on a dead node": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen: "; the pod's node is not ready",
+			seen: " is not ready; statefulset/db is waiting for pod",
 			broken: func(s *shop) {
 				set(s).Spec.Replicas = ptr.To[int32](2)
 				s.ending("db-1", time.Hour)

@@ -29,14 +29,19 @@ func (c Certificate) finding(spec string) finding.Finding {
 			c.Name, strings.Join(c.Files, ", "), c.End.UTC().Format("2006-01-02 15:04 MST"))}
 	switch {
 	default:
-		f.Message += ", and this run renews it"
+		f.Message = fmt.Sprintf("this run will renew certificate %s (%s), which expires %s",
+			c.Name, strings.Join(c.Files, ", "), c.End.UTC().Format("2006-01-02 15:04 MST"))
 	case c.Authority:
 		f.Severity = finding.SeverityError
 		f.Message = "CA " + f.Message + "; all certificates that it signed expire with it, and CAs are not renewed automatically"
-		f.Remedy = remedy.Textf("rotate the CA (cluster, etcd or front-proxy) before it expires: clusterctl certs rotate %s --ca NAME", spec)
+		name := strings.TrimSuffix(c.Name, "-ca") // as --ca takes it
+		if name == "ca" {
+			name = "cluster"
+		}
+		f.Remedy = remedy.Textf("rotate the CA before it expires: clusterctl certs rotate %s --ca %s", spec, name)
 	case c.LeftOut:
-		f.Message += "; this run will not renew it, because the host is unreachable or excluded"
-		f.Remedy = remedy.Textf("restore access to the host if it is unreachable; then renew the certificate before the upgrade, with the old Kubernetes version still in the spec: clusterctl up %s", spec)
+		f.Message += "; this run skips the host, so the certificate will not be renewed"
+		f.Remedy = remedy.Textf("if the host is unreachable, restore access to it; to renew the certificate before you upgrade, put the old Kubernetes version back in the spec and run: clusterctl up %s", spec)
 	}
 	return f
 }

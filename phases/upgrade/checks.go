@@ -56,13 +56,13 @@ func Check(to string, s Seen) []finding.Finding {
 			Remedy:  "wait until more of its pods are healthy"}
 		if b.Never {
 			f.Message = fmt.Sprintf("PodDisruptionBudget %s/%s never allows an eviction: it %s", b.Namespace, b.Name, b.Why)
-			f.Remedy = "relax the budget, or set spec.upgradePolicy.stuckBudget to \"skip\" or \"delete\""
+			f.Remedy = "relax the budget, or set spec.upgradePolicy.stuckBudget to \"skip\" (skips the node) or \"delete\" (deletes the pods)"
 		}
 		out = append(out, f)
 	}
 	if s.Silent != nil {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("cannot check deprecated APIs, stored versions and PodDisruptionBudgets because the Kubernetes API is unreachable: %v", s.Silent)})
+			Message: fmt.Sprintf("cannot check deprecated APIs, CRD storage versions and PodDisruptionBudgets; %v", s.Silent)})
 	}
 	return out
 }

@@ -86,7 +86,7 @@ func works(ctx context.Context, h host.Host, role inventory.Role) error {
 		if exit.Said() == "" {
 			return fmt.Errorf("the etcd disk is not mounted at %s", layout.EtcdMount)
 		}
-		return fmt.Errorf("%s is not mounted: %w", layout.EtcdMount, err)
+		return fmt.Errorf("cannot check whether %s is mounted: %w", layout.EtcdMount, err)
 	}
 	return err
 }
@@ -215,9 +215,9 @@ func (p *Provider) learn(
 	}
 	address := knownhosts.Normalize(net.JoinHostPort(h.SSH.Address, strconv.Itoa(h.SSH.Port)))
 	if err != nil {
-		return remedy.With(fmt.Errorf("cannot verify the SSH host key of %s (%s); %w", h.Name, describe(key), err),
-			"if the machine's console shows the same fingerprint, trust the key: echo '%s' >>'%s'",
-			hostKeyLine(address, key, id), p.knownHostsPath())
+		return remedy.With(fmt.Errorf("cannot verify the SSH host key of %s; the server presented %s; %w", h.Name, describe(key), err),
+			"if the machine's console shows the fingerprint %s, trust the key: echo '%s' >>'%s'",
+			ssh.FingerprintSHA256(key), hostKeyLine(address, key, id), p.knownHostsPath())
 	}
 	p.opts.Log.Debug("host key learned", "host", h.Name, "key", ssh.FingerprintSHA256(key))
 	return keys.add(address, key, id, p.writeKnownHosts)
@@ -239,7 +239,7 @@ func isExit(err error) bool {
 // prove says why proofs, the content of a machine's layout.ProofsPath, do not hold for a host key.
 func prove(key ssh.PublicKey, nonce, proofs string) error {
 	if nonce == "" {
-		return errors.New("the cluster state has no record to check the key against, because the machine was created by an older clusterctl or with another state directory")
+		return errors.New("the cluster state has no record to check the key against; the machine was created by an older clusterctl or with another state directory")
 	}
 	var others []string
 	for line := range strings.Lines(proofs) {
@@ -253,9 +253,9 @@ func prove(key ssh.PublicKey, nonce, proofs string) error {
 		others = append(others, describe(proven))
 	}
 	if len(others) > 0 {
-		return fmt.Errorf("the machine that clusterctl created has different host keys: %s; the connection may be intercepted", strings.Join(others, ", "))
+		return fmt.Errorf("clusterctl expected %s; the connection may be intercepted", strings.Join(others, " or "))
 	}
-	return errors.New("the SSH server could not be identified as the machine that clusterctl created; the connection may be intercepted")
+	return errors.New("the server did not prove that it is the machine that clusterctl created; the connection may be intercepted")
 }
 
 func describe(key ssh.PublicKey) string { return key.Type() + " " + ssh.FingerprintSHA256(key) }

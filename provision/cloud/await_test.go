@@ -108,17 +108,17 @@ func TestSomebodyInBetweenIsRefused(t *testing.T) {
 	}{
 		"who has the machine's proofs": {
 			func(c *contact) string { return layout.HostKeyProof(c.nonce, c.machine) },
-			"the machine that clusterctl created has different host keys: ssh-ed25519 SHA256:",
+			"clusterctl expected ssh-ed25519 SHA256:",
 		},
 		"who makes up a proof": {
 			func(c *contact) string { return layout.HostKeyProof("", c.server.HostKeys()[0]) },
-			"could not be identified as the machine",
+			"did not prove that it is the machine",
 		},
-		"who says anything": {func(*contact) string { return "yes\n" }, "could not be identified as the machine"},
+		"who says anything": {func(*contact) string { return "yes\n" }, "did not prove that it is the machine"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, says := newContact(t, true, func(contact *contact) (string, bool) { return c.answer(contact), true }), c.says
-			err, shown := c.begin(t), " ("+describe(c.server.HostKeys()[0])+"); "
+			err, shown := c.begin(t), "; the server presented "+describe(c.server.HostKeys()[0])+"; "
 			if err == nil || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), shown) {
 				t.Errorf("got %v", err)
 			}
@@ -138,7 +138,8 @@ func TestAMachineWithoutASecretIsForAPersonToJudge(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "older clusterctl") || c.knows(t) {
 		t.Fatalf("got %v", err)
 	}
-	_, command, ok := strings.Cut(err.Error(), "if the machine's console shows the same fingerprint, trust the key: ")
+	_, advice, _ := strings.Cut(err.Error(), "; if the machine's console shows the fingerprint SHA256:")
+	_, command, ok := strings.Cut(advice, ", trust the key: ")
 	if out, err := exec.CommandContext(t.Context(), "sh", "-c", command).CombinedOutput(); !ok || err != nil {
 		t.Fatalf("%s: %v %s", command, err, out)
 	}

@@ -290,7 +290,7 @@ func (p *Provider) unvisited(k known, changes []provision.Change) ([]provision.C
 	}
 	for i, c := range changes {
 		if c.Kind == "host" && c.Verb == provision.Keep && !keys.has(k.cluster.Seen.Machines[c.Name]) {
-			changes[i].Verb, changes[i].Detail = provision.Start, c.Detail+", SSH host key not verified yet"
+			changes[i].Verb, changes[i].Detail = provision.Start, c.Detail+", SSH host key will be verified at first login"
 		}
 	}
 	return changes, nil
@@ -488,7 +488,7 @@ func doubt(kd kind, t engine.Thing) string {
 	if kd.sought(t.Type) {
 		return begun + "if the resource exists, it will be imported into the Pulumi state"
 	}
-	return fmt.Sprintf("%sclusterctl cannot check whether it exists in %s; %s", begun, kd.name,
+	return fmt.Sprintf("%sclusterctl cannot check whether %s created the resource; %s", begun, kd.name,
 		remedy.Text("if this run fails because the resource exists, delete it in the cloud and retry"))
 }
 

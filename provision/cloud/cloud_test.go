@@ -131,7 +131,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 		t.Errorf("the general remedy must appear only if the cause has none:\n%s\n%s", failed, left)
 	}
 	for _, want := range []string{
-		"\nto delete these resources with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers; if a LoadBalancer Service created one of them, you can delete that Service instead",
+		"\nif a LoadBalancer Service created one of these resources, delete that Service; or delete all of them with the cluster: clusterctl down ../../examples/aws.yaml --delete-leftovers",
 		"\n  load balancer a1",
 	} {
 		if !strings.Contains(left, want) {
@@ -142,7 +142,7 @@ func TestWhatNobodyHereCanDeleteOrFindIsTold(t *testing.T) {
 	k.tellVolumes([]layout.Leftover{{Text: "volume vol-1", Volume: true}}, event.Func(func(e event.Event) { told = append(told, e.Text) }))
 	told = append(told, doubt(k.kind, engine.Thing{Type: "aws:ec2/routeTableAssociation:RouteTableAssociation", Name: "dev-a"}))
 	for i, want := range []string{"volume vol-1 was not deleted from AWS because it might contain data; delete it when the data is no longer needed",
-		"clusterctl cannot check whether it exists in AWS; if this run fails because the resource exists, delete it in the cloud and retry"} {
+		"clusterctl cannot check whether AWS created the resource; if this run fails because the resource exists, delete it in the cloud and retry"} {
 		if !strings.HasSuffix(told[i], want) {
 			t.Errorf("%q does not end in %q", told[i], want)
 		}

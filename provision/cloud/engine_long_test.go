@@ -519,7 +519,7 @@ func between(t *testing.T, b *bench) {
 		t.Errorf("%d commands for two machines", stranger.Execs())
 	}
 	b.opts.SSH.Dial = honest
-	if plan := b.changes(s); len(plan) != 2 || !strings.HasSuffix(plan[0], "SSH host key not verified yet") {
+	if plan := b.changes(s); len(plan) != 2 || !strings.HasSuffix(plan[0], "SSH host key will be verified at first login") {
 		t.Errorf("plan after that: %q", plan)
 	}
 	b.ensure(s)
@@ -545,7 +545,7 @@ func fault(t *testing.T, b *bench) {
 	var want []string
 	for i, name := range []string{"dev-cp-1", "dev-web-1", "dev-web-2"} {
 		if slices.Contains(b.machines(), name) { // Pulumi begins nothing after a fault
-			want = append(want, "start host "+name+" "+b.of.addresses[i]+", SSH host key not verified yet")
+			want = append(want, "start host "+name+" "+b.of.addresses[i]+", SSH host key will be verified at first login")
 		} else {
 			want = append(want, "create host "+name+" "+b.of.addresses[i])
 		}

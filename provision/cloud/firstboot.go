@@ -22,7 +22,7 @@ func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to e
 		result, err := h.Run(ctx, host.Cmd{Args: []string{"cat", dir + "/status"}, Root: true})
 		status = strings.TrimSpace(string(result.Stdout))
 		if isExit(err) && strings.Contains(err.Error(), "No such file") {
-			return errors.New("not finished yet")
+			return errors.New("the host has not reported a result yet")
 		}
 		return err
 	})
@@ -38,6 +38,9 @@ func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to e
 func growEtcdDisk(ctx context.Context, name string, h host.Host) error {
 	const script = `[ ! -e "$1" ] || resize2fs "$1"`
 	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script, "sh", "/dev/disk/by-label/etcd"}, Root: true}); err != nil {
+		if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Said() != "" {
+			return fmt.Errorf("cannot grow the etcd file system on %s: %s", name, exit.Said())
+		}
 		return fmt.Errorf("cannot grow the etcd file system on %s: %w", name, err)
 	}
 	return nil

@@ -2,6 +2,7 @@ package cloud
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -31,17 +32,23 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 	for _, s := range steps {
 		switch {
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair && len(hosts) == 0:
-			return remedy.Refuse("%s.keyPath: cannot test the new login key, because the hosts are missing from %s; %s", k.kind.field, p.knownHostsPath(),
-				remedy.Textf("revert the change, then rebuild that file: clusterctl up %s; after that, change keyPath again", k.cluster.Spec.Path))
+			return remedy.Refuse("%s.keyPath: cannot change the SSH key yet; clusterctl must log in to test the new key, but the hosts are missing from %s; %s", k.kind.field, p.knownHostsPath(),
+				remedy.Textf("go back to the old key, and record the hosts: clusterctl up %s; then switch to the new key", k.cluster.Spec.Path))
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair:
 			if _, err := p.probe(ctx, hosts); err != nil {
-				return remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key: %v; %s", k.kind.field, err,
-					remedy.Text("add the new public key to authorized_keys on the bastion and on every host first, or revert the change"))
+				if u, ok := errors.AsType[*host.UnreachableError](err); ok && u.Remedy != "" {
+					return remedy.Refuse("%s.keyPath: the new key must work on every existing host and any bastion, but a test login failed; %v", k.kind.field, err)
+				}
+				return remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key; %v; %s", k.kind.field, err,
+					remedy.Text("add the new public key to authorized_keys on every host and any bastion, or go back to the old key"))
 			}
 		case s.Op == engine.Delete && s.Type == k.kind.machine && s.Name == bastionOf(k.cluster.Spec) && !s.Drifted && len(hosts) > 0:
 			if _, err := p.probe(ctx, withoutBastion(hosts)); err != nil {
-				return remedy.Refuse("%s.access.ssh: this change deletes the bastion, but the hosts are unreachable without it: %v; %s", k.kind.field, err,
-					remedy.Text("first allow tcp/22 from your private network in access.additionalRules, or revert the change"))
+				if u, ok := errors.AsType[*host.UnreachableError](err); ok && !u.Refused {
+					err = fmt.Errorf("%s (%s): %w", u.Host, u.Addr, u.Err) // without its remedy
+				}
+				return remedy.Refuse("%s.access.ssh: this change deletes the bastion, but the hosts are unreachable without it; %v; %s", k.kind.field, err,
+					remedy.Text("keep the bastion until you have applied a rule in access.additionalRules that allows tcp/22 from your private network"))
 			}
 		case s.Op != engine.Same && !s.Drifted && k.kind.sshSources != nil:
 			closed = append(closed, k.kind.sshSources(s.Old)...)

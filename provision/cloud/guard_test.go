@@ -91,11 +91,11 @@ func TestGuard(t *testing.T) {
 	p.opts.SSH.ConnectTimeout = time.Millisecond
 	p.opts.SSH.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
 	wantError(t, guard(closes("203.0.113.0/24")), "")
-	wantError(t, guard(key), "; add the new public key to authorized_keys on the bastion and on every host first, or revert the change")
-	wantError(t, guard(bastion), "; first allow tcp/22 from your private network in access.additionalRules, or revert the change")
+	wantError(t, guard(key), "; add the new public key to authorized_keys on every host and any bastion, or go back to the old key")
+	wantError(t, guard(bastion), "; keep the bastion until you have applied a rule in access.additionalRules that allows tcp/22 from your private network")
 
 	wantError(t, p.writeKnownHosts(nil), "")
-	wantError(t, guard(key), "; revert the change, then rebuild that file: clusterctl up ")
+	wantError(t, guard(key), "; go back to the old key, and record the hosts: clusterctl up ")
 }
 
 func TestFailedUserDataStopsUp(t *testing.T) {

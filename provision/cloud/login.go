@@ -60,16 +60,21 @@ func publicHalf(path string, data []byte) (string, error) {
 	if key, _, _, _, err := ssh.ParseAuthorizedKey(data); err == nil {
 		return line(key), nil
 	}
-	if signer, err := ssh.ParsePrivateKey(data); err == nil {
+	signer, err := ssh.ParsePrivateKey(data)
+	if err == nil {
 		return line(signer.PublicKey()), nil
 	}
+	_, encrypted := errors.AsType[*ssh.PassphraseMissingError](err)
 	beside, err := os.ReadFile(path + ".pub")
+	if err != nil && encrypted {
+		return "", fmt.Errorf("SSH key %s is encrypted, so clusterctl needs its .pub file: %w", path, err)
+	}
 	if err != nil {
-		return "", fmt.Errorf("login key %s is encrypted or invalid, and has no .pub file: %w", path, err)
+		return "", fmt.Errorf("cannot parse SSH key %s or read its .pub file: %w", path, err)
 	}
 	key, _, _, _, err := ssh.ParseAuthorizedKey(beside)
 	if err != nil {
-		return "", fmt.Errorf("login key %s.pub: %w", path, err)
+		return "", fmt.Errorf("cannot parse SSH public key %s.pub: %w", path, err)
 	}
 	return line(key), nil
 }

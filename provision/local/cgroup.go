@@ -138,6 +138,9 @@ func removeCgroup(ctx context.Context, name string) error {
 		}
 		return last == nil, nil
 	})
+	if err != nil && last != nil && ctx.Err() != nil {
+		return fmt.Errorf("cannot remove cgroup %s: %w (stopped retrying: %w)", name, errors.Unwrap(last), context.Cause(ctx))
+	}
 	if err != nil {
 		return fmt.Errorf("cannot remove cgroup %s: %w", name, errors.Join(err, last))
 	}

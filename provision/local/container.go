@@ -75,7 +75,8 @@ func (p *Provider) containerState(ctx context.Context, l layout, host string) (*
 	if _, err := exec.LookPath(cmp.Or(p.opts.Runc, runc.DefaultCommand)); err == nil {
 		return p.runtime(l).State(ctx, host)
 	}
-	data, err := os.ReadFile(filepath.Join(p.runtimeDir(l), host, "state.json"))
+	path := filepath.Join(p.runtimeDir(l), host, "state.json")
+	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +84,7 @@ func (p *Provider) containerState(ctx context.Context, l layout, host string) (*
 		Init int `json:"init_process_pid"`
 	}
 	if err := json.Unmarshal(data, &record); err != nil || record.Init == 0 {
-		return nil, errors.Join(errors.New("the host is a runc container, and the container's state.json has no process ID"), err)
+		return nil, errors.Join(fmt.Errorf("its state file %s is corrupt, so clusterctl cannot tell whether the host is running", path), err)
 	}
 	return &runc.Container{ID: host, Pid: record.Init, Status: "running"}, nil
 }

@@ -162,8 +162,9 @@ func removeParents() error {
 }
 
 func removeAll(path string) error {
-	if err := file.RemoveTree(path); err != nil {
+	err := file.RemoveTree(path)
+	if errors.As(err, new(*fs.PathError)) { // RemoveTree's own errors already name the directory
 		return fmt.Errorf("cannot remove %s: %w", path, err)
 	}
-	return nil
+	return err
 }

@@ -121,6 +121,9 @@ func (p *Provider) inspect() (machine, error) {
 		return machine{}, errNotRoot
 	}
 	if _, err := exec.LookPath(p.opts.Runc); err != nil {
+		if errors.Is(err, os.ErrPermission) {
+			return machine{}, fmt.Errorf("local hosts need runc, but the bundle's runc binary lacks execute permission or is on a noexec file system: %w", err)
+		}
 		err = fmt.Errorf("local hosts need runc, but the bundle's runc binary is unusable: %w", err)
 		if p.opts.Runc == "" {
 			err = errors.New("local hosts need runc, but no bundle that contains runc was found")

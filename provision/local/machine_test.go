@@ -21,6 +21,10 @@ func wantEnd(t *testing.T, err error, end string) {
 	}
 }
 
+func TestAClusterDeletedMeanwhileSaysWhatUpWouldDo(t *testing.T) {
+	wantEnd(t, deletedMeanwhile("dev"), "; if you want a new, empty cluster with this name: clusterctl up SPEC")
+}
+
 func TestAMachineThatCannotRunHostsSaysWhatItLacks(t *testing.T) {
 	_, err := New(Options{Runc: filepath.Join(t.TempDir(), "runc")}).inspect()
 	if os.Geteuid() == 0 {

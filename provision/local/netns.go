@@ -47,7 +47,7 @@ func openNamespace(name string) (namespace, error) {
 func ownNamespace() (namespace, error) {
 	fd, err := netns.Get()
 	if err != nil {
-		return namespace{}, fmt.Errorf("cannot open the machine's network namespace: %w", err)
+		return namespace{}, fmt.Errorf("cannot open the network namespace of the machine that runs clusterctl: %w", err)
 	}
 	return enter("of the machine", fd)
 }

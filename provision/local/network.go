@@ -138,6 +138,9 @@ func makeCable(sw, end namespace, c cable) (port, device netlink.Link, err error
 		LinkAttrs: attrs(c.port), PeerName: c.device, PeerHardwareAddr: macOf(c.address.Addr()), PeerNamespace: netlink.NsFd(end.fd),
 	}
 	if err := sw.link.LinkAdd(veth); err != nil {
+		if errors.Is(err, unix.EEXIST) {
+			err = fmt.Errorf("a network interface named %s or %s already exists (%w)", c.port, c.device, err)
+		}
 		return nil, nil, err
 	}
 	if port, err = sw.link.LinkByName(c.port); err != nil {

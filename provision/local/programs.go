@@ -47,7 +47,7 @@ func (p *Provider) ensurePrograms(ctx context.Context, to event.Sink) (string, e
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	lock, err := lockCache(ctx, dir, "the cache of binaries for local hosts", to)
+	lock, err := lockCache(ctx, dir, "the binary cache for local hosts", to)
 	if err != nil {
 		return "", err
 	}
@@ -74,7 +74,7 @@ func lockCache(ctx context.Context, dir, tree string, to event.Sink) (*os.File, 
 	return file.Lock(ctx, filepath.Join(dir, "lock"), fmt.Sprintf("process %d", os.Getpid()), func(owner string) error {
 		if !told {
 			told = true
-			note(to, "", fmt.Sprintf("waiting for another process that is building %s (%s)", tree, owner))
+			note(to, "", fmt.Sprintf("waiting for another clusterctl run (%s) to finish building %s", owner, tree))
 		}
 		return nil
 	})

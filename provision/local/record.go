@@ -49,9 +49,15 @@ func (p *Provider) create(ctx context.Context, l layout) (claim, error) {
 	}
 	c, err := p.claim(ctx, l)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = remedy.With(fmt.Errorf("cluster %s was deleted by another process", l.cluster), "run the same command again")
+		err = deletedMeanwhile(l.cluster)
 	}
 	return c, err
+}
+
+// deletedMeanwhile reports that a cluster's directory disappeared before it could be locked.
+func deletedMeanwhile(cluster string) error {
+	return remedy.With(fmt.Errorf("another clusterctl run deleted cluster %s while this command was waiting for its lock", cluster),
+		"if you want a new, empty cluster with this name: clusterctl up SPEC")
 }
 
 // claim locks a cluster's directory. The error is fs.ErrNotExist when there is no such cluster.

@@ -39,7 +39,7 @@ func (v *validator) checkAddresses() {
 				continue
 			}
 			if r.Contains(a.Addr) {
-				v.add(a.path, fmt.Sprintf("%s is inside %s", a.Addr, v.nameRange(r)), "choose a range that does not contain this address")
+				v.add(a.path, fmt.Sprintf("%s is inside %s", a.Addr, v.nameRange(r)), "use another address, or change that range to exclude this address")
 			}
 		}
 	}

@@ -25,7 +25,9 @@ func (v *validator) checkBackupUpload() {
 	if len(v.c.Spec.State.AgeRecipients) == 0 {
 		v.add(path, "requires spec.state.ageRecipients, because uploads are always encrypted", "")
 	}
-	if etcd.External != nil || etcd.BackupEvery == never {
-		v.add(path, "requires automatic backups, which are disabled when etcd is external or backupEvery is \"never\"", "")
+	if etcd.External != nil {
+		v.add(path, "requires automatic backups, which are not available with spec.etcd.external", "")
+	} else if etcd.BackupEvery == never {
+		v.add(path, "requires automatic backups, but spec.etcd.backupEvery is \"never\"", "")
 	}
 }

@@ -27,7 +27,7 @@ func explainFormat(problems []Problem, root *yaml.Node) []Problem {
 		case p.Field == "apiVersion":
 			p.Suggestion = remedy.Textf("write %s, or use a release that supports the file's apiVersion", APIVersion)
 		case p.Message == unknownField:
-			p.Message, p.Suggestion = fmt.Sprintf("unknown field; it might exist in apiVersion %s", format), ""
+			p.Message, p.Suggestion = fmt.Sprintf("unknown field in %s, the only apiVersion that this release supports", APIVersion), ""
 		}
 	}
 	return problems

@@ -22,7 +22,7 @@ const DefaultShutdownGracePeriod = 30 * time.Second
 func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c kubeletv1.KubeletConfiguration) {
 	if most := v.c.PodAddresses(); int(c.MaxPods) > most {
 		v.add(path.Child("maxPods"), fmt.Sprintf("is %d, but each node's /%d pod CIDR has addresses for only %d pods", c.MaxPods, v.c.Spec.Network.NodeMask, most),
-			"lower this value, or create the cluster with a lower spec.network.nodeMask")
+			"lower this value, or create the cluster with a larger pod CIDR per node (a lower spec.network.nodeMask)")
 	}
 	grace, critical := c.ShutdownGracePeriod.Duration, c.ShutdownGracePeriodCriticalPods.Duration
 	high, low := ptr.Deref(c.ImageGCHighThresholdPercent, 85), ptr.Deref(c.ImageGCLowThresholdPercent, 80)
@@ -59,8 +59,11 @@ func (v *validator) checkKubeletValues(path *field.Path, layers KubeletLayers, c
 	v.checkThresholds(path.Child("evictionSoft"), c.EvictionSoft)
 	v.checkThresholds(path.Child("evictionMinimumReclaim"), c.EvictionMinimumReclaim)
 	for _, signal := range slices.Sorted(maps.Keys(c.EvictionSoft)) {
-		if d, err := time.ParseDuration(c.EvictionSoftGracePeriod[signal]); err != nil || d < 0 {
-			v.add(path.Child("evictionSoftGracePeriod").Key(signal), "must be a duration such as 1m, because evictionSoft sets a threshold for this signal", "")
+		p, period := path.Child("evictionSoftGracePeriod").Key(signal), c.EvictionSoftGracePeriod[signal]
+		if period == "" {
+			v.add(p, "is required: each evictionSoft threshold needs a grace period, such as 1m", "")
+		} else if d, err := time.ParseDuration(period); err != nil || d < 0 {
+			v.add(p, fmt.Sprintf("must be a non-negative duration such as 1m, got %q", period), "")
 		}
 	}
 }

@@ -387,8 +387,12 @@ func kubeletOwned() []OwnedArg {
 }
 
 func kubeProxyOwned() []OwnedArg {
-	return append(owned("bind-address", "cleanup", "config", "healthz-bind-address", "healthz-port",
-		"hostname-override", "init-only", "kubeconfig", "master", "write-config-to"),
+	const exits = "this flag is not allowed, because it makes kube-proxy exit right after it starts"
+	return append(owned("bind-address", "config", "healthz-bind-address", "healthz-port",
+		"hostname-override", "kubeconfig", "master"),
+		OwnedArg{Name: "cleanup", Why: exits},
+		OwnedArg{Name: "init-only", Why: exits},
+		OwnedArg{Name: "write-config-to", Why: exits},
 		OwnedArg{Name: "metrics-port", Instead: "set metrics-bind-address"},
 		OwnedArg{Name: "cluster-cidr", Instead: "set spec.network.podCIDR"},
 		OwnedArg{Name: "proxy-mode", Instead: "set spec.network.kubeProxy"},

@@ -65,7 +65,7 @@ func parsePool(text string) (p AddressPool, err error) {
 	case p.Last.Less(p.First):
 		return p, fmt.Errorf("the range %s ends before it starts", text)
 	case !p.Assigns(p.First) && !p.Assigns(p.First.Next()) && !p.Assigns(p.First.Next().Next()):
-		return p, fmt.Errorf("%s has no usable address: addresses that end in .0 or .255 are not assigned", text)
+		return p, fmt.Errorf("cannot use %s: addresses that end in .0 or .255 are never assigned to Services", text)
 	}
 	return p, nil
 }

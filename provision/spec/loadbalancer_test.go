@@ -11,7 +11,7 @@ func TestLoadBalancerAddresses(t *testing.T) {
 		"'192.0.2.30-2001:db8::1'":  "must be a unicast address",
 		"192.0.2.40-192.0.2.30":     "ends before it starts",
 		"192.0.2.200/24":            "is ambiguous; write 192.0.2.200 for one address, or 192.0.2.0/24 for the whole range 192.0.2.0-192.0.2.255",
-		"192.0.2.255":               "has no usable address",
+		"192.0.2.255":               "cannot use 192.0.2.255",
 		"'2001:db8::/120'":          "same IP family",
 		"192.0.2.0/30":              "overlaps spec.controlPlane.hosts[0].address",
 		"192.0.2.2-192.0.2.9":       "overlaps spec.controlPlane.virtualIP",

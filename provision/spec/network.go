@@ -110,7 +110,7 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		return
 	case mask-pods.Bits() > maxNodeBits:
 		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges: kube-controller-manager supports at most %d", mask, pods, 1<<maxNodeBits),
-			remedy.Textf("set nodeMask to %d or lower", pods.Bits()+maxNodeBits))
+			remedy.Textf("set nodeMask to %d or lower, for fewer and larger ranges", pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
@@ -133,8 +133,12 @@ func (v *validator) checkSubnetSize(p netip.Prefix) {
 	const others = 3
 	bits := p.Addr().BitLen() - p.Bits()
 	if hosts := v.c.hostCount(); bits < 31 && 1<<bits < hosts+others {
+		enough := bits
+		for 1<<enough < hosts+others {
+			enough++
+		}
 		v.add(at("provider", "local", "subnet"), fmt.Sprintf("%s is too small: it has %d addresses, but %d are needed (%s and 3 reserved addresses)",
-			p, 1<<bits, hosts+others, count(hosts, "host")), "use a shorter prefix")
+			p, 1<<bits, hosts+others, count(hosts, "host")), remedy.Textf("use a larger subnet, such as a /%d", p.Addr().BitLen()-enough))
 	}
 }
 

@@ -51,6 +51,5 @@ func ownedReasons() []ownedReason {
 		{"the value must match the container runtime", []string{
 			"cgroup-driver", "cgroups-per-qos", "container-runtime-endpoint", "containerd", "image-service-endpoint", "pod-infra-container-image", "runtime-cgroups"}},
 		{"each host's resolv.conf is detected automatically; custom name servers belong in spec.network.upstreamDNS", []string{"resolv-conf"}},
-		{"setting the flag would make kube-proxy exit instead of running", []string{"cleanup", "init-only", "write-config-to"}},
 	}
 }

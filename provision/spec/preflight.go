@@ -50,7 +50,7 @@ func PreflightChecks() []PreflightCheck {
 		{"time-sync", "time synchronization is active"},
 		{"hostname", "host names are unique"},
 		{"machine-id", "machine IDs exist and are unique"},
-		{"address", "the host's address for cluster traffic is permanently assigned"},
+		{"address", "the host has its configured IP address, and control-plane and etcd hosts do not get it from DHCP"},
 		{"ports", "nothing else listens on the cluster's ports"},
 		{"firewall", "no host firewall blocks cluster traffic"},
 		{"ruleset", "reloading nftables does not flush the cluster's rules"},
@@ -68,7 +68,7 @@ func PreflightChecks() []PreflightCheck {
 		{"deprecated-apis", "no client uses an API that the target version removes"},
 		{"etcd-members", "etcd has quorum"},
 		{"etcd-space", "etcd is within its quota and accepts writes"},
-		{"default-accounts", "no pod relies on the default ServiceAccount's token being automounted"},
+		{"default-accounts", "no pod relies on an automounted token of the default ServiceAccount"},
 		{"external-ips", "no Service uses externalIPs (the cluster rejects new external IPs)"},
 		{"local-volumes", "hosts that will be removed or recreated do not hold the only copy of a PVC's data"},
 		{"logins", "the API servers can reach OIDC issuers and authentication webhooks"},
@@ -84,7 +84,7 @@ func PreflightChecks() []PreflightCheck {
 		{"stored-versions", "custom resource definitions serve the versions that their objects are stored in"},
 		{"volumes", "no volume is attached to a node that does not exist"},
 		{"webhooks", "required admission webhooks are available"},
-		{"workloads", "the \"doctor\" command can query the workloads"},
+		{"workloads", "workloads can be listed through the Kubernetes API, so their health can be checked"},
 	}
 }
 

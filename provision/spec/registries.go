@@ -195,7 +195,7 @@ func (v *validator) checkRuntimeClasses() {
 			v.add(path.Child("name"), "the name \"runc\" is reserved for the default runtime", "choose another name")
 		}
 		if r.BinaryPath != "" && r.Type != RuncShim {
-			v.add(path.Child("binaryPath"), "is supported only when the runtime type is "+RuncShim+" (the default)", remedy.Textf("remove \"type: %s\"", r.Type))
+			v.add(path.Child("binaryPath"), "works only with the default runtime type, "+RuncShim, remedy.Textf("remove either binaryPath or \"type: %s\"", r.Type))
 		}
 	}
 }

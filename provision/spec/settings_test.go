@@ -29,7 +29,7 @@ func TestSettingsOfTheKubelet(t *testing.T) {
 		"MaxPods: 1":                "MaxPods: unknown field",
 		"memorySwap: {behavior: x}": `unknown field "memorySwap.behavior"`,
 		"maxPods: many":             "maxPods: contains a value of the wrong type: expected int32, found string",
-		"maxPods: 254":              "has addresses for only 253 pods; lower this value, or create the cluster with a lower spec.network.nodeMask",
+		"maxPods: 254":              "has addresses for only 253 pods; lower this value, or create the cluster with a larger pod CIDR per node (a lower spec.network.nodeMask)",
 		"clusterDNS: [10.0.0.1]":    "clusterDNS: clusterctl manages this field: other components",
 		"authentication: {anonymous: {enabled: true}}":                 "every request must be authenticated",
 		"failSwapOn: false":                                            "set spec.host.swap",

@@ -319,7 +319,7 @@ func (v *validator) checkPeers() {
 		path := at("peers").Index(i)
 		switch {
 		case len(content.IsDNS1123Label(name)) != 0:
-			v.add(path, "is not a valid cluster name", "use the peer's metadata.name")
+			v.add(path, fmt.Sprintf("%q is not a valid cluster name", name), "use the metadata.name from the other cluster's spec")
 		case name == v.c.Metadata.Name:
 			v.add(path, "is this cluster itself", "list only other clusters")
 		case seen[name]:

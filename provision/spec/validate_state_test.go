@@ -24,7 +24,7 @@ func TestStateIsChecked(t *testing.T) {
 		"prefix that climbs":   {"  state: {s3: {bucket: abc, prefix: a/../b}}\n", "9: spec.state.s3.prefix: must not start with", ""},
 		"peer is itself":       {"  peers: [Dev]\n", "9: spec.peers[0]: is this cluster itself", "list only other clusters"},
 		"peer twice":           {"  peers: [a, A]\n", "9: spec.peers[1]: is listed twice", "remove one"},
-		"peer of no name":      {"  peers: [a/b]\n", "9: spec.peers[0]: is not a valid cluster name", "use the peer's metadata.name"},
+		"peer of no name":      {"  peers: [a/b]\n", "9: spec.peers[0]: \"a/b\" is not a valid cluster name", "use the metadata.name from the other cluster's spec"},
 	} {
 		got := problemsOf(t, local(c.text))
 		if len(got) != 1 || !strings.HasPrefix(got[0], c.want) || !strings.Contains(got[0], c.remedy) {

@@ -128,7 +128,7 @@ func TestUnknownFieldsAreRefusedWithSuggestion(t *testing.T) {
 			[]string{`1: apiVersion: must be "clusterctl/v1alpha1", got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use a release that supports the file's apiVersion`}},
 		"field of a newer format": {strings.Replace(local("  mesh: {}\n"), "v1alpha1", "v1beta2", 1),
 			[]string{`1: apiVersion: must be "clusterctl/v1alpha1", got "clusterctl/v1beta2"; write clusterctl/v1alpha1, or use a release that supports the file's apiVersion`,
-				"9: spec.mesh: unknown field; it might exist in apiVersion clusterctl/v1beta2"}},
+				"9: spec.mesh: unknown field in clusterctl/v1alpha1, the only apiVersion that this release supports"}},
 		"all at once, by line": {"kind: Cluster\nmetadata: {name: d_v, nam: x}\nspec:\n  kubernetes: {version: 1.30}\n  controlPlane: {replicas: 2}\n", []string{
 			"1: apiVersion: is required; write apiVersion: clusterctl/v1alpha1",
 			`2: metadata.name: must be a DNS label (letters, digits and hyphens), got "d_v"; write d-v`,
@@ -162,14 +162,14 @@ func TestAddressRanges(t *testing.T) {
 		"IPv6 service range in pod range": {ssh("name: a, address: '2001:db8:2::1'") + ula,
 			[]string{"10: spec.network.serviceCIDR: 2001:db8:1::/112 overlaps 2001:db8:1::/64 of spec.network.podCIDR on line 10" + apart}},
 		"host in the default pod range": {ssh("name: a, address: 10.244.7.9"),
-			[]string{"9: spec.controlPlane.hosts[0].address: 10.244.7.9 is inside 10.244.0.0/16 of spec.network.podCIDR (the default); choose a range that does not contain this address"}},
+			[]string{"9: spec.controlPlane.hosts[0].address: 10.244.7.9 is inside 10.244.0.0/16 of spec.network.podCIDR (the default); use another address, or change that range to exclude this address"}},
 		"private address in the service range": {ssh("name: a, address: 192.0.2.1, privateAddress: 10.96.0.7"),
-			[]string{"9: spec.controlPlane.hosts[0].privateAddress: 10.96.0.7 is inside 10.96.0.0/16 of spec.network.serviceCIDR (the default); choose a range that does not contain this address"}},
+			[]string{"9: spec.controlPlane.hosts[0].privateAddress: 10.96.0.7 is inside 10.96.0.0/16 of spec.network.serviceCIDR (the default); use another address, or change that range to exclude this address"}},
 		"endpoint among local hosts": {strings.Replace(strings.Replace(local(""), "replicas: 1}\n", "replicas: 1, endpoint: 10.90.0.250}\n", 1), "local: {}", "local: {subnet: 10.90.0.0/24}", 1), nil},
 		"endpoint in the pod range": {strings.Replace(local(""), "replicas: 1}", "replicas: 1, endpoint: 10.244.0.1}", 1),
-			[]string{"7: spec.controlPlane.endpoint: 10.244.0.1 is inside 10.244.0.0/16 of spec.network.podCIDR (the default); choose a range that does not contain this address"}},
+			[]string{"7: spec.controlPlane.endpoint: 10.244.0.1 is inside 10.244.0.0/16 of spec.network.podCIDR (the default); use another address, or change that range to exclude this address"}},
 		"bastion in the pod range": {strings.Replace(ssh("name: a, address: 192.0.2.1"), "ssh: {}", "ssh: {bastion: {address: 10.244.0.1}}", 1),
-			[]string{"6: spec.provider.ssh.bastion.address: 10.244.0.1 is inside 10.244.0.0/16 of spec.network.podCIDR (the default); choose a range that does not contain this address"}},
+			[]string{"6: spec.provider.ssh.bastion.address: 10.244.0.1 is inside 10.244.0.0/16 of spec.network.podCIDR (the default); use another address, or change that range to exclude this address"}},
 		"subnet of local hosts in the pod range": {strings.Replace(local(""), "local: {}", "local: {subnet: 10.244.3.0/24}", 1),
 			[]string{"6: spec.provider.local.subnet: 10.244.3.0/24 overlaps 10.244.0.0/16 of spec.network.podCIDR (the default)" + apart}},
 		"host bits": {local("  network: {serviceCIDR: 10.0.3.0/16}\n"),
@@ -196,9 +196,9 @@ func TestAddressRanges(t *testing.T) {
 		"node mask larger than the pod range": {local("  network: {nodeMask: 15}\n"),
 			[]string{"9: spec.network.nodeMask: each node's /15 range would be larger than the whole podCIDR 10.244.0.0/16"}},
 		"node mask far from the pod range": {local("  network: {podCIDR: 10.0.0.0/10, nodeMask: 27}\n"),
-			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into too many node ranges: kube-controller-manager supports at most 65536; set nodeMask to 26 or lower"}},
+			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into too many node ranges: kube-controller-manager supports at most 65536; set nodeMask to 26 or lower, for fewer and larger ranges"}},
 		"subnet too small": {strings.Replace(local(""), "local: {}", "local: {subnet: 10.90.0.0/30}", 1),
-			[]string{"6: spec.provider.local.subnet: 10.90.0.0/30 is too small: it has 4 addresses, but 5 are needed (2 hosts and 3 reserved addresses); use a shorter prefix"}},
+			[]string{"6: spec.provider.local.subnet: 10.90.0.0/30 is too small: it has 4 addresses, but 5 are needed (2 hosts and 3 reserved addresses); use a larger subnet, such as a /29"}},
 	})
 }
 
@@ -474,7 +474,7 @@ func TestWhoMayLogInAndWithWhat(t *testing.T) {
 		"one server twice": {local("  registries: [{name: docker.io, servers: [{url: 'https://mirror.example'}, {url: 'https://mirror.example/'}]}]\n"), []string{
 			"9: spec.registries[0].servers[1].url: the server https://mirror.example is already used by spec.registries[0].servers[0].url on line 9"}},
 		"another shim with runc's option": {local("  runtimeClasses: [{name: gvisor, type: io.containerd.runsc.v1, binaryPath: /usr/bin/x}]\n"), []string{
-			"9: spec.runtimeClasses[0].binaryPath: is supported only when the runtime type is io.containerd.runc.v2 (the default); remove \"type: io.containerd.runsc.v1\""}},
+			"9: spec.runtimeClasses[0].binaryPath: works only with the default runtime type, io.containerd.runc.v2; remove either binaryPath or \"type: io.containerd.runsc.v1\""}},
 		"bundles that nobody vouches for": {local("  bundle: {registry: 'oci://registry.example/bundles:v1'}\n"), []string{
 			"9: spec.bundle: requires exactly one of keyPath and digest; set keyPath to the public key that verifies the bundle, or set digest to the value that \"bundle push\" prints",
 			`9: spec.bundle.registry: must be oci://registry/name, got "oci://registry.example/bundles:v1"; use a value such as oci://registry.example.com/bundles, without a tag (the tag is always the Kubernetes version)`}},

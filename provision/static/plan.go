@@ -11,7 +11,7 @@ import (
 )
 
 // errNotSSH is what Plan says about a spec of another provider.
-var errNotSSH = errors.New("spec.provider.ssh is not set: the spec uses another provider")
+var errNotSSH = errors.New("internal error: clusterctl chose the SSH provider for a spec without spec.provider.ssh")
 
 // Plan gives the hosts that the spec names: control planes, those of etcd, then pools. It is pure: it knows nothing
 // of the user's SSH configuration, and a host whose cluster address is only known by name has the

@@ -179,6 +179,10 @@ func (c *sshConfig) withKeys(hop, to inventory.SSH) inventory.SSH {
 // parseJump reads [ssh://][user@]host[:port].
 func parseJump(text string) (inventory.SSH, error) {
 	var out inventory.SSH
+	if strings.Contains(text, "%") {
+		return out, remedy.With(fmt.Errorf("clusterctl does not support %q in a jump host", "%"), "replace each token with the actual user, host or port")
+	}
+	whole := text
 	text = strings.TrimSuffix(strings.TrimPrefix(text, "ssh://"), "/")
 	if i := strings.LastIndex(text, "@"); i >= 0 {
 		out.User, text = text[:i], text[i+1:]
@@ -190,8 +194,8 @@ func parseJump(text string) (inventory.SSH, error) {
 			return out, err
 		}
 	}
-	if out.Address == "" || strings.ContainsAny(out.User+out.Address, "% ") {
-		return out, fmt.Errorf("must be [user@]host[:port], got %q", text)
+	if out.Address == "" || strings.Contains(out.User+out.Address, " ") {
+		return out, fmt.Errorf("must be [user@]host[:port], got %q", whole)
 	}
 	return out, nil
 }

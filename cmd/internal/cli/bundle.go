@@ -311,7 +311,7 @@ func sourceRoot(flag, store string) (string, error) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
 			return "", &UsageError{remedy.With(errors.New("this clusterctl binary does not include the source files for building bundles"),
-				"run this command in a source checkout; or, from that checkout, install a binary that includes the files: make install")}
+				"run this command in a source checkout; to build bundles in any directory, reinstall from a checkout: make install")}
 		}
 		dir = parent
 	}

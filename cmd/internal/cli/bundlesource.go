@@ -50,7 +50,7 @@ func (o *clusterOptions) bundlesOf(c *spec.Cluster) func(kubernetes, arch string
 		}
 		fetched, why := o.fetchBundle(c, kubernetes, arch)
 		if why != nil {
-			return nil, errors.Join(err, why) // still one that is missing, where it was
+			return nil, errors.Join(why, err) // still one that is missing, where it was
 		}
 		return fetched, nil
 	}
@@ -71,7 +71,7 @@ func (s *session) allowRecordedBundle() {
 		if !ok || s.Spec.Spec.Bundle != nil { // a failed download or signature check must not be hidden
 			return nil, errors.Join(err, unreadable)
 		}
-		s.notice("", fmt.Sprintf("this machine has no Kubernetes %s bundle for %s, so the binaries on the hosts are compared with the checksums in the cluster state", kubernetes, arch))
+		s.notice("", fmt.Sprintf("no local Kubernetes %s bundle for %s was found; using the checksums in the cluster state instead", kubernetes, arch))
 		return bundle.Describe(missing.Dir, m), nil
 	}
 }
@@ -150,7 +150,9 @@ func bundleAt(c *spec.Cluster, kubernetes string) (at transport.Place, authority
 		return at, nil, nil
 	}
 	if authority, err = cluster.TextOf(c, spec.Elsewhere{Path: near.CAPath}, os.Getenv); err == nil {
-		err = at.TrustAuthority(authority)
+		if err = at.TrustAuthority(authority); err != nil {
+			err = fmt.Errorf("cannot use %s (caPath in spec.registries): %w", near.CAPath, err)
+		}
 	}
 	return at, authority, err
 }

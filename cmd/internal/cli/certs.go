@@ -80,8 +80,11 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			if len(r.Materials) > 0 && (len(only) > 0 || before > 0) {
 				return usagef("--only and --before cannot be used with --ca, --service-account-key or --encryption-key")
 			}
-			if back && (len(r.Materials) == 0 || drop || pods) {
-				return usagef("--rollback requires --ca, --service-account-key or --encryption-key, and cannot be used with --drop-previous or --restart-pods")
+			if back && len(r.Materials) == 0 {
+				return usagef("--rollback requires --ca, --service-account-key or --encryption-key")
+			}
+			if back && (drop || pods) {
+				return usagef("--rollback cannot be used with --drop-previous or --restart-pods")
 			}
 			if len(r.Materials) == 0 {
 				r.Materials = []pki.Material{pki.Leaves}

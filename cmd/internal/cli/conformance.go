@@ -173,7 +173,7 @@ func (s *session) showResults(run conformance.Run) error {
 	for _, f := range results.Failed {
 		fmt.Fprintf(&text, "FAILED %s\n  %s\n", f.Name, f.Reason)
 	}
-	fmt.Fprintf(&text, "%d tests passed, %d failed. Logs and JUnit report: %s\n", results.Passed, len(results.Failed), shorten(run.Results))
+	fmt.Fprintf(&text, "%d tests passed, %d failed. The logs and the JUnit report are in %s/\n", results.Passed, len(results.Failed), shorten(run.Results))
 	_, err = io.WriteString(s.streams.Out, text.String())
 	return errors.Join(err, results.Verdict())
 }

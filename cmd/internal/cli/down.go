@@ -18,10 +18,11 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "down SPEC...",
 		Short: "Delete a cluster, its data and its state",
-		Long: "Lists what will be deleted and prompts for the cluster name. Deletes the hosts that the provider\n" +
-			"created. On existing hosts, removes only what clusterctl installed. In a cloud, the cluster's load\n" +
-			"balancers and volumes are deleted first. Keys and certificates are deleted last, and any leftover\n" +
-			"resources are listed. To resume after an interruption, run the same command again." + severalUsage,
+		Long: "Lists what will be deleted and prompts for the cluster name. Then deletes, in this order:\n\n" +
+			"  1. In a cloud, the cluster's load balancers and volumes.\n" +
+			"  2. The hosts that clusterctl created. Hosts that you supplied only lose what clusterctl installed.\n" +
+			"  3. The cluster's keys and certificates.\n\n" +
+			"Any leftover resources are listed. To resume after an interruption, run the same command again." + severalUsage,
 		Example: "  clusterctl down cluster.yaml\n" +
 			"  clusterctl down cluster.yaml --yes\n" +
 			"  clusterctl down cluster.yaml --forget worker-2    # worker-2 no longer exists",
@@ -41,7 +42,7 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
 	o.addYesFlag(cmd)
-	cmd.Flags().StringArrayVar(&forget, "forget", nil, "skip the cleanup of this `host` if it is unreachable; can be repeated")
+	cmd.Flags().StringArrayVar(&forget, "forget", nil, "continue without cleaning up the named `host` if it is unreachable; can be repeated")
 	cmd.Flags().BoolVar(&leftovers, "delete-leftovers", false, "on AWS, also delete leftover resources such as load balancers and security groups, but not volumes")
 	return cmd
 }

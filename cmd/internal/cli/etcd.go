@@ -90,8 +90,8 @@ func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 		Short: "Defragment etcd to reclaim disk space",
 		Long: "Defragments each member whose database is at least one third unused, one at a time and the leader\n" +
 			"last. A member is unavailable during defragmentation, so the other members must be healthy.\n\n" +
-			"If etcd has a NOSPACE alarm, also compacts its history and clears the alarm. This requires only a\n" +
-			"quorum of members.",
+			"If etcd has a NOSPACE alarm, also compacts its history and clears the alarm. While that alarm\n" +
+			"is active, the command needs only a quorum of members.",
 		Example: "  clusterctl etcd status cluster.yaml     # SIZE and IN USE\n  clusterctl etcd defrag cluster.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -131,8 +131,9 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 		Use:   "prune SPEC",
 		Short: "Delete old snapshots locally and in the backup bucket",
 		Long: "Keeps all snapshots from the last hour, one per hour for a day, one per day for a week, one per week\n" +
-			"for four weeks, and one older snapshot. Never deletes the newest snapshot or a file that is not\n" +
-			"known to belong to this cluster. etcd hosts prune their own backups.",
+			"for four weeks, and one snapshot older than that. The newest snapshot is always kept.\n\n" +
+			"Deletes only files that are known to belong to this cluster. Does not touch the automatic backups\n" +
+			"on etcd hosts, which the hosts prune themselves.",
 		Example: "  clusterctl etcd backups prune cluster.yaml --keep 7d",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -198,7 +199,13 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			"are lost, and the API is briefly unavailable. Pods that exist in the snapshot keep running.\n\n" +
 			"Replace permanently lost control-plane hosts in the spec first. Each etcd host verifies the snapshot\n" +
 			"before anything is stopped, and keeps its previous data directory. To resume after an interruption,\n" +
-			"run the same command again.",
+			"run the same command again.\n\n" +
+			"Sources for --from:\n" +
+			"  FILE          a snapshot file\n" +
+			"  latest        the newest snapshot on this machine\n" +
+			"  HOST:latest   the newest automatic snapshot on HOST\n" +
+			"  s3://latest   the newest snapshot in the backup bucket\n" +
+			"  members       the data of the most up-to-date etcd member",
 		Example: "  clusterctl etcd restore cluster.yaml --from latest --verify-only\n  clusterctl etcd restore cluster.yaml --from latest\n" +
 			"  clusterctl etcd restore cluster.yaml --from .clusterctl/dev/backups/etcd-20260102T030405Z.db --yes",
 		Args: cobra.ExactArgs(1),
@@ -212,7 +219,7 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "restore from this `source`: a snapshot file; \"latest\" (newest snapshot on this machine); \"HOST:latest\" (newest automatic backup on HOST); \"s3://latest\" (newest in the backup bucket); or \"members\" (the data of the most up-to-date etcd member)")
+	cmd.Flags().StringVar(&from, "from", "", "`source` to restore from: FILE, latest, HOST:latest, s3://latest or members")
 	cmd.Flags().BoolVar(&database, "database", false, "treat the --from file as a copy of etcd's database file (member/snap/db), which has no checksum")
 	cmd.Flags().BoolVar(&verify, "verify-only", false, "test the restore in a temporary etcd without changing the cluster")
 	_ = cmd.MarkFlagRequired("from") // the error is for a flag that does not exist

@@ -153,16 +153,16 @@ func checksReference(_ *testing.T, p *referencePage) {
 	}
 	p.paragraphs("## Cluster check codes",
 		"Blocking checks run during planning and again under the cluster lock. `doctor` runs all applicable checks.")
-	p.table("Code", "Requirement", "Blocks")
+	p.table("Code", "Requirement", "Commands blocked on failure")
 	for _, c := range check.Checks() {
 		var blocked []string
-		for operation, name := range map[check.Operation]string{check.Up: "up", check.Rotate: "rotation", check.Restore: "restore"} {
+		for operation, name := range map[check.Operation]string{check.Up: "`up`, `upgrade`, `replace`", check.Rotate: "`certs rotate`", check.Restore: "`etcd restore`"} {
 			if c.Blocks&operation != 0 {
 				blocked = append(blocked, name)
 			}
 		}
 		slices.Sort(blocked)
-		p.row(inlineCode(c.Code), c.Doc, strings.Join(blocked, ", "))
+		p.row(inlineCode(c.Code), c.Doc, cmp.Or(strings.Join(blocked, ", "), "none"))
 	}
 }
 

@@ -11,9 +11,9 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replace SPEC HOST",
 		Short: "Replace a failed or reinstalled host",
-		Long: "Replaces a host that failed, was reinstalled or lost its disk. Removes its etcd member, renames any\n" +
-			"remaining etcd data, rejoins the host and then runs \"up\". If the provider created the host and it is\n" +
-			"unreachable, the machine is recreated.\n\n" +
+		Long: "Replaces a host that failed, was reinstalled or lost its disk. Removes its etcd member, moves any\n" +
+			"old etcd data to a backup directory, adds the host back to the cluster and then runs \"up\". An\n" +
+			"unreachable host is recreated if clusterctl created it.\n\n" +
 			"With --force, drains and recreates a healthy host, for example to apply a new image or machine type.\n\n" +
 			"If the host's address changed, update the spec first. The command refuses to run if etcd would lose\n" +
 			"quorum. To resume after an interruption, run the same command again.",

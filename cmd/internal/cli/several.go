@@ -76,8 +76,9 @@ func specsIn(dir string) ([]string, error) {
 }
 
 // severalUsage is the part of the help of commands that take several specs.
-const severalUsage = "\n\nMultiple specs or directories are processed in parallel and summarized in one table. The most severe\n" +
-	"exit code is returned, in this order: 130, 3, 1, 4, 5, 2, 0."
+const severalUsage = "\n\nMultiple specs or directories are processed in parallel and summarized in one table. The exit code\n" +
+	"is the most severe of all clusters: 130 (interrupted), then 3 (invalid spec), 1 (failure),\n" +
+	"4 (host unreachable), 5 (lock or state conflict), 2 (plan found changes) and 0 (success)."
 
 // work is what a command does for one spec.
 type work func(ctx context.Context, s *session) error

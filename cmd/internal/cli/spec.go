@@ -183,7 +183,7 @@ func newSpecSchemaCommand(streams Streams) *cobra.Command {
 		Use:   "schema",
 		Short: "Print the JSON Schema of spec files, for editors",
 		Long: "Prints the JSON Schema (draft 2020-12) of spec files with a description of every field.\n" +
-			"Editors complete and check a file that starts with\n\n  # yaml-language-server: $schema=FILE",
+			"For autocompletion and validation in an editor, save the output as FILE and start your spec with:\n\n  # yaml-language-server: $schema=FILE",
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			text, err := spec.Schema()

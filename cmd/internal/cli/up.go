@@ -3,8 +3,10 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"clusterctl/cmd/internal/view"
 
@@ -22,10 +24,9 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "up SPEC...",
 		Short: "Create a cluster or update it to match the spec",
-		Long: "Shows the plan, prompts for confirmation and applies it: hosts, certificates, etcd, API servers,\n" +
-			"controllers, nodes and add-ons. Each phase starts after the previous one is healthy. Hosts that are\n" +
-			"no longer in the spec are removed one at a time.\n\n" +
-			"The command is idempotent. To resume after an interruption, run it again." + severalUsage,
+		Long: "Shows the planned changes and applies them after you confirm. Each phase starts after the previous\n" +
+			"one is healthy. Hosts that are no longer in the spec are removed one at a time.\n\n" +
+			"The command is idempotent. To resume after an interruption, run it again." + severalUsage + phasesUsage(),
 		Example: "  clusterctl up cluster.yaml\n  clusterctl up cluster.yaml --yes -o json\n  clusterctl up clusters/ --yes\n" +
 			"  clusterctl up cluster.yaml --yes --allow-remove cp-1    # cp-1 is not in the spec any more",
 		Args: cobra.MinimumNArgs(1),
@@ -46,12 +47,22 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this `host`; required for control-plane hosts, etcd hosts and hosts that are missing from the cluster state; can be repeated")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of a control-plane `host`, an etcd host or a node that the cluster state has no record of; can be repeated")
 	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete data that the spec no longer needs: namespaces, volumes, CRDs and the etcd data of removed hosts")
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)
-	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase`: "+phaseNames())
+	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase` (see the list of phases above)")
 	return cmd
+}
+
+// phasesUsage is the part of the help that describes each phase.
+func phasesUsage() string {
+	var b strings.Builder
+	b.WriteString("\n\nPhases, in order:")
+	for _, p := range phases.Up() {
+		fmt.Fprintf(&b, "\n  %-12s %s", p.Name, p.Doc)
+	}
+	return b.String()
 }
 
 func phaseNames() string {

@@ -129,7 +129,10 @@ func (o *clusterOptions) upgrade(ctx context.Context, path string, f *upgradeFla
 			return err
 		}
 		if err := s.up(ctx); errors.Is(err, errDeclined) {
-			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) was canceled at the prompt: %w", i+1, len(stops), stop, err)
+			if i == 0 {
+				return err
+			}
+			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) was canceled at the prompt; step %d (to Kubernetes %s) was already applied", i+1, len(stops), stop, i, stops[i-1])
 		} else if err != nil {
 			return fmt.Errorf("upgrade step %d of %d (to Kubernetes %s) failed: %w", i+1, len(stops), stop, err)
 		}

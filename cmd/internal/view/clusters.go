@@ -56,7 +56,7 @@ func clustersMarkdown(results []ClusterResult) string {
 		switch {
 		case steps[i] == "":
 		case len(steps[i]) > room:
-			fmt.Fprintf(&b, "\nThe steps exceed the size limit of a comment; %s\n", markdownRest)
+			fmt.Fprintf(&b, "\nThis plan's steps were omitted to fit in a pull request comment; %s\n", markdownRest)
 		default:
 			b.WriteString(markdownSteps + steps[i])
 			room -= len(steps[i])

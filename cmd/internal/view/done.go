@@ -24,7 +24,7 @@ type Done struct {
 
 // soaks says what may be done while a control plane emulates a former version.
 func soaks(former string) string {
-	return fmt.Sprintf("The control plane emulates %s. Rollback is possible until spec.upgradePolicy.emulate: false is applied.\n", oneLine(former))
+	return fmt.Sprintf("The control plane emulates %s, so you can still roll back to that version.\nTo make the upgrade permanent, set spec.upgradePolicy.emulate to false and run \"up\".\n", oneLine(former))
 }
 
 // Done writes the end of a run and what to do next.
@@ -35,7 +35,7 @@ func (o Output) Done(d Done) error {
 	}{schema, d}, func() string {
 		text := fmt.Sprintf("Cluster %s is up: Kubernetes %s on %s.\n", d.Cluster, d.Version, plural(d.Hosts, "host"))
 		if d.Skipped > 0 {
-			text = fmt.Sprintf("Cluster %s runs Kubernetes %s on %d of %d hosts; the others were skipped.\n", d.Cluster, d.Version, d.Hosts-d.Skipped, d.Hosts)
+			text = fmt.Sprintf("Cluster %s runs Kubernetes %s on %d of %d hosts (%d skipped).\n", d.Cluster, d.Version, d.Hosts-d.Skipped, d.Hosts, d.Skipped)
 		}
 		if d.Former != "" {
 			text += soaks(d.Former)

@@ -30,7 +30,7 @@ func (o Output) Backups(b Backups, now time.Time) error {
 	}{schema, b}
 	return o.write(answer, func() string {
 		if len(b.Backups) == 0 {
-			return "There is no backup of cluster " + oneLine(b.Cluster) + " here.\n"
+			return "Cluster " + oneLine(b.Cluster) + " has no backups on this machine or in a backup bucket.\n"
 		}
 		var rows [][]string
 		for _, k := range b.Backups {

@@ -140,7 +140,7 @@ func TestMarkdownOfSeveralHugePlansFitsAComment(t *testing.T) {
 	}
 	got := clustersMarkdown(results)
 	if len(got) > markdownSize+len(results) || strings.Count(got, "### Cluster c") != 4 || strings.Count(got, "<details>") != 3 ||
-		strings.Count(got, "\nThe steps exceed the size limit of a comment; to list every step: clusterctl plan SPEC --full\n") != 1 {
+		strings.Count(got, "\nThis plan's steps were omitted to fit in a pull request comment; to list every step: clusterctl plan SPEC --full\n") != 1 {
 		t.Errorf("%d bytes, %d with steps", len(got), strings.Count(got, "<details>"))
 	}
 }

@@ -15,6 +15,7 @@ import (
 var kindNouns = map[string]string{
 	"aside":     "",
 	"base tree": "root file system",
+	"bridge":    "",
 	"data":      "etcd data directory",
 	"link":      "symlink",
 	"no-tree":   "directory",
@@ -96,6 +97,9 @@ func stepLine(paint palette, verb Verb, kind, title, why string) string {
 		noun = ""
 	}
 	words := []string{plan.Verb(verb).Action(resource.Kind(kind)), noun, title}
+	if why == resource.NotReloaded { // The unit already runs.
+		words[0] = "update"
+	}
 	line := oneLine(strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " "))
 	if why != "" && why != plan.Absent { // The plus sign says that it is absent.
 		line += paint.faint(" (" + oneLine(why) + ")")

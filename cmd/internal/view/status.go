@@ -99,7 +99,7 @@ func unattended(until time.Time) string {
 	if until.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("Certificates renew automatically until %s. Run \"up\" before then to extend this date.\n", until.UTC().Format(time.DateOnly))
+	return fmt.Sprintf("Certificates renew automatically until %s. Run \"up\" before then, or they will expire.\n", until.UTC().Format(time.DateOnly))
 }
 
 // complete replaces lists that are nil, for JSON, and makes times UTC.
@@ -274,7 +274,7 @@ var continues = map[string]remedy.Text{
 	"ca":              "first, resume the rotation to switch to the new CA: clusterctl certs rotate SPEC --ca cluster; then stop trusting the previous CA: clusterctl certs rotate SPEC --ca cluster --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --ca cluster --rollback",
 	"etcd-ca":         "to resume: clusterctl certs rotate SPEC --ca etcd; to undo the rotation instead: clusterctl certs rotate SPEC --ca etcd --rollback",
 	"front-proxy-ca":  "to resume: clusterctl certs rotate SPEC --ca front-proxy; to undo the rotation instead: clusterctl certs rotate SPEC --ca front-proxy --rollback",
-	"service-account": "first, resume the rotation if it was interrupted: clusterctl certs rotate SPEC --service-account-key; then, after at least one hour, stop trusting the previous key: clusterctl certs rotate SPEC --service-account-key --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --service-account-key --rollback",
+	"service-account": "first, resume the rotation if it was interrupted: clusterctl certs rotate SPEC --service-account-key; then, at least one hour after the switch to the new key, stop trusting the previous key: clusterctl certs rotate SPEC --service-account-key --drop-previous; to undo the rotation instead: clusterctl certs rotate SPEC --service-account-key --rollback",
 	"encryption":      "to resume: clusterctl certs rotate SPEC --encryption-key; to undo the rotation instead: clusterctl certs rotate SPEC --encryption-key --rollback",
 }
 

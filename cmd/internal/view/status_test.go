@@ -35,14 +35,14 @@ func TestStatus(t *testing.T) {
 
 func TestUnfinishedRotationShowsItsCommands(t *testing.T) {
 	for name, want := range map[string]string{
-		"ca":              "clusterctl certs rotate prod.yaml --ca cluster --rollback",
-		"etcd-ca":         "clusterctl certs rotate prod.yaml --ca etcd --rollback",
-		"front-proxy-ca":  "clusterctl certs rotate prod.yaml --ca front-proxy --rollback",
-		"service-account": "clusterctl certs rotate prod.yaml --service-account-key --rollback",
-		"encryption":      "clusterctl certs rotate prod.yaml --encryption-key --rollback",
+		"ca":              "clusterctl certs rotate SPEC --ca cluster --rollback",
+		"etcd-ca":         "clusterctl certs rotate SPEC --ca etcd --rollback",
+		"front-proxy-ca":  "clusterctl certs rotate SPEC --ca front-proxy --rollback",
+		"service-account": "clusterctl certs rotate SPEC --service-account-key --rollback",
+		"encryption":      "clusterctl certs rotate SPEC --encryption-key --rollback",
 	} {
 		got := Output{Spec: "prod.yaml"}.statusText(Status{Rotations: []string{name}})
-		if !strings.Contains(got, want) {
+		if want = strings.Replace(want, "SPEC", "prod.yaml", 1); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}

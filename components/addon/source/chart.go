@@ -79,8 +79,8 @@ func (r Reader) installable(c spec.Chart, loaded *chart.Chart, valuesJSON []byte
 		}
 	}
 	if len(missing) > 0 {
-		return remedy.With(fmt.Errorf("dependencies are missing from the charts/ directory: %s", strings.Join(missing, ", ")),
-			"helm dependency build %s", beside(r.Dir, c.Chart))
+		return remedy.With(fmt.Errorf("dependencies are missing from the chart's charts/ subdirectory: %s", strings.Join(missing, ", ")),
+			"download them: helm dependency build %s", beside(r.Dir, c.Chart))
 	}
 	return nil
 }

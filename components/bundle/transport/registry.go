@@ -67,7 +67,7 @@ func (p Place) TrustAuthority(authority []byte) error {
 		return err
 	}
 	if !known.AppendCertsFromPEM(authority) {
-		return errors.New("the registry's CA is not a PEM certificate")
+		return errors.New("the file contains no PEM certificate")
 	}
 	wire := http.DefaultTransport.(*http.Transport).Clone()
 	wire.TLSClientConfig = &tls.Config{RootCAs: known}

@@ -28,7 +28,7 @@ func share() error {
 			return err
 		}
 		if reflect.DeepEqual(apart, before) {
-			return fmt.Errorf("another dependency requires newer versions than Kubernetes pins: %v", apart)
+			return fmt.Errorf("cannot set these library versions, because \"go mod tidy\" changes them back; a dependency probably needs newer ones; wanted versions by directory: %v", apart)
 		}
 		before = apart
 		for _, dir := range slices.Sorted(maps.Keys(apart)) {

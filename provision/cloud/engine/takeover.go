@@ -31,7 +31,7 @@ func (e *Engine) TakeOver(ctx context.Context, things []Thing) error {
 	}
 	// The rest of what is known of them comes from the cloud; what is there no more leaves the state.
 	_, err = s.Refresh(ctx, optrefresh.Target(urns), optrefresh.SuppressOutputs(), optrefresh.SuppressProgress())
-	return interrupted(ctx, e.explain("cannot inspect leftover cloud resources", err, nil))
+	return interrupted(ctx, e.explain("cannot delete leftover cloud resources; Pulumi could not read them from the cloud", err, nil))
 }
 
 // add puts things into a state, and gives their URNs. They are where the cluster is, whatever the
@@ -44,7 +44,7 @@ func (e *Engine) add(d *apitype.DeploymentV3, things []Thing) (urns []string, er
 		}
 	}
 	if provider == "" {
-		return nil, errors.New("cannot delete leftover cloud resources: the Pulumi state has no cloud provider configuration")
+		return nil, errors.New("cannot delete leftover cloud resources: the cluster state does not record how to connect to their cloud")
 	}
 	for _, t := range things {
 		urn := resource.NewURN(tokens.QName(e.o.Stack), project, "", tokens.Type(t.Type), t.Name)

@@ -75,7 +75,7 @@ func awsRanges(a *spec.AWS) ([]netip.Prefix, error) {
 			return nil, err
 		}
 		if out[i], err = netip.ParsePrefix(s.HostCIDR); err != nil {
-			return nil, fmt.Errorf("hostCIDR of subnet %s must be a CIDR such as 10.0.1.0/24, got %q", s.ID, s.HostCIDR)
+			return nil, fmt.Errorf("spec.provider.aws.network.subnets: the hostCIDR of %s must be a CIDR such as 10.0.1.0/24, got %q", s.ID, s.HostCIDR)
 		}
 	}
 	return out, nil

@@ -116,7 +116,7 @@ func agents(path string, pub ssh.PublicKey, held []ssh.Signer, agentErr error) (
 		return key, nil
 	}
 	return nil, &KeyError{Path: path, Err: agentErr,
-		Reason: fmt.Sprintf("the private key for public key %s is not available%s", describe(pub), because(agentErr)),
+		Reason: "the private key is not available" + because(agentErr),
 		Remedy: "add the private key with ssh-add, or set keyPath to the private key file"}
 }
 
@@ -134,8 +134,8 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 		return agents(path, pub, held, agentErr) // a token's key, or of a kind that only ssh-agent knows
 	}
 	if !isLocked {
-		return nil, &KeyError{Path: path, Reason: err.Error(), Err: err,
-			Remedy: "keyPath must be an OpenSSH or PEM private key or a .pub file; a hardware key requires its .pub file and an SSH agent"}
+		return nil, &KeyError{Path: path, Reason: "unsupported or invalid key format (" + err.Error() + ")", Err: err,
+			Remedy: "keyPath must be an OpenSSH or PEM private key or a .pub file; if this is a hardware key, use its .pub file and an SSH agent"}
 	}
 	if key := find(held, pub); key != nil {
 		return key, nil

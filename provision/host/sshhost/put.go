@@ -111,11 +111,14 @@ func sendFiles(w io.Writer, files []host.File) error {
 func sendContent(w io.Writer, f host.File, buf []byte) error {
 	r, err := f.Open()
 	if err != nil {
-		return fmt.Errorf("upload %s: cannot open the source file: %w", f.Path, err)
+		return fmt.Errorf("cannot upload %s: cannot open the source file on the machine that runs clusterctl: %w", f.Path, err)
 	}
 	defer func() { _ = r.Close() }() // only read
 	// One byte more than announced is asked for, to see a source that grew.
-	src := &sized{r: io.LimitReader(r, f.Size+1), left: f.Size}
+	src := &sized{r: io.LimitReader(r, f.Size+1), left: f.Size, name: "the source file"}
+	if file, ok := r.(interface{ Name() string }); ok {
+		src.name = file.Name()
+	}
 	if _, err := io.CopyBuffer(struct{ io.Writer }{w}, src, buf); err != nil {
 		return fmt.Errorf("cannot upload %s: %w", f.Path, err)
 	}
@@ -126,6 +129,13 @@ func sendContent(w io.Writer, f host.File, buf []byte) error {
 type sized struct {
 	r    io.Reader
 	left int64
+	name string // of the source, for errors
+}
+
+// changed reports a source that no longer has its recorded size.
+func (s *sized) changed(how string) error {
+	return remedy.With(fmt.Errorf("%s on the machine that runs clusterctl is %s than expected and may be corrupt", s.name, how),
+		"replace the source file with an intact copy")
 }
 
 func (s *sized) Read(p []byte) (int, error) {
@@ -133,9 +143,9 @@ func (s *sized) Read(p []byte) (int, error) {
 	s.left -= int64(n)
 	switch {
 	case s.left < 0:
-		return 0, errors.New("the local copy has grown since its checksum was recorded and may be corrupt")
+		return 0, s.changed("larger")
 	case err == io.EOF && s.left > 0:
-		return n, fmt.Errorf("the local copy has shrunk by %d bytes since its checksum was recorded and may be corrupt", s.left)
+		return n, s.changed(fmt.Sprintf("%d bytes smaller", s.left))
 	}
 	return n, err
 }

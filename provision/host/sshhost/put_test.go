@@ -44,6 +44,17 @@ func names(t *testing.T, dir string) []string {
 	return out
 }
 
+func TestASourceOfAnotherSizeSaysWhatToReplace(t *testing.T) {
+	h, _, dir := putHost(t)
+	for _, off := range []int64{-1, 1} {
+		f := ownFile(t, filepath.Join(dir, "file"), 0o644, "content")
+		f.Size += off
+		if err := h.Put(t.Context(), f); err == nil || !strings.Contains(err.Error(), "; replace the source file with an intact copy") {
+			t.Errorf("size off by %d: %v", off, err)
+		}
+	}
+}
+
 func TestOneSessionForAllFilesOfAPut(t *testing.T) {
 	h, s, dir := putHost(t)
 	var files []host.File

@@ -113,7 +113,7 @@ func (h *Host) runIn(ctx context.Context, s *session, line string, pass secret, 
 	s.Stdout, s.Stderr = w.stdout, w.stderr
 	stdin, err := s.StdinPipe()
 	if err != nil {
-		return nil, fmt.Errorf("%s: run %s: %w", h.name, x.args[0], err)
+		return nil, fmt.Errorf("%s: cannot run %s: %w", h.name, x.args[0], err)
 	}
 	over := make(chan struct{})
 	in := &input{w: stdin, wire: w, over: over, pass: pass, feed: x.feed}
@@ -197,7 +197,7 @@ func (e *shellError) Error() string {
 
 func (e *shellError) remedy() remedy.Text {
 	return remedy.Textf("check /etc/ssh/sshrc, %s's ~/.ssh/rc and the shell startup files (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish); "+
-		"in a non-interactive shell, these files must not exit, prompt, exec another shell or redirect output", e.user)
+		"in a non-interactive shell, these files must not read standard input, prompt, exit, exec another shell or redirect output", e.user)
 }
 
 // stop ends a cancelled command: politely, then not. It gives up after a few seconds.

@@ -59,7 +59,7 @@ func (b *balancer) run(ctx context.Context) error {
 	}
 	stopChecks := b.use(ctx, c)
 	if err := b.ready(); err != nil {
-		return fmt.Errorf("tell systemd that the balancer is ready: %w", err)
+		return fmt.Errorf("cannot notify systemd that the balancer is ready: %w", err)
 	}
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
@@ -124,7 +124,7 @@ func (b *balancer) listen(c config, failed chan<- error) (closers []func(), err 
 	for _, address := range c.Listen {
 		listener, err := net.Listen("tcp", address)
 		if err != nil {
-			return closers, fmt.Errorf("listen for clients: %w", err)
+			return closers, fmt.Errorf("cannot listen for clients: %w", err)
 		}
 		b.tell("clients", listener.Addr())
 		closers = append(closers, func() { listener.Close() })
@@ -135,7 +135,7 @@ func (b *balancer) listen(c config, failed chan<- error) (closers []func(), err 
 	}
 	listener, err := net.Listen("tcp", c.Health)
 	if err != nil {
-		return closers, fmt.Errorf("listen for the status page: %w", err)
+		return closers, fmt.Errorf("cannot listen for the status page: %w", err)
 	}
 	b.tell("health", listener.Addr())
 	server := &http.Server{Handler: http.HandlerFunc(b.serveStatus), ReadHeaderTimeout: 5 * time.Second}

@@ -35,7 +35,7 @@ type backend struct {
 func loadConfig(path string) (config, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
-		return config{}, fmt.Errorf("read the configuration: %w", err)
+		return config{}, fmt.Errorf("cannot read the configuration: %w", err)
 	}
 	var c config
 	decoder := json.NewDecoder(bytes.NewReader(data))
@@ -44,7 +44,7 @@ func loadConfig(path string) (config, error) {
 		return config{}, fmt.Errorf("%s: %w", path, err)
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return config{}, fmt.Errorf("%s: text after the configuration object", path)
+		return config{}, fmt.Errorf("%s: invalid JSON: unexpected text after the closing brace", path)
 	}
 	if err := c.validate(); err != nil {
 		return config{}, fmt.Errorf("%s: %w", path, err)

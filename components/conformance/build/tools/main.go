@@ -49,7 +49,7 @@ func own(args []string) error {
 			fmt.Println(name)
 		}
 	default:
-		return errors.New("start it by the name of a tool; --list prints them, --version the version")
+		return errors.New("expected --list or --version; to run a tool, call this binary through a symlink named after the tool, such as curl")
 	}
 	return nil
 }

@@ -67,9 +67,9 @@ func newTransfer(args []string) (transfer, error) {
 	flags.BoolVarP(&t.insecure, "insecure", "k", false, "accept any certificate")
 	flags.StringVarP(&t.method, "request", "X", "", "method")
 	flags.StringArrayVarP(&t.headers, "header", "H", nil, "header")
-	flags.StringVarP(&t.data, "data", "d", "", "what is sent, by POST")
+	flags.StringVarP(&t.data, "data", "d", "", "request body, sent with POST by default")
 	flags.StringVarP(&t.output, "output", "o", "/dev/stdout", "file")
-	flags.StringVarP(&t.format, "write-out", "w", "", "printed at the end; %{http_code} is the status")
+	flags.StringVarP(&t.format, "write-out", "w", "", "text to print after the response; %{http_code} expands to the HTTP status code")
 	flags.StringVar(&t.from, "interface", "", "own address")
 	flags.Float64Var(&t.connect, "connect-timeout", 300, "seconds")
 	flags.Float64VarP(&t.most, "max-time", "m", 0, "seconds; 0: no limit")
@@ -151,8 +151,8 @@ func curlStatus(err error, format string) error {
 func wget(args []string) error {
 	flags := pflag.NewFlagSet("wget", pflag.ContinueOnError)
 	_ = flags.BoolP("quiet", "q", false, "changes nothing here")
-	output, most := flags.StringP("output-document", "O", "index.html", "file; - is the output"), flags.Float64P("timeout", "T", 900, "seconds")
-	data := flags.String("post-data", "", "what is sent, by POST")
+	output, most := flags.StringP("output-document", "O", "index.html", "file to save the response in, or - for standard output"), flags.Float64P("timeout", "T", 900, "seconds")
+	data := flags.String("post-data", "", "request body, sent with POST")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -166,10 +166,10 @@ func wget(args []string) error {
 // nc sends its input, and prints what is answered until nothing comes for as long as -w says.
 func nc(args []string) error {
 	flags := pflag.NewFlagSet("nc", pflag.ContinueOnError)
-	verbose, udp := flags.BoolP("verbose", "v", false, "say when it is connected"), flags.BoolP("udp", "u", false, "UDP")
+	verbose, udp := flags.BoolP("verbose", "v", false, "print a message when the connection succeeds"), flags.BoolP("udp", "u", false, "UDP")
 	_ = flags.BoolP("tcp", "t", true, "TCP")
 	wait, port := flags.Float64P("wait", "w", 0, "seconds; 0: no limit"), flags.IntP("port", "p", 0, "own port")
-	packets := flags.IntP("packets", "W", 0, "end after so many answers")
+	packets := flags.IntP("packets", "W", 0, "number of packets to receive before exiting (0 means no limit)")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 // images' names, and the runtime's directory of registries (containerd's docs/hosts.md). It prints a line when it serves.
 func serveImages(args []string) error {
 	if len(args) != 3 {
-		return fmt.Errorf("3 arguments are needed: directory of images, registry, directory of registries; got %q", args)
+		return fmt.Errorf("expected 3 arguments (OCI_LAYOUT_DIR REGISTRY_HOST CONTAINERD_HOSTS_DIR), got %q", args)
 	}
 	images, name, settings := layout.Path(args[0]), args[1], filepath.Join(args[2], args[1])
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

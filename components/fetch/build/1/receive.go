@@ -57,7 +57,7 @@ func (r *chunkReader) next() ([]byte, error) {
 		return nil, err
 	}
 	if header.Size > maxChunk {
-		return nil, fmt.Errorf("a chunk of %d bytes is too large", header.Size)
+		return nil, fmt.Errorf("the file transfer is corrupt: a chunk header declares %d bytes, but the limit is %d", header.Size, maxChunk)
 	}
 	data := r.wire[:header.Size]
 	if _, err := io.ReadFull(r.stream, data); err != nil {

@@ -26,7 +26,7 @@ func (f file) write(content io.Reader) error {
 		return err
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); size != f.Size || got != f.SHA256 {
-		return fmt.Errorf("received %d bytes with the digest %s, want %d with %s", size, got, f.Size, f.SHA256)
+		return fmt.Errorf("checksum mismatch: received %d bytes with the digest %s, expected %d bytes with the digest %s", size, got, f.Size, f.SHA256)
 	}
 	return os.Rename(part.Name(), f.Path)
 }

@@ -69,12 +69,12 @@ func parse(args []string) (options, error) {
 		healthzPort int
 	)
 	fs := flag.NewFlagSet("flanneld", flag.ContinueOnError)
-	fs.BoolVar(&kubeSubnets, "kube-subnet-mgr", true, "take subnets from the Kubernetes API (the only manager of this build)")
+	fs.BoolVar(&kubeSubnets, "kube-subnet-mgr", true, "get pod subnets from the Kubernetes API; cannot be disabled")
 	fs.StringVar(&o.kubeconfig, "kubeconfig-file", "", "kubeconfig `file`; the node's name is read from the environment variable NODE_NAME")
 	fs.StringVar(&o.netConfig, "net-config-path", "/etc/kube-flannel/net-conf.json", "network configuration `file`")
 	fs.StringVar(&o.subnetFile, "subnet-file", "/run/flannel/subnet.env", "`file` written for the CNI plugin")
 	fs.StringVar(&o.publicIP, "public-ip", "", "`address` by which other nodes reach this one")
-	fs.Func("iface", "interface `name or address` between hosts; may be given several times, the first match is taken", func(s string) error {
+	fs.Func("iface", "`name or address` of the network interface for traffic between hosts; if repeated, the first interface that exists is used", func(s string) error {
 		o.ifaces = append(o.ifaces, s)
 		return nil
 	})
@@ -91,7 +91,7 @@ func parse(args []string) (options, error) {
 		return o, err
 	}
 	if !kubeSubnets {
-		err := fmt.Errorf("this build has no etcd subnet manager: leave --kube-subnet-mgr on")
+		err := fmt.Errorf("--kube-subnet-mgr=false is not supported: this flanneld can get pod subnets only from the Kubernetes API")
 		fmt.Fprintln(fs.Output(), err)
 		return o, err
 	}
@@ -116,14 +116,14 @@ func run(ctx context.Context, o options) error {
 	}
 	sm, err := kube.NewSubnetManager(ctx, "", o.kubeconfig, "flannel.alpha.coreos.com", o.netConfig, true)
 	if err != nil {
-		return fmt.Errorf("start the subnet manager: %w", err)
+		return fmt.Errorf("cannot start the subnet manager: %w", err)
 	}
 	if err := awaitRange(ctx, o.kubeconfig, os.Getenv("NODE_NAME")); err != nil {
 		return err
 	}
 	config, err := sm.GetNetworkConfig(ctx)
 	if err != nil {
-		return fmt.Errorf("read the network configuration %s: %w", o.netConfig, err)
+		return fmt.Errorf("cannot read the network configuration %s: %w", o.netConfig, err)
 	}
 	iface, err := lookupInterface(ctx, sm, config, o)
 	if err != nil {
@@ -135,23 +135,23 @@ func run(ctx context.Context, o options) error {
 	}
 	network, err := be.RegisterNetwork(ctx, &wg, config)
 	if err != nil {
-		return fmt.Errorf("register the network of backend %q: %w", config.BackendType, err)
+		return fmt.Errorf("cannot register the network of backend %q: %w", config.BackendType, err)
 	}
 	if err := setRules(ctx, config, network.Lease(), o); err != nil {
 		return err
 	}
 	lease := network.Lease()
 	if err := sm.HandleSubnetFile(o.subnetFile, config, o.ipMasq, lease.Subnet, lease.IPv6Subnet, network.MTU()); err != nil {
-		return fmt.Errorf("write the subnet file %s: %w", o.subnetFile, err)
+		return fmt.Errorf("cannot write the subnet file %s: %w", o.subnetFile, err)
 	}
 	ready()
 	klog.InfoS("Wrote the subnet file", "path", o.subnetFile, "subnet", lease.Subnet.String(), "mtu", network.MTU())
 	wg.Go(func() { network.Run(ctx) })
 	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
-		return fmt.Errorf("tell systemd that the network is ready: %w", err)
+		return fmt.Errorf("cannot notify systemd that the network is ready: %w", err)
 	}
 	if err := sm.CompleteLease(ctx, lease, &wg); err != nil {
-		return fmt.Errorf("set the node's network condition: %w", err)
+		return fmt.Errorf("cannot set the node's network condition: %w", err)
 	}
 	<-ctx.Done()
 	return nil
@@ -163,7 +163,7 @@ func run(ctx context.Context, o options) error {
 func lookupInterface(ctx context.Context, sm subnet.Manager, config *subnet.Config, o options) (*backend.ExternalInterface, error) {
 	stack, err := ipmatch.GetIPFamily(config.EnableIPv4, config.EnableIPv6)
 	if err != nil {
-		return nil, fmt.Errorf("address family of %s: %w", o.netConfig, err)
+		return nil, fmt.Errorf("%s enables neither IPv4 nor IPv6: EnableIPv4 or EnableIPv6 must be true", o.netConfig)
 	}
 	public := ipmatch.PublicIPOpts{PublicIP: o.publicIP}
 	stored, stored6 := sm.GetStoredPublicIP(ctx)

@@ -18,11 +18,11 @@ import (
 func awaitRange(ctx context.Context, kubeconfig, node string) error {
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
-		return fmt.Errorf("read the kubeconfig %s: %w", kubeconfig, err)
+		return fmt.Errorf("cannot read the kubeconfig %s: %w", kubeconfig, err)
 	}
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return fmt.Errorf("use the kubeconfig %s: %w", kubeconfig, err)
+		return fmt.Errorf("cannot use the kubeconfig %s: %w", kubeconfig, err)
 	}
 	nodes := cache.NewListWatchFromClient(client.CoreV1().RESTClient(), "nodes", "", fields.OneTermEqualSelector("metadata.name", node))
 	_, err = watchtools.UntilWithSync(ctx, nodes, &corev1.Node{}, nil, func(e watch.Event) (bool, error) {
@@ -30,7 +30,7 @@ func awaitRange(ctx context.Context, kubeconfig, node string) error {
 		return ok && e.Type != watch.Deleted && n.Spec.PodCIDR != "", nil
 	})
 	if err != nil {
-		return fmt.Errorf("wait for the pod range of node %s: %w", node, err)
+		return fmt.Errorf("cannot get the pod CIDR of node %s: %w", node, err)
 	}
 	return nil
 }

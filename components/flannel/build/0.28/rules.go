@@ -20,12 +20,16 @@ import (
 // other kind of rules left behind. A host that lacks the other kind's program
 // has no such rules, so that is no reason to stop.
 func setRules(ctx context.Context, config *subnet.Config, own *lease.Lease, o options) error {
+	used, unused := "iptables", "nftables"
+	if config.EnableNFTables {
+		used, unused = unused, used
+	}
 	if err := newRules(!config.EnableNFTables).CleanUp(ctx); err != nil {
-		klog.InfoS("Cannot check for stale rules of the unused packet filter backend", "nftables", !config.EnableNFTables, "err", err)
+		klog.InfoS("Cannot check for leftover "+unused+" rules; continuing with "+used, "err", err)
 	}
 	rules := newRules(config.EnableNFTables)
 	if err := rules.Init(ctx); err != nil {
-		return fmt.Errorf("prepare the packet filter (nftables %t): %w", config.EnableNFTables, err)
+		return fmt.Errorf("cannot initialize %s: %w", used, err)
 	}
 	if o.ipMasq {
 		previous := readSubnetFile(o.subnetFile)
@@ -34,7 +38,7 @@ func setRules(ctx context.Context, config *subnet.Config, own *lease.Lease, o op
 			config.IPv6Network, previous.ipv6("FLANNEL_IPV6_SUBNET"), previous.ipv6("FLANNEL_IPV6_NETWORK"),
 			own, o.resync, false)
 		if err != nil {
-			return fmt.Errorf("install the masquerade rules: %w", err)
+			return fmt.Errorf("cannot install the %s masquerade rules: %w", used, err)
 		}
 	}
 	if o.forwardRules {

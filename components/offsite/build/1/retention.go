@@ -21,7 +21,7 @@ const (
 func (b bucket) prune(ctx context.Context, now time.Time) error {
 	err := b.deleteExpired(ctx, now)
 	if minio.ToErrorResponse(err).Code == minio.AccessDenied {
-		slog.Info("Skipping retention: the credentials cannot list or delete objects")
+		slog.Info("Not deleting old backups from the bucket: the bucket credentials lack list or delete permission")
 		return nil
 	}
 	if err != nil {

@@ -64,7 +64,10 @@ func (h *health) serveReady(w http.ResponseWriter, _ *http.Request) {
 	case h.applied.IsZero():
 		http.Error(w, fmt.Sprintf("the rules are not in place yet: %v", h.problem), http.StatusServiceUnavailable)
 	default:
-		text := fmt.Sprintf("the rules were last updated at %s: %v", h.applied.Format(time.RFC3339), h.problem)
+		text := fmt.Sprintf("cannot update the NetworkPolicy rules (last success at %s)", h.applied.Format(time.RFC3339))
+		if h.problem != nil {
+			text += ": " + h.problem.Error()
+		}
 		http.Error(w, text, http.StatusServiceUnavailable)
 	}
 }
@@ -73,10 +76,10 @@ func (h *health) serveReady(w http.ResponseWriter, _ *http.Request) {
 const metrics = `# HELP clusterctl_policies_applied_timestamp_seconds When the host's rules were last up to date.
 # TYPE clusterctl_policies_applied_timestamp_seconds gauge
 clusterctl_policies_applied_timestamp_seconds %d
-# HELP clusterctl_policies_isolated_pods Pods of the host that policies select.
+# HELP clusterctl_policies_isolated_pods Number of pods on this node that are selected by a NetworkPolicy.
 # TYPE clusterctl_policies_isolated_pods gauge
 clusterctl_policies_isolated_pods %d
-# HELP clusterctl_policies_dropped_packets_total Packets that no policy allows, by the direction that is restricted.
+# HELP clusterctl_policies_dropped_packets_total Number of pod packets dropped, by direction (ingress or egress).
 # TYPE clusterctl_policies_dropped_packets_total counter
 clusterctl_policies_dropped_packets_total{direction="ingress"} %d
 clusterctl_policies_dropped_packets_total{direction="egress"} %d

@@ -28,8 +28,8 @@ const certificateEvery = 10 * time.Second
 func main() {
 	kubeconfig := flag.String("kubeconfig", "", "kubeconfig `file`")
 	node := flag.String("node-name", "", "`name` of this host's node")
-	ignore := flag.Bool("ignore", false, "disable enforcement and remove all rules except those for --guard")
-	guard := flag.String("guard", "", "`address` of a metadata server that pods may use only for DNS")
+	ignore := flag.Bool("ignore", false, "stop enforcing NetworkPolicies and remove their nftables rules; if --guard is set, pods stay blocked from the cloud metadata server")
+	guard := flag.String("guard", "", "block TCP connections from pods to the cloud metadata server at this `address`, except on port 53 (DNS)")
 	healthz := flag.String("healthz-address", "", "`address` of /readyz and /metrics, such as 127.0.0.1:10242 (default: disabled)")
 	showVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
@@ -64,12 +64,12 @@ func enforce(ctx context.Context, kubeconfig, node, guarded string, h *health) e
 	transport.CertCallbackRefreshDuration = certificateEvery
 	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
 	if err != nil {
-		return fmt.Errorf("read the kubeconfig: %w", err)
+		return fmt.Errorf("cannot read the kubeconfig: %w", err)
 	}
 	config.ContentType = runtime.ContentTypeProtobuf
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return fmt.Errorf("use the kubeconfig %s: %w", kubeconfig, err)
+		return fmt.Errorf("cannot use the kubeconfig %s: %w", kubeconfig, err)
 	}
 	e, err := newEnforcer(client, node, "/var/lib/cni/results", h)
 	if err != nil {

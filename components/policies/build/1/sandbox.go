@@ -62,5 +62,5 @@ func (s sandboxes) watch(ctx context.Context, added func()) {
 			}
 		}
 	}
-	klog.ErrorS(err, "New pods are isolated only when the API has their addresses")
+	klog.ErrorS(err, "Cannot watch the CNI results directory for new pods; NetworkPolicies may apply to new pods with a delay", "directory", string(s))
 }

@@ -17,7 +17,7 @@ import (
 var version = "unstamped"
 
 func main() {
-	path := flag.String("config", "", "configuration `file` (JSON), with the pre-issued certificates")
+	path := flag.String("config", "", "JSON `file` that contains this host's certificates and their future replacements")
 	showVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
 	if *showVersion {

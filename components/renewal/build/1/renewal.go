@@ -81,7 +81,7 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 	pairs, present, due := make([]tls.Certificate, len(c.Turns)), -1, 0
 	for i, t := range c.Turns {
 		if pairs[i], err = tls.X509KeyPair([]byte(t.PEM), []byte(t.PEM)); err != nil {
-			s.err = fmt.Errorf("%s: the pre-issued certificates are corrupt", c.Name) // the error may hold a part of a key
+			s.err = fmt.Errorf("cannot renew the %s certificate, because the --config file contains a corrupt certificate or key; the certificate in use was not changed; to rewrite the file, run \"clusterctl up\"", c.Name) // the error may hold a part of a key
 			return s
 		}
 		if t.PEM == string(former) {
@@ -93,7 +93,7 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 	}
 	if file, err := tls.X509KeyPair(former, former); err == nil {
 		if s.end = file.Leaf.NotAfter; present < 0 {
-			s.err = fmt.Errorf("%s: %s has an unknown certificate with no pre-issued renewal", c.Name, c.Path)
+			s.err = fmt.Errorf("cannot renew the %s certificate, because %s was changed and no longer matches the --config file; to resume automatic renewal, run \"clusterctl up\"", c.Name, c.Path)
 			return s
 		}
 	}
@@ -123,7 +123,7 @@ func (c certificate) revert(former, ours []byte, why error) error {
 	if now, err := os.ReadFile(c.Path); err != nil || !bytes.Equal(now, ours) {
 		return errors.Join(why, err)
 	}
-	return errors.Join(fmt.Errorf("%w: the previous certificate was restored", why), replace(c.Path, former, 0o600))
+	return errors.Join(fmt.Errorf("%w, so the previous certificate was restored", why), replace(c.Path, former, 0o600))
 }
 
 // taken waits until a program shows the certificate.
@@ -181,7 +181,7 @@ func report(path string, now time.Time, states []state) error {
 	}
 	var out bytes.Buffer
 	gauge := func(name, help string) { fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name) }
-	gauge("clusterctl_unattended_until_timestamp_seconds", "Earliest expiration time of a certificate that has no further pre-issued renewal.")
+	gauge("clusterctl_unattended_until_timestamp_seconds", "Time until which automatic renewal keeps this host's certificates valid. Run clusterctl up before then.")
 	fmt.Fprintf(&out, "clusterctl_unattended_until_timestamp_seconds %d\n", until.Unix())
 	gauge("clusterctl_certificate_renewal_timestamp_seconds", "Time of the last renewal check on this host.")
 	fmt.Fprintf(&out, "clusterctl_certificate_renewal_timestamp_seconds %d\n", now.Unix())

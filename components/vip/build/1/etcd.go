@@ -93,7 +93,7 @@ func (w memberWatch) round(ctx context.Context, members []netip.AddrPort) {
 			w.silent.Insert(member)
 			klog.InfoS("Resetting the connections to an unresponsive etcd member", "member", member)
 			if err := w.reset(member); err != nil {
-				klog.ErrorS(err, "Cannot reset the connections", "member", member)
+				klog.ErrorS(err, "Cannot reset the connections to an unresponsive etcd member, so API requests may hang until those connections time out", "member", member)
 			}
 		}
 	}
@@ -139,7 +139,7 @@ func resetConnections(member netip.AddrPort) error {
 		}
 		local := &net.TCPAddr{IP: s.ID.Source, Port: int(s.ID.SourcePort)}
 		if err := netlink.SocketDestroy(local, net.TCPAddrFromAddrPort(member)); err != nil && !errors.Is(err, syscall.ENOENT) {
-			return fmt.Errorf("abort the connection from %s: %w", local, err)
+			return fmt.Errorf("cannot close the socket at %s: %w", local, err)
 		}
 	}
 	return err

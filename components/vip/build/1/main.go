@@ -35,7 +35,7 @@ func main() {
 	flag.StringVar(&o.node, "node-name", "", "`name` of this host")
 	flag.StringVar(&o.lease, "lease", "", "`name` of the Lease in kube-system")
 	flag.TextVar(&o.virtualIP, "address", netip.Addr{}, "virtual IPv4 `address`")
-	flag.TextVar(&o.nodeIP, "node-ip", netip.Addr{}, "`address` of this host, which selects the interface")
+	flag.TextVar(&o.nodeIP, "node-ip", netip.Addr{}, "this host's IPv4 `address`; the virtual IP is added to the same network interface")
 	showVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
 	if *showVersion {

@@ -37,7 +37,7 @@ func main() {
 // run is done again after an answer that was lost: what is there stays, what is gone is gone.
 func run(action, path string) error {
 	if !filepath.IsAbs(path) || filepath.Dir(path) == "/" {
-		return fmt.Errorf("%q is not a volume directory", path)
+		return fmt.Errorf("invalid volume path %q: must be absolute and at least two levels deep, such as /data/volume", path)
 	}
 	switch action {
 	case "create":
