@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"testing"
 
 	"clusterctl/phases/state"
@@ -19,6 +20,7 @@ func (e codedError) ExitCode() int { return e.code }
 
 func TestExitCodeOfError(t *testing.T) {
 	unreachable := &host.UnreachableError{Host: "cp-1", Addr: "192.0.2.1:22", Err: errors.New("connection refused")}
+	child := exec.CommandContext(t.Context(), "sh", "-c", "exit 2").Run()
 	tests := []struct {
 		name string
 		err  error
@@ -27,6 +29,8 @@ func TestExitCodeOfError(t *testing.T) {
 		{"done", nil, 0},
 		{"any error", errors.New("boom"), 1},
 		{"a command on a host failed", &host.ExitError{Host: "cp-1", Code: 4}, 1},
+		{"a local program failed", fmt.Errorf("signCommand: %w", child), 1},
+		{"kubectl failed", kubectlError(child, "spec.yaml"), 2},
 		{"plan with changes", ErrChanges, 2},
 		{"plan with changes, wrapped", fmt.Errorf("plan: %w", ErrChanges), 2},
 		{"usage", &UsageError{errors.New("unknown flag")}, 3},

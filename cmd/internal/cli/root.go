@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os/exec"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -267,7 +268,7 @@ func exitCode(ctx context.Context, err error) int {
 	if coded, ok := errors.AsType[interface {
 		error
 		ExitCode() int
-	}](err); ok {
+	}](err); ok && !isChildProcess(coded) {
 		return coded.ExitCode()
 	}
 	if _, ok := errors.AsType[*host.UnreachableError](err); ok {
@@ -280,6 +281,13 @@ func exitCode(ctx context.Context, err error) int {
 		return exitInterrupted
 	}
 	return exitFailed
+}
+
+// isChildProcess reports whether err is the exit status of a program that clusterctl ran. Its exit codes mean something
+// else than ours, so only commandError passes one on.
+func isChildProcess(err error) bool {
+	_, ok := err.(*exec.ExitError) // not errors.As: commandError wraps one
+	return ok
 }
 
 // exitCodesHelp is the part of the help text that lists the exit codes.

@@ -81,7 +81,11 @@ func shell(s *session, h inventory.Host) error {
 	c := exec.Command("ssh", sshhost.OpenSSH(h.SSH)...)
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, s.streams.Out, s.streams.Err
 	if err := c.Run(); err != nil {
-		return fmt.Errorf("ssh %s: %w", h.Name, err)
+		err = fmt.Errorf("ssh %s: %w", h.Name, err)
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+			return &commandError{err, exit.ExitCode()}
+		}
+		return err
 	}
 	return nil
 }
