@@ -24,6 +24,15 @@ import (
 	"clusterctl/pki"
 )
 
+func TestMissingCertificateIsExplained(t *testing.T) {
+	n := nodes(t, plain())[0]
+	n.Host.Name = "unknown"
+	_, err := n.LeafFile(pki.EtcdPeer)
+	if err == nil || !strings.Contains(err.Error(), "is missing from the cluster state; to issue missing certificates: clusterctl up ") {
+		t.Errorf("error %v", err)
+	}
+}
+
 func TestSameNodeGivesTheSameResources(t *testing.T) {
 	for _, n := range nodes(t, plain()) {
 		one, two := resources(t, n), resources(t, n)

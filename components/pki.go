@@ -7,6 +7,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Paths of keys and certificates on hosts. A leaf and its key are one file, so that a renewal
@@ -78,7 +79,8 @@ const ClientsLook = 12 * time.Second
 func (n Node) LeafFile(name string) (resource.File, error) {
 	leaf, ok := n.Secrets.Leaf(n.Host.Name, name)
 	if !ok {
-		return resource.File{}, fmt.Errorf("%s: certificate %q was not issued", n.Host.Name, name)
+		return resource.File{}, remedy.With(fmt.Errorf("the %s certificate of %s is missing from the cluster state", name, n.Host.Name),
+			"to issue missing certificates: clusterctl up %s", n.Spec.Path)
 	}
 	f := Secret(n.Host.Name, Certificates[name].Path, leaf.Bundle().Reveal())
 	f.Needs = "any issuer"

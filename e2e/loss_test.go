@@ -98,7 +98,7 @@ func (c *cluster) well(t *testing.T, says ...string) {
 	t.Helper()
 	eventually(t, 30*time.Second, "status finds no problem", func(context.Context) error {
 		r := c.cli(t, "status", c.spec)
-		for _, text := range append(says, "No problems.") {
+		for _, text := range append(says, "No problems") {
 			if r.code != 0 || !strings.Contains(r.stdout, text) {
 				return fmt.Errorf("%q is not in %s%s", text, r.stdout, r.stderr)
 			}

@@ -120,7 +120,7 @@ func copyIsRefused(t *testing.T, c *cluster) {
 	}
 	defer os.Remove(path)
 	for _, verb := range []string{"up", "down"} {
-		c.cli(t, verb, path, "--yes").exits(t, 3).says(t, "belongs to "+c.spec, "metadata.name")
+		c.cli(t, verb, path, "--yes").exits(t, 3).says(t, "is already defined in "+c.spec, "metadata.name")
 	}
 }
 

@@ -148,6 +148,20 @@ func TestControlPlanesRestartOneAfterTheOtherEachWhenTheOneBeforeIsGood(t *testi
 	}
 }
 
+func TestAMissingClientCertificateHasARemedy(t *testing.T) {
+	s := newStage(t)
+	c := s.env.Cluster
+	c.Secrets = c.Secrets.Clone()
+	c.Secrets.Prune(nil)
+	_, err := engine.NewEnv(c, s.env.Hosts, phases.Up())
+	if err == nil || !strings.Contains(err.Error(), "; make sure that signCommand in spec.pki.authorities works, then issue the certificate: clusterctl up ") {
+		t.Errorf("error %v", err)
+	}
+	if _, _, err := s.env.EtcdOn("cp-1"); !errors.Is(err, engine.ErrNoEtcdCertificate) {
+		t.Errorf("etcd: error %v", err)
+	}
+}
+
 func TestApplyStopsAtTheFirstBadGateAndTouchesNothingElse(t *testing.T) {
 	s := newStage(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -155,6 +169,9 @@ func TestApplyStopsAtTheFirstBadGateAndTouchesNothingElse(t *testing.T) {
 		err := s.run(t.Context(), planned)
 		var late *health.Error
 		if !errors.As(err, &late) || late.Condition.Host != "cp-2" || !strings.HasPrefix(err.Error(), "phase \"x\": the rollout failed and was stopped; the automatic rollback did not repair cp-2\noriginal error: cp-2: timed out after 1s waiting for \"ready\"; reason: not ready") {
+			t.Errorf("error %v", err)
+		}
+		if !strings.Contains(fmt.Sprint(err), "\ncp-2 fails with the same error after the rollback; look for the underlying cause: clusterctl doctor ") {
 			t.Errorf("error %v", err)
 		}
 	})

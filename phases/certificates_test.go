@@ -34,7 +34,7 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 	for _, want := range []string{
 		"warning cp-1: certificates: this run will renew certificate apiserver (/etc/kubernetes/pki/apiserver.pem), which" + end("cp-1", pki.APIServer),
 		"warning cp-1: certificates: this run will renew certificate scheduler (/etc/kubernetes/pki/scheduler-client.pem), which" + end("cp-1", pki.Scheduler),
-		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + "; this run skips the host, so the certificate will not be renewed; if the host is unreachable, restore access to it; to renew the certificate before you upgrade, put the old Kubernetes version back in the spec and run: clusterctl up dev.yaml",
+		"warning worker-1: certificates: certificate kubelet-serving (/etc/kubernetes/pki/kubelet-serving.pem)" + end("worker-1", pki.KubeletServing) + "; it will not be renewed, because the host is unreachable or excluded from this upgrade; to renew the certificate, make sure that the host is reachable, then upgrade without --control-plane-only or --workers",
 		"warning cp-1: certificates: this run will renew certificate kube-proxy (/etc/kubernetes/pki/kube-proxy-client.pem), which" + end("cp-1", pki.KubeProxy),
 	} {
 		if !slices.Contains(lines, want) {

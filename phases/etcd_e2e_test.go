@@ -127,7 +127,7 @@ func isAt(peerURL string) func(etcdapi.Members) bool {
 	}
 }
 
-// TestDataThatWasSetAsideBringsTheQuorumBack does what the refusal says.
+// TestDataThatWasSetAsideBringsTheQuorumBack does what the page that the refusal names says.
 func TestDataThatWasSetAsideBringsTheQuorumBack(t *testing.T) {
 	t.Parallel()
 	m := newEtcdHosts(t, 111)
@@ -141,7 +141,8 @@ func TestDataThatWasSetAsideBringsTheQuorumBack(t *testing.T) {
 	if err := os.Rename(lost.data(), lost.data()+".20261201T120000Z"); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "first look on cp-2 for a saved data directory, /var/lib/etcd/member.*, rename it to /var/lib/etcd/member and retry; if there is none, ") {
+	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "start etcd.service on any other host where it is stopped, then retry; if etcd still has no quorum, rebuild it from the remaining data: clusterctl etcd restore ") ||
+		!strings.Contains(err.Error(), " --from members; for other options, see docs/guides/disaster-recovery.md") {
 		t.Fatalf("error %v", err)
 	}
 	if err := os.Rename(lost.data()+".20261201T120000Z", lost.data()); err != nil {
@@ -190,7 +191,7 @@ func TestAnAlarmDoesNotHideAMemberThatHangs(t *testing.T) {
 		}
 	}
 	m.alarm(t, etcdserverpb.AlarmRequest_ACTIVATE, etcdserverpb.AlarmType_CORRUPT, broken.ID)
-	if err := spare("cp-2"); err == nil || !strings.Contains(err.Error(), "member cp-3 has corrupt data") {
+	if err := spare("cp-2"); err == nil || !strings.Contains(err.Error(), "member cp-3 has corrupt data (alarm CORRUPT); replace the corrupt member first: clusterctl replace ") {
 		t.Errorf("good data is taken away beside corrupt data: %v", err)
 	}
 	if err := spare("cp-3"); err != nil {

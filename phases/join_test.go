@@ -368,7 +368,7 @@ func TestALearnerThatVotesByNowStays(t *testing.T) {
 	etcd := &fakeEtcd{list: etcdapi.Members{{ID: 1, Name: "a", Voter: true, Alive: true}, {ID: 2, Name: "b", Voter: true, Alive: true}}}
 	r := resource.NoMember{Name: "b", Learner: true}
 	err := apply.Etcd(t.Context(), etcd, []plan.Step{{Key: r.Key(), Verb: plan.Delete, Want: r}}, func(plan.Step) {})
-	if err == nil || !strings.Contains(err.Error(), "the member was still a learner when the plan was made, but is now a voting member; run \"up\" again to continue") || len(etcd.list) != 2 {
+	if err == nil || !strings.Contains(err.Error(), "the plan is out of date, because the member has been promoted from learner to voting member; run \"up\" again to continue") || len(etcd.list) != 2 {
 		t.Errorf("error %v, members %v", err, etcd.list)
 	}
 }

@@ -210,10 +210,14 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	c := valueOf(t, s, inv, newSecrets(t))
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	c.Blank = map[string]bool{"cp-1": true, "cp-2": true, "cp-3": true}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if the data still exists on a previous etcd host or in /var/lib/etcd/member.*, recover that data and run \"up\" again; otherwise, restore a backup: clusterctl etcd restore spec.yaml --from latest; to delete the cluster instead, including its keys and local backups: clusterctl down spec.yaml") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "restore a backup: clusterctl etcd restore spec.yaml --from latest; if you have no recent backup, see docs/guides/disaster-recovery.md") {
 		t.Errorf("refused %+v", got)
 	}
-	c.Blank["cp-2"] = false
+	c.Unknown = []string{"cp-4"}
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "make cp-4 reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore spec.yaml --from latest") {
+		t.Errorf("refused %+v", got)
+	}
+	c.Blank["cp-2"], c.Unknown = false, nil
 	if got := cluster.Refusals(c); len(got) > 0 {
 		t.Errorf("with the data of one left: refused %+v", got)
 	}
@@ -227,8 +231,8 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 		text, says string
 		away       []string
 	}{
-		"new disks":  {text, "etcd data is missing on every control-plane host; starting", []string{"worker-1"}},
-		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec; cp-1, cp-2, cp-3 (no longer in the spec) might still have the data but cannot be reached; starting", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
+		"new disks":  {text, "etcd data is missing on every control-plane host", []string{"worker-1"}},
+		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec; cp-1, cp-2, cp-3 (no longer in the spec) might still have the data", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
 	} {
 		for _, ran := range []bool{false, true} {
 			st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")

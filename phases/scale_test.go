@@ -330,8 +330,8 @@ func TestWhatHappensToDataIsSaidWhereThereIsAny(t *testing.T) {
 				said[s.Key.Host] = s.Want.Title()
 			}
 		}
-		plane := map[bool]string{false: "systemd units, files and pods, but not the etcd data,", true: "systemd units, files, pods and etcd data"}[purge]
-		want := map[string]string{"cp-1": plane + " on cp-1", "worker-1": "systemd units, files and pods on worker-1"}
+		plane := map[bool]string{false: "Kubernetes components and pods on cp-1, keeping its etcd data", true: "Kubernetes components, pods and etcd data on cp-1"}[purge]
+		want := map[string]string{"cp-1": plane, "worker-1": "Kubernetes components and pods on worker-1"}
 		if !maps.Equal(said, want) {
 			t.Errorf("purge %v: said %q, want %q", purge, said, want)
 		}
@@ -552,6 +552,16 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefusedBeforeAnythingIsChanged(t *test
 	}
 }
 
+func TestTheOnlyMemberIsNotReplaced(t *testing.T) {
+	w := newWorld(t)
+	w.run(one)
+	c, _ := w.clone().look(one, func(c *cluster.Cluster) { c.Replacing, c.Forced = "cp-1", true })
+	got := cluster.Refusals(c)
+	if len(got) != 1 || got[0].Remedy != "first add more hosts that run etcd to the spec, then run: clusterctl up spec.yaml" {
+		t.Errorf("refused %+v", got)
+	}
+}
+
 // TestALostQuorumComesBackFromABackup: two of three machines are gone for good (case 15), whether they are to be replaced or to
 // leave, and the third has its own backups. The one whose etcd runs has the newest.
 func TestALostQuorumComesBackFromABackup(t *testing.T) {
@@ -567,7 +577,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on any other host where it is stopped, then retry; if half or more of the members lost their data, rebuild etcd from the surviving members: clusterctl etcd restore spec.yaml --from members; if most etcd hosts no longer exist, remove them from the spec and restore the latest backup: clusterctl etcd restore spec.yaml --from "+from+":latest") {
+			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on any other host where it is stopped, then retry; if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest; for other options, see docs/guides/disaster-recovery.md") {
 				t.Errorf("refused %+v", r)
 			}
 		}
@@ -598,7 +608,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 			}
 		}
 		err := finding.Verdict(cluster.Refusals(c))
-		if want := "to keep the pods running, revert spec.network; or, to switch anyway and terminate all pods, run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
+		if want := "to keep the pods running, revert spec.network; to apply the change anyway, which terminates all pods, run on each node: " + end + "; then run: clusterctl up spec.yaml"; (err == nil) != (end == "") ||
 			err != nil && !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%q: error %v, want %q", lines, err, want)
 		}

@@ -22,7 +22,7 @@ import (
 // screen. Nothing in it knows whether this is the first run.
 func Up() []engine.Phase {
 	return []engine.Phase{
-		{Name: "vacate", Doc: "remove a host that is no longer in the spec early, if its etcd member is down or another host needs its address", Waves: leaveWaves(cluster.Early)},
+		{Name: "vacate", Doc: "remove hosts that are no longer in the spec and would block the update (etcd member down or address reused)", Waves: leaveWaves(cluster.Early)},
 		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: osWaves},
 		{Name: "bundle", Doc: "install binaries", Waves: programWaves},
 		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},
@@ -35,7 +35,7 @@ func Up() []engine.Phase {
 		{Name: "renewal", Doc: "set up automatic certificate renewal", Waves: only(cluster.Everything, renewal.Component{}.Name())},
 		{Name: "gone", Doc: "remove unreachable hosts that are no longer in the spec", Waves: leaveWaves(cluster.Gone)},
 		{Name: "addons", Doc: "apply add-ons", Waves: addonWaves, Gates: gate.Addons},
-		{Name: "leave", Doc: "drain and remove hosts that are no longer in the spec", Waves: leaveWaves(cluster.Late), Replan: true, NeedsAPI: true},
+		{Name: "leave", Doc: "drain and remove reachable hosts that are no longer in the spec", Waves: leaveWaves(cluster.Late), Replan: true, NeedsAPI: true},
 		{Name: "obsolete", Doc: "delete objects that are no longer in the spec", Waves: obsoleteWaves, NeedsAPI: true},
 		{Name: "verify", Doc: "run all health checks", Waves: none, Gates: gate.Verify},
 	}

@@ -67,7 +67,7 @@ func keyID(pub crypto.PublicKey) ([]byte, error) {
 		Bits      asn1.BitString
 	}
 	if _, err := asn1.Unmarshal(der, &info); err != nil {
-		return nil, fmt.Errorf("cannot read public key: %w", err)
+		return nil, fmt.Errorf("internal error: cannot decode a public key that was just encoded: %w", err)
 	}
 	sum := sha256.Sum256(info.Bits.Bytes)
 	return sum[:20], nil

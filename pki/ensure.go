@@ -316,7 +316,7 @@ func (s *sharedReader) Read(p []byte) (int, error) {
 // then is to outlive the former one.
 func (s *Secrets) Sign(r Request, life time.Duration, now time.Time, rand io.Reader) (Leaf, error) {
 	if life <= 0 {
-		return Leaf{}, fmt.Errorf("the lifetime of the %s must be positive, got %s", r.title(), life)
+		return Leaf{}, fmt.Errorf("the certificate lifetime (--ttl) must be greater than zero, got %s", life)
 	}
 	if err := s.checkAll([]Request{r}, now); err != nil {
 		return Leaf{}, err

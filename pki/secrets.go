@@ -83,7 +83,7 @@ func New(opts Options, now time.Time, rand io.Reader) (*Secrets, error) {
 		}
 		ca, err := newCA(name, alg, now, rand)
 		if err != nil {
-			return nil, fmt.Errorf("cannot generate secrets: %w", err)
+			return nil, fmt.Errorf("cannot generate the %s: %w", name.Title(), err)
 		}
 		s.authorities[name] = &generations[CA]{current: ca}
 	}

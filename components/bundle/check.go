@@ -147,7 +147,13 @@ func checkELF(name, path, goarch string) error {
 	}
 	defer f.Close()
 	if f.Machine != want || f.Class != elf.ELFCLASS64 {
-		return &ArchError{Artifact: name, Want: want.String(), Got: fmt.Sprintf("%s, %s", f.Machine, f.Class)}
+		got := fmt.Sprintf("%s, %s", f.Machine, f.Class)
+		for arch, machine := range machines {
+			if f.Machine == machine && f.Class == elf.ELFCLASS64 {
+				got = arch
+			}
+		}
+		return &ArchError{Artifact: name, Want: goarch, Got: got}
 	}
 	if f.OSABI != elf.ELFOSABI_NONE && f.OSABI != elf.ELFOSABI_LINUX {
 		return &ArchError{Artifact: name, Want: "Linux", Got: f.OSABI.String()}

@@ -72,7 +72,7 @@ func TestAllMissingPrerequisitesAreReportedTogether(t *testing.T) {
 	if entries, err := os.ReadDir(l.options.Dir); err != nil || len(entries) > 0 {
 		t.Errorf("the store has %v, error %v", entries, err)
 	}
-	wantError(t, checkBuildOS("darwin"), "; build the bundle on Linux, then either push it to a registry and set spec.bundle, or export it and import it on this machine")
+	wantError(t, checkBuildOS("darwin"), "; build the bundle on Linux and import it on this machine (docs/guides/air-gapped.md)")
 }
 
 func TestForeignBinariesAreCheckedOrReportedAsUnchecked(t *testing.T) {

@@ -39,7 +39,7 @@ func TestVerifyFindsWhatIsWrong(t *testing.T) {
 		}, "fake-image", "expected registry.example/other:v1"},
 		"wrong architecture": {func(_ *testing.T, _ *lab, b *Bundle) {
 			b.Arch = map[string]string{"amd64": "arm64", "arm64": "amd64"}[b.Arch]
-		}, "fake", "found: EM_"},
+		}, "fake", "has the wrong binary format (found: a"},
 		"artifact missing": {func(_ *testing.T, l *lab, _ *Bundle) {
 			c := &l.release.Components[0]
 			c.Artifacts = append(c.Artifacts, release.Artifact{Name: "etcd", Kind: release.Binary})

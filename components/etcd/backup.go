@@ -59,7 +59,7 @@ func backups(n components.Node) ([]res.Resource, error) {
 	return slices.Concat(
 		upload,
 		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport+afterBackup, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
-		scheduled(n, prove, drillUnit, "Proof of a backup of etcd", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
+		scheduled(n, prove, drillUnit, "Restore test of the newest etcd backup", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
 	), nil
 }
 

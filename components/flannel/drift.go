@@ -108,7 +108,7 @@ func (s *State) bridgeDrift(subnet netip.Prefix) string {
 	_, routedAway := s.Tunnels[subnet]
 	switch {
 	case !subnet.IsValid() && (len(s.Bridge) > 0 || len(s.Tunnels) > 0):
-		return "routes or addresses remain from a pod CIDR that the Node no longer has"
+		return "stale routes or addresses from the Node's previous pod CIDR"
 	case len(s.Bridge) > 0 && !slices.ContainsFunc(s.Bridge, func(p netip.Prefix) bool { return p.Masked() == subnet }):
 		return fmt.Sprintf("cni0 has address %s, but the Node's pod CIDR is %s", s.Bridge[0], subnet)
 	case routedAway:

@@ -52,7 +52,7 @@ func TestCompare(t *testing.T) {
 		"old pod CIDR restored": {api: func(n *corev1.Node) { n.Spec.PodCIDR = "10.244.7.0/24" }, n2: Drift{Daemon: tunnelTo1},
 			n1: Drift{"flannel's subnet file does not have the Node's pod CIDR 10.244.7.0/24", "cni0 has address 10.244.1.1/24, but the Node's pod CIDR is 10.244.7.0/24"}},
 		"Node deleted": {api: func(n *corev1.Node) { *n = corev1.Node{} }, n2: Drift{Daemon: "the tunnel to n1 still exists although that Node was deleted"},
-			n1: Drift{"the Node has no flannel annotations", "routes or addresses remain from a pod CIDR that the Node no longer has"}},
+			n1: Drift{"the Node has no flannel annotations", "stale routes or addresses from the Node's previous pod CIDR"}},
 		"device recreated":  {kernel: []string{":01", ":09"}, n1: Drift{Daemon: "the Node advertises VXLAN MAC address 02:00:00:00:00:01 instead of 02:00:00:00:00:09"}},
 		"device down":       {kernel: []string{"[address]", "[none]"}, n1: Drift{Daemon: "the VXLAN device is down or has lost its address"}},
 		"routes flushed":    {kernel: []string{"[route]", "[none]"}, n1: Drift{Daemon: tunnelTo2}},

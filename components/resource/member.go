@@ -128,11 +128,11 @@ func (v Vacant) Title() string {
 	etcd := slices.ContainsFunc(v.Owned, func(r Resource) bool { return r.Key().Kind == KindUnit && r.Key().Name == "etcd.service" })
 	switch {
 	case !etcd:
-		return "systemd units, files and pods on " + v.Host
+		return "Kubernetes components and pods on " + v.Host
 	case v.Purge:
-		return "systemd units, files, pods and etcd data on " + v.Host
+		return "Kubernetes components, pods and etcd data on " + v.Host
 	}
-	return "systemd units, files and pods, but not the etcd data, on " + v.Host
+	return "Kubernetes components and pods on " + v.Host + ", keeping its etcd data"
 }
 func (v Vacant) Ends() []Key { return nil }
 func (Vacant) resource()     {}

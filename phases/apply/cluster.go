@@ -32,7 +32,7 @@ func Cluster(
 	ctx context.Context, api *kube.Client, phase string, steps []plan.Step, to event.Sink, done func(plan.Step),
 ) error {
 	if err := api.Record(ctx, made(steps)); err != nil {
-		return fmt.Errorf("cannot record managed objects: %w", err)
+		return fmt.Errorf("cannot save the list of objects that are about to be applied: %w", err)
 	}
 	for _, s := range steps {
 		var err error
@@ -45,7 +45,9 @@ func Cluster(
 				err = fmt.Errorf("%s: %w", r.Source, err)
 			}
 			if o := r.Object; err == nil && s.Verb == plan.Create && o.GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("ServiceAccount") {
-				err = api.RenewTokens(ctx, o.GetNamespace(), o.GetName())
+				if err := api.RenewTokens(ctx, o.GetNamespace(), o.GetName()); err != nil {
+					return fmt.Errorf("cannot restart the workloads that need a new token for ServiceAccount %s/%s: %w", o.GetNamespace(), o.GetName(), err)
+				}
 			}
 		case resource.NoObject:
 			if err = released(ctx, api, r, phase, to); err != nil {

@@ -117,7 +117,7 @@ func removeMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want r
 		return nil
 	}
 	if m.Voter && want.Learner {
-		return remedy.With(errors.New("the member was still a learner when the plan was made, but is now a voting member"), "run \"up\" again to continue")
+		return remedy.With(errors.New("the plan is out of date, because the member has been promoted from learner to voting member"), "run \"up\" again to continue")
 	}
 	if err := list.MayRemove(m.ID); err != nil {
 		return err

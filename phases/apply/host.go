@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -102,7 +103,10 @@ func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 		}
 	}
 	if err := h.Put(ctx, files...); err != nil {
-		return fmt.Errorf("cannot upload %s: %w", describe(steps), err)
+		if _, lost := errors.AsType[*host.UnreachableError](err); lost || ctx.Err() != nil {
+			return fmt.Errorf("cannot upload %s: %w", describe(steps), err)
+		}
+		return err // Put names the file that failed
 	}
 	return Remember(ctx, h, installed)
 }
@@ -125,7 +129,7 @@ func Remember(ctx context.Context, h host.Host, installed []resource.Artifact) e
 		fmt.Fprintf(&stamps, "installed\t%s\t%s\t%s\n", a.Path, a.SHA256, observe.StampName(a.Path))
 	}
 	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script, "apply"}, Stdin: &stamps, Root: true}); err != nil {
-		return fmt.Errorf("cannot record installed files: %w", trim(err))
+		return fmt.Errorf("cannot save the checksums of the installed files in %s: %w", components.StampDir, trim(err))
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ var removeScript string
 var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
-var ErrOther = errors.New("the cleanup was skipped")
+var ErrOther = errors.New("cannot reset this host")
 
 // Remove takes the cluster off a host: units, files, pods, network devices, rules, data. It may be run again.
 // It returns nil when the host was seen to have nothing of the cluster any more, and the files of others that
@@ -45,7 +45,7 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 		return nil, &remedy.Error{Err: fmt.Errorf("%s; the host was not changed", what), Remedy: do}
 	}
 	if name := seen.Successor(v.Cluster.UID, v.Host); !v.Any && name != "" {
-		return nil, fmt.Errorf("%w, because the same machine is now in the cluster under the name %s", ErrOther, name)
+		return nil, remedy.With(fmt.Errorf("%w, because its address now belongs to host %s", ErrOther, name), "check the addresses of both hosts in the spec")
 	}
 	identity, err := linux.Identity(v.Cluster, v.Host)
 	if err != nil {

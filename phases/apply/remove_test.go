@@ -126,7 +126,8 @@ func TestAnotherHostOfTheClusterIsEmptiedOnlyWithAllOfThem(t *testing.T) {
 	m.join(t, ours)
 	m.sh(t, `echo '{"uid": "uid-1", "host": "w-2"}' >`+components.IdentityPath)
 	before, v := m.content(t), vacant(ours)
-	if _, err := Remove(t.Context(), m, v); !errors.Is(err, ErrOther) || m.content(t) != before {
+	if _, err := Remove(t.Context(), m, v); !errors.Is(err, ErrOther) || m.content(t) != before ||
+		!strings.HasSuffix(err.Error(), "belongs to host w-2; check the addresses of both hosts in the spec") {
 		t.Errorf("error %v, there was\n%s\nand is\n%s", err, before, m.content(t))
 	}
 	v.Any = true

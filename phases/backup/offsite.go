@@ -40,7 +40,7 @@ func (s Store) OffSite(ctx context.Context, e *engine.Env, now time.Time) (time.
 	if k, ok := Newest(all, e.Cluster.Secrets.ClusterUID(), now); ok {
 		newest = k.Record.Taken
 	}
-	return newest, judgeOffSite(newest, now, manualInterval, err, remedy.Textf("set spec.etcd.backupUpload, or run this command daily: clusterctl etcd backup %s", s.Spec.Path))
+	return newest, judgeOffSite(newest, now, manualInterval, err, remedy.Textf("for automatic uploads, add bucket credentials to spec.etcd.backupUpload; or run this command daily: clusterctl etcd backup %s", s.Spec.Path))
 }
 
 func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do remedy.Text) []finding.Finding {

@@ -28,7 +28,9 @@ func (s Store) Keep(path string, prune *time.Duration) (out []Kept, err error) {
 	out = append(out, here)
 	if err == nil && s.Copies != nil {
 		var copied string
-		copied, err = CopyTo(s.Copies, path, s.State.Sealed.Recipients...)
+		if copied, err = CopyTo(s.Copies, path, s.State.Sealed.Recipients...); err != nil {
+			err = fmt.Errorf("cannot copy the snapshot to %s: %w", s.Copies.String(), err)
+		}
 		out = append(out, Kept{Path: copied, Size: here.Size, Record: here.Record})
 	}
 	if prune != nil {
@@ -141,7 +143,7 @@ func (s Store) UnpackState(from string) error {
 		err = s.State.Unpack(sealed)
 	}
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
-		return remedy.With(fmt.Errorf("cannot open %s: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients")
+		return remedy.With(fmt.Errorf("cannot open %s, the cluster state that was saved with the backup: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients")
 	}
 	return err
 }

@@ -78,7 +78,7 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
 		return remedy.Refuse("%s is a backup of a different cluster; the backup is from cluster %s with uid %s; your cluster has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
-			remedy.Text("use the saved state of the cluster that was backed up, because the restore needs its keys"))
+			remedy.Textf("to restore this backup, use the spec and state of the cluster that it came from; or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {

@@ -137,12 +137,12 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	}
 	b, err := in.OpenBundle(in.Cluster.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
 	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || runtime.GOOS != "linux" {
-		why := "no bundle of that version was found for this machine's architecture (" + runtime.GOARCH + ")"
+		why := "the check runs on your machine and needs that version's " + runtime.GOARCH + " bundle, which was not found"
 		if runtime.GOOS != "linux" {
 			why = "the check works only if clusterctl runs on Linux"
 		}
 		return []finding.Finding{{Check: BundleCheck, Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("component flags such as apiServerArgs were not checked against Kubernetes %s: %s", in.Cluster.Spec.Spec.Kubernetes.Version, why)}}, nil
+			Message: fmt.Sprintf("the spec's component arguments were not checked against Kubernetes %s; %s", in.Cluster.Spec.Spec.Kubernetes.Version, why)}}, nil
 	}
 	if err != nil {
 		return nil, err

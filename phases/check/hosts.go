@@ -16,8 +16,8 @@ import (
 func barred(c *cluster.Cluster, seen cluster.Observed) (out []finding.Finding) {
 	for _, l := range c.Leaving {
 		if away, ok := errors.AsType[*host.UnreachableError](seen.Errors[l.Host.Name]); ok {
-			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot remove this host, because the SSH login to %s failed: %v", away.Addr, away.Err),
-				remedy.Textf("%s; to remove the host without cleaning it up, power it off so that it is treated as lost, then run \"up\" again", away.Remedy)))
+			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot remove this host, because the SSH login to %s failed; %v", away.Addr, away.Err),
+				remedy.Textf("%s; alternatively, power off the host and run \"up\" again to remove it without cleanup", away.Remedy)))
 		}
 	}
 	return out

@@ -31,13 +31,13 @@ func Reboot(ctx context.Context, e *engine.Env, seen cluster.Observed, hosts, dr
 
 // wrongMachine refuses to reboot a machine that does not identify itself as the named host.
 func wrongMachine(name, address string, owner observe.Owner, successor string) finding.Finding {
-	why := "has no record of belonging to this cluster"
+	why := "does not identify itself as a host of this cluster"
 	switch {
 	case owner == observe.Other:
 		why = "belongs to another cluster"
 	case successor != "":
 		why = "identifies itself as " + successor
 	}
-	return finding.Refusal(name, fmt.Sprintf("cannot reboot %s, because the machine at %s %s", name, address, why),
+	return finding.Refusal(name, fmt.Sprintf("cannot reboot this host, because the machine at %s %s", address, why),
 		"check whether the address was reassigned or the machine was reinstalled")
 }

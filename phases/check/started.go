@@ -49,7 +49,7 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 	}
 	unknown, ok := errors.AsType[*arguments.UnknownError](err)
 	if !ok {
-		return []finding.Finding{{Check: "arguments", Severity: finding.SeverityWarning, Message: "the component arguments were not checked: " + err.Error()}}, nil
+		return []finding.Finding{{Check: "arguments", Severity: finding.SeverityWarning, Message: err.Error()}}, nil
 	}
 	var out []finding.Finding
 	for _, reason := range unknown.Reasons {

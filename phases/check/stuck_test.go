@@ -35,7 +35,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if an operator such as Longhorn removes the budget during a drain, skip this check with spec.host.ignorePreflight: [budgets]"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if a controller such as Longhorn does that automatically, skip this check with spec.host.ignorePreflight: [budgets]"},
 		drain.Delete: {finding.SeverityWarning, "; the pod will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
@@ -112,7 +112,7 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 		const end = "clusterctl kubectl dev.yaml -- delete pvc data-db-0 -n shop --wait=false"
 		advice, severity := "back up the data and delete the PVC: "+end+"; to accept the data loss instead, set spec.host.ignorePreflight: [local-volumes]", finding.SeverityError
 		if c.dead != "" {
-			advice, severity = "recover the machine if its disk is intact; otherwise delete the PVC and then its pod, so that both are recreated: "+end, finding.SeverityWarning
+			advice, severity = "to keep the data, repair the machine instead; otherwise delete the PVC: "+end+"; then delete the pods that use the PVC, so that they are recreated", finding.SeverityWarning
 		}
 		want := "worker-1: local-volumes: the data of PVC shop/data-db-0 exists only on this host and would be lost; pods that use it: db-0; " + advice
 		if c.lost && (len(found) != 1 || found[0].String() != want || found[0].Severity != severity) {
@@ -123,11 +123,11 @@ func TestDataThatWouldGoWithAHostIsNamedBeforehand(t *testing.T) {
 
 func TestRebootRefusalDescribesTheMachine(t *testing.T) {
 	for why, f := range map[string]finding.Finding{
-		"belongs to another cluster":                 wrongMachine("w1", "192.0.2.22", observe.Other, ""),
-		"identifies itself as w2":                    wrongMachine("w1", "192.0.2.22", observe.Ours, "w2"),
-		"has no record of belonging to this cluster": wrongMachine("w1", "192.0.2.22", observe.Nobody, ""),
+		"belongs to another cluster":                         wrongMachine("w1", "192.0.2.22", observe.Other, ""),
+		"identifies itself as w2":                            wrongMachine("w1", "192.0.2.22", observe.Ours, "w2"),
+		"does not identify itself as a host of this cluster": wrongMachine("w1", "192.0.2.22", observe.Nobody, ""),
 	} {
-		if f.Message != "cannot reboot w1, because the machine at 192.0.2.22 "+why ||
+		if f.Message != "cannot reboot this host, because the machine at 192.0.2.22 "+why ||
 			f.Remedy != "check whether the address was reassigned or the machine was reinstalled" {
 			t.Errorf("%s: finding %v", why, f)
 		}

@@ -18,7 +18,7 @@ func Checks() []Check {
 			Doc: "Every Node and etcd member of the running cluster is listed in the spec or in clusterctl's saved state.",
 			Run: plain(staleState)},
 		{Code: "spec",
-			Doc: "The spec is valid. Independently of this check, commands refuse to apply invalid component arguments or add-ons.",
+			Doc: "The spec is valid. Commands that apply the spec have their own validation and do not use this check.",
 			Run: plain(invalidSettings)},
 		{Code: "machine-changes", Blocks: always,
 			Doc: "The pending spec changes do not require recreating an existing VM or container.",
@@ -59,15 +59,15 @@ func Checks() []Check {
 			Doc: "The external etcd is reachable and the key prefix belongs to this cluster.",
 			Run: onEnv(AskExternalEtcd)},
 		{Code: "etcd-quota", Blocks: always, Needs: etcdMayRespond,
-			Doc: "The etcd database still fits if the spec lowers the etcd quota.",
+			Doc: "If the spec lowers the etcd quota, the new quota must be large enough for the current database.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return ShrunkQuota(ctx, in.Env, in.Planned) })},
 		{Code: "network-policies", Blocks: reconcile, Needs: apiResponds,
-			Doc: "Enforcement of existing NetworkPolicies is not turned on or off unless spec.network.networkPolicies explicitly says so.",
+			Doc: "If a run would start or stop enforcing existing NetworkPolicies, spec.network.networkPolicies must be set.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return TurnedPolicies(ctx, in.Env, in.Observed.Facts)
 			})},
 		{Code: "default-accounts", InPlan: changes, Needs: apiResponds,
-			Doc: "A default ServiceAccount has no role bindings when clusterctl disables its token automounting. Otherwise, new pods would lose the permissions from those bindings.",
+			Doc: "Before token automounting is disabled for a default ServiceAccount, no role should be bound to that account. New pods would lose the role's permissions.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return NewlyTokenless(ctx, in.Env, in.Observed.Facts)
 			})},

@@ -45,7 +45,7 @@ func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hos
 			Remedy: remedy.Textf("back up the data and delete the PVC: %s; to accept the data loss instead, set spec.host.ignorePreflight: [local-volumes]", end)}
 		if f.Host == dead {
 			f.Severity = finding.SeverityWarning
-			f.Remedy = remedy.Textf("recover the machine if its disk is intact; otherwise delete the PVC and then its pod, so that both are recreated: %s", end)
+			f.Remedy = remedy.Textf("to keep the data, repair the machine instead; otherwise delete the PVC: %s; then delete the pods that use the PVC, so that they are recreated", end)
 		}
 		out = append(out, f)
 	}

@@ -97,7 +97,7 @@ func (r rule) judge(hosts []Host, c Cluster) Item {
 
 // differs is what to do about most items that fail.
 func differs(s *spec.Cluster) remedy.Text {
-	return remedy.Textf("if the cluster has drifted from the spec, run \"up\" to repair it; otherwise, change the spec setting that causes this failure (docs/guides/hardening.md); to check for drift: clusterctl plan %s", s.Path)
+	return remedy.Textf("compare the cluster with the spec: clusterctl plan %s; if the plan shows changes, apply them with \"up\"; otherwise, see docs/guides/hardening.md", s.Path)
 }
 
 // of returns what is asked of a host; nil: nothing.

@@ -125,7 +125,7 @@ func TestEachItemSaysWhatWasFound(t *testing.T) {
 		"5.3.1":  {Result: Pass},
 	} {
 		if want.Result == Fail {
-			want.Remedy = "if the cluster has drifted from the spec, run \"up\" to repair it; otherwise, change the spec setting that causes this failure (docs/guides/hardening.md); to check for drift: clusterctl plan ../../examples/local.yaml"
+			want.Remedy = "compare the cluster with the spec: clusterctl plan ../../examples/local.yaml; if the plan shows changes, apply them with \"up\"; otherwise, see docs/guides/hardening.md"
 		}
 		if got := items[number]; got.Result != want.Result || got.Evidence != want.Evidence || got.Remedy != want.Remedy {
 			t.Errorf("%s: %s %q; %q, want %s %q; %q", number, got.Result, got.Evidence, got.Remedy, want.Result, want.Evidence, want.Remedy)

@@ -38,6 +38,6 @@ func (c *Cluster) keptNetwork() []finding.Finding {
 	return []finding.Finding{finding.Refusal(
 		c.Spec.Path,
 		fmt.Sprintf("spec.network no longer enables %s, which running pods still depend on", strings.Join(units, ", ")),
-		remedy.Textf("to keep the pods running, revert spec.network; or, to switch anyway and terminate all pods, run on each node: %s && reboot; then run: clusterctl up %s", end, c.Spec.Path),
+		remedy.Textf("to keep the pods running, revert spec.network; to apply the change anyway, which terminates all pods, run on each node: %s && reboot; then run: clusterctl up %s", end, c.Spec.Path),
 	)}
 }

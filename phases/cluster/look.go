@@ -73,7 +73,7 @@ func (c *Cluster) demote(facts resource.Facts, reports map[string]observe.Report
 		}
 		delete(facts, node)
 		emptied(facts, h.Name)
-		facts[resource.Vacant{Host: h.Name}.Key()] = resource.Present("this former control-plane host is reset before it rejoins as a worker")
+		facts[resource.Vacant{Host: h.Name}.Key()] = resource.Present("the host changes from control plane to worker")
 	}
 }
 

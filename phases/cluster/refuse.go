@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/components"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
@@ -23,7 +22,7 @@ func Refusals(c *Cluster) []finding.Finding {
 		why := "this voting etcd member has lost its data and cannot safely restart"
 		do := remedy.Textf("replace the host: clusterctl replace %s %s", c.Spec.Path, m.Name)
 		if c.Members.MayRemove(m.ID) != nil {
-			why, do = "this etcd member has lost its data and cannot be replaced until the other members have a quorum", c.regainQuorum(m.Name)
+			why, do = "this etcd member has lost its data, and too few other members are reachable for a quorum", c.regainQuorum()
 		}
 		out = append(out, finding.Refusal(m.Name, why, do))
 	}
@@ -76,7 +75,7 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 		return []finding.Finding{c.lostEtcd()}
 	}
 	for _, name := range c.Unknown {
-		out = append(out, finding.Refusal(name, "this unreachable host was removed from the spec, but it might hold the cluster's etcd data",
+		out = append(out, finding.Refusal(name, "cannot remove this host: it is unreachable and might hold the only copy of the etcd data",
 			"make the host reachable, so that it can be checked for etcd data"))
 	}
 	return out
@@ -89,13 +88,13 @@ func (c *Cluster) lostEtcd() finding.Finding {
 	if members[0].Role == inventory.ControlPlane {
 		what = "etcd data is missing on every control-plane host"
 	}
+	do := remedy.Textf("restore a backup: clusterctl etcd restore %s --from %s; if you have no recent backup, see docs/guides/disaster-recovery.md", c.Spec.Path, c.backup())
 	if len(c.Unknown) > 0 {
-		what += fmt.Sprintf(" in the spec; %s (no longer in the spec) might still have the data but cannot be reached", strings.Join(c.Unknown, ", "))
+		removed := strings.Join(c.Unknown, ", ")
+		what += fmt.Sprintf(" in the spec; %s (no longer in the spec) might still have the data", removed)
+		do = remedy.Textf("make %s reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore %s --from %s", removed, c.Spec.Path, c.backup())
 	}
-	return finding.Refusal(members[0].Name, what+"; starting etcd without its data would terminate all pods", remedy.Textf(
-		"if the data still exists on a previous etcd host or in /var/lib/etcd/member.*, recover that data and run \"up\" again; otherwise, restore a backup: clusterctl etcd "+
-			"restore %[1]s --from %[2]s; to delete the cluster instead, including its keys and local backups: clusterctl down %[1]s",
-		c.Spec.Path, c.backup()))
+	return finding.Refusal(members[0].Name, what, do)
 }
 
 // backup names the newest backup that is at hand. A member that does not run has made none since it stopped.
@@ -139,7 +138,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 			if err := list.MayRemove(m.ID); err != nil {
 				do := remedy.Text("revert the spec change that removes this member, and recover the other members first")
 				if c.Members.Lost() {
-					do = c.regainQuorum(h.Name)
+					do = c.regainQuorum()
 				}
 				out = append(out, finding.Refusal(h.Name, err.Error(), do))
 			}
@@ -233,24 +232,34 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 }
 
 // regainQuorum is what helps where no member can be replaced.
-func (c *Cluster) regainQuorum(name string) remedy.Text {
-	do := remedy.Textf("start etcd.service on any other host where it is stopped, then retry; "+
-		"if half or more of the members lost their data, rebuild etcd from the surviving members: clusterctl etcd restore %[1]s --from members; if most etcd hosts no longer exist, remove them "+
-		"from the spec and restore the latest backup: clusterctl etcd restore %[1]s --from %[2]s", c.Spec.Path, c.backup())
-	if !c.Blank[name] {
-		return do
+func (c *Cluster) regainQuorum() remedy.Text {
+	members, blank := c.Inventory.Members(), 0
+	for _, h := range members {
+		if c.Blank[h.Name] {
+			blank++
+		}
 	}
-	return remedy.Textf("first look on %[1]s for a saved data directory, %[2]s.*, rename it to %[2]s and retry; if there is none, %[3]s", name, components.EtcdMemberDir, do)
+	if 2*blank >= len(members) && blank < len(members) {
+		return remedy.Textf("start etcd.service on any other host where it is stopped, then retry; "+
+			"if etcd still has no quorum, rebuild it from the remaining data: clusterctl etcd restore %s --from members; for other options, see docs/guides/disaster-recovery.md", c.Spec.Path)
+	}
+	return remedy.Textf("start etcd.service on any other host where it is stopped, then retry; "+
+		"if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore %s --from %s"+
+		"; for other options, see docs/guides/disaster-recovery.md", c.Spec.Path, c.backup())
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.
 func replaceRefusals(c *Cluster) []finding.Finding {
 	if c.Members == nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: etcd might have lost quorum (its members cannot be listed)", c.regainQuorum(c.Replacing))}
+		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: etcd might have lost quorum (its members cannot be listed)", c.regainQuorum())}
 	}
 	m, _ := c.Members.Find(c.Replacing, "")
+	if m.Voter && m.Alive && len(c.Members.Voters()) == 1 {
+		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace the only voting etcd member, because the cluster's data would be lost",
+			remedy.Textf("first add more hosts that run etcd to the spec, then run: clusterctl up %s", c.Spec.Path))}
+	}
 	if err := c.Members.MayRemove(m.ID); err != nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: "+err.Error(), c.regainQuorum(c.Replacing))}
+		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: "+err.Error(), c.regainQuorum())}
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (k commandKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]
 		err = fmt.Errorf("no response within %s", signTimeout)
 	}
 	if err == nil && !k.signed(digest, signature) {
-		err = errors.New("the returned signature does not match the public key of the certificate in certPath")
+		err = errors.New("its signature does not match the CA certificate (certPath)")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("signCommand %s: %w", k.command[0], err)

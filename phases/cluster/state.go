@@ -29,8 +29,8 @@ func CheckOwner(c *spec.Cluster, dir *state.Dir) error {
 	if owner == c.File {
 		return nil
 	}
-	return remedy.Refuse("%s: cluster %s belongs to %s, another spec in the same directory; %s", c.Path, c.Metadata.Name, owner,
-		remedy.Text("edit that spec instead, delete it if it is obsolete, or use a different metadata.name"))
+	return remedy.Refuse("%s: cluster %s is already defined in %s; %s", c.Path, c.Metadata.Name, owner,
+		remedy.Text("to manage that cluster, use that file, or delete the file if it is obsolete; to create a second cluster, change metadata.name"))
 }
 
 // checkName refuses another name for the cluster that was brought up with this file, and has its state beside it.

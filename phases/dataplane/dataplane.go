@@ -131,7 +131,7 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 	name := "kubernetes.default.svc." + t.Domain
 	got, err := lookUp(ctx, h, t.DNS, name)
 	if err == nil && !slices.ContainsFunc(got, func(a netip.Addr) bool { return a.Unmap() == t.Service }) {
-		err = fmt.Errorf("resolved to %v, expected %s", got, t.Service)
+		return fmt.Errorf("cluster DNS returns the wrong address for %s: %v instead of %s", name, got, t.Service)
 	}
 	return about(ctx, "lookup of "+name+" through cluster DNS at "+addr, err)
 }

@@ -24,7 +24,7 @@ func TestDriftIsReportedInsteadOfFirewall(t *testing.T) {
 	if err := d.Explain(t.Context(), faults); err != nil {
 		t.Fatal(err)
 	}
-	const want = "[pod network: the Node has no flannel annotations; a new run repairs the pod network: clusterctl up spec.yaml]"
+	const want = "[pod network: the Node has no flannel annotations; repair the pod network: clusterctl up spec.yaml]"
 	if got := fmt.Sprint(faults["w-1"]); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

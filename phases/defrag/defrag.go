@@ -36,7 +36,7 @@ func Defragment(ctx context.Context, e *engine.Env, members []etcdapi.Health, to
 		return free(ctx, e, members, to)
 	}
 	if i := slices.IndexFunc(members, isDead); i >= 0 {
-		return nil, remedy.With(fmt.Errorf("%s: the etcd member is unreachable, and defragmentation would take another member offline", members[i].Name),
+		return nil, remedy.With(fmt.Errorf("%s: the etcd member is unreachable; defragmenting now could break quorum, because it pauses each member in turn", members[i].Name),
 			"recover the unreachable member first: clusterctl up %s", e.Cluster.Spec.Path)
 	}
 	var out []Saved
@@ -44,6 +44,9 @@ func Defragment(ctx context.Context, e *engine.Env, members []etcdapi.Health, to
 		s := Saved{m.Name, m.Bytes, m.Bytes}
 		if float64(m.BytesInUse) < (1-wasted)*float64(m.Bytes) {
 			after, err := defragment(ctx, e, m, to)
+			if _, advised := errors.AsType[*remedy.Error](err); advised {
+				return out, err
+			}
 			if err != nil {
 				return out, remedy.With(err, "run the same command again to continue")
 			}
@@ -94,7 +97,7 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 	if err := onMember(ctx, e, out[0].Member, etcdapi.Disarm); err != nil || len(failed) == 0 {
 		return out, err
 	}
-	return out, remedy.With(fmt.Errorf("some members were not defragmented, although etcd accepts writes again; %w", errors.Join(failed...)),
+	return out, remedy.With(fmt.Errorf("etcd was full and now accepts writes, but some members were not defragmented; %w", errors.Join(failed...)),
 		"replace any failed member: clusterctl replace %s HOST; then defragment again before etcd fills up", e.Cluster.Spec.Path)
 }
 

@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
@@ -62,11 +63,16 @@ func (e *Env) note(k resource.Key) {
 	e.applied[k] = true
 }
 
+// IssueMissing is the remedy for a certificate that the state lacks because an external CA could not sign it.
+func IssueMissing(spec string) remedy.Text {
+	return remedy.Textf("make sure that signCommand in spec.pki.authorities works, then issue the certificate: clusterctl up %s", spec)
+}
+
 // NewEnv makes the hands for one run.
 func NewEnv(c *cluster.Cluster, hosts *host.Pool, runbook []Phase) (*Env, error) {
 	leaf, ok := c.Secrets.Leaf("", pki.Tool)
 	if !ok {
-		return nil, errors.New("cannot log in to the Kubernetes API, because the external CA did not issue a client certificate for clusterctl and the cluster state has none")
+		return nil, remedy.With(errors.New("cannot log in to the Kubernetes API: the client certificate is missing from the cluster state"), "%s", IssueMissing(c.Spec.Path))
 	}
 	e := &Env{Cluster: c, Hosts: hosts, Runbook: runbook}
 	return e, e.logIn(leaf)

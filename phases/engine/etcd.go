@@ -20,6 +20,12 @@ import (
 // EtcdPatience is how long a member may take to answer before it is taken for dead.
 const EtcdPatience = 10 * time.Second
 
+// ErrNoControlPlane says that there is no host through which to reach an external etcd.
+var ErrNoControlPlane = errors.New("no control-plane host is reachable, and clusterctl needs one to connect to etcd")
+
+// ErrNoEtcdCertificate says that the state lacks the certificate with which a member is queried.
+var ErrNoEtcdCertificate = errors.New("the etcd client certificate is missing from the cluster state")
+
 // Etcd is etcd's member list, through whichever member can be reached.
 func (e *Env) Etcd() apply.EtcdAPI {
 	if e.EtcdAPI == nil {
@@ -82,7 +88,7 @@ func Through(h host.Host, address string) etcdapi.Dial {
 func (e *Env) dialThrough(ctx context.Context, address string) (net.Conn, error) {
 	planes := e.Cluster.Planes(e.Skip)
 	if len(planes) == 0 {
-		return nil, errors.New("clusterctl connects to etcd through a control-plane host, and none is reachable")
+		return nil, ErrNoControlPlane
 	}
 	var errs []error
 	for _, h := range planes {
@@ -140,7 +146,7 @@ func (e *Env) EtcdOn(name string) (etcdapi.Dial, etcdapi.Credentials, error) {
 	}
 	leaf, ok := e.Cluster.Secrets.Leaf(name, pki.APIServerEtcdClient)
 	if !ok {
-		return nil, etcdapi.Credentials{}, fmt.Errorf("the cluster state has no etcd client certificate for %s", name)
+		return nil, etcdapi.Credentials{}, ErrNoEtcdCertificate
 	}
 	return h.Dial, etcdapi.Credentials{CA: e.Cluster.Secrets.Trusted(pki.EtcdCA), Cert: leaf.CertPEM, Key: leaf.KeyPEM.Reveal()}, nil
 }

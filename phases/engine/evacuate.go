@@ -174,7 +174,7 @@ func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.
 		policy := e.Cluster.Spec.Spec.UpgradePolicy
 		err := drain.Node(ctx, e.Kube, s.Key.Host, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), Phase: phase}, to)
 		if err != nil {
-			err = &closedError{s.Key.Host, e.blame(ctx, remedied(err, policy.StuckBudget, `"skip" or "delete"`))}
+			err = &closedError{s.Key.Host, e.blame(ctx, remedied(err, policy.StuckBudget, `"skip" (skips the node) or "delete" (deletes the pods)`))}
 		}
 		return err
 	}

@@ -54,7 +54,7 @@ func (e *Env) LastLines(name, unit string) func(context.Context) string {
 		if err != nil {
 			return "" // the condition's own error is what counts
 		}
-		return "last lines of " + unit + " on " + name + ":\n" + strings.TrimSpace(string(out.Stdout))
+		return "last lines of the " + unit + " log on " + name + ":\n" + strings.TrimSpace(string(out.Stdout))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -178,7 +179,10 @@ func observeAPI(ctx context.Context, e *Env, out *cluster.Observed, want []resou
 	if invalid != nil || !exists {
 		return cmp.Or(invalid, ctx.Err())
 	}
-	out.APIError = fmt.Errorf("the Kubernetes API is unavailable: %w", err)
+	out.APIError = err
+	if _, silent := errors.AsType[net.Error](err); silent || !runs || lost {
+		out.APIError = fmt.Errorf("the Kubernetes API is unavailable: %w", err)
+	}
 	for _, w := range want {
 		switch w.(type) {
 		case resource.Manifest, resource.Node, resource.Scheduling, resource.Release, resource.Hook:

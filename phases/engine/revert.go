@@ -14,6 +14,7 @@ import (
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 )
 
 // unitError says that a unit of a host did not start.
@@ -119,6 +120,9 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 		case err != nil:
 		case slices.Contains(bad, name):
 			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
+				if repeats(cause, err) {
+					err = remedy.With(fmt.Errorf("%s fails with the same error after the rollback", name), "look for the underlying cause: clusterctl doctor %s", e.Cluster.Spec.Path)
+				}
 				err = &closedError{name, err}
 				outcomes = append(outcomes, "the automatic rollback did not repair "+name)
 			} else {
@@ -133,6 +137,16 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 		return fmt.Errorf("the rollout failed and was stopped; %s\noriginal error: %w", strings.Join(outcomes, "; "), cause)
 	}
 	return cause
+}
+
+// repeats reports whether err is a failed health condition that cause already has, apart from log lines.
+func repeats(cause, err error) bool {
+	failed, ok := errors.AsType[*health.Error](err)
+	if !ok {
+		return false
+	}
+	summary, _, _ := strings.Cut(failed.Error(), "\n")
+	return strings.Contains(cause.Error(), summary)
 }
 
 // joined adds what became of a host to the cause, on lines of its own.

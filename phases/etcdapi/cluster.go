@@ -189,6 +189,7 @@ type request = func(context.Context, *clientv3.Client) error
 // as nobody tells the list nothing else is tried.
 func (c *Cluster) change(ctx context.Context, made func(Members) bool, do request) error {
 	var errs []error
+	var cause error    // the one of errs that the user is shown
 	unhealthy := false // the last attempt failed because members are down
 	for _, end := range c.ordered() {
 		sent := false
@@ -199,7 +200,10 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 		if err == nil {
 			return nil
 		}
-		errs = append(errs, fmt.Errorf("attempt through %s failed: %w", end.Name, err))
+		errs = append(errs, fmt.Errorf("request to etcd on %s failed: %w", end.Name, err))
+		if cause == nil || sent || isRefusal(err) {
+			cause = errs[len(errs)-1]
+		}
 		unhealthy = !sent
 		if isRefusal(err) {
 			break
@@ -207,9 +211,9 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 		list, err := c.Agreed(ctx, readTimeout)
 		if err != nil {
 			if sent {
-				err = fmt.Errorf("it is unknown whether the change took effect: %w", err)
+				err = fmt.Errorf("%w; the request was already sent, so it might still take effect", err)
 			}
-			errs, unhealthy = append(errs, err), true
+			errs, cause, unhealthy = append(errs, err), err, true
 			break
 		}
 		if made(list) {
@@ -217,6 +221,9 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 		}
 	}
 	err := errors.Join(errs...)
+	if len(errs) > 1 {
+		err = &attemptsError{cause: cause, all: err}
+	}
 	if errors.Is(err, rpctypes.ErrUnhealthy) {
 		return fmt.Errorf("%w; %w", ErrDisconnected, err)
 	}
@@ -225,6 +232,13 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 	}
 	return err
 }
+
+// attemptsError prints only the main cause, but matches the errors of all attempts.
+type attemptsError struct{ cause, all error }
+
+func (e *attemptsError) Error() string { return e.cause.Error() }
+
+func (e *attemptsError) Unwrap() error { return e.all }
 
 // ErrDisconnected says that etcd changes no list yet: a voter is not connected to the others, or for less
 // than five seconds (etcd, server/etcdserver: HealthInterval).
@@ -340,7 +354,7 @@ func (c *Cluster) Corrupt(ctx context.Context) ([]uint64, error) {
 		if err == nil {
 			return ids, nil
 		}
-		errs = append(errs, fmt.Errorf("attempt through %s failed: %w", end.Name, err))
+		errs = append(errs, fmt.Errorf("request to etcd on %s failed: %w", end.Name, err))
 	}
 	return nil, fmt.Errorf("cannot list etcd alarms: %w", errors.Join(errs...))
 }

@@ -87,7 +87,7 @@ func (f fetching) fetch(ctx context.Context, files []host.File) map[string]bool 
 		defer cancel()
 		var err error
 		if f.from.way, err = f.from.Locate(ctx); err != nil {
-			f.from.Log.Info("uploading binaries to the hosts over SSH", "why", err)
+			f.from.Log.Info("cannot get download URLs from the bundle registry, so binaries are uploaded over SSH instead", "why", err)
 		}
 	})
 	way := f.from.way

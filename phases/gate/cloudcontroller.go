@@ -54,7 +54,7 @@ func explainCloudController(ctx context.Context, e *engine.Env) string {
 		return cloudcontroller.AWSName + " should remove the taint, but has no active instance"
 	}
 	if err != nil {
-		return fmt.Sprintf("cannot read the log of %s, which removes this taint: %v", cloudcontroller.AWSName, err)
+		return fmt.Sprintf("%s should remove the taint; cannot read its log: %v", cloudcontroller.AWSName, err)
 	}
 	return e.LastLines(name, cloudcontroller.AWSName)(ctx)
 }
@@ -80,5 +80,5 @@ func cloudLeader(ctx context.Context, e *engine.Env) (string, error) {
 	if holder == "" {
 		return "", errNoCloudLeader
 	}
-	return "", fmt.Errorf("the leader runs on %s, which is unreachable", holder)
+	return "", fmt.Errorf("its host %s is unreachable", holder)
 }

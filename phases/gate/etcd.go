@@ -97,7 +97,7 @@ func EtcdReachable(e *engine.Env) []health.Condition {
 
 func LacksSpace(alarm string) bool { return strings.Contains(alarm, "NOSPACE") }
 
-// FreeEtcd is what helps with an alarm of etcd; spec is the path of the spec.
+// FreeEtcd is what helps with a NOSPACE alarm of etcd; spec is the path of the spec.
 func FreeEtcd(spec string) remedy.Text {
-	return remedy.Textf("if etcd is full, reclaim space: clusterctl etcd defrag %s", spec)
+	return remedy.Textf("reclaim space: clusterctl etcd defrag %s", spec)
 }

@@ -95,13 +95,13 @@ func Controllers(e *engine.Env, h inventory.Host) []health.Condition {
 // controllers gave the node its part of the pod range. The address is waited for because kube-proxy
 // ends itself, to start again, when its node's changes: what is judged later is judged after that.
 func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
-	registered := health.Condition{Name: "node registered", Host: h.Name, Timeout: nodeTimeout, Check: func(ctx context.Context) error {
+	registered := health.Condition{Name: "node has its IP address and pod CIDR", Host: h.Name, Timeout: nodeTimeout, Check: func(ctx context.Context) error {
 		n, err := e.Node(ctx, h.Name)
 		switch {
 		case err != nil:
 			return err
 		case !isAt(n, h.Address):
-			return fmt.Errorf("node does not report address %s yet", h.Address)
+			return fmt.Errorf("the node is registered, but its InternalIP is not the host's address %s", h.Address)
 		case n.Spec.PodCIDR == "":
 			return errors.New("kube-controller-manager has not assigned a pod CIDR to the node yet")
 		}
@@ -283,10 +283,13 @@ const steady = 2 * time.Second
 // Every member reports every alarm, so none says that this one is unhealthy. NOSPACE stops writes and no restart
 // makes it worse: a larger quota even needs one. While the data of another member is corrupt, the good copies stay up.
 func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
-	return []health.Condition{{Name: "etcd member can be stopped safely", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
+	return []health.Condition{{Name: "safety check before stopping etcd", Host: h.Name, Timeout: engine.UnitTimeout, Check: func(ctx context.Context) error {
 		own, err := e.EtcdMember(ctx, h.Name)
 		if err != nil {
-			return ctx.Err()
+			if ctx.Err() != nil {
+				return fmt.Errorf("etcd on %s did not respond: %w", h.Name, ctx.Err())
+			}
+			return nil
 		}
 		corrupt, err := e.Etcd().Corrupt(ctx)
 		if err != nil {
@@ -303,7 +306,8 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 			case err != nil:
 				return fmt.Errorf("member %s: %w", other, err)
 			case slices.Contains(corrupt, st.MemberID):
-				return fmt.Errorf("member %s has corrupt data (alarm CORRUPT) and must be replaced first", other)
+				return remedy.With(fmt.Errorf("member %s has corrupt data (alarm CORRUPT)", other),
+					"replace the corrupt member first: clusterctl replace %s %s --force", e.Cluster.Spec.Path, other)
 			}
 			next, nextName = st.MemberID, other
 		}

@@ -14,7 +14,7 @@ import (
 // them of a former authority again, so each run looks.
 func ExtensionsTrust(ctx context.Context, e *engine.Env, to event.Sink) error {
 	s := e.Cluster.Secrets
-	return health.Wait(ctx, []health.Condition{{Name: "extension API servers trust only the current CAs", Timeout: engine.UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
+	return health.Wait(ctx, []health.Condition{{Name: "CA update for extension API servers", Timeout: engine.UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
 		return e.Kube.ExtensionsTrust(ctx, s.Trusted(pki.ClusterCA), s.Trusted(pki.FrontProxyCA), time.Now())
 	}}}, "certificates", to)
 }

@@ -44,13 +44,13 @@ func Workloads(e *engine.Env, title string, objects []resource.Resource) []healt
 		namespace, name := m.Object.GetNamespace(), m.Object.GetName()
 		kind := m.Object.GroupVersionKind().GroupKind().String()
 		if kind == "Job.batch" {
-			out = append(out, health.Condition{Name: title + " finished", Timeout: addonTimeout,
+			out = append(out, health.Condition{Name: "Job " + namespace + "/" + name + " complete", Timeout: addonTimeout,
 				Check:  func(ctx context.Context) error { return finished(ctx, e.Kube, namespace, name) },
 				GiveUp: func(ctx context.Context) error { return failed(ctx, e, namespace, name) },
 			})
 		}
 		if read := readers()[kind]; read != nil {
-			out = append(out, workloadGate(e, title, read, namespace, name))
+			out = append(out, workloadGate(e, "add-on "+title, read, namespace, name))
 		}
 	}
 	return out
@@ -58,9 +58,12 @@ func Workloads(e *engine.Env, title string, objects []resource.Resource) []healt
 
 func workloadGate(e *engine.Env, title string, read reader, namespace, name string) health.Condition {
 	var before *metav1.Time // of the last refusal when this was asked first: somebody may have mended what led to it
-	var noImage error
+	var noImage, reason error
 	return health.Condition{Name: title + " available", Timeout: addonTimeout,
-		Check: func(ctx context.Context) error { return available(ctx, e, read, namespace, name) },
+		Check: func(ctx context.Context) error {
+			reason = available(ctx, e, read, namespace, name)
+			return reason
+		},
 		GiveUp: func(ctx context.Context) error {
 			last := refusal(ctx, e.Kube, read, namespace, name)
 			if before == nil {
@@ -76,13 +79,14 @@ func workloadGate(e *engine.Env, title string, read reader, namespace, name stri
 			if noImage != nil {
 				return ""
 			}
-			return explain(ctx, e, read, namespace, name)
+			return explain(ctx, e, read, namespace, name, reason)
 		},
 	}
 }
 
-// explain tells why the API takes no pod of a workload, and of each pod that there is why it does not serve.
-func explain(ctx context.Context, e *engine.Env, read reader, namespace, name string) string {
+// explain tells why the API takes no pod of a workload, and of each pod that there is why it does not serve. It does
+// not repeat what reason says.
+func explain(ctx context.Context, e *engine.Env, read reader, namespace, name string, reason error) string {
 	var lines []string
 	if why := refusal(ctx, e.Kube, read, namespace, name).Message; strings.Contains(why, violates) {
 		lines = append(lines, remedy.With(errors.New(why), "fix the listed violations, or allow privileged pods in the namespace: clusterctl kubectl "+
@@ -95,17 +99,23 @@ func explain(ctx context.Context, e *engine.Env, read reader, namespace, name st
 		if why == "" {
 			continue
 		}
-		pod := fmt.Sprintf("pod %s (node %s)", p.Name, cmp.Or(p.Spec.NodeName, "not assigned"))
+		pod := podTitle(p)
+		shown := reason != nil && strings.Contains(reason.Error(), pod+": "+why)
 		switch warning := lastWarning(ctx, e.Kube, p, why); {
+		case warning == "" && shown:
 		case warning == "":
 			lines = append(lines, pod+": "+why)
-		case strings.HasSuffix(why, "ContainerCreating"):
+		case shown || strings.HasSuffix(why, "ContainerCreating"):
 			lines = append(lines, "last warning for "+pod+": "+warning)
 		default:
 			lines = append(lines, pod+": "+why+"; last warning: "+warning)
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+func podTitle(p corev1.Pod) string {
+	return fmt.Sprintf("pod %s (node %s)", p.Name, cmp.Or(p.Spec.NodeName, "not assigned"))
 }
 
 // violates is what the API says of pods that Pod Security refuses (Kubernetes, k8s.io/pod-security-admission/admission).
@@ -252,7 +262,7 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 			lost++
 		case p.DeletionTimestamp != nil:
 		case why != "" && trouble == "":
-			trouble = fmt.Sprintf("; pod %s: %s", p.Name, why)
+			trouble = fmt.Sprintf("; %s: %s", podTitle(p), why)
 		case why == "" && readyNodes[p.Spec.NodeName] && p.Status.Phase == corev1.PodRunning:
 			good++
 		}

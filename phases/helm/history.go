@@ -57,7 +57,7 @@ func readHistory(api *kube.Client, r resource.Release) (history, error) {
 	for _, s := range stored {
 		revision, ok := s.(*release.Release)
 		if !ok || revision.Info == nil || revision.Chart == nil || revision.Chart.Metadata == nil {
-			return nil, fmt.Errorf("release %s is stored in an unsupported format", r.Title())
+			return nil, fmt.Errorf("cannot read the history of Helm release %s: unsupported format", r.Title())
 		}
 		out = append(out, revision)
 	}
@@ -94,9 +94,9 @@ func (h history) outdated(r resource.Release) string {
 	case last.Info.Status != common.StatusDeployed:
 		return fmt.Sprintf("revision %d has status %s", last.Version, last.Info.Status)
 	case !ours(last) && deployed == r.Chart:
-		return fmt.Sprintf("adopt revision %d from another tool and redeploy %s", last.Version, r.Chart)
+		return fmt.Sprintf("Helm revision %d was deployed outside clusterctl; take over the release and redeploy %s", last.Version, r.Chart)
 	case !ours(last):
-		return fmt.Sprintf("adopt revision %d from another tool and upgrade %s to %s", last.Version, deployed, r.Chart)
+		return fmt.Sprintf("Helm revision %d was deployed outside clusterctl; take over the release and upgrade %s to %s", last.Version, deployed, r.Chart)
 	case deployed != r.Chart:
 		return fmt.Sprintf("upgrade from %s to %s", deployed, r.Chart)
 	case last.Labels[chartLabel] != revisionLabels(r, 0)[chartLabel]:

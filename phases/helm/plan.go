@@ -82,7 +82,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	charts := &renderer{api: p.API, reader: p.reader(r), release: r}
 	c, err := charts.decide(ctx)
 	if failure, ok := errors.AsType[*ChartError](err); ok && p.mayRenderLater(charts, c) {
-		c.why += "; cannot preview the chart yet, but \"up\" will still attempt this step; objects removed from the spec stay until a later run; preview error: " + strings.TrimSpace(failure.Err.Error())
+		c.why += "; no preview until earlier steps have run: " + strings.TrimSpace(failure.Err.Error())
 		c.target, r.Unrendered, p.blind = rendering{}, true, true
 	} else if err != nil {
 		return err

@@ -237,7 +237,7 @@ func TestASecretValueNamesNoObject(t *testing.T) {
 		"web/templates/a.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: 'of-{{ .Values.user | upper | lower }}'}\n",
 	})
 	_, err := render(t, dir, spec.Chart{SecretValues: map[string]string{"user": "PASSWORD"}})
-	const says = "chart web: the name of one of the chart's Secret objects contains a secret value, which would be exposed in plans and logs; give the object another name"
+	const says = "chart web: the chart puts a secret value into an object's name (kind Secret), which would expose the value in plans and logs; give the object another name"
 	if err == nil || err.Error() != says {
 		t.Errorf("error %v, want %s", err, says)
 	}

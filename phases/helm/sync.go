@@ -2,6 +2,7 @@ package helm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/remedy"
 )
 
 // Installer changes releases. Its caller holds the cluster lock.
@@ -138,8 +140,8 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 	})
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase,
-			Text: fmt.Sprintf("cannot reapply the label %s to %s", kube.MadeLabel, objects[i].Title()),
-			Err:  fmt.Errorf("%w; if you run \"helm upgrade\" yourself, Helm might remove the label", redact(r, errs[i]))})
+			Text: fmt.Sprintf("cannot protect the %s label of %s from manual Helm upgrades", kube.MadeLabel, objects[i].Title()),
+			Err:  fmt.Errorf("%w; this is harmless unless you run \"helm upgrade\" yourself, which could drop the label and leave the object behind when you remove the chart", redact(r, errs[i]))})
 	}
 }
 
@@ -167,7 +169,7 @@ func (r *renderer) verify(ctx context.Context) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.why != "" {
-		return nil, fmt.Errorf("Helm reported no error, but the release in the cluster still differs from the spec (%s)", c.why)
+		return nil, remedy.With(errors.New("the release is still out of date, probably because Helm could not save the new revision"), "run \"up\" again to continue")
 	}
 	var out []resource.Resource
 	for _, o := range slices.DeleteFunc(c.deployed.objects, selfDeleting) {

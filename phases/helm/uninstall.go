@@ -2,6 +2,7 @@ package helm
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -83,7 +84,7 @@ func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
 			delete(facts, resource.NoObject{Name: name}.Key())
 		}
 	}
-	return resource.Holding("the chart's delete hooks might destroy all " + objects[inUse].Object.GetName() + " custom resources")
+	return resource.Holding("deleting it would run the Helm chart's delete hooks, which might destroy all " + objects[inUse].Object.GetName() + " custom resources")
 }
 
 // Uninstall runs a release's delete hooks and removes its history. Later steps of the plan delete its objects, so that
@@ -105,8 +106,12 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 		a := action.NewUninstall(config)
 		a.WaitStrategy, a.WaitOptions, a.Timeout = helmkube.HookOnlyStrategy, []helmkube.WaitOption{helmkube.WithWaitContext(ctx)}, spec.DefaultHookTimeout
 		if _, err := a.Run(r.release.Name); err != nil {
-			return remedy.With(kube.Discreet(resource.Manifest{Private: true}, err), // the spec no longer says which values are secret
-				"to skip the delete hooks, delete the release history: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
+			err = kube.Discreet(resource.Manifest{Private: true}, err) // the spec no longer says which values are secret
+			if len(r.hookObjects[release.HookPreDelete])+len(r.hookObjects[release.HookPostDelete]) == 0 {
+				return err
+			}
+			return remedy.With(fmt.Errorf("the chart's delete hook probably failed; %w", err),
+				"to skip the hook, remove Helm's record of the release and retry: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
 		}
 	}
 	return in.API.Forget(ctx, gone.Name)

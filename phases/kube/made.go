@@ -186,7 +186,7 @@ func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resour
 	case err == nil:
 		listed = slices.Collect(maps.Values(list.Data))
 	case !apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("cannot read the inventory in ConfigMap %s: %w", recordName, err)
+		return nil, fmt.Errorf("cannot read the list of managed objects from ConfigMap %s: %w", recordName, err)
 	}
 	var wanted []string
 	for _, w := range want {
@@ -194,7 +194,7 @@ func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resour
 		case resource.Manifest:
 			wanted = append(wanted, w.Key().Name)
 		case resource.Release:
-			if w.Unrendered { // the release's step says that deletions wait
+			if w.Unrendered { // a note in the plan says that deletions wait
 				return resource.Facts{}, nil
 			}
 			wanted, adopted = append(append(wanted, w.Key().Name), w.Retained...), append(adopted, w.Adopted...)
@@ -254,10 +254,10 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	live, _, err := c.find(ctx, gone)
 	switch {
 	case apierrors.IsNotFound(err):
-		return new(resource.Present("already deleted, but still in clusterctl's records")), nil
+		return new(resource.Present("already gone, so only clusterctl's record of it is removed")), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Holding("cannot check whether it holds data, because " + cmp.Or(errors.Unwrap(err), err).Error())), nil
+		return new(resource.Holding("it might hold data, which cannot be checked because " + cmp.Or(errors.Unwrap(err), err).Error())), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}

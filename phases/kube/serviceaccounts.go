@@ -27,7 +27,7 @@ func (c *Client) RenewTokens(ctx context.Context, namespace, account string) err
 	}
 	sets, err := c.AppsV1().ReplicaSets(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("cannot list replica sets: %w", err)
+		return fmt.Errorf("cannot list ReplicaSets: %w", err)
 	}
 	restarted := map[Workload]bool{}
 	for _, p := range pods {

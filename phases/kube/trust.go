@@ -109,7 +109,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 		}
 		have, _ := cert.ParseCertsPEM([]byte(told.Data[key])) // what cannot be read is added again
 		if slices.ContainsFunc(trusted, func(t *x509.Certificate) bool { return now.Before(t.NotAfter) && !slices.ContainsFunc(have, t.Equal) }) {
-			return errors.New("kube-apiserver has not added the new CA yet")
+			return fmt.Errorf("kube-apiserver has not added the new CA to ConfigMap kube-system/%s yet", extensionTrustName)
 		}
 		kept := slices.DeleteFunc(slices.Clone(have), func(h *x509.Certificate) bool { return !slices.ContainsFunc(trusted, h.Equal) })
 		if len(kept) < len(have) {
@@ -126,7 +126,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
 		return fmt.Errorf("cannot remove the previous CA from ConfigMap kube-system/%s: %w", extensionTrustName, err)
 	}
-	return errors.New("confirming the removal of the previous CA")
+	return errors.New("removed the previous CA, checking again")
 }
 
 // readsTrust reports whether a pod is given the object, as all are that may ask the API.

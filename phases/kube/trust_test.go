@@ -65,7 +65,7 @@ func TestExtensionAPIServersTrustWhomTheClusterTrusts(t *testing.T) {
 	}}
 	set := fake.NewClientset(list)
 	c := &Client{Interface: set}
-	if err := c.ExtensionsTrust(t.Context(), []byte(former+now), []byte(proxies), time.Now()); err == nil || !strings.Contains(err.Error(), "has not added the new CA yet") {
+	if err := c.ExtensionsTrust(t.Context(), []byte(former+now), []byte(proxies), time.Now()); err == nil || !strings.Contains(err.Error(), "has not added the new CA to ConfigMap kube-system/") {
 		t.Errorf("the new one is not there: %v", err)
 	}
 	list.Data["client-ca-file"] = former + now // an API server has added its own

@@ -88,7 +88,7 @@ func (e *LostError) Error() string {
 	if errors.Is(e.Err, errNotReacquired) {
 		return fmt.Sprintf("the run stopped because %v; %s", e.Err, again)
 	}
-	return fmt.Sprintf("the connection to the control plane was lost, so the run stopped: %v; the cluster does not depend on this connection; %s", e.Err, again)
+	return fmt.Sprintf("the connection to the control plane was lost, so the run stopped: %v; losing this connection does not stop the cluster; %s", e.Err, again)
 }
 
 // ExitCode is what the program ends with, whatever else went wrong over a link that is gone.

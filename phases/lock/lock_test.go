@@ -241,7 +241,7 @@ func TestWhatFailsOverASilentLinkIsOwedToIt(t *testing.T) {
 	held.Confirm(ctx)
 	err, ok := errors.AsType[*LostError](Blame(ctx, cause))
 	if !ok || err.ExitCode() != 4 || !strings.HasPrefix(err.Error(), "the connection to the control plane was lost") ||
-		!strings.HasSuffix(err.Error(), "; the cluster does not depend on this connection; when the connection is restored, run the same command again to continue") {
+		!strings.HasSuffix(err.Error(), "; losing this connection does not stop the cluster; when the connection is restored, run the same command again to continue") {
 		t.Errorf("error %v", Blame(ctx, cause))
 	}
 }

@@ -94,10 +94,10 @@ func Whose(ctx context.Context, h host.Host) (Evidence, error) {
 
 // Unclaimed says what is known of a host that nobody may touch, and how a person claims it for the cluster.
 func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do remedy.Text) {
-	what = "cannot determine which cluster owns the components on this host: " + strings.Join(e.Traces, ", ")
+	what = "cannot determine which cluster this host belongs to; found on the host: " + strings.Join(e.Traces, ", ")
 	if len(e.Traces) == 0 {
 		what = components.IdentityPath + " cannot be read, and nothing else on the host identifies its cluster"
 	}
-	return what, remedy.Textf(`if the machine is host %s of this cluster, run the following on it as root, then retry: mkdir -p %s && echo '{"uid": "%s", "host": "%s"}' >%s`,
+	return what, remedy.Textf(`if you are sure that %s belongs to this cluster, run the following on the host as root, then retry: mkdir -p %s && echo '{"uid": "%s", "host": "%s"}' >%s`,
 		name, components.StampDir, c.UID, name, components.IdentityPath)
 }

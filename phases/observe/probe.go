@@ -66,11 +66,11 @@ func withCandidates(name string, want []resource.Resource) []resource.Resource {
 func probe(ctx context.Context, h host.Host, request []byte) (raw, error) {
 	out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script, "probe", SwapServices}, Stdin: bytes.NewReader(request), Root: true})
 	if err != nil {
-		return raw{}, fmt.Errorf("observe: %w", err)
+		return raw{}, err
 	}
 	r := parse(string(out.Stdout))
 	if len(r.clock) < 2 {
-		return raw{}, fmt.Errorf("%s: the output of the inspection script was truncated", h.Name())
+		return raw{}, fmt.Errorf("%s sent an incomplete response", h.Name())
 	}
 	return r, nil
 }

@@ -38,7 +38,7 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 			return errors.Join(err, finding.Verdict(e.Cluster.HalfRestored()))
 		}
 		if out, err = o.backups().Keep(path, prune); err != nil {
-			return fmt.Errorf("the snapshot was saved to %s; %w", path, err)
+			return fmt.Errorf("%w; the snapshot was saved locally as %s", err, path)
 		}
 		return nil
 	})
@@ -120,7 +120,7 @@ func (o *Operation) Restore(ctx context.Context, from string, bare bool) (*Resul
 	result, err := o.Reconcile(ctx, o.afterRestoreRun(v.Prepared.Cluster.Leaving))
 	if after := o.objects(ctx); err == nil && len(after) > 0 {
 		if gone := missing(before, after); gone != "" {
-			o.warn("backup", "objects created after the backup are now lost: %s", gone)
+			o.warn("backup", "these objects were created after the backup and are now lost; %s", gone)
 		}
 	}
 	return result, err
@@ -149,7 +149,7 @@ func missing(before, after map[string]sets.Set[string]) string {
 	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(before)) {
 		if gone := sets.List(before[kind].Difference(after[kind])); len(gone) > 0 {
-			part := kind + " " + strings.Join(gone[:min(most, len(gone))], ", ")
+			part := kind + ": " + strings.Join(gone[:min(most, len(gone))], ", ")
 			if len(gone) > most {
 				part += fmt.Sprintf(" and %d more", len(gone)-most)
 			}
@@ -235,7 +235,7 @@ func (o *Operation) choose(ctx context.Context, from string) (backup.Kept, error
 	if from == backup.Members && missing != nil {
 		err := o.withCluster(ctx, func(e *engine.Env) (err error) {
 			from, err = backup.FromMembers(ctx, e, o.State, func(member string) {
-				o.warn("backup", "%s has no etcd data, so any writes that it had not replicated to the remaining members will be lost", member)
+				o.warn("backup", "%s has no etcd data; restoring from the other members, which might lack the most recent writes", member)
 			})
 			return err
 		})

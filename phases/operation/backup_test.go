@@ -108,7 +108,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			}
 			return path
 		},
-		"use the saved state of the cluster that was backed up, because the restore needs its keys": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
+		"to restore this backup, use the spec and state of the cluster that it came from; or choose another backup: clusterctl etcd backups ": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
 			r.ClusterUID = "another"
 			snapshot(t, path, &r)
 			return path
@@ -211,7 +211,7 @@ func TestARestoreSaysWhatIsLost(t *testing.T) {
 func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 	before := map[string]sets.Set[string]{"namespaces": sets.New("default", "later"), "secrets": sets.New("a/1", "a/2", "a/3", "a/4", "a/5", "a/6"), "nodes": sets.New("cp-1")}
 	after := map[string]sets.Set[string]{"namespaces": sets.New("default"), "nodes": sets.New("cp-1", "cp-2")}
-	if got, want := missing(before, after), "namespaces later; secrets a/1, a/2, a/3, a/4, a/5 and 1 more"; got != want {
+	if got, want := missing(before, after), "namespaces: later; secrets: a/1, a/2, a/3, a/4, a/5 and 1 more"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got := missing(after, after) + missing(nil, after); got != "" {
@@ -222,7 +222,7 @@ func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 // TestAQuorumIsLostWhereNobodyKnowsALeader, and not where members are out of reach from here alone.
 func TestAQuorumIsLostWhereNobodyKnowsALeader(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members, 1 healthy, 2 could not be checked, but etcd has a leader",
+	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members, 1 healthy, 2 could not be checked: etcd has a leader, so it still has quorum",
 		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: to keep quorum, at most 1 may fail"} {
 		if got := quorum(list); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -245,7 +245,7 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 		"read the etcd log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit etcd": {err: errors.New("refused")},
 		"check that port 2380 is open between the etcd hosts":                              {Health: etcdapi.Health{UnreachedPeers: []string{"cp-2"}}},
 		"raise spec.etcd.quota, then: clusterctl up ":                                      {Health: etcdapi.Health{Bytes: 90, Quota: 100}},
-		"if etcd is full, reclaim space: clusterctl etcd defrag dev.yaml":                  {Health: etcdapi.Health{Alarms: []string{"NOSPACE"}}},
+		"reclaim space: clusterctl etcd defrag dev.yaml":                                   {Health: etcdapi.Health{Alarms: []string{"NOSPACE"}}},
 		"move etcd to a faster or dedicated disk":                                          {Health: etcdapi.Health{SyncSeconds: 0.064}},
 	} {
 		m.Name = cp
@@ -460,6 +460,7 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 // refusing is a bucket whose credentials have ended.
 type refusing struct{ backup.Copies }
 
+func (refusing) String() string                { return "s3://backups/" }
 func (refusing) Upload(string, string) error   { return errNo }
 func (refusing) List(string) ([]string, error) { return nil, errNo }
 

@@ -156,7 +156,7 @@ func (v View) drift(spec string) []finding.Finding {
 	for _, host := range append([]string{""}, v.Prepared.Cluster.Known().Names()...) {
 		if len(todo[host]) > 0 {
 			out = append(out, finding.Finding{Host: host, Check: "drift", Severity: finding.SeverityError,
-				Message: "drift from the spec; pending changes: " + firstOf(todo[host]), Remedy: remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)})
+				Message: "the current state differs from the spec; applying the spec would " + firstOf(todo[host]), Remedy: remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)})
 		}
 	}
 	return out
@@ -187,7 +187,7 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 		switch {
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
-			f.Remedy = remedy.Textf("drift from the spec may be the cause, so apply the spec: clusterctl up %s", o.Spec.Path)
+			f.Remedy = remedy.Textf("the cluster differs from the spec, which may be the cause; apply the spec: clusterctl up %s", o.Spec.Path)
 		case there:
 			f.Remedy = remedy.Textf("read the host's log: clusterctl ssh %s %s --root -- journalctl -n 50", o.Spec.Path, p.Host)
 		}

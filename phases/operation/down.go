@@ -87,7 +87,10 @@ func (o *Operation) vacant(ctx context.Context) error {
 			return err
 		}
 		found, err := observe.Whose(ctx, handle)
-		if err == nil && found.Owner(resource.Claim{}) != observe.Nobody {
+		if err != nil {
+			return fmt.Errorf("cannot check whether the cluster is still installed: %w", err)
+		}
+		if found.Owner(resource.Claim{}) != observe.Nobody {
 			err = fmt.Errorf("%s: left unchanged, because clusterctl needs the state to verify that the host belongs to cluster %s", h.Name, o.Spec.Metadata.Name)
 		}
 		return err
@@ -240,7 +243,7 @@ func (r *lockedRun) destroy(ctx context.Context, to event.Sink) (err error) {
 func (o *Operation) release(ctx context.Context, e *engine.Env, to event.Sink) error {
 	if _, err := e.Kube.Discovery().ServerVersionWithContext(ctx); err != nil {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "hosts",
-			Text: "skipping the cleanup of cloud resources that Kubernetes created, because its API is unreachable", Err: err})
+			Text: "skipping the cleanup of cloud resources that Kubernetes created, because the cluster is unreachable", Err: err})
 		o.tellMade(to)
 		return nil
 	}

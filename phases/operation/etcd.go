@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -91,6 +92,9 @@ const externalRemedy = "ask the etcd administrator to check the member and its c
 // members asks every member how it is.
 func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err error) {
 	list, err := e.Etcd().List(ctx, engine.EtcdPatience)
+	if errors.Is(err, engine.ErrNoControlPlane) {
+		return out, fmt.Errorf("cannot list etcd members: %w", engine.ErrNoControlPlane)
+	}
 	if err != nil && e.Cluster.Inventory.ExternalEtcd {
 		return out, remedy.With(err, externalRemedy)
 	}
@@ -169,7 +173,7 @@ func quorum(l etcdapi.Members) string {
 	case l.Lost():
 		return fmt.Sprintf("%s, %d healthy: the quorum is lost, so etcd rejects writes", members, alive)
 	case spare < 0:
-		return fmt.Sprintf("%s, %d healthy, %d could not be checked, but etcd has a leader", members, alive, len(l.Voters())-alive)
+		return fmt.Sprintf("%s, %d healthy, %d could not be checked: etcd has a leader, so it still has quorum", members, alive, len(l.Voters())-alive)
 	case spare == 0:
 		return fmt.Sprintf("%s, %d healthy: no failure can be tolerated", members, alive)
 	}
@@ -182,12 +186,21 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 	note := func(check string, severity finding.Severity, do remedy.Text, format string, args ...any) {
 		out = append(out, finding.Finding{Host: m.Name, Check: check, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: do})
 	}
+	if errors.Is(err, engine.ErrNoEtcdCertificate) {
+		note("etcd-members", finding.SeverityError, engine.IssueMissing(spec), "cannot check this member: %v", err)
+		return out
+	}
+	readLog := remedy.Textf("read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name)
 	if err != nil {
-		note("etcd-members", finding.SeverityError, remedy.Textf("read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name), "the etcd member is unreachable: %v", err)
+		note("etcd-members", finding.SeverityError, readLog, "the etcd member is unreachable: %v", err)
 		return out
 	}
 	for _, alarm := range m.Alarms {
-		note("etcd-space", finding.SeverityError, gate.FreeEtcd(spec), "%s", alarm)
+		if gate.LacksSpace(alarm) {
+			note("etcd-space", finding.SeverityError, gate.FreeEtcd(spec), "etcd is full and rejects writes (%s)", strings.TrimSpace(alarm))
+		} else {
+			note("etcd-space", finding.SeverityError, readLog, "etcd reports a problem: %s", strings.TrimSpace(alarm))
+		}
 	}
 	if len(m.UnreachedPeers) > 0 {
 		note("etcd-members", finding.SeverityError, "check that port 2380 is open between the etcd hosts", "the member has no connection to %s", strings.Join(m.UnreachedPeers, ", "))

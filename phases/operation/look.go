@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/components/release"
+	"clusterctl/components/resource"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -174,6 +175,13 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	}
 	if err := seen.APIError; err != nil {
 		v.Notes = []string{fmt.Sprintf("the \"up\" command will reapply all API objects, because they could not be compared with the spec; %v", err)}
+	}
+	for _, a := range c.OurAddons() {
+		for _, object := range a.Objects {
+			if r, ok := object.(resource.Release); ok && r.Unrendered && !c.Running.None() {
+				v.Notes = append(v.Notes, fmt.Sprintf("objects removed from the spec stay until a later run, because Helm release %s cannot be previewed yet", r.Title()))
+			}
+		}
 	}
 	v.Findings = preflight.Run(o.checked(v, seen))
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {

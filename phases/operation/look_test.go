@@ -184,7 +184,7 @@ func TestAHostThatLeavesIsNotTakenForDeadForWantOfALogin(t *testing.T) {
 	defer answers.Close()
 	for port, want := range map[int]string{
 		1:                                  "", // nobody listens there
-		answers.Addr().(*net.TCPAddr).Port: "check keyPath; to remove the host without cleaning it up, power it off so that it is treated as lost, then run \"up\" again",
+		answers.Addr().(*net.TCPAddr).Port: "check keyPath; alternatively, power off the host and run \"up\" again to remove it without cleanup",
 	} {
 		o, _, _ := living(t)
 		leaves(t, o, func(s *inventory.SSH) { s.Port, s.KeyPath = port, "/no/id" })
@@ -210,7 +210,7 @@ func TestAHostThatStaysIsNotEmptiedForOneThatLeaves(t *testing.T) {
 	for s := range engine.Each(v.Planned) {
 		t.Errorf("%s %s", s.Verb, s.Key)
 	}
-	if want := "the address was reassigned to " + worker; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
+	if want := "its address now belongs to " + worker; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
 		t.Errorf("notes %q, want one that ends in %q", v.Notes, want)
 	}
 }

@@ -57,7 +57,7 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	must(err)
 	now := time.Now()
-	requireErrorText(t, offSiteWarning(t, o, now), "yet; set spec.etcd.backupUpload, or run this command daily: clusterctl etcd backup "+o.Spec.Path)
+	requireErrorText(t, offSiteWarning(t, o, now), "yet; for automatic uploads, add bucket credentials to spec.etcd.backupUpload; or run this command daily: clusterctl etcd backup "+o.Spec.Path)
 
 	older, newer := filepath.Join(t.TempDir(), "a.db"), filepath.Join(t.TempDir(), "b.db")
 	must(os.WriteFile(older+state.PackedSuffix, []byte("state"), 0o600))

@@ -149,7 +149,7 @@ func (o *Operation) binaries(kubernetes, arch string) (map[string]components.Bin
 // Prepare makes the cluster value for an inventory, in memory.
 func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventory) (cluster.Prepared, error) {
 	if o.SpecError != nil && !run.Bundle {
-		o.warn("spec", "ignoring invalid spec settings that this command does not apply; %v", o.SpecError)
+		o.warn("spec", "the spec has errors, but they do not block this command; %v", o.SpecError)
 	}
 	var b *bundle.Bundle
 	if run.Bundle { // else it may lack what the release has by now

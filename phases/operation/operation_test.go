@@ -296,7 +296,7 @@ func TestAFullEtcdIsNamedWithWhatFreesIt(t *testing.T) {
 	}
 	found, err := o.Doctor(t.Context())
 	if err != nil || !slices.ContainsFunc(found.Findings, func(f finding.Finding) bool {
-		return f.Host == cp && strings.Contains(f.Message, "alarm:NOSPACE") && string(f.Remedy) == "if etcd is full, "+free
+		return f.Host == cp && strings.Contains(f.Message, "alarm:NOSPACE") && string(f.Remedy) == free
 	}) {
 		t.Errorf("doctor: %v, %v", found.Findings, err)
 	}

@@ -152,7 +152,7 @@ func TestDoctorSaysWhatHelpsWhereAProgramDoesNotRun(t *testing.T) {
 	found := o.problems(v, seen, []finding.Finding{{Host: "b"}})
 	for i, want := range []string{
 		"read the host's log: clusterctl ssh SPEC a --root -- journalctl -n 50",
-		"drift from the spec may be the cause, so apply the spec: clusterctl up SPEC",
+		"the cluster differs from the spec, which may be the cause; apply the spec: clusterctl up SPEC",
 	} {
 		saysAt(t, o, string(found[i].Remedy), want)
 	}

@@ -47,7 +47,7 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 		}
 		if by := takers(c, l); len(by) > 0 && c.Spec.Spec.Provider.Local != nil {
 			return remedy.Refuse("%s: new host %s has the same address as %s, which is no longer in the spec but is still in the cluster; %s", c.Spec.Path, strings.Join(by, ", "), l.Host.Name,
-				remedy.Textf("to remove %s first, run \"up\" without the new host in the spec; then add the new host back and run \"up\" again", l.Host.Name))
+				remedy.Textf("take the new host out of the spec and run \"up\" to remove %s; then add the new host back and run \"up\" again", l.Host.Name))
 		}
 	}
 	if len(missing) > 0 {
@@ -79,6 +79,9 @@ func (v *View) noteLeavers(seen cluster.Observed) {
 		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because clusterctl has no SSH address to log in and stop them"
 		if err := seen.Away[l.Host.Name]; err != nil {
 			note = fmt.Sprintf("%s will be removed from the cluster; its systemd services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
+			if taken, ok := errors.AsType[*cluster.SucceededError](err); ok {
+				note = fmt.Sprintf("%s will be removed from the cluster; its systemd services cannot be stopped, because its address now belongs to %s", l.Host.Name, taken.By)
+			}
 		}
 		if l.Away && seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Detail == "" { // else only its node object is left, which the plan explains
 			v.Notes = append(v.Notes, note)

@@ -383,7 +383,7 @@ func TestTheEndOfARotationIsNotTakenBack(t *testing.T) {
 		}
 	}
 	err = staged(o, nil).Rollback(t.Context(), m)
-	if err == nil || !strings.Contains(err.Error(), "the rotation cannot be undone; to finish the rotation, run: clusterctl up "+o.Spec.Path) {
+	if err == nil || !strings.Contains(err.Error(), "the rotation cannot be undone; to finish the rotation, apply its last step to the hosts: clusterctl up "+o.Spec.Path) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -216,7 +216,7 @@ func TestInvalidComponentArgumentBlocksOnlyRunsThatApplyIt(t *testing.T) {
 	if _, err := o.Up(t.Context()); exitCode(err) != 3 {
 		t.Errorf("up: %v", err)
 	}
-	if kept, err := o.Backup(t.Context(), nil); err != nil || len(kept) != 1 || !p.warned("ignoring invalid spec settings", "PodSecurityPolicy") {
+	if kept, err := o.Backup(t.Context(), nil); err != nil || len(kept) != 1 || !p.warned("the spec has errors, but they do not block this command", "PodSecurityPolicy") {
 		t.Errorf("backup: %v, error %v", kept, err)
 	}
 	if _, err := o.Status(t.Context()); err != nil {
@@ -236,7 +236,7 @@ func TestFailedUploadNamesTheLocalSnapshot(t *testing.T) {
 	o.Copies = refusing{}
 	_, err := o.Backup(t.Context(), nil)
 	local, _ := backup.List(o.State)
-	if !errors.Is(err, errNo) || len(local) != 1 || !strings.Contains(err.Error(), "the snapshot was saved to "+local[0].Path) {
+	if !errors.Is(err, errNo) || len(local) != 1 || !strings.Contains(err.Error(), "; the snapshot was saved locally as "+local[0].Path) {
 		t.Errorf("error %v, local backups %v", err, local)
 	}
 }

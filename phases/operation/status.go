@@ -90,7 +90,7 @@ func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHo
 	}
 	if !last.Finished() {
 		if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
-			return fmt.Sprintf("%q is still running (%s by %s@%s, PID %d)", command, run, by.Holder.User, by.Holder.Machine, by.Holder.PID)
+			return fmt.Sprintf("%q is still running (started %s by %s@%s, PID %d)", command, last.Started.Format("2006-01-02 15:04:05"), by.Holder.User, by.Holder.Machine, by.Holder.PID)
 		}
 	}
 	outcome := "was interrupted"

@@ -271,7 +271,7 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "backup", Text: "saved an etcd snapshot to " + path})
 	if _, err := o.backups().Keep(path, nil); err != nil {
-		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved locally, but copying it to the backup location failed", Err: err})
+		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved only locally", Err: err})
 	}
 	return nil
 }

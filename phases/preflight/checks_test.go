@@ -188,8 +188,8 @@ func TestIdentity(t *testing.T) {
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
 		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches the etcd data on the host")},
 		{"an etcd cluster that never started", with(func(id *linux.IdentityFile) { id.EtcdClusterID = "def" }), nil},
-		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if the machine is host w1 of this cluster", "uid-1")},
-		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if the machine is host w1")},
+		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if you are sure that w1 belongs to this cluster", "uid-1")},
+		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if you are sure that w1 belongs")},
 		{"programs alone, no state", func(in *Input) {
 			in.ClusterUID = ""
 			onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} })(in)
@@ -305,7 +305,7 @@ func TestCgroups(t *testing.T) {
 		}
 	}
 	runCases(t, []checkCase{
-		{"v1 is refused from 1.35 on", at("1.35.4"), w1Error("cgroup", "cgroup v1", "1.35.4", "spec.host.ignorePreflight: [cgroup]")},
+		{"v1 is refused from 1.35 on", at("1.35.4"), w1Error("cgroup", "cgroup v1", "1.35.4", "boot the host with systemd.unified_cgroup_hierarchy=1; or, to configure the kubelet to accept cgroup v1, set spec.host.ignorePreflight: [cgroup]")},
 		{"v1 is refused by its candidates", at("1.35.0-rc.1"), w1Error("cgroup", "cgroup v1", "1.35.0-rc.1")},
 		{"v1 is accepted before", at("1.34.4"),
 			w1Warning("cgroup", "1.35", "boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes 1.35")},

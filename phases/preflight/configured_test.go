@@ -37,7 +37,7 @@ func TestDropIns(t *testing.T) {
 		{"kubeadm's package", merged(kubeadm, "kubeadm", "ExecStart", "/usr/bin/kubelet --token=secret", "kubelet.service"),
 			w1Error("drop-ins", kubeadm+" (of the package kubeadm) overrides the command of kubelet.service: ExecStart=/usr/bin/kubelet in line 3",
 				"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/10-kubeadm.conf && systemctl daemon-reload")},
-		{"an administrator's user", merged(own, "", "User", "kube", "kubelet.service"), w1Error("drop-ins", "User=kube", "mv "+own+" "+own+".off && systemctl daemon-reload")},
+		{"an administrator's user", merged(own, "", "User", "kube", "kubelet.service"), w1Error("drop-ins", "User=kube", "to disable that file, run on the host: mv "+own+" "+own+".off && systemctl daemon-reload")},
 		{"of all services", merged(all, "", "ProtectSystem", "strict", "etcd.service", "kubelet.service"),
 			w1Error("drop-ins", "ProtectSystem=strict", "/etc/systemd/system/etcd.service.d/a.conf && ", "/etc/systemd/system/kubelet.service.d/a.conf && ")},
 		{"a condition", condition, w1Error("drop-ins", "ConditionPathExists=/mnt/data", "ignorePreflight: [drop-ins]")},
@@ -124,7 +124,7 @@ func TestProxyOfAllServices(t *testing.T) {
 func TestRulesThatEndAllOthers(t *testing.T) {
 	runCases(t, []checkCase{
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
-			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "edit the file to flush only the tables that it defines; even then, do not restart nftables.service")},
+			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "edit the file to flush only the tables that it defines; never restart nftables.service")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
 			w1Warning("ruleset", "its ExecReload= command contains \"flush ruleset\"", "override the unit's ExecReload= setting so that it does not flush the ruleset")},
 	})

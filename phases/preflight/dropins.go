@@ -79,7 +79,7 @@ func (m machine) running(units []string) bool {
 func withoutDropIn(d observe.DropIn) remedy.Text {
 	name := path.Base(d.Path)
 	if own := path.Join(components.UnitDir, d.Units[0]+".d"); path.Dir(d.Path) == own {
-		return remedy.Textf("run on the host: mv %s %s.off && systemctl daemon-reload", d.Path, d.Path)
+		return remedy.Textf("to disable that file, run on the host: mv %s %s.off && systemctl daemon-reload", d.Path, d.Path)
 	}
 	var hide []string
 	for _, u := range d.Units {

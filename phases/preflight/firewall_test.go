@@ -17,7 +17,7 @@ func TestFirewall(t *testing.T) {
 	on := func(r *observe.Report) { r.Firewall = "firewalld" }
 	runCases(t, []checkCase{
 		{"on a worker", onW1(on),
-			w1Warning("firewall", "firewalld is active", "tcp 10250, tcp 10245, udp 8472 on this host", "allow these ports from the cluster's hosts and all traffic from the pod CIDR 10.244.0.0/16",
+			w1Warning("firewall", "firewalld is active", "tcp 10250, tcp 10245, udp 8472 on this host", "allow these ports from the cluster's hosts, and allow all traffic from the pod CIDR 10.244.0.0/16",
 				"disable the firewall: systemctl disable --now firewalld")},
 		{"without flannel", func(in *Input) { in.Spec.Spec.Network.CNI = "none"; onW1(on)(in) }, w1Warning("firewall", "tcp 10250, tcp 10245 on this host")},
 	})

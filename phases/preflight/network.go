@@ -136,11 +136,11 @@ func firewall(m machine) []Finding {
 func closedPorts(m machine) []Finding {
 	if !m.node() {
 		return warning(remedy.Textf("allow these ports from the control-plane hosts and the other etcd hosts; or disable the firewall: systemctl disable --now %s", m.report.Firewall),
-			"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
+			"%s is active and might block the other hosts from reaching %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 	}
-	return warning(remedy.Textf("allow these ports from the cluster's hosts and all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
+	return warning(remedy.Textf("allow these ports from the cluster's hosts, and allow all traffic from the pod CIDR %s; or disable the firewall: systemctl disable --now %s",
 		m.spec().Network.PodCIDR, m.report.Firewall),
-		"%s is active, and the other hosts must be able to reach %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
+		"%s is active and might block the other hosts from reaching %s on this host", m.report.Firewall, strings.Join(openPorts(m), ", "))
 }
 
 // forwarded: Docker, ufw and many scripts drop what a host passes on, and a packet must be accepted by each such
@@ -235,7 +235,7 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("edit the file to flush only the tables that it defines; even then, do not restart nftables.service, because a restart flushes all rules; see docs/guides/networking.md")
+	do := remedy.Text("edit the file to flush only the tables that it defines; never restart nftables.service, because a restart flushes all rules; see docs/guides/networking.md")
 	source := m.report.NFTFlush
 	switch source {
 	case "":

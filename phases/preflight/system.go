@@ -192,8 +192,8 @@ func cgroupVersion(m machine) []Finding {
 	if err == nil && have.Core().LessThan(version.Must(version.NewVersion(refusesV1))) {
 		return warning("boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes "+refusesV1, "the host uses cgroup v1, which Kubernetes %s no longer accepts", refusesV1)
 	}
-	return failure("boot the host with systemd.unified_cgroup_hierarchy=1, or allow cgroup v1 by setting "+ignoreField+": [cgroup]",
-		"the host uses cgroup v1, which the kubelet of Kubernetes %s rejects", kubernetes)
+	return failure("boot the host with systemd.unified_cgroup_hierarchy=1; or, to configure the kubelet to accept cgroup v1, set "+ignoreField+": [cgroup]",
+		"the host uses cgroup v1, which the kubelet of Kubernetes %s rejects by default", kubernetes)
 }
 
 func cgroupControllers(m machine) []Finding {

@@ -96,8 +96,8 @@ func onlyOvertaken(err error) error {
 }
 
 func distrust(spec string, left []kube.Workload) error {
-	return remedy.Refuse("these workloads have pods that might not trust the new CA until they restart: %s; %s", listed(left), remedy.Textf(
-		"restart them and run the same command again, or restart them automatically: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
+	return remedy.Refuse("these workloads might not trust the new CA until they are restarted: %s; %s", listed(left), remedy.Textf(
+		"restart them yourself and run the same command again, or add --restart-pods: clusterctl certs rotate %s --ca cluster --restart-pods", spec))
 }
 
 func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) error {

@@ -234,7 +234,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		switch {
 		case stage == pki.Dropped && first: // the last run of the way back was cut off, or that of the rotation
 			if !s.TakenBack(m) {
-				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("to finish the rotation, run: clusterctl up %s", o.Spec.Path))
+				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("to finish the rotation, apply its last step to the hosts: clusterctl up %s", o.Spec.Path))
 			}
 			if err = o.Up(ctx, cluster.KeyChange{}, o.confirmed); err == nil {
 				o.warnAlone(m)
@@ -252,7 +252,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 		var change cluster.KeyChange
 		if !first {
 			change = cluster.KeyChange{Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
-				pki.Switched: "%s: switching back to the previous key; the new key is still trusted", pki.Introduced: "%s: rolling back the rotation; the new key will no longer be trusted",
+				pki.Switched: "%s: switching back to the previous key; both keys stay trusted until the rollback finishes", pki.Introduced: "%s: rolling back the rotation; the new key will no longer be trusted",
 			}[stage], m.Title())}}
 		}
 		if err := o.Up(ctx, change, o.confirmed); err != nil {
@@ -318,7 +318,7 @@ func (o *Rotator) stage(m pki.Material) (pki.Stage, error) {
 
 // warnAlone is for a material of which no former generation is trusted: a run ended what was begun, and dropped nothing.
 func (o *Rotator) warnAlone(m pki.Material) {
-	o.warn("%s: no key is left to drop; only the current key is trusted", m.Title())
+	o.warn("%s: nothing to drop, because only the current key is trusted", m.Title())
 }
 
 // passed waits for what nobody can see from outside, and what is so after a time at the latest.

@@ -70,7 +70,7 @@ func TestARotationThatAnotherRunTakesBackIsNotWaitedFor(t *testing.T) {
 func TestPodsThatNobodyReplacesStopTheRotation(t *testing.T) {
 	web, alone := kube.Workload{Kind: "Deployment", Namespace: "shop", Name: "web"}, kube.Workload{Kind: "Pod", Namespace: "shop", Name: "alone"}
 	err := distrust("dev.yaml", []kube.Workload{web, alone})
-	if want := "deployment shop/web, pod shop/alone; restart them and run the same command again, or restart them automatically: clusterctl certs rotate dev.yaml --ca cluster --restart-pods"; err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := "deployment shop/web, pod shop/alone; restart them yourself and run the same command again, or add --restart-pods: clusterctl certs rotate dev.yaml --ca cluster --restart-pods"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v", err)
 	}
 	if err := unreplaced("dev.yaml", []kube.Workload{web}); !strings.HasSuffix(err.Error(), "; if they are not being replaced, diagnose the workload: clusterctl doctor dev.yaml --for deployment/shop/web") {
@@ -135,7 +135,8 @@ func TestTokensInSecretsDoNotEndUnseen(t *testing.T) {
 	}
 	present := token("monitor")
 	err = tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(former, present)}, s, "dev.yaml")
-	if err == nil || !strings.Contains(err.Error(), "in these Secrets: ci/deployer; regenerate and redistribute each token: clusterctl kubectl dev.yaml -- patch secret ") {
+	if err == nil || !strings.Contains(err.Error(), "in these Secrets: ci/deployer; clear each token so that Kubernetes reissues it with the new key, then redistribute it: clusterctl kubectl dev.yaml -- patch secret ") ||
+		!strings.HasSuffix(err.Error(), "to drop the key anyway, add --immediate") {
 		t.Errorf("error %v", err)
 	}
 	if err := tokensKept(t.Context(), &kube.Client{Interface: fake.NewClientset(present)}, s, "dev.yaml"); err != nil || s.Stage(pki.ServiceAccountKeys) != pki.Switched {

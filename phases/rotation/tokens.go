@@ -39,5 +39,5 @@ func tokensKept(ctx context.Context, api *kube.Client, s *pki.Secrets, spec stri
 		return err
 	}
 	return remedy.Refuse("dropping the previous key would invalidate the service account tokens in these Secrets: %s; %s", strings.Join(kept, ", "), remedy.Textf(
-		`regenerate and redistribute each token: clusterctl kubectl %s -- patch secret NAME -n NAMESPACE -p '{"data":{"token":null}}'; or invalidate them with --immediate`, spec))
+		`clear each token so that Kubernetes reissues it with the new key, then redistribute it: clusterctl kubectl %s -- patch secret NAME -n NAMESPACE -p '{"data":{"token":null}}'; to drop the key anyway, add --immediate`, spec))
 }

@@ -22,8 +22,12 @@ func etcdDisk(host, answer string) []finding.Finding {
 			continue
 		}
 		if free := blocks * blockSize; free < minEtcdBytes || allInodes > 0 && inodes < minEtcdInodes {
+			left := fmt.Sprintf("%d MiB", free>>20)
+			if free >= minEtcdBytes {
+				left = fmt.Sprintf("%d inodes", inodes)
+			}
 			return []finding.Finding{{Host: host, Code: "disk", Remedy: "free up space or enlarge the file system",
-				Message: fmt.Sprintf("%s: the file system of %s is almost full: %d MiB and %d inodes are free", host, components.EtcdDataDir, free>>20, inodes)}}
+				Message: fmt.Sprintf("%s: the file system of %s is almost full: only %s free", host, components.EtcdDataDir, left)}}
 		}
 	}
 	return nil

@@ -7,8 +7,8 @@ import (
 
 func TestFullEtcdFileSystemIsAProblem(t *testing.T) {
 	for answer, want := range map[string]string{
-		"etcd-disk 768 4096 5000 6000\n": "3 MiB and 5000 inodes are free; free up space or enlarge the file system",
-		"etcd-disk 262144 4096 2 6000\n": "1024 MiB and 2 inodes are free",
+		"etcd-disk 768 4096 5000 6000\n": "only 3 MiB free; free up space or enlarge the file system",
+		"etcd-disk 262144 4096 2 6000\n": "only 2 inodes free",
 		"etcd-disk 262144 4096 0 0\n":    "", // btrfs has no inode limit
 	} {
 		found := etcdDisk("cp-1", answer)

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -45,6 +46,9 @@ func problems(h inventory.Host, pods network.Network, text string) []finding.Fin
 func unreachableText(name string, err error) string {
 	if away, ok := errors.AsType[*host.UnreachableError](err); ok && away.Host == name {
 		return fmt.Sprintf("%s cannot be reached: %s", name, strings.TrimSuffix(fmt.Sprintf("%s: %v; %s", away.Addr, away.Err, away.Remedy), "; "))
+	}
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Host == name {
+		return fmt.Sprintf("cannot read the status of %s, because a command failed on the host; %s", name, cmp.Or(exit.Said(), fmt.Sprintf("exit code %d", exit.Code)))
 	}
 	return name + " cannot be reached: " + strings.TrimPrefix(err.Error(), name+": ")
 }

@@ -118,7 +118,7 @@ func TestASilentKubeletIsNoReadyNode(t *testing.T) {
 	s.readLeases([]coordinationv1.Lease{lease("cp-1", 1800000095), lease("w-1", 1800000000), lease("w-2", 1800000395), lease("other", 0)})
 	var told []finding.Finding
 	s.judge("dev.yaml", true, func(f finding.Finding) { told = append(told, f) })
-	if want := []string{"node w-1 is silent since 2027-01-15 08:00:00 UTC; its kubelet stopped renewing the node lease, although the node is still marked Ready"}; !slices.Equal(lines(told), want) {
+	if want := []string{"node w-1 is silent; its kubelet has not renewed the node lease since 2027-01-15 08:00:00 UTC, although the node is still marked Ready"}; !slices.Equal(lines(told), want) {
 		t.Errorf("%q, want %q", lines(told), want)
 	}
 }

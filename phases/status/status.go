@@ -387,7 +387,7 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 	out = fill(out, st)
 	for _, a := range out.Alarms {
 		f := faultf(name, "etcd member %s: %s", name, strings.TrimSpace(a))
-		if out.Quota > 0 {
+		if out.Quota > 0 && gate.LacksSpace(a) {
 			f.Remedy = gate.FreeEtcd(e.Cluster.Spec.Path)
 		}
 		note(f)
@@ -494,7 +494,7 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 			continue
 		}
 		if cmp.Or(s.Hosts[i].clock(), s.At).Sub(l.Spec.RenewTime.Time) > silent {
-			s.Hosts[i].Node, s.Hosts[i].since = "silent", " since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+"; its kubelet stopped renewing the node lease, although the node is still marked Ready"
+			s.Hosts[i].Node, s.Hosts[i].since = "silent", "; its kubelet has not renewed the node lease since "+l.Spec.RenewTime.UTC().Format("2006-01-02 15:04:05 UTC")+", although the node is still marked Ready"
 		}
 	}
 }

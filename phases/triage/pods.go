@@ -204,7 +204,7 @@ func resume(spec string, w Workload) remedy.Text {
 // undead: a pod is being deleted, and the next one is made when it is gone: it may run still, and hold its volume
 // (Kubernetes, "Force Delete StatefulSet Pods").
 func (p *path) undead(w Workload, pod corev1.Pod) error {
-	text := fmt.Sprintf("%s is waiting for pod %s on node %s to terminate before replacing it (deletion deadline: %s)",
+	text := fmt.Sprintf("%s cannot replace pod %s, which is still terminating on node %s (deletion deadline: %s)",
 		w.ref(), pod.Name, pod.Spec.NodeName, pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 UTC"))
 	if p.alive(pod) == nil {
 		return faultf(kubelet, p.describe("pod/"+pod.Name), "%s", text)

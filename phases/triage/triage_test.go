@@ -340,14 +340,14 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 		"the former pod does not end": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "statefulset/db is waiting for pod db-0 on node worker-1 to terminate before replacing it (deletion deadline: 2026-03-01 11:00:00 UTC)",
+			seen:   "statefulset/db cannot replace pod db-0, which is still terminating on node worker-1 (deletion deadline: 2026-03-01 11:00:00 UTC)",
 			broken: func(s *shop) { set(s); s.ending("db-0", time.Hour) },
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},
 		"one of several pods is on a dead node": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen: " is not ready; statefulset/db is waiting for pod",
+			seen: " is not ready; statefulset/db cannot replace pod",
 			broken: func(s *shop) {
 				set(s).Spec.Replicas = ptr.To[int32](2)
 				s.ending("db-1", time.Hour)
@@ -362,7 +362,7 @@ func TestWorkloadsWithoutPodsAreNamedWithTheReason(t *testing.T) {
 		"the former pod still ends": {
 			target: "sts/shop/db",
 			step:   "pods", component: kubelet,
-			seen:   "for pod db-0 on node worker-1 to terminate before replacing it (deletion deadline: 2026-03-01 12:00:20 UTC)",
+			seen:   "pod db-0, which is still terminating on node worker-1 (deletion deadline: 2026-03-01 12:00:20 UTC)",
 			broken: func(s *shop) { set(s); s.ending("db-0", -20*time.Second) },
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/db-0 -n shop",
 		},

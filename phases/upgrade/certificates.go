@@ -40,8 +40,8 @@ func (c Certificate) finding(spec string) finding.Finding {
 		}
 		f.Remedy = remedy.Textf("rotate the CA before it expires: clusterctl certs rotate %s --ca %s", spec, name)
 	case c.LeftOut:
-		f.Message += "; this run skips the host, so the certificate will not be renewed"
-		f.Remedy = remedy.Textf("if the host is unreachable, restore access to it; to renew the certificate before you upgrade, put the old Kubernetes version back in the spec and run: clusterctl up %s", spec)
+		f.Message += "; it will not be renewed, because the host is unreachable or excluded from this upgrade"
+		f.Remedy = "to renew the certificate, make sure that the host is reachable, then upgrade without --control-plane-only or --workers"
 	}
 	return f
 }

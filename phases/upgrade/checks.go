@@ -62,7 +62,7 @@ func Check(to string, s Seen) []finding.Finding {
 	}
 	if s.Silent != nil {
 		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityWarning,
-			Message: fmt.Sprintf("cannot check deprecated APIs, CRD storage versions and PodDisruptionBudgets; %v", s.Silent)})
+			Message: fmt.Sprintf("cannot check deprecated APIs, CRD storage versions and PodDisruptionBudgets; reason: %v", s.Silent)})
 	}
 	return out
 }
@@ -74,7 +74,7 @@ func (s Seen) members() []finding.Finding {
 	for _, m := range s.Members {
 		switch {
 		case m.Err != nil:
-			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-members", Severity: finding.SeverityWarning, Message: fmt.Sprintf("cannot confirm that the etcd member is healthy: %v", m.Err)})
+			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-members", Severity: finding.SeverityWarning, Message: fmt.Sprintf("cannot confirm that the etcd member is healthy; reason: %v", m.Err)})
 			continue
 		case len(m.Alarms) > 0:
 			alarms, do := strings.Join(m.Alarms, ", "), remedy.Textf("find the cause: clusterctl etcd status %s", s.Spec)
@@ -112,7 +112,7 @@ func (s Seen) deprecated(to string) []finding.Finding {
 		if gone(a.Removed, to) {
 			f.Severity = finding.SeverityError
 			f.Message = fmt.Sprintf("a client uses the deprecated API %s, which Kubernetes %s no longer serves", name, to)
-			f.Remedy = remedy.Textf("%s; this check counts all requests since each API server started; if you have already migrated the clients, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
+			f.Remedy = remedy.Textf("%s; if you already have, their old requests still count until the API servers restart; to skip this check, set spec.host.ignorePreflight: [deprecated-apis]", f.Remedy)
 		}
 		out = append(out, f)
 	}

@@ -41,7 +41,7 @@ func (r Request) raised(to *version.Version, all []seen) []string {
 	var out []string
 	for _, s := range of(all, "kube-apiserver") {
 		if release.Minor(s.behaves()) >= release.Minor(to) {
-			out = append(out, fmt.Sprintf("it is too late to emulate Kubernetes v%s: %s without emulation, and may have stored data that the older version cannot read; %s", r.To.Emulated(), s, dontEmulate))
+			out = append(out, fmt.Sprintf("a rollback to Kubernetes v%s is no longer possible: %s and might have stored data that the older version cannot read; to continue without rollback support, %s", r.To.Emulated(), s, dontEmulate))
 		}
 	}
 	return out

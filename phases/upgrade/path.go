@@ -218,7 +218,7 @@ func (r Request) stops(to *version.Version, plane []seen) (stops, reasons []stri
 	text := fmt.Sprintf("cannot upgrade directly to v%s: %s; minor versions cannot be skipped, so the next version must be %s", to, from, name(next))
 	switch {
 	case len(missing) > 0:
-		return nil, []string{fmt.Sprintf("%s; this clusterctl does not support %s; %s", text, strings.Join(missing, " and "), remedy.Text("upgrade to the intermediate versions with another release of clusterctl"))}
+		return nil, []string{fmt.Sprintf("%s; this clusterctl does not support %s; %s", text, strings.Join(missing, " and "), remedy.Text("upgrade to the intermediate versions with an older release of clusterctl"))}
 	case !r.Chain:
 		return nil, []string{fmt.Sprintf("%s; the upgrade path is %s; %s", text, strings.Join(stops, ", "), r.steps(stops))}
 	}
@@ -298,12 +298,12 @@ func (r Request) etcd(members []seen, stops []string) []string {
 	}
 	switch {
 	case release.Minor(to) < release.Minor(high.v) && r.To.Former != nil:
-		return []string{fmt.Sprintf("cannot upgrade with rollback support: emulating v%s requires etcd v%s, but %s; etcd cannot be downgraded; to upgrade without rollback support, %s",
+		return []string{fmt.Sprintf("cannot upgrade with rollback support: rolling back to Kubernetes v%s would require etcd v%s, but %s; etcd cannot be downgraded; to upgrade without rollback support, %s",
 			r.To.Emulated(), to, high, dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
 		return []string{fmt.Sprintf("%s, but this clusterctl would install etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
 	case to.LessThan(high.v) && !r.Older:
-		return []string{fmt.Sprintf("%s, but the target release has the older etcd v%s; %s", high, to, r.older())}
+		return []string{fmt.Sprintf("%s, but this run would downgrade etcd to v%s; %s", high, to, r.older())}
 	case release.Minor(to) > release.Minor(low.v)+1:
 		return []string{fmt.Sprintf("%s, but the target release has etcd v%s; etcd must be upgraded one minor version at a time", low, to)}
 	case release.Minor(low.v) == 3005 && release.Minor(to) == 3006 && low.v.LessThan(version.Must(version.NewSemver(firstTo36))):
@@ -319,5 +319,5 @@ func (r Request) runtime(all []seen) []string {
 	if high == nil || err != nil || !to.LessThan(high.v) || r.Older {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s, but the target release has the older containerd v%s; %s", high, to, r.older())}
+	return []string{fmt.Sprintf("%s, but this run would downgrade containerd to v%s; %s", high, to, r.older())}
 }

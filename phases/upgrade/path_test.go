@@ -74,7 +74,7 @@ func TestWaysThatAreClosed(t *testing.T) {
 		"two minors": {upgrade.Request{Running: base(), To: of("v1.35.1", "v3.6.40"), Supported: supported},
 			"cannot upgrade directly to v1.35.1: cp-1 runs kube-apiserver v1.33.4; minor versions cannot be skipped, so the next version must be v1.34; the upgrade path is v1.34.4, v1.35.1; to upgrade one version at a time, set spec.kubernetes.version: v1.34.4; to upgrade through all versions: clusterctl upgrade f --to v1.35.1 --chain"},
 		"a stop that is missing": {upgrade.Request{Running: base(), To: of("v1.35.1", "v3.6.40"), Supported: supported[:3], Chain: true},
-			"does not support v1.34; upgrade to the intermediate versions with another release of clusterctl"},
+			"does not support v1.34; upgrade to the intermediate versions with an older release of clusterctl"},
 		"older patch": {upgrade.Request{Running: base(), To: of("v1.33.2", "v3.6.40")},
 			"to downgrade anyway: clusterctl upgrade f --to v1.33.2 --allow-downgrade"},
 		"older minor": {upgrade.Request{Running: base(), To: of("v1.32.9", "v3.6.40"), Older: true},
@@ -90,10 +90,10 @@ func TestWaysThatAreClosed(t *testing.T) {
 		"a kubelet that is newer": {upgrade.Request{Running: with(base(), "w-1", "kubelet", "v1.35.0"), To: of("v1.34.2", "v3.6.40")}, "w-1 runs kubelet v1.35.0"},
 		"etcd back": {upgrade.Request{Running: live("v1.33.4", "v3.7.40"), To: of("v1.34.2", "v3.6.40")},
 			"etcd cannot be downgraded to an older minor version; use a newer release of clusterctl"},
-		"etcd older patch":         {upgrade.Request{Running: live("v1.33.4", "v3.6.41"), To: of("v1.34.2", "v3.6.40")}, "has the older etcd v3.6.40"},
+		"etcd older patch":         {upgrade.Request{Running: live("v1.33.4", "v3.6.41"), To: of("v1.34.2", "v3.6.40")}, "would downgrade etcd to v3.6.40"},
 		"etcd two minors":          {upgrade.Request{Running: live("v1.33.4", "v3.5.30"), To: of("v1.34.2", "v3.7.40")}, "etcd must be upgraded one minor version at a time"},
 		"etcd from an early 3.5":   {upgrade.Request{Running: live("v1.33.4", "v3.5.25"), To: of("v1.34.2", "v3.6.40")}, "only from v3.5.26 or later"},
-		"containerd that is older": {upgrade.Request{Running: with(base(), "w-1", "containerd", "v2.5.0"), To: of("v1.34.2", "v3.6.40")}, "has the older containerd v2.4.40"},
+		"containerd that is older": {upgrade.Request{Running: with(base(), "w-1", "containerd", "v2.5.0"), To: of("v1.34.2", "v3.6.40")}, "would downgrade containerd to v2.4.40"},
 	} {
 		c.r.Spec = "f"
 		_, err := upgrade.Find(c.r)

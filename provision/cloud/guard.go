@@ -32,12 +32,12 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 	for _, s := range steps {
 		switch {
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair && len(hosts) == 0:
-			return remedy.Refuse("%s.keyPath: cannot change the SSH key yet; clusterctl must log in to test the new key, but the hosts are missing from %s; %s", k.kind.field, p.knownHostsPath(),
-				remedy.Textf("go back to the old key, and record the hosts: clusterctl up %s; then switch to the new key", k.cluster.Spec.Path))
+			return remedy.Refuse("%s.keyPath: cannot change the SSH key yet, because clusterctl has no record of connecting to the hosts; %s", k.kind.field,
+				remedy.Textf("connect once with the old key in the spec: clusterctl up %s; then switch to the new key", k.cluster.Spec.Path))
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair:
 			if _, err := p.probe(ctx, hosts); err != nil {
 				if u, ok := errors.AsType[*host.UnreachableError](err); ok && u.Remedy != "" {
-					return remedy.Refuse("%s.keyPath: the new key must work on every existing host and any bastion, but a test login failed; %v", k.kind.field, err)
+					return remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key; %v", k.kind.field, err)
 				}
 				return remedy.Refuse("%s.keyPath: cannot log in to the existing hosts with the new key; %v; %s", k.kind.field, err,
 					remedy.Text("add the new public key to authorized_keys on every host and any bastion, or go back to the old key"))
@@ -48,7 +48,7 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 					err = fmt.Errorf("%s (%s): %w", u.Host, u.Addr, u.Err) // without its remedy
 				}
 				return remedy.Refuse("%s.access.ssh: this change deletes the bastion, but the hosts are unreachable without it; %v; %s", k.kind.field, err,
-					remedy.Text("keep the bastion until you have applied a rule in access.additionalRules that allows tcp/22 from your private network"))
+					remedy.Textf("set access.ssh back to bastion; in access.additionalRules, allow tcp/22 from your private network; apply that rule: clusterctl up %s; then remove the bastion", k.cluster.Spec.Path))
 			}
 		case s.Op != engine.Same && !s.Drifted && k.kind.sshSources != nil:
 			closed = append(closed, k.kind.sshSources(s.Old)...)

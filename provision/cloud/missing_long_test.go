@@ -36,7 +36,7 @@ func TestWhatIsNotInstalledIsNamed(t *testing.T) {
 				t.Fatal(err)
 			}
 			home := filepath.Join(b.dir, "cache", "pulumi")
-			refused("Pulumi has no plugin for this cloud", "PULUMI_HOME="+home+" "+home+"/bin/pulumi plugin install resource "+of.pkg+" v"+of.version)
+			refused("cannot download the Pulumi plugin that manages this cloud", "PULUMI_HOME="+home+" "+home+"/bin/pulumi plugin install resource "+of.pkg+" v"+of.version)
 
 			t.Setenv("PATH", t.TempDir())
 			if err := os.Remove(filepath.Join(b.dir, "cache", "pulumi", "bin", "pulumi")); err != nil {

@@ -22,8 +22,8 @@ type NoSpaceError struct {
 }
 
 func (e *NoSpaceError) Error() string {
-	return fmt.Sprintf("%s: upload %s: no space left: %d bytes free, %d needed; %s",
-		e.Host, e.Path, e.Free, e.Need, remedy.Text("free some space and run the same command again"))
+	return fmt.Sprintf("%s: no space left for %s: %d MB free, %d MB needed; %s",
+		e.Host, e.Path, e.Free/1e6, (e.Need+1e6-1)/1e6, remedy.Text("free some space and run the same command again"))
 }
 
 // UploadError says why the host did not take a file. The file that was there is as it was.

@@ -141,6 +141,9 @@ func removeCgroup(ctx context.Context, name string) error {
 	if err != nil && last != nil && ctx.Err() != nil {
 		return fmt.Errorf("cannot remove cgroup %s: %w (stopped retrying: %w)", name, errors.Unwrap(last), context.Cause(ctx))
 	}
+	if err != nil && last == nil && ctx.Err() == nil {
+		return err // cgroupTree says what failed
+	}
 	if err != nil {
 		return fmt.Errorf("cannot remove cgroup %s: %w", name, errors.Join(err, last))
 	}

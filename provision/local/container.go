@@ -98,7 +98,7 @@ func (m maker) boot(ctx context.Context, h inventory.Host) error {
 		hostname: h.Name, netns: netnsPath(l.namespace(h.Name)), cgroupPath: cgroupName(l.cluster, h.Name), dir: d.dir,
 	}, m.machine), "", "  ")
 	if err != nil {
-		return fmt.Errorf("cannot configure host %s: %w", h.Name, err)
+		return fmt.Errorf("internal error: cannot generate the container configuration for host %s: %w", h.Name, err)
 	}
 	if err := writeFile(d.path("config.json"), config, 0o600); err != nil {
 		return err
@@ -110,7 +110,10 @@ func (m maker) boot(ctx context.Context, h inventory.Host) error {
 	defer console.Close()
 	if _, err := m.runtime(l).Run(ctx, h.Name, d.dir, &runc.CreateOpts{IO: console, Detach: true, ExtraFiles: []*os.File{m.claim.dir}}); err != nil {
 		said, _ := os.ReadFile(d.path("console.log"))
-		return fmt.Errorf("cannot start host %s: %w: %s", h.Name, errors.Join(ctx.Err(), err), bytes.TrimSpace(said))
+		if said = bytes.TrimSpace(said); len(said) > 0 && ctx.Err() == nil {
+			return fmt.Errorf("cannot start host %s: %s", h.Name, said)
+		}
+		return fmt.Errorf("cannot start host %s: %w: %s", h.Name, errors.Join(ctx.Err(), err), said)
 	}
 	return nil
 }

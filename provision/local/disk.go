@@ -49,7 +49,7 @@ func (d disk) prepare(layers []string, address netip.Addr) ([]string, error) {
 		return layers, writeFile(d.path("base"), []byte(strings.Join(layers, "\n")), 0o600)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the list of overlayfs layers for disk %s: %w", d.dir, err)
+		return nil, fmt.Errorf("cannot load the host's file system layers: %w", err)
 	}
 	noted := strings.Split(string(have), "\n")
 	for _, layer := range noted {

@@ -207,6 +207,9 @@ func (p *Provider) checkOverlap(l layout) error {
 		return err
 	}
 	routes, err := netlink.RouteList(nil, unix.AF_INET)
+	if errors.Is(err, netlink.ErrDumpInterrupted) {
+		return remedy.With(errors.New("this machine's routing table changed while clusterctl was reading it"), "run the same command again")
+	}
 	if err != nil {
 		return fmt.Errorf("cannot list this machine's routes: %w", err)
 	}

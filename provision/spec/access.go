@@ -195,7 +195,7 @@ func (v *validator) checkIssuer(path *field.Path, i Issuer) {
 		v.checkURL(path.Child("discoveryURL"), i.DiscoveryURL, "https")
 	}
 	if slices.Contains(v.c.ServiceAccountIssuers(), i.URL) {
-		v.add(path.Child("url"), "is reserved for the cluster's service account issuer", "")
+		v.add(path.Child("url"), i.URL+" is already the cluster's service account issuer", "")
 	}
 	if i.URL != "" && i.URL == i.DiscoveryURL {
 		v.add(path.Child("discoveryURL"), "must differ from the issuer's url", "remove it to use the default discovery URL")

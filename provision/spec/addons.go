@@ -157,7 +157,7 @@ func (v *validator) checkChartSource(path *field.Path, c Chart) {
 	case c.Repo != "":
 		v.checkURL(path.Child("repo"), c.Repo, "https", "http", "oci")
 		if strings.ContainsAny(c.Chart, "/:") {
-			v.add(path.Child("chart"), "must be a plain chart name when repo is set", "")
+			v.add(path.Child("chart"), fmt.Sprintf(`must be a chart name without "/" or ":" when repo is set, got %q`, c.Chart), "")
 		}
 	case c.IsRemote():
 		v.checkURL(path.Child("chart"), c.Chart, "https", "http", "oci")

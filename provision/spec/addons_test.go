@@ -17,7 +17,7 @@ func TestAddons(t *testing.T) {
 		"version range": {addons("    charts: [{name: a, chart: a, repo: 'https://example.com', version: 1.x}]\n"),
 			[]string{`10: spec.addons.charts[0].version: must be an exact version such as 1.4.2, got "1.x"`}},
 		"repository alias": {addons("    charts: [{name: a, chart: b/a, repo: 'https://example.com', version: 1.0.0}]\n"),
-			[]string{`10: spec.addons.charts[0].chart: must be a plain chart name when repo is set`}},
+			[]string{`10: spec.addons.charts[0].chart: must be a chart name without "/" or ":" when repo is set, got "b/a"`}},
 		"version of a local chart": {addons("    charts: [{name: a, chart: a, version: 1.0.0}]\n"),
 			[]string{`10: spec.addons.charts[0].version: can be used only with "repo" or with an untagged oci:// chart`}},
 		"two levels": {addons("    charts: [{name: a, chart: a, podSecurity: baseline}, {name: b, chart: b, podSecurity: privileged}]\n"),

@@ -83,13 +83,13 @@ func (v *validator) addOverlap(a, b addressRange) {
 	v.add(b.path, fmt.Sprintf("%s overlaps %s", b.Prefix, v.nameRange(a)), "choose ranges that do not overlap")
 }
 
-// nameRange names a range in a message: 10.96.0.0/16 of spec.network.serviceCIDR (the default).
+// nameRange names a range in a message: spec.network.serviceCIDR (10.96.0.0/16 by default).
 func (v *validator) nameRange(r addressRange) string {
-	text := fmt.Sprintf("%s of %s", r.Prefix, v.where(r.path))
+	text := r.Prefix.String()
 	if !v.isSet(r.path) {
-		text += " (the default)"
+		text += " by default"
 	}
-	return text
+	return fmt.Sprintf("%s (%s)", v.where(r.path), text)
 }
 
 // checkFamilies refuses a mix of IPv4 and IPv6 in ranges and cluster addresses.

@@ -35,7 +35,7 @@ func (v *validator) checkEtcdHosts() {
 	}
 	for _, cloud := range provider.names() {
 		if machines := at("provider", cloud, "etcd"); v.isSet(machines) && !v.isSet(replicas) {
-			v.add(machines, "requires dedicated etcd hosts", "set spec.etcd.replicas, or remove this field")
+			v.add(machines, "requires dedicated etcd hosts", "set spec.etcd.replicas to create them, or remove this field")
 		}
 	}
 	v.checkExternalEtcd(path)

@@ -27,7 +27,7 @@ func TestWhereEtcdRuns(t *testing.T) {
 		"listed in a cloud": {aws("") + "  etcd: {hosts: [{name: e, address: 192.0.2.9}]}\n",
 			[]string{"11: spec.etcd.hosts: is supported only with the ssh provider; set spec.etcd.replicas instead"}},
 		"machines for none": {aws(", etcd: {instanceType: m6i.xlarge}"),
-			[]string{"10: spec.provider.aws.etcd: requires dedicated etcd hosts; set spec.etcd.replicas, or remove this field"}},
+			[]string{"10: spec.provider.aws.etcd: requires dedicated etcd hosts; set spec.etcd.replicas to create them, or remove this field"}},
 		"a pool of their name": {strings.Replace(aws(""), "name: default", "name: etcd", 1) + "  etcd: {replicas: 1}\n",
 			[]string{"7: spec.workers[0].name: the name \"etcd\" is reserved for etcd hosts; choose another name"}},
 		"external": {local(externalEtcd), nil},

@@ -219,7 +219,7 @@ func (v *validator) checkLabelsOfGCP(path *field.Path, tags map[string]string) {
 	v.checkTags(path, tags)
 	const most = 64 - 1 // every resource has the cluster's label
 	if len(tags) > most {
-		v.add(path, fmt.Sprintf("must have at most %d labels, has %d", most, len(tags)), "")
+		v.add(path, fmt.Sprintf("must have at most %d entries, has %d", most, len(tags)), "")
 	}
 	key, value := regexp.MustCompile(`^[a-z][-_a-z0-9]{0,62}$`), regexp.MustCompile(`^[-_a-z0-9]{0,63}$`)
 	for k, text := range tags {

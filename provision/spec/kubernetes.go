@@ -86,7 +86,7 @@ func (v *validator) checkArguments() {
 	v.checkArgs(at("etcd", "args"), EtcdMember, v.c.Spec.Etcd.Args)
 	every := v.c.Spec.Etcd.BackupEvery
 	if d := v.c.BackupEvery(); every != never && (d < minBackup || d > maxBackup) {
-		v.add(at("etcd", "backupEvery"), fmt.Sprintf("must be \"never\" or a duration from 1m to 24h, got %q", every), "")
+		v.add(at("etcd", "backupEvery"), fmt.Sprintf("must be \"never\" or a duration from 1m to 24h (units: h, m, s), got %q", every), "")
 	}
 	life := v.c.Spec.PKI.CertificateValidityPeriod
 	if d, err := time.ParseDuration(life); err != nil || d < minValidity || d > maxValidity {

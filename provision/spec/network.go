@@ -109,8 +109,8 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: nodeMask must be at most %d", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
-		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges: kube-controller-manager supports at most %d", mask, pods, 1<<maxNodeBits),
-			remedy.Textf("set nodeMask to %d or lower, for fewer and larger ranges", pods.Bits()+maxNodeBits))
+		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into more than %d per-node ranges, the limit of kube-controller-manager", mask, pods, 1<<maxNodeBits),
+			remedy.Textf("set nodeMask to %d or lower", pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
@@ -323,8 +323,10 @@ func checkAddress(a netip.Addr) error {
 		return remedy.With(fmt.Errorf("the IPv6 zone %%%s is not valid on other hosts", a.Zone()), "write the address without it")
 	case a.Is4In6():
 		return fmt.Errorf("must be written as the plain IPv4 address %s, got %s", a.Unmap(), a)
-	case a.IsUnspecified(), a.IsMulticast():
-		return fmt.Errorf("%s is an unspecified or multicast address, not a host address", a)
+	case a.IsUnspecified():
+		return fmt.Errorf("%s is a wildcard address, not a host address", a)
+	case a.IsMulticast():
+		return fmt.Errorf("%s is a multicast address, not a host address", a)
 	}
 	return nil
 }

@@ -171,7 +171,7 @@ func TestDefaultSubnetStepsAwayFromOtherRanges(t *testing.T) {
 		}
 	}
 	got := problemsOf(t, local("  network: {podCIDR: 10.89.0.0/16}\n"))
-	want := []string{"9: spec.network.podCIDR: 10.89.0.0/16 overlaps 10.89.188.0/24 of spec.provider.local.subnet (the default); choose ranges that do not overlap"}
+	want := []string{"9: spec.network.podCIDR: 10.89.0.0/16 overlaps spec.provider.local.subnet (10.89.188.0/24 by default); choose ranges that do not overlap"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

@@ -80,7 +80,7 @@ func TestSettingsOfTheVirtualIP(t *testing.T) {
 	} {
 		expectProblem(t, ssh("name: a, address: 192.0.2.1")+"    virtualIP: "+ip+"\n", want)
 	}
-	for ip, want := range map[string]string{"10.89.7.2": "", "10.89.7.1": "in use by", "10.89.7.255": "not a usable address", "10.89.8.2": "not a usable address"} {
+	for ip, want := range map[string]string{"10.89.7.2": "", "10.89.7.1": "in use by", "10.89.7.255": "broadcast address", "10.89.8.2": "is outside"} {
 		expectProblem(t, strings.NewReplacer("local: {}", "local: {subnet: 10.89.7.0/24}", "{replicas: 1}", "{replicas: 1, virtualIP: "+ip+"}").Replace(local("")), want)
 	}
 	for _, cloud := range []string{"aws", "gcp"} {

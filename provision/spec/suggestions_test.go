@@ -51,7 +51,7 @@ func TestSuggestionsHelp(t *testing.T) {
 		{"local", version, version + "  etcd: {args: {quota-backend-bytes: 4294967296}}\n", "set spec.etcd.quota",
 			version + "  etcd: {quota: 4Gi}\n"},
 		{"vsphere", cluster, "", "specify where the VMs run", cluster},
-		{"vsphere", "192.0.2.1\n", "192.0.2.65\n", "exclude the gateway from hostCIDR", "192.0.2.1\n"},
+		{"vsphere", "192.0.2.1\n", "192.0.2.65\n", "set hostCIDR to a range that does not contain the gateway", "192.0.2.1\n"},
 	} {
 		good := string(spec.Example(c.provider))
 		if strings.Count(good, c.good) != 1 {

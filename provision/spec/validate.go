@@ -306,8 +306,13 @@ func ParseAgeRecipient(text string) (age.Recipient, error) {
 func (v *validator) checkAuthorities() {
 	all := v.c.Spec.PKI.Authorities
 	for i, a := range []*Authority{all.Cluster, all.Etcd, all.FrontProxy} {
-		if a != nil && (a.KeyPath == "") == (len(a.SignCommand) == 0) {
-			v.add(at("pki", "authorities", []string{"cluster", "etcd", "frontProxy"}[i]), "requires exactly one private key source", "write keyPath or signCommand")
+		path := at("pki", "authorities", []string{"cluster", "etcd", "frontProxy"}[i])
+		switch {
+		case a == nil:
+		case a.KeyPath == "" && len(a.SignCommand) == 0:
+			v.add(path, "has no private key", "set keyPath or signCommand")
+		case a.KeyPath != "" && len(a.SignCommand) > 0:
+			v.add(path, "has both keyPath and signCommand", "remove one of them")
 		}
 	}
 }

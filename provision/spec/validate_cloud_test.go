@@ -66,7 +66,7 @@ func TestAWS(t *testing.T) {
 			[]string{"10: spec.provider.aws.controlPlane.etcdDisk.iops: must be between 3000 and 10000 for this gp3 disk, got 16001: the limits depend on sizeGiB"}},
 		"small network": {aws(", network: {cidr: 10.0.0.0/24}"), []string{"10: spec.provider.aws.network.cidr: must be an IPv4 range between /16 and /20, got 10.0.0.0/24"}},
 		"network over the pods": {aws(", network: {cidr: 10.244.0.0/16}"),
-			[]string{"10: spec.provider.aws.network.cidr: 10.244.0.0/16 overlaps 10.244.0.0/16 of spec.network.podCIDR (the default); choose ranges that do not overlap"}},
+			[]string{"10: spec.provider.aws.network.cidr: 10.244.0.0/16 overlaps spec.network.podCIDR (10.244.0.0/16 by default); choose ranges that do not overlap"}},
 		"ports of a pod network": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [udp/4789, tcp/4240-4245], sshFrom: ", 1) + "  network: {cni: none}\n", nil},
 		"ports that are none": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [ipip, tcp/9-8, udp/70000], sshFrom: ", 1) + "  network: {cni: none}\n", []string{
 			`10: spec.provider.aws.access.podNetworkPorts[0]: must be tcp/PORT or udp/PORT, where PORT is a number or a range, got "ipip"; use a value such as udp/4789`,
@@ -122,7 +122,7 @@ func TestVSphereAddresses(t *testing.T) {
 	text := string(spec.Example("vsphere"))
 	for name, tt := range map[string]struct{ old, new, want string }{
 		"hosts outside":    {"192.0.2.64/26", "198.51.100.64/26", "hostCIDR: 198.51.100.64/26 is not within the subnet 192.0.2.0/24"},
-		"gateway in hosts": {"192.0.2.1\n", "192.0.2.65\n", "gateway: 192.0.2.65 is in the hosts' range 192.0.2.64/26"},
+		"gateway in hosts": {"192.0.2.1\n", "192.0.2.65\n", "gateway: 192.0.2.65 is inside hostCIDR 192.0.2.64/26"},
 		"gateway outside":  {"192.0.2.1\n", "198.51.100.1\n", "gateway: must be an address in the subnet 192.0.2.0/24"},
 		"no place":         {"      cluster: cluster-1\n", "", "requires the field \"cluster\" or \"resourcePool\""},
 		"no place for the rule": {"      cluster: cluster-1\n", "      resourcePool: kubernetes\n",

@@ -35,7 +35,11 @@ func (v *validator) checkVirtualIP() {
 	}
 	for _, r := range v.ranges() {
 		if r.forHosts && !IsHostAddress(r.Prefix, ip) {
-			v.add(path, fmt.Sprintf("%s is not a usable address in the range %s", ip, v.nameRange(r)), "")
+			problem := "is outside"
+			if r.Contains(ip) {
+				problem = "is the network or broadcast address of"
+			}
+			v.add(path, fmt.Sprintf("%s %s %s", ip, problem, v.nameRange(r)), "")
 		}
 	}
 	for _, r := range v.occupied() {
@@ -73,7 +77,7 @@ func (v *validator) occupied() []addressRange {
 // user names what uses an occupied address. The gateway of local hosts has no field of its own.
 func (v *validator) user(path *field.Path) string {
 	if path.String() == at("provider", "local").String() {
-		return "the gateway of the local provider's subnet"
+		return "the local subnet's gateway"
 	}
 	return v.where(path)
 }

@@ -183,7 +183,7 @@ func (v *validator) checkVSphereAddresses(path *field.Path, a VSphereAddresses) 
 	if err != nil || !subnet.Contains(gateway) {
 		v.add(path.Child("gateway"), fmt.Sprintf("must be an address in the subnet %s, got %q", subnet, a.Gateway), "")
 	} else if hosts, err := netip.ParsePrefix(a.HostCIDR); err == nil && hosts.Contains(gateway) {
-		v.add(path.Child("gateway"), fmt.Sprintf("%s is in the hosts' range %s", gateway, hosts), "exclude the gateway from hostCIDR")
+		v.add(path.Child("gateway"), fmt.Sprintf("%s is inside hostCIDR %s", gateway, hosts), "set hostCIDR to a range that does not contain the gateway")
 	}
 	for i, text := range a.Nameservers {
 		if _, err := netip.ParseAddr(text); err != nil {

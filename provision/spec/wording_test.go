@@ -7,7 +7,7 @@ import (
 
 func TestTheGatewayOfLocalHostsIsNamed(t *testing.T) {
 	text := strings.Replace(local("  addons: {loadBalancer: {addresses: [10.89.7.1]}}\n"), "local: {}", "local: {subnet: 10.89.7.0/24}", 1)
-	if got := strings.Join(problemsOf(t, text), "\n"); !strings.Contains(got, "10.89.7.1 overlaps the gateway of the local provider's subnet") {
+	if got := strings.Join(problemsOf(t, text), "\n"); !strings.Contains(got, "10.89.7.1 overlaps the local subnet's gateway") {
 		t.Errorf("problems: %s", got)
 	}
 }

@@ -30,7 +30,7 @@ func newBundleCommand(s Streams) *cobra.Command {
 		Long: "A bundle contains the binaries and images for one Kubernetes version and architecture. It is built\n" +
 			"from pinned Go modules. Building requires Go and, for runc, a C compiler and libseccomp.",
 	}
-	cmd.PersistentFlags().StringVar(&o.dir, "bundle-dir", "", "bundle directory (default in $CLUSTERCTL_CACHE or the user cache)")
+	cmd.PersistentFlags().StringVar(&o.dir, "bundle-dir", "", "bundle directory (default $CLUSTERCTL_CACHE/bundles or the user cache)")
 	cmd.AddCommand(o.buildCommand(), o.verifyCommand(), o.listCommand(), o.diffCommand(),
 		o.pushCommand(), o.pullCommand(), o.exportCommand(), o.importCommand(), o.licensesCommand(), o.pulumiCommand())
 	return cmd

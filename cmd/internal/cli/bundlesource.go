@@ -50,11 +50,18 @@ func (o *clusterOptions) bundlesOf(c *spec.Cluster) func(kubernetes, arch string
 		}
 		fetched, why := o.fetchBundle(c, kubernetes, arch)
 		if why != nil {
-			return nil, errors.Join(why, err) // still one that is missing, where it was
+			return nil, &fetchError{cause: why, missing: err}
 		}
 		return fetched, nil
 	}
 }
+
+// fetchError reports only why a fetch failed. It also matches *bundle.NotBuiltError if this machine lacks the bundle.
+type fetchError struct{ cause, missing error }
+
+func (e *fetchError) Error() string      { return e.cause.Error() }
+func (e *fetchError) Unwrap() error      { return e.cause }
+func (e *fetchError) As(target any) bool { return errors.As(e.missing, target) }
 
 // allowRecordedBundle lets a command that installs nothing compare hosts with the digests in the state if this machine
 // lacks the bundle.

@@ -72,7 +72,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			}
 			cluster := slices.Contains(r.Materials, pki.Material(pki.ClusterCA))
 			if drop && !tokens && !cluster {
-				return usagef("--drop-previous requires --service-account-key or --ca cluster; other rotations drop the previous key automatically")
+				return usagef("--drop-previous works only with --ca=cluster or --service-account-key; other rotations drop the previous key automatically")
 			}
 			if pods && !cluster {
 				return usagef("--restart-pods requires --ca cluster")
@@ -100,7 +100,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().Lookup("before").DefValue = "" // hides "(default 0s)"
 	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")
 	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until you pass --drop-previous")
-	cmd.Flags().BoolVar(&drop, "drop-previous", false, "stop trusting the previous service account key or cluster CA")
+	cmd.Flags().BoolVar(&drop, "drop-previous", false, "stop trusting the previous key (with --service-account-key) or the previous CA (with --ca=cluster)")
 	cmd.Flags().BoolVar(&atOnce, "immediate", false, "with --drop-previous, drop the key even if tokens signed with it may still be in use")
 	cmd.Flags().BoolVar(&pods, "restart-pods", false, "with --ca cluster, restart pods that started before the new CA was distributed")
 	cmd.Flags().BoolVar(&back, "rollback", false, "roll back an unfinished CA or key rotation")

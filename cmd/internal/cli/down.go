@@ -20,7 +20,7 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 		Short: "Delete a cluster, its data and its state",
 		Long: "Lists what will be deleted and prompts for the cluster name. Then deletes, in this order:\n\n" +
 			"  1. In a cloud, the cluster's load balancers and volumes.\n" +
-			"  2. The hosts that clusterctl created. Hosts that you supplied only lose what clusterctl installed.\n" +
+			"  2. The hosts that clusterctl created. On your own hosts, just what clusterctl installed.\n" +
 			"  3. The cluster's keys and certificates.\n\n" +
 			"Any leftover resources are listed. To resume after an interruption, run the same command again." + severalUsage,
 		Example: "  clusterctl down cluster.yaml\n" +

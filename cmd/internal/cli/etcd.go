@@ -92,7 +92,7 @@ func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 			"last. A member is unavailable during defragmentation, so the other members must be healthy.\n\n" +
 			"If etcd has a NOSPACE alarm, also compacts its history and clears the alarm. While that alarm\n" +
 			"is active, the command needs only a quorum of members.",
-		Example: "  clusterctl etcd status cluster.yaml     # SIZE and IN USE\n  clusterctl etcd defrag cluster.yaml",
+		Example: "  clusterctl etcd status cluster.yaml     # SIZE minus IN USE is the reclaimable space\n  clusterctl etcd defrag cluster.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
@@ -116,7 +116,8 @@ func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 
 // addKeepFlag is for what deletes backups.
 func addKeepFlag(cmd *cobra.Command, keep *model.Duration) {
-	cmd.Flags().Var(keep, "keep", "when pruning, keep all snapshots taken within this duration, such as 2d")
+	cmd.Flags().Var(keep, "keep", "when pruning, also keep every snapshot newer than this duration, such as 2d")
+	cmd.Flags().Lookup("keep").DefValue = "" // hides "(default 0s)"
 }
 
 func newEtcdBackupsCommand(o *clusterOptions) *cobra.Command {
@@ -197,9 +198,9 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 		Short: "Restore etcd from a snapshot",
 		Long: "Restores etcd after quorum loss, data loss or an accidental deletion. All changes since the snapshot\n" +
 			"are lost, and the API is briefly unavailable. Pods that exist in the snapshot keep running.\n\n" +
-			"Replace permanently lost control-plane hosts in the spec first. Each etcd host verifies the snapshot\n" +
-			"before anything is stopped, and keeps its previous data directory. To resume after an interruption,\n" +
-			"run the same command again.\n\n" +
+			"If a control-plane host is permanently lost, first edit the spec to list its replacement.\n\n" +
+			"Each etcd host verifies the snapshot before anything is stopped, and keeps its previous data\n" +
+			"directory. To resume after an interruption, run the same command again.\n\n" +
 			"Sources for --from:\n" +
 			"  FILE          a snapshot file\n" +
 			"  latest        the newest snapshot on this machine\n" +
@@ -219,7 +220,7 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&from, "from", "", "`source` to restore from: FILE, latest, HOST:latest, s3://latest or members")
+	cmd.Flags().StringVar(&from, "from", "", "snapshot file or other `source` to restore from (see the list of sources above)")
 	cmd.Flags().BoolVar(&database, "database", false, "treat the --from file as a copy of etcd's database file (member/snap/db), which has no checksum")
 	cmd.Flags().BoolVar(&verify, "verify-only", false, "test the restore in a temporary etcd without changing the cluster")
 	_ = cmd.MarkFlagRequired("from") // the error is for a flag that does not exist

@@ -308,6 +308,7 @@ func exitCodesHelp() string {
 	} {
 		fmt.Fprintf(&b, "  %-4d %s\n", c.code, c.meaning)
 	}
+	b.WriteString("\nWith multiple specs, the worst result sets the exit code. From worst to best: 130, 3, 1, 4, 5, 2, 0.\n")
 	return strings.TrimRight(b.String(), "\n")
 }
 

@@ -77,8 +77,7 @@ func specsIn(dir string) ([]string, error) {
 
 // severalUsage is the part of the help of commands that take several specs.
 const severalUsage = "\n\nMultiple specs or directories are processed in parallel and summarized in one table. The exit code\n" +
-	"is the most severe of all clusters: 130 (interrupted), then 3 (invalid spec), 1 (failure),\n" +
-	"4 (host unreachable), 5 (lock or state conflict), 2 (plan found changes) and 0 (success)."
+	"is that of the cluster with the worst result (see \"clusterctl --help\")."
 
 // work is what a command does for one spec.
 type work func(ctx context.Context, s *session) error

@@ -17,8 +17,8 @@ func newUnlockCommand(o *clusterOptions) *cobra.Command {
 		Long: "Shows who holds the cluster lock and releases it after confirmation. The run that held the lock\n" +
 			"stops before its next change.\n\n" +
 			"Locks are normally released automatically: immediately when the process exits, or after one minute\n" +
-			"if its machine stops responding. For a cloud cluster, this command also releases a Pulumi state lock\n" +
-			"left by another machine. It never releases the Pulumi lock of a running local process.",
+			"if its machine stops responding.\n\n" +
+			"For a cloud cluster, also releases the Pulumi state lock, unless a process on this machine holds it.",
 		Example: "  clusterctl unlock cluster.yaml\n  clusterctl unlock cluster.yaml --yes -o json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -34,7 +34,7 @@ func (o Output) RebootPlan(cluster string, p reboot.Plan) error {
 		MaxUnavailable int          `json:"maxUnavailable"`
 		Notes          []string     `json:"notes"`
 	}{schema, cluster, orEmpty(hosts), p.MaxUnavailable, orEmpty(p.Notes)}, func() string {
-		text := o.table([]string{"HOST", "ROLE", "STEPS", "NOTE"}, rows) + fmt.Sprintf("At most %s at a time.\n", plural(p.MaxUnavailable, "worker"))
+		text := o.table([]string{"HOST", "ROLE", "STEPS", "NOTE"}, rows) + fmt.Sprintf("At most %s will be rebooted at a time.\n", plural(p.MaxUnavailable, "worker"))
 		for _, note := range p.Notes {
 			text += o.message("note: ", note)
 		}

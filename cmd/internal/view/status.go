@@ -99,7 +99,7 @@ func unattended(until time.Time) string {
 	if until.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("Certificates renew automatically until %s. Run \"up\" before then, or they will expire.\n", until.UTC().Format(time.DateOnly))
+	return fmt.Sprintf("Certificates renew automatically until %s. Run \"up\" before then.\n", until.UTC().Format(time.DateOnly))
 }
 
 // complete replaces lists that are nil, for JSON, and makes times UTC.
@@ -148,11 +148,18 @@ func (o Output) statusText(s Status) string {
 		}
 	}
 	if len(s.Problems) == 0 {
-		b.WriteString("\n" + paint.green("No problems."))
-		if len(s.Warnings) > 0 || s.UnfinishedRun != "" {
-			b.WriteString(" " + paint.yellow("See the warnings above the tables."))
+		var others []string
+		if len(s.Warnings) > 0 {
+			others = append(others, plural(len(s.Warnings), "warning"))
 		}
-		b.WriteString("\n")
+		if s.UnfinishedRun != "" {
+			others = append(others, "an unfinished run")
+		}
+		summary := paint.green("No problems.")
+		if len(others) > 0 {
+			summary = paint.yellow("No problems other than " + strings.Join(others, " and ") + " (shown above).")
+		}
+		b.WriteString("\n" + summary + "\n")
 		return b.String()
 	}
 	b.WriteString("\n" + paint.bold("PROBLEMS") + "\n")

@@ -114,7 +114,8 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 		return nil, errors.New("only ECDSA and Ed25519 keys can sign bundles, got an RSA key")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("expected an ECDSA or Ed25519 private key in unencrypted PKCS#8 format: %w", err)
+		return nil, remedy.With(errors.New("the file is not a PKCS#8 private key (OpenSSH keys are not supported)"),
+			"generate a signing key: openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bundle.key")
 	}
 	switch key := key.(type) {
 	case *ecdsa.PrivateKey:
@@ -122,7 +123,7 @@ func ParsePrivateKey(text []byte) (crypto.Signer, error) {
 	case ed25519.PrivateKey:
 		return key, nil
 	}
-	return nil, fmt.Errorf("only ECDSA and Ed25519 keys can sign bundles, got %T", key)
+	return nil, errors.New("only ECDSA and Ed25519 keys can sign bundles")
 }
 
 // ParsePublicKey reads the key that signatures are checked with, as PEM ("openssl pkey -pubout").

@@ -28,7 +28,13 @@ func share() error {
 			return err
 		}
 		if reflect.DeepEqual(apart, before) {
-			return fmt.Errorf("cannot set these library versions, because \"go mod tidy\" changes them back; a dependency probably needs newer ones; wanted versions by directory: %v", apart)
+			var errs []error
+			for _, dir := range slices.Sorted(maps.Keys(apart)) {
+				for _, library := range slices.Sorted(maps.Keys(apart[dir])) {
+					errs = append(errs, fmt.Errorf("cannot set %s to %s in %s, because \"go mod tidy\" reverts the change", library, apart[dir][library], dir))
+				}
+			}
+			return errors.Join(errs...)
 		}
 		before = apart
 		for _, dir := range slices.Sorted(maps.Keys(apart)) {

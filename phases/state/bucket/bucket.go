@@ -161,7 +161,7 @@ func code(err error) string { return minio.ToErrorResponse(err).Code }
 
 // explain says what was done where and what to do next.
 func (s *Store) explain(verb, name string, err error) error {
-	said := fmt.Errorf("%s %s at %s: %w", verb, s.String()+name, s.place.Endpoint, err)
+	said := fmt.Errorf("cannot %s %s at %s: %w", verb, s.String()+name, s.place.Endpoint, err)
 	switch code(err) {
 	case minio.NoSuchBucket:
 		return remedy.With(said, "create the bucket, or correct its name in the spec")

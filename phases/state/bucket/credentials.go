@@ -3,6 +3,7 @@ package bucket
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"sync"
@@ -36,6 +37,9 @@ func (c *sdkChain) RetrieveWithCredContext(*credentials.CredContext) (credential
 // Retrieve falls back to anonymous access only if nothing is configured and the machine has no role.
 func (c *sdkChain) Retrieve() (credentials.Value, error) {
 	cfg, err := c.load()
+	if missing, ok := errors.AsType[config.SharedConfigProfileNotExistError](err); ok {
+		return credentials.Value{}, fmt.Errorf("cannot find the AWS profile %q", missing.Profile)
+	}
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("cannot load the AWS configuration: %w", err)
 	}

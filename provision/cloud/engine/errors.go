@@ -37,7 +37,7 @@ type PluginError struct {
 }
 
 func (e *PluginError) Error() string {
-	return fmt.Sprintf("Pulumi has no plugin for this cloud, and could not download it: %s\n%s", e.Text,
+	return fmt.Sprintf("cannot download the Pulumi plugin that manages this cloud: %s\n%s", e.Text,
 		remedy.Textf("install the plugin (add --file ARCHIVE if this machine is offline): PULUMI_HOME=%s %s plugin install resource %s %s",
 			e.Home, e.CLI, e.Name, e.Version))
 }
@@ -131,7 +131,7 @@ func (e *Engine) explain(doing string, err error, problems []problem) error {
 	}
 	out := &FailedError{Doing: doing}
 	for _, p := range problems {
-		line := p.text
+		line := programWrapper.ReplaceAllString(p.text, "")
 		if p.urn != "" {
 			line = p.urn[strings.LastIndex(p.urn, "::")+2:] + ": " + line
 		}
@@ -139,6 +139,9 @@ func (e *Engine) explain(doing string, err error, problems []problem) error {
 	}
 	return out
 }
+
+// programWrapper matches what Pulumi puts in front of an error that the program returned.
+var programWrapper = regexp.MustCompile(`an unhandled error occurred: (1 error occurred:\s+\* )?`)
 
 // lineWith gives the first line of text that has a word in it, or the whole text.
 func lineWith(text, word string) string {

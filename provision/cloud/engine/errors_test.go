@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
 )
 
 // TestErrorsSayWhatIsWrong: the texts are those that Pulumi 3 and the clouds' plugins were seen to give.
@@ -21,11 +23,11 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 		"no passphrase": {err: "error: passphrase must be set with PULUMI_CONFIG_PASSPHRASE", want: "*engine.PassphraseError: "},
 		"no plugin": {
 			err:  "code: 1\nstderr: pulumi:providers:aws aws  error: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\n",
-			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and could not download it: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\ninstall the plugin (add --file ARCHIVE if this machine is offline): PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
+			want: "*engine.PluginError: cannot download the Pulumi plugin that manages this cloud: no resource plugin 'pulumi-resource-aws' found in the workspace at version v6.83.4 or on your $PATH\ninstall the plugin (add --file ARCHIVE if this machine is offline): PULUMI_HOME=/cache /cache/bin/pulumi plugin install resource aws v6.83.4",
 		},
 		"plugin not fetched": {
 			err: "code: 1", problems: []problem{{text: "Could not automatically download and install resource plugin 'pulumi-resource-gcp' at version v9.6.0, install the plugin using `pulumi plugin install resource gcp v9.6.0`: failed all 5 attempts"}},
-			want: "*engine.PluginError: Pulumi has no plugin for this cloud, and could not download it: Could not automatically download",
+			want: "*engine.PluginError: cannot download the Pulumi plugin that manages this cloud: Could not automatically download",
 		},
 		"credentials ran out": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::aws:ec2/vpc:Vpc::dev", text: "ExpiredToken: the security token included in the request is expired"}},
@@ -44,6 +46,10 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 			want: "*engine.FailedError: create cloud resources: dev: googleapi: Error 403",
 		},
 		"no credentials": {err: "stderr: error: missing google credentials: google: could not find default credentials.", want: "*engine.CredentialsError: "},
+		"a lookup failed": {
+			err: "code: 1", problems: []problem{{text: "an unhandled error occurred: 1 error occurred:\n\t* cannot look up template debian-12"}},
+			want: "*engine.FailedError: create cloud resources: cannot look up template debian-12",
+		},
 		"one thing": {
 			err: "code: 1", problems: []problem{{urn: "urn:pulumi:dev::clusterctl::aws:ec2/vpc:Vpc::dev", text: "VpcLimitExceeded"}},
 			want: "*engine.FailedError: create cloud resources: dev: VpcLimitExceeded",
@@ -65,6 +71,13 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", text, c.want)
 			}
 		})
+	}
+}
+
+func TestTakeOverNeedsAProviderInTheState(t *testing.T) {
+	_, err := New(Options{}).add(&apitype.DeploymentV3{}, nil)
+	if err == nil || !strings.HasSuffix(err.Error(), "; delete the leftover resources in the cloud console, and run the same command again") {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"github.com/pulumi/pulumi/sdk/v3/go/common/apitype"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/resource"
 	"github.com/pulumi/pulumi/sdk/v3/go/common/tokens"
+
+	"clusterctl/provision/remedy"
 )
 
 // TakeOver puts things that are in the cloud (their types, names and ids) into the state, so that Destroy
@@ -30,8 +32,10 @@ func (e *Engine) TakeOver(ctx context.Context, things []Thing) error {
 		return err
 	}
 	// The rest of what is known of them comes from the cloud; what is there no more leaves the state.
-	_, err = s.Refresh(ctx, optrefresh.Target(urns), optrefresh.SuppressOutputs(), optrefresh.SuppressProgress())
-	return interrupted(ctx, e.explain("cannot delete leftover cloud resources; Pulumi could not read them from the cloud", err, nil))
+	w := watch(nil)
+	_, err = s.Refresh(ctx, optrefresh.Target(urns), optrefresh.EventStreams(w.events), optrefresh.SuppressOutputs(), optrefresh.SuppressProgress())
+	_, problems := w.close()
+	return interrupted(ctx, e.explain("cannot look up leftover cloud resources", err, problems))
 }
 
 // add puts things into a state, and gives their URNs. They are where the cluster is, whatever the
@@ -44,7 +48,8 @@ func (e *Engine) add(d *apitype.DeploymentV3, things []Thing) (urns []string, er
 		}
 	}
 	if provider == "" {
-		return nil, errors.New("cannot delete leftover cloud resources: the cluster state does not record how to connect to their cloud")
+		return nil, remedy.With(errors.New("cannot delete the leftover cloud resources: the cluster state has no cloud provider settings"),
+			"delete the leftover resources in the cloud console, and run the same command again")
 	}
 	for _, t := range things {
 		urn := resource.NewURN(tokens.QName(e.o.Stack), project, "", tokens.Type(t.Type), t.Name)

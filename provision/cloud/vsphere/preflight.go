@@ -196,7 +196,7 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 			remedy.Text("install open-vm-tools in the template; if the tools are installed but the template has never been booted, set skipChecks: [guest-tools]")))
 	}
 	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
-		p.c.Note(fmt.Sprintf("new VMs might not be configured: cloud-init might read the vApp options of template %s instead of clusterctl's settings; %s", p.v.Template,
+		p.c.Note(fmt.Sprintf("template %s has vApp options, which can make cloud-init ignore clusterctl's settings on new VMs; %s", p.v.Template,
 			remedy.Text("disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list")))
 	}
 	p.checkDisks(object.VirtualDeviceList(vm.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil)))

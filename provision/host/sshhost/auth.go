@@ -16,6 +16,16 @@ import (
 	"clusterctl/provision/remedy"
 )
 
+// advisedError gives an error the remedy that remedyOf returns.
+type advisedError struct {
+	err  error
+	next remedy.Text
+}
+
+func (e *advisedError) Error() string       { return e.err.Error() }
+func (e *advisedError) Unwrap() error       { return e.err }
+func (e *advisedError) remedy() remedy.Text { return e.next }
+
 // loginError says that the server took none of the keys.
 type loginError struct {
 	user    string
@@ -28,7 +38,11 @@ func (e *loginError) Error() string {
 	if len(e.invalid) > 0 {
 		return fmt.Sprintf("login as %s refused: %s", e.user, strings.Join(e.invalid, "; "))
 	}
-	return fmt.Sprintf("login as %s refused (keys offered: %s): %v", e.user, strings.Join(e.offered, ", "), e.err)
+	if len(e.offered) == 1 {
+		return fmt.Sprintf("login as %s refused (key offered: %s)", e.user, e.offered[0])
+	}
+	// The cause can be that the server disconnected after too many keys.
+	return fmt.Sprintf("login as %s refused (keys offered: %s); %v", e.user, strings.Join(e.offered, ", "), e.err)
 }
 
 func (e *loginError) Unwrap() error { return e.err }
@@ -187,6 +201,9 @@ func (k *offeredKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm st
 	sig, err := sign(k.Signer, rand, data, algorithm)
 	if err != nil {
 		k.creds.err = fmt.Errorf("cannot sign the SSH login request with key %s: %w", name, err)
+		if _, fromFile := errors.AsType[*KeyError](err); !fromFile {
+			k.creds.err = &advisedError{err: k.creds.err, next: "unlock your SSH agent or security key and approve the login, or set keyPath to another key"}
+		}
 		return nil, err
 	}
 	k.creds.waitForServer()

@@ -161,8 +161,18 @@ func TestTokensKeyIsSignedByTheAgentHoweverLongTheTouchTakes(t *testing.T) {
 	o.LoginTimeout, k.touched = 100*time.Millisecond, time.Hour
 	wantUnreachable(t, hello(t, open(t, inv, o)),
 		"login as root timed out after ", "; run the command again, then touch your security key or answer the SSH prompt")
+	o.LoginTimeout, o.AgentSocket = time.Minute, serveAgent(t, refusingAgent{k})
+	wantUnreachable(t, hello(t, open(t, inv, o)),
+		"cannot sign the SSH login request", "; unlock your SSH agent or security key and approve the login, or set keyPath to another key")
 	o.AgentSocket = ""
 	wantUnreachable(t, hello(t, open(t, inv, o)), "is not available (no SSH agent is configured)", "ssh-add")
+}
+
+// refusingAgent lists its keys but does not sign.
+type refusingAgent struct{ agent.Agent }
+
+func (refusingAgent) Sign(ssh.PublicKey, []byte) (*ssh.Signature, error) {
+	return nil, errors.New("refused")
 }
 
 // TestAServerMayTakeItsTimeToLogIn: it has answered, so no firewall is in between and the host is up.

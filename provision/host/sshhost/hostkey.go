@@ -80,7 +80,7 @@ func (h *Host) hostKeyCheck(remote net.Addr) (*hostKeyCheck, error) {
 	}
 	db, err := knownhosts.NewDB(h.knownHostsFiles()...)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read known hosts: %w", err)
+		return nil, &advisedError{err: fmt.Errorf("cannot read known hosts: %w", err), next: "check the permissions and contents of that file on this machine"}
 	}
 	name := h.addr
 	if known := db.HostKeyAlgorithms(name); len(known) == 0 {
@@ -121,6 +121,12 @@ func (h *Host) knownHostsFile() string {
 // hostKeyError tells what is known and what was shown.
 func (h *Host) hostKeyError(err error, key ssh.PublicKey) error {
 	out := &HostKeyError{Host: h.name, Addr: h.addr, User: h.ssh.User, Way: proxyArgs(h.ssh), Shown: describe(key), File: h.knownHostsFile()}
+	if r, ok := errors.AsType[*xknownhosts.RevokedError](err); ok {
+		return &advisedError{
+			err:  fmt.Errorf("host key %s is marked as revoked in %s:%d", describe(key), r.Revoked.Filename, r.Revoked.Line),
+			next: "give the host a new SSH host key, and add the new key to known_hosts",
+		}
+	}
 	var ke *xknownhosts.KeyError
 	if !errors.As(err, &ke) {
 		return fmt.Errorf("cannot verify host key %s: %w", describe(key), err)

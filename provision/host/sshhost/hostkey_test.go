@@ -163,7 +163,14 @@ func TestRevokedHostKeyIsRefused(t *testing.T) {
 	s := hosttest.NewServer(t, hosttest.ServerOptions{})
 	name := knownhosts.Normalize(s.Addr().String())
 	file := known(t, line(name, s.HostKeys()[0]), "@revoked "+line("*", s.HostKeys()[0]))
-	wantUnreachable(t, hello(t, open(t, checked(t, s, file), sshhost.Options{})), "revoked")
+	wantUnreachable(t, hello(t, open(t, checked(t, s, file), sshhost.Options{})), "is marked as revoked in "+file+":2",
+		"; give the host a new SSH host key, and add the new key to known_hosts")
+}
+
+func TestDamagedKnownHostsFileHasItsOwnRemedy(t *testing.T) {
+	s := hosttest.NewServer(t, hosttest.ServerOptions{})
+	wantUnreachable(t, hello(t, open(t, checked(t, s, known(t, "damaged")), sshhost.Options{})), "cannot read known hosts",
+		"; check the permissions and contents of that file on this machine")
 }
 
 func TestInsecureIsExplicit(t *testing.T) {

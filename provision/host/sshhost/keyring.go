@@ -135,14 +135,14 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	}
 	if !isLocked {
 		return nil, &KeyError{Path: path, Reason: "unsupported or invalid key format (" + err.Error() + ")", Err: err,
-			Remedy: "keyPath must be an OpenSSH or PEM private key or a .pub file; if this is a hardware key, use its .pub file and an SSH agent"}
+			Remedy: "set keyPath to a private key in OpenSSH or PEM format; for a hardware key, use its .pub file and an SSH agent"}
 	}
 	if key := find(held, pub); key != nil {
 		return key, nil
 	}
 	if r.o.Passphrase == nil {
 		return nil, &KeyError{Path: path, Err: err,
-			Reason: "the key is encrypted, and neither a passphrase prompt nor an SSH agent can unlock it" + because(agentErr),
+			Reason: "the key is encrypted and needs an SSH agent" + because(agentErr),
 			Remedy: remedy.Textf("start ssh-agent and run: ssh-add '%s'", full)}
 	}
 	if pub == nil {

@@ -53,11 +53,11 @@ func checkFile(f host.File) error {
 	case strings.ContainsRune(f.Path, 0):
 		return errors.New("the path contains a NUL byte")
 	case f.Owner != "" && strings.ContainsAny(f.Owner, " \t\n\\"), strings.HasPrefix(f.Owner, "-"):
-		return fmt.Errorf("the owner %q is not in the form USER:GROUP", f.Owner)
+		return fmt.Errorf("internal error: invalid file owner %q", f.Owner)
 	case len(f.SHA256) != 64 || strings.Trim(f.SHA256, "0123456789abcdef") != "":
-		return fmt.Errorf("the expected checksum %q is not a valid SHA-256 (64 lowercase hexadecimal digits)", f.SHA256)
+		return fmt.Errorf("internal error: malformed SHA-256 checksum %q", f.SHA256)
 	case f.Size < 0 || f.Open == nil:
-		return errors.New("internal error: clusterctl did not prepare the content to upload")
+		return errors.New("internal error: no content to upload")
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (h *Host) put(ctx context.Context, files []host.File) error {
 		return err
 	}
 	if n, _ := strconv.Atoi(strings.TrimSpace(out.String())); n != len(files) {
-		return fmt.Errorf("%s: upload: only %d of %d files arrived", h.name, n, len(files))
+		return fmt.Errorf("%s: only %d of %d uploaded files arrived", h.name, n, len(files))
 	}
 	return nil
 }
@@ -111,13 +111,13 @@ func sendFiles(w io.Writer, files []host.File) error {
 func sendContent(w io.Writer, f host.File, buf []byte) error {
 	r, err := f.Open()
 	if err != nil {
-		return fmt.Errorf("cannot upload %s: cannot open the source file on the machine that runs clusterctl: %w", f.Path, err)
+		return fmt.Errorf("cannot upload %s from this machine: %w", f.Path, err)
 	}
 	defer func() { _ = r.Close() }() // only read
 	// One byte more than announced is asked for, to see a source that grew.
-	src := &sized{r: io.LimitReader(r, f.Size+1), left: f.Size, name: "the source file"}
+	src := &sized{r: io.LimitReader(r, f.Size+1), left: f.Size, name: "copy"}
 	if file, ok := r.(interface{ Name() string }); ok {
-		src.name = file.Name()
+		src.name = "file " + file.Name()
 	}
 	if _, err := io.CopyBuffer(struct{ io.Writer }{w}, src, buf); err != nil {
 		return fmt.Errorf("cannot upload %s: %w", f.Path, err)
@@ -134,8 +134,8 @@ type sized struct {
 
 // changed reports a source that no longer has its recorded size.
 func (s *sized) changed(how string) error {
-	return remedy.With(fmt.Errorf("%s on the machine that runs clusterctl is %s than expected and may be corrupt", s.name, how),
-		"replace the source file with an intact copy")
+	return remedy.With(fmt.Errorf("the local %s is %s than expected", s.name, how),
+		"replace the local file with an intact copy")
 }
 
 func (s *sized) Read(p []byte) (int, error) {
@@ -181,7 +181,7 @@ func putReason(kind, detail string, f host.File, said string) string {
 	case "short":
 		return fmt.Sprintf("only %s of %d bytes arrived; %s", detail, f.Size, sendAgain)
 	case "digest":
-		return fmt.Sprintf("the uploaded file has SHA-256 %s, expected %s; %s", detail, f.SHA256, sendAgain)
+		return fmt.Sprintf("checksum mismatch after the upload (SHA-256 %.12s, expected %.12s); %s", detail, f.SHA256, sendAgain)
 	case "directory":
 		return fmt.Sprintf("a directory exists at that path; %s", remedy.Text("move or delete the directory"))
 	case "mkdir":

@@ -49,7 +49,7 @@ func TestASourceOfAnotherSizeSaysWhatToReplace(t *testing.T) {
 	for _, off := range []int64{-1, 1} {
 		f := ownFile(t, filepath.Join(dir, "file"), 0o644, "content")
 		f.Size += off
-		if err := h.Put(t.Context(), f); err == nil || !strings.Contains(err.Error(), "; replace the source file with an intact copy") {
+		if err := h.Put(t.Context(), f); err == nil || !strings.Contains(err.Error(), "; replace the local file with an intact copy") {
 			t.Errorf("size off by %d: %v", off, err)
 		}
 	}

@@ -25,6 +25,9 @@ func (f file) write(content io.Reader) error {
 	if err := errors.Join(err, part.Chown(os.Geteuid(), os.Getegid()), part.Chmod(f.Mode), part.Sync(), part.Close()); err != nil {
 		return err
 	}
+	if size < f.Size {
+		return fmt.Errorf("the transfer is incomplete: received %d of %d bytes", size, f.Size)
+	}
 	if got := hex.EncodeToString(sum.Sum(nil)); size != f.Size || got != f.SHA256 {
 		return fmt.Errorf("checksum mismatch: received %d bytes with the digest %s, expected %d bytes with the digest %s", size, got, f.Size, f.SHA256)
 	}

@@ -62,7 +62,7 @@ func (h *health) serveReady(w http.ResponseWriter, _ *http.Request) {
 	case time.Since(h.applied) < staleAfter:
 		fmt.Fprintln(w, "the rules are up to date")
 	case h.applied.IsZero():
-		http.Error(w, fmt.Sprintf("the rules are not in place yet: %v", h.problem), http.StatusServiceUnavailable)
+		http.Error(w, fmt.Sprintf("NetworkPolicy rules have not been applied: %v", h.problem), http.StatusServiceUnavailable)
 	default:
 		text := fmt.Sprintf("cannot update the NetworkPolicy rules (last success at %s)", h.applied.Format(time.RFC3339))
 		if h.problem != nil {

@@ -28,7 +28,7 @@ const certificateEvery = 10 * time.Second
 func main() {
 	kubeconfig := flag.String("kubeconfig", "", "kubeconfig `file`")
 	node := flag.String("node-name", "", "`name` of this host's node")
-	ignore := flag.Bool("ignore", false, "stop enforcing NetworkPolicies and remove their nftables rules; if --guard is set, pods stay blocked from the cloud metadata server")
+	ignore := flag.Bool("ignore", false, "stop enforcing NetworkPolicies and remove their nftables rules (does not affect -guard)")
 	guard := flag.String("guard", "", "block TCP connections from pods to the cloud metadata server at this `address`, except on port 53 (DNS)")
 	healthz := flag.String("healthz-address", "", "`address` of /readyz and /metrics, such as 127.0.0.1:10242 (default: disabled)")
 	showVersion := flag.Bool("version", false, "print the version and exit")

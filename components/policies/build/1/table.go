@@ -39,7 +39,7 @@ func (t *table) apply(ctx context.Context, want ruleset) error {
 func (t *table) change(ctx context.Context, want ruleset) error {
 	if t.have == nil {
 		if err := t.read(ctx); err != nil {
-			return fmt.Errorf("read the rules: %w", err)
+			return fmt.Errorf("cannot read from nftables: %w", err)
 		}
 	}
 	if want.chains[sourceHook] != nil {
@@ -52,7 +52,7 @@ func (t *table) change(ctx context.Context, want ruleset) error {
 	emptied := difference(tx, *t.have, want)
 	if tx.NumOperations() > 0 {
 		if err := t.nft.Run(ctx, tx); err != nil {
-			return fmt.Errorf("change the rules: %w", err)
+			return fmt.Errorf("cannot write to nftables: %w", err)
 		}
 	}
 	t.have, t.emptied = &want, append(t.emptied, emptied...)

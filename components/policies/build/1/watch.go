@@ -107,7 +107,7 @@ func (e *enforcer) run(ctx context.Context) {
 		initial := newRuleset(e.guarded)
 		initial.admitOnly(slices.Concat(slices.Collect(maps.Values(e.sandboxes.addresses()))...))
 		if err := e.table.apply(ctx, initial); err != nil {
-			klog.ErrorS(err, "Cannot install the initial nftables rules; NetworkPolicies are not enforced on this node until the next attempt, after syncing with the API server")
+			klog.ErrorS(err, "Cannot install the initial nftables rules, so NetworkPolicies are not enforced on this node yet; will retry")
 		}
 	}
 	var informers wait.Group

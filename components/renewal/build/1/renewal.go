@@ -53,7 +53,7 @@ func run(ctx context.Context, path string, now func() time.Time, log *slog.Logge
 	var errs []error
 	states := make([]state, len(c.Certificates))
 	for i, cert := range c.Certificates {
-		states[i] = cert.renew(ctx, now(), log)
+		states[i] = cert.renew(ctx, path, now(), log)
 		errs = append(errs, states[i].err)
 	}
 	return errors.Join(append(errs, report(c.Report, now(), states))...)
@@ -69,7 +69,7 @@ type state struct {
 // renew puts the certificate there whose time it is: also the one before it, when the clock was ahead and is right again.
 // A program that showed the former one and does not take the new one gets the former one back. What somebody else has put
 // there stays, and is an error: the store does not belong to it.
-func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger) state {
+func (c certificate) renew(ctx context.Context, configPath string, now time.Time, log *slog.Logger) state {
 	s := state{name: c.Name}
 	// The probe can take seconds, so it comes before the read. Otherwise a certificate that up writes meanwhile would be overwritten.
 	answered := shown(ctx, c.Address) != nil
@@ -81,7 +81,7 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 	pairs, present, due := make([]tls.Certificate, len(c.Turns)), -1, 0
 	for i, t := range c.Turns {
 		if pairs[i], err = tls.X509KeyPair([]byte(t.PEM), []byte(t.PEM)); err != nil {
-			s.err = fmt.Errorf("cannot renew the %s certificate, because the --config file contains a corrupt certificate or key; the certificate in use was not changed; to rewrite the file, run \"clusterctl up\"", c.Name) // the error may hold a part of a key
+			s.err = fmt.Errorf("cannot renew the %s certificate, because %s is corrupt; to rewrite the file, run \"clusterctl up\"", c.Name, configPath) // the error may hold a part of a key
 			return s
 		}
 		if t.PEM == string(former) {
@@ -93,7 +93,7 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 	}
 	if file, err := tls.X509KeyPair(former, former); err == nil {
 		if s.end = file.Leaf.NotAfter; present < 0 {
-			s.err = fmt.Errorf("cannot renew the %s certificate, because %s was changed and no longer matches the --config file; to resume automatic renewal, run \"clusterctl up\"", c.Name, c.Path)
+			s.err = fmt.Errorf("cannot renew the %s certificate, because %s contains an unexpected certificate; to resume automatic renewal, run \"clusterctl up\"", c.Name, c.Path)
 			return s
 		}
 	}
@@ -108,7 +108,7 @@ func (c certificate) renew(ctx context.Context, now time.Time, log *slog.Logger)
 		log.Info("Renewed the certificate", "name", c.Name, "until", pairs[due].Leaf.NotAfter)
 	}
 	if answered && !taken(ctx, c.Address, pairs[due].Certificate[0]) {
-		s.err = fmt.Errorf("%s: the component at %s did not load the certificate from %s", c.Name, c.Address, c.Path)
+		s.err = fmt.Errorf("the server at %s did not load the %s certificate from %s", c.Address, c.Name, c.Path)
 		if len(former) > 0 && due != present && now.Before(s.end) {
 			s.err = c.revert(former, next, s.err)
 		}

@@ -202,7 +202,7 @@ func TestWhatSomebodyElsePutThereStays(t *testing.T) {
 	h := newHost(t, "reloads")
 	h.certs = append(h.certs, issue(t, noon.Add(100*day)))
 	h.put(h.certs[3])
-	if in, report, err := h.run(noon.Add(181 * day)); in != 3 || err == nil || !strings.Contains(err.Error(), "no longer matches the --config file") || !strings.Contains(report, `{name="apiserver"} 1`) {
+	if in, report, err := h.run(noon.Add(181 * day)); in != 3 || err == nil || !strings.Contains(err.Error(), "contains an unexpected certificate") || !strings.Contains(report, `{name="apiserver"} 1`) {
 		t.Errorf("certificate %d, %v\n%s", in, err, report)
 	}
 }
