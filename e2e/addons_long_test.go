@@ -62,7 +62,7 @@ func auditorFindsNothing(t *testing.T, c *cluster) {
 	c.cli(t, "doctor", c.spec, "--cis").exits(t, 0)
 	c.sh(t, addonWorker, "chmod 644 /etc/kubernetes/kubelet.conf")
 	c.cli(t, "doctor", c.spec, "--cis").exits(t, 1).says(t, addonWorker+": /etc/kubernetes/kubelet.conf has mode 0644",
-		"check for drift: clusterctl plan "+c.spec)
+		"compare the cluster with the spec: clusterctl plan "+c.spec)
 	c.sh(t, addonWorker, "chmod 600 /etc/kubernetes/kubelet.conf")
 }
 

@@ -57,7 +57,7 @@ func backupIsRestored(t *testing.T, c *cluster) {
 	c.kubectl(t, "create", "configmap", "later", "--from-literal=a=1")
 	client := startClient(t, c.balancedClient(t, workers[0]), 50*time.Millisecond, 0)
 
-	c.cli(t, "etcd", "restore", c.spec, "--from", planes[0]+":latest", "--yes").exits(t, 0).says(t, "now lost: configmaps", "default/later")
+	c.cli(t, "etcd", "restore", c.spec, "--from", planes[0]+":latest", "--yes").exits(t, 0).says(t, "now lost; configmaps", "default/later")
 
 	t.Log(client.End()) // how long nobody could write
 	if got := c.kubectl(t, "--namespace", "shop", "get", "configmap", "prices", "--output", "jsonpath={.data.a}"); got != "1" {

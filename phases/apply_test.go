@@ -154,7 +154,7 @@ func TestAMissingClientCertificateHasARemedy(t *testing.T) {
 	c.Secrets = c.Secrets.Clone()
 	c.Secrets.Prune(nil)
 	_, err := engine.NewEnv(c, s.env.Hosts, phases.Up())
-	if err == nil || !strings.Contains(err.Error(), "; make sure that signCommand in spec.pki.authorities works, then issue the certificate: clusterctl up ") {
+	if err == nil || !strings.Contains(err.Error(), "; make sure that your external CA can sign (signCommand in spec.pki.authorities), then request the certificate: clusterctl up ") {
 		t.Errorf("error %v", err)
 	}
 	if _, _, err := s.env.EtcdOn("cp-1"); !errors.Is(err, engine.ErrNoEtcdCertificate) {
@@ -168,10 +168,10 @@ func TestApplyStopsAtTheFirstBadGateAndTouchesNothingElse(t *testing.T) {
 		planned := planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate("cp-2"), planes...), phase("y", nil, every...)}, running("x", planes...))
 		err := s.run(t.Context(), planned)
 		var late *health.Error
-		if !errors.As(err, &late) || late.Condition.Host != "cp-2" || !strings.HasPrefix(err.Error(), "phase \"x\": the rollout failed and was stopped; the automatic rollback did not repair cp-2\noriginal error: cp-2: timed out after 1s waiting for \"ready\"; reason: not ready") {
+		if !errors.As(err, &late) || late.Condition.Host != "cp-2" || !strings.HasPrefix(err.Error(), "phase \"x\": the rollout failed and was stopped\ncp-2: timed out after 1s waiting for \"ready\"; reason: not ready") {
 			t.Errorf("error %v", err)
 		}
-		if !strings.Contains(fmt.Sprint(err), "\ncp-2 fails with the same error after the rollback; look for the underlying cause: clusterctl doctor ") {
+		if !strings.Contains(fmt.Sprint(err), "\ncp-2 was rolled back, but the problem remains; find the cause: clusterctl doctor ") {
 			t.Errorf("error %v", err)
 		}
 	})

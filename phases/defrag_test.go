@@ -104,8 +104,8 @@ func TestAFullEtcdTakesWritesAgainWithoutAMember(t *testing.T) {
 		says                []string
 	}{
 		"all answer":  {"", "", "NOSPACE", []string{"compact", "cp-2", "cp-3", "cp-1"}, nil},
-		"one is dead": {"cp-3", "", "NOSPACE", []string{"compact", "cp-2", "cp-1"}, []string{"etcd was full and now accepts writes", "cp-3: the etcd member is unreachable"}},
-		"one fails":   {"", "cp-2", "NOSPACE", []string{"compact", "cp-3", "cp-1"}, []string{"etcd was full and now accepts writes", "cp-2: cannot defragment etcd: "}},
+		"one is dead": {"cp-3", "", "NOSPACE", []string{"compact", "cp-2", "cp-1"}, []string{"etcd accepts writes again", "cp-3: the etcd member is unreachable"}},
+		"one fails":   {"", "cp-2", "NOSPACE", []string{"compact", "cp-3", "cp-1"}, []string{"etcd accepts writes again", "cp-2: cannot defragment etcd: "}},
 		"not full":    {"cp-3", "", "", nil, []string{"cp-3: the etcd member is unreachable", "; recover the unreachable member first: clusterctl up spec.yaml"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -73,7 +73,7 @@ func TestNothingIsCopiedToAnExternalEtcd(t *testing.T) {
 		}
 	}
 	theirs.Identity, ours.Identity = ours.Identity, theirs.Identity
-	for c, do := range map[*cluster.Cluster]string{theirs: "remove spec.etcd.external, or create a new cluster", ours: "restore spec.etcd.external, or create a new cluster"} {
+	for c, do := range map[*cluster.Cluster]string{theirs: "remove spec.etcd.external, or create a new cluster", ours: "add spec.etcd.external back, or create a new cluster"} {
 		if refused := cluster.Refusals(c); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), do) {
 			t.Errorf("refused %+v, want %q", refused, do)
 		}
@@ -94,7 +94,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 		Reports: map[string]observe.Report{"cp-1": {}, "etcd-1": {}, "worker-1": {}},
 	})
 	refused := cluster.Refusals(c)
-	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "undo that spec change, then start etcd: clusterctl up spec.yaml; when etcd is running, redo the spec change and run \"up\" again") {
+	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "start etcd.service on this host, then retry; if etcd does not start, repair it with the previous spec: clusterctl up spec.yaml") {
 		t.Errorf("refused %+v", refused)
 	}
 }
@@ -169,7 +169,7 @@ func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
 	own := clusterOf(t, one, c.Secrets)
 	own.Identity = components.Identity{EtcdToken: own.Identity.EtcdToken, EtcdPrefix: prefix}
 	own.Learn(off)
-	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), "restore spec.etcd.external, or create a new cluster") {
+	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), "add spec.etcd.external back, or create a new cluster") {
 		t.Errorf("with etcd of its own: refused %+v", refused)
 	}
 }

@@ -56,7 +56,7 @@ func TestHostPortsWhoseRulesWereFlushedAreNamed(t *testing.T) {
 				got++
 			}
 			if want == 1 && name == "worker-1" && (!strings.Contains(text, "traefik at 198.18.0.1:80: ") || !strings.HasSuffix(text,
-				"; restart traefik to restore its host port rules: clusterctl kubectl spec.yaml -- rollout restart -n kube-system daemonset/traefik")) {
+				"; restart traefik to reopen the port: clusterctl kubectl spec.yaml -- rollout restart -n kube-system daemonset/traefik")) {
 				t.Errorf("%s: %s", name, text)
 			}
 		}

@@ -273,7 +273,7 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 		}
 	}
 	for moved, want := range map[int]string{2: "", 3: "cp-1 (was https://192.0.2.11:2380), cp-2 (was https://192.0.2.12:2380), cp-3 (was https://192.0.2.13:2380); " +
-		"rebuild etcd from the members' current data: clusterctl etcd restore spec.yaml --from members; or restore one host's previous address, both on the host and in the spec"} {
+		"rebuild etcd from the members' current data: clusterctl etcd restore spec.yaml --from members; or change one host back to its previous address, both on the host and in the spec"} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 		nextRun(t, st, text, hold)
 		now := text

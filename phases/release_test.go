@@ -116,8 +116,8 @@ func TestReleaseIsNotStoppedByAWebhookThatDoesNotAnswer(t *testing.T) {
 				}
 				return true, nil, apierrors.NewInternalError(errors.New(`failed calling webhook "all.example.com": failed to call webhook: EOF`))
 			})
-			want := []string{`deleted MutatingWebhookConfiguration "policy" because its webhook all.example.com would block the teardown; ` + server +
-				" is unavailable: failed to call webhook: EOF"}
+			want := []string{`deleted MutatingWebhookConfiguration "policy" because its webhook all.example.com would block the teardown; the webhook's backend (` + server +
+				") is unavailable: failed to call webhook: EOF"}
 			if told, err := released(t, api); err != nil || !slices.Equal(told, want) {
 				t.Errorf("error %v, told %q, want %q", err, told, want)
 			}

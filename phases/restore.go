@@ -21,7 +21,7 @@ func Restore() []engine.Phase {
 		up[i].Waves = withoutWorkers(up[i].Waves)
 	}
 	return slices.Concat(up[at("os"):at("etcd")], []engine.Phase{
-		{Name: "backup", Doc: "restore the backup (copy it to the etcd hosts, stop the control plane and replace the etcd data)", Waves: backupWaves},
+		{Name: "backup", Doc: "stop the control plane and restore the etcd data from the backup", Waves: backupWaves},
 	}, up[at("etcd"):at("ready")+1])
 }
 

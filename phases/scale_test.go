@@ -482,7 +482,7 @@ func TestAddressesThatMembersHandOnAreFreeFirst(t *testing.T) {
 	shifted.run(at("12", "77"))
 	swapped, _ := w.clone().look(at("12", "11"))
 	err := finding.Verdict(cluster.Refusals(swapped))
-	if want := "; move cp-1 to an unused address, update the spec and run: clusterctl up spec.yaml; then move it to its final address"; err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := "; first, move cp-1 to an unused address, update the spec and run: clusterctl up spec.yaml; then move the members to their final addresses"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}
 	for _, text := range []string{at("99", "11"), at("12", "11")} { // as it says
@@ -577,7 +577,7 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on any other host where it is stopped, then retry; if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest; for other options, see docs/guides/disaster-recovery.md") {
+			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on every other host where it is stopped, then retry; if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest; for other options, see docs/guides/disaster-recovery.md") {
 				t.Errorf("refused %+v", r)
 			}
 		}

@@ -87,6 +87,11 @@ func TestAnAuthorityWhoseKeyNobodySees(t *testing.T) {
 			if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.Contains(err.Error(), "signCommand sh: exit status 3: no token") {
 				t.Errorf("a command that fails: %v", err)
 			}
+			s.Spec.PKI.Authorities.Cluster.SignCommand = []string{"sh", "-c", "echo wrong"}
+			if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.Contains(err.Error(),
+				"signCommand sh returned an invalid signature; make sure that the command signs with the private key of the certificate in certPath") {
+				t.Errorf("a wrong signature: %v", err)
+			}
 			s.Spec.PKI.Authorities.Cluster = nil
 			if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.Contains(err.Error(), "no signCommand is configured") {
 				t.Errorf("without the command: %v", err)

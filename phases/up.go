@@ -22,7 +22,7 @@ import (
 // screen. Nothing in it knows whether this is the first run.
 func Up() []engine.Phase {
 	return []engine.Phase{
-		{Name: "vacate", Doc: "remove hosts that are no longer in the spec and would block the update (etcd member down or address reused)", Waves: leaveWaves(cluster.Early)},
+		{Name: "vacate", Doc: "remove failed or replaced hosts that are no longer in the spec", Waves: leaveWaves(cluster.Early)},
 		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: osWaves},
 		{Name: "bundle", Doc: "install binaries", Waves: programWaves},
 		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},

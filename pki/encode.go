@@ -236,7 +236,7 @@ func (in storedSecrets) secrets() (*Secrets, error) {
 func (s *Secrets) readEncryption(in storedSecrets) (err error) {
 	read := func(in storedEncryption) (EncryptionKey, error) {
 		if in.Name == "" || in.Socket == "" && len(in.Key) != encryptionKeySize {
-			return EncryptionKey{}, errors.New("encryption key is missing or damaged")
+			return EncryptionKey{}, errors.New("the stored encryption key for Kubernetes Secrets is missing or damaged")
 		}
 		return EncryptionKey{Name: in.Name, Key: NewSecret(in.Key), Socket: in.Socket}, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"math/big"
 	"slices"
 	"time"
+	"unicode/utf8"
 )
 
 // Leaf is an issued certificate with its key.
@@ -94,6 +95,14 @@ func issue(r Request, ca CA, serial *big.Int, life time.Duration, now time.Time,
 	if ca.key == nil {
 		return Leaf{}, &RemoteError{ca.Name, errors.New("its private key is not in the cluster state, and no signCommand is configured for it in spec.pki.authorities")}
 	}
+	if !utf8.ValidString(r.CommonName) {
+		return Leaf{}, errors.New("the user name is not valid UTF-8")
+	}
+	for _, group := range r.Organization {
+		if !utf8.ValidString(group) {
+			return Leaf{}, fmt.Errorf("the group name %q is not valid UTF-8", group)
+		}
+	}
 	alg := r.Algorithm.orDefault()
 	key, err := alg.generate(rand)
 	if err != nil {
@@ -131,7 +140,7 @@ func issue(r Request, ca CA, serial *big.Int, life time.Duration, now time.Time,
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return Leaf{}, fmt.Errorf("cannot read the new certificate: %w", err)
+		return Leaf{}, fmt.Errorf("the certificate would be invalid: %w", err)
 	}
 	keyPEM, err := encodeKey(key)
 	if err != nil {

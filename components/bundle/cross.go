@@ -29,7 +29,7 @@ func emulator(goos, goarch string) (string, error) {
 			return path, nil
 		}
 	}
-	return "", remedy.With(fmt.Errorf("checking the versions of %s binaries requires %s", goarch, name), "install the emulator: apt-get install qemu-user")
+	return "", remedy.With(fmt.Errorf("cannot run %s binaries without %s", goarch, name), "install the emulator: apt-get install qemu-user")
 }
 
 // Runnable returns why this machine cannot run the bundle's binaries, or nil if it can. Verify then skips the version checks.

@@ -2,7 +2,6 @@ package bundle
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -66,8 +65,11 @@ func BuildPulumi(ctx context.Context, root, path string, progress func(Event)) e
 	cmd := exec.CommandContext(ctx, binary, "version")
 	cmd.Env = append(cmd.Environ(), "PULUMI_SKIP_UPDATE_CHECK=true", "PULUMI_HOME="+scratch)
 	out, err := cmd.Output()
-	if got := strings.TrimSpace(string(out)); err != nil || got != version {
-		return errors.Join(fmt.Errorf("the Pulumi CLI reports version %q, expected %s", got, version), err)
+	if err != nil {
+		return fmt.Errorf("cannot run the Pulumi CLI that was just built: %w", err)
+	}
+	if got := strings.TrimSpace(string(out)); got != version {
+		return fmt.Errorf("the Pulumi CLI reports version %q, expected %s", got, version)
 	}
 	if err := file.Sync(binary); err != nil {
 		return err

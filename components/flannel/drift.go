@@ -84,7 +84,7 @@ func (s *State) ownDrift(h inventory.Host, l lease) string {
 	case s.MAC == "":
 		return "the VXLAN device is missing"
 	case s.MAC != l.tunnel.MAC:
-		return fmt.Sprintf("the Node advertises VXLAN MAC address %s instead of %s", l.tunnel.MAC, s.MAC)
+		return fmt.Sprintf("the Node advertises MAC address %s, but the host's VXLAN device has %s", l.tunnel.MAC, s.MAC)
 	case !s.Partial && !slices.ContainsFunc(s.Addresses, func(p netip.Prefix) bool { return p.Addr() == l.subnet.Addr() }):
 		return "the VXLAN device is down or has lost its address"
 	}

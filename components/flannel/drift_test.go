@@ -53,7 +53,7 @@ func TestCompare(t *testing.T) {
 			n1: Drift{"flannel's subnet file does not have the Node's pod CIDR 10.244.7.0/24", "cni0 has address 10.244.1.1/24, but the Node's pod CIDR is 10.244.7.0/24"}},
 		"Node deleted": {api: func(n *corev1.Node) { *n = corev1.Node{} }, n2: Drift{Daemon: "the tunnel to n1 still exists although that Node was deleted"},
 			n1: Drift{"the Node has no flannel annotations", "stale routes or addresses from the Node's previous pod CIDR"}},
-		"device recreated":  {kernel: []string{":01", ":09"}, n1: Drift{Daemon: "the Node advertises VXLAN MAC address 02:00:00:00:00:01 instead of 02:00:00:00:00:09"}},
+		"device recreated":  {kernel: []string{":01", ":09"}, n1: Drift{Daemon: "the Node advertises MAC address 02:00:00:00:00:01, but the host's VXLAN device has 02:00:00:00:00:09"}},
 		"device down":       {kernel: []string{"[address]", "[none]"}, n1: Drift{Daemon: "the VXLAN device is down or has lost its address"}},
 		"routes flushed":    {kernel: []string{"[route]", "[none]"}, n1: Drift{Daemon: tunnelTo2}},
 		"neighbors flushed": {kernel: []string{"[neighbor]", "[none]"}, n1: Drift{Daemon: tunnelTo2}},

@@ -19,7 +19,7 @@ func TestWhatDeletesVolumesStaysForThoseOfOthers(t *testing.T) {
 	provisioner := resource.NoObject{Name: "Deployment.apps/kube-system/local-path-provisioner", Class: "local-path"}
 	for phase, says := range map[corev1.PersistentVolumePhase]string{
 		corev1.VolumeReleased: "",
-		corev1.VolumeBound:    "these PVCs still use volumes of this storage provisioner: shop/data; delete the PVCs first, or restore spec.addons.storage to its previous value",
+		corev1.VolumeBound:    "the storage provisioner is still needed by these PVCs: shop/data; delete the PVCs first, or restore spec.addons.storage to its previous value",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			api := &kube.Client{Interface: fake.NewClientset(&corev1.PersistentVolume{

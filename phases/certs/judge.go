@@ -266,8 +266,8 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 		switch {
 		case c.sha256 == wanted[c.path]:
 		case c.sha256 != "" && len(names) == asked[c.path]:
-			j.find("", checkCommon, finding.SeverityError, remedy.Textf("to see what \"up\" would change, run: clusterctl plan %s", j.Cluster.Spec.Path),
-				"%s does not have the expected content on any host", c.path)
+			j.find("", checkCommon, finding.SeverityError, remedy.Textf("review the changes before \"up\" overwrites this file: clusterctl plan %s", j.Cluster.Spec.Path),
+				"%s on the hosts does not match your spec and clusterctl's saved state", c.path)
 		default:
 			for _, name := range names {
 				text := "%s does not have the expected content"

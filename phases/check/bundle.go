@@ -137,7 +137,7 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	}
 	b, err := in.OpenBundle(in.Cluster.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
 	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || runtime.GOOS != "linux" {
-		why := "the check runs on your machine and needs that version's " + runtime.GOARCH + " bundle, which was not found"
+		why := "no " + in.Cluster.Spec.Spec.Kubernetes.Version + " bundle was found for your machine's architecture (" + runtime.GOARCH + ")"
 		if runtime.GOOS != "linux" {
 			why = "the check works only if clusterctl runs on Linux"
 		}

@@ -63,7 +63,7 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Po
 		for _, p := range pods {
 			f := finding.Finding{Host: node, Check: "budgets", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("pod %s/%s blocks the drain: %s", p.Namespace, p.Name, p.Why),
-				Remedy:  "relax the PodDisruptionBudget; if a controller such as Longhorn does that automatically, skip this check with spec.host.ignorePreflight: [budgets]"}
+				Remedy:  "relax the PodDisruptionBudget; if the budget is managed by a controller that relaxes it during drains (as Longhorn does), skip this check with spec.host.ignorePreflight: [budgets]"}
 			if p.Overlapping() {
 				f.Remedy = "change the selectors so that only one PodDisruptionBudget matches the pod"
 			}

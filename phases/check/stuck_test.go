@@ -35,7 +35,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		severity finding.Severity
 		says     string
 	}{
-		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if a controller such as Longhorn does that automatically, skip this check with spec.host.ignorePreflight: [budgets]"},
+		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if the budget is managed by a controller that relaxes it during drains (as Longhorn does), skip this check with spec.host.ignorePreflight: [budgets]"},
 		drain.Delete: {finding.SeverityWarning, "; the pod will be deleted after the drain timeout"},
 	} {
 		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})

@@ -18,13 +18,13 @@ func Checks() []Check {
 			Doc: "Every Node and etcd member of the running cluster is listed in the spec or in clusterctl's saved state.",
 			Run: plain(staleState)},
 		{Code: "spec",
-			Doc: "The spec is valid. Commands that apply the spec have their own validation and do not use this check.",
+			Doc: "The spec is valid. Only `doctor` reports this code. Commands such as `up` reject an invalid spec before the checks start.",
 			Run: plain(invalidSettings)},
 		{Code: "machine-changes", Blocks: always,
 			Doc: "The pending spec changes do not require recreating an existing VM or container.",
 			Run: plain(outdatedMachines)},
 		{Code: "topology", Blocks: always,
-			Doc: "The spec change keeps etcd's data and quorum intact. Host roles and network ranges stay the same.",
+			Doc: "A spec change must be safe to apply. For example, it must not put etcd's data or quorum at risk.",
 			Run: plain(func(_ context.Context, in Input) []finding.Finding { return cluster.Refusals(in.Cluster) })},
 		{Code: "removed-host-login", Blocks: always,
 			Doc: "clusterctl can log in to each host that is being removed, to clean it up. Powered-off hosts are exempt.",
@@ -62,12 +62,12 @@ func Checks() []Check {
 			Doc: "If the spec lowers the etcd quota, the new quota must be large enough for the current database.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return ShrunkQuota(ctx, in.Env, in.Planned) })},
 		{Code: "network-policies", Blocks: reconcile, Needs: apiResponds,
-			Doc: "If a run would start or stop enforcing existing NetworkPolicies, spec.network.networkPolicies must be set.",
+			Doc: "Fails if a spec change would turn NetworkPolicy enforcement on or off as a side effect. To pass, set spec.network.networkPolicies to `enforce` or `ignore`.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return TurnedPolicies(ctx, in.Env, in.Observed.Facts)
 			})},
 		{Code: "default-accounts", InPlan: changes, Needs: apiResponds,
-			Doc: "Before token automounting is disabled for a default ServiceAccount, no role should be bound to that account. New pods would lose the role's permissions.",
+			Doc: "Warns if a default ServiceAccount has role bindings, because `up` turns off token automounting for that account.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return NewlyTokenless(ctx, in.Env, in.Observed.Facts)
 			})},

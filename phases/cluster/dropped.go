@@ -37,7 +37,7 @@ func (c *Cluster) keptNetwork() []finding.Finding {
 	}
 	return []finding.Finding{finding.Refusal(
 		c.Spec.Path,
-		fmt.Sprintf("spec.network no longer enables %s, which running pods still depend on", strings.Join(units, ", ")),
+		fmt.Sprintf("the new spec.network would disable %s, but pods still depend on the current pod network", strings.Join(units, " and ")),
 		remedy.Textf("to keep the pods running, revert spec.network; to apply the change anyway, which terminates all pods, run on each node: %s && reboot; then run: clusterctl up %s", end, c.Spec.Path),
 	)}
 }

@@ -20,7 +20,7 @@ func Former(c *Cluster) (*release.Release, error) {
 	}
 	former, err := release.For(v)
 	if err != nil {
-		return nil, remedy.With(fmt.Errorf("cannot use spec.upgradePolicy.emulate to upgrade from %s, because this clusterctl does not support that version; you can upgrade without emulation, but then you cannot roll back", v), "set spec.upgradePolicy.emulate: false")
+		return nil, remedy.With(fmt.Errorf("spec.upgradePolicy.emulate requests rollback support, but this clusterctl cannot roll back to %s", v), "to continue without rollback support, set spec.upgradePolicy.emulate: false")
 	}
 	return &former, nil
 }

@@ -29,8 +29,12 @@ func Refusals(c *Cluster) []finding.Finding {
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
 	if _, circle := c.Moved(nil); len(circle) > 0 {
-		out = append(out, finding.Refusal(circle[0].Name, "another etcd member still uses this host's new address; members cannot swap addresses in one step",
-			remedy.Textf("move %s to an unused address, update the spec and run: clusterctl up %s; then move it to its final address", circle[0].Name, c.Spec.Path)))
+		var names []string
+		for _, h := range circle {
+			names = append(names, h.Name)
+		}
+		out = append(out, finding.Refusal(circle[0].Name, fmt.Sprintf("etcd members %s cannot swap addresses in one step", strings.Join(names, " and ")),
+			remedy.Textf("first, move %[1]s to an unused address, update the spec and run: clusterctl up %[2]s; then move the members to their final addresses, one run of \"up\" each, with %[1]s last", circle[0].Name, c.Spec.Path)))
 	}
 	out = append(out, c.unfounded()...)
 	out = append(out, c.HalfRestored()...)
@@ -66,7 +70,7 @@ func (c *Cluster) scattered() []finding.Finding {
 		moved = append(moved, h.Name+" (was "+url+")")
 	}
 	return []finding.Finding{finding.Refusal(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "), remedy.Textf(
-		"rebuild etcd from the members' current data: clusterctl etcd restore %s --from members; or restore one host's previous address, both on the host and in the spec", c.Spec.Path))}
+		"rebuild etcd from the members' current data: clusterctl etcd restore %s --from members; or change one host back to its previous address, both on the host and in the spec", c.Spec.Path))}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
@@ -161,7 +165,7 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from managed etcd to spec.etcd.external is not supported", "remove spec.etcd.external, or create a new cluster that uses the external etcd")}
 	}
 	if !own && !c.Inventory.ExternalEtcd {
-		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from an external etcd to managed etcd is not supported", "restore spec.etcd.external, or create a new cluster that uses managed etcd")}
+		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from an external etcd to managed etcd is not supported", "add spec.etcd.external back, or create a new cluster that uses managed etcd")}
 	}
 	var out []finding.Finding
 	if e := c.Spec.Spec.Etcd.External; e != nil {
@@ -175,8 +179,8 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 		}
 	}
 	for _, name := range c.elsewhere() {
-		out = append(out, finding.Refusal(name, "the spec moves etcd off this host, but the data cannot be copied because no etcd member is reachable", remedy.Textf(
-			"undo that spec change, then start etcd: clusterctl up %s; when etcd is running, redo the spec change and run \"up\" again", c.Spec.Path)))
+		out = append(out, finding.Refusal(name, "the spec no longer runs etcd on this host, but etcd is down, so its data cannot be moved", remedy.Textf(
+			"start etcd.service on this host, then retry; if etcd does not start, repair it with the previous spec: clusterctl up %s", c.Spec.Path)))
 	}
 	return out
 }
@@ -240,10 +244,10 @@ func (c *Cluster) regainQuorum() remedy.Text {
 		}
 	}
 	if 2*blank >= len(members) && blank < len(members) {
-		return remedy.Textf("start etcd.service on any other host where it is stopped, then retry; "+
+		return remedy.Textf("start etcd.service on every other host where it is stopped, then retry; "+
 			"if etcd still has no quorum, rebuild it from the remaining data: clusterctl etcd restore %s --from members; for other options, see docs/guides/disaster-recovery.md", c.Spec.Path)
 	}
-	return remedy.Textf("start etcd.service on any other host where it is stopped, then retry; "+
+	return remedy.Textf("start etcd.service on every other host where it is stopped, then retry; "+
 		"if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore %s --from %s"+
 		"; for other options, see docs/guides/disaster-recovery.md", c.Spec.Path, c.backup())
 }
@@ -273,5 +277,5 @@ func ReplaceArithmetic(c *Cluster, name string) string {
 	}
 	rest := c.Members.Without(m.ID)
 	added := append(rest, etcdapi.Entry{Name: name, Voter: true, Alive: true})
-	return fmt.Sprintf("%s; while %s is removed: %s; after it rejoins: %s", text, m.Title(), rest.Arithmetic(), added.Arithmetic())
+	return fmt.Sprintf("%s; while %s is removed: %s; after it rejoins: %s", text, name, rest.Arithmetic(), added.Arithmetic())
 }

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"clusterctl/provision/remedy"
 )
 
 // commandKey is a private key that a program signs with: nobody else sees it.
@@ -68,7 +70,8 @@ func (k commandKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]
 		err = fmt.Errorf("no response within %s", signTimeout)
 	}
 	if err == nil && !k.signed(digest, signature) {
-		err = errors.New("its signature does not match the CA certificate (certPath)")
+		return nil, remedy.With(fmt.Errorf("signCommand %s returned an invalid signature", k.command[0]),
+			"make sure that the command signs with the private key of the certificate in certPath")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("signCommand %s: %w", k.command[0], err)

@@ -59,7 +59,7 @@ func serves(field string, text []byte) error {
 		}
 		user := config.AuthInfos[used.AuthInfo]
 		if config.Clusters[used.Cluster].CertificateAuthority != "" || user != nil && user.ClientCertificate+user.ClientKey+user.TokenFile != "" {
-			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), "embed the files: kubectl config view --flatten")
+			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), "use a copy with the files embedded: kubectl config view --flatten --kubeconfig FILE > COPY")
 		}
 	}
 	return nil

@@ -97,7 +97,7 @@ func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event
 	if err := onMember(ctx, e, out[0].Member, etcdapi.Disarm); err != nil || len(failed) == 0 {
 		return out, err
 	}
-	return out, remedy.With(fmt.Errorf("etcd was full and now accepts writes, but some members were not defragmented; %w", errors.Join(failed...)),
+	return out, remedy.With(fmt.Errorf("some members were not defragmented, but etcd accepts writes again; %w", errors.Join(failed...)),
 		"replace any failed member: clusterctl replace %s HOST; then defragment again before etcd fills up", e.Cluster.Spec.Path)
 }
 
@@ -124,7 +124,7 @@ func leaderLast(a, b etcdapi.Health) int {
 
 // defragment returns the size of the member's database in bytes after it.
 func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.Sink) (size int64, err error) {
-	began, text := time.Now(), fmt.Sprintf("free %d MB of the %d MB etcd database", (m.Bytes-m.BytesInUse)/1e6, m.Bytes/1e6)
+	began, text := time.Now(), fmt.Sprintf("defragment the etcd database (%d MB of %d MB unused)", (m.Bytes-m.BytesInUse)/1e6, m.Bytes/1e6)
 	to.Emit(event.Event{Time: began, Kind: event.StepStart, Phase: "defrag", Host: m.Name, Text: text})
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: "defrag", Host: m.Name, Text: text, Took: time.Since(began), Err: err})

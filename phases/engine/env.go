@@ -65,7 +65,7 @@ func (e *Env) note(k resource.Key) {
 
 // IssueMissing is the remedy for a certificate that the state lacks because an external CA could not sign it.
 func IssueMissing(spec string) remedy.Text {
-	return remedy.Textf("make sure that signCommand in spec.pki.authorities works, then issue the certificate: clusterctl up %s", spec)
+	return remedy.Textf("make sure that your external CA can sign (signCommand in spec.pki.authorities), then request the certificate: clusterctl up %s", spec)
 }
 
 // NewEnv makes the hands for one run.

@@ -111,6 +111,7 @@ func (e *Env) keep(ctx context.Context, b plan.Batch, name string) error {
 func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause error, phase string, to event.Sink) error {
 	bad := broken(cause)
 	var outcomes []string
+	unrepaired := false
 	for _, name := range b.Hosts {
 		if !b.InterruptsOn(name) || e.Skipped(name) || ctx.Err() != nil {
 			continue
@@ -121,10 +122,10 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 		case slices.Contains(bad, name):
 			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
 				if repeats(cause, err) {
-					err = remedy.With(fmt.Errorf("%s fails with the same error after the rollback", name), "look for the underlying cause: clusterctl doctor %s", e.Cluster.Spec.Path)
+					err = remedy.With(fmt.Errorf("%s was rolled back, but the problem remains", name), "find the cause: clusterctl doctor %s", e.Cluster.Spec.Path)
 				}
 				err = &closedError{name, err}
-				outcomes = append(outcomes, "the automatic rollback did not repair "+name)
+				unrepaired = true
 			} else {
 				outcomes = append(outcomes, name+" was rolled back and is healthy again")
 			}
@@ -135,6 +136,9 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 	}
 	if len(outcomes) > 0 {
 		return fmt.Errorf("the rollout failed and was stopped; %s\noriginal error: %w", strings.Join(outcomes, "; "), cause)
+	}
+	if unrepaired {
+		return fmt.Errorf("the rollout failed and was stopped\n%w", cause)
 	}
 	return cause
 }
@@ -159,16 +163,16 @@ func joined(cause, more error) error {
 
 func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b plan.Batch, phase string, to event.Sink) (err error) {
 	name := h.Name()
-	to.Emit(event.Event{Time: time.Now(), Kind: event.StepStart, Phase: phase, Host: name, Text: "roll back to the previous configuration"})
+	to.Emit(event.Event{Time: time.Now(), Kind: event.StepStart, Phase: phase, Host: name, Text: "roll back the failed update"})
 	defer func() {
-		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: name, Text: "roll back to the previous configuration", Err: err})
+		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: name, Text: "roll back the failed update", Err: err})
 	}()
 	if err := apply.Revert(ctx, h, b.Steps[name]); err != nil {
-		return At(name, err)
+		return fmt.Errorf("the automatic rollback also failed: %w", At(name, err))
 	}
 	alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
 	if err := health.Wait(ctx, batchGates(e, w, alone), phase, to); err != nil {
-		return fmt.Errorf("error after the rollback: %w", At(name, err))
+		return fmt.Errorf("%s was rolled back, but is still unhealthy; %w", name, At(name, err))
 	}
 	return nil
 }

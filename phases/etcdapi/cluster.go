@@ -211,7 +211,7 @@ func (c *Cluster) change(ctx context.Context, made func(Members) bool, do reques
 		list, err := c.Agreed(ctx, readTimeout)
 		if err != nil {
 			if sent {
-				err = fmt.Errorf("%w; the request was already sent, so it might still take effect", err)
+				err = fmt.Errorf("etcd did not confirm the change, but might still apply it; %w", err)
 			}
 			errs, cause, unhealthy = append(errs, err), err, true
 			break
@@ -356,5 +356,9 @@ func (c *Cluster) Corrupt(ctx context.Context) ([]uint64, error) {
 		}
 		errs = append(errs, fmt.Errorf("request to etcd on %s failed: %w", end.Name, err))
 	}
-	return nil, fmt.Errorf("cannot list etcd alarms: %w", errors.Join(errs...))
+	err := errors.Join(errs...)
+	if len(errs) > 1 {
+		err = &attemptsError{cause: errs[0], all: err}
+	}
+	return nil, remedy.With(fmt.Errorf("cannot list etcd alarms: %w", err), "retry when all etcd members are healthy")
 }

@@ -24,7 +24,7 @@ type Entry struct {
 func (m Entry) Title() string {
 	name := m.Name
 	if name == "" {
-		name = "without a name"
+		name = "<unnamed>"
 	}
 	return fmt.Sprintf("%s (id %x, %s)", name, m.ID, m.PeerURL)
 }
@@ -120,10 +120,10 @@ func (l Members) MayRemove(id uint64) error {
 	}
 	rest := l.Without(id)
 	if len(rest.Voters()) == 0 {
-		return &QuorumError{fmt.Sprintf("%s is the last voting etcd member: removing it would destroy the cluster's data", l[i].Title())}
+		return &QuorumError{fmt.Sprintf("cannot remove %s, the last voting etcd member: the cluster's data would be lost", l[i].Name)}
 	}
 	if rest.Alive() < rest.Quorum() {
-		return &QuorumError{fmt.Sprintf("removing etcd member %s would break quorum: only %d of the other %d voting members are reachable, and quorum would need %d", l[i].Title(), rest.Alive(), len(rest.Voters()), rest.Quorum())}
+		return &QuorumError{fmt.Sprintf("removing etcd member %s would break quorum; %d of the other %d voting members are reachable, %d required", l[i].Title(), rest.Alive(), len(rest.Voters()), rest.Quorum())}
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (l Members) Twice(resolve func(name string) []string) error {
 		for _, a := range append(resolve(u.Hostname()), u.Hostname()) {
 			key := strings.ToLower(a) + ":" + u.Port()
 			if other, ok := owner[key]; ok && other.ID != m.ID {
-				return &QuorumError{fmt.Sprintf("duplicate address: etcd members %s and %s both use %s", other.Title(), m.Title(), key)}
+				return &QuorumError{fmt.Sprintf("duplicate address: two etcd members use %s; member %s; member %s", key, other.Title(), m.Title())}
 			}
 			owner[key] = m
 		}

@@ -51,10 +51,10 @@ func explainCloudController(ctx context.Context, e *engine.Env) string {
 	}
 	name, err := cloudLeader(ctx, e)
 	if apierrors.IsNotFound(err) || errors.Is(err, errNoCloudLeader) {
-		return cloudcontroller.AWSName + " should remove the taint, but has no active instance"
+		return cloudcontroller.AWSName + " should remove the taint, but has no elected leader"
 	}
 	if err != nil {
-		return fmt.Sprintf("%s should remove the taint; cannot read its log: %v", cloudcontroller.AWSName, err)
+		return fmt.Sprintf("%s should remove the taint; cannot read the controller's log: %v", cloudcontroller.AWSName, err)
 	}
 	return e.LastLines(name, cloudcontroller.AWSName)(ctx)
 }
@@ -80,5 +80,5 @@ func cloudLeader(ctx context.Context, e *engine.Env) (string, error) {
 	if holder == "" {
 		return "", errNoCloudLeader
 	}
-	return "", fmt.Errorf("its host %s is unreachable", holder)
+	return "", fmt.Errorf("the controller runs on %s, which is unreachable", holder)
 }

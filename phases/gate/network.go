@@ -78,8 +78,8 @@ func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]
 		for _, port := range entries[h.Name] {
 			to := netip.AddrPortFrom(h.Address, port)
 			if err := dataplane.Connect(ctx, handle, to); err != nil {
-				faults[i] = append(faults[i], remedy.With(fmt.Errorf("traefik at %s: %w", to, err),
-					"restart traefik to restore its host port rules: clusterctl kubectl %s -- rollout restart -n kube-system daemonset/traefik", e.Cluster.Spec.Path))
+				faults[i] = append(faults[i], remedy.With(fmt.Errorf("cannot connect to traefik at %s: %w", to, err),
+					"restart traefik to reopen the port: clusterctl kubectl %s -- rollout restart -n kube-system daemonset/traefik", e.Cluster.Spec.Path))
 			}
 		}
 		return nil
@@ -277,6 +277,10 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 			return fmt.Errorf("cannot test the connection from %s to %s; clusterctl cannot reach %s: %w", from, peerName(e, addr), from, err)
 		}
 		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", reachPatience)
+	}
+	if advised, ok := errors.AsType[*remedy.Error](err); ok && errors.Is(err, host.ErrForwarding) {
+		// sshd did not try to connect, so nothing is known about the port.
+		return &remedy.Error{Err: fmt.Errorf("%w on %s", host.ErrForwarding, from), Remedy: advised.Remedy}
 	}
 	return remedy.With(fmt.Errorf("%s is unreachable from %s: %w", addr, from, err), "open TCP port %s between the two hosts", addr[strings.LastIndex(addr, ":")+1:])
 }

@@ -94,9 +94,9 @@ func (h history) outdated(r resource.Release) string {
 	case last.Info.Status != common.StatusDeployed:
 		return fmt.Sprintf("revision %d has status %s", last.Version, last.Info.Status)
 	case !ours(last) && deployed == r.Chart:
-		return fmt.Sprintf("Helm revision %d was deployed outside clusterctl; take over the release and redeploy %s", last.Version, r.Chart)
+		return fmt.Sprintf("Helm revision %d was deployed outside clusterctl and will be replaced by a new revision of %s", last.Version, r.Chart)
 	case !ours(last):
-		return fmt.Sprintf("Helm revision %d was deployed outside clusterctl; take over the release and upgrade %s to %s", last.Version, deployed, r.Chart)
+		return fmt.Sprintf("Helm revision %d was deployed outside clusterctl and will be upgraded from %s to %s", last.Version, deployed, r.Chart)
 	case deployed != r.Chart:
 		return fmt.Sprintf("upgrade from %s to %s", deployed, r.Chart)
 	case last.Labels[chartLabel] != revisionLabels(r, 0)[chartLabel]:

@@ -82,7 +82,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	charts := &renderer{api: p.API, reader: p.reader(r), release: r}
 	c, err := charts.decide(ctx)
 	if failure, ok := errors.AsType[*ChartError](err); ok && p.mayRenderLater(charts, c) {
-		c.why += "; no preview until earlier steps have run: " + strings.TrimSpace(failure.Err.Error())
+		c.why += "; not previewed, because the chart may depend on earlier steps of this plan; Helm reported: " + strings.TrimSpace(failure.Err.Error())
 		c.target, r.Unrendered, p.blind = rendering{}, true, true
 	} else if err != nil {
 		return err

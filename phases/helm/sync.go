@@ -140,8 +140,8 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 	})
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase,
-			Text: fmt.Sprintf("cannot protect the %s label of %s from manual Helm upgrades", kube.MadeLabel, objects[i].Title()),
-			Err:  fmt.Errorf("%w; this is harmless unless you run \"helm upgrade\" yourself, which could drop the label and leave the object behind when you remove the chart", redact(r, errs[i]))})
+			Text: fmt.Sprintf("cannot update the ownership metadata of %s", objects[i].Title()),
+			Err:  fmt.Errorf("%w; this is harmless unless you also manage this release with the Helm CLI", redact(r, errs[i]))})
 	}
 }
 

@@ -110,8 +110,8 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 			if len(r.hookObjects[release.HookPreDelete])+len(r.hookObjects[release.HookPostDelete]) == 0 {
 				return err
 			}
-			return remedy.With(fmt.Errorf("the chart's delete hook probably failed; %w", err),
-				"to skip the hook, remove Helm's record of the release and retry: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
+			return remedy.With(fmt.Errorf("Helm could not uninstall the release or run its delete hook: %w", err),
+				"to delete the release's objects without the hook, run this command and retry: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
 		}
 	}
 	return in.API.Forget(ctx, gone.Name)

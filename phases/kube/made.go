@@ -257,7 +257,7 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 		return new(resource.Present("already gone, so only clusterctl's record of it is removed")), nil
 	case apierrors.IsServiceUnavailable(err) && !scheme.Scheme.IsGroupRegistered(kind.Group):
 		// An aggregated API may be down for good. That must not block the run that deletes its APIService.
-		return new(resource.Holding("it might hold data, which cannot be checked because " + cmp.Or(errors.Unwrap(err), err).Error())), nil
+		return new(resource.Holding("cannot check whether the " + kind.Kind + " holds data: " + cmp.Or(errors.Unwrap(err), err).Error())), nil
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 	"clusterctl/components/resource"
 )
 
-// Refuses begins the Detail of an object that the API would not take as it is wanted.
+// Refuses begins the Detail of an object that the API rejected in a dry run.
 const Refuses = "rejected by the API server: "
 
 // refusal is the fact of an object that is not there: why the API would not take it; nil: it would, or nobody can tell yet.
@@ -22,7 +22,7 @@ const Refuses = "rejected by the API server: "
 func (c *Client) refusal(ctx context.Context, m resource.Manifest, missing error, defined map[string]bool) *resource.Fact {
 	if meta.IsNoMatchError(missing) {
 		if kind := m.Object.GroupVersionKind().GroupKind().String(); !defined[kind] {
-			return &resource.Fact{Rejected: true, Detail: Refuses + "unknown kind " + kind}
+			return &resource.Fact{Rejected: true, Detail: "unknown kind " + kind + ", so this will fail unless its CRD is installed first"}
 		}
 		return nil
 	}

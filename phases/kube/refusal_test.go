@@ -35,7 +35,7 @@ func TestAPlanSaysWhatTheAPIWouldRefuse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := factOf(t, c, m); f.Detail != Refuses+"unknown kind Shop.example.com" {
+	if f := factOf(t, c, m); f.Detail != "unknown kind Shop.example.com, so this will fail unless its CRD is installed first" {
 		t.Errorf("fact %+v", f)
 	}
 	definition, err := resource.ManifestOf(object{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": object{"name": "shops"},

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -126,7 +125,7 @@ func (c *Client) ExtensionsTrust(ctx context.Context, clients, proxies []byte, n
 	if _, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Update(ctx, told, metav1.UpdateOptions{FieldManager: FieldManager}); err != nil {
 		return fmt.Errorf("cannot remove the previous CA from ConfigMap kube-system/%s: %w", extensionTrustName, err)
 	}
-	return errors.New("removed the previous CA, checking again")
+	return fmt.Errorf("ConfigMap kube-system/%s still contained the previous CA", extensionTrustName)
 }
 
 // readsTrust reports whether a pod is given the object, as all are that may ask the API.

@@ -76,7 +76,7 @@ func takeNext(ctx context.Context, h host.Host, who string, o Options) (*hold, e
 			return one, err
 		}
 		if !told {
-			o.Notice(h.Name(), fmt.Sprintf("the cluster lock is still held by process %d, which has disconnected; the lock expires within %s", locked.Holder.PID, o.Lease))
+			o.Notice(h.Name(), fmt.Sprintf("waiting for the cluster lock, which expires within %s; its holder, process %d, has disconnected", o.Lease, locked.Holder.PID))
 		}
 		select {
 		case <-ctx.Done():

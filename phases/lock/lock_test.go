@@ -275,7 +275,7 @@ func TestARunThatIsOverIsWaitedFor(t *testing.T) {
 	var told []string
 	o.Notice = func(host, text string) { told = append(told, host+" "+text) }
 	take(t, kim, o, p.from(t, "cp-1"))
-	if len(told) != 1 || !strings.Contains(told[0], "cp-1 the cluster lock is still held") {
+	if len(told) != 1 || !strings.Contains(told[0], "cp-1 waiting for the cluster lock") {
 		t.Errorf("told %q", told)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/event"
+	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
@@ -220,6 +221,9 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 		path, err := backup.Fetch(ctx, e, o.State, h, name)
 		if errors.Is(err, backup.ErrNoBackup) {
 			return remedy.With(remedy.Refuse("--from %s:%s: %v", from, name, err), "use a backup from another etcd host, or list other backups: clusterctl etcd backups %s", o.Spec.Path)
+		}
+		if _, unreachable := errors.AsType[*host.UnreachableError](err); unreachable {
+			return fmt.Errorf("cannot download the backup: %w", err)
 		}
 		if err != nil {
 			return remedy.With(err, "list the host's backups: clusterctl ssh %s %s --root -- ls %s", o.Spec.Path, from, etcd.BackupDir)

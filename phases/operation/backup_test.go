@@ -222,7 +222,7 @@ func TestWhatIsGoneAfterARestoreIsNamed(t *testing.T) {
 // TestAQuorumIsLostWhereNobodyKnowsALeader, and not where members are out of reach from here alone.
 func TestAQuorumIsLostWhereNobodyKnowsALeader(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
-	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members, 1 healthy, 2 could not be checked: etcd has a leader, so it still has quorum",
+	for _, want := range []string{"3 members, 0 healthy: the quorum is lost, so etcd rejects writes", "3 members, quorum is intact, but clusterctl could check only 1 of them",
 		"3 members, 2 healthy: no failure can be tolerated", "3 members, 3 healthy: to keep quorum, at most 1 may fail"} {
 		if got := quorum(list); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -255,7 +255,11 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 		}
 	}
 	differs := judgeDigests("dev.yaml", []digest{{"cp-1", 5, 1}, {"cp-2", 6, 2}, {"cp-3", 5, 3}})
-	if len(differs) != 1 || differs[0].Host != "cp-3" || differs[0].Remedy != "replace the member that differs from the majority: clusterctl replace dev.yaml HOST --force" {
+	if len(differs) != 1 || differs[0].Host != "cp-3" || differs[0].Remedy != "check the etcd logs on both hosts for corruption, then replace the damaged member: clusterctl replace dev.yaml HOST --force" {
+		t.Errorf("findings %+v", differs)
+	}
+	differs = judgeDigests("dev.yaml", []digest{{"cp-1", 5, 1}, {"cp-2", 5, 2}, {"cp-3", 5, 2}})
+	if len(differs) != 1 || differs[0].Host != "cp-1" || differs[0].Remedy != "replace this etcd member: clusterctl replace dev.yaml cp-1 --force" {
 		t.Errorf("findings %+v", differs)
 	}
 	if found := judgeMember("dev.yaml", etcdapi.Health{Name: cp, Bytes: 10, Quota: 100, SyncSeconds: 0.008, LeaderChanges: 1}, nil); len(found) > 0 {

@@ -173,7 +173,7 @@ func quorum(l etcdapi.Members) string {
 	case l.Lost():
 		return fmt.Sprintf("%s, %d healthy: the quorum is lost, so etcd rejects writes", members, alive)
 	case spare < 0:
-		return fmt.Sprintf("%s, %d healthy, %d could not be checked: etcd has a leader, so it still has quorum", members, alive, len(l.Voters())-alive)
+		return fmt.Sprintf("%s, quorum is intact, but clusterctl could check only %d of them", members, alive)
 	case spare == 0:
 		return fmt.Sprintf("%s, %d healthy: no failure can be tolerated", members, alive)
 	}
@@ -237,12 +237,26 @@ func digests(ctx context.Context, e *engine.Env, members []etcdapi.Health) []dig
 // judgeDigests finds a member that holds other data than another one with the same history. Those whose histories begin
 // elsewhere cannot be compared, and are left to etcd's own checks.
 func judgeDigests(spec string, seen []digest) []finding.Finding {
+	holders := map[digest][]string{}
+	for _, d := range seen {
+		data := digest{from: d.from, hash: d.hash}
+		holders[data] = append(holders[data], d.member)
+	}
+	for data, names := range holders {
+		for _, d := range seen {
+			if 2*len(names) > len(seen) && d.from == data.from && d.hash != data.hash {
+				return []finding.Finding{{Host: d.member, Check: "etcd-members", Severity: finding.SeverityError,
+					Message: fmt.Sprintf("the etcd data on %s differs from the majority (%s)", d.member, strings.Join(names, ", ")),
+					Remedy:  remedy.Textf("replace this etcd member: clusterctl replace %s %s --force", spec, d.member)}}
+			}
+		}
+	}
 	for i, a := range seen {
 		for _, b := range seen[:i] {
 			if a.from == b.from && a.hash != b.hash {
 				return []finding.Finding{{Host: a.member, Check: "etcd-members", Severity: finding.SeverityError,
-					Message: fmt.Sprintf("the member's data differs from the data on %s", b.member),
-					Remedy:  remedy.Textf("replace the member that differs from the majority: clusterctl replace %s HOST --force", spec)}}
+					Message: fmt.Sprintf("%s and %s hold different etcd data, and clusterctl cannot tell which is correct", b.member, a.member),
+					Remedy:  remedy.Textf("check the etcd logs on both hosts for corruption, then replace the damaged member: clusterctl replace %s HOST --force", spec)}}
 			}
 		}
 	}
@@ -267,7 +281,7 @@ func claimExternalEtcd(ctx context.Context, e *engine.Env) error {
 		return nil
 	}
 	if len(e.Cluster.Planes(e.Skip)) == 0 {
-		return fmt.Errorf("cannot reserve key prefix %s in the external etcd: clusterctl connects to etcd through a control-plane host, and none is reachable", external.Prefix)
+		return errors.New("no control-plane host is reachable, and clusterctl needs one to connect to the external etcd")
 	}
 	dial, cred, err := e.EtcdOn(e.EtcdNames()[0])
 	if err == nil {

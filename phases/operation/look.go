@@ -166,6 +166,12 @@ func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 	return in
 }
 
+// deletionsWait is the note for a Helm release whose chart cannot be rendered yet.
+func deletionsWait(title string) string {
+	return fmt.Sprintf("no Kubernetes objects are deleted in this run, because Helm release %s could not be previewed; %s", title,
+		remedy.Text("to delete objects that you removed from the spec, run \"up\" again after this plan is applied"))
+}
+
 // judge turns what was seen into findings and a plan.
 func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	c := v.Prepared.Cluster
@@ -179,7 +185,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	for _, a := range c.OurAddons() {
 		for _, object := range a.Objects {
 			if r, ok := object.(resource.Release); ok && r.Unrendered && !c.Running.None() {
-				v.Notes = append(v.Notes, fmt.Sprintf("objects removed from the spec stay until a later run, because Helm release %s cannot be previewed yet", r.Title()))
+				v.Notes = append(v.Notes, deletionsWait(r.Title()))
 			}
 		}
 	}

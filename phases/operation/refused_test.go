@@ -110,7 +110,7 @@ func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 func TestAHostWithTwoEntriesInEtcdsListIsNotReplaced(t *testing.T) {
 	list := etcdapi.Members{{ID: 1, Name: "a", PeerURL: "https://192.0.2.11:2380"}, {ID: 2, Name: "b", PeerURL: "https://b.example.test:2380"}}
 	err := once(list, func(string) []string { return []string{"192.0.2.11"} })
-	if err == nil || !strings.Contains(err.Error(), "; remove the incorrect member, as root on an etcd host: etcdctl --endpoints=https://127.0.0.1:2379 --cacert=") {
+	if err == nil || !strings.Contains(err.Error(), "; remove the member that is unnamed or no longer in use, as root on an etcd host: etcdctl --endpoints=https://127.0.0.1:2379 --cacert=") {
 		t.Errorf("error %v", err)
 	}
 }

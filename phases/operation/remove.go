@@ -76,11 +76,12 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 // noteLeavers tells of hosts that leave and cannot be reached.
 func (v *View) noteLeavers(seen cluster.Observed) {
 	for _, l := range v.Prepared.Cluster.Leaving {
-		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because clusterctl has no SSH address to log in and stop them"
+		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because clusterctl has no SSH address for the host"
 		if err := seen.Away[l.Host.Name]; err != nil {
 			note = fmt.Sprintf("%s will be removed from the cluster; its systemd services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
 			if taken, ok := errors.AsType[*cluster.SucceededError](err); ok {
-				note = fmt.Sprintf("%s will be removed from the cluster; its systemd services cannot be stopped, because its address now belongs to %s", l.Host.Name, taken.By)
+				note = fmt.Sprintf("%s will be removed from the cluster; its machine will not be cleaned up, because %s now uses its address; %s", l.Host.Name, taken.By,
+					remedy.Text("if the removed machine is still running, shut it down"))
 			}
 		}
 		if l.Away && seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Detail == "" { // else only its node object is left, which the plan explains

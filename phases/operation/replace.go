@@ -73,7 +73,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 func once(members etcdapi.Members, resolve func(host string) []string) error {
 	if err := members.Twice(resolve); err != nil {
 		return remedy.With(err,
-			"remove the incorrect member, as root on an etcd host: "+components.Etcdctl+" member remove ID")
+			"remove the member that is unnamed or no longer in use, as root on an etcd host: "+components.Etcdctl+" member remove ID")
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func (o Order) restart(names []string, byHost map[string][]Step, workers bool) [
 			node := resource.Scheduling{Host: name}
 			away := resource.Scheduling{Host: name, Drained: true}
 			steps = append([]Step{{Key: away.Key(), Verb: Drain, Why: "the next steps would disrupt the node's pods", Want: away}}, steps...)
-			uncordon = &Step{Key: node.Key(), Verb: Uncordon, Why: "an earlier step drains the node", Want: node}
+			uncordon = &Step{Key: node.Key(), Verb: Uncordon, Why: "reverses the earlier drain", Want: node}
 		}
 		work.Steps[name] = steps
 		if uncordon != nil {

@@ -165,7 +165,7 @@ func address(m machine) []Finding {
 		return failure("restore the host's address, or set the new address in the spec; changing the address reissues certificates and restarts the affected components",
 			"the host no longer has the IP address that the cluster uses for it: expected %s, has %s", want, m.report.Addresses)
 	case !ok:
-		return failure("set the host's privateAddress to an address that the other hosts can reach",
+		return failure("in the spec, set the host's privateAddress to an address that the other hosts can reach",
 			"the host does not have its configured IP address on any interface: expected %s, has %s", want, m.report.Addresses)
 	case have.Dynamic && (m.controlPlane() || m.member()):
 		return warning("reserve the address in the DHCP server, or configure it statically",

@@ -532,7 +532,7 @@ func TestAddress(t *testing.T) {
 			r.Identity, r.IdentityText = linux.IdentityFile{Cluster: "dev", UID: "uid-1", Host: "w1"}, "{...}"
 		}), w1Error("address", "expected 192.0.2.12, has eth0 192.0.2.77/24", "restore the host's address")},
 		{"new host behind another address", onW1(moved),
-			w1Error("address", "expected 192.0.2.12", "set the host's privateAddress to an address that the other hosts can reach")},
+			w1Error("address", "expected 192.0.2.12", "in the spec, set the host's privateAddress to an address that the other hosts can reach")},
 		{"control plane by DHCP", on("cp1", leased),
 			[]found{{"cp1", "address", SeverityWarning, []string{"192.0.2.11", "reserve the address in the DHCP server"}}}},
 		{"worker by DHCP", onW1(leased), nil},

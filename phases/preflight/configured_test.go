@@ -107,7 +107,7 @@ func TestKernelSettingsAfterTheNextBoot(t *testing.T) {
 		}), wins("after the next boot", "/etc/sysctl.conf")},
 		{"a package's file", onW1(func(r *observe.Report) {
 			r.Sysctls = []observe.SysctlFile{{Name: "zzz-x.conf", Settings: []observe.Setting{{File: "/usr/lib/sysctl.d/zzz-x.conf", Line: 7, Name: "net.bridge.bridge-nf-call-iptables", Value: "0"}}}}
-		}), wins("net.bridge.bridge-nf-call-iptables", "to override that file with a copy in /etc that comments out the line, run on the host: sed '7 s/^/# /' /usr/lib/sysctl.d/zzz-x.conf > /etc/sysctl.d/zzz-x.conf")},
+		}), wins("net.bridge.bridge-nf-call-iptables", "override the file with a corrected copy by running this on the host: sed '7 s/^/# /' /usr/lib/sysctl.d/zzz-x.conf > /etc/sysctl.d/zzz-x.conf")},
 		{"others that say the same, and our own", has(file("zz-clusterctl.conf", forward, "1"), file("zzz-docker.conf", forward, "1")), nil},
 	})
 }
@@ -124,7 +124,7 @@ func TestProxyOfAllServices(t *testing.T) {
 func TestRulesThatEndAllOthers(t *testing.T) {
 	runCases(t, []checkCase{
 		{"Debian's file", onW1(func(r *observe.Report) { r.NFTFlush = "/etc/nftables.conf" }),
-			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "edit the file to flush only the tables that it defines; never restart nftables.service")},
+			w1Warning("ruleset", "/etc/nftables.conf", "reload of nftables.service", "edit the file to flush only the tables that it defines; even after that edit, do not restart nftables.service")},
 		{"Red Hat's unit", onW1(func(r *observe.Report) { r.NFTFlush = observe.NFTUnit }),
 			w1Warning("ruleset", "its ExecReload= command contains \"flush ruleset\"", "override the unit's ExecReload= setting so that it does not flush the ruleset")},
 	})

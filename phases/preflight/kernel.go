@@ -120,7 +120,7 @@ func withoutSetting(s observe.Setting) remedy.Text {
 	edit := fmt.Sprintf("sed -i '%d s/^/# /' %s", s.Line, s.File)
 	if !strings.HasPrefix(s.File, "/etc/") {
 		edit = fmt.Sprintf("sed '%d s/^/# /' %s > /etc/%s/%s", s.Line, s.File, path.Base(path.Dir(s.File)), path.Base(s.File))
-		return remedy.Textf("to override that file with a copy in /etc that comments out the line, run on the host: %s", edit)
+		return remedy.Textf("override the file with a corrected copy by running this on the host: %s", edit)
 	}
 	return remedy.Textf("run on the host: %s", edit)
 }

@@ -235,7 +235,7 @@ func openPorts(m machine) []string {
 // ruleset: Debian's own nftables.conf begins so, and each reload by Red Hat's unit. The rules for services and pods are
 // in tables of their own, and are written again only when something changes.
 func ruleset(m machine) []Finding {
-	do := remedy.Text("edit the file to flush only the tables that it defines; never restart nftables.service, because a restart flushes all rules; see docs/guides/networking.md")
+	do := remedy.Text("edit the file to flush only the tables that it defines; even after that edit, do not restart nftables.service, because a restart flushes all rules; see docs/guides/networking.md")
 	source := m.report.NFTFlush
 	switch source {
 	case "":

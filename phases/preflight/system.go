@@ -190,7 +190,7 @@ func cgroupVersion(m machine) []Finding {
 	}
 	have, err := version.NewSemver(kubernetes)
 	if err == nil && have.Core().LessThan(version.Must(version.NewVersion(refusesV1))) {
-		return warning("boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes "+refusesV1, "the host uses cgroup v1, which Kubernetes %s no longer accepts", refusesV1)
+		return warning("boot with systemd.unified_cgroup_hierarchy=1 before you upgrade to Kubernetes "+refusesV1, "the host uses cgroup v1, which will block a future upgrade to Kubernetes %s", refusesV1)
 	}
 	return failure("boot the host with systemd.unified_cgroup_hierarchy=1; or, to configure the kubelet to accept cgroup v1, set "+ignoreField+": [cgroup]",
 		"the host uses cgroup v1, which the kubelet of Kubernetes %s rejects by default", kubernetes)

@@ -72,7 +72,7 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 
 func unreplaced(spec string, left []kube.Workload) error {
 	first := left[0]
-	return remedy.With(fmt.Errorf("these workloads still have old pods: %s", listed(left)), "if they are not being replaced, diagnose the workload: clusterctl doctor %s --for %s/%s/%s",
+	return remedy.With(fmt.Errorf("these workloads still have old pods: %s", listed(left)), "if a rollout is stuck, diagnose it: clusterctl doctor %s --for %s/%s/%s",
 		spec, strings.ToLower(first.Kind), first.Namespace, first.Name)
 }
 
@@ -85,7 +85,7 @@ func (o *Rotator) overtaken(context.Context) error {
 	return remedy.With(errOvertaken, "check the rotation's progress: clusterctl status %s", o.Spec.Path)
 }
 
-var errOvertaken = errors.New("stopped waiting, because another clusterctl process continued or rolled back this CA rotation")
+var errOvertaken = errors.New("stopped waiting for pods to restart, because another clusterctl process took over this CA rotation")
 
 // onlyOvertaken omits the wait's last check from the error if another run has changed the rotation.
 func onlyOvertaken(err error) error {

@@ -73,7 +73,7 @@ func TestPodsThatNobodyReplacesStopTheRotation(t *testing.T) {
 	if want := "deployment shop/web, pod shop/alone; restart them yourself and run the same command again, or add --restart-pods: clusterctl certs rotate dev.yaml --ca cluster --restart-pods"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v", err)
 	}
-	if err := unreplaced("dev.yaml", []kube.Workload{web}); !strings.HasSuffix(err.Error(), "; if they are not being replaced, diagnose the workload: clusterctl doctor dev.yaml --for deployment/shop/web") {
+	if err := unreplaced("dev.yaml", []kube.Workload{web}); !strings.HasSuffix(err.Error(), "; if a rollout is stuck, diagnose it: clusterctl doctor dev.yaml --for deployment/shop/web") {
 		t.Errorf("while they are replaced: %v", err)
 	}
 	set := fake.NewClientset(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"}})

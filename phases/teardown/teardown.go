@@ -87,7 +87,7 @@ func dismissWebhooks(ctx context.Context, api kubernetes.Interface, refused erro
 		case err != nil:
 			return fmt.Errorf("cannot delete %s %s: %w", w.Kind, w.Configuration, err)
 		default:
-			warn(fmt.Sprintf("deleted %s %q because its webhook %s would block the teardown; %s is unavailable: %s",
+			warn(fmt.Sprintf("deleted %s %q because its webhook %s would block the teardown; the webhook's backend (%s) is unavailable: %s",
 				w.Kind, w.Configuration, w.Name, w.Server, w.Fault))
 		}
 	}

@@ -48,7 +48,7 @@ func nodeReady(n corev1.Node) bool {
 
 func (p *path) containers(ctx context.Context, pod corev1.Pod) error {
 	if st := pod.Status; st.Phase == corev1.PodFailed && st.Reason != "" { // Evicted and the like: no container's doing
-		what := "was terminated with reason " + st.Reason
+		what := "has status " + st.Reason
 		if st.Reason == "Evicted" {
 			what = "was evicted"
 		}

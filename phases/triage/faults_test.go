@@ -91,7 +91,7 @@ func TestAVolumeThatWaitsForItsPodIsNoFault(t *testing.T) {
 				s.worker.Spec.Unschedulable = true
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "pod web-7d9c5 cannot be scheduled; 1 node ruled out: cordoned; 1 node ruled out: untolerated taint node-role.kubernetes.io/control-plane",
+			seen:   "pod web-7d9c5 cannot be scheduled; 1 node ruled out: cordoned; 1 node ruled out: untolerated taints (node-role.kubernetes.io/control-plane)",
 			remedy: "when maintenance is complete, uncordon each cordoned node: clusterctl kubectl dev.yaml -- uncordon worker-1",
 		},
 	})
@@ -126,7 +126,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pends("0/2 nodes are available: 2 node(s) had untolerated taint(s)." + noPreemption)
 			},
 			step: "scheduling", component: scheduler,
-			seen:   "2 nodes ruled out: untolerated taint node-role.kubernetes.io/control-plane, team",
+			seen:   "2 nodes ruled out: untolerated taints (node-role.kubernetes.io/control-plane, team)",
 			remedy: "add a toleration to the pod, or add an untainted worker; list the taints: clusterctl kubectl dev.yaml -- describe nodes",
 		},
 		"dead node": {
@@ -182,7 +182,7 @@ func TestWhatKeepsAPodFromItsNodesIsSaidWithNumbers(t *testing.T) {
 				s.pod.Status.Conditions[0].Reason = corev1.PodReasonSchedulingGated
 			},
 			step: "scheduling", component: itself,
-			seen:   "held back by its scheduling gates",
+			seen:   "cannot be scheduled until its spec.schedulingGates are removed",
 			remedy: "check the events: clusterctl kubectl dev.yaml -- describe pod/web-7d9c5 -n shop",
 		},
 	})
@@ -657,7 +657,7 @@ func TestAPolicyThatLetsSomebodyInIsNoFault(t *testing.T) {
 		&networkingv1.NetworkPolicy{ObjectMeta: meta("friends", nil),
 			Spec: networkingv1.NetworkPolicySpec{Ingress: []networkingv1.NetworkPolicyIngressRule{{}}}})
 	got := s.walk(t, "deploy/shop/web")
-	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5 is reachable from the pod's own node; access from other nodes is restricted by NetworkPolicy friends, which is not a fault" {
+	if got.Fault != nil || got.Steps[7].Seen != "port 8080 of web-7d9c5 is reachable from the pod's own node; NetworkPolicy friends restricts access from other nodes" {
 		t.Errorf("%+v, %v", got.Steps[7], got.Fault)
 	}
 }

@@ -137,8 +137,7 @@ func (p *path) unscheduled(ctx context.Context, pod corev1.Pod) error {
 		return faultf(scheduler, p.status(), "pod %s is unscheduled, and %s has not processed it", pod.Name, by)
 	}
 	if c.Reason == corev1.PodReasonSchedulingGated {
-		return faultf(itself, p.describe("pod/"+pod.Name), "pod %s is held back by its scheduling gates: %s",
-			pod.Name, c.Message)
+		return faultf(itself, p.describe("pod/"+pod.Name), "pod %s cannot be scheduled until its spec.schedulingGates are removed", pod.Name)
 	}
 	obstacles := readObstacles(c.Message)
 	if len(obstacles) == 0 {
@@ -203,7 +202,7 @@ func (p *path) inWords(ctx context.Context, pod corev1.Pod, o obstacle) (string,
 		}
 		text = fmt.Sprintf("insufficient %s (%s requested, at most %s available)", name, asked, most)
 	case o.reason == untolerated:
-		text = "untolerated taint " + firstOf(p.taints(pod))
+		text = "untolerated taints (" + firstOf(p.taints(pod)) + ")"
 	case o.reason == unschedulable:
 		text = "cordoned"
 	case o.reason == otherLabels && len(pod.Spec.NodeSelector) > 0:

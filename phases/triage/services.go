@@ -182,7 +182,7 @@ func (p *path) answers(ctx context.Context) (string, error) {
 		if len(answered) > 1 {
 			verb = "are"
 		}
-		return fmt.Sprintf("%s %s reachable from the pod's own node; access from other nodes is restricted by NetworkPolicy %s, which is not a fault",
+		return fmt.Sprintf("%s %s reachable from the pod's own node; NetworkPolicy %s restricts access from other nodes",
 			firstOf(answered), verb, p.guarded), nil
 	}
 	return cmp.Or(firstOf(answered), "nothing to test: no Service or container declares a TCP port"), nil

@@ -41,7 +41,7 @@ func (r Request) raised(to *version.Version, all []seen) []string {
 	var out []string
 	for _, s := range of(all, "kube-apiserver") {
 		if release.Minor(s.behaves()) >= release.Minor(to) {
-			out = append(out, fmt.Sprintf("a rollback to Kubernetes v%s is no longer possible: %s and might have stored data that the older version cannot read; to continue without rollback support, %s", r.To.Emulated(), s, dontEmulate))
+			out = append(out, fmt.Sprintf("spec.upgradePolicy.emulate requests a reversible upgrade, but %s already runs kube-apiserver %s, which cannot be rolled back; to continue with an irreversible upgrade, %s", s.host, s.text(), dontEmulate))
 		}
 	}
 	return out

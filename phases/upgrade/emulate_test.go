@@ -79,8 +79,8 @@ func TestWaysOfAControlPlaneThatEmulates(t *testing.T) {
 		"a kubelet that is newer":            {upgrade.Request{Running: plus(running, "w-2", "kubelet", "v1.34.2"), Emulating: emulating, To: old}, nil, "cannot downgrade to v1.33.4: w-2 runs kubelet v1.34.2; an older minor version"},
 		"an API server that is raised":       {upgrade.Request{Running: plus(running, "cp-2", "kube-apiserver", "v1.34.2"), Emulating: emulating, To: old}, nil, "cannot downgrade to v1.33.4: cp-2 runs kube-apiserver v1.34.2; an older minor version"},
 		"etcd that is raised":                {upgrade.Request{Running: plus(running, "cp-2", "etcd", "v3.7.40"), Emulating: emulating, To: old}, nil, "etcd cannot be downgraded to an older"},
-		"emulates again after a raise began": {upgrade.Request{Running: raised, To: emulated(next, old)}, nil, "a rollback to Kubernetes v1.33 is no longer possible: cp-1 runs kube-apiserver v1.34.2 and might have stored data that the older version cannot read; to continue without rollback support, set spec.upgradePolicy.emulate: false"},
-		"emulates again behind etcd":         {upgrade.Request{Running: live("v1.33.4", "v3.7.40"), To: emulated(next, old)}, nil, "cannot upgrade with rollback support: rolling back to Kubernetes v1.33 would require etcd v3.6.40"},
+		"emulates again after a raise began": {upgrade.Request{Running: raised, To: emulated(next, old)}, nil, "spec.upgradePolicy.emulate requests a reversible upgrade, but cp-1 already runs kube-apiserver v1.34.2, which cannot be rolled back; to continue with an irreversible upgrade, set spec.upgradePolicy.emulate: false"},
+		"emulates again behind etcd":         {upgrade.Request{Running: live("v1.33.4", "v3.7.40"), To: emulated(next, old)}, nil, "already runs etcd v3.7.40, which cannot be rolled back; to continue with an irreversible upgrade, set spec.upgradePolicy.emulate: false"},
 	} {
 		got, err := upgrade.Find(c.r)
 		if c.refused != "" {

@@ -230,7 +230,7 @@ func (r Request) steps(stops []string) remedy.Text {
 	if r.Emulate {
 		return toVersion(stops[0])
 	}
-	return remedy.Textf("to upgrade one version at a time, %s; to upgrade through all versions: clusterctl upgrade %s --to %s --chain", toVersion(stops[0]), r.Spec, r.To.Kubernetes)
+	return remedy.Textf("to take only the first step, %s; to take all steps in one run: clusterctl upgrade %s --to %s --chain", toVersion(stops[0]), r.Spec, r.To.Kubernetes)
 }
 
 // best is the newest supported version of a minor version.
@@ -298,12 +298,12 @@ func (r Request) etcd(members []seen, stops []string) []string {
 	}
 	switch {
 	case release.Minor(to) < release.Minor(high.v) && r.To.Former != nil:
-		return []string{fmt.Sprintf("cannot upgrade with rollback support: rolling back to Kubernetes v%s would require etcd v%s, but %s; etcd cannot be downgraded; to upgrade without rollback support, %s",
-			r.To.Emulated(), to, high, dontEmulate)}
+		return []string{fmt.Sprintf("spec.upgradePolicy.emulate requests a reversible upgrade, but %s already runs etcd %s, which cannot be rolled back; to continue with an irreversible upgrade, %s",
+			high.host, high.text(), dontEmulate)}
 	case release.Minor(to) < release.Minor(high.v):
-		return []string{fmt.Sprintf("%s, but this clusterctl would install etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, to, r.withEtcd(high.v))}
+		return []string{fmt.Sprintf("%s, but Kubernetes %s comes with etcd v%s; etcd cannot be downgraded to an older minor version; %s", high, r.To.Kubernetes, to, r.withEtcd(high.v))}
 	case to.LessThan(high.v) && !r.Older:
-		return []string{fmt.Sprintf("%s, but this run would downgrade etcd to v%s; %s", high, to, r.older())}
+		return []string{fmt.Sprintf("%s, but installing Kubernetes %s would downgrade etcd to v%s; %s", high, r.To.Kubernetes, to, r.older())}
 	case release.Minor(to) > release.Minor(low.v)+1:
 		return []string{fmt.Sprintf("%s, but the target release has etcd v%s; etcd must be upgraded one minor version at a time", low, to)}
 	case release.Minor(low.v) == 3005 && release.Minor(to) == 3006 && low.v.LessThan(version.Must(version.NewSemver(firstTo36))):
@@ -319,5 +319,5 @@ func (r Request) runtime(all []seen) []string {
 	if high == nil || err != nil || !to.LessThan(high.v) || r.Older {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s, but this run would downgrade containerd to v%s; %s", high, to, r.older())}
+	return []string{fmt.Sprintf("%s, but installing Kubernetes %s would downgrade containerd to v%s; %s", high, r.To.Kubernetes, to, r.older())}
 }

@@ -72,7 +72,7 @@ func TestWaysThatAreClosed(t *testing.T) {
 		want string
 	}{
 		"two minors": {upgrade.Request{Running: base(), To: of("v1.35.1", "v3.6.40"), Supported: supported},
-			"cannot upgrade directly to v1.35.1: cp-1 runs kube-apiserver v1.33.4; minor versions cannot be skipped, so the next version must be v1.34; the upgrade path is v1.34.4, v1.35.1; to upgrade one version at a time, set spec.kubernetes.version: v1.34.4; to upgrade through all versions: clusterctl upgrade f --to v1.35.1 --chain"},
+			"cannot upgrade directly to v1.35.1: cp-1 runs kube-apiserver v1.33.4; minor versions cannot be skipped, so the next version must be v1.34; the upgrade path is v1.34.4, v1.35.1; to take only the first step, set spec.kubernetes.version: v1.34.4; to take all steps in one run: clusterctl upgrade f --to v1.35.1 --chain"},
 		"a stop that is missing": {upgrade.Request{Running: base(), To: of("v1.35.1", "v3.6.40"), Supported: supported[:3], Chain: true},
 			"does not support v1.34; upgrade to the intermediate versions with an older release of clusterctl"},
 		"older patch": {upgrade.Request{Running: base(), To: of("v1.33.2", "v3.6.40")},

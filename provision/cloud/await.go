@@ -204,6 +204,9 @@ func (p *Provider) learn(
 		if isExit(err) && nonce == "" {
 			return nil // it was told to write none
 		}
+		if isExit(err) {
+			return fmt.Errorf("the first-boot script has not reported the host keys; %w", err)
+		}
 		return err
 	})
 	if err != nil && (!isExit(err) || ctx.Err() != nil) {

@@ -167,7 +167,7 @@ func refuse(k known, steps []engine.Step) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	return remedy.Refuse("cannot apply this spec change without replacing or stopping %s; %s", strings.Join(lines, ", "),
+	return remedy.Refuse("cannot apply this spec change, because it would replace or stop %s; %s", strings.Join(lines, ", "),
 		remedy.Textf("revert the change, or replace the hosts one at a time: clusterctl replace %s HOST --force", k.cluster.Spec.Path))
 }
 

@@ -22,6 +22,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+func TestLoginKeyInAnUnsupportedFormat(t *testing.T) {
+	_, err := publicHalf(t.TempDir()+"/prod.ppk", []byte("PuTTY-User-Key-File-3: ssh-ed25519\n"))
+	if err == nil || !strings.Contains(err.Error(), "is not in a supported format; set keyPath to a private key in OpenSSH or PEM format") {
+		t.Errorf("error %v", err)
+	}
+}
+
 func awsCluster(t *testing.T) known { return exampleCluster(t, "aws") }
 
 // exampleCluster is the cluster of an example before it is made.

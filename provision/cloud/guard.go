@@ -32,8 +32,8 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 	for _, s := range steps {
 		switch {
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair && len(hosts) == 0:
-			return remedy.Refuse("%s.keyPath: cannot change the SSH key yet, because clusterctl has no record of connecting to the hosts; %s", k.kind.field,
-				remedy.Textf("connect once with the old key in the spec: clusterctl up %s; then switch to the new key", k.cluster.Spec.Path))
+			return remedy.Refuse("%s.keyPath: cannot test the new SSH key, because the cluster state has no SSH host keys yet; %s", k.kind.field,
+				remedy.Textf("to record the host keys, put the old key back in keyPath and run: clusterctl up %s; then switch to the new key", k.cluster.Spec.Path))
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair:
 			if _, err := p.probe(ctx, hosts); err != nil {
 				if u, ok := errors.AsType[*host.UnreachableError](err); ok && u.Remedy != "" {
@@ -47,8 +47,8 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 				if u, ok := errors.AsType[*host.UnreachableError](err); ok && !u.Refused {
 					err = fmt.Errorf("%s (%s): %w", u.Host, u.Addr, u.Err) // without its remedy
 				}
-				return remedy.Refuse("%s.access.ssh: this change deletes the bastion, but the hosts are unreachable without it; %v; %s", k.kind.field, err,
-					remedy.Textf("set access.ssh back to bastion; in access.additionalRules, allow tcp/22 from your private network; apply that rule: clusterctl up %s; then remove the bastion", k.cluster.Spec.Path))
+				return remedy.Refuse("%s.access.ssh: cannot remove the bastion yet, because the hosts are unreachable without it; %v; %s", k.kind.field, err,
+					remedy.Textf("first, undo the change to access.ssh; next, allow tcp/22 from your private network in access.additionalRules and run: clusterctl up %s; finally, change access.ssh again", k.cluster.Spec.Path))
 			}
 		case s.Op != engine.Same && !s.Drifted && k.kind.sshSources != nil:
 			closed = append(closed, k.kind.sshSources(s.Old)...)

@@ -70,7 +70,8 @@ func publicHalf(path string, data []byte) (string, error) {
 		return "", fmt.Errorf("SSH key %s is encrypted, so clusterctl needs its .pub file: %w", path, err)
 	}
 	if err != nil {
-		return "", fmt.Errorf("cannot parse SSH key %s or read its .pub file: %w", path, err)
+		return "", remedy.With(fmt.Errorf("SSH key %s is not in a supported format", path),
+			"set keyPath to a private key in OpenSSH or PEM format; for a hardware key, use its .pub file and an SSH agent")
 	}
 	key, _, _, _, err := ssh.ParseAuthorizedKey(beside)
 	if err != nil {

@@ -141,11 +141,11 @@ func removeCgroup(ctx context.Context, name string) error {
 	if err != nil && last != nil && ctx.Err() != nil {
 		return fmt.Errorf("cannot remove cgroup %s: %w (stopped retrying: %w)", name, errors.Unwrap(last), context.Cause(ctx))
 	}
-	if err != nil && last == nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil {
 		return err // cgroupTree says what failed
 	}
 	if err != nil {
-		return fmt.Errorf("cannot remove cgroup %s: %w", name, errors.Join(err, last))
+		return fmt.Errorf("cannot remove cgroup %s: %w", name, err)
 	}
 	return nil
 }

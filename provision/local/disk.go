@@ -89,7 +89,7 @@ func (d disk) mount(layers []string) error {
 		err = unix.Mount("", d.dir, "", unix.MS_PRIVATE, "")
 	}
 	if err != nil {
-		return fmt.Errorf("cannot bind-mount the disk %s: %w", d.dir, err)
+		return fmt.Errorf("cannot bind-mount directory %s: %w", d.dir, err)
 	}
 	if mounted, err := d.mounted(); err != nil || mounted {
 		return err
@@ -124,7 +124,7 @@ func (d disk) mounted() (bool, error) {
 func (d disk) unmount() error {
 	mounts, err := file.Mounts(d.dir)
 	if err != nil {
-		return fmt.Errorf("cannot list the mounts of disk %s: %w", d.dir, err)
+		return fmt.Errorf("cannot unmount the host's files: %w", err)
 	}
 	slices.Reverse(mounts)
 	var errs []error

@@ -58,7 +58,7 @@ func ensureSwitch(l layout) error {
 	}
 	defer own.close()
 	if err := plug(sw, own, cable{machinePort, l.net, netip.PrefixFrom(l.gateway, l.subnet.Bits())}); err != nil {
-		return fmt.Errorf("cannot connect this machine to local network %s: %w", l.net, err)
+		return fmt.Errorf("cannot set up the cluster's local network %s: %w", l.net, err)
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func makeCable(sw, end namespace, c cable) (port, device netlink.Link, err error
 	}
 	if err := sw.link.LinkAdd(veth); err != nil {
 		if errors.Is(err, unix.EEXIST) {
-			err = fmt.Errorf("a network interface named %s or %s already exists (%w)", c.port, c.device, err)
+			err = fmt.Errorf("network interface %q or %q already exists: %w", c.port, c.device, err)
 		}
 		return nil, nil, err
 	}

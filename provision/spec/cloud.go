@@ -304,7 +304,7 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), "use a value such as registry.example.com/cloud-controller-manager:v1.37.0")
 	}
 	if c.Manifest != "" && len(c.Args) > 0 {
-		v.add(p.Child("args"), "is valid only when \"image\" is set", "put the arguments in the manifest file, or use \"image\" instead of \"manifest\"")
+		v.add(p.Child("args"), "cannot be used together with \"manifest\"", "put the arguments in the manifest file, or use \"image\" instead of \"manifest\"")
 	}
 	if ext := path.Ext(c.Manifest); c.Manifest != "" && ext != ".yaml" && ext != ".yml" && ext != ".json" {
 		v.add(p.Child("manifest"), fmt.Sprintf("must be a YAML or JSON file, got %q", c.Manifest), "use a value such as cloud-controller.yaml")

@@ -270,7 +270,7 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	bastion := g.BastionMachine()
 	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {
-		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP; the service account name %s-cp would be too short", name), "")
+		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP; it is part of the service account name %s-cp, which needs at least 6", name), "")
 	}
 	for role, account := range map[string]GCPAccount{"controlPlane": g.IAM.ControlPlane, "workers": g.IAM.Workers} {
 		path, roles := path.Child("iam", role), v.distinct()

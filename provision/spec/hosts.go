@@ -193,7 +193,7 @@ func ParsePorts(text string) (Ports, error) {
 // checkPodNetworkPorts checks the ports of a pod network that somebody else installs.
 func (v *validator) checkPodNetworkPorts(path *field.Path, ports []string) {
 	if len(ports) > 0 && v.c.Spec.Network.CNI != "none" {
-		v.add(path, "applies only to a custom CNI: the port for "+v.c.Spec.Network.CNI+" is opened automatically", "remove this field, or set spec.network.cni: none")
+		v.add(path, "applies only if you install your own CNI; the port for "+v.c.Spec.Network.CNI+" is opened automatically", "remove this field, or set spec.network.cni: none")
 	}
 	for i, text := range ports {
 		if _, err := ParsePorts(text); err != nil {

@@ -153,7 +153,7 @@ func (v *validator) checkAdmissionArgs(path *field.Path, args map[string]string)
 		case "NodeRestriction":
 			v.add(path.Key(disable), "NodeRestriction must stay enabled: it prevents nodes from modifying each other", "")
 		case "PodSecurity":
-			v.add(path.Key(disable), "PodSecurity must stay enabled", "set spec.kubernetes.podSecurity: privileged")
+			v.add(path.Key(disable), "PodSecurity must stay enabled", "to allow all pods instead, set spec.kubernetes.podSecurity: privileged")
 		}
 	}
 }

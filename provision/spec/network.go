@@ -109,7 +109,7 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: nodeMask must be at most %d", mask, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
-		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into more than %d per-node ranges, the limit of kube-controller-manager", mask, pods, 1<<maxNodeBits),
+		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges; kube-controller-manager allows at most %d", mask, pods, 1<<maxNodeBits),
 			remedy.Textf("set nodeMask to %d or lower", pods.Bits()+maxNodeBits))
 		return
 	}

@@ -76,7 +76,7 @@ func PreflightChecks() []PreflightCheck {
 		{"network-policies", "existing NetworkPolicies are enforced"},
 		{"outside-names", "cluster DNS resolves external names"},
 		{"pod-security", "Pod Security admission allows evicted pods to be recreated"},
-		{"kubelet-args", "a node's pod CIDR has enough addresses for the kubelet's --max-pods, and --eviction-hard includes memory and disk thresholds"},
+		{"kubelet-args", "the kubelet's --max-pods fits in the node's pod CIDR, and its --eviction-hard sets memory and disk thresholds"},
 		{"load-balancer", "the load balancer addresses are in a subnet of the hosts"},
 		{"offsite-backup", "the backup bucket has a recent backup"},
 		{"registered-apis", "aggregated APIs are available"},
@@ -84,7 +84,7 @@ func PreflightChecks() []PreflightCheck {
 		{"stored-versions", "custom resource definitions serve the versions that their objects are stored in"},
 		{"volumes", "no volume is attached to a node that does not exist"},
 		{"webhooks", "required admission webhooks are available"},
-		{"workloads", "workloads can be listed through the Kubernetes API, so their health can be checked"},
+		{"workloads", "clusterctl can list workloads through the Kubernetes API"},
 	}
 }
 

@@ -25,7 +25,7 @@ func TestSuggestionsHelp(t *testing.T) {
 			"network: {podCIDR: 10.64.0.0/16, serviceCIDR: 10.65.0.0/16}\n  provider:\n"},
 		{"local", "provider:\n", "kubernetes2: {}\n  provider:\n", "did you mean kubernetes?", "provider:\n"},
 		{"local", "    version:", "    apiServerArgs: {emulated-version: \"1.36\"}\n    version:", "set spec.upgradePolicy.emulate", "    version:"},
-		{"local", "    version:", "    apiServerArgs: {disable-admission-plugins: PodSecurity}\n    version:", "set spec.kubernetes.podSecurity: privileged",
+		{"local", "    version:", "    apiServerArgs: {disable-admission-plugins: PodSecurity}\n    version:", "to allow all pods instead, set spec.kubernetes.podSecurity: privileged",
 			"    podSecurity: privileged\n    version:"},
 		{"local", "- name: default\n", "- name: default\n      taints: [{key: team}]\n", "use one of NoSchedule, PreferNoSchedule, NoExecute",
 			"- name: default\n      taints: [{key: team, effect: NoSchedule}]\n"},

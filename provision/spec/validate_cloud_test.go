@@ -74,7 +74,7 @@ func TestAWS(t *testing.T) {
 			`10: spec.provider.aws.access.podNetworkPorts[2]: must be tcp/PORT or udp/PORT, where PORT is a number or a range, got "udp/70000"; use a value such as udp/4789`,
 		}},
 		"ports beside our pod network": {strings.Replace(aws(""), "sshFrom: ", "podNetworkPorts: [udp/4789], sshFrom: ", 1),
-			[]string{"10: spec.provider.aws.access.podNetworkPorts: applies only to a custom CNI: the port for flannel is opened automatically; remove this field, or set spec.network.cni: none"}},
+			[]string{"10: spec.provider.aws.access.podNetworkPorts: applies only if you install your own CNI; the port for flannel is opened automatically; remove this field, or set spec.network.cni: none"}},
 		"our tags": {aws(", tags: {clusterctl/cluster: x, Name: x, Namespace: shop}"), []string{
 			"10: spec.provider.aws.tags[clusterctl/cluster]: is a tag reserved by clusterctl or the cloud; choose another key",
 			"10: spec.provider.aws.tags[Name]: is a tag reserved by clusterctl or the cloud; choose another key",
@@ -126,7 +126,7 @@ func TestVSphereAddresses(t *testing.T) {
 		"gateway outside":  {"192.0.2.1\n", "198.51.100.1\n", "gateway: must be an address in the subnet 192.0.2.0/24"},
 		"no place":         {"      cluster: cluster-1\n", "", "requires the field \"cluster\" or \"resourcePool\""},
 		"no place for the rule": {"      cluster: cluster-1\n", "      resourcePool: kubernetes\n",
-			"cluster: is required for the anti-affinity rules of control-plane and etcd VMs, even when resourcePool is set; set this field, or set allowSharedHosts: true"},
+			"cluster: is required to keep control-plane and etcd VMs on separate ESXi hosts; set this field, or set allowSharedHosts: true"},
 	} {
 		if strings.Count(text, tt.old) != 1 {
 			t.Fatalf("the example has %q not once", tt.old)
@@ -197,7 +197,7 @@ spec:
 		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
 		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML or JSON file, got "ccm"; use a value such as cloud-controller.yaml`}},
 		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; use a value such as registry.example.com/cloud-controller-manager:v1.37.0`}},
-		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: is valid only when \"image\" is set; put the arguments in the manifest file, or use \"image\" instead of \"manifest\""}},
+		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: cannot be used together with \"manifest\"; put the arguments in the manifest file, or use \"image\" instead of \"manifest\""}},
 		"our argument": {vsphere("{image: a, args: {leader-elect: false}}"),
 			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance of the component may be active at a time"}},
 	})

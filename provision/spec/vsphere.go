@@ -141,7 +141,7 @@ func (v *validator) checkVSphere() {
 		v.add(path, "requires the field \"cluster\" or \"resourcePool\"", "specify where the VMs run")
 	}
 	if s.Cluster == "" && s.ResourcePool != "" && !s.AllowSharedHosts && max(v.c.Spec.ControlPlane.Replicas, v.c.Spec.Etcd.Replicas) > 1 {
-		v.add(path.Child("cluster"), "is required for the anti-affinity rules of control-plane and etcd VMs, even when resourcePool is set", "set this field, or set allowSharedHosts: true")
+		v.add(path.Child("cluster"), "is required to keep control-plane and etcd VMs on separate ESXi hosts", "set this field, or set allowSharedHosts: true")
 	}
 	if (s.Datastore == "") == (s.DatastoreCluster == "") {
 		v.add(path, "requires exactly one of datastore and datastoreCluster", "specify where the disks are stored")

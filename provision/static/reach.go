@@ -180,7 +180,7 @@ func (c *sshConfig) withKeys(hop, to inventory.SSH) inventory.SSH {
 func parseJump(text string) (inventory.SSH, error) {
 	var out inventory.SSH
 	if strings.Contains(text, "%") {
-		return out, remedy.With(fmt.Errorf("clusterctl does not support %q in a jump host", "%"), "replace each token with the actual user, host or port")
+		return out, remedy.With(fmt.Errorf("clusterctl does not support %q tokens in a jump host", "%"), "replace each token with the actual user, host or port")
 	}
 	whole := text
 	text = strings.TrimSuffix(strings.TrimPrefix(text, "ssh://"), "/")

@@ -99,7 +99,7 @@ func TestAnSSHConfigurationThatCannotBeFollowedIsRefused(t *testing.T) {
 		"proxy command":  {"Host cp1\n ProxyCommand nc %h\n", "cp1 uses ProxyCommand, which is not supported; use ProxyJump, or set bastion in the spec"},
 		"token":          {"Host cp1\n HostName %C.example.com\n", "HostName %C.example.com contains an unsupported % token; replace the token with a literal value, or set the equivalent field in the spec"},
 		"port":           {"Host cp1\n Port 99999\n", `cannot determine the port of cp1: port must be from 1 to 65535, got "99999"`},
-		"jump":           {"Host cp1\n ProxyJump gate-%h\n", `does not support "%" in a jump host; replace each token with the actual user, host or port`},
+		"jump":           {"Host cp1\n ProxyJump gate-%h\n", `does not support "%" tokens in a jump host; replace each token with the actual user, host or port`},
 		"circle":         {"Host *\n ProxyJump gate\n", "contains a loop"},
 		"includes":       {"Include config\n", "Include is nested"},
 	} {

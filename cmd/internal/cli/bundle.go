@@ -311,7 +311,7 @@ func sourceRoot(flag, store string) (string, error) {
 		parent := filepath.Dir(dir)
 		if parent == dir {
 			return "", &UsageError{remedy.With(errors.New("this clusterctl binary does not include the source files for building bundles"),
-				"run this command in a source checkout; to build bundles in any directory, reinstall from a checkout: make install")}
+				"change to a source checkout and try again; or reinstall from a checkout to include the files: make install")}
 		}
 		dir = parent
 	}

@@ -156,7 +156,7 @@ func TestSourceRootIsTheNearestAbove(t *testing.T) {
 		t.Errorf("sourceRoot = %q, %v; want %q", got, err, root)
 	}
 	t.Chdir(t.TempDir())
-	if _, err := sourceRoot("", t.TempDir()); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; run this command in a source checkout; to build bundles in any directory, reinstall from a checkout: make install") {
+	if _, err := sourceRoot("", t.TempDir()); !errors.As(err, new(*UsageError)) || !strings.HasSuffix(err.Error(), "; change to a source checkout and try again; or reinstall from a checkout to include the files: make install") {
 		t.Errorf("outside of a checkout: %v", err)
 	}
 }

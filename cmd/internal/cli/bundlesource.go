@@ -78,7 +78,7 @@ func (s *session) allowRecordedBundle() {
 		if !ok || s.Spec.Spec.Bundle != nil { // a failed download or signature check must not be hidden
 			return nil, errors.Join(err, unreadable)
 		}
-		s.notice("", fmt.Sprintf("no local Kubernetes %s bundle for %s was found; using the checksums in the cluster state instead", kubernetes, arch))
+		s.notice("", fmt.Sprintf("no local Kubernetes %s bundle for %s was found; comparing the hosts' binaries with the checksums saved in the cluster state", kubernetes, arch))
 		return bundle.Describe(missing.Dir, m), nil
 	}
 }

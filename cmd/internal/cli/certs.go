@@ -36,9 +36,9 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 		Short: "Rotate certificates, CAs or keys",
 		Long: "Reissues all certificates with new keys and verifies that each component serves its new certificate.\n" +
 			"Components reload certificates without a restart. Pending spec changes are applied too.\n\n" +
-			"With --ca, --service-account-key or --encryption-key, rotates those keys in stages: trust the new\n" +
-			"key, switch to it, then drop the previous key. Rotating the cluster CA takes two invocations, so\n" +
-			"that you can distribute new kubeconfigs in between.\n\n" +
+			"With --ca, --service-account-key or --encryption-key, the command replaces that CA or key in three\n" +
+			"stages: trust the new key, switch to it, then drop the previous key. For the cluster CA, it stops\n" +
+			"after the first stage so that you can distribute new kubeconfigs. Run it again to continue.\n\n" +
 			"To resume an interrupted rotation, run the same command again.",
 		Example: "  clusterctl certs rotate cluster.yaml\n" +
 			"  clusterctl certs rotate cluster.yaml --only apiserver,cp-2\n" +

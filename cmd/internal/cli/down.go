@@ -20,7 +20,8 @@ func newDownCommand(o *clusterOptions) *cobra.Command {
 		Short: "Delete a cluster, its data and its state",
 		Long: "Lists what will be deleted and prompts for the cluster name. Then deletes, in this order:\n\n" +
 			"  1. In a cloud, the cluster's load balancers and volumes.\n" +
-			"  2. The hosts that clusterctl created. On your own hosts, just what clusterctl installed.\n" +
+			"  2. The hosts that clusterctl created. Your own hosts are kept, but what clusterctl installed\n" +
+			"     on them is removed.\n" +
 			"  3. The cluster's keys and certificates.\n\n" +
 			"Any leftover resources are listed. To resume after an interruption, run the same command again." + severalUsage,
 		Example: "  clusterctl down cluster.yaml\n" +

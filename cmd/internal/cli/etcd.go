@@ -88,10 +88,10 @@ func newEtcdDefragCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "defrag SPEC",
 		Short: "Defragment etcd to reclaim disk space",
-		Long: "Defragments each member whose database is at least one third unused, one at a time and the leader\n" +
-			"last. A member is unavailable during defragmentation, so the other members must be healthy.\n\n" +
-			"If etcd has a NOSPACE alarm, also compacts its history and clears the alarm. While that alarm\n" +
-			"is active, the command needs only a quorum of members.",
+		Long: "Defragments etcd members one at a time, ending with the leader. Members with less than a third of\n" +
+			"their database unused are skipped.\n\n" +
+			"A member is unavailable during defragmentation, so the other members must be healthy. During a\n" +
+			"NOSPACE alarm, a quorum is enough, and the command also compacts etcd and clears the alarm.",
 		Example: "  clusterctl etcd status cluster.yaml     # SIZE minus IN USE is the reclaimable space\n  clusterctl etcd defrag cluster.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -131,8 +131,12 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune SPEC",
 		Short: "Delete old snapshots locally and in the backup bucket",
-		Long: "Keeps all snapshots from the last hour, one per hour for a day, one per day for a week, one per week\n" +
-			"for four weeks, and one snapshot older than that. The newest snapshot is always kept.\n\n" +
+		Long: "Deletes old snapshots, but keeps:\n\n" +
+			"  - the newest snapshot, and all from the last hour\n" +
+			"  - one per hour for the last day\n" +
+			"  - one per day for the last week\n" +
+			"  - one per week for the last four weeks\n" +
+			"  - one older snapshot\n\n" +
 			"Deletes only files that are known to belong to this cluster. Does not touch the automatic backups\n" +
 			"on etcd hosts, which the hosts prune themselves.",
 		Example: "  clusterctl etcd backups prune cluster.yaml --keep 7d",

@@ -76,8 +76,8 @@ func specsIn(dir string) ([]string, error) {
 }
 
 // severalUsage is the part of the help of commands that take several specs.
-const severalUsage = "\n\nMultiple specs or directories are processed in parallel and summarized in one table. The exit code\n" +
-	"is that of the cluster with the worst result (see \"clusterctl --help\")."
+const severalUsage = "\n\nMultiple specs or directories are processed in parallel and summarized in one table. The worst\n" +
+	"result sets the exit code (see \"clusterctl --help\")."
 
 // work is what a command does for one spec.
 type work func(ctx context.Context, s *session) error

@@ -47,7 +47,7 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addClustersFlag(cmd)
-	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this `host`; required for control-plane and etcd hosts, and for any node that is missing from the cluster state; can be repeated")
+	cmd.Flags().StringArrayVar(&remove.Allow, "allow-remove", nil, "confirm the removal of this `host`; required for control-plane and etcd hosts; can be repeated")
 	cmd.Flags().BoolVar(&remove.Purge, "purge", false, "also delete data that the spec no longer needs: namespaces, volumes, CRDs and the etcd data of removed hosts")
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)

@@ -40,10 +40,11 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade SPEC",
 		Short: "Perform a rolling upgrade",
-		Long: "Upgrades etcd, API servers, controllers and nodes, in that order, to the version in the spec or\n" +
-			"--to. This is the same rolling upgrade that \"up\" performs, with additional controls. If a component\n" +
-			"fails to start, its host is rolled back. To resume after an interruption, run the same command\n" +
-			"again.",
+		Long: "Upgrades etcd, API servers, controllers and nodes, in that order, to the version in the spec.\n" +
+			"\"up\" performs the same rolling upgrade, but this command has flags to choose the version, the\n" +
+			"worker pools and the drain settings.\n\n" +
+			"If a component fails to start, its host is rolled back. To resume after an interruption, run the\n" +
+			"same command again.",
 		Example: "  clusterctl upgrade plan cluster.yaml\n" +
 			"  clusterctl upgrade cluster.yaml --yes\n" +
 			"  clusterctl upgrade cluster.yaml --to v1.37.3 --control-plane-only\n" +
@@ -97,7 +98,7 @@ func (f *upgradeFlags) add(cmd *cobra.Command) {
 	flags.StringSliceVar(&f.pools, "workers", nil, "upgrade the control plane and only this worker `pool`; can be repeated")
 	flags.StringVar(&f.unavailable, "max-unavailable", "", "`number` or percentage of workers to upgrade at a time (default: from the spec)")
 	flags.DurationVar(&f.timeout, "drain-timeout", 0, "time limit for draining a node (default: from the spec)")
-	flags.StringVar(&f.stuck, "stuck-budget", "", "action when a drain times out: \"stop\" the upgrade, \"skip\" the node or \"delete\" the pods (default: from the spec)")
+	flags.StringVar(&f.stuck, "stuck-budget", "", "action when a drain times out, for example because of a PodDisruptionBudget: \"stop\" ends the upgrade, \"skip\" skips the node, \"delete\" deletes the pods (default: from the spec)")
 	flags.BoolVar(&f.chain, "chain", false, "upgrade through multiple minor versions in sequence")
 	flags.BoolVar(&f.prerelease, "allow-prerelease", false, "allow an alpha, beta or release candidate version")
 	flags.BoolVar(&f.older, "allow-downgrade", false, "allow a patch downgrade")

@@ -51,7 +51,7 @@ func (o Output) triageText(t Triage) string {
 	if t.Component == "" {
 		return b.String() + "\nAll checks passed.\n"
 	}
-	fmt.Fprintf(&b, "\nFailing component: %s\n", paint.bold(oneLine(componentName(t.Component))))
+	fmt.Fprintf(&b, "\nWhere it fails: %s\n", paint.bold(oneLine(componentName(t.Component))))
 	return b.String() + o.steps("  -> ", string(t.Remedy))
 }
 

@@ -62,7 +62,7 @@ func newer() ([]raise, error) {
 				return nil, err
 			}
 			if other := versions[c.Version]; other != "" && next.to != next.from {
-				return nil, fmt.Errorf("cannot update %[1]s automatically: replacing %[2]s in all files would also change the version of %[3]s; update %[1]s to %[4]s manually", c.Name, c.Version, other, next.to.Version)
+				return nil, fmt.Errorf("cannot update %[1]s automatically, because it shares the version string %[2]s with %[3]s; update %[1]s to %[4]s manually", c.Name, c.Version, other, next.to.Version)
 			}
 			versions[c.Version] = c.Name
 			if next.to != next.from {

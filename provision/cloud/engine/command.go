@@ -59,7 +59,7 @@ func findCommand(ctx context.Context, built string, env []string) (*command, err
 		return nil, fmt.Errorf("cannot get the version of %s: unexpected output %q", path, strings.TrimSpace(out))
 	}
 	if c.version.Major != 3 {
-		return nil, remedy.With(fmt.Errorf("%s has version %s, but version 3 is required", path, c.version), "build the pinned version: clusterctl bundle pulumi")
+		return nil, remedy.With(fmt.Errorf("%s has version %s, but version 3 is required", path, c.version), "build version 3 to use instead: clusterctl bundle pulumi")
 	}
 	return c, nil
 }

@@ -279,7 +279,7 @@ func (e *Engine) edit(ctx context.Context, s auto.Stack, change func(*apitype.De
 	}
 	var d apitype.DeploymentV3
 	if err := json.Unmarshal(exported.Deployment, &d); err != nil {
-		return fmt.Errorf("cannot read the Pulumi state: %w", err)
+		return fmt.Errorf("the Pulumi state is corrupt or has an unsupported format: %w", err)
 	}
 	changed, err := change(&d)
 	if err != nil || !changed {
@@ -341,7 +341,7 @@ func (e *Engine) unprotect(ctx context.Context, p place, what string) error {
 	}
 	_, stderr, _, err := e.cli.Run(ctx, p.work, nil, nil, nil, env, "state", "unprotect", what, "--yes", "--stack", e.o.Stack)
 	if err != nil {
-		return e.explain("cannot unprotect resources in the Pulumi state", fmt.Errorf("%w\n%s", err, stderr), nil)
+		return e.explain("cannot turn off deletion protection in the Pulumi state", fmt.Errorf("%w\n%s", err, stderr), nil)
 	}
 	return nil
 }

@@ -108,7 +108,7 @@ func TestAMachineWithoutTheEngineIsToldHowToGetIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = findCommand(t.Context(), built, nil)
-	if err == nil || !strings.HasSuffix(err.Error(), "has version 2.25.2, but version 3 is required; build the pinned version: clusterctl bundle pulumi") {
+	if err == nil || !strings.HasSuffix(err.Error(), "has version 2.25.2, but version 3 is required; build version 3 to use instead: clusterctl bundle pulumi") {
 		t.Errorf("with an old one: %v", err)
 	}
 }

@@ -44,7 +44,7 @@ func decode(exported apitype.UntypedDeployment) (State, error) {
 	var d apitype.DeploymentV3
 	if len(exported.Deployment) > 0 {
 		if err := json.Unmarshal(exported.Deployment, &d); err != nil {
-			return State{}, fmt.Errorf("cannot read the Pulumi state: %w", err)
+			return State{}, fmt.Errorf("the Pulumi state is corrupt or has an unsupported format: %w", err)
 		}
 	}
 	out := State{Exists: true}

@@ -148,7 +148,7 @@ func (b *builder) origin() error {
 		return fmt.Errorf("cannot look up template %s in vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
-			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("the template %s has been replaced since the hosts were cloned from it; %s", b.v.Template, remedy.Textf("to use the new template, give it a different name "+
+			*b.c.Notes = append(*b.c.Notes, fmt.Sprintf("template %s was replaced in vCenter, but this cluster still refers to the original; %s", b.v.Template, remedy.Textf("to use the new template, give it a different name "+
 				"and update spec.provider.vsphere.template; then replace the hosts one at a time: clusterctl replace %s HOST --force", b.c.Spec.Path)))
 		}
 		b.template.Id = known

@@ -112,7 +112,7 @@ func TestTemplateStaysTheOneThatWasFound(t *testing.T) {
 	var notes []string
 	c.Notes = &notes
 	run(t, c)
-	if len(notes) != 1 || !strings.HasPrefix(notes[0], "the template debian-12 has been replaced since the hosts were cloned from it; "+
+	if len(notes) != 1 || !strings.HasPrefix(notes[0], "template debian-12 was replaced in vCenter, but this cluster still refers to the original; "+
 		"to use the new template, give it a different name and update spec.provider.vsphere.template; then replace the hosts one at a time: clusterctl replace ") {
 		t.Errorf("the preview says %q", notes)
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/skeema/knownhosts"
 	"golang.org/x/crypto/ssh"
@@ -129,6 +130,9 @@ func (h *Host) hostKeyError(err error, key ssh.PublicKey) error {
 	}
 	var ke *xknownhosts.KeyError
 	if !errors.As(err, &ke) {
+		if cert, ok := key.(*ssh.Certificate); ok {
+			return hostCertificateError(cert, err)
+		}
 		return fmt.Errorf("cannot verify host key %s: %w", describe(key), err)
 	}
 	for i, k := range ke.Want {
@@ -138,6 +142,20 @@ func (h *Host) hostKeyError(err error, key ssh.PublicKey) error {
 		out.Known = append(out.Known, fmt.Sprintf("%s (%s:%d)", describe(k.Key), k.Filename, k.Line))
 	}
 	return out
+}
+
+// hostCertificateError explains why a host certificate was rejected.
+func hostCertificateError(cert *ssh.Certificate, err error) error {
+	if end := int64(cert.ValidBefore); end >= 0 && end <= time.Now().Unix() { // negative: it never expires
+		return &advisedError{
+			err:  fmt.Errorf("the SSH host certificate expired at %s", time.Unix(end, 0).UTC().Format(time.RFC3339)),
+			next: "renew the certificate on the host and reload sshd",
+		}
+	}
+	return &advisedError{
+		err:  fmt.Errorf("cannot verify the SSH host certificate: %w", err),
+		next: "check the host's certificate and the @cert-authority line in known_hosts",
+	}
 }
 
 func describe(key ssh.PublicKey) string {

@@ -167,6 +167,30 @@ func TestRevokedHostKeyIsRefused(t *testing.T) {
 		"; give the host a new SSH host key, and add the new key to known_hosts")
 }
 
+func TestRejectedHostCertificateHasItsOwnRemedy(t *testing.T) {
+	ca, key := signer(t, newKey(t)), signer(t, newKey(t))
+	for _, c := range []struct {
+		principal string
+		end       uint64
+		want      string
+	}{
+		{"127.0.0.1", 86400, "the SSH host certificate expired at 1970-01-02T00:00:00Z; renew the certificate on the host and reload sshd"},
+		{"other", ssh.CertTimeInfinity, "; check the host's certificate and the @cert-authority line in known_hosts"},
+	} {
+		cert := &ssh.Certificate{Key: key.PublicKey(), CertType: ssh.HostCert, ValidPrincipals: []string{c.principal}, ValidBefore: c.end}
+		if err := cert.SignCert(rand.Reader, ca); err != nil {
+			t.Fatal(err)
+		}
+		certified, err := ssh.NewCertSigner(cert, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := hosttest.NewServer(t, hosttest.ServerOptions{HostKeys: []ssh.Signer{certified}})
+		file := known(t, "@cert-authority "+line(knownhosts.Normalize(s.Addr().String()), ca.PublicKey()))
+		wantUnreachable(t, hello(t, open(t, checked(t, s, file), sshhost.Options{})), c.want)
+	}
+}
+
 func TestDamagedKnownHostsFileHasItsOwnRemedy(t *testing.T) {
 	s := hosttest.NewServer(t, hosttest.ServerOptions{})
 	wantUnreachable(t, hello(t, open(t, checked(t, s, known(t, "damaged")), sshhost.Options{})), "cannot read known hosts",

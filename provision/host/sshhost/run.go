@@ -196,6 +196,9 @@ func (e *shellError) Error() string {
 }
 
 func (e *shellError) remedy() remedy.Text {
+	if strings.Contains(e.said, "This account is currently not available") { // nologin(8)
+		return remedy.Textf("log in as another user, or replace this user's nologin shell on the host: usermod -s /bin/sh %s", remedy.Word(e.user))
+	}
 	return remedy.Textf("check /etc/ssh/sshrc, %s's ~/.ssh/rc and the shell startup files (~/.bashrc, ~/.zshenv, ~/.cshrc, config.fish); "+
 		"in a non-interactive shell, these files must not read standard input, prompt, exit, exec another shell or redirect output", e.user)
 }

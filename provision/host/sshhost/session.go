@@ -62,7 +62,7 @@ func (h *Host) openSomewhere(ctx context.Context) (*ssh.Session, *link, error) {
 		case ctx.Err() != nil:
 			return nil, nil, ctx.Err()
 		case refused && others > 0:
-			h.log.Debug("SSH session refused; trying another connection", "open", others, "error", err)
+			h.log.Debug("SSH session refused; trying another connection", "sessions", others, "error", err)
 			h.limit(others)
 		case refused:
 			if refusals++; refusals == refusedTries {

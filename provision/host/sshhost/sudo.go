@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"sync"
 
@@ -62,7 +63,11 @@ func passwordError(err error) *privilegeError {
 	if advised, ok := errors.AsType[*remedy.Error](err); ok {
 		return &privilegeError{reason: advised.Err.Error(), next: advised.Remedy}
 	}
-	return &privilegeError{reason: fmt.Sprintf("cannot read the sudo password: %v", err)}
+	reason := fmt.Sprintf("cannot read the sudo password from the terminal: %v", err)
+	if errors.Is(err, io.EOF) {
+		reason = "no sudo password was entered at the prompt"
+	}
+	return &privilegeError{reason: reason, next: "try again and type the password, or set CLUSTERCTL_SUDO_PASSWORD"}
 }
 
 // privilegeError says why sudo did not make us root.

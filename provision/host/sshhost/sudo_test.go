@@ -159,7 +159,7 @@ func TestSudoRefusals(t *testing.T) {
 		"none given": {"password", true, nil, []string{"sudo needs a password and none was given",
 			"; set CLUSTERCTL_SUDO_PASSWORD or run in a terminal to enter the password"}},
 		"empty one given": {"password", true, give(""), []string{"none was given"}},
-		"cannot ask":      {"password", true, func(string) (string, error) { return "", errors.New("no terminal") }, []string{"no terminal"}},
+		"cannot ask":      {"password", true, func(string) (string, error) { return "", errors.New("no terminal") }, []string{"no terminal", "; try again and type the password, or set CLUSTERCTL_SUDO_PASSWORD"}},
 		"prompt has a remedy": {"password", true, func(string) (string, error) { return "", remedy.With(errors.New("no terminal"), "use one") },
 			[]string{"): no terminal; use one"}},
 		"not said in the spec": {"password", false, nil, []string{"sudo needs a password",
@@ -211,7 +211,8 @@ func TestLoginShellThatRunsNothingIsTold(t *testing.T) {
 	}})
 	inv := s.Inventory("h1")
 	inv.SSH.KeyPath = keyFile(t, "")
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "the login shell of root did not run the command", "exit code 1")
+	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "the login shell of root did not run the command", "exit code 1",
+		"; log in as another user, or replace this user's nologin shell on the host: usermod -s /bin/sh root")
 }
 
 func TestCancelledBeforeAnythingIsCancelled(t *testing.T) {

@@ -40,7 +40,7 @@ func (o order) client() (*http.Client, error) {
 			return nil, err
 		}
 		if !known.AppendCertsFromPEM([]byte(o.CA)) {
-			return nil, errors.New("the CA is not a PEM certificate")
+			return nil, errors.New("the registry's CA certificate is not valid PEM")
 		}
 		t.TLSClientConfig = &tls.Config{RootCAs: known}
 	}

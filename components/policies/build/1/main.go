@@ -28,7 +28,7 @@ const certificateEvery = 10 * time.Second
 func main() {
 	kubeconfig := flag.String("kubeconfig", "", "kubeconfig `file`")
 	node := flag.String("node-name", "", "`name` of this host's node")
-	ignore := flag.Bool("ignore", false, "stop enforcing NetworkPolicies and remove their nftables rules (does not affect -guard)")
+	ignore := flag.Bool("ignore", false, "ignore all NetworkPolicies instead of enforcing them")
 	guard := flag.String("guard", "", "block TCP connections from pods to the cloud metadata server at this `address`, except on port 53 (DNS)")
 	healthz := flag.String("healthz-address", "", "`address` of /readyz and /metrics, such as 127.0.0.1:10242 (default: disabled)")
 	showVersion := flag.Bool("version", false, "print the version and exit")
@@ -38,7 +38,7 @@ func main() {
 		return
 	}
 	if !*ignore && (*kubeconfig == "" || *node == "") {
-		fmt.Fprintln(os.Stderr, "clusterctl-policies: --kubeconfig FILE or --node-name NAME is missing")
+		fmt.Fprintln(os.Stderr, "clusterctl-policies: both --kubeconfig and --node-name are required")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -17,7 +17,7 @@ import (
 var version = "unstamped"
 
 func main() {
-	path := flag.String("config", "", "JSON `file` with this host's certificates and the pre-issued ones that replace them before they expire")
+	path := flag.String("config", "", "JSON `file` that lists the certificates to renew")
 	showVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
 	if *showVersion {

@@ -108,7 +108,7 @@ func (c certificate) renew(ctx context.Context, configPath string, now time.Time
 		log.Info("Renewed the certificate", "name", c.Name, "until", pairs[due].Leaf.NotAfter)
 	}
 	if answered && !taken(ctx, c.Address, pairs[due].Certificate[0]) {
-		s.err = fmt.Errorf("the server at %s did not load the %s certificate from %s", c.Address, c.Name, c.Path)
+		s.err = fmt.Errorf("the server at %s did not load the new %s certificate from %s", c.Address, c.Name, c.Path)
 		if len(former) > 0 && due != present && now.Before(s.end) {
 			s.err = c.revert(former, next, s.err)
 		}
@@ -181,11 +181,11 @@ func report(path string, now time.Time, states []state) error {
 	}
 	var out bytes.Buffer
 	gauge := func(name, help string) { fmt.Fprintf(&out, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name) }
-	gauge("clusterctl_unattended_until_timestamp_seconds", "Time until which automatic renewal keeps this host's certificates valid. Run clusterctl up before then.")
+	gauge("clusterctl_unattended_until_timestamp_seconds", "Time when a certificate on this host will expire unless you run clusterctl up before then.")
 	fmt.Fprintf(&out, "clusterctl_unattended_until_timestamp_seconds %d\n", until.Unix())
 	gauge("clusterctl_certificate_renewal_timestamp_seconds", "Time of the last renewal check on this host.")
 	fmt.Fprintf(&out, "clusterctl_certificate_renewal_timestamp_seconds %d\n", now.Unix())
-	gauge("clusterctl_certificate_renewal_failed", "1 if a certificate could not be renewed or its component does not serve it.")
+	gauge("clusterctl_certificate_renewal_failed", "1 if renewal failed or the component did not load the new certificate.")
 	out.Write(failed.Bytes())
 	return replace(path, out.Bytes(), 0o644)
 }
