@@ -107,7 +107,7 @@ func killedUpgrade(t *testing.T, c *cluster) {
 	c.importImage(t, upWorkers...)
 	c.kubectl(t, "apply", "--filename", manifest(t, "web.yaml"), "--filename", manifest(t, "budget.yaml"))
 	c.kubectl(t, "rollout", "status", "deployment/web", "--timeout=90s")
-	c.cli(t, "upgrade", "plan", c.spec).exits(t, 0).says(t, "kube-apiserver", formerVersion, "restart kubelet, kube-proxy on "+upWorkers[0]+", then "+upWorkers[1])
+	c.cli(t, "upgrade", "plan", c.spec).exits(t, 0).says(t, "kube-apiserver", formerVersion, "restart kubelet and kube-proxy on "+upWorkers[0]+", then "+upWorkers[1])
 
 	api := c.balancedClient(t, upWorkers[1])
 	watching := watchBudget(t, api)

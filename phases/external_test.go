@@ -94,7 +94,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 		Reports: map[string]observe.Report{"cp-1": {}, "etcd-1": {}, "worker-1": {}},
 	})
 	refused := cluster.Refusals(c)
-	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "start etcd.service on this host, then retry; if etcd does not start, repair it with the previous spec: clusterctl up spec.yaml") {
+	if len(refused) != 1 || refused[0].Host != "cp-1" || !strings.HasPrefix(string(refused[0].Remedy), "start etcd.service on this host, then retry; if etcd does not start, revert the spec and run: clusterctl up spec.yaml") {
 		t.Errorf("refused %+v", refused)
 	}
 }

@@ -76,8 +76,8 @@ func TestAPodThatABudgetKeepsOnANodeThatLeavesStopsTheRun(t *testing.T) {
 		})
 		s.env.Kube = &kube.Client{Interface: api}
 		err := s.env.Evacuate(t.Context(), "worker-1", "leave", event.Discard)
-		if err == nil || !strings.HasSuffix(err.Error(), "; node worker-1 stays cordoned; relax the PodDisruptionBudgets or set spec.upgradePolicy.stuckBudget to \"delete\", "+
-			"then run the same command again") {
+		if err == nil || !strings.HasSuffix(err.Error(), "; node worker-1 stays cordoned"+
+			"; move the blocking pods or relax their PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to \"delete\"") {
 			t.Errorf("error %v", err)
 		}
 	})

@@ -232,7 +232,7 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 		away       []string
 	}{
 		"new disks":  {text, "etcd data is missing on every control-plane host", []string{"worker-1"}},
-		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec; cp-1, cp-2, cp-3 (no longer in the spec) might still have the data", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
+		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec; the data might still be on cp-1, cp-2, cp-3 (unreachable, and no longer in the spec)", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
 	} {
 		for _, ran := range []bool{false, true} {
 			st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")

@@ -482,7 +482,7 @@ func TestAddressesThatMembersHandOnAreFreeFirst(t *testing.T) {
 	shifted.run(at("12", "77"))
 	swapped, _ := w.clone().look(at("12", "11"))
 	err := finding.Verdict(cluster.Refusals(swapped))
-	if want := "; first, move cp-1 to an unused address, update the spec and run: clusterctl up spec.yaml; then move the members to their final addresses"; err == nil || !strings.HasSuffix(err.Error(), want) {
+	if want := "; first, move cp-1 to an unused address, update the spec and run: clusterctl up spec.yaml; then move the members to their final addresses, one run of \"up\" each, with cp-1 last"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("error %v, want %q", err, want)
 	}
 	for _, text := range []string{at("99", "11"), at("12", "11")} { // as it says
@@ -546,7 +546,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefusedBeforeAnythingIsChanged(t *test
 		if len(got) != refused {
 			t.Errorf("%s\n%d refusals, want %d: %+v", text, len(got), refused, got)
 		}
-		if bad := finding.Verdict(got); bad != nil && !strings.Contains(bad.Error(), "; revert the spec change that removes this member, and recover the other members first") {
+		if bad := finding.Verdict(got); bad != nil && !strings.Contains(bad.Error(), "; keep this host in the spec until enough other etcd members are healthy") {
 			t.Errorf("refused without what helps: %v", bad)
 		}
 	}

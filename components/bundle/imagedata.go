@@ -64,7 +64,7 @@ func (t toolchain) baseFiles(ctx context.Context, a release.Artifact) ([]tarFile
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the time zone database: %w", err)
+		return nil, fmt.Errorf("cannot read this machine's time zone database (Debian package tzdata): %w", err)
 	}
 	return files, nil
 }

@@ -82,7 +82,7 @@ func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {
-		return remedy.Refuse("%s was written by Kubernetes %s, and the spec's older version %s might not be able to read it; %s", path, r.Kubernetes,
+		return remedy.Refuse("%s was written by Kubernetes %s; the spec sets %s, which is older and might not be able to read it; %s", path, r.Kubernetes,
 			s.Spec.Spec.Kubernetes.Version, remedy.Textf("set spec.kubernetes.version to %s before restoring", r.Kubernetes))
 	}
 	return nil

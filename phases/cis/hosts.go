@@ -118,7 +118,7 @@ func atLeast(unit, flag string, least int) func(Host) string {
 func kubelet(good func(any) bool, fields ...string) func(Host) string {
 	return func(h Host) string {
 		if flag := overruling()[fields[len(fields)-1]]; h.flags["kubelet"][flag] != "" {
-			return fmt.Sprintf("the kubelet flag --%s=%s overrides this setting, and the audit does not evaluate flags", flag, h.flags["kubelet"][flag])
+			return fmt.Sprintf("cannot audit the kubelet flag --%s=%s, because the audit reads only %s in the kubelet configuration", flag, h.flags["kubelet"][flag], strings.Join(fields, "."))
 		}
 		var value any = h.kubelet
 		for _, f := range fields {

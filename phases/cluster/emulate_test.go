@@ -8,11 +8,9 @@ import (
 )
 
 func TestEmulatingAnUnsupportedVersionIsRefused(t *testing.T) {
-	c := &Cluster{
-		Spec:    &spec.Cluster{},
-		Release: release.Release{Kubernetes: "v1.21.0"},
-		Running: Versions{"cp-1": {"kube-apiserver": "v1.20.4"}},
-	}
+	c := &Cluster{}
+	c.Spec, c.Release = &spec.Cluster{}, release.Release{Kubernetes: "v1.21.0"}
+	c.Running = Versions{"cp-1": {"kube-apiserver": "v1.20.4"}}
 	c.Spec.Spec.UpgradePolicy.Emulate = true
 	const want = "spec.upgradePolicy.emulate requests rollback support, but this clusterctl cannot roll back to v1.20.4" +
 		"; to continue without rollback support, set spec.upgradePolicy.emulate: false"

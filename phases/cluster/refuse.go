@@ -95,7 +95,7 @@ func (c *Cluster) lostEtcd() finding.Finding {
 	do := remedy.Textf("restore a backup: clusterctl etcd restore %s --from %s; if you have no recent backup, see docs/guides/disaster-recovery.md", c.Spec.Path, c.backup())
 	if len(c.Unknown) > 0 {
 		removed := strings.Join(c.Unknown, ", ")
-		what += fmt.Sprintf(" in the spec; %s (no longer in the spec) might still have the data", removed)
+		what += fmt.Sprintf(" in the spec; the data might still be on %s (unreachable, and no longer in the spec)", removed)
 		do = remedy.Textf("make %s reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore %s --from %s", removed, c.Spec.Path, c.backup())
 	}
 	return finding.Refusal(members[0].Name, what, do)
@@ -140,7 +140,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 				continue
 			}
 			if err := list.MayRemove(m.ID); err != nil {
-				do := remedy.Text("revert the spec change that removes this member, and recover the other members first")
+				do := remedy.Text("keep this host in the spec until enough other etcd members are healthy")
 				if c.Members.Lost() {
 					do = c.regainQuorum()
 				}
@@ -180,7 +180,7 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 	}
 	for _, name := range c.elsewhere() {
 		out = append(out, finding.Refusal(name, "the spec no longer runs etcd on this host, but etcd is down, so its data cannot be moved", remedy.Textf(
-			"start etcd.service on this host, then retry; if etcd does not start, repair it with the previous spec: clusterctl up %s", c.Spec.Path)))
+			"start etcd.service on this host, then retry; if etcd does not start, revert the spec and run: clusterctl up %s", c.Spec.Path)))
 	}
 	return out
 }

@@ -326,7 +326,7 @@ func operatorsStayWhileInUse(c *chartTest) {
 	c.version(2)
 	c.up()
 	c.addons.Charts = nil
-	c.fails("to delete the release's objects without the hook, run this command and retry: kubectl delete secret --namespace operator --selector owner=helm,name=app")
+	c.fails("to skip the hook, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace operator --selector owner=helm,name=app")
 	noError(c.T, c.api.CoreV1().Secrets(c.namespace).DeleteCollection(c.Context(), metav1.DeleteOptions{}, metav1.ListOptions{LabelSelector: "owner=helm,name=app"}))
 	c.up()
 }

@@ -184,7 +184,7 @@ func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.
 // remedied says what can be done about pods that stay, and which other policies would help.
 func remedied(err error, policy, others string) error {
 	if stuck, ok := errors.AsType[*drain.StuckError](err); ok && policy == string(drain.Stop) {
-		return remedy.With(fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node), "relax the PodDisruptionBudgets or set spec.upgradePolicy.stuckBudget to %s, then run the same command again", others)
+		return remedy.With(fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node), "move the blocking pods or relax their PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
 	}
 	return err
 }

@@ -24,7 +24,7 @@ func (e *Env) spareMember(ctx context.Context, name string, steps []plan.Step) e
 	}
 	list, err := e.Etcd().Agreed(ctx, EtcdPatience)
 	if err != nil {
-		return fmt.Errorf("%s: the etcd data was kept, because this host might still be an etcd member; cannot read the member list: %w", name, err)
+		return fmt.Errorf("%s: cannot safely delete the etcd data, because the member list is unavailable; %w", name, err)
 	}
 	i := slices.IndexFunc(list, func(m etcdapi.Entry) bool { return m.Name == name || m.PeerURL == cluster.PeerURL(h) })
 	if i >= 0 {

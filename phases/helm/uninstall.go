@@ -111,7 +111,7 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 				return err
 			}
 			return remedy.With(fmt.Errorf("Helm could not uninstall the release or run its delete hook: %w", err),
-				"to delete the release's objects without the hook, run this command and retry: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
+				"to skip the hook, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
 		}
 	}
 	return in.API.Forget(ctx, gone.Name)

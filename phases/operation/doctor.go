@@ -187,7 +187,7 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 		switch {
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
-			f.Remedy = remedy.Textf("the cluster differs from the spec, which may be the cause; apply the spec: clusterctl up %s", o.Spec.Path)
+			f.Remedy = remedy.Textf("to rule out drift as the cause, apply the pending changes: clusterctl up %s", o.Spec.Path)
 		case there:
 			f.Remedy = remedy.Textf("read the host's log: clusterctl ssh %s %s --root -- journalctl -n 50", o.Spec.Path, p.Host)
 		}

@@ -168,8 +168,8 @@ func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 
 // deletionsWait is the note for a Helm release whose chart cannot be rendered yet.
 func deletionsWait(title string) string {
-	return fmt.Sprintf("no Kubernetes objects are deleted in this run, because Helm release %s could not be previewed; %s", title,
-		remedy.Text("to delete objects that you removed from the spec, run \"up\" again after this plan is applied"))
+	return fmt.Sprintf("this plan omits deletions, because the objects of Helm release %s are not known until its chart renders; %s", title,
+		remedy.Text("if you removed objects from the spec, run \"up\" twice to delete them"))
 }
 
 // judge turns what was seen into findings and a plan.
@@ -180,7 +180,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 		return err
 	}
 	if err := seen.APIError; err != nil {
-		v.Notes = []string{fmt.Sprintf("the \"up\" command will reapply all API objects, because they could not be compared with the spec; %v", err)}
+		v.Notes = []string{fmt.Sprintf("%v; the plan lists all objects that clusterctl manages, because it cannot tell which of them differ from the spec", err)}
 	}
 	for _, a := range c.OurAddons() {
 		for _, object := range a.Objects {

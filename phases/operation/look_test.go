@@ -210,13 +210,13 @@ func TestAHostThatStaysIsNotEmptiedForOneThatLeaves(t *testing.T) {
 	for s := range engine.Each(v.Planned) {
 		t.Errorf("%s %s", s.Verb, s.Key)
 	}
-	if want := worker + " now uses its address; if the removed machine is still running, shut it down"; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
+	if want := "its address was reassigned to " + worker + "; if the removed machine is still running, shut it down"; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
 		t.Errorf("notes %q, want one that ends in %q", v.Notes, want)
 	}
 }
 
 func TestAnUnrenderedReleaseAsksForASecondRun(t *testing.T) {
-	want := "Helm release shop/web could not be previewed; to delete objects that you removed from the spec, run \"up\" again after this plan is applied"
+	want := "Helm release shop/web are not known until its chart renders; if you removed objects from the spec, run \"up\" twice to delete them"
 	if got := deletionsWait("shop/web"); !strings.HasSuffix(got, want) {
 		t.Errorf("note %q, want one that ends in %q", got, want)
 	}

@@ -152,7 +152,7 @@ func TestDoctorSaysWhatHelpsWhereAProgramDoesNotRun(t *testing.T) {
 	found := o.problems(v, seen, []finding.Finding{{Host: "b"}})
 	for i, want := range []string{
 		"read the host's log: clusterctl ssh SPEC a --root -- journalctl -n 50",
-		"the cluster differs from the spec, which may be the cause; apply the spec: clusterctl up SPEC",
+		"to rule out drift as the cause, apply the pending changes: clusterctl up SPEC",
 	} {
 		saysAt(t, o, string(found[i].Remedy), want)
 	}

@@ -80,7 +80,7 @@ func (v *View) noteLeavers(seen cluster.Observed) {
 		if err := seen.Away[l.Host.Name]; err != nil {
 			note = fmt.Sprintf("%s will be removed from the cluster; its systemd services will not be stopped, because the host cannot be reached: %v", l.Host.Name, err)
 			if taken, ok := errors.AsType[*cluster.SucceededError](err); ok {
-				note = fmt.Sprintf("%s will be removed from the cluster; its machine will not be cleaned up, because %s now uses its address; %s", l.Host.Name, taken.By,
+				note = fmt.Sprintf("%s will be removed from the cluster; the machine will not be cleaned up, because its address was reassigned to %s; %s", l.Host.Name, taken.By,
 					remedy.Text("if the removed machine is still running, shut it down"))
 			}
 		}

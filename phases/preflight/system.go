@@ -19,7 +19,7 @@ import (
 // operatingSystem: any Linux may do; the tests run on Debian 12.
 func operatingSystem(m machine) []Finding {
 	if m.report.OSType != "Linux" {
-		return failure("use a Linux host with systemd", "the operating system is %s, not Linux", orNone(m.report.OSType))
+		return failure("use a Linux host with systemd", "the host does not run Linux (detected kernel: %s)", cmp.Or(m.report.OSType, "unknown"))
 	}
 	if m.like("debian") {
 		return nil

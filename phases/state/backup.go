@@ -25,7 +25,7 @@ type Backup struct {
 // NewBackup begins a backup. Commit or Cleanup must be called.
 func (d *Dir) NewBackup(name string) (*Backup, error) {
 	if !plainElement(name) {
-		return nil, fmt.Errorf("backup %q: the name must be a plain file name, not a path", name)
+		return nil, fmt.Errorf("invalid backup name %q: it must not be empty, contain a slash or start with a dot", name)
 	}
 	if err := d.make(); err != nil {
 		return nil, err

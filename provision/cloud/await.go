@@ -204,8 +204,9 @@ func (p *Provider) learn(
 		if isExit(err) && nonce == "" {
 			return nil // it was told to write none
 		}
-		if isExit(err) {
-			return fmt.Errorf("the first-boot script has not reported the host keys; %w", err)
+		if exit, ok := errors.AsType[*host.ExitError](err); ok {
+			exit.Args = nil // the output names the file
+			return fmt.Errorf("the first-boot script has not reported the host keys: %w", err)
 		}
 		return err
 	})

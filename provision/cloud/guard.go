@@ -48,7 +48,7 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 					err = fmt.Errorf("%s (%s): %w", u.Host, u.Addr, u.Err) // without its remedy
 				}
 				return remedy.Refuse("%s.access.ssh: cannot remove the bastion yet, because the hosts are unreachable without it; %v; %s", k.kind.field, err,
-					remedy.Textf("first, undo the change to access.ssh; next, allow tcp/22 from your private network in access.additionalRules and run: clusterctl up %s; finally, change access.ssh again", k.cluster.Spec.Path))
+					remedy.Textf("first, set access.ssh back to bastion; next, allow tcp/22 from your private network in access.additionalRules and run: clusterctl up %s; after that, you can remove the bastion from the spec", k.cluster.Spec.Path))
 			}
 		case s.Op != engine.Same && !s.Drifted && k.kind.sshSources != nil:
 			closed = append(closed, k.kind.sshSources(s.Old)...)

@@ -92,7 +92,7 @@ func TestGuard(t *testing.T) {
 	p.opts.SSH.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
 	wantError(t, guard(closes("203.0.113.0/24")), "")
 	wantError(t, guard(key), "; add the new public key to authorized_keys on every host and any bastion, or go back to the old key")
-	wantError(t, guard(bastion), "; first, undo the change to access.ssh; next, allow tcp/22 from your private network in access.additionalRules and run: clusterctl up "+k.cluster.Spec.Path+"; finally, change access.ssh again")
+	wantError(t, guard(bastion), "; first, set access.ssh back to bastion; next, allow tcp/22 from your private network in access.additionalRules and run: clusterctl up "+k.cluster.Spec.Path+"; after that, you can remove the bastion from the spec")
 
 	wantError(t, p.writeKnownHosts(nil), "")
 	wantError(t, guard(key), "; to record the host keys, put the old key back in keyPath and run: clusterctl up ")

@@ -92,7 +92,7 @@ func (p *Provider) ensureKey(s *spec.Cluster, founded bool) (string, error) {
 	if s.Spec.Provider.Cloud().KeyPath == "" {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && !founded {
 			if _, err := sshkey.Make(path, "clusterctl"); err != nil {
-				return "", fmt.Errorf("cannot create the SSH login key: %w", err)
+				return "", fmt.Errorf("cannot create the SSH login key on this machine: %w", err)
 			}
 		}
 	}

@@ -167,7 +167,7 @@ func (v *validator) checkClusterAddresses() {
 		}
 		p := clusterAddressPath(h, path)
 		if a.IsLoopback() || a.IsLinkLocalUnicast() && a.Zone() == "" {
-			v.add(p, fmt.Sprintf("%s is not reachable from other hosts", a), "set privateAddress to a reachable address")
+			v.add(p, fmt.Sprintf("%s is not reachable from other hosts", a), "to use another address for cluster traffic, set this host's privateAddress field")
 		}
 		seen.add(a.String(), p, "the cluster address %s")
 	}

@@ -48,7 +48,7 @@ func ownedReasons() []ownedReason {
 		{"the value is derived from spec.network", []string{"allocate-node-cidrs"}},
 		{"the value is derived from metadata.name", []string{"cluster-name"}},
 		{"the value is derived from spec.provider", []string{"cloud-provider", "provider-id"}},
-		{"the value must match the container runtime", []string{
+		{"the value is derived from the container runtime", []string{
 			"cgroup-driver", "cgroups-per-qos", "container-runtime-endpoint", "containerd", "image-service-endpoint", "pod-infra-container-image", "runtime-cgroups"}},
 		{"each host's resolv.conf is detected automatically; custom name servers belong in spec.network.upstreamDNS", []string{"resolv-conf"}},
 	}

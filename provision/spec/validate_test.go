@@ -275,7 +275,7 @@ func TestWhichHostsAreTheSameHost(t *testing.T) {
 		"zone": {ssh("name: a, address: 'fe80::1%eth0'"),
 			[]string{"9: spec.controlPlane.hosts[0].address: the IPv6 zone %eth0 is not valid on other hosts; write the address without it"}},
 		"loopback": {ssh("name: a, address: 127.0.0.1"),
-			[]string{"9: spec.controlPlane.hosts[0].address: 127.0.0.1 is not reachable from other hosts; set privateAddress to a reachable address"}},
+			[]string{"9: spec.controlPlane.hosts[0].address: 127.0.0.1 is not reachable from other hosts; to use another address for cluster traffic, set this host's privateAddress field"}},
 		"DNS name":              {ssh("name: a, address: a.example.com"), nil},
 		"name in ~/.ssh/config": {ssh("name: a, address: prod_web_1, bastion: {address: _gate}"), nil},
 		"no name, and an underscore": {ssh("name: a, address: 'a_b/c'"),

@@ -102,7 +102,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&tokens, "service-account-key", false, "rotate the service account signing key; the previous key stays trusted until you pass --drop-previous")
 	cmd.Flags().BoolVar(&drop, "drop-previous", false, "stop trusting the previous key (with --service-account-key) or the previous CA (with --ca=cluster)")
 	cmd.Flags().BoolVar(&atOnce, "immediate", false, "with --drop-previous, drop the key even if tokens signed with it may still be in use")
-	cmd.Flags().BoolVar(&pods, "restart-pods", false, "with --ca cluster, restart pods that started before the new CA was distributed")
+	cmd.Flags().BoolVar(&pods, "restart-pods", false, "restart pods that started before the new CA was distributed (requires --ca=cluster)")
 	cmd.Flags().BoolVar(&back, "rollback", false, "roll back an unfinished CA or key rotation")
 	cmd.Flags().BoolVar(&encryption, "encryption-key", false, "rotate the encryption key and re-encrypt all Secrets")
 	addFlagAlias(cmd, "drop-previous", "drop-former")

@@ -58,7 +58,7 @@ func newEtcdBackupCommand(o *clusterOptions) *cobra.Command {
 		Long: "Streams a snapshot from one member, preferably a follower, verifies it and stores it in the state\n" +
 			"directory. If spec.etcd.backupBucket is set, also uploads it. Works while the API is down and does\n" +
 			"not lock the cluster.\n\n" +
-			"Secrets in the snapshot are encrypted with keys from the cluster state. Back up both.",
+			"A restore also needs the keys in the state directory, so keep a copy of that directory elsewhere.",
 		Example: "  clusterctl etcd backup cluster.yaml\n  clusterctl etcd backup cluster.yaml --prune    # on a schedule",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -44,7 +44,7 @@ func newRebootCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
 	cmd.Flags().BoolVar(&planOnly, "plan", false, "show the plan and exit")
-	cmd.Flags().BoolVar(&want.IfNeeded, "if-needed", false, "reboot only hosts whose operating system requires a reboot (checked after the --run command)")
+	cmd.Flags().BoolVar(&want.IfNeeded, "if-needed", false, "reboot only hosts whose operating system requires a reboot; if --run is set, that command runs first")
 	cmd.Flags().StringVar(&want.Command, "run", "", "shell `command` to run as root on each host after it is drained")
 	cmd.Flags().BoolVar(&want.StartOver, "start-over", false, "discard the progress of an unfinished reboot")
 	cmd.Flags().DurationVar(&want.Timeout, "boot-timeout", 15*time.Minute, "time limit for a host to boot")

@@ -41,6 +41,7 @@ func (o Output) triageText(t Triage) string {
 	colors := map[string]func(string) string{"ok": paint.green, "fault": paint.red}
 	var b strings.Builder
 	b.WriteString(paint.bold("Cluster "+oneLine(t.Cluster)+": "+oneLine(t.Target)) + "\n\n")
+	b.WriteString(paint.bold(fmt.Sprintf("%-13s%-12s%s", "RESULT", "CHECK", "DETAILS")) + "\n")
 	for _, s := range t.Steps {
 		line := strings.TrimRight(o.paragraph(fmt.Sprintf("%-13s%-12s", s.Result, s.Name), s.Seen), " \n") + "\n"
 		if color := colors[s.Result]; color != nil {

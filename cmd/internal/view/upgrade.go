@@ -77,7 +77,7 @@ func (s Stage) text() string {
 	for _, hosts := range s.Batches {
 		batches = append(batches, strings.Join(hosts, " and "))
 	}
-	text := fmt.Sprintf("%s: restart %s on %s", s.Phase, strings.Join(s.Units, ", "), strings.Join(batches, ", then "))
+	text := fmt.Sprintf("%s: restart %s on %s", s.Phase, strings.Join(s.Units, " and "), strings.Join(batches, ", then "))
 	if s.Drained {
 		text += " (each node is drained first)"
 	}

@@ -22,7 +22,7 @@ ORDER
   1. backup: a verified snapshot of etcd
   2. bundle: upload the new binaries alongside the current ones
   3. etcd: restart etcd on cp-1, then cp-3
-  4. nodes: restart kubelet, kube-proxy on w-1 and w-2 (each node is drained first)
+  4. nodes: restart kubelet and kube-proxy on w-1 and w-2 (each node is drained first)
 
 DISRUPTION
   - pods of w-1 and w-2 are moved
