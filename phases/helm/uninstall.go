@@ -110,7 +110,7 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 			if len(r.hookObjects[release.HookPreDelete])+len(r.hookObjects[release.HookPostDelete]) == 0 {
 				return err
 			}
-			return remedy.With(fmt.Errorf("Helm could not uninstall the release or run its delete hook: %w", err),
+			return remedy.With(fmt.Errorf("the Helm uninstall or its delete hook failed: %w", err),
 				"to skip the hook, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
 		}
 	}
