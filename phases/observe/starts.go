@@ -2,7 +2,6 @@ package observe
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -37,9 +36,6 @@ const tick = 10 * time.Millisecond
 // Starts returns by name, with suffix, how units of a host run.
 func Starts(ctx context.Context, h host.Host, names ...string) (map[string]Start, error) {
 	out, err := h.Run(ctx, host.Cmd{Args: append([]string{"sh", "-c", StartsScript, "starts"}, names...), Root: true}) // /proc may hide processes of others
-	if exit, ok := errors.AsType[*host.ExitError](err); ok {
-		exit.Args = nil // the script's arguments read like a command to start the units
-	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot query systemd on the host: %w", err)
 	}

@@ -72,6 +72,10 @@ func (e *ExitError) Error() string {
 	for i, a := range args {
 		if strings.Contains(a, "\n") { // a script of ours
 			args[i] = "(script)"
+			if e.Said() != "" { // the output explains the failure better than the script's arguments
+				args = nil
+				break
+			}
 		}
 	}
 	msg := e.Host + ": "

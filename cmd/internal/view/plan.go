@@ -162,6 +162,11 @@ func (o Output) planText(p Plan, much detail) string {
 			added, hidden = true, true
 			continue
 		}
+		if line, ok := uncheckedText(paint, phase); ok && much == counted {
+			b.WriteString(line)
+			added, hidden = true, true
+			continue
+		}
 		if added {
 			b.WriteString("\n")
 		}

@@ -223,6 +223,9 @@ func versionCell(onDisk, running string) string {
 	if onDisk == running || running == "" {
 		return dash(onDisk)
 	}
+	if strings.HasSuffix(onDisk, ", "+running) { // older binaries remain after an upgrade, but are not in use
+		return running
+	}
 	return fmt.Sprintf("%s (runs %s)", dash(onDisk), running)
 }
 

@@ -63,3 +63,11 @@ func TestStatusOfNothingYet(t *testing.T) {
 	s := Status{At: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Cluster: "dev", KubernetesVersion: "v1.37.3"}
 	goldens(t, "status-empty", func(o Output) error { return o.Status(s) }, "txt", "json")
 }
+
+func TestAnUpgradedHostShowsOnlyItsVersion(t *testing.T) {
+	for running, want := range map[string]string{"v1.37.3": "v1.37.3", "v1.36.8": "v1.36.8, v1.37.3 (runs v1.36.8)"} {
+		if got := versionCell("v1.36.8, v1.37.3", running); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
