@@ -214,8 +214,8 @@ func phaseText(paint palette, phase PhasePlan, much detail) string {
 			b.WriteString("    " + paint.green("+") + " " + text + "\n")
 			steps = rest
 		}
-		if much == counted && len(steps) > mostAdded && !slices.ContainsFunc(steps, func(s Step) bool { return s.Verb != Check || s.Why != steps[0].Why }) {
-			steps = []Step{{Verb: Check, Title: plural(len(steps), "resource"), Why: steps[0].Why}}
+		if much == counted {
+			steps = countUnchecked(steps)
 		}
 		for _, s := range steps {
 			b.WriteString("    " + stepLine(paint, s.Verb, s.Kind, s.Title, s.Why) + "\n")

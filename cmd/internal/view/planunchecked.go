@@ -21,3 +21,15 @@ func uncheckedText(paint palette, phase PhasePlan) (string, bool) {
 	return fmt.Sprintf("%s cannot check %s on %s %s\n", paint.bold(fmt.Sprintf("%-12s", oneLine(phase.Name))),
 		plural(count, "resource"), hostNames(names), paint.faint("("+oneLine(why)+")")), true
 }
+
+// countUnchecked replaces many steps that could not be checked for the same reason with their count.
+func countUnchecked(steps []Step) []Step {
+	var out []Step
+	for _, same := range fold(steps, func(a, b Step) bool { return a.Verb == Check && b.Verb == Check && a.Why == b.Why }) {
+		if len(same) > mostAdded {
+			same = []Step{{Verb: Check, Title: plural(len(same), "resource"), Why: same[0].Why}}
+		}
+		out = append(out, same...)
+	}
+	return out
+}

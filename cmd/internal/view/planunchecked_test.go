@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -20,5 +21,14 @@ func TestAPhaseOnUnreachableHostsIsOneLine(t *testing.T) {
 	p.Phases[0].Hosts[1].Steps[0].Verb = Update
 	if got := (Output{}).planText(p, counted); !strings.Contains(got, "update file /etc/cp-2") {
 		t.Errorf("a change is hidden: %q", got)
+	}
+}
+
+func TestUncheckedStepsAreCountedByReason(t *testing.T) {
+	file, node, update := Step{Verb: Check, Title: "/etc/a", Why: "no host"}, Step{Verb: Check, Title: "cp-1", Why: "no API"}, Step{Verb: Update}
+	steps := append(slices.Repeat([]Step{file}, 6), update, node, update, file)
+	want := []Step{{Verb: Check, Title: "7 resources", Why: "no host"}, update, node, update}
+	if got := countUnchecked(steps); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
