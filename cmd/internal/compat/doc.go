@@ -4,5 +4,6 @@
 //
 // Each directory in testdata/releases was written by the code of the commit that it is named after, and must never be
 // edited. It holds that release's example specs, the state of one cluster in each form, backup metadata and a bundle
-// manifest. The keys belong to no real cluster. The snapshot and the artifact digests are placeholders.
+// manifest. Since cluster format 2, it also holds reboot progress, a Helm revision and encrypted off-site backups.
+// The keys belong to no real cluster. The snapshots and the artifact digests are placeholders.
 package compat

@@ -33,6 +33,9 @@ func read(t *testing.T, path string) []byte {
 	return data
 }
 
+// format1Releases created clusters without a format record.
+var format1Releases = []string{"9df3ef0", "4abefdb"}
+
 // eachRelease runs test in a writable copy of each release's fixtures.
 func eachRelease(t *testing.T, test func(t *testing.T, name string)) {
 	releases, err := os.ReadDir("testdata/releases")
@@ -197,7 +200,11 @@ func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 		must(t, p.Save(dir))
 		id, _, err := dir.Identity()
 		must(t, err)
-		if id.Format.Version != release.CurrentFormat || id.Format.Created != release.Format1 {
+		created := release.Format2
+		if slices.Contains(format1Releases, name) {
+			created = release.Format1
+		}
+		if id.Format.Version != release.CurrentFormat || id.Format.Created != created {
 			t.Errorf("format %+v", id.Format)
 		}
 		if recorded, _ := cluster.RecordedManifest(id, b.Kubernetes, b.Arch); len(recorded.Artifacts) != len(b.Artifacts()) {
