@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"syscall"
@@ -13,15 +15,11 @@ import (
 	"github.com/vishvananda/netlink"
 )
 
-// announceEvery is the interval of gratuitous ARP. Repeating it corrects neighbours that missed a takeover.
-const announceEvery = time.Second
-
 // linkAddress is the virtual IP on a network interface.
 type linkAddress struct {
-	ip        netip.Addr
-	link      netlink.Link
-	arp       *arp.Client
-	announced time.Time
+	ip   netip.Addr
+	link netlink.Link
+	arp  *arp.Client
 }
 
 // openAddress selects the interface that has the host's own address.
@@ -55,23 +53,53 @@ func (a *linkAddress) Hold(lifetime time.Duration) error {
 	if err := netlink.AddrReplace(a.link, &netlink.Addr{IPNet: a.single(), ValidLft: int(lifetime.Seconds())}); err != nil {
 		return fmt.Errorf("add %s: %w", a.ip, err)
 	}
-	if time.Since(a.announced) < announceEvery {
-		return nil
-	}
 	// An ARP announcement is a request with the same sender and target address (RFC 5227, section 2.3).
-	packet, err := arp.NewPacket(arp.OperationRequest, a.arp.HardwareAddr(), a.ip, make(net.HardwareAddr, len(ethernet.Broadcast)), a.ip)
+	return a.broadcast(a.ip)
+}
+
+// Probe sends an ARP request without a sender address, which changes no neighbour's cache (RFC 5227, section 2.1.1).
+func (a *linkAddress) Probe() error { return a.broadcast(netip.IPv4Unspecified()) }
+
+func (a *linkAddress) broadcast(sender netip.Addr) error {
+	packet, err := arp.NewPacket(arp.OperationRequest, a.arp.HardwareAddr(), sender, make(net.HardwareAddr, len(ethernet.Broadcast)), a.ip)
 	if err == nil {
 		err = a.arp.WriteTo(packet, ethernet.Broadcast)
 	}
 	if err != nil {
-		return fmt.Errorf("announce %s: %w", a.ip, err)
+		return fmt.Errorf("send ARP request for %s: %w", a.ip, err)
 	}
-	a.announced = time.Now()
 	return nil
 }
 
+// listen reports the ARP packets of other hosts that concern the address. It returns when the socket fails.
+func (a *linkAddress) listen(observe func(sighting)) error {
+	for {
+		packet, _, err := a.arp.Read()
+		if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, ethernet.ErrInvalidVLAN) { // a malformed frame
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("receive ARP packets: %w", err)
+		}
+		observe(classify(packet, a.ip, a.arp.HardwareAddr()))
+	}
+}
+
+// classify returns what a packet means to the host with the MAC address own.
+func classify(p *arp.Packet, ip netip.Addr, own net.HardwareAddr) sighting {
+	order := bytes.Compare(p.SenderHardwareAddr, own)
+	switch request := p.Operation == arp.OperationRequest && p.TargetIP == ip; {
+	case order == 0:
+		return unrelated
+	case p.SenderIP == ip && request:
+		return announcement
+	case p.SenderIP == ip, p.SenderIP.IsUnspecified() && request && order < 0:
+		return objection
+	}
+	return unrelated
+}
+
 func (a *linkAddress) Remove() error {
-	a.announced = time.Time{}
 	if err := netlink.AddrDel(a.link, &netlink.Addr{IPNet: a.single()}); err != nil && !errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return fmt.Errorf("remove %s: %w", a.ip, err)
 	}

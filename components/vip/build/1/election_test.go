@@ -1,149 +1,198 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"errors"
-	"sync"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"k8s.io/client-go/tools/leaderelection/resourcelock"
+	"k8s.io/klog/v2"
 )
 
-// segment is a Lease and the hosts that compete for it.
-type segment struct {
-	sync.Mutex
-	t       *testing.T
-	record  resourcelock.LeaderElectionRecord
-	version int
-	hosts   []*fakeHost
+func TestMain(m *testing.M) {
+	klog.SetLogger(klog.Logger{})
+	os.Exit(m.Run())
 }
 
-type fakeHost struct {
-	*segment
-	name                         string
-	seen                         int
-	expires                      time.Time
-	partitioned, frozen, unready bool
-	stop                         func()
+var admissions = map[string]admission{
+	"writes succeed":           {},
+	"1 s webhook":              {delay: time.Second},
+	"3 s webhook":              {delay: 3 * time.Second},
+	"10 s webhook":             {delay: 10 * time.Second},
+	"30 s webhook":             {delay: 30 * time.Second},
+	"webhook times out, fails": {delay: 10 * time.Second, refused: true},
+	"writes are refused":       {refused: true},
 }
 
-func (h *fakeHost) Identity() string   { return h.name }
-func (h *fakeHost) Describe() string   { return h.name }
-func (h *fakeHost) RecordEvent(string) {}
+// simulate runs a subtest on an empty segment.
+func simulate(t *testing.T, name string, test func(*testing.T, *segment)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &segment{}
+			s.Lock()
+			defer s.Unlock()
+			defer s.run(2 * maxReadTimeout) // Stopping hosts try to release the Lease.
+			defer func() {
+				for _, h := range s.hosts {
+					h.stop()
+				}
+			}()
+			test(t, s)
+		})
+	})
+}
 
-func (h *fakeHost) Get(context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
-	h.Lock()
-	defer h.Unlock()
-	if h.partitioned {
-		return nil, nil, context.DeadlineExceeded
+// elect starts three hosts and returns the holder.
+func elect(t *testing.T, s *segment) *fakeHost {
+	t.Helper()
+	for range 3 {
+		s.join(t)
 	}
-	h.seen = h.version
-	raw, err := json.Marshal(h.record)
-	return new(h.record), raw, err
+	return moves(t, s, nil, 3*time.Second)
 }
 
-func (h *fakeHost) Create(ctx context.Context, r resourcelock.LeaderElectionRecord) error {
-	return h.Update(ctx, r)
-}
-
-func (h *fakeHost) Update(_ context.Context, r resourcelock.LeaderElectionRecord) error {
-	h.Lock()
-	defer h.Unlock()
-	if h.partitioned || h.seen != h.version {
-		return errors.New("not written")
+// moves requires that a host other than from gets the address in time, and that two hosts never have it.
+func moves(t *testing.T, s *segment, from *fakeHost, within time.Duration) *fakeHost {
+	t.Helper()
+	got := s.run(within)
+	if got.holder == nil || got.holder == from || got.doubled > 0 {
+		t.Fatalf("the address did not move cleanly within %s: vacant for %s, on two hosts for %s", within, got.vacant, got.doubled)
 	}
-	h.version++
-	h.record, h.seen = r, h.version
-	return nil
+	return got.holder
 }
 
-func (h *fakeHost) Hold(lifetime time.Duration) error {
-	h.Lock()
-	defer h.Unlock()
-	if other := h.holder(); other != nil && other != h {
-		h.t.Errorf("%s and %s both hold the address", h.name, other.name)
+// stays requires that only one host has the address, without a gap, for longer than two of the slowest writes.
+func stays(t *testing.T, s *segment, on *fakeHost) {
+	t.Helper()
+	if got := s.run(70 * time.Second); got != (history{holder: on}) {
+		t.Fatalf("the address did not stay on %s: vacant for %s, on two hosts for %s", on.name, got.vacant, got.doubled)
 	}
-	h.expires = time.Now().Add(lifetime + expiryDelay)
-	return nil
 }
 
-func (h *fakeHost) Remove() error {
-	h.Lock()
-	defer h.Unlock()
-	if !h.frozen {
-		h.expires = time.Time{}
-	}
-	return nil
-}
-
-func (h *fakeHost) ready(context.Context) error {
-	h.Lock()
-	defer h.Unlock()
-	if h.unready {
-		return errors.New("shutting down")
-	}
-	return nil
-}
-
-func (s *segment) holder() *fakeHost {
-	for _, h := range s.hosts {
-		if h.expires.After(time.Now()) {
-			return h
-		}
-	}
-	return nil
-}
-
-// holderAfter lets the hosts run for a simulated duration. The caller holds the mutex.
-func (s *segment) holderAfter(d time.Duration) *fakeHost {
-	s.Unlock()
-	<-time.After(d)
-	s.Lock()
-	return s.holder()
-}
-
-func TestAddressMovesAndHasOneHolder(t *testing.T) {
-	for name, tt := range map[string]struct {
-		fault  func(*fakeHost)
-		within time.Duration
+func TestAddressStaysAndFailsOverWhateverHappensToWrites(t *testing.T) {
+	for fault, tt := range map[string]struct {
+		inject func(*fakeHost)
+		within time.Duration // while writes succeed
 	}{
-		"partition":           {func(h *fakeHost) { h.partitioned = true }, 7 * time.Second},
-		"freeze":              {func(h *fakeHost) { h.partitioned, h.frozen = true, true }, 7 * time.Second},
+		"partition":           {func(h *fakeHost) { h.partitioned = true }, 6 * time.Second},
+		"no quorum":           {func(h *fakeHost) { h.isolated = true }, 6 * time.Second},
+		"freeze":              {func(h *fakeHost) { h.frozen = true }, 6 * time.Second},
 		"API server shutdown": {func(h *fakeHost) { h.unready = true }, time.Second},
 		"service stop":        {func(h *fakeHost) { h.stop() }, time.Second},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s := &segment{t: t}
-				s.Lock()
-				defer s.Unlock()
-				for _, name := range []string{"a", "b", "c"} {
-					ctx, stop := context.WithCancel(t.Context())
-					h := &fakeHost{segment: s, name: name, stop: stop}
-					s.hosts = append(s.hosts, h)
-					go func() {
-						if err := campaign(ctx, h, h, h.ready); err != nil {
-							t.Error(err)
-						}
-					}()
+		for name, writes := range admissions {
+			simulate(t, fault+"/"+name, func(t *testing.T, s *segment) {
+				holder, within := elect(t, s), tt.within
+				if s.writes = writes; writes != (admission{}) {
+					within = 8 * time.Second
 				}
-				first := s.holderAfter(2950 * time.Millisecond)
-				if first == nil {
-					t.Fatal("no host holds the address")
+				stays(t, s, holder)
+				for range 2 {
+					previous := holder
+					tt.inject(previous)
+					holder = moves(t, s, previous, within)
+					previous.partitioned, previous.isolated, previous.frozen, previous.unready = false, false, false, false
+					stays(t, s, holder)
 				}
-				tt.fault(first)
-				second := s.holderAfter(tt.within)
-				if second == nil || second == first {
-					t.Fatal("the address did not move")
-				}
-				first.partitioned, first.frozen, first.unready = false, false, false
-				if s.holderAfter(time.Minute) != second {
-					t.Error("the address moved when its previous holder recovered")
+				s.writes = admission{}
+				stays(t, s, holder)
+				if got := versionOf(s.lease).holder; got != holder.name {
+					t.Errorf("the Lease names %q, but %s has the address", got, holder.name)
 				}
 			})
+		}
+	}
+}
+
+func TestAddressIsAssignedWithoutALease(t *testing.T) {
+	simulate(t, "writes are refused", func(t *testing.T, s *segment) {
+		s.writes.refused = true
+		holder := elect(t, s)
+		if holder != s.hosts[0] {
+			t.Errorf("%s has the address, want the host with the lowest MAC address", holder.name)
+		}
+		s.join(t)
+		stays(t, s, holder)
+	})
+}
+
+func TestAddressStaysIfOnlyItsHolderCannotWrite(t *testing.T) {
+	simulate(t, "writes are refused", func(t *testing.T, s *segment) {
+		holder := elect(t, s)
+		holder.cannotWrite = true
+		stays(t, s, holder)
+	})
+}
+
+func TestAddressIsRemovedWithoutQuorum(t *testing.T) {
+	for name, writes := range admissions {
+		simulate(t, name, func(t *testing.T, s *segment) {
+			elect(t, s)
+			s.writes = writes
+			for _, h := range s.hosts {
+				h.isolated = true
+			}
+			s.run(leaseDuration)
+			if got := s.run(time.Minute); got.vacant != time.Minute {
+				t.Fatalf("the address was vacant for only %s of a minute", got.vacant)
+			}
+			for _, h := range s.hosts {
+				h.isolated = false
+			}
+			stays(t, s, moves(t, s, nil, 10*time.Second))
+		})
+	}
+}
+
+func TestCandidateReturnsFromAPartitionDuringItsClaim(t *testing.T) {
+	simulate(t, "writes are refused", func(t *testing.T, s *segment) {
+		s.writes.refused = true
+		candidate := s.join(t)
+		s.join(t)
+		s.run(writeGrace + claimDuration/2)
+		candidate.partitioned = true
+		holder := moves(t, s, candidate, 10*time.Second)
+		candidate.partitioned = false
+		stays(t, s, holder)
+	})
+}
+
+func TestARPProxyDoesNotPreventFailover(t *testing.T) {
+	simulate(t, "writes succeed", func(t *testing.T, s *segment) {
+		holder := elect(t, s)
+		s.proxied, holder.partitioned = true, true
+		stays(t, s, moves(t, s, holder, 11*time.Second))
+	})
+}
+
+func TestPreviousVersionCoexists(t *testing.T) {
+	simulate(t, "failover in both directions", func(t *testing.T, s *segment) {
+		previous := s.joinPrevious(t)
+		moves(t, s, nil, time.Second)
+		current := s.join(t)
+		stays(t, s, previous)
+		previous.partitioned = true
+		moves(t, s, previous, 7*time.Second)
+		previous.partitioned = false
+		stays(t, s, current)
+		current.partitioned = true
+		moves(t, s, current, 7*time.Second)
+		current.partitioned = false
+		stays(t, s, previous)
+	})
+	for _, name := range []string{"3 s webhook", "30 s webhook", "writes are refused"} {
+		simulate(t, name, func(t *testing.T, s *segment) {
+			previous := s.joinPrevious(t)
+			moves(t, s, nil, time.Second)
+			current := s.join(t)
+			s.writes = admissions[name]
+			moves(t, s, previous, 8*time.Second)
+			stays(t, s, current)
+			// The previous version may win the Lease back. The current one yields to its first announcement.
+			s.writes = admission{}
+			if got := s.run(time.Minute); got.holder == nil || got.vacant > 0 || got.doubled > 5*packetDelay {
+				t.Errorf("after writes recovered, the address was vacant for %s and on two hosts for %s", got.vacant, got.doubled)
+			}
 		})
 	}
 }

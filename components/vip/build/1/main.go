@@ -15,7 +15,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/tools/clientcmd"
-	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/client-go/transport"
 	"k8s.io/klog/v2"
 )
@@ -76,12 +75,10 @@ func run(ctx context.Context, o options) error {
 		return err
 	}
 	go watchEtcd(ctx, o.etcd)
-	lease := &resourcelock.LeaseLock{
-		LeaseMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: o.lease},
-		Client:    client, LockConfig: resourcelock.ResourceLockConfig{Identity: o.node},
-	}
-	// The etcd checks fail on every API server when one member dies. Renewing the Lease proves access to etcd instead.
-	return campaign(ctx, lease, addr, func(ctx context.Context) error {
+	e := &elector{leases: client.Leases(metav1.NamespaceSystem), name: o.lease, identity: o.node, addr: addr}
+	go func() { e.fail(addr.listen(e.observe)) }()
+	// The etcd checks fail on every API server when one member dies. Reading the Lease verifies access to etcd instead.
+	return e.campaign(ctx, func(ctx context.Context) error {
 		return client.RESTClient().Get().AbsPath("/readyz").Param("exclude", "etcd").Param("exclude", "etcd-readiness").MaxRetries(0).Do(ctx).Error()
 	})
 }
