@@ -64,8 +64,12 @@ build: recipes ## Build bin/clusterctl
 	@mkdir -p bin
 	@$(WITH_HUGE_PAGES) go build -v $(BUILD_FLAGS) -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
 
+.PHONY: base-bundle
+base-bundle: build ## Build the bundle that "make up" and "make test" use
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES)
+
 .PHONY: bundle
-bundle: build ## Build the bundles for the tests, reusing unchanged components
+bundle: build ## Build the bundles for "make long" and "make soak", reusing unchanged components
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,conformance
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
 
@@ -100,12 +104,15 @@ test: check e2e ## Run "make check" and the end-to-end tests (as root)
 vet: deps ## Check formatting and run go vet
 	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
 	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak,realclouds ./...
+	@go vet -tags soak ./... # CI does not run these tests, which must compile without the other tags
 
 # Tests that create network namespaces run in a user namespace unless make runs as root.
 AS_NAMESPACE_ROOT = $(if $(filter 0,$(shell id -u)),,-exec 'unshare --map-root-user')
 
 .PHONY: lint
-lint: deps ## Run golangci-lint on all files that .ci/lint-exempt does not list
+lint: deps ## Run shellcheck and golangci-lint on all files that .ci/*-exempt do not list
+	@$(call INSTALL,shellcheck)
+	.ci/shellcheck
 	.ci/lint
 
 # The vet target covers the main module. Vetting it again in go test would analyze every dependency a second time.
@@ -120,28 +127,25 @@ unit: deps ## Run the unit tests
 	go test -C components/offsite/build/1 ./...
 	go test -C components/conformance/build/tools ./...
 
-# The tests of a build tag alone: beside them are others, which "make unit" runs.
-TAGGED = files="$$(grep -rl '^//go:build $(1)$$' --include='*_test.go' .)"; \
-	tests="$$(sed -n 's/^func \(Test[A-Za-z0-9]*\)(t .*/\1/p' $$files | paste -sd '|')"; \
-	go test -vet=off -tags e2e,long,soak -count=1 -p 1 -v -timeout $(2) -run "^($$tests)$$" $$(dirname $$files | sort -u)
+# Runs the tests of a build tag, without the unit tests of their packages. RUN selects tests, like go test -run.
+TAGGED = go run ./e2e/suite -run '$(value RUN)' $(1) -vet=off -count=1 -v -timeout $(2)
 
 .PHONY: e2e
-e2e: bundle ## Run only the end-to-end tests
+e2e: base-bundle ## Run the end-to-end tests of the main paths; RUN=TEST/SCENARIO selects one
 	@$(call TAGGED,e2e,80m)
 
 .PHONY: long
-long: bundle pulumi ## Run the long tests: host failures, expired certificates, key rotation and simulated AWS
+long: bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, expired certificates, key rotation and simulated AWS
 	@$(call TAGGED,long,80m)
 
 .PHONY: soak
 soak: bundle pulumi ## Run the release tests (scaling, minor version rollback, all clouds, interruptions), then "make bench"
 	@$(call TAGGED,soak,4h)
-	go run ./e2e/bench
+	$(if $(value RUN),,go run ./e2e/bench)
 
 .PHONY: real-vm
-real-vm: build ## Test up, a reboot, a power cut and down on an emulated Debian VM (as root; not part of CI)
+real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated Debian VM (as root; not part of CI)
 	@$(call INSTALL,e2fsprogs mmdebstrap qemu-system-x86)
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES)
 	@KUBERNETES=$(KUBERNETES) e2e/realvm/run.sh
 
 .PHONY: bench

@@ -1,7 +1,6 @@
-// Package e2e tests the built program on real hosts: clusters come up, serve pods, lose hosts,
-// are changed, and go without a trace. Their build tag is e2e, long or soak, like the
-// target of make that runs them. They need root, the program in bin and a bundle of the version that the examples name.
+// Package e2e tests the clusterctl binary on local hosts. Each file holds the scenarios of one feature. Its build tag is
+// e2e, long or soak, like the make target that runs it. CONTRIBUTING.md explains how to add and run a scenario.
 //
-// The environment: CLUSTERCTL_CACHE is where bundles and base trees are kept, CLUSTERCTL_BIN the
-// program under test.
+// The tests need root, the binary and a bundle of the version that the examples use. CLUSTERCTL_BIN overrides the path of
+// the binary, and CLUSTERCTL_CACHE the directory of bundles and base trees.
 package e2e

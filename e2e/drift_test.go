@@ -3,115 +3,59 @@
 package e2e
 
 import (
-	"bytes"
-	"crypto/rand"
-	"encoding/base64"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"clusterctl/components"
-	"clusterctl/components/kubernetes"
-	"clusterctl/pki"
+	"clusterctl/e2e/harness"
 )
 
 // driftIsRepaired has somebody change six things by hand, the last of which are everybody's rights.
-func driftIsRepaired(t *testing.T, c *cluster) {
+func driftIsRepaired(t *testing.T, c *harness.Cluster) {
 	const unitFile = "/etc/systemd/system/kube-scheduler.service"
-	before := c.processes(t, all)
-	c.sh(t, workers[0], "systemctl stop kube-proxy")
-	c.sh(t, workers[1], "sysctl -q -w net.ipv4.ip_forward=0")
-	c.sh(t, planes[0], "rm /usr/local/bin/kubectl")
-	c.sh(t, planes[1], "echo '# by hand' >>"+unitFile)
-	c.kubectl(t, "label", "node", workers[1], "clusterctl/pool-", "example.com/pool-")
-	c.kubectl(t, "delete", "clusterrolebinding", "clusterctl:admins")
-	c.cli(t, "status", c.spec).exits(t, 1).says(t, "restore the admin role binding: clusterctl up "+c.spec)
+	before := c.Processes(t, harness.HAHosts)
+	c.Shell(t, harness.HAWorkers[0], "systemctl stop kube-proxy")
+	c.Shell(t, harness.HAWorkers[1], "sysctl -q -w net.ipv4.ip_forward=0")
+	c.Shell(t, harness.HAPlanes[0], "rm /usr/local/bin/kubectl")
+	c.Shell(t, harness.HAPlanes[1], "echo '# by hand' >>"+unitFile)
+	c.Kubectl(t, "label", "node", harness.HAWorkers[1], "clusterctl/pool-", "example.com/pool-")
+	c.Kubectl(t, "delete", "clusterrolebinding", "clusterctl:admins")
+	c.CLI(t, "status", c.Spec).Exits(t, 1).Says(t, "restore the admin role binding: clusterctl up "+c.Spec)
 
-	steps := decode[planAnswer](t, c.cli(t, "plan", c.spec, "--detailed-exitcode", "-o", "json").exits(t, 2)).steps()
+	steps := harness.Decode[harness.PlanOutput](t, c.CLI(t, "plan", c.Spec, "--detailed-exitcode", "-o", "json").Exits(t, 2)).Steps()
 	for host, title := range map[string]string{
-		workers[0]: "kube-proxy", workers[1]: "ip_forward", planes[0]: "/usr/local/bin/kubectl", planes[1]: unitFile,
+		harness.HAWorkers[0]: "kube-proxy", harness.HAWorkers[1]: "ip_forward", harness.HAPlanes[0]: "/usr/local/bin/kubectl", harness.HAPlanes[1]: unitFile,
 	} {
-		if !slices.ContainsFunc(steps[host], func(s stepAnswer) bool { return strings.Contains(s.Title, title) }) {
+		if !slices.ContainsFunc(steps[host], func(s harness.PlanStep) bool { return strings.Contains(s.Title, title) }) {
 			t.Errorf("the plan for %s says nothing of %s: %+v", host, title, steps[host])
 		}
 	}
-	if !slices.ContainsFunc(slices.Concat(steps[workers[1]], steps[""]), func(s stepAnswer) bool { return s.Kind == "node" }) {
-		t.Errorf("the plan says nothing of the labels of %s: %+v", workers[1], steps)
+	if !slices.ContainsFunc(slices.Concat(steps[harness.HAWorkers[1]], steps[""]), func(s harness.PlanStep) bool { return s.Kind == "node" }) {
+		t.Errorf("the plan says nothing of the labels of %s: %+v", harness.HAWorkers[1], steps)
 	}
-	if !slices.ContainsFunc(steps[""], func(s stepAnswer) bool { return strings.Contains(s.Title, "clusterctl:admins") }) {
+	if !slices.ContainsFunc(steps[""], func(s harness.PlanStep) bool { return strings.Contains(s.Title, "clusterctl:admins") }) {
 		t.Errorf("the plan says nothing of who may do what: %+v", steps[""])
 	}
-	if len(steps[planes[2]]) > 0 {
-		t.Errorf("nothing was changed on %s, and the plan has %+v", planes[2], steps[planes[2]])
+	if len(steps[harness.HAPlanes[2]]) > 0 {
+		t.Errorf("nothing was changed on %s, and the plan has %+v", harness.HAPlanes[2], steps[harness.HAPlanes[2]])
 	}
 
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	if got := c.sh(t, workers[1], "cat /proc/sys/net/ipv4/ip_forward"); got != "1" {
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	if got := c.Shell(t, harness.HAWorkers[1], "cat /proc/sys/net/ipv4/ip_forward"); got != "1" {
 		t.Errorf("ip_forward is %s", got)
 	}
-	if got := c.sh(t, planes[1], "grep -c 'by hand' "+unitFile+" || true"); got != "0" {
+	if got := c.Shell(t, harness.HAPlanes[1], "grep -c 'by hand' "+unitFile+" || true"); got != "0" {
 		t.Errorf("the unit file has still what was written by hand")
 	}
-	c.sh(t, planes[0], "kubectl version --client")
-	if got := c.kubectl(t, "get", "node", workers[1], "--output", `jsonpath={.metadata.labels.clusterctl/pool} {.metadata.labels.example\.com/pool}`); got != "default default" {
-		t.Errorf("labels of %s: %q", workers[1], got)
+	c.Shell(t, harness.HAPlanes[0], "kubectl version --client")
+	if got := c.Kubectl(t, "get", "node", harness.HAWorkers[1], "--output", `jsonpath={.metadata.labels.clusterctl/pool} {.metadata.labels.example\.com/pool}`); got != "default default" {
+		t.Errorf("labels of %s: %q", harness.HAWorkers[1], got)
 	}
-	allowed := []string{workers[0] + "/kube-proxy", planes[1] + "/kube-scheduler"}
-	for _, unit := range changedProcesses(t, before, c.processes(t, all)) {
+	allowed := []string{harness.HAWorkers[0] + "/kube-proxy", harness.HAPlanes[1] + "/kube-scheduler"}
+	for _, unit := range harness.ChangedProcesses(t, before, c.Processes(t, harness.HAHosts)) {
 		if !slices.Contains(allowed, unit) {
 			t.Errorf("%s was restarted without a reason", unit)
 		}
 	}
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
-}
-
-// strangeKeysAreReplaced has a control plane run with keys of its own, as one that was set up by itself
-// would: its tokens are refused by the others, and they cannot read the Secrets that it writes.
-func strangeKeysAreReplaced(t *testing.T, c *cluster) {
-	plane := planes[2]
-	ours := c.secrets(t)
-	strange, err := pki.New(pki.Options{Cluster: "strange"}, time.Now(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := func(s *pki.Secrets) string { return base64.StdEncoding.EncodeToString(s.Encryption()[0].Key.Reveal()) }
-	encryption := c.sh(t, plane, "cat "+kubernetes.EncryptionPath)
-	for path, content := range map[string]string{
-		kubernetes.EncryptionPath: strings.ReplaceAll(encryption, text(ours), text(strange)) + "\n",
-		components.ServiceKeyPath: string(strange.ServiceAccount().KeyPEM.Reveal()),
-		components.ServicePubPath: string(strange.ServiceAccount().PublicPEM),
-	} {
-		c.feed(t, plane, "cat >"+path, content)
-	}
-	c.sh(t, plane, "systemctl restart kube-apiserver")
-
-	found := decode[checkupAnswer](t, c.cli(t, "doctor", c.spec, "-o", "json").exits(t, 1)).of("keys")
-	steps := decode[planAnswer](t, c.cli(t, "plan", c.spec, "--detailed-exitcode", "-o", "json").exits(t, 2)).steps()
-	for _, path := range []string{kubernetes.EncryptionPath, components.ServiceKeyPath, components.ServicePubPath} {
-		if !slices.ContainsFunc(steps[plane], func(s stepAnswer) bool { return s.Title == path }) {
-			t.Errorf("the plan for %s says nothing of %s: %+v", plane, path, steps[plane])
-		}
-		if !slices.ContainsFunc(found, func(f findingAnswer) bool { return f.Host == plane && strings.HasPrefix(f.Message, path+" ") }) {
-			t.Errorf("doctor says nothing of %s on %s: %+v", path, plane, found)
-		}
-	}
-	if len(found) != 3 {
-		t.Errorf("doctor found %+v", found)
-	}
-
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	for path, want := range map[string]string{
-		kubernetes.EncryptionPath: encryption, components.ServiceKeyPath: strings.TrimSpace(string(ours.ServiceAccount().KeyPEM.Reveal())),
-	} {
-		if c.sh(t, plane, "cat "+path) != want {
-			t.Errorf("%s on %s is not the cluster's own again", path, plane)
-		}
-	}
-	now := c.secrets(t)
-	if !bytes.Equal(now.ServiceAccount().KeyPEM.Reveal(), ours.ServiceAccount().KeyPEM.Reveal()) || text(now) != text(ours) {
-		t.Error("the cluster has new keys")
-	}
-	c.cli(t, "doctor", c.spec).exits(t, 0).says(t, plane)
-	holdsNone(t, commandLog(), append(canaries(t, c, all), append(traitsOf(strange.ServiceAccount().KeyPEM), text(strange))...))
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 }

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/components/bundle"
 	"clusterctl/components/network"
+	"clusterctl/e2e/harness"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -25,7 +26,7 @@ const etcdSpec = `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: NAME}
 spec:
-  kubernetes: {version: ` + kubernetesVersion + `}
+  kubernetes: {version: ` + harness.KubernetesVersion + `}
   provider: {local: {subnet: 10.89.203.0/24}}
   controlPlane: {replicas: 1}
   addons: {metrics: none}
@@ -35,54 +36,54 @@ spec:
 func TestEtcdHosts(t *testing.T) {
 	const name, plane, host = "e2e-etcdhosts", "e2e-etcdhosts-cp-1", "e2e-etcdhosts-etcd-1"
 	const apart = "  etcd: {replicas: 1}\n"
-	c := newCluster(t, name, strings.Replace(etcdSpec, "NAME", name, 1)+apart)
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
-	if got := strings.TrimSpace(c.kubectl(t, "get", "nodes", "--output", "name")); got != "node/"+plane {
+	c := harness.NewCluster(t, name, strings.Replace(etcdSpec, "NAME", name, 1)+apart)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+	if got := strings.TrimSpace(c.Kubectl(t, "get", "nodes", "--output", "name")); got != "node/"+plane {
 		t.Errorf("the cluster has the nodes %q", got)
 	}
-	c.sh(t, host, "systemctl is-active etcd.service etcd-backup.timer clusterctl-renewal.timer && ! systemctl cat kubelet.service containerd.service flanneld.service")
-	c.sh(t, plane, "! systemctl cat etcd.service")
-	c.sh(t, host, "systemctl start etcd-backup.service && systemctl start etcd-drill.service")
-	c.cli(t, "etcd", "backup", c.spec).exits(t, 0).says(t, "etcd-2")
-	c.well(t)
-	c.cli(t, "certs", "check", c.spec).exits(t, 0)
+	c.Shell(t, host, "systemctl is-active etcd.service etcd-backup.timer clusterctl-renewal.timer && ! systemctl cat kubelet.service containerd.service flanneld.service")
+	c.Shell(t, plane, "! systemctl cat etcd.service")
+	c.Shell(t, host, "systemctl start etcd-backup.service && systemctl start etcd-drill.service")
+	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0).Says(t, "etcd-2")
+	c.AwaitNoProblems(t)
+	c.CLI(t, "certs", "check", c.Spec).Exits(t, 0)
 
-	c.kubectl(t, "create", "configmap", "kept")
-	c.edit(t, apart, "")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "--allow-remove "+host)
-	c.cli(t, "up", c.spec, "--yes", "--allow-remove", host).exits(t, 0)
-	c.kubectl(t, "get", "configmap", "kept")
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.Kubectl(t, "create", "configmap", "kept")
+	c.Edit(t, apart, "")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, "--allow-remove "+host)
+	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove", host).Exits(t, 0)
+	c.Kubectl(t, "get", "configmap", "kept")
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 }
 
 // TestExternalEtcd: a cluster keeps its data in an etcd of this machine, which others use, too.
 func TestExternalEtcd(t *testing.T) {
 	const name = "e2e-external"
-	c := newCluster(t, name, strings.Replace(etcdSpec, "NAME", name, 1)+`  etcd:
+	c := harness.NewCluster(t, name, strings.Replace(etcdSpec, "NAME", name, 1)+`  etcd:
     external:
       endpoints: ["https://10.89.203.1:23790"]
       caFile: ca.pem
       certFile: client.pem
       keyFile: client.pem
 `)
-	etcdctl := externalEtcd(t, filepath.Dir(c.spec), "10.89.203.1", "23790")
+	etcdctl := externalEtcd(t, filepath.Dir(c.Spec), "10.89.203.1", "23790")
 	etcdctl("put", "/registry/of-others", "theirs")
 	etcdctl("put", "/clusterctl/"+name+"/old", "of a former cluster")
 	for range 2 { // the second one has keys in its state already
-		c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "/clusterctl/"+name+" is already used by another cluster or application (key count: 1)")
+		c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, "/clusterctl/"+name+" is already used by another cluster or application (key count: 1)")
 	}
 	etcdctl("del", "--prefix", "/clusterctl/"+name+"/")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
-	c.well(t, "10.89.203.1:23790")
-	c.cli(t, "certs", "check", c.spec).exits(t, 0)
-	c.cli(t, "etcd", "status", c.spec).says(t, "1 member, 1 healthy")
-	c.cli(t, "etcd", "backup", c.spec).exits(t, 0)
-	c.cli(t, "etcd", "restore", c.spec, "--from", "latest", "--yes").exits(t, 3).says(t, "external")
-	c.edit(t, "      caFile", "      prefix: /elsewhere\n      caFile")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "has no data under /elsewhere")
-	c.cli(t, "down", c.spec, "--yes").exits(t, 0).says(t, "the cluster's data remains in the external etcd")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+	c.AwaitNoProblems(t, "10.89.203.1:23790")
+	c.CLI(t, "certs", "check", c.Spec).Exits(t, 0)
+	c.CLI(t, "etcd", "status", c.Spec).Says(t, "1 member, 1 healthy")
+	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0)
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 3).Says(t, "external")
+	c.Edit(t, "      caFile", "      prefix: /elsewhere\n      caFile")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, "has no data under /elsewhere")
+	c.CLI(t, "down", c.Spec, "--yes").Exits(t, 0).Says(t, "the cluster's data remains in the external etcd")
 	if got := etcdctl("get", "/registry/of-others", "--print-value-only"); got != "theirs" {
 		t.Errorf("what others keep there is %q", got)
 	}
@@ -112,7 +113,7 @@ func externalEtcd(t *testing.T, dir, address, port string) func(args ...string) 
 		return l.Bundle().Reveal()
 	}
 	ca, client, server := file("ca.pem", secrets.Trusted(pki.EtcdCA)), file("client.pem", leaf(pki.APIServerEtcdClient)), file("server.pem", leaf(pki.EtcdServer))
-	b, err := bundle.Open(filepath.Join(shared.cache, "bundles"), kubernetesVersion, "linux", "amd64")
+	b, err := bundle.Open(filepath.Join(harness.Paths.Cache, "bundles"), harness.KubernetesVersion, "linux", "amd64")
 	if err != nil {
 		t.Fatal(err)
 	}

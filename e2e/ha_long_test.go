@@ -4,18 +4,19 @@ package e2e
 
 import (
 	"testing"
+
+	"clusterctl/e2e/harness"
 )
 
-// longParts are like parts, of which "make test" has those that break first.
-var longParts = []part{
-	{"KubernetesOwnTestsPass", kubernetesOwnTestsPass},
-	{"AfterAYearOffEverythingComesBackByItself", aYearOff},
-	{"AfterTwoYearsOffOneCommandIsEnough", twoYearsOff},
-	{"LosingTheEtcdLeaderIsSurvived", leaderIsLost},
-	{"DeadExtensionsOfTheAPIAreNamed", deadExtensionsAreNamed},
-	{"LostControlPlanesComeBackFromABackup", lostControlPlanesComeBack},
-	{"EveryKeyIsReplacedWhileTheClusterServes", everyKeyIsReplaced},
+// TestHALong runs the slow scenarios on a cluster like that of TestHA.
+func TestHALong(t *testing.T) {
+	harness.RunOnHACluster(t, []harness.Scenario{
+		{Name: "KubernetesOwnTestsPass", Run: kubernetesOwnTestsPass},
+		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
+		{Name: "AfterTwoYearsOffOneCommandIsEnough", Run: twoYearsOff},
+		{Name: "LosingTheEtcdLeaderIsSurvived", Run: leaderIsLost},
+		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},
+		{Name: "LostControlPlanesComeBackFromABackup", Run: lostControlPlanesComeBack},
+		{Name: "EveryKeyIsReplacedWhileTheClusterServes", Run: everyKeyIsReplaced},
+	})
 }
-
-// TestHALong has a cluster like that of TestHA live through what takes minutes.
-func TestHALong(t *testing.T) { onHA(t, longParts) }

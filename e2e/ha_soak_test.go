@@ -3,58 +3,16 @@
 package e2e
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
-	"time"
 
-	"clusterctl/e2e/load"
-	"clusterctl/pki"
+	"clusterctl/e2e/harness"
 )
 
 func TestHASoak(t *testing.T) {
-	onHA(t, []part{
-		{"DNSSettingsOfPeopleStay", dnsSettingsStay},
-		{"StrangeKeysOfAControlPlaneAreReplaced", strangeKeysAreReplaced},
-		{"AWorkerThatIsLostOnTheWayIsSkipped", workerIsLostOnTheWay},
-		{"OtherMachinesAreLockedOut", otherMachinesAreLockedOut},
+	harness.RunOnHACluster(t, []harness.Scenario{
+		{Name: "DNSSettingsOfPeopleStay", Run: dnsSettingsStay},
+		{Name: "StrangeKeysOfAControlPlaneAreReplaced", Run: strangeKeysAreReplaced},
+		{Name: "AWorkerThatIsLostOnTheWayIsSkipped", Run: workerIsLostOnTheWay},
+		{Name: "OtherMachinesAreLockedOut", Run: otherMachinesAreLockedOut},
 	})
-}
-
-// TestGenerationsPassWithNobodyThere: certificates live for two minutes, and the cluster serves for longer than three of
-// them without a command.
-func TestGenerationsPassWithNobodyThere(t *testing.T) {
-	t.Parallel() // it waits most of the time
-	text, err := os.ReadFile("../examples/local.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := newCluster(t, "e2e-short", replace(t, replace(t, string(text), "\n  name: local\n", "\n  name: e2e-short\n"), "\nspec:\n", "\nspec:\n  pki: {certificateValidityPeriod: 2m, successors: 8}\n"))
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	person := filepath.Join(t.TempDir(), "kubeconfig") // the administrator's lives no longer
-	if err := os.WriteFile(person, []byte(c.cli(t, "kubeconfig", c.spec, "--user", "jo", "--group", pki.AdminsGroup, "--ttl", "1h").exits(t, 0).stdout), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	api, err := load.Balanced(person, c.host("e2e-short-default-1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	client, watch := startClient(t, api, 50*time.Millisecond, time.Second), startWatch(t, api, []string{"e2e-short-cp-1", "e2e-short-default-1"})
-	seen := map[string]bool{}
-	eventually(t, 6*time.Minute, "four generations of the API server's certificate", func(context.Context) error {
-		seen[c.sh(t, "e2e-short-cp-1", "openssl x509 -noout -serial -in /etc/kubernetes/pki/apiserver.pem")] = true
-		if len(seen) < 4 {
-			return fmt.Errorf("%d so far", len(seen))
-		}
-		return nil
-	})
-	if r := report(t, client); r.Requests < 1000 || r.Failures > 1 {
-		t.Errorf("%d of %d requests failed", r.Failures, r.Requests)
-	}
-	if bad := watch.end(); len(bad) > 0 {
-		t.Errorf("not Ready were %v", bad)
-	}
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
 }

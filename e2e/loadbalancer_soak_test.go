@@ -3,13 +3,12 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"clusterctl/e2e/harness"
 )
 
 const (
@@ -18,8 +17,8 @@ const (
 	poolLine       = "    loadBalancer: {addresses: [" + ingressAddress + "-" + serviceAddress + "]}\n"
 )
 
-func newLoadBalancerCluster(t *testing.T, cni string, workers int) *cluster {
-	c := newCluster(t, "lb", fmt.Sprintf(`apiVersion: clusterctl/v1alpha1
+func newLoadBalancerCluster(t *testing.T, cni string, workers int) *harness.Cluster {
+	c := harness.NewCluster(t, "lb", fmt.Sprintf(`apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: lb}
 spec:
@@ -31,83 +30,65 @@ spec:
   addons:
     metrics: none
     ingress: traefik
-`, kubernetesVersion, workers, cni)+poolLine)
-	c.cli(t, "bundle", "build", "--kubernetes", kubernetesVersion, "--with", "ingress,loadbalancer").exits(t, 0)
+`, harness.KubernetesVersion, workers, cni)+poolLine)
+	c.CLI(t, "bundle", "build", "--kubernetes", harness.KubernetesVersion, "--with", "ingress,loadbalancer").Exits(t, 0)
 	return c
 }
 
 // TestLoadBalancer connects from this machine, which is on the hosts' network but is not a node.
 func TestLoadBalancer(t *testing.T) {
 	c := newLoadBalancerCluster(t, "flannel", 2)
-	c.edit(t, ingressAddress, "10.89.238.20")
-	c.cli(t, "plan", c.spec).exits(t, 3).says(t, "spec.addons.loadBalancer.addresses[0]", "an address of lb-w-1")
-	c.edit(t, "10.89.238.20-", ingressAddress+"-")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.Edit(t, ingressAddress, "10.89.238.20")
+	c.CLI(t, "plan", c.Spec).Exits(t, 3).Says(t, "spec.addons.loadBalancer.addresses[0]", "an address of lb-w-1")
+	c.Edit(t, "10.89.238.20-", ingressAddress+"-")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	servesOutside(t, c)
 
-	holder := c.kubectl(t, "get", "servicel2statuses", "--namespace=metallb-system", "--selector=metallb.io/service-name=traefik", "--output=jsonpath={.items[*].status.node}")
-	c.powerOff(t, holder)
+	holder := c.Kubectl(t, "get", "servicel2statuses", "--namespace=metallb-system", "--selector=metallb.io/service-name=traefik", "--output=jsonpath={.items[*].status.node}")
+	c.PowerOff(t, holder)
 	began := time.Now()
-	awaitPage(t, "http://"+ingressAddress+"/", "404 page not found")
+	harness.AwaitPage(t, "http://"+ingressAddress+"/", "404 page not found")
 	t.Logf("the address left %s after %s", holder, time.Since(began).Round(100*time.Millisecond))
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 
-	c.edit(t, poolLine, "")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	if left := c.kubectl(t, "get", "crds,clusterroles", "--output=name"); strings.Contains(left, "metallb") {
+	c.Edit(t, poolLine, "")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	if left := c.Kubectl(t, "get", "crds,clusterroles", "--output=name"); strings.Contains(left, "metallb") {
 		t.Errorf("MetalLB was not removed:\n%s", left)
 	}
-	if got := c.kubectl(t, "get", "service", "traefik", "--namespace=kube-system", "--output=jsonpath={.spec.type}"); got != "ClusterIP" {
+	if got := c.Kubectl(t, "get", "service", "traefik", "--namespace=kube-system", "--output=jsonpath={.spec.type}"); got != "ClusterIP" {
 		t.Errorf("the ingress Service has type %s", got)
 	}
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 }
 
 func TestOperationsWithACustomCNI(t *testing.T) {
 	c := newLoadBalancerCluster(t, "none", 1)
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	if got := c.kubectl(t, "get", "node", "lb-w-1", "--output=jsonpath={.status.capacity.pods}"); got != "40" {
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	if got := c.Kubectl(t, "get", "node", "lb-w-1", "--output=jsonpath={.status.capacity.pods}"); got != "40" {
 		t.Errorf("the worker has room for %s pods", got)
 	}
-	for _, name := range c.inventory(t).Names() { // No pod of this test connects to a pod on another node.
-		pods := c.kubectl(t, "get", "node", name, "--output=jsonpath={.spec.podCIDR}")
-		c.feed(t, name, "mkdir -p /etc/cni/net.d && cat >/etc/cni/net.d/10-custom.conflist", `{"cniVersion": "1.0.0", "name": "custom", "plugins": [
+	for _, name := range c.Inventory(t).Names() { // No pod of this test connects to a pod on another node.
+		pods := c.Kubectl(t, "get", "node", name, "--output=jsonpath={.spec.podCIDR}")
+		c.ShellInput(t, name, "mkdir -p /etc/cni/net.d && cat >/etc/cni/net.d/10-custom.conflist", `{"cniVersion": "1.0.0", "name": "custom", "plugins": [
 			{"type": "bridge", "isDefaultGateway": true, "ipMasq": true, "ipMasqBackend": "nftables", "ipam": {"type": "host-local", "subnet": "`+pods+`"}}]}`)
 	}
 	t.Run("PrometheusScrapesTheControlPlane", func(t *testing.T) { prometheusScrapes(t, c) })
 	servesOutside(t, c)
-	c.cli(t, "reboot", c.spec, "--yes").exits(t, 0)
-	awaitPage(t, "http://"+ingressAddress+"/hostname", "shop-")
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.CLI(t, "reboot", c.Spec, "--yes").Exits(t, 0)
+	harness.AwaitPage(t, "http://"+ingressAddress+"/hostname", "shop-")
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 }
 
 // servesOutside publishes a pod through the ingress add-on and through a Service of type LoadBalancer.
-func servesOutside(t *testing.T, c *cluster) {
-	c.importImage(t, c.inventory(t).Names()...)
-	c.kubectl(t, "create", "deployment", "shop", "--image=localhost/clusterctl-testpod:1")
-	c.kubectl(t, "create", "ingress", "shop", "--rule=/hostname=shop:81")
-	awaitPage(t, "http://"+ingressAddress+"/", "404 page not found")
-	c.kubectl(t, "expose", "deployment", "shop", "--type=LoadBalancer", "--port=81", "--target-port=8080", `--overrides={"spec": {"externalTrafficPolicy": "Local"}}`)
-	awaitPage(t, "http://"+serviceAddress+":81/hostname", "shop-")
-	awaitPage(t, "http://"+ingressAddress+"/hostname", "shop-")
-	c.kubectl(t, "wait", "ingress/shop", "--for=jsonpath={.status.loadBalancer.ingress[0].ip}="+ingressAddress)
-}
-
-// awaitPage requests a URL from this machine until the response contains a text.
-func awaitPage(t *testing.T, url, want string) {
-	t.Helper()
-	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	eventually(t, 2*time.Minute, url+" responds with "+want, func(context.Context) error {
-		response, err := client.Get(url)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = response.Body.Close() }()
-		body, err := io.ReadAll(response.Body)
-		if err == nil && !strings.Contains(string(body), want) {
-			return fmt.Errorf("%s: %s", response.Status, body)
-		}
-		return err
-	})
+func servesOutside(t *testing.T, c *harness.Cluster) {
+	c.ImportImage(t, c.Inventory(t).Names()...)
+	c.Kubectl(t, "create", "deployment", "shop", "--image=localhost/clusterctl-testpod:1")
+	c.Kubectl(t, "create", "ingress", "shop", "--rule=/hostname=shop:81")
+	harness.AwaitPage(t, "http://"+ingressAddress+"/", "404 page not found")
+	c.Kubectl(t, "expose", "deployment", "shop", "--type=LoadBalancer", "--port=81", "--target-port=8080", `--overrides={"spec": {"externalTrafficPolicy": "Local"}}`)
+	harness.AwaitPage(t, "http://"+serviceAddress+":81/hostname", "shop-")
+	harness.AwaitPage(t, "http://"+ingressAddress+"/hostname", "shop-")
+	c.Kubectl(t, "wait", "ingress/shop", "--for=jsonpath={.status.loadBalancer.ingress[0].ip}="+ingressAddress)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/components/release"
+	"clusterctl/e2e/harness"
 )
 
 // previousRelease is the commit of the last release.
@@ -37,47 +38,47 @@ func previousBinary(t *testing.T) string {
 
 func TestAClusterOfThePreviousReleaseContinues(t *testing.T) {
 	previous := previousBinary(t)
-	c := newCluster(t, "e2e-previous", `apiVersion: clusterctl/v1alpha1
+	c := harness.NewCluster(t, "e2e-previous", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: e2e-previous}
 spec:
-  kubernetes: {version: `+kubernetesVersion+`}
+  kubernetes: {version: `+harness.KubernetesVersion+`}
   provider: {local: {}}
   controlPlane: {replicas: 1}
 `)
-	for _, args := range [][]string{{"up", c.spec, "--yes"}, {"etcd", "backup", c.spec}} {
+	for _, args := range [][]string{{"up", c.Spec, "--yes"}, {"etcd", "backup", c.Spec}} {
 		if out, err := exec.CommandContext(t.Context(), previous, args...).CombinedOutput(); err != nil {
 			t.Fatalf("previous release, %v: %v\n%s", args, err, out)
 		}
 	}
-	c.kubectl(t, "run", "workload", "--image="+release.PauseImage, `--overrides={"spec":{"tolerations":[{"operator":"Exists"}]}}`)
-	c.kubectl(t, "wait", "pod/workload", "--for=condition=Ready", "--timeout=120s")
+	c.Kubectl(t, "run", "workload", "--image="+release.PauseImage, `--overrides={"spec":{"tolerations":[{"operator":"Exists"}]}}`)
+	c.Kubectl(t, "wait", "pod/workload", "--for=condition=Ready", "--timeout=120s")
 	container := func() string {
-		return c.kubectl(t, "get", "pod/workload", "--output=jsonpath={.status.containerStatuses[0].containerID}")
+		return c.Kubectl(t, "get", "pod/workload", "--output=jsonpath={.status.containerStatuses[0].containerID}")
 	}
 	before := container()
 	withoutBundle := func(args ...string) {
 		t.Helper()
-		c.cli(t, append(args, c.spec, "--bundle-dir", t.TempDir())...).exits(t, 0)
+		c.CLI(t, append(args, c.Spec, "--bundle-dir", t.TempDir())...).Exits(t, 0)
 	}
 	withoutBundle("status")
 	withoutBundle("certs", "check")
-	c.cli(t, "etcd", "backups", c.spec).exits(t, 0).says(t, ".db")
+	c.CLI(t, "etcd", "backups", c.Spec).Exits(t, 0).Says(t, ".db")
 
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	withoutBundle("plan", "--detailed-exitcode")
 	if after := container(); after != before {
 		t.Errorf("the workload was restarted: %s, then %s", before, after)
 	}
-	if got := c.kubectl(t, "get", "deployment/coredns", "--namespace=kube-system", "--output=wide"); !strings.Contains(got, release.CoreDNSImage) {
+	if got := c.Kubectl(t, "get", "deployment/coredns", "--namespace=kube-system", "--output=wide"); !strings.Contains(got, release.CoreDNSImage) {
 		t.Errorf("CoreDNS has another image name:\n%s", got)
 	}
-	if id, _, err := c.state().Identity(); err != nil || id.Format.Version != release.CurrentFormat || id.Format.Created != release.Format1 {
+	if id, _, err := c.State().Identity(); err != nil || id.Format.Version != release.CurrentFormat || id.Format.Created != release.Format1 {
 		t.Errorf("format %+v, error %v", id.Format, err)
 	}
 
-	c.edit(t, kubernetesVersion, "v1.30.0") // as if support for the cluster's minor version had ended
-	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, kubernetesVersion)
+	c.Edit(t, harness.KubernetesVersion, "v1.30.0") // as if support for the cluster's minor version had ended
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, harness.KubernetesVersion)
 	withoutBundle("etcd", "backup")
 	withoutBundle("down", "--yes")
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"clusterctl/components/bundle"
+	"clusterctl/e2e/harness"
 )
 
 // TestRefusals is what the program says no to before anything is touched.
@@ -19,7 +20,7 @@ func TestRefusals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	example := replace(t, string(text), "\n  name: local\n", "\n  name: e2e-refused\n")
+	example := harness.Replace(t, string(text), "\n  name: local\n", "\n  name: e2e-refused\n")
 	for name, tt := range map[string]struct {
 		spec string
 		args []string
@@ -29,23 +30,23 @@ func TestRefusals(t *testing.T) {
 		says []string
 	}{
 		"UnknownField": {
-			spec: replace(t, example, "controlPlane:", "controlPlanes:"), args: []string{"up", "--yes"}, code: 3,
+			spec: harness.Replace(t, example, "controlPlane:", "controlPlanes:"), args: []string{"up", "--yes"}, code: 3,
 			says: []string{"cluster.yaml:", "controlPlanes", "controlPlane"},
 		},
 		"VersionThatYAMLReadsAsANumber": {
-			spec: replace(t, example, "version: "+kubernetesVersion, "version: 1.30"), args: []string{"plan"}, code: 3,
+			spec: harness.Replace(t, example, "version: "+harness.KubernetesVersion, "version: 1.30"), args: []string{"plan"}, code: 3,
 			says: []string{"cluster.yaml:", "spec.kubernetes.version", "1.30"},
 		},
 		"VersionThatIsNotBuilt": {
-			spec: replace(t, example, "version: "+kubernetesVersion, "version: v1.29.0"), args: []string{"plan"}, code: 3,
-			says: []string{"v1.29.0", kubernetesVersion},
+			spec: harness.Replace(t, example, "version: "+harness.KubernetesVersion, "version: v1.29.0"), args: []string{"plan"}, code: 3,
+			says: []string{"v1.29.0", harness.KubernetesVersion},
 		},
 		"ArgumentThatTheToolOwns": {
-			spec: replace(t, example, "    version: "+kubernetesVersion+"\n", "    version: "+kubernetesVersion+"\n    apiServerArgs:\n      secure-port: \"8443\"\n"),
+			spec: harness.Replace(t, example, "    version: "+harness.KubernetesVersion+"\n", "    version: "+harness.KubernetesVersion+"\n    apiServerArgs:\n      secure-port: \"8443\"\n"),
 			args: []string{"up", "--yes"}, code: 3, says: []string{"apiServerArgs[secure-port]", "managed by clusterctl"},
 		},
 		"ArgumentsThatTheComponentsReject": {
-			spec: replace(t, example, "    version: "+kubernetesVersion+"\n", "    version: "+kubernetesVersion+`
+			spec: harness.Replace(t, example, "    version: "+harness.KubernetesVersion+"\n", "    version: "+harness.KubernetesVersion+`
     apiServerArgs: {enable-admission-plugins: "NodeRestriction,PodSecurityPolicy"}
     kubeletArgs: {container-runtime: remote}
 `),
@@ -54,7 +55,7 @@ func TestRefusals(t *testing.T) {
 		},
 		"NoBundle": {
 			spec: example, args: []string{"up"}, env: []string{"CLUSTERCTL_CACHE=" + t.TempDir()}, code: 1,
-			says: []string{"clusterctl bundle build --kubernetes " + kubernetesVersion},
+			says: []string{"clusterctl bundle build --kubernetes " + harness.KubernetesVersion},
 		},
 		"NobodyToAsk": {
 			spec: example, args: []string{"up"}, code: 3, says: []string{"--yes"},
@@ -76,7 +77,7 @@ func TestRefusals(t *testing.T) {
 				t.Fatal(err)
 			}
 			args := append([]string{tt.args[0], path}, tt.args[1:]...)
-			command{args: args, env: tt.env, user: tt.user}.run(t).exits(t, tt.code).says(t, tt.says...)
+			harness.Command{Args: args, Env: tt.env, User: tt.user}.Run(t).Exits(t, tt.code).Says(t, tt.says...)
 			if _, err := os.Stat(filepath.Join(dir, ".clusterctl")); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("a refused command left state: %v", err)
 			}
@@ -92,36 +93,34 @@ func onlyRootMakesHosts(t *testing.T, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	path := filepath.Join(dir, "cluster.yaml")
 	if err := errors.Join(os.WriteFile(path, []byte(text), 0o644), os.Chown(dir, nobody, nobody)); err != nil {
 		t.Fatal(err)
 	}
-	program := shared.program
-	defer func() { shared.program = program }()
-	shared.program = filepath.Join(dir, "clusterctl") // the checkout may be closed to nobody
-	data, err := os.ReadFile(program)
+	program := filepath.Join(dir, "clusterctl") // the checkout may be closed to nobody
+	data, err := os.ReadFile(harness.Paths.Program)
 	if err == nil {
-		err = os.WriteFile(shared.program, data, 0o755)
+		err = os.WriteFile(program, data, 0o755)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	bundles := filepath.Join(dir, "bundles") // so may be the cache
 	copyBundle(t, bundles)
-	r := command{args: []string{"up", path, "--yes", "--bundle-dir", bundles}, user: nobody}.run(t)
-	r.exits(t, 1).says(t, "need root; run the same command as root")
+	r := harness.Command{Program: program, Args: []string{"up", path, "--yes", "--bundle-dir", bundles}, User: nobody}.Run(t)
+	r.Exits(t, 1).Says(t, "need root; run the same command as root")
 }
 
 // copyBundle puts a bundle into a store that everybody may read.
 func copyBundle(t *testing.T, to string) {
 	t.Helper()
-	from := filepath.Join(shared.cache, "bundles")
-	b, err := bundle.Open(from, kubernetesVersion, "linux", "amd64")
+	from := filepath.Join(harness.Paths.Cache, "bundles")
+	b, err := bundle.Open(from, harness.KubernetesVersion, "linux", "amd64")
 	if err != nil {
 		t.Fatal(err)
 	}
-	paths := []string{filepath.Join(from, kubernetesVersion+"-linux-amd64", "manifest.json")}
+	paths := []string{filepath.Join(from, harness.KubernetesVersion+"-linux-amd64", "manifest.json")}
 	for _, a := range b.Artifacts() {
 		paths = append(paths, b.Path(a))
 	}
@@ -135,4 +134,31 @@ func copyBundle(t *testing.T, to string) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// copyIsRefused is a copy of the spec beside it, with more workers: the next up of the first file would
+// take them away again.
+func copyIsRefused(t *testing.T, c *harness.Cluster) {
+	text, err := os.ReadFile(c.Spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(filepath.Dir(c.Spec), "copy.yaml")
+	if err := os.WriteFile(path, []byte(harness.Replace(t, string(text), "replicas: 2\n", "replicas: 4\n")), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = os.Remove(path) }()
+	for _, verb := range []string{"up", "down"} {
+		c.CLI(t, verb, path, "--yes").Exits(t, 3).Says(t, "is already defined in "+c.Spec, "metadata.name")
+	}
+}
+
+// sameNameIsRefused is the second operator who has a spec of the same name in another directory.
+func sameNameIsRefused(t *testing.T, c *harness.Cluster) {
+	other := &harness.Cluster{Name: c.Name, Spec: filepath.Join(harness.Paths.Work, "other", "cluster.yaml")}
+	other.Write(t, harness.HASpec(t))
+	for _, verb := range []string{"up", "down"} {
+		other.CLI(t, verb, other.Spec, "--yes").Exits(t, 1).Says(t, "already exists with the state directory", c.StateDir())
+	}
+	c.CLI(t, "status", c.Spec).Exits(t, 0)
 }

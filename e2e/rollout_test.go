@@ -14,84 +14,63 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/harness"
 	"clusterctl/e2e/load"
 )
 
 // interruptedRollout changes an argument of the API servers, presses Ctrl-C in the middle, and
 // continues. At no moment are two API servers away.
-func interruptedRollout(t *testing.T, c *cluster) {
-	hours := c.raise(t, "event-ttl: ")
-	before := c.processes(t, all)
+func interruptedRollout(t *testing.T, c *harness.Cluster) {
+	hours := c.Increment(t, "event-ttl: ")
+	before := c.Processes(t, harness.HAHosts)
 	watch := watchReadyz(t, c)
 
-	first := command{args: []string{"up", c.spec, "--yes"}}.start(t)
-	first.prints(t, time.Minute, "apiserver: started")
-	first.signal(t, syscall.SIGINT)
-	first.wait(t).exits(t, 130).says(t, "run the same command again")
+	first := harness.Command{Args: []string{"up", c.Spec, "--yes"}}.Start(t)
+	first.Prints(t, time.Minute, "apiserver: started")
+	first.Signal(t, syscall.SIGINT)
+	first.Wait(t).Exits(t, 130).Says(t, "run the same command again")
 
-	second := command{args: []string{"up", c.spec, "--yes"}}.start(t)
-	second.prints(t, time.Minute, "apiserver: started")
-	c.cli(t, "up", c.spec, "--yes").exits(t, 5).says(t, "process "+strconv.Itoa(second.cmd.Process.Pid), `running "up `+c.spec)
-	second.wait(t).exits(t, 0)
+	second := harness.Command{Args: []string{"up", c.Spec, "--yes"}}.Start(t)
+	second.Prints(t, time.Minute, "apiserver: started")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 5).Says(t, "process "+strconv.Itoa(second.Cmd.Process.Pid), `running "up `+c.Spec)
+	second.Wait(t).Exits(t, 0)
 
 	for _, moment := range watch.end() {
 		t.Errorf("more than one API server was away: %s", moment)
 	}
-	for _, name := range planes {
-		if got := c.sh(t, name, "tr '\\0' '\\n' </proc/$(systemctl show --property=MainPID --value kube-apiserver)/cmdline"); !strings.Contains(got, fmt.Sprintf("--event-ttl=%dh0m0s", hours)) {
+	for _, name := range harness.HAPlanes {
+		if got := c.Shell(t, name, "tr '\\0' '\\n' </proc/$(systemctl show --property=MainPID --value kube-apiserver)/cmdline"); !strings.Contains(got, fmt.Sprintf("--event-ttl=%dh0m0s", hours)) {
 			t.Errorf("the API server on %s runs with\n%s", name, got)
 		}
 	}
-	for _, unit := range changedProcesses(t, before, c.processes(t, all)) {
+	for _, unit := range harness.ChangedProcesses(t, before, c.Processes(t, harness.HAHosts)) {
 		if !strings.HasSuffix(unit, "/kube-apiserver") {
 			t.Errorf("%s was restarted by a change of the API servers' arguments", unit)
 		}
 	}
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
-}
-
-// workerIsLostOnTheWay cuts a worker's power while a change of all API servers and kubelets is rolled out:
-// the others get theirs, and the next run brings the worker back with it.
-func workerIsLostOnTheWay(t *testing.T, c *cluster) {
-	c.raise(t, "event-ttl: ")
-	c.raise(t, "nodefs.available<")
-	before := c.processes(t, all)
-	run := command{args: []string{"up", c.spec, "--yes"}}.start(t)
-	run.prints(t, time.Minute, "apiserver: started")
-	c.powerOff(t, workers[1])
-	run.wait(t).exits(t, 4).says(t, workers[1]+" was skipped", "export KUBECONFIG=")
-	others := all[:len(all)-1]
-	changed := changedProcesses(t, before, c.processes(t, others))
-	for _, name := range others {
-		if !slices.Contains(changed, name+"/kubelet") {
-			t.Errorf("the kubelet on %s did not get its change: only %v were restarted", name, changed)
-		}
-	}
-	c.cli(t, "up", c.spec, "--yes").exits(t, 0)
-	c.heals(t)
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 }
 
 // crashingScheduler gives the schedulers an argument that they take and cannot start with: one ends
 // repeatedly, which is seen long before the time of its gate is over, and is put back.
-func crashingScheduler(t *testing.T, c *cluster) {
-	const at = "    version: " + kubernetesVersion + "\n"
+func crashingScheduler(t *testing.T, c *harness.Cluster) {
+	const at = "    version: " + harness.KubernetesVersion + "\n"
 	const bad = at + "    schedulerArgs: {tls-min-version: VersionTLS99}\n"
-	before := c.processes(t, all)
-	c.edit(t, at, bad)
+	before := c.Processes(t, harness.HAHosts)
+	c.Edit(t, at, bad)
 	began := time.Now()
-	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, "kube-scheduler is in a crash loop", "unknown tls version",
-		planes[0]+" was rolled back and is healthy again")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, "kube-scheduler is in a crash loop", "unknown tls version",
+		harness.HAPlanes[0]+" was rolled back and is healthy again")
 	if took := time.Since(began); took > 110*time.Second {
 		t.Errorf("it took %v", took)
 	}
-	c.edit(t, bad, at)
-	for _, unit := range changedProcesses(t, before, c.processes(t, all)) {
-		if unit != planes[0]+"/kube-scheduler" {
+	c.Edit(t, bad, at)
+	for _, unit := range harness.ChangedProcesses(t, before, c.Processes(t, harness.HAHosts)) {
+		if unit != harness.HAPlanes[0]+"/kube-scheduler" {
 			t.Errorf("%s was restarted", unit)
 		}
 	}
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 }
 
 // readyWatch asks all API servers for /readyz ten times a second.
@@ -100,10 +79,10 @@ type readyWatch struct {
 	bad  []string // moments with more than one away, for people
 }
 
-func watchReadyz(t *testing.T, c *cluster) *readyWatch {
+func watchReadyz(t *testing.T, c *harness.Cluster) *readyWatch {
 	w := &readyWatch{}
 	w.stop = load.Every(t.Context(), 100*time.Millisecond, func(ctx context.Context) {
-		if away := c.away(ctx); len(away) > 1 && ctx.Err() == nil {
+		if away := away(ctx, c); len(away) > 1 && ctx.Err() == nil {
 			w.bad = append(w.bad, time.Now().Format(time.TimeOnly)+" "+strings.Join(away, "; "))
 		}
 	})
@@ -115,14 +94,14 @@ func watchReadyz(t *testing.T, c *cluster) *readyWatch {
 const ready = "/readyz?exclude=etcd&exclude=etcd-readiness"
 
 // away asks all API servers at the same time and gives those that are not ready.
-func (c *cluster) away(ctx context.Context) []string {
+func away(ctx context.Context, c *harness.Cluster) []string {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	out := make([]string, len(planes))
+	out := make([]string, len(harness.HAPlanes))
 	var wg sync.WaitGroup
-	for i, name := range planes {
+	for i, name := range harness.HAPlanes {
 		wg.Go(func() {
-			if code, body, err := c.anonymous(ctx, name, ready); err != nil || code != http.StatusOK {
+			if code, body, err := c.GetAnonymously(ctx, name, ready); err != nil || code != http.StatusOK {
 				out[i] = fmt.Sprintf("%s: %d %v %s", name, code, err, failedChecks(body))
 			}
 		})

@@ -4,23 +4,18 @@ package e2e
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
-	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"clusterctl/components/bundle"
-	"clusterctl/components/netfilter"
-	"clusterctl/phases"
-	wanted "clusterctl/phases/cluster"
-	"clusterctl/phases/engine"
-	"clusterctl/phases/state"
-	"clusterctl/provision"
+	"k8s.io/client-go/kubernetes"
+
+	"clusterctl/e2e/harness"
+	"clusterctl/e2e/load"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
@@ -40,47 +35,47 @@ type park struct {
 // another one anew, changes and repairs it and moves an address, while a client that knows nothing of it
 // continues.
 func TestScale(t *testing.T) {
-	if err := os.RemoveAll(filepath.Join(shared.work, "e2e-scale")); err != nil { // of other machines
+	if err := os.RemoveAll(filepath.Join(harness.Paths.Work, "e2e-scale")); err != nil { // of other machines
 		t.Fatal(err)
 	}
 	p := newPark(t)
-	c := newCluster(t, "e2e-scale", p.text([]int{0}, []int{3}))
-	up := func(args ...string) { c.cli(t, append([]string{"up", c.spec, "--yes"}, args...)...).exits(t, 0) }
+	c := harness.NewCluster(t, "e2e-scale", p.text([]int{0}, []int{3}))
+	up := func(args ...string) { c.CLI(t, append([]string{"up", c.Spec, "--yes"}, args...)...).Exits(t, 0) }
 	name := func(i int) string { return p.inv.Hosts[i].Name }
 	up()
-	client := startTraffic(t, c.balancedClient(t, name(3)))
+	client := startTraffic(t, c.BalancedClient(t, name(3)))
 
-	c.write(t, p.text([]int{0, 1, 2}, []int{3, 4}))
+	c.Write(t, p.text([]int{0, 1, 2}, []int{3, 4}))
 	firewallIsNamed(t, c, p, p.inv.Hosts[1], p.inv.Hosts[0])
 	up()
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	client.mark("1+1 to 3+2")
 	stuckPodIsNamed(t, c, name(4), p.text([]int{0, 1, 2}, []int{3}))
 
-	c.write(t, p.text([]int{1, 2, 4}, []int{3})) // the first goes, a worker becomes a control plane
-	c.cli(t, "plan", c.spec).exits(t, 0).says(t, "etcd member "+name(0))
-	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "--allow-remove "+name(0))
+	c.Write(t, p.text([]int{1, 2, 4}, []int{3})) // the first goes, a worker becomes a control plane
+	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "etcd member "+name(0))
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, "--allow-remove "+name(0))
 	up("--allow-remove", name(0))
-	c.hasLeft(t, p, name(0))
+	hasLeft(t, c, p, name(0))
 	client.mark("first control plane removed")
 
 	p.reinstall(t, name(2))
-	c.cli(t, "up", c.spec, "--yes").exits(t, 3).says(t, "clusterctl replace "+c.spec+" "+name(2))
-	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 0).says(t, "2 of 3 voting members are reachable, 2 required")
-	c.cli(t, "replace", c.spec, name(2), "--yes").exits(t, 3).says(t, "is healthy")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, "clusterctl replace "+c.Spec+" "+name(2))
+	c.CLI(t, "replace", c.Spec, name(2), "--yes").Exits(t, 0).Says(t, "2 of 3 voting members are reachable, 2 required")
+	c.CLI(t, "replace", c.Spec, name(2), "--yes").Exits(t, 3).Says(t, "is healthy")
 	client.mark("another one replaced")
 
-	c.raise(t, "event-ttl: ")
+	c.Increment(t, "event-ttl: ")
 	addressMoves(t, c, p, p.inv.Hosts[1])
 	client.mark("API servers' argument changed, a control plane's address moved")
 	tamper(t, c, p, name(1), name(3))
 	up()
-	c.cli(t, "plan", c.spec, "--detailed-exitcode").exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	client.mark("five changes by hand repaired")
 	client.report(t)
-	c.heals(t)
+	c.AwaitHealthy(t)
 	purged(t, c, p, p.inv.Hosts[2], p.inv.Hosts[4])
-	c.cli(t, "down", c.spec, "--yes").exits(t, 0)
+	c.CLI(t, "down", c.Spec, "--yes").Exits(t, 0)
 	for _, h := range p.inv.Hosts {
 		p.empty(t, h.Name)
 	}
@@ -89,14 +84,14 @@ func TestScale(t *testing.T) {
 // newPark makes five machines.
 func newPark(t *testing.T) *park {
 	t.Helper()
-	dir := filepath.Join(shared.work, "park")
-	text := "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: e2e-park}\nspec:\n  kubernetes: {version: " + kubernetesVersion +
+	dir := filepath.Join(harness.Paths.Work, "park")
+	text := "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: e2e-park}\nspec:\n  kubernetes: {version: " + harness.KubernetesVersion +
 		"}\n  provider: {local: {}}\n  controlPlane: {replicas: 3}\n  workers: [{name: default, replicas: 2}]\n"
 	s, err := spec.Parse(filepath.Join(dir, "machines.yaml"), []byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &park{spec: s, provider: machines(t, s)}
+	p := &park{spec: s, provider: harness.PreloadedProvider(t, s)}
 	t.Cleanup(func() {
 		if err := p.provider.Destroy(context.Background(), s, event.Discard); err != nil {
 			t.Errorf("the machines are left behind: %v", err)
@@ -111,37 +106,12 @@ func newPark(t *testing.T) *park {
 	return p
 }
 
-// machines makes machines with the bundle's programs on them, as an image would have them; what it keeps is beside the spec.
-func machines(t *testing.T, s *spec.Cluster) *local.Provider {
-	t.Helper()
-	b, err := bundle.Open(filepath.Join(shared.cache, "bundles"), kubernetesVersion, "linux", "amd64")
-	if err != nil {
-		t.Fatal(err)
-	}
-	inv, err := local.Plan(s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	prepared, err := wanted.Prepare(t.Context(), wanted.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "none"), Bundle: b, Now: time.Now(), Rand: rand.Reader})
-	if err != nil {
-		t.Fatal(err)
-	}
-	programs, err := engine.Programs(prepared.Cluster, phases.Up(), b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	// These machines have their own nft and iptables, which the tests use before up and after down.
-	programs = slices.DeleteFunc(programs, func(p provision.Program) bool { return filepath.Base(p.Path) == netfilter.Artifact })
-	log := slog.New(slog.NewTextHandler(t.Output(), nil))
-	return local.New(local.Options{StateDir: filepath.Join(filepath.Dir(s.File), "state"), CacheDir: shared.cache, Runc: shared.runc, Log: log}).WithPrograms(programs)
-}
-
 // text is a spec of some of the machines.
 func (p *park) text(planes, workers []int) string {
 	var b strings.Builder
 	ssh := p.inv.Hosts[0].SSH
 	fmt.Fprintf(&b, "apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata:\n  name: e2e-scale\nspec:\n  kubernetes:\n    version: %s\n    apiServerArgs:\n      event-ttl: 1h0m0s\n"+
-		"  provider:\n    ssh: {user: root, keyPath: %s, knownHostsPath: %s}\n  controlPlane:\n    hosts:\n", kubernetesVersion, ssh.KeyPath, ssh.KnownHostsPath)
+		"  provider:\n    ssh: {user: root, keyPath: %s, knownHostsPath: %s}\n  controlPlane:\n    hosts:\n", harness.KubernetesVersion, ssh.KeyPath, ssh.KnownHostsPath)
 	for _, i := range planes {
 		fmt.Fprintf(&b, "    - {name: %s, address: %s}\n", p.inv.Hosts[i].Name, p.inv.Hosts[i].Address)
 	}
@@ -165,24 +135,24 @@ func (p *park) reinstall(t *testing.T, name string) {
 
 // firewallIsNamed has a host that joins reject what a member sends to its peer port, which looks as if
 // nobody listened there: the member is not added.
-func firewallIsNamed(t *testing.T, c *cluster, p *park, joins, member inventory.Host) {
+func firewallIsNamed(t *testing.T, c *harness.Cluster, p *park, joins, member inventory.Host) {
 	rule := fmt.Sprintf(" INPUT -p tcp -s %s --dport 2380 -j REJECT --reject-with tcp-reset", member.Address)
 	p.run(t, joins.Name, "iptables -I"+rule)
-	c.cli(t, "up", c.spec, "--yes").exits(t, 1).says(t, fmt.Sprintf("%s:2380 is unreachable from %s", joins.Address, member.Name), "open TCP port 2380")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, fmt.Sprintf("%s:2380 is unreachable from %s", joins.Address, member.Name), "open TCP port 2380")
 	p.run(t, joins.Name, "iptables -D"+rule)
 }
 
 // hasLeft holds that a host that left has nothing of the cluster but etcd's data under another name.
-func (c *cluster) hasLeft(t *testing.T, p *park, name string) {
+func hasLeft(t *testing.T, c *harness.Cluster, p *park, name string) {
 	t.Helper()
 	p.empty(t, name)
 	if got := p.run(t, name, "ls /var/lib/etcd"); !strings.HasPrefix(got, "member.") {
 		t.Errorf("etcd's data on %s: %q, want it under another name", name, got)
 	}
-	if nodes := c.kubectl(t, "get", "nodes", "-o", "name"); strings.Contains(nodes, name) {
+	if nodes := c.Kubectl(t, "get", "nodes", "-o", "name"); strings.Contains(nodes, name) {
 		t.Errorf("%s is a node still:\n%s", name, nodes)
 	}
-	c.heals(t)
+	c.AwaitHealthy(t)
 }
 
 // empty holds that a machine has no unit, file, rule or device of a cluster.
@@ -201,13 +171,13 @@ pgrep -af '^/opt/clusterctl/'; true`); left != "" {
 // run runs a script as root on a machine, also on one that no cluster's state knows.
 func (p *park) run(t *testing.T, name, script string) string {
 	t.Helper()
-	c := &cluster{hosts: host.NewPool(p.inv, sshhost.NewFleet(sshhost.Options{}).Open)}
-	defer c.hosts.Close()
-	return c.sh(t, name, script)
+	c := &harness.Cluster{Hosts: host.NewPool(p.inv, sshhost.NewFleet(sshhost.Options{}).Open)}
+	defer func() { _ = c.Hosts.Close() }()
+	return c.Shell(t, name, script)
 }
 
 // tamper changes five things by hand, and holds that the plan names each.
-func tamper(t *testing.T, c *cluster, p *park, plane, worker string) {
+func tamper(t *testing.T, c *harness.Cluster, p *park, plane, worker string) {
 	t.Helper()
 	p.run(t, worker, "systemctl stop flanneld")
 	p.run(t, worker, "sysctl -q -w net.ipv4.ip_forward=0")
@@ -216,11 +186,88 @@ func tamper(t *testing.T, c *cluster, p *park, plane, worker string) {
 	// A unit that never restarts by itself: a scheduler that loses its lease on a busy machine does.
 	p.run(t, worker, `f=/etc/systemd/system/kube-proxy.service; cp $f /root/was; sed -i 's/--hostname-override=/--v=1 &/; s/^Description=.*/& by hand/' $f
 systemctl daemon-reload; systemctl restart kube-proxy; cp /root/was $f; rm /root/was`)
-	c.kubectl(t, "--namespace", "kube-system", "patch", "configmap", "coredns", "--type", "merge", "--patch", `{"data":{"Corefile":".:53 {\n    whoami\n}\n"}}`)
-	plan := c.cli(t, "plan", c.spec, "--detailed-exitcode", "-o", "json").exits(t, 2)
+	c.Kubectl(t, "--namespace", "kube-system", "patch", "configmap", "coredns", "--type", "merge", "--patch", `{"data":{"Corefile":".:53 {\n    whoami\n}\n"}}`)
+	plan := c.CLI(t, "plan", c.Spec, "--detailed-exitcode", "-o", "json").Exits(t, 2)
 	for _, what := range []string{"flanneld.service", "ip_forward", "front-proxy-ca.crt", "kube-proxy.service", "kube-system/coredns"} {
-		if !strings.Contains(plan.stdout, what) {
-			t.Errorf("the plan says nothing of %s:\n%s", what, plan.stdout)
+		if !strings.Contains(plan.Stdout, what) {
+			t.Errorf("the plan says nothing of %s:\n%s", what, plan.Stdout)
 		}
+	}
+}
+
+// stuckPodIsNamed has a pod on a worker that no budget lets go, and takes the worker out of the spec:
+// that is refused before anything is changed. Then the pod goes.
+func stuckPodIsNamed(t *testing.T, c *harness.Cluster, worker, without string) {
+	c.Kubectl(t, "label", "node", worker, "e2e=stuck")
+	c.Kubectl(t, "apply", "--filename", harness.Manifest(t, "stuck.yaml"))
+	c.Kubectl(t, "rollout", "status", "deployment/stuck", "--timeout=60s")
+	c.Kubectl(t, "wait", "--for=jsonpath={.status.expectedPods}=1", "pdb/stuck", "--timeout=30s")
+	c.Write(t, without)
+	for _, command := range [][]string{{"plan", c.Spec}, {"up", c.Spec, "--yes"}} {
+		c.CLI(t, command...).Exits(t, 1).Says(t, "pod default/stuck-", "PodDisruptionBudget default/stuck requires all of its pods to stay available")
+	}
+	if cordoned := c.Kubectl(t, "get", "node", worker, "-o", "jsonpath={.spec.unschedulable}"); cordoned != "" {
+		t.Errorf("%s was cordoned by a run that was refused", worker)
+	}
+	c.Kubectl(t, "delete", "--filename", harness.Manifest(t, "stuck.yaml"))
+	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "pods of node "+worker)
+}
+
+// addressMoves gives a host another cluster address.
+func addressMoves(t *testing.T, c *harness.Cluster, p *park, h inventory.Host) {
+	bytes := h.Address.As4()
+	bytes[3] += 100
+	moved := netip.AddrFrom4(bytes)
+	p.run(t, h.Name, fmt.Sprintf("ip address add %s/24 dev eth0", moved))
+	c.Edit(t, h.Name+", address: "+h.Address.String(), fmt.Sprintf("%s, address: %s, privateAddress: %s", h.Name, h.Address, moved))
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+	if got := c.Kubectl(t, "get", "node", h.Name, "-o", `jsonpath={.status.addresses[?(@.type=="InternalIP")].address}`); got != moved.String() {
+		t.Errorf("the node %s is at %s, want %s", h.Name, got, moved)
+	}
+	c.AwaitHealthy(t)
+}
+
+// purged takes control planes away with their data.
+func purged(t *testing.T, c *harness.Cluster, p *park, hosts ...inventory.Host) {
+	args := []string{"up", c.Spec, "--yes", "--purge"}
+	for _, h := range hosts {
+		c.Edit(t, fmt.Sprintf("    - {name: %s, address: %s}\n", h.Name, h.Address), "")
+		args = append(args, "--allow-remove", h.Name)
+	}
+	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "the etcd data is renamed") // only who says --purge purges
+	c.CLI(t, args...).Exits(t, 0)
+	for _, h := range hosts {
+		p.empty(t, h.Name)
+		if left := p.run(t, h.Name, "ls -A /var/lib/etcd"); left != "" {
+			t.Errorf("data is left on %s: %s", h.Name, left)
+		}
+	}
+	c.AwaitHealthy(t)
+}
+
+// traffic is a client that continues through everything a test does, with a line for each part.
+type traffic struct {
+	*load.Client
+	log   func(string, ...any)
+	since time.Time
+}
+
+func startTraffic(t *testing.T, api kubernetes.Interface) *traffic {
+	t.Helper()
+	return &traffic{harness.StartClient(t, api, 200*time.Millisecond, time.Second), t.Logf, time.Now()}
+}
+
+// mark tells how it went up to now.
+func (c *traffic) mark(what string) {
+	c.log("%s in %s; so far %s", what, time.Since(c.since).Round(time.Second), c.Seen())
+	c.since = time.Now()
+}
+
+// report bears a few failed requests: a control plane loses its power in the middle of all this.
+func (c *traffic) report(t *testing.T) {
+	t.Helper()
+	if r := harness.StopClient(t, c.Client); r.Requests < 100 || r.Failures > 5 || r.Retried*50 > r.Requests {
+		t.Errorf("too many requests failed")
 	}
 }

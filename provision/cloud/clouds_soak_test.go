@@ -37,3 +37,30 @@ func TestStateInGoogleCloudStorage(t *testing.T) {
 }
 
 func TestOnAWS(t *testing.T) { goThrough(t, awsCase()) }
+
+// trial is something that the real engine goes through in a cloud, with a cluster of its own.
+type trial struct {
+	name string
+	run  func(*testing.T, *bench)
+}
+
+var trials = []trial{
+	{"FaultInTheMiddleAndOnAgain", fault},
+	{"MachineWhoseAnswerWasLostIsAdopted", lostAnswer},
+	{"WhateverWasCutOffIsMadeOnce", cutOff},
+	{"SomebodyInBetweenIsRefused", between},
+	{"ChangedMachinesAreMadeAnewOneByOne", changedMachines},
+	{"WhatOthersDidInTheCloudIsPutRight", drift},
+	{"HostThatSomebodyDeletedIsNotMadeAnewInSilence", deletedHost},
+	{"DownGoesOn", down},
+}
+
+// goThrough runs all trials in a cloud, side by side.
+func goThrough(t *testing.T, of cloudCase) {
+	for _, tr := range trials {
+		t.Run(tr.name, func(t *testing.T) {
+			t.Parallel()
+			tr.run(t, newBench(t, of))
+		})
+	}
+}
