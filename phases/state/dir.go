@@ -31,6 +31,9 @@ const (
 	journalName   = "journal.jsonl"
 	lockName      = "lock"
 
+	// journalCopyName is this machine's copy of the runs that it writes to a store. Git must not mistake it for journalName.
+	journalCopyName = "journal.local.jsonl"
+
 	dirMode  fs.FileMode = 0o700
 	fileMode fs.FileMode = 0o600
 )
@@ -44,6 +47,8 @@ type Dir struct {
 	// Shared keeps what several machines share: everything but the journal's local copy, kubeconfigs
 	// and the lock. nil: the directory does.
 	Shared Store
+	// URL identifies Shared well enough to open it again. It is empty for the directory.
+	URL string
 	// Sealed encrypts the secrets. The zero value leaves them plain.
 	Sealed Sealed
 
@@ -136,7 +141,7 @@ func (d *Dir) stored() ([]string, error) {
 	}
 	names, err := d.Shared.List("")
 	return slices.DeleteFunc(names, func(name string) bool {
-		return !isSecrets(name) && !slices.Contains(committed, name) && !isRun(name) && name != rebootName
+		return !isSecrets(name) && !slices.Contains(committed, name) && !isRun(name) && name != rebootName && name != migrationName
 	}), err
 }
 

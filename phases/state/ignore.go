@@ -70,3 +70,21 @@ func (d *Dir) ignoreLines(inGit bool) []string {
 	}
 	return lines
 }
+
+// forgetInGit makes Git ignore the files of a state that has moved to a store. The provider's files are still needed.
+func (d *Dir) forgetInGit() error {
+	path := filepath.Join(filepath.Dir(d.path), ignoreName)
+	have, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	lines := strings.SplitAfter(string(have), "\n")
+	kept := strings.Join(slices.DeleteFunc(lines, func(line string) bool {
+		name, admitted := strings.CutPrefix(strings.TrimSpace(line), "!/"+filepath.Base(d.path)+"/")
+		return admitted && slices.Contains(committed, name)
+	}), "")
+	if kept == string(have) {
+		return nil
+	}
+	return file.Write(path, []byte(kept), fileMode)
+}

@@ -76,6 +76,12 @@ func (j *Journal) End(at time.Time, run, command, result string, cause error) er
 	return j.put(e, true)
 }
 
+// Record writes an action that changes no host, such as issuing a credential, as a run of one entry. LastRun skips it.
+func (j *Journal) Record(e Entry) error {
+	e.Result = Done
+	return j.put(e, true)
+}
+
 // Close ends writing; a later write opens the file again.
 func (j *Journal) Close() error {
 	j.mu.Lock()
@@ -116,7 +122,11 @@ func (j *Journal) open() error {
 	if err := j.dir.make(); err != nil {
 		return err
 	}
-	f, err := j.dir.openPrivate(journalName, os.O_RDWR|os.O_APPEND)
+	name := journalName
+	if j.dir.Shared != nil {
+		name = journalCopyName
+	}
+	f, err := j.dir.openPrivate(name, os.O_RDWR|os.O_APPEND)
 	if err != nil {
 		return err
 	}
@@ -147,7 +157,7 @@ func endLine(f *os.File) error {
 // read is omitted: it was cut by a crash.
 func (j *Journal) Read(each func(Entry) bool) error {
 	if j.dir.Shared != nil {
-		return j.readShared(false, each)
+		return j.readShared(each)
 	}
 	f, err := os.Open(j.dir.file(journalName))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -198,7 +208,7 @@ func (j *Journal) LastRun() (Run, bool, error) {
 	var run Run
 	read := j.Read
 	if j.dir.Shared != nil {
-		read = func(each func(Entry) bool) error { return j.readShared(true, each) }
+		read = j.readLastShared
 	}
 	err := read(func(e Entry) bool {
 		switch {
@@ -248,16 +258,38 @@ func (j *Journal) share(run string, line []byte, flush bool) error {
 	return nil
 }
 
-// readShared reads the runs of all machines, oldest first, or the last one only.
-func (j *Journal) readShared(lastOnly bool, each func(Entry) bool) error {
+// sharedRuns lists the files of all runs in the store, oldest first.
+func (j *Journal) sharedRuns() ([]string, error) {
 	names, err := j.dir.Shared.List(journalPrefix)
 	if err != nil {
-		return fmt.Errorf("journal: %w", err)
+		return nil, fmt.Errorf("journal: %w", err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !isRun(name) })
-	if lastOnly && len(names) > 0 {
-		names = names[len(names)-1:]
+	return slices.DeleteFunc(names, func(name string) bool { return !isRun(name) }), nil
+}
+
+// readShared reads the runs of all machines, oldest first.
+func (j *Journal) readShared(each func(Entry) bool) error {
+	names, err := j.sharedRuns()
+	if err != nil {
+		return err
 	}
+	return j.readFiles(names, each)
+}
+
+// readLastShared reads runs, newest first, until it has read one that Begin wrote.
+func (j *Journal) readLastShared(each func(Entry) bool) error {
+	names, err := j.sharedRuns()
+	found := false
+	for i := len(names) - 1; i >= 0 && err == nil && !found; i-- {
+		err = j.readFiles(names[i:i+1], func(e Entry) bool {
+			found = found || e.Result == Started && e.ofRun()
+			return each(e)
+		})
+	}
+	return err
+}
+
+func (j *Journal) readFiles(names []string, each func(Entry) bool) error {
 	for _, name := range names {
 		data, _, err := j.dir.Shared.Read(name) // empty: removed meanwhile
 		if err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -61,25 +60,7 @@ func (d *Dir) plainSecrets() (data []byte, name string, found bool, err error) {
 		}
 		return data, name, true, nil
 	}
-	return nil, "", false, d.notMoved()
-}
-
-// notMoved is an error where the directory has the keys and the store has none: the spec has come to name the store since.
-func (d *Dir) notMoved() error {
-	if d.Shared == nil {
-		return nil
-	}
-	var here []string
-	for _, name := range []string{identityName, inventoryName, madeName, readersName, sealedName, secretsName} {
-		if _, err := os.Stat(d.file(name)); err == nil {
-			here = append(here, name)
-		}
-	}
-	if !slices.ContainsFunc(here, isSecrets) {
-		return nil
-	}
-	return remedy.With(fmt.Errorf("the cluster's keys are still in the local directory %s, but the spec stores the cluster state in %v", d.path, d),
-		"copy these files from the directory to the bucket: %s", strings.Join(here, ", "))
+	return nil, "", false, d.misplaced()
 }
 
 // opened is what encrypted secrets hold, by the file's version: to open them may take a question, and needs a

@@ -104,7 +104,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 			o.ctx = cmd.Context()
 		}
 	}
-	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
+	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
 	group("Specs and bundles:", newSpecCommand(s), newBundleCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }

@@ -19,7 +19,6 @@ import (
 	"clusterctl/components/addon/source"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/operation"
 	"clusterctl/phases/state"
@@ -66,6 +65,22 @@ type session struct {
 
 // open reads the spec and finds everything that belongs to it. It changes nothing.
 func (o *clusterOptions) open(path string) (*session, error) {
+	return o.checked(o.openUnchecked(path))
+}
+
+// checked returns a session unless its state is misplaced or belongs to another spec.
+func (o *clusterOptions) checked(s *session, err error) (*session, error) {
+	if err != nil {
+		return nil, err
+	}
+	if err := s.CheckState(o.ctx); err != nil {
+		return nil, errors.Join(s.SpecError, err)
+	}
+	return s, nil
+}
+
+// openUnchecked is open for commands that must work while the state is not where the spec says.
+func (o *clusterOptions) openUnchecked(path string) (*session, error) {
 	c, invalid := spec.Load(path)
 	if c = cmp.Or(c, spec.Inspectable(invalid)); c == nil {
 		return nil, invalid
@@ -96,9 +111,6 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	timescale.Raise(o.ctx, c.Spec.Host.TimeoutScale)
 	dir, err := o.openState(o.ctx, c)
 	if err != nil {
-		return nil, err
-	}
-	if err := cluster.CheckOwner(c, dir); err != nil {
 		return nil, err
 	}
 	o.prompts() // made here, before hosts ask side by side

@@ -37,13 +37,20 @@ func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state
 		d.Sealed.Names = append(d.Sealed.Names, text)
 		d.Sealed.Recipients = append(d.Sealed.Recipients, r)
 	}
-	if s3 := c.Spec.State.S3; s3 != nil {
-		store, err := bucket.Open(ctx, placeOf(s3))
-		if err != nil {
-			return nil, err
-		}
-		d.Shared = store
+	return stateAt(ctx, d, c.Spec.State.S3)
+}
+
+// stateAt returns the state of d's cluster in a bucket, or in the directory if the bucket is nil.
+func stateAt(ctx context.Context, d *state.Dir, b *spec.Bucket) (*state.Dir, error) {
+	d = d.Local()
+	if b == nil {
+		return d, nil
 	}
+	store, err := bucket.Open(ctx, placeOf(b))
+	if err != nil {
+		return nil, err
+	}
+	d.Shared, d.URL = store, b.URL()
 	return d, nil
 }
 

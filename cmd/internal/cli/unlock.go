@@ -22,10 +22,16 @@ func newUnlockCommand(o *clusterOptions) *cobra.Command {
 		Example: "  clusterctl unlock cluster.yaml\n  clusterctl unlock cluster.yaml --yes -o json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.on(args[0], func(s *session) error {
-				return s.Unlock(cmd.Context(), func(found operation.Locks) error {
-					return view.NewOutput(o.streams.Out, o.format).Locks(s.shownLocks(found))
-				})
+			s, err := o.openUnchecked(args[0]) // A lock can block "state migrate".
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			if err := s.CheckOwner(); err != nil {
+				return err
+			}
+			return s.Unlock(cmd.Context(), func(found operation.Locks) error {
+				return view.NewOutput(o.streams.Out, o.format).Locks(s.shownLocks(found))
 			})
 		},
 	}

@@ -166,7 +166,7 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 	if err := checkRelease(c); err != nil {
 		return nil, err
 	}
-	s, err := o.session(c)
+	s, err := o.checked(o.session(c))
 	if err != nil {
 		return nil, err
 	}

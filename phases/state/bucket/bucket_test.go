@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"crypto/rand"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -17,7 +16,6 @@ import (
 
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/phases/state"
-	"clusterctl/pki"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -49,7 +47,6 @@ func TestBucket(t *testing.T) {
 	t.Run("StateDirectoryHoldsNoSharedFile", func(t *testing.T) { nothingIsLocal(t, at("e")) })
 	t.Run("JournalIsSeenFromOtherMachines", func(t *testing.T) { journalIsShared(t, at("f")) })
 	t.Run("RemoveLeavesNothingButOthers", func(t *testing.T) { removeLeavesOthers(t, at("g")) })
-	t.Run("KeysInTheDirectoryAreToBeCopied", func(t *testing.T) { keysAreCopied(t, at("h")) })
 	t.Run("ErrorsSayWhereAndWhatToDo", func(t *testing.T) {
 		p := place
 		p.Bucket = "nobodys"
@@ -199,39 +196,6 @@ func removeLeavesOthers(t *testing.T, p Place) {
 	must(t, j.Close())
 	if names, err := open(t, p).List(""); !slices.Equal(names, others) || err != nil {
 		t.Errorf("left: %v, %v; want %v", names, err, others)
-	}
-}
-
-// keysAreCopied: a cluster runs, and its spec comes to name a bucket.
-func keysAreCopied(t *testing.T, p Place) {
-	path := filepath.Join(t.TempDir(), "dev.yaml")
-	keys, err := pki.New(pki.Options{Cluster: "dev"}, noon, rand.Reader)
-	must(t, err)
-	local := state.Open(path, "dev")
-	must(t, local.SaveSecrets(keys))
-	must(t, local.SaveIdentity(state.Identity{Name: "dev"}))
-	moved := func() *state.Dir {
-		d := state.Open(path, "dev")
-		d.Shared = open(t, p)
-		return d
-	}
-	_, found, err := moved().Secrets()
-	if found || err == nil {
-		t.Fatalf("found %v, error %v: new keys would lock everybody out", found, err)
-	}
-	_, files, told := strings.Cut(err.Error(), "; copy these files from the directory to the bucket: ")
-	if !told {
-		t.Fatal(err)
-	}
-	for _, name := range strings.Split(files, ", ") {
-		data, err := os.ReadFile(filepath.Join(local.Path(), name))
-		must(t, err)
-		must(t, second(open(t, p).Write(name, data, "")))
-	}
-	got, found, err := moved().Secrets()
-	id, _, idErr := moved().Identity()
-	if !found || err != nil || got.ClusterUID() != keys.ClusterUID() || id.Name != "dev" || idErr != nil {
-		t.Errorf("after that: found %v, error %v, identity %+v, %v", found, err, id, idErr)
 	}
 }
 

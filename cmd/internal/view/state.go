@@ -1,0 +1,43 @@
+package view
+
+import "fmt"
+
+// PulumiState says where the Pulumi state is after a migration.
+type PulumiState string
+
+// The values of PulumiState.
+const (
+	PulumiMoved     PulumiState = "moved"
+	PulumiInBackend PulumiState = "backend"
+	PulumiLocal     PulumiState = "local"
+)
+
+// Migrated is the result of "state migrate".
+type Migrated struct {
+	Cluster   string      `json:"cluster"`
+	From      string      `json:"from,omitempty"` // empty if the state was already in place
+	To        string      `json:"to"`
+	Pulumi    PulumiState `json:"pulumi,omitempty"` // only for cloud clusters
+	Directory string      `json:"-"`                // the local state directory
+}
+
+// Migrated writes the result of a state migration.
+func (o Output) Migrated(m Migrated) error {
+	return o.write(struct {
+		Schema string `json:"schema"`
+		Migrated
+	}{schema, m}, func() string {
+		text := fmt.Sprintf("The state of cluster %s is already in %s.\n", m.Cluster, m.To)
+		if m.From != "" {
+			text = fmt.Sprintf("Moved the state of cluster %s from %s to %s.\n", m.Cluster, m.From, m.To) +
+				"If you use Git, commit the spec together with the changes in .clusterctl/.\n"
+		}
+		switch m.Pulumi {
+		case PulumiMoved:
+			text += fmt.Sprintf("Moved the Pulumi state to its backend. Keep %s: it holds any generated Pulumi passphrase and SSH keys.\n", m.Directory)
+		case PulumiLocal:
+			text += fmt.Sprintf("The Pulumi state remains in %s, because the provider has no backend in the spec.\n", m.Directory)
+		}
+		return text
+	})
+}
