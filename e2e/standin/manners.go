@@ -34,15 +34,8 @@ func imported(t Thing) map[string]any {
 	for _, field := range unread(t.Type) {
 		delete(out, field)
 	}
-	disks, _ := out["disks"].([]any)
-	if len(disks) > 0 { // until the next update
-		kept := make([]any, len(disks))
-		for i, d := range disks {
-			disk := maps.Clone(d.(map[string]any))
-			disk["keepOnRemove"] = true
-			kept[i] = disk
-		}
-		out["disks"] = kept
+	if disks := disksOf(out); len(disks) > 0 {
+		out["disks"], out["waitForGuestNetTimeout"] = importedDisks(disks), 5.0
 	}
 	return out
 }

@@ -123,11 +123,21 @@ func (c *cloud) Check(_ context.Context, r plugin.CheckRequest) (plugin.CheckRes
 }
 
 func (c *cloud) Diff(_ context.Context, r plugin.DiffRequest) (plugin.DiffResult, error) {
+	out := plugin.DiffResult{Changes: plugin.DiffSome, DeleteBeforeReplace: false}
+	fault, err := c.world.fault("diff", string(r.Type), r.Name)
+	if err != nil {
+		return out, err
+	}
+	if fault == Normalized || fault == Immutable {
+		out.ChangedKeys = []resource.PropertyKey{ReadBackField}
+	}
+	if fault == Immutable {
+		out.ReplaceKeys = []resource.PropertyKey{ReadBackField}
+	}
 	diff := r.OldInputs.Diff(r.NewInputs)
 	if diff == nil {
-		return plugin.DiffResult{Changes: plugin.DiffNone}, nil
+		diff = &resource.ObjectDiff{}
 	}
-	out := plugin.DiffResult{Changes: plugin.DiffSome, DeleteBeforeReplace: false}
 	ignored := map[string]bool{"ebsBlockDevices": true} // the AWS provider does not detect changes of inline disks
 	for _, k := range r.IgnoreChanges {
 		ignored[k] = true
@@ -182,6 +192,11 @@ func (c *cloud) Read(_ context.Context, r plugin.ReadRequest) (plugin.ReadRespon
 	inputs := t.Inputs
 	if len(r.Inputs) == 0 { // an import
 		inputs = imported(t)
+		if disks, ok := inputs["disks"]; ok {
+			t.Outputs["disks"] = disks
+		}
+	} else if disks := disksOf(t.Inputs); len(disks) > 0 {
+		t.Outputs["disks"] = refreshedDisks(disks, disksOf(plain(r.State)))
 	}
 	return plugin.ReadResponse{ReadResult: plugin.ReadResult{
 		ID: resource.ID(t.ID), Inputs: resource.NewPropertyMapFromMap(inputs), Outputs: resource.NewPropertyMapFromMap(t.Outputs),
@@ -199,6 +214,9 @@ func (c *cloud) Update(_ context.Context, r plugin.UpdateRequest) (plugin.Update
 	if err != nil {
 		return plugin.UpdateResponse{}, err
 	}
+	if err := c.world.updateDisks(t, disksOf(plain(r.OldOutputs)), disksOf(plain(r.NewInputs))); err != nil {
+		return plugin.UpdateResponse{}, err
+	}
 	t.Inputs = updated(t, plain(r.NewInputs))
 	t.Outputs = c.world.outputs(t)
 	return plugin.UpdateResponse{Properties: resource.NewPropertyMapFromMap(t.Outputs)}, c.world.Put(t)
@@ -209,8 +227,12 @@ func (c *cloud) Delete(_ context.Context, r plugin.DeleteRequest) (plugin.Delete
 	if err != nil {
 		return plugin.DeleteResponse{}, err
 	}
-	if _, err := c.world.Get(string(r.ID)); errors.Is(err, errGone) && minds(string(r.Type)) {
+	t, err := c.world.Get(string(r.ID))
+	if errors.Is(err, errGone) && minds(string(r.Type)) {
 		return plugin.DeleteResponse{}, fmt.Errorf("delete %s: %s was not found", r.Type, r.ID)
+	}
+	if err := c.world.deleteDisks(t, disksOf(plain(r.Outputs))); err != nil {
+		return plugin.DeleteResponse{}, err
 	}
 	if err := c.world.Delete(string(r.ID)); err != nil || fault != Killed {
 		return plugin.DeleteResponse{}, err

@@ -221,7 +221,14 @@ const (
 	Orphan Fault = "orphan" // the thing is made and the answer is lost: the plugin dies
 	Killed Fault = "killed" // the thing is made, or deleted, and the engine killed, as by a power cut
 	Slow   Fault = "slow"   // it takes until the file "go" is in the world
+
+	// Faults of the operation "diff": the provider reports a difference in ReadBackField although no input changed.
+	Normalized Fault = "normalized" // it would update the resource
+	Immutable  Fault = "immutable"  // it would replace the resource
 )
+
+// ReadBackField is the field that the faults Normalized and Immutable report.
+const ReadBackField = "readBack"
 
 // SetFaults says what goes wrong from now on: "create web-1" -> Fail.
 func (w *World) SetFaults(faults map[string]Fault) error {

@@ -37,6 +37,9 @@ func changes(k known, steps []engine.Step) []provision.Change {
 					c.Detail = m.Address.String()
 				}
 			}
+			if slices.Contains(k.cluster.Unfinished, s.Name) {
+				c.Detail += ", after deleting the incomplete machine of an interrupted run"
+			}
 		}
 		if s.Op == engine.Delete && slices.ContainsFunc(gone, func(g engine.Step) bool { return g.URN == s.URN }) {
 			c.Detail = "not in the spec"
@@ -152,10 +155,12 @@ func differing(k known, steps []engine.Step) []engine.Step {
 
 // stops says whether a step replaces a host's machine, or changes what it must be stopped for.
 func stops(k known, s engine.Step) bool {
-	harmless := func(field string) bool {
-		return slices.ContainsFunc(k.kind.harmless, func(h string) bool { return within(field, h) })
-	}
-	return isHost(k, s) && (s.Op == engine.Replace || s.Op == engine.Update && slices.ContainsFunc(s.Fields, func(f string) bool { return !harmless(f) }))
+	return isHost(k, s) && (s.Op == engine.Replace || s.Op == engine.Update && slices.ContainsFunc(s.Fields, func(f string) bool { return !k.kind.live(f) }))
+}
+
+// live reports whether an input of a machine can change while the machine runs.
+func (kd kind) live(field string) bool {
+	return slices.ContainsFunc(kd.harmless, func(h string) bool { return within(field, h) })
 }
 
 // refuse keeps the engine from what only one host at a time may go through.

@@ -73,14 +73,14 @@ func New(o Options) *Provider {
 	return &Provider{opts: o}
 }
 
-func (p *Provider) engine(s *spec.Cluster) *engine.Engine {
+func (p *Provider) engine(s *spec.Cluster, env ...string) *engine.Engine {
 	home := os.Getenv("PULUMI_HOME")
 	if home == "" {
 		home = filepath.Join(p.opts.CacheDir, "pulumi")
 	}
 	return engine.New(engine.Options{
 		Dir: filepath.Join(p.opts.StateDir, "pulumi"), Stack: s.Metadata.Name, Backend: s.Spec.Provider.Cloud().Backend, Home: home,
-		CLI: filepath.Join(p.opts.CacheDir, "pulumi", "bin", "pulumi"), Env: p.opts.Env, Log: p.opts.Log,
+		CLI: filepath.Join(p.opts.CacheDir, "pulumi", "bin", "pulumi"), Env: slices.Concat(p.opts.Env, env), Log: p.opts.Log,
 	})
 }
 
@@ -94,6 +94,7 @@ type known struct {
 	program pulumi.RunFunc // the program as it is carried out
 	cause   *error         // what it returned: the engine passes its text on, not the error
 	notes   *[]string      // what the preview has to say besides changes; nil: nobody asks
+	held    []string       // URNs that the last preview excluded because of a read-back difference
 }
 
 // read finds out what the state has of the cluster, and plans its machines.
@@ -102,7 +103,11 @@ func (p *Provider) read(ctx context.Context, s *spec.Cluster) (known, error) {
 	if err != nil {
 		return known{}, err
 	}
-	k := known{kind: kd, engine: p.engine(s), cause: new(error)}
+	env, err := p.trustEnv(kd, s)
+	if err != nil {
+		return known{}, err
+	}
+	k := known{kind: kd, engine: p.engine(s, env...), cause: new(error)}
 	if k.state, err = k.engine.State(ctx); err != nil {
 		return k, err
 	}
@@ -165,12 +170,9 @@ func (k *known) steps(ctx context.Context, ask []string) ([]engine.Step, error) 
 		}
 	}
 	leave := urns(gone)
-	steps, err := k.engine.Preview(ctx, k.preview, leave, ask, k.spot())
-	if err := k.told(err); err != nil {
+	steps, err := k.review(ctx, leave, ask)
+	if err != nil {
 		return nil, err
-	}
-	for i, s := range steps {
-		steps[i] = k.refine(s)
 	}
 	return append(slices.DeleteFunc(steps, func(s engine.Step) bool { return slices.Contains(leave, s.URN) }), gone...), nil
 }
@@ -266,6 +268,9 @@ func (p *Provider) look(ctx context.Context, s *spec.Cluster, works bool) ([]pro
 		if err := p.preflight(ctx, k.kind, k.cluster); err != nil {
 			return nil, err
 		}
+	}
+	if err := p.findUnfinished(ctx, &k); err != nil {
+		return nil, err
 	}
 	k.ready(key)
 	steps, err := k.steps(ctx, k.shared())
@@ -371,6 +376,12 @@ func release(ctx context.Context, k known, steps []engine.Step) error {
 			return err
 		}
 	}
+	if len(steps) == 0 {
+		return nil
+	}
+	if err := k.keepVolumes(ctx); err != nil {
+		return err
+	}
 	return k.engine.Refresh(ctx, urns(steps))
 }
 
@@ -402,6 +413,9 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	if err != nil {
 		return k, err
 	}
+	if err := p.findUnfinished(ctx, &k); err != nil {
+		return k, err
+	}
 	k.lose(t.reclaimed)
 	k.ready(key)
 	var ask []string
@@ -417,6 +431,9 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	}
 	leave, err := t.judge(k, steps)
 	if err != nil {
+		return k, err
+	}
+	if err := p.clearUnfinished(ctx, k, to); err != nil {
 		return k, err
 	}
 	if drifted := slices.DeleteFunc(slices.Clone(steps), func(st engine.Step) bool { return !st.Drifted }); len(drifted) > 0 {
@@ -443,7 +460,7 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	for _, begun := range k.state.Pending {
 		emit(to, event.Warning, "", doubt(k.kind, begun))
 	}
-	if err := k.told(k.engine.Up(ctx, k.program, engine.Limits{Leave: leave}, progress(k, to))); err != nil {
+	if err := k.told(k.engine.Up(ctx, k.program, engine.Limits{Leave: slices.Concat(leave, k.held)}, progress(k, to))); err != nil {
 		return k, err
 	}
 	after, err := p.read(ctx, s)
@@ -533,6 +550,9 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 	if err := k.takeOver(ctx, holding, to); err != nil {
 		return err
 	}
+	if err := k.keepVolumes(ctx); err != nil {
+		return err
+	}
 	if err := k.engine.Destroy(ctx, progress(k, to)); err != nil {
 		return p.left(ctx, k, err)
 	}
@@ -545,30 +565,6 @@ func (k known) tellVolumes(volumes []layout.Leftover, to event.Sink) {
 	for _, v := range volumes {
 		emit(to, event.Warning, "", fmt.Sprintf("%s was not deleted from %s because it might contain data; %s", v.Text, k.kind.name, remedy.Text("delete it when the data is no longer needed")))
 	}
-}
-
-// adopt takes over what a run that was cut off left in the cloud, so that it is deleted with the
-// rest. A lost login key does not matter for that.
-func (p *Provider) adopt(ctx context.Context, k known, to event.Sink) error {
-	key, err := p.publicKey(k.cluster.Spec, false)
-	if err != nil {
-		return err
-	}
-	k.ready(key)
-	steps, err := k.steps(ctx, nil)
-	if err != nil {
-		return err
-	}
-	var only []string
-	for _, s := range steps {
-		if s.Op == engine.Adopt {
-			only = append(only, s.URN)
-		}
-	}
-	if len(only) == 0 {
-		return nil
-	}
-	return k.told(k.engine.Up(ctx, k.program, engine.Limits{Only: only}, progress(k, to)))
 }
 
 // left says what a failed Destroy left.

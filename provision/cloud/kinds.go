@@ -47,6 +47,15 @@ type kind struct {
 	permanent  func(cluster, typ, name string) bool
 	sshSources func(inputs map[string]any) []string
 	preflight  func(ctx context.Context, c layout.Cluster, getenv func(string) string) ([]string, error)
+	// differences compares the settings that the program hides from the provider's diff.
+	differences func(c layout.Cluster, m layout.Machine, inputs map[string]any) []layout.Difference
+	// keepVolumes marks the volumes in a machine's recorded outputs, so that they survive its deletion.
+	keepVolumes func(outputs map[string]any) bool
+	// unfinished lists the machines that an interrupted run left incomplete, and clear deletes them.
+	unfinished func(ctx context.Context, c layout.Cluster, getenv func(string) string) ([]string, error)
+	clear      func(ctx context.Context, c layout.Cluster, getenv func(string) string) error
+	// roots returns additional PEM certificates that the plugin must trust.
+	roots func(s *spec.Cluster) ([]byte, error)
 }
 
 // hostType is the component around a machine that is a host, in every cloud's program.
@@ -75,7 +84,8 @@ func kindOf(s *spec.Cluster) (kind, error) {
 	case p.VSphere != nil:
 		return kind{
 			name: "vSphere", machine: vsphere.MachineType, address: vsphere.Address, taken: vsphere.Taken, harmless: []string{"annotation"},
-			field: "spec.provider.vsphere", preflight: vsphere.Preflight,
+			field: "spec.provider.vsphere", preflight: vsphere.Preflight, roots: vsphere.Roots,
+			differences: vsphere.Differences, keepVolumes: vsphere.KeepVolumes, unfinished: vsphere.Unfinished, clear: vsphere.ClearUnfinished,
 			words: vsphere.Words(), sought: vsphere.Sought, program: vsphere.Program, place: vsphere.Place,
 		}, nil
 	}

@@ -13,6 +13,8 @@ import (
 type VSphere struct {
 	// Host name or IP address of vCenter, with an optional port.
 	Server string `json:"server"`
+	// PEM file with the CA certificates of vCenter, relative to the spec file. They are trusted in addition to the system's.
+	CAPath string `json:"caPath,omitempty"`
 	// Do not check the vCenter's certificate. For test installations only.
 	AllowUnverifiedTLS bool `json:"allowUnverifiedTLS,omitempty"`
 	// Datacenter name.
@@ -137,6 +139,9 @@ func (v *validator) checkVSphere() {
 		server = host
 	}
 	v.checkHostField(path.Child("server"), server)
+	if s.CAPath != "" && s.AllowUnverifiedTLS {
+		v.add(path.Child("caPath"), "cannot be used together with allowUnverifiedTLS", "")
+	}
 	if s.Cluster == "" && s.ResourcePool == "" {
 		v.add(path, "requires the field \"cluster\" or \"resourcePool\"", "specify where the VMs run")
 	}

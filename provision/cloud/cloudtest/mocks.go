@@ -19,6 +19,8 @@ import (
 type Asked struct {
 	Type, Name string
 	Inputs     map[string]any // secrets among them in clear
+	Import     string         // ID of the resource that is adopted
+	Ignored    []string       // paths whose changes the provider does not see
 }
 
 // Recorder is a cloud that says yes to everything.
@@ -43,7 +45,7 @@ func (r *Recorder) NewResource(a pulumi.MockResourceArgs) (string, resource.Prop
 	if _, twice := r.asked[key]; twice {
 		return "", nil, fmt.Errorf("%s is asked for twice", key)
 	}
-	r.asked[key] = Asked{a.TypeToken, a.Name, a.Inputs.MapRepl(nil, opened)}
+	r.asked[key] = Asked{a.TypeToken, a.Name, a.Inputs.MapRepl(nil, opened), a.RegisterRPC.GetImportId(), a.RegisterRPC.GetIgnoreChanges()}
 	out := a.Inputs.Copy()
 	for _, computed := range []string{"arn", "dnsName", "publicIp", "selfLink", "email", "address"} {
 		if _, ok := out[resource.PropertyKey(computed)]; !ok {

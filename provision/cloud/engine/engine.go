@@ -228,7 +228,7 @@ func (e *Engine) look(ctx context.Context, program pulumi.RunFunc) (s auto.Stack
 
 // Limits keep Up from a part of what it would do. Both are URNs.
 type Limits struct {
-	Leave []string // things that stay as they are
+	Leave []string // things that stay as they are; one that is adopted is imported without an update
 	Only  []string // if not empty: the only things that are touched
 }
 
@@ -289,6 +289,23 @@ func (e *Engine) edit(ctx context.Context, s auto.Stack, change func(*apitype.De
 		return fmt.Errorf("cannot write the Pulumi state: %w", err)
 	}
 	return e.explain("cannot write the Pulumi state", s.Import(ctx, exported), nil)
+}
+
+// EditOutputs changes the recorded outputs of all resources of a type. change reports whether it modified them.
+func (e *Engine) EditOutputs(ctx context.Context, typ string, change func(outputs map[string]any) bool) error {
+	s, ok, err := e.present(ctx)
+	if err != nil || !ok {
+		return err
+	}
+	if err := e.clearDeadLock(ctx, &s); err != nil {
+		return err
+	}
+	return e.edit(ctx, s, func(d *apitype.DeploymentV3) (changed bool, err error) {
+		for _, r := range d.Resources {
+			changed = string(r.Type) == typ && change(r.Outputs) || changed
+		}
+		return changed, nil
+	})
 }
 
 // Destroy deletes everything in the state, and then the state. Nothing there is no error.

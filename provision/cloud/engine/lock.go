@@ -159,6 +159,15 @@ func (e *Engine) clearDeadLock(ctx context.Context, s *auto.Stack) error {
 	return e.explain("cannot release a stale Pulumi lock", s.Cancel(ctx), nil)
 }
 
+// RequireIdle returns a *LockedError if another run may be working on the state.
+func (e *Engine) RequireIdle(ctx context.Context) error {
+	s, ok, err := e.present(ctx)
+	if err != nil || !ok {
+		return err
+	}
+	return e.clearDeadLock(ctx, &s)
+}
+
 // Unlock releases the lock of the state, of owners that were shown. A *LockedError names one that
 // runs on this machine, or that came after them. Nobody there is no error.
 func (e *Engine) Unlock(ctx context.Context, shown []Owner) error {

@@ -14,6 +14,8 @@ type Thing struct {
 	URN, Type, Name, ID, Parent string
 	Inputs                      map[string]any // secrets among them in clear
 	Protected                   bool
+	// Imported reports that Inputs may be those that the provider read during an import, not the program's.
+	Imported bool
 }
 
 // State is what the engine knows of the cluster.
@@ -68,7 +70,7 @@ func decode(exported apitype.UntypedDeployment) (State, error) {
 func thing(r apitype.ResourceV3) Thing {
 	return Thing{
 		URN: string(r.URN), Type: string(r.Type), Name: r.URN.Name(), ID: string(r.ID), Parent: string(r.Parent),
-		Inputs: opened(r.Inputs).(map[string]any), Protected: r.Protect,
+		Inputs: opened(r.Inputs).(map[string]any), Protected: r.Protect, Imported: r.ImportID != "",
 	}
 }
 

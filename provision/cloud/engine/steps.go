@@ -41,6 +41,8 @@ type Step struct {
 	Old, New        map[string]any // inputs
 	// Drifted says that the cloud's thing is not what the state has, or is gone.
 	Drifted bool
+	// Adopted reports that this run imports the resource. Old then holds the inputs that the provider read.
+	Adopted bool
 }
 
 // Progress is a step that begins, or, with Done, has ended.
@@ -122,7 +124,9 @@ func (w *watcher) take(e events.EngineEvent) {
 		if s != nil && !e.ResourcePreEvent.Planning {
 			w.begin(s)
 		}
-	case e.ResOutputsEvent != nil && !e.ResOutputsEvent.Planning:
+	case e.ResOutputsEvent != nil && e.ResOutputsEvent.Planning:
+		w.imported(e.ResOutputsEvent.Metadata)
+	case e.ResOutputsEvent != nil:
 		w.end(e.ResOutputsEvent.Metadata, false)
 	case e.ResOpFailedEvent != nil:
 		w.end(e.ResOpFailedEvent.Metadata, true)
@@ -145,9 +149,10 @@ func (w *watcher) add(m apitype.StepEventMetadata) *Step {
 		w.order = append(w.order, m.URN)
 	}
 	op := opOf(m.Op)
-	if s.Op != Replace && (s.Op != Adopt || op != Update) { // other moves of the same come before or after it
+	if s.Op != Replace && (s.Op != Adopt || op == Replace) { // other moves of the same come before or after it
 		s.Op = op
 	}
+	s.Adopted = s.Adopted || op == Adopt
 	if len(m.Diffs) > 0 {
 		s.Fields = m.Diffs
 	}
@@ -166,6 +171,13 @@ func (w *watcher) add(m apitype.StepEventMetadata) *Step {
 		s.ID, s.Protected, s.Old = m.Old.ID, m.Old.Protect, m.Old.Inputs
 	}
 	return s
+}
+
+// imported records the inputs that the provider read during an import.
+func (w *watcher) imported(m apitype.StepEventMetadata) {
+	if s := w.steps[m.URN]; s != nil && m.Op == apitype.OpImport && m.New != nil {
+		s.Old = m.New.Inputs
+	}
 }
 
 // outputs notes that the program tells something else than the state has, which a run that failed did not store.

@@ -82,7 +82,8 @@ func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, e
 	}
 	made, err := b.Make(MachineType, m.Name, args,
 		pulumi.Parent(around), pulumi.DependsOn(b.ready), pulumi.Protect(m.MayHoldEtcd() && !b.c.Unprotected),
-		pulumi.DeleteBeforeReplace(true), asMade(), secretly())
+		pulumi.DeleteBeforeReplace(true), asMade(), secretly(),
+		pulumi.IgnoreChanges([]string{"attachedDisks"})) // an update would detach the volumes of the CSI driver
 	if err == nil && m.Role == inventory.ControlPlane {
 		b.controlPlanes[zone] = append(b.controlPlanes[zone], made.SelfLink)
 	}

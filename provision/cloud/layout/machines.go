@@ -64,8 +64,15 @@ type Cluster struct {
 	Seen Seen
 	// Replacing names an existing machine that preflight checks treat as one to be created.
 	Replacing string
+	// Unfinished names machines that an interrupted run left incomplete. They are deleted before the program runs.
+	Unfinished []string
 	// Notes takes what a reader of a preview should know besides the changes; nil: nobody reads.
 	Notes *[]string
+}
+
+// Difference is a setting of a machine that differs from the spec.
+type Difference struct {
+	Field, Have, Want string
 }
 
 // Note adds a note to the preview, once.

@@ -17,7 +17,7 @@ func Place(s *spec.Cluster, id string, _ map[string]any) inventory.Place {
 	return inventory.Place{ProviderID: "vsphere://" + strings.ToLower(id), Zone: labelValue(v.Cluster), Region: labelValue(v.Datacenter)}
 }
 
-// Address finds a machine's cluster address in its inputs: in its extra configuration, or at the end of
+// Address finds a machine's cluster address in its inputs: in its extra configuration, or in
 // its annotation, since the provider reads back no more of a machine that is taken over.
 func Address(inputs map[string]any) string {
 	extra, _ := inputs["extraConfig"].(map[string]any)
@@ -25,7 +25,10 @@ func Address(inputs map[string]any) string {
 		return address
 	}
 	note, _ := inputs["annotation"].(string)
-	return note[strings.LastIndex(note, " ")+1:]
+	if m := annotatedAddress.FindStringSubmatch(note); m != nil {
+		return m[1]
+	}
+	return ""
 }
 
 // Taken says whether a machine was taken over: the provider cannot read back what it is a clone of.

@@ -3,7 +3,6 @@ package vsphere
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -45,17 +44,11 @@ func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string
 	if len(p.machines) == 0 {
 		return nil, nil
 	}
-	if getenv("VSPHERE_USER") == "" {
-		return nil, fmt.Errorf("cannot log in to %s: VSPHERE_USER is not set", p.v.Server)
-	}
 	ctx, cancel := context.WithTimeout(ctx, preflightTimeout)
 	defer cancel()
 	var err error
-	if p.client, err = govmomi.NewClient(ctx, &url.URL{Scheme: "https", Host: p.v.Server, Path: "/sdk"}, p.v.AllowUnverifiedTLS); err != nil {
-		return nil, fmt.Errorf("cannot connect to %s: %w", p.v.Server, err)
-	}
-	if err := p.client.Login(ctx, url.UserPassword(getenv("VSPHERE_USER"), getenv("VSPHERE_PASSWORD"))); err != nil {
-		return nil, fmt.Errorf("cannot log in to %s: %w", p.v.Server, err)
+	if p.client, err = login(ctx, c.Spec, getenv); err != nil {
+		return nil, err
 	}
 	defer func() { _ = p.client.Logout(ctx) }()
 	session, err := p.client.SessionManager.UserSession(ctx)

@@ -12,6 +12,7 @@ import (
 	"github.com/vmware/govmomi/object"
 	"github.com/vmware/govmomi/simulator"
 	"github.com/vmware/govmomi/vim25/methods"
+	"github.com/vmware/govmomi/vim25/mo"
 	"github.com/vmware/govmomi/vim25/soap"
 	"github.com/vmware/govmomi/vim25/types"
 )
@@ -30,7 +31,9 @@ func (r *restricted) HasPrivilegeOnEntities(req *types.HasPrivilegeOnEntities) s
 	return &methods.HasPrivilegeOnEntitiesBody{Res: &types.HasPrivilegeOnEntitiesResponse{Returnval: []types.EntityPrivilege{{Entity: req.Entity[0], PrivAvailability: granted}}}}
 }
 
-func TestPreflight(t *testing.T) {
+// simulated starts govmomi's vCenter simulator, and returns the example cluster with the simulator's inventory.
+func simulated(t *testing.T) (*simulator.Model, *simulator.Server, layout.Cluster) {
+	t.Helper()
 	model := simulator.VPX()
 	t.Cleanup(model.Remove)
 	if err := model.Create(); err != nil {
@@ -39,14 +42,26 @@ func TestPreflight(t *testing.T) {
 	model.Service.TLS, model.Service.Listen = new(tls.Config), &url.URL{User: url.UserPassword("test", "test")}
 	server := model.Service.NewServer()
 	t.Cleanup(server.Close)
-	template, store := model.Map().Any("VirtualMachine").(*simulator.VirtualMachine), model.Map().Any("Datastore").(*simulator.Datastore)
-	authorization := &restricted{AuthorizationManager: model.Map().Get(*model.ServiceContent.AuthorizationManager).(*simulator.AuthorizationManager)}
-	model.Map().Put(authorization)
-
 	c := load(t, "", "")
 	v := c.Spec.Spec.Provider.VSphere
 	v.Server, v.AllowUnverifiedTLS, v.Datacenter, v.Cluster, v.Folder = server.URL.Host, true, "DC0", "DC0_C0", ""
-	v.Datastore, v.Network, v.Template = store.Name, "DC0_DVPG0", template.Name
+	v.Datastore, v.Network, v.Template = "LocalDS_0", "DC0_DVPG0", "DC0_C0_RP0_VM0"
+	return model, server, c
+}
+
+func credentials(string) string { return "test" }
+
+func templateOf(model *simulator.Model, c layout.Cluster) *simulator.VirtualMachine {
+	all := model.Map().All("VirtualMachine")
+	i := slices.IndexFunc(all, func(e mo.Entity) bool { return e.Entity().Name == c.Spec.Spec.Provider.VSphere.Template })
+	return all[i].(*simulator.VirtualMachine)
+}
+
+func TestPreflight(t *testing.T) {
+	model, _, c := simulated(t)
+	v, template, store := c.Spec.Spec.Provider.VSphere, templateOf(model, c), model.Map().Any("Datastore").(*simulator.Datastore)
+	authorization := &restricted{AuthorizationManager: model.Map().Get(*model.ServiceContent.AuthorizationManager).(*simulator.AuthorizationManager)}
+	model.Map().Put(authorization)
 	expect := func(want ...string) {
 		t.Helper()
 		c.Notes = new([]string)

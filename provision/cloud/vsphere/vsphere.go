@@ -175,31 +175,7 @@ func (b *builder) look() error {
 			b.Adopt[folderType+" "+b.name] = place
 		}
 	}
-	var strangers []string
-	for _, m := range b.c.Machines {
-		if b.c.Seen.Machines[m.Name] != "" {
-			continue
-		}
-		var out struct {
-			Id string `pulumi:"id"`
-		}
-		err := b.call("getVirtualMachine", map[string]any{"name": m.Name, "datacenterId": b.datacenter, "folder": b.folderPath()}, &out)
-		if err != nil && !missing(err) {
-			return fmt.Errorf("cannot look up virtual machine %s in vCenter: %w", m.Name, err)
-		}
-		if err != nil || out.Id == "" {
-			continue
-		}
-		place := path.Join("/", b.v.Datacenter, "vm", b.folderPath(), m.Name) // what the provider imports by
-		b.Adopt[MachineType+" "+m.Name] = place
-		if !b.c.Seen.Founded {
-			strangers = append(strangers, place)
-		}
-	}
-	if len(strangers) > 0 {
-		return &layout.StrangersError{Cloud: "the vCenter", Cluster: b.name, Mark: "with the cluster's host names", IDs: strangers}
-	}
-	return nil
+	return b.lookForMachines()
 }
 
 func (b *builder) folderPath() string { return path.Join(b.v.Folder, b.name) }
@@ -259,12 +235,13 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	}
 	args := virtualMachineArgs{
 		Name: pulumi.String(m.Name), Folder: b.folder, ResourcePoolId: pulumi.String(b.pool), NumCpus: pulumi.Int(size.CPUs), Memory: pulumi.Int(size.MemoryGiB * 1024),
-		GuestId: pulumi.String(b.template.GuestId), EnableDiskUuid: pulumi.Bool(true), Annotation: pulumi.String(fmt.Sprintf("clusterctl: %s of %s at %s", m.Role, b.name, m.Address)),
+		GuestId: pulumi.String(b.template.GuestId), EnableDiskUuid: pulumi.Bool(true), Annotation: pulumi.String(annotation(b.name, m) + m.Address.String()),
 		NetworkInterfaces: []networkInterface{{NetworkId: pulumi.String(b.network), AdapterType: pulumi.String(b.adapter()), UseStaticMac: pulumi.Bool(true), MacAddress: pulumi.String(b.macAddress(m))}},
 		Disks:             []disk{{Label: pulumi.String("disk0"), Size: pulumi.Int(size.RootDisk.SizeGiB), UnitNumber: pulumi.Int(0), ThinProvisioned: pulumi.Bool(true)}},
 		ExtraConfig:       extra, WaitForGuestNetTimeout: pulumi.Int(10),
 	}
-	if b.Adopt[MachineType+" "+m.Name] == "" && !b.c.Seen.Taken[m.Name] { // the provider refuses it for others
+	adopted := b.Adopt[MachineType+" "+m.Name] != "" || b.c.Seen.Taken[m.Name]
+	if !adopted { // the provider refuses it for others
 		args.Clone = &clone{TemplateUuid: pulumi.String(b.template.Id)}
 	}
 	if b.v.Datastore != "" {
@@ -281,14 +258,24 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	if b.template.ScsiType != "" {
 		args.ScsiType = pulumi.String(b.template.ScsiType)
 	}
-	if m.MayHoldEtcd() { // a machine that is taken over has its disks under such labels
+	if m.MayHoldEtcd() {
 		args.Disks = append(args.Disks, disk{Label: pulumi.String("disk1"), Size: pulumi.Int(size.EtcdDisk.SizeGiB), UnitNumber: pulumi.Int(1), ThinProvisioned: pulumi.Bool(false)})
+	}
+	ignored := []string{"extraConfig", "guestId", "firmware", "scsiType", "cdroms", "vapp",
+		"networkInterfaces[0].adapterType", "networkInterfaces[0].useStaticMac", "networkInterfaces[0].macAddress"}
+	if adopted {
+		// An import labels disks "Hard disk N", and an update destroys every disk whose label the program lacks.
+		ignored = append(ignored, "disks", "annotation", "waitForGuestNetTimeout")
+	} else {
+		// Datastores override the format, and the provider cannot preview a smaller disk. Differences compares sizes.
+		for i := range args.Disks {
+			ignored = append(ignored, fmt.Sprintf("disks[%d].thinProvisioned", i), fmt.Sprintf("disks[%d].size", i))
+		}
 	}
 	return b.Make(MachineType, m.Name, args,
 		pulumi.Parent(around), pulumi.Protect(m.MayHoldEtcd() && !b.c.Unprotected), pulumi.DeleteBeforeReplace(true),
 		pulumi.AdditionalSecretOutputs([]string{"extraConfig"}), // it has the nonce
-		pulumi.IgnoreChanges([]string{"extraConfig", "guestId", "firmware", "scsiType", "cdroms",
-			"networkInterfaces[0].adapterType", "networkInterfaces[0].useStaticMac", "networkInterfaces[0].macAddress"}))
+		pulumi.IgnoreChanges(ignored))
 }
 
 // macAddress derives a MAC address from the IP address, within VMware's range for static addresses. A MAC address is the

@@ -1,0 +1,37 @@
+package cloud
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"clusterctl/provision/file"
+	"clusterctl/provision/spec"
+)
+
+// systemCertDirs are the directories that Go reads on Linux unless SSL_CERT_DIR is set.
+const systemCertDirs = "/etc/ssl/certs:/etc/pki/tls/certs"
+
+// trustEnv returns the environment that adds the spec's CA to the roots of the plugin, which has no setting for a CA.
+func (p *Provider) trustEnv(kd kind, s *spec.Cluster) ([]string, error) {
+	if kd.roots == nil {
+		return nil, nil
+	}
+	pem, err := kd.roots(s)
+	if err != nil || len(pem) == 0 {
+		return nil, err
+	}
+	dir, err := filepath.Abs(filepath.Join(p.opts.CacheDir, "pulumi", "ca", fmt.Sprintf("%x", sha256.Sum256(pem))))
+	if err == nil {
+		err = os.MkdirAll(dir, 0o700)
+	}
+	if err == nil {
+		err = file.Write(filepath.Join(dir, "ca.pem"), pem, 0o600)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot pass the %s CA to Pulumi: %w", kd.name, err)
+	}
+	return []string{"SSL_CERT_DIR=" + dir + ":" + cmp.Or(p.getenv("SSL_CERT_DIR"), systemCertDirs)}, nil
+}
