@@ -46,13 +46,6 @@ func (c Change) String() string {
 	return fmt.Sprintf("%s %s: %s", c.Action, title(c.Host, c.Name), c.Reason)
 }
 
-// Due says what Ensure would do, and does nothing. Changes come in the order of reqs.
-func (s *Secrets) Due(reqs []Request, now time.Time) ([]Change, error) {
-	next := s.At(now)
-	_, changes, err := next.due(reqs, now)
-	return changes, err
-}
-
 // due gives the requests that need a new certificate, and for each the change at the same index.
 func (s *Secrets) due(reqs []Request, now time.Time) ([]Request, []Change, error) {
 	if err := s.checkAll(reqs, now); err != nil {

@@ -134,7 +134,7 @@ func TestNewSANReissuesThatLeafOnly(t *testing.T) {
 	}
 
 	c.Spec.ControlPlane.CertSANs = nil
-	got, err := s.Due(Table(c, inv, nil), noon)
+	got, err := s.Ensure(Table(c, inv, nil), noon, rand.Reader)
 	if err != nil || len(got) != 3 || got[0].Reason != "SAN -2" {
 		t.Errorf("after removal: %v %v", got, err)
 	}
@@ -347,7 +347,7 @@ func TestRenewalDatesAreSpread(t *testing.T) {
 	c, inv := testCluster(3, 100)
 	s, reqs := mustNew(t, ""), Table(c, inv, nil)
 	mustEnsure(t, s, reqs, noon)
-	if got, _ := s.Due(reqs, noon.Add(LeafLife/2-day)); len(got) > 0 {
+	if got := mustEnsure(t, s, reqs, noon.Add(LeafLife/2-day)); len(got) > 0 {
 		t.Errorf("before half of its life: %v", got)
 	}
 	type unit struct{ host, program string }

@@ -5,9 +5,6 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
-	"encoding/pem"
-	"errors"
-	"fmt"
 )
 
 // Fingerprint names a public key without showing anything of the private one.
@@ -33,28 +30,6 @@ func (s *Secrets) Fingerprints() []Fingerprint {
 		out = append(out, Fingerprint{Host: key.host, Name: key.name, SHA256: spki(s.leaves[key].cert.PublicKey)})
 	}
 	return out
-}
-
-// FingerprintPEM gives the fingerprint of the first certificate or public key in a PEM file, to
-// compare what is on a host.
-func FingerprintPEM(data []byte) (string, error) {
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		switch block.Type {
-		case "CERTIFICATE":
-			cert, err := x509.ParseCertificate(block.Bytes)
-			if err != nil {
-				return "", fmt.Errorf("cannot read certificate: %w", err)
-			}
-			return spki(cert.PublicKey), nil
-		case "PUBLIC KEY":
-			key, err := x509.ParsePKIXPublicKey(block.Bytes)
-			if err != nil {
-				return "", fmt.Errorf("cannot read public key: %w", err)
-			}
-			return spki(key), nil
-		}
-	}
-	return "", errors.New("the PEM data contains neither a certificate nor a public key")
 }
 
 // spki is empty for a key that cannot be encoded, which x509 would not have read.

@@ -1,6 +1,12 @@
 package pki
 
-import "testing"
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"testing"
+)
 
 func TestFingerprintsMatchWhatIsOnAHost(t *testing.T) {
 	c, inv := testCluster(1, 1)
@@ -11,18 +17,19 @@ func TestFingerprintsMatchWhatIsOnAHost(t *testing.T) {
 		prints[f.Host+"/"+f.Name] = f.SHA256
 	}
 	leaf, _ := s.Leaf("w1", Kubelet)
-	for name, pem := range map[string][]byte{
+	for name, file := range map[string][]byte{
 		"/ca":              s.Trusted(ClusterCA),
 		"/service-account": s.ServiceAccount().PublicPEM,
 		"w1/kubelet":       leaf.Bundle().Reveal(),
 	} {
-		got, err := FingerprintPEM(pem)
-		if err != nil || got != prints[name] || len(got) != 64 {
-			t.Errorf("%s: %q %v, want %q", name, got, err, prints[name])
+		block, _ := pem.Decode(file)
+		publicKey := block.Bytes
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			publicKey = cert.RawSubjectPublicKeyInfo
 		}
-	}
-	if _, err := FingerprintPEM(s.ServiceAccount().KeyPEM.Reveal()); err == nil {
-		t.Error("a private key has a fingerprint")
+		if want := fmt.Sprintf("%x", sha256.Sum256(publicKey)); prints[name] != want {
+			t.Errorf("%s: %q, want %q", name, prints[name], want)
+		}
 	}
 }
 

@@ -87,9 +87,6 @@ func TestReadingCreatesNothing(t *testing.T) {
 	if _, ok, err := j.LastRun(); ok || err != nil {
 		t.Errorf("LastRun: %v %v", ok, err)
 	}
-	if list, err := d.Loose(); len(list) != 0 || err != nil {
-		t.Errorf("Loose: %v %v", list, err)
-	}
 	if err := j.Close(); err != nil {
 		t.Error(err)
 	}
@@ -153,21 +150,20 @@ func TestLooserModesAreTightenedAndReported(t *testing.T) {
 		defer mu.Unlock()
 		heard = append(heard, strings.TrimPrefix(e.Text, d.Path()))
 	})
-	list, err := d.Loose()
-	if err != nil || len(list) != 4 {
-		t.Fatalf("Loose: %v %v", list, err)
-	}
 	if _, err := d.WriteKubeconfig("admin", []byte("y")); err != nil {
 		t.Fatal(err)
 	}
 	if want := []string{" had insecure mode 0755, changed to 0700", "/admin.kubeconfig had insecure mode 0644, changed to 0600"}; !reflect.DeepEqual(heard, want) {
 		t.Errorf("heard %q", heard)
 	}
-	if err := d.Tighten(); err != nil {
-		t.Fatal(err)
+	fillDir(t, d)
+	if len(heard) != 4 {
+		t.Errorf("heard %q", heard)
 	}
-	if list, err := d.Loose(); len(heard) != 4 || len(list) != 0 || err != nil {
-		t.Errorf("heard %q, still loose %v %v", heard, list, err)
+	for path, mode := range tree(t, d.Path()) {
+		if mode&0o077 != 0 {
+			t.Errorf("%s has mode %04o", path, mode)
+		}
 	}
 }
 

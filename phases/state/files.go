@@ -65,8 +65,7 @@ func (d *Dir) isLoose(name string) bool {
 	if err != nil {
 		return false
 	}
-	_, is := loose(d.file(name), info)
-	return is
+	return loose(info)
 }
 
 // openPrivate opens a file that is written in place, and creates it with mode 0600 whatever the
