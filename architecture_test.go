@@ -66,6 +66,7 @@ var layers = []struct {
 	{"provision/event", nil},
 	{"provision/fanout", nil},
 	{"provision/file", nil},
+	{"provision/sameorigin", nil},
 	{"provision/timescale", nil},
 	{"provision/remedy*", nil},
 	{"components/resource", []string{"components/release"}},
@@ -76,8 +77,8 @@ var layers = []struct {
 	// Pure: what runs on a host.
 	{"components/bundle/recipes", []string{"components/release", "provision/file"}},
 	{"components/bundle", []string{"components/bundle/notices", "components/bundle/recipes", "components/release", "provision/event", "provision/file"}},
-	{"components/bundle/transport", []string{"components/bundle", "components/release", "provision/file"}},
-	{"components/addon/source", []string{"components/resource", "provision/file", "provision/spec"}},
+	{"components/bundle/transport", []string{"components/bundle", "components/release", "provision/file", "provision/sameorigin"}},
+	{"components/addon/source", []string{"components/resource", "provision/file", "provision/sameorigin", "provision/spec"}},
 	{"components*", []string{"self", "templates", "pki", "provision/spec", "provision/inventory", "components/resource", "components/release"}},
 
 	{"provision/host*", []string{"self", "provision/file", "provision/inventory"}},

@@ -63,6 +63,8 @@ type Chart struct {
 	Version string `json:"version,omitempty"`
 	// Expected digest of a remote chart, sha256:...: that of the archive, or that of the manifest in an OCI registry.
 	Digest string `json:"digest,omitempty" jsonschema:"pattern=^sha256:[0-9a-f]{64}$"`
+	// PEM CA certificate that verifies the repository or registry, in addition to the system's CAs. Relative to the spec file.
+	CAPath string `json:"caPath,omitempty"`
 	// Credentials for the repository or registry. They are read only when the chart is not in the cache.
 	Credentials *Credentials `json:"credentials,omitempty"`
 	// Namespace of the release. It is created if it is missing. Default default.
@@ -172,6 +174,9 @@ func (v *validator) checkChartSource(path *field.Path, c Chart) {
 		v.add(path.Child("version"), "can be used only with \"repo\" or with an untagged oci:// chart", "")
 	case !exactVersion.MatchString(c.Version):
 		v.add(path.Child("version"), fmt.Sprintf("must be an exact version such as 1.4.2, got %q", c.Version), "")
+	}
+	if c.CAPath != "" && !c.IsRemote() {
+		v.add(path.Child("caPath"), "cannot be used with a local chart", "")
 	}
 	if c.Credentials != nil {
 		v.checkCredentials(path.Child("credentials"), *c.Credentials)

@@ -20,6 +20,8 @@ func TestAddons(t *testing.T) {
 			[]string{`10: spec.addons.charts[0].chart: must be a chart name without "/" or ":" when repo is set, got "b/a"`}},
 		"version of a local chart": {addons("    charts: [{name: a, chart: a, version: 1.0.0}]\n"),
 			[]string{`10: spec.addons.charts[0].version: can be used only with "repo" or with an untagged oci:// chart`}},
+		"CA of a local chart": {addons("    charts: [{name: a, chart: a, caPath: ca.crt}]\n"),
+			[]string{"10: spec.addons.charts[0].caPath: cannot be used with a local chart"}},
 		"two levels": {addons("    charts: [{name: a, chart: a, podSecurity: baseline}, {name: b, chart: b, podSecurity: privileged}]\n"),
 			[]string{`10: spec.addons.charts[1].podSecurity: conflicts with an earlier add-on, which sets level "baseline" for namespace default; use the same level for all add-ons in that namespace`}},
 		"one name twice": {addons("    manifests: [{name: a, path: a}]\n    charts: [{name: a, chart: a}]\n"),

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,15 +17,17 @@ import (
 	ociregistry "oras.land/oras-go/v2/registry"
 	"oras.land/oras-go/v2/registry/remote/auth"
 	"oras.land/oras-go/v2/registry/remote/errcode"
+	"oras.land/oras-go/v2/registry/remote/retry"
 
 	"clusterctl/components/resource"
 	"clusterctl/provision/file"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/sameorigin"
 	"clusterctl/provision/spec"
 )
 
 // pull adds a chart from a registry to the cache, and returns the digest of its manifest.
-func pull(ctx context.Context, location string, c spec.Chart, user login, kept blobs) (string, error) {
+func pull(ctx context.Context, location string, c spec.Chart, user server, kept blobs) (string, error) {
 	// Helm stores the + of a version as _, because a tag cannot contain it.
 	from, err := ociregistry.ParseReference(strings.ReplaceAll(strings.TrimPrefix(location, registry.OCIScheme+"://"), "+", "_"))
 	if err != nil {
@@ -32,8 +35,8 @@ func pull(ctx context.Context, location string, c spec.Chart, user login, kept b
 	}
 	// Helm's client would take a version's chart, and ignore the digest behind it.
 	from.Reference = cmp.Or(c.Digest, from.Reference, strings.ReplaceAll(c.Version, "+", "_"))
-	options := []registry.ClientOption{registry.ClientOptHTTPClient(&http.Client{Transport: bound{ctx, registry.NewTransport(false)}})}
-	if user.host == from.Registry {
+	options := []registry.ClientOption{registry.ClientOptHTTPClient(sameorigin.Client(bound{ctx, retry.NewTransport(user.transport)}))}
+	if user.authenticates(&url.URL{Scheme: "https", Host: from.Registry}) {
 		options = append(options, registry.ClientOptBasicAuth(user.username, user.password))
 	}
 	client, err := registry.NewClient(options...)

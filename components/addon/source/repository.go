@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,6 +22,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/provision/file"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/sameorigin"
 	"clusterctl/provision/spec"
 )
 
@@ -31,12 +31,14 @@ const (
 	maxDownload     = 256 << 20 // bytes; the largest public indexes have tens of megabytes
 )
 
-// login is a user name and password for one host.
-type login struct{ host, username, password string }
-
 // download returns the archive of a remote chart. A chart that is in the cache needs neither network nor credentials.
 // Without a digest in the spec, the cache remembers which digest the version had when it was first downloaded.
 func (r Reader) download(ctx context.Context, c spec.Chart) ([]byte, error) {
+	transport, err := r.transport(c)
+	if err != nil {
+		return nil, err
+	}
+	defer transport.CloseIdleConnections()
 	cache := blobs(filepath.Join(r.Cache, "charts"))
 	pin := filepath.Join(string(cache), "version-"+resource.SumStrings(c.Repo, c.Chart, c.Version))
 	pinned, _ := os.ReadFile(pin) // missing until the first download
@@ -45,7 +47,14 @@ func (r Reader) download(ctx context.Context, c spec.Chart) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
-	digest, err := r.fetch(ctx, c, cache)
+	from, err := r.server(c, transport)
+	if err != nil {
+		return nil, err
+	}
+	digest, err := fetch(ctx, c, from, cache)
+	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
+		return nil, remedy.With(err, "set the chart's caPath to a PEM file with the server's CA certificate")
+	}
 	if err == nil && c.Digest == "" {
 		err = file.Write(pin, []byte(digest), 0o644)
 	}
@@ -56,28 +65,24 @@ func (r Reader) download(ctx context.Context, c spec.Chart) ([]byte, error) {
 }
 
 // fetch adds a chart to the cache and returns its digest.
-func (r Reader) fetch(ctx context.Context, c spec.Chart, cache blobs) (string, error) {
-	user, err := r.login(c)
-	if err != nil {
-		return "", err
-	}
+func fetch(ctx context.Context, c spec.Chart, from server, cache blobs) (digest string, err error) {
 	location, listed := c.Chart, ""
 	switch {
 	case registry.IsOCI(c.Repo):
 		location = strings.TrimSuffix(c.Repo, "/") + "/" + c.Chart
 	case c.Repo != "":
-		if location, listed, err = locate(ctx, c, user); err != nil {
+		if location, listed, err = locate(ctx, c, from); err != nil {
 			return "", err
 		}
 	}
 	if registry.IsOCI(location) { // an index may point to a registry, too
-		return pull(ctx, location, c, user, cache)
+		return pull(ctx, location, c, from, cache)
 	}
-	archive, err := get(ctx, location, user)
+	archive, err := get(ctx, location, from)
 	if err != nil {
 		return "", err
 	}
-	digest := "sha256:" + resource.Sum(archive)
+	digest = "sha256:" + resource.Sum(archive)
 	if want := cmp.Or(c.Digest, listed, digest); digest != want {
 		return "", fmt.Errorf("the downloaded archive has digest %s, expected %s", digest, want)
 	}
@@ -87,29 +92,9 @@ func (r Reader) fetch(ctx context.Context, c spec.Chart, cache blobs) (string, e
 	return digest, cache.add(archive)
 }
 
-func (r Reader) login(c spec.Chart) (login, error) {
-	if c.Credentials == nil {
-		return login{}, nil
-	}
-	server, err := url.Parse(cmp.Or(c.Repo, c.Chart))
-	if err != nil {
-		return login{}, err
-	}
-	out := login{host: server.Host, username: c.Credentials.Username}
-	if path := c.Credentials.PasswordPath; path != "" {
-		text, err := os.ReadFile(beside(r.Dir, path))
-		out.password = strings.TrimRight(string(text), "\r\n")
-		return out, err
-	}
-	if out.password = r.Getenv(c.Credentials.PasswordVariable); out.password == "" {
-		return login{}, remedy.With(errors.New("the repository password is missing"), "provide it in the environment variable %s", c.Credentials.PasswordVariable)
-	}
-	return out, nil
-}
-
 // locate looks a chart up in the repository's index. The digest is empty if the index has none.
-func locate(ctx context.Context, c spec.Chart, user login) (location, digest string, err error) {
-	text, err := get(ctx, strings.TrimSuffix(c.Repo, "/")+"/index.yaml", user)
+func locate(ctx context.Context, c spec.Chart, from server) (location, digest string, err error) {
+	text, err := get(ctx, strings.TrimSuffix(c.Repo, "/")+"/index.yaml", from)
 	if err != nil {
 		return "", "", err
 	}
@@ -141,27 +126,29 @@ func locate(ctx context.Context, c spec.Chart, user login) (location, digest str
 	return "", "", fmt.Errorf("repository %s has no version %s of this chart (available versions include %s)", c.Repo, c.Version, versions[0].Version)
 }
 
-// get downloads a file. Credentials are sent only to the host that the spec names.
-func get(ctx context.Context, location string, user login) ([]byte, error) {
+// get downloads a file. Credentials are sent only to the scheme, host and port that the spec names.
+func get(ctx context.Context, location string, from server) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, location, nil)
 	if err != nil {
 		return nil, err
 	}
-	if request.URL.Host == user.host {
-		request.SetBasicAuth(user.username, user.password)
+	if from.authenticates(request.URL) {
+		request.SetBasicAuth(from.username, from.password)
 	}
 	request.Header.Set("Accept-Encoding", "identity") // some servers label .tgz files as gzip-encoded
-	response, err := http.DefaultClient.Do(request)
-	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
-		return nil, remedy.With(err, "set SSL_CERT_FILE to the path of the repository's CA certificate")
-	}
+	response, err := sameorigin.Client(from.transport).Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
 		err := fmt.Errorf("get %s: %s", request.URL.Redacted(), response.Status)
-		if response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden {
+		switch last := response.Request.URL; {
+		case response.StatusCode != http.StatusUnauthorized && response.StatusCode != http.StatusForbidden:
+		case from.username != "" && !from.authenticates(last):
+			err = remedy.With(fmt.Errorf("%w; the credentials for %s://%s were not sent to %s://%s", err, from.url.Scheme, from.url.Host, last.Scheme, last.Host),
+				"correct the repository's URLs, or set \"chart\" to the URL of the archive")
+		default:
 			err = remedy.With(err, "check the credentials of the chart in the spec")
 		}
 		return nil, err

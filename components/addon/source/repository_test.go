@@ -1,7 +1,10 @@
 package source_test
 
 import (
+	"context"
+	"encoding/pem"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -74,12 +77,75 @@ func TestChartRepository(t *testing.T) {
 	}
 }
 
-func TestRepositoryWithAPrivateCA(t *testing.T) {
-	server := httptest.NewTLSServer(http.NotFoundHandler())
-	defer server.Close()
-	_, err := pull(t.Context(), t.TempDir(), spec.Chart{Repo: server.URL, Chart: "app", Version: "1.0.0"})
-	if want := "; set SSL_CERT_FILE to the path of the repository's CA certificate"; !strings.HasSuffix(fmt.Sprint(err), want) {
-		t.Errorf("error %v, want %s", err, want)
+func TestChartCAPath(t *testing.T) {
+	archive, oci := chartArchive(t), newHub(t).push(t, "a")
+	server := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/index.yaml" {
+			_, _ = fmt.Fprint(w, "entries: {app: [{version: 1.0.0, urls: [app.tgz]}]}")
+			return
+		}
+		_, _ = w.Write(archive)
+	}))
+	http.DefaultTransport.(*http.Transport).TLSClientConfig = nil // serve restores it
+	dir := folder(t, map[string]string{"ca.crt": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})), "text": "none"})
+	for _, c := range []spec.Chart{{Repo: server.URL, Chart: "app", Version: "1.0.0"}, {Chart: server.URL + "/app.tgz"}, oci} {
+		for path, says := range map[string]string{
+			"ca.crt":  "<nil>",
+			"":        "; set the chart's caPath to a PEM file with the server's CA certificate",
+			"text":    "; specify a PEM file with the CA certificate",
+			"missing": "no such file or directory",
+		} {
+			c.CAPath = path
+			if _, err := (source.Reader{Dir: dir, Cache: t.TempDir()}).Chart(t.Context(), c); !strings.HasSuffix(fmt.Sprint(err), says) {
+				t.Errorf("%s with caPath %q: error %v, want %s", c.Chart, path, err, says)
+			}
+		}
+	}
+}
+
+// TestChartCredentialsStayAtTheirOrigin serves ports 80, 443 and 8443 of example.com from loopback.
+func TestChartCredentialsStayAtTheirOrigin(t *testing.T) {
+	archive := chartArchive(t)
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, password, sent := r.BasicAuth()
+		if sent && (r.TLS == nil || strings.TrimSuffix(r.Host, ":443") != "example.com") {
+			t.Errorf("credentials were sent to %s%s (TLS: %t)", r.Host, r.URL.Path, r.TLS != nil)
+		}
+		switch {
+		case r.URL.Query().Has("to"):
+			http.Redirect(w, r, r.URL.Query().Get("to"), http.StatusTemporaryRedirect)
+		case strings.HasPrefix(r.URL.Path, "/v2/") && sent: // two hops, because ORAS compares only with the previous one
+			http.Redirect(w, r, "http://example.com/?to=/app.tgz", http.StatusTemporaryRedirect)
+		case password != "right":
+			w.Header().Set("WWW-Authenticate", `Basic realm="charts"`)
+			w.WriteHeader(http.StatusUnauthorized)
+		case r.URL.Path == "/index.yaml":
+			_, _ = fmt.Fprint(w, `entries: {app: [{version: "1", urls: ["https://example.com:443/app.tgz"]}, {version: "2", urls: ["http://example.com/app.tgz"]},
+  {version: "3", urls: ["https://example.com/?to=http://example.com/app.tgz"]}, {version: "4", urls: ["https://example.com/?to=https://example.com:8443/app.tgz"]},
+  {version: "5", urls: ["https://example.com/?to=/app.tgz"]}, {version: "6", urls: ["oci://example.com/app:6"]}]}`)
+		default:
+			_, _ = w.Write(archive)
+		}
+	})
+	secure, plain := serve(t, handler), httptest.NewServer(handler)
+	defer plain.Close()
+	transport := http.DefaultTransport.(*http.Transport)
+	dial, proxy := transport.DialContext, transport.Proxy
+	defer func() { transport.DialContext, transport.Proxy = dial, proxy }()
+	transport.Proxy, transport.DialContext = nil, func(ctx context.Context, network, address string) (net.Conn, error) {
+		if strings.HasSuffix(address, ":80") {
+			return dial(ctx, network, plain.Listener.Addr().String())
+		}
+		return dial(ctx, network, secure.Listener.Addr().String())
+	}
+	const withheld = `the credentials for https://example.com were not sent to http://example.com; correct the repository's URLs, or set "chart" to the URL of the archive`
+	for version, says := range map[string]string{"1": "<nil>", "2": withheld, "3": withheld, "4": "not sent to https://example.com:8443", "5": "<nil>", "6": "401"} {
+		reader := source.Reader{Cache: t.TempDir(), Getenv: func(string) string { return "right" }}
+		_, err := reader.Chart(t.Context(), spec.Chart{Name: "app", Chart: "app", Repo: "https://example.com", Version: version,
+			Credentials: &spec.Credentials{Username: "me", PasswordVariable: "PASSWORD"}})
+		if !strings.Contains(fmt.Sprint(err), says) {
+			t.Errorf("version %s: error %v, want %s", version, err, says)
+		}
 	}
 }
 

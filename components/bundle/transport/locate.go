@@ -9,6 +9,8 @@ import (
 
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 	"oras.land/oras-go/v2/registry/remote/auth"
+
+	"clusterctl/provision/sameorigin"
 )
 
 // Served says where a registry has the artifacts of bundles, for hosts that fetch them by themselves.
@@ -74,7 +76,7 @@ func (p Place) url(blob ocispec.Descriptor) string {
 // authorize asks for one blob as this machine may, and returns what it had to show.
 func (s Served) authorize(ctx context.Context, at Place) (string, error) {
 	shown := &header{by: http.DefaultTransport}
-	client := auth.Client{Client: &http.Client{Transport: shown}, Cache: auth.NewCache()}
+	client := auth.Client{Client: sameorigin.Client(shown), Cache: auth.NewCache()}
 	if own, ok := at.Client.(*auth.Client); ok {
 		client.Credential, shown.by = own.Credential, own.Client.Transport
 	}

@@ -15,6 +15,8 @@ import (
 	"oras.land/oras-go/v2/registry/remote/auth"
 	"oras.land/oras-go/v2/registry/remote/credentials"
 	"oras.land/oras-go/v2/registry/remote/retry"
+
+	"clusterctl/provision/sameorigin"
 )
 
 // Place is a repository of a registry, and what of it is meant.
@@ -56,7 +58,7 @@ func At(text, tag string) (Place, error) {
 	if err != nil {
 		return Place{}, err
 	}
-	p.Client = &auth.Client{Client: retry.DefaultClient, Cache: auth.NewCache(), Credential: credentials.Credential(logins)}
+	p.Client = &auth.Client{Client: sameorigin.Client(retry.NewTransport(nil)), Cache: auth.NewCache(), Credential: credentials.Credential(logins)}
 	return p, nil
 }
 
@@ -71,7 +73,7 @@ func (p Place) TrustAuthority(authority []byte) error {
 	}
 	wire := http.DefaultTransport.(*http.Transport).Clone()
 	wire.TLSClientConfig = &tls.Config{RootCAs: known}
-	p.Client.(*auth.Client).Client = &http.Client{Transport: retry.NewTransport(wire)}
+	p.Client.(*auth.Client).Client = sameorigin.Client(retry.NewTransport(wire))
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -51,7 +53,24 @@ func (o order) client() (*http.Client, error) {
 		}
 		t.Proxy = http.ProxyURL(proxy)
 	}
-	return &http.Client{Transport: t}, nil
+	return &http.Client{Transport: t, CheckRedirect: checkRedirect}, nil
+}
+
+// checkRedirect keeps the token at the registry. By default, net/http forwards it to subdomains, to other ports and to
+// plain HTTP.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	if len(via) >= 10 {
+		return errors.New("too many redirects")
+	}
+	if origin(next.URL) != origin(via[0].URL) {
+		next.Header.Del("Authorization")
+	}
+	return nil
+}
+
+// origin returns the scheme, host and effective port of a URL.
+func origin(u *url.URL) [3]string {
+	return [3]string{u.Scheme, strings.ToLower(u.Hostname()), cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])}
 }
 
 // install puts the file in its place when it is whole. What a killed run leaves behind has a name that clusterctl removes
