@@ -21,6 +21,10 @@ type Manifest struct {
 	Helm    bool // it belongs to a Helm release, and is applied with Helm's field manager
 	// Source is the file and line that define the object. It is empty for objects that clusterctl or a chart generates.
 	Source string
+	// Shared is set for an object from a chart's crds/ directory. Other charts and tools may bring a newer copy.
+	Shared bool
+	// Prunes allows a Shared CRD to remove versions and fields from the live one.
+	Prunes bool
 	json   []byte
 }
 
@@ -36,6 +40,9 @@ func (m Manifest) Title() string {
 	return m.Object.GetKind() + " " + m.Object.GetName()
 }
 func (Manifest) resource() {}
+
+// Describe returns the title, preceded by the source if there is one.
+func (m Manifest) Describe() string { return strings.TrimPrefix(m.Source+": "+m.Title(), ": ") }
 
 // Manifests turns typed objects, whose TypeMeta is set, into resources. Empty status and
 // timestamps are omitted, so that only what we mean is ours.

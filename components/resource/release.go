@@ -26,11 +26,18 @@ type Release struct {
 	Missing         error             // set if a secret value is unavailable; the release can then only be inspected
 	Timeout         time.Duration     // for each hook
 	PodSecurity     map[string]string // levels that the spec sets, by namespace
+	CRDs            []string          // names of the CRDs in the crds/ directories of the chart and its subcharts
 
 	// The remaining fields are set when the release is planned. They hold object names as in a Manifest's key.
 
 	Retained []string // belong to the release although the plan does not list them, such as hooks
 	Adopted  []string // belong to a revision that the Helm CLI installed, and may be missing from the inventory
+	// Provisional lists the objects whose dry run is not conclusive: a hook may delete the live object first, or the
+	// chart looks up something that an earlier step creates.
+	Provisional []string
+
+	// Sensitive is set if the rendered objects may contain values from the cluster, such as a kept password.
+	Sensitive bool
 
 	// Unrendered is set if the chart cannot be rendered yet. Any object in the inventory may then belong to it.
 	Unrendered bool

@@ -9,6 +9,8 @@ import (
 	"io"
 	"io/fs"
 	"time"
+
+	"clusterctl/provision/remedy"
 )
 
 // Kind names a sort of resource.
@@ -46,6 +48,10 @@ type Fact struct {
 	NeedsReload bool
 	// Rejected is set for an object that the API server rejects in its desired form. Detail says why.
 	Rejected bool
+	Cause    Cause       // of the rejection
+	Remedy   remedy.Text // for the rejection; may be empty
+	// Note tells the user that a part of the desired object is deliberately not applied.
+	Note string
 	// Data describes what would be destroyed with an obsolete object. Such an object is deleted only with --purge.
 	Data string
 	// Unknown: nobody could tell whether it is there, or whether it is as wanted. Detail says why.
@@ -53,6 +59,17 @@ type Fact struct {
 	// Foreign is set for an object of the API that was there before we applied it, or that people have made theirs.
 	Foreign bool
 }
+
+// Cause classifies a rejection by what can resolve it.
+type Cause uint8
+
+const (
+	Denied    Cause = iota // by an admission rule, or because the kind is unknown
+	Dependent              // denied by a rule that an add-on defines or that may read any other object
+	Allocated              // another Service has the address or node port
+	Invalid                // the object fails validation
+	Immutable              // the object is valid, but the live one cannot be changed to it
+)
 
 // Unknown is the fact of a resource that could not be looked at.
 func Unknown(why string) Fact { return Fact{Unknown: true, Detail: why} }

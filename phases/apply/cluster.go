@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,9 @@ const servedTimeout = 30 * time.Second
 func Cluster(
 	ctx context.Context, api *kube.Client, phase string, steps []plan.Step, to event.Sink, done func(plan.Step),
 ) error {
+	if err := revalidate(ctx, api, steps); err != nil {
+		return err
+	}
 	if err := api.Record(ctx, made(steps)); err != nil {
 		return fmt.Errorf("cannot save the list of objects that are about to be applied: %w", err)
 	}
@@ -68,6 +72,21 @@ func Cluster(
 		done(s)
 	}
 	return nil
+}
+
+// revalidate repeats the dry run of an add-on whose rejection was only a warning in the plan, so that it is not half applied.
+func revalidate(ctx context.Context, api *kube.Client, steps []plan.Step) error {
+	var objects []resource.Manifest
+	rejected := false
+	for _, s := range steps {
+		if m, ok := s.Want.(resource.Manifest); ok && (m.Source != "" || m.Helm) {
+			objects, rejected = append(objects, m), rejected || s.Have.Rejected
+		}
+	}
+	if !rejected {
+		return nil
+	}
+	return api.Validate(ctx, objects)
 }
 
 // volumesTimeout is how long a provisioner may take for the volumes whose claims are gone.
@@ -134,7 +153,9 @@ func served(ctx context.Context, api *kube.Client, o *unstructured.Unstructured,
 
 // manifest applies an object.
 func manifest(ctx context.Context, api *kube.Client, m resource.Manifest) error {
-	return kube.Discreet(m, applied(ctx, api, m))
+	err := applied(ctx, api, m)
+	m.Source = "" // the caller adds it
+	return cmp.Or(api.Explain(ctx, []resource.Manifest{m}, err), kube.Discreet(m, err))
 }
 
 // applied applies an object; a Service also when an earlier try to create it was cut off half-way.

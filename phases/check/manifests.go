@@ -2,52 +2,93 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"slices"
-
-	"k8s.io/client-go/kubernetes/scheme"
+	"strings"
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
 )
 
-// rejectedManifests reports the manifests that the API server rejected in a dry run. A rejection is an error only if the run
-// is certain to fail on it. An earlier step may upgrade the API server, start an operator or define the object's kind.
+// rejectedManifests reports the objects of manifests and charts that the API server rejected in a dry run. A rejection is
+// an error only if the run is certain to fail on it, and repairs nothing before it gets there.
 func rejectedManifests(_ context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
-	certain := true
+	var before precedingSteps
 	for _, phase := range in.Planned {
 		for _, wave := range phase.Waves {
-			changes := false
+			var release resource.Release
 			for s := range engine.Each([]engine.Planned{{Waves: []engine.PlannedWave{wave}}}) {
+				if r, ok := s.Want.(resource.Release); ok {
+					release = r
+				}
 				m, ok := s.Want.(resource.Manifest)
-				if !ok || !s.Have.Rejected || m.Source == "" {
-					changes, certain = true, certain && keepsAPI(s)
+				if !ok || !s.Have.Rejected || !fromSpec(m) || m.Once {
+					before.add(s)
 					continue
 				}
-				f := finding.Finding{Check: "manifests", Severity: finding.SeverityWarning, Message: fmt.Sprintf("%s: %s: %s", m.Source, m.Title(), s.Have.Detail)}
-				if certain && m.Object.GetKind() != "Service" { // The run may free a Service's address or node port.
-					f.Severity = finding.SeverityError
+				f := finding.Finding{Check: "manifests", Severity: finding.SeverityError, Message: m.Describe() + ": " + s.Have.Detail, Remedy: s.Have.Remedy}
+				if m.Helm {
+					f.Message = "Helm release " + kube.ReleaseOf(m.Object) + ": " + f.Message
+				}
+				if slices.Contains(release.Provisional, m.Key().Name) || before.mayResolve(m, s.Have.Cause) {
+					f.Severity = finding.SeverityWarning
+					before.add(s)
 				}
 				out = append(out, f)
 			}
-			certain = certain && !changes
+			restores := release.Name == "" && slices.ContainsFunc(before.sameAddon, func(m resource.Manifest) bool { return m.Helm })
+			before.cluster = before.cluster || restores
+			before.earlierAddons, before.sameAddon = append(before.earlierAddons, before.sameAddon...), nil
 		}
 	}
 	return out
 }
 
-// keepsAPI reports whether a step applies a built-in kind that does not affect validation.
-func keepsAPI(s plan.Step) bool {
-	m, ok := s.Want.(resource.Manifest)
-	if !ok {
-		return false
-	}
-	kind := m.Object.GroupVersionKind()
-	return scheme.Scheme.Recognizes(kind) && !slices.Contains(extensionGroups, kind.Group)
+// fromSpec is false for the objects of built-in add-ons.
+func fromSpec(m resource.Manifest) bool { return m.Source != "" || m.Helm }
+
+// precedingSteps is what a run changes before it applies an object.
+type precedingSteps struct {
+	cluster       bool // hosts, etcd, built-in add-ons or the drift of a release; that may be a repair, or an upgrade of the API server
+	earlierAddons []resource.Manifest
+	sameAddon     []resource.Manifest
 }
 
-// extensionGroups hold the objects that add kinds or admission rules to the API.
-var extensionGroups = []string{"admissionregistration.k8s.io", "apiextensions.k8s.io", "apiregistration.k8s.io"}
+func (p *precedingSteps) add(s plan.Step) {
+	switch want := s.Want.(type) {
+	case resource.Release, resource.Node:
+	case resource.Hook:
+		p.sameAddon = append(p.sameAddon, want.Object)
+	case resource.Manifest:
+		p.sameAddon = append(p.sameAddon, want)
+		p.cluster = p.cluster || !fromSpec(want) && want.Object.GetKind() != "Namespace" // an add-on's namespace has no source
+	default:
+		p.cluster = true
+	}
+}
+
+// mayResolve reports whether the steps may make the API server accept m.
+func (p *precedingSteps) mayResolve(m resource.Manifest, cause resource.Cause) bool {
+	all := slices.Concat(p.earlierAddons, p.sameAddon)
+	switch {
+	case p.cluster, cause == resource.Allocated: // The run may free a Service's address or node port.
+		return true
+	case cause == resource.Dependent:
+		return len(all) > 0
+	case cause == resource.Denied: // An earlier add-on may start an operator that defines the kind or changes the rule.
+		return len(p.earlierAddons) > 0 || slices.ContainsFunc(p.sameAddon, func(earlier resource.Manifest) bool { return affectsAdmission(earlier, m) })
+	case !kube.IsBuiltIn(m.Object):
+		return len(p.earlierAddons) > 0 || slices.ContainsFunc(p.sameAddon, func(earlier resource.Manifest) bool { return kube.ExtendsAPI(earlier.Object) })
+	}
+	return cause == resource.Invalid && slices.ContainsFunc(all, func(earlier resource.Manifest) bool { return strings.HasPrefix(earlier.Object.GetKind(), "Mutating") })
+}
+
+// affectsAdmission reports whether admission control may read an earlier object when it decides about m.
+func affectsAdmission(earlier, m resource.Manifest) bool {
+	kinds := []string{"Namespace", "ResourceQuota", "LimitRange", "NetworkPolicy", "PriorityClass", "RuntimeClass", "StorageClass", "IngressClass"}
+	return !kube.IsBuiltIn(earlier.Object) || kube.ExtendsAPI(earlier.Object) || slices.Contains(kinds, earlier.Object.GetKind()) ||
+		earlier.Object.GetKind() == "ServiceAccount" && m.Object.GetKind() == "Pod"
+}

@@ -3,9 +3,11 @@ package helm
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	release "helm.sh/helm/v4/pkg/release/v1"
 
+	"clusterctl/components/resource"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/remedy"
 )
@@ -32,15 +34,23 @@ func (o operation) hookEvents() (before, after release.HookEvent) {
 
 // change is what brings a release to its spec. Plan shows it, and Sync computes it again and carries it out.
 type change struct {
-	why       string // empty if the release is up to date
-	operation operation
-	history   history
-	deployed  rendering // empty if the release is not installed
-	target    rendering
-	passwords passwords
+	why          string // empty if the release is up to date
+	operation    operation
+	history      history
+	deployed     rendering // empty if the release is not installed
+	target       rendering
+	passwords    passwords
+	certificates certificates
 
 	baseline *release.Release // first revision of a migration; it is stored before anything else changes
 	pins     pins
+}
+
+// replaceable reports whether a hook that runs before the objects are applied may delete or change the live copy of m,
+// or its CRD. Charts do so to change an immutable field.
+func (c change) replaceable(m resource.Manifest) bool {
+	before, _ := c.operation.hookEvents()
+	return c.target.hooksMayChange(resourceOf(m), before) || !kube.IsBuiltIn(m.Object) && c.target.hooksMayChange(crdResource, before)
 }
 
 // decide compares a release with the cluster. After a *ChartError, the change has everything but its target.
@@ -60,6 +70,7 @@ func (r *renderer) decide(ctx context.Context) (c change, err error) {
 	}
 	if c.why = c.history.outdated(r.release); c.why == "" {
 		c.operation, c.target = none, c.deployed
+		r.release.Sensitive = true // The revision does not tell where its values came from.
 		return c, nil
 	}
 	if err := r.discover(ctx); err != nil {
@@ -68,11 +79,14 @@ func (r *renderer) decide(ctx context.Context) (c change, err error) {
 	if c.target, c.passwords, err = r.renderStable(ctx, revision); err != nil || r.api == nil {
 		return c, err
 	}
+	if err := r.keepCertificates(ctx, &c, revision); err != nil {
+		return c, err
+	}
 	live, err := findAll(ctx, r.api, c.target.all())
 	if err != nil {
 		return c, err
 	}
-	if err := r.checkOwners(c.target, live); err != nil {
+	if err := r.checkOwners(slices.Concat(c.target.objects, c.target.hooksOf(c.operation.hookEvents())), live); err != nil {
 		return c, err
 	}
 	switch {
@@ -85,10 +99,10 @@ func (r *renderer) decide(ctx context.Context) (c change, err error) {
 }
 
 // checkOwners refuses to take objects from a release that clusterctl does not manage.
-func (r *renderer) checkOwners(target rendering, live liveObjects) error {
-	for _, m := range target.objects {
-		if o := live[m.Key()]; o != nil && !kube.Owned(o) && releaseOf(o) != "" && releaseOf(o) != r.release.Title() {
-			return &ChartError{r.release.Source, remedy.With(fmt.Errorf("%s belongs to Helm release %s", m.Title(), releaseOf(o)),
+func (r *renderer) checkOwners(objects []resource.Manifest, live liveObjects) error {
+	for _, m := range objects {
+		if o := live[m.Key()]; o != nil && !kube.Owned(o) && kube.ReleaseOf(o) != "" && kube.ReleaseOf(o) != r.release.Title() {
+			return &ChartError{r.release.Source, remedy.With(fmt.Errorf("%s belongs to Helm release %s", m.Title(), kube.ReleaseOf(o)),
 				"to adopt that release, use its name and namespace in the spec")}
 		}
 	}

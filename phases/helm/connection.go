@@ -76,7 +76,7 @@ var setFieldManager = sync.OnceFunc(func() { helmkube.ManagedFieldsManager = kub
 // configure returns the configuration for an action that changes the cluster through client.
 func configure(client *inventoryClient) (*action.Configuration, error) {
 	setFieldManager()
-	conn, err := connect(client.ctx, client.api)
+	conn, err := connect(client.ctx, client.API)
 	if err != nil {
 		return nil, err
 	}
@@ -87,6 +87,6 @@ func configure(client *inventoryClient) (*action.Configuration, error) {
 	client.Client = helmkube.New(conn)
 	client.Namespace = client.release.Namespace
 	client.SetLogger(slog.DiscardHandler)
-	config.KubeClient, config.Releases = client, store(client.api, client.release.Namespace)
+	config.KubeClient, config.Releases = client, store(client.API, client.release.Namespace)
 	return config, nil
 }

@@ -18,7 +18,7 @@ import (
 // outlive the removal of a chart are no evidence.
 func appliedWithoutRelease(live liveObjects) bool {
 	for _, o := range live {
-		if kube.Owned(o) && releaseOf(o) == "" && !kube.MayHoldData(o) {
+		if kube.Owned(o) && kube.ReleaseOf(o) == "" && !kube.MayHoldData(o) {
 			return true
 		}
 	}

@@ -15,31 +15,30 @@ import (
 	"clusterctl/provision/fanout"
 )
 
-// Helm adds this metadata to each object of a release (helm, pkg/action/validate.go).
-const (
-	managedByLabel      = "app.kubernetes.io/managed-by"
-	nameAnnotation      = "meta.helm.sh/release-name"
-	namespaceAnnotation = "meta.helm.sh/release-namespace"
-)
+// managedByLabel is on each object of a release (helm, pkg/action/validate.go).
+const managedByLabel = "app.kubernetes.io/managed-by"
 
 // stamped returns a rendered object as it is applied for a release.
 func stamped(r resource.Release, o *unstructured.Unstructured) (resource.Manifest, error) {
 	o = o.DeepCopy()
 	o.SetLabels(labels.Merge(o.GetLabels(), labels.Set{managedByLabel: "Helm"}))
-	o.SetAnnotations(labels.Merge(o.GetAnnotations(), labels.Set{nameAnnotation: r.Name, namespaceAnnotation: r.Namespace}))
+	o.SetAnnotations(labels.Merge(o.GetAnnotations(), labels.Set{kube.ReleaseNameAnnotation: r.Name, kube.ReleaseNamespaceAnnotation: r.Namespace}))
 	source.SetPodSecurity(o, r.PodSecurity)
 	m, err := resource.ManifestOf(o.Object)
-	m.Helm, m.Private = true, len(r.Secrets) > 0 // a chart can put a secret value anywhere
+	m.Helm, m.Private = true, private(r) // a chart can put a secret value anywhere
 	return m, err
 }
 
-// releaseOf returns the title of the release that a live object belongs to, or nothing.
-func releaseOf(live *unstructured.Unstructured) string {
-	annotations := live.GetAnnotations()
-	if annotations[nameAnnotation] == "" {
-		return ""
+// stampedAll returns the rendered objects as they are applied for a release.
+func stampedAll(r resource.Release, rendered []resource.Manifest) ([]resource.Manifest, error) {
+	out := make([]resource.Manifest, len(rendered))
+	for i, o := range rendered {
+		var err error
+		if out[i], err = stamped(r, o.Object); err != nil {
+			return nil, err
+		}
 	}
-	return resource.Release{Name: annotations[nameAnnotation], Namespace: annotations[namespaceAnnotation]}.Title()
+	return out, nil
 }
 
 // selfDeleting reports whether an object is a Job that Kubernetes deletes when it has finished. Its absence is not drift.

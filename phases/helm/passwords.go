@@ -86,6 +86,7 @@ func (r *renderer) renderStable(ctx context.Context, revision int) (rendering, p
 		}
 	}
 	if len(kept) > 0 {
+		r.release.Sensitive = true
 		out, err = r.render(ctx, revision, kept.replay())
 	}
 	return out, kept, err

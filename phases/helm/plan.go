@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	release "helm.sh/helm/v4/pkg/release/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
@@ -29,14 +30,15 @@ type planner struct {
 	Target
 	addons  []addon.Addon
 	facts   resource.Facts
-	pending bool // an earlier release changes, so lookups may find more than they do now
-	blind   bool // an earlier release could not be rendered
+	copies  map[string]int // by CRD name, the number of releases that have it in crds/
+	pending bool           // an earlier release changes, so lookups may find more than they do now
+	blind   bool           // an earlier release could not be rendered
 }
 
 // Plan returns the add-ons with each release followed by its hooks and objects, and the facts of releases and hooks. An
 // up-to-date release is not rendered: its objects are those of the deployed revision.
 func Plan(ctx context.Context, target Target, addons []addon.Addon) ([]addon.Addon, resource.Facts, error) {
-	p := planner{Target: target, facts: resource.Facts{}}
+	p := planner{Target: target, facts: resource.Facts{}, copies: crdCopies(addons)}
 	for _, a := range addons {
 		objects := a.Objects
 		a.Objects = nil
@@ -52,6 +54,19 @@ func Plan(ctx context.Context, target Target, addons []addon.Addon) ([]addon.Add
 		}
 	}
 	return p.addons, p.facts, nil
+}
+
+func crdCopies(addons []addon.Addon) map[string]int {
+	out := map[string]int{}
+	for _, a := range addons {
+		for _, o := range a.Objects {
+			r, _ := o.(resource.Release)
+			for name := range sets.New(r.CRDs...) {
+				out[name]++
+			}
+		}
+	}
+	return out
 }
 
 func (p *planner) add(objects ...resource.Resource) {
@@ -87,6 +102,18 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	} else if err != nil {
 		return err
 	}
+	if c.why != "" && !p.Unreachable {
+		if err := checkSize(r, c.target); err != nil {
+			return &ChartError{r.Source, err}
+		}
+	}
+	r.Sensitive = charts.release.Sensitive
+	if lookupsPending := p.awaitsLookups(charts); c.why != "" {
+		r.Provisional = names(slices.DeleteFunc(slices.Clone(c.target.objects), func(m resource.Manifest) bool { return !lookupsPending && !c.replaceable(m) }))
+	}
+	if installed := c.history.installed(); installed != nil && (!ours(installed) || installed.Labels[chartLabel] != revisionLabels(r, 0)[chartLabel]) {
+		p.allowPruning()
+	}
 	fact := resource.Fact{Exists: c.operation != install, Detail: c.why}
 	if c.why == "" {
 		fact.Digest = r.Digest()
@@ -113,12 +140,28 @@ func (p *planner) mayRenderLater(r *renderer, c change) bool {
 	if c.why == "" || c.target.manifest != "" {
 		return false
 	}
-	return p.Unreachable || p.blind || slices.ContainsFunc(r.missed, func(missed reference) bool {
+	return p.Unreachable || p.awaitsLookups(r)
+}
+
+// awaitsLookups reports whether a chart may render differently after the earlier steps of this run.
+func (p *planner) awaitsLookups(r *renderer) bool {
+	return p.blind || slices.ContainsFunc(r.missed, func(missed reference) bool {
 		return p.API == nil || p.pending || slices.ContainsFunc(r.reader.Before, func(o resource.Resource) bool {
 			kind, _, name := resource.NoObject{Name: o.Key().Name}.Object()
 			return kind.Kind == missed.kind && (missed.name == "" || missed.name == name)
 		})
 	})
+}
+
+// allowPruning lets a chart upgrade remove versions and fields from the CRDs that no other chart has.
+func (p *planner) allowPruning() {
+	objects := p.addons[len(p.addons)-1].Objects
+	for i, o := range objects {
+		if m, ok := o.(resource.Manifest); ok && m.Shared {
+			m.Prunes = p.copies[m.Object.GetName()] == 1
+			objects[i] = m
+		}
+	}
 }
 
 func (p *planner) addHooks(target rendering, event release.HookEvent) {

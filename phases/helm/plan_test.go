@@ -2,8 +2,10 @@ package helm_test
 
 import (
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -253,6 +255,58 @@ func TestWithoutItsSecretsAChartAsksForWhatIsThere(t *testing.T) {
 	for _, o := range objects {
 		if m, ok := o.(resource.Manifest); ok && m.Helm && !m.Once {
 			t.Errorf("%s would be compared", m.Title())
+		}
+	}
+}
+
+func TestOversizedReleaseIsRefused(t *testing.T) {
+	for size, says := range map[int]string{
+		500 << 10: "<nil>",
+		900 << 10: "in Helm's Secret, which holds at most 1024 KiB; exclude large files with .helmignore, or move large objects to spec.addons.manifests",
+	} {
+		data := make([]byte, size)
+		_, _ = rand.Read(data)
+		if _, err := render(t, folder(t, map[string]string{"web/blob": string(data)}), spec.Chart{}); !strings.HasSuffix(fmt.Sprint(err), says) {
+			t.Errorf("%d bytes: error %v, want %s", size, err, says)
+		}
+	}
+}
+
+func TestHookPermissionsMakeADryRunProvisional(t *testing.T) {
+	const chart = `apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: hook}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: hook}
+rules: [{apiGroups: [apps], resources: [statefulsets], verbs: [{{ .Values.verb }}]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: hook}
+roleRef: {kind: Role, name: {{ .Values.role }}}
+subjects: [{kind: ServiceAccount, name: hook}]
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: hook, annotations: {helm.sh/hook: pre-install}}
+spec: {template: {spec: {serviceAccountName: {{ .Values.account }}}}}`
+	dir := folder(t, map[string]string{"web/templates/a.yaml": chart})
+	for c, want := range map[struct{ account, role, verb string }]bool{
+		{"hook", "hook", "delete"}: true, {"hook", "external", "get"}: true, {"external", "hook", "get"}: true,
+		{"hook", "hook", "get"}: false, {"default", "hook", "delete"}: false,
+	} {
+		objects, err := render(t, dir, spec.Chart{Values: values{"account": c.account, "role": c.role, "verb": c.verb}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := objects[1].(resource.Release).Provisional; slices.Contains(got, "StatefulSet.apps/shop/db") != want {
+			t.Errorf("%+v: provisional objects are %q", c, got)
 		}
 	}
 }

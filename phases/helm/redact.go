@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"clusterctl/components/resource"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/remedy"
@@ -44,6 +46,21 @@ func (r *renderer) guardSecrets(ctx context.Context, revision int, actual render
 	return nil
 }
 
+// secretValues returns the values in a looked-up Secret or list of Secrets, except those short enough to occur anywhere.
+func secretValues(found map[string]any) []string {
+	var out []string
+	items, _ := found["items"].([]any)
+	for _, item := range append([]any{found}, items...) {
+		fields, _ := item.(map[string]any)
+		for _, value := range secretData(&unstructured.Unstructured{Object: fields}) {
+			if len(value) >= 6 {
+				out = append(out, value)
+			}
+		}
+	}
+	return out
+}
+
 // alphanumeric returns the letters and digits of a text in lower case, as they would appear in an object name.
 func alphanumeric(text string) string {
 	return strings.Map(func(r rune) rune {
@@ -54,14 +71,21 @@ func alphanumeric(text string) string {
 	}, text)
 }
 
+// private reports whether the rendered objects of a release may contain a secret.
+func private(r resource.Release) bool { return len(r.Secrets) > 0 || r.Sensitive }
+
 // redact removes a release's secret values from an error of Helm or the API server.
 func redact(r resource.Release, err error) error {
-	if err == nil || len(r.Secrets) == 0 {
+	if err == nil || !private(r) {
 		return err
 	}
-	err = kube.Discreet(resource.Manifest{Private: true}, err)
+	return mask(kube.Discreet(resource.Manifest{Private: true}, err), r.Secrets)
+}
+
+// mask replaces the secrets in the text of an error.
+func mask(err error, secrets []string) error {
 	text := err.Error()
-	for _, secret := range r.Secrets {
+	for _, secret := range secrets {
 		text = strings.NewReplacer(secret, "***", base64.StdEncoding.EncodeToString([]byte(secret)), "***").Replace(text)
 	}
 	if text == err.Error() {

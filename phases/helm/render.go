@@ -58,6 +58,15 @@ func (r rendering) all() []resource.Manifest {
 	return out
 }
 
+// hooksOf returns the objects of the hooks of the given events.
+func (r rendering) hooksOf(events ...release.HookEvent) []resource.Manifest {
+	var out []resource.Manifest
+	for _, event := range events {
+		out = append(out, r.hookObjects[event]...)
+	}
+	return out
+}
+
 // renderer predicts what Helm will render. Helm's dry run cannot: it needs a running cluster that already has all CRDs.
 type renderer struct {
 	api     *kube.Client  // nil if the cluster cannot be queried
@@ -67,7 +76,9 @@ type renderer struct {
 	capabilities *common.Capabilities
 	lookup       func(apiVersion, kind, namespace, name string) (map[string]any, error)
 	missed       []reference // lookups that found nothing
-	lookupErr    error       // of a lookup that the API server did not answer
+	lookedUp     []string    // values of the Secrets that lookups found
+	certificates certificates
+	lookupErr    error // of a lookup that the API server did not answer
 }
 
 // reference is the target of a lookup. An empty name stands for all objects of the kind.
@@ -102,6 +113,10 @@ func (r *renderer) observedLookup(apiVersion, kind, namespace, name string) (fou
 	if len(found) == 0 || name == "" {
 		r.missed = append(r.missed, reference{kind, name})
 	}
+	r.release.Sensitive = r.release.Sensitive || len(found) > 0
+	if kind == "Secret" {
+		r.lookedUp = append(r.lookedUp, secretValues(found)...)
+	}
 	if found == nil {
 		found = map[string]any{}
 	}
@@ -131,7 +146,7 @@ func load(r resource.Release, valuesJSON []byte) (*chart.Chart, common.Values, e
 
 // render renders an install if revision is 1, and otherwise an upgrade.
 func (r *renderer) render(ctx context.Context, revision int, funcs template.FuncMap) (rendering, error) {
-	out, err := r.renderValues(ctx, r.release.Values, revision, funcs)
+	out, err := r.renderValues(ctx, r.release.Values, revision, r.certificates.replay(funcs))
 	if err := cmp.Or(ctx.Err(), r.lookupErr); err != nil {
 		return out, redact(r.release, err)
 	}
@@ -139,7 +154,7 @@ func (r *renderer) render(ctx context.Context, revision int, funcs template.Func
 		err = r.guardSecrets(ctx, revision, out, err)
 	}
 	if err != nil {
-		return out, &ChartError{r.release.Source, source.Quiet(err)}
+		return out, &ChartError{r.release.Source, mask(source.Quiet(err), r.lookedUp)}
 	}
 	return out, nil
 }

@@ -1,6 +1,7 @@
 package helm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,10 @@ func (in Installer) Sync(ctx context.Context, r resource.Release, before []resou
 	if err != nil {
 		return nil, err
 	}
+	r.Sensitive = charts.release.Sensitive
+	if err := in.validate(ctx, r, c); err != nil {
+		return nil, err
+	}
 	if err := in.begin(ctx, r, &c); err != nil {
 		return nil, redact(r, err)
 	}
@@ -53,9 +58,21 @@ func (in Installer) Sync(ctx context.Context, r resource.Release, before []resou
 		in.pinLabels(ctx, r, c.target.objects) // also after a failure, which a manual rollback often follows
 	}
 	if err != nil {
-		return nil, redact(r, err)
+		return nil, mask(redact(r, err), charts.lookedUp)
 	}
 	return charts.verify(ctx)
+}
+
+// validate refuses a revision that is certain to fail, before a hook runs or an object changes.
+func (in Installer) validate(ctx context.Context, r resource.Release, c change) error {
+	if c.operation == none {
+		return nil
+	}
+	objects, err := stampedAll(r, c.target.objects)
+	if err != nil {
+		return err
+	}
+	return in.API.Validate(ctx, slices.DeleteFunc(objects, func(m resource.Manifest) bool { return !kube.ExtendsAPI(m.Object) && c.replaceable(m) }))
 }
 
 // begin prepares the inventory and the history for a change.
@@ -63,7 +80,7 @@ func (in Installer) begin(ctx context.Context, r resource.Release, c *change) er
 	if err := c.history.closeInterrupted(in.API, r, time.Now()); err != nil {
 		return err
 	}
-	if err := in.API.RecordNames(ctx, r.Key().Name); err != nil {
+	if err := in.API.RecordRelease(ctx, r); err != nil {
 		return err
 	}
 	if c.baseline != nil {
@@ -78,7 +95,7 @@ func (in Installer) begin(ctx context.Context, r resource.Release, c *change) er
 		return err
 	}
 	for _, o := range live {
-		if releaseOf(o) != r.Title() {
+		if kube.ReleaseOf(o) != r.Title() {
 			continue
 		}
 		if err := in.API.Adopt(ctx, o); err != nil {
@@ -93,11 +110,17 @@ func (in Installer) run(ctx context.Context, r resource.Release, c change) error
 	if err := in.installUsedCRDs(ctx, r, c.target); err != nil {
 		return err
 	}
-	config, err := configure(&inventoryClient{ctx: ctx, api: in.API, release: r, obsolete: in.Obsolete})
+	for _, m := range c.target.objects { // inventoryClient.Build would skip them
+		if err := in.API.Serves(m.Object); err != nil {
+			return fmt.Errorf("%s: %w", m.Title(), err)
+		}
+	}
+	config, err := configure(&inventoryClient{ctx: ctx, Installer: in, release: r, webhooks: c.target.webhooks(),
+		revalidate: slices.ContainsFunc(c.target.objects, c.replaceable)})
 	if err != nil {
 		return err
 	}
-	config.CustomTemplateFuncs = c.passwords.replay()
+	config.CustomTemplateFuncs = c.certificates.replay(c.passwords.replay())
 	chart, values, err := load(r, r.Values)
 	if err != nil {
 		return err
@@ -141,7 +164,7 @@ func (in Installer) pinLabels(ctx context.Context, r resource.Release, objects [
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		in.Events.Emit(event.Event{Kind: event.Warning, Phase: in.Phase,
 			Text: fmt.Sprintf("cannot update the ownership metadata of %s", objects[i].Title()),
-			Err:  fmt.Errorf("%w; this is harmless unless you also manage this release with the Helm CLI", redact(r, errs[i]))})
+			Err:  fmt.Errorf("%w; this is harmless unless you also manage this release with the Helm CLI", kube.Discreet(resource.Manifest{Helm: true}, errs[i]))})
 	}
 }
 
@@ -152,11 +175,11 @@ func (in Installer) apply(ctx context.Context, r resource.Release, objects []res
 	}
 	for _, o := range objects {
 		m, err := stamped(r, o.Object)
-		if err == nil {
-			err = in.API.Apply(ctx, m)
-		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", o.Title(), err)
+			return err
+		}
+		if err := in.API.Apply(ctx, m); err != nil {
+			return cmp.Or(in.API.Explain(ctx, []resource.Manifest{m}, err), fmt.Errorf("%s: %w", o.Title(), kube.Discreet(m, err)))
 		}
 	}
 	return nil
@@ -208,7 +231,14 @@ func (in Installer) awaitCRDs(ctx context.Context, objects []resource.Resource) 
 		if kind == nil || in.API.Serves(kind) == nil {
 			continue
 		}
-		err := health.Wait(ctx, []health.Condition{{
+		live, err := find(ctx, in.API, o.(resource.Manifest).Object) // it may be another tool's copy, with other versions
+		if err != nil {
+			return err
+		}
+		if live != nil {
+			kind = cmp.Or(definedKind(resource.Manifest{Object: live}), kind)
+		}
+		err = health.Wait(ctx, []health.Condition{{
 			Name: kind.GetKind() + " served", Timeout: time.Minute, Every: 250 * time.Millisecond,
 			Check: func(context.Context) error { return in.API.Serves(kind) },
 		}}, in.Phase, in.Events)

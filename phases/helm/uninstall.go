@@ -2,6 +2,7 @@ package helm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"helm.sh/helm/v4/pkg/action"
 	helmkube "helm.sh/helm/v4/pkg/kube"
 	release "helm.sh/helm/v4/pkg/release/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/kube"
@@ -21,7 +24,7 @@ import (
 type removal struct {
 	rendering
 	release resource.Release
-	crds    []resource.Manifest // from crds/
+	crds    []resource.Manifest // from crds/, without those of subcharts
 }
 
 // readRemoval returns nil if the release is gone, or if another release has taken its name.
@@ -44,10 +47,11 @@ func readRemoval(api *kube.Client, gone resource.NoObject) (*removal, error) {
 	return out, err
 }
 
-// PlanRemovals completes the facts of releases that have delete hooks. The hooks of an operator's chart often destroy
-// the data behind its custom resources. If one of its CRDs must stay, the whole release therefore stays until a purge.
+// PlanRemovals completes the facts of releases that have delete hooks. Such hooks often destroy an operator's custom
+// resources or a database's volumes. If they might, the whole release stays until a purge.
 func PlanRemovals(api *kube.Client, facts resource.Facts, purge bool) error {
-	for _, key := range slices.Collect(maps.Keys(facts)) {
+	before := maps.Clone(facts) // The result must not depend on the order of the releases.
+	for key := range before {
 		gone := resource.NoObject{Name: key.Name}
 		if key != gone.Key() || !gone.IsRelease() {
 			continue
@@ -56,35 +60,82 @@ func PlanRemovals(api *kube.Client, facts resource.Facts, purge bool) error {
 		if err != nil {
 			return err
 		}
-		if r != nil {
-			facts[key] = r.plan(facts, purge)
+		if r == nil || len(r.hooksOf(deleteEvents...)) == 0 {
+			continue
+		}
+		crds, err := r.crdNames(context.TODO(), api, before)
+		if err != nil {
+			return err
+		}
+		facts[key] = r.plan(crds, before)
+		if facts[key].Data != "" && !purge {
+			for _, name := range names(r.all()) {
+				delete(facts, resource.NoObject{Name: name}.Key())
+			}
+			for _, name := range crds {
+				delete(facts, resource.NoObject{Name: crdPrefix + name}.Key())
+			}
 		}
 	}
 	return nil
 }
 
-func (r *removal) plan(facts resource.Facts, purge bool) resource.Fact {
-	var hooks []string
-	for _, m := range slices.Concat(r.hookObjects[release.HookPreDelete], r.hookObjects[release.HookPostDelete]) {
-		hooks = append(hooks, m.Title())
+var deleteEvents = []release.HookEvent{release.HookPreDelete, release.HookPostDelete}
+
+// crdPrefix starts the name of a CRD in a resource key.
+const crdPrefix = "CustomResourceDefinition.apiextensions.k8s.io//"
+
+// crdNames returns the CRDs of a release. Without a record, a CRD of a subchart can be any CRD that is kept for its
+// objects, or one that the spec still has and whose objects the delete hooks may delete.
+func (r *removal) crdNames(ctx context.Context, api *kube.Client, facts resource.Facts) ([]string, error) {
+	out, recorded, err := api.ReleaseCRDs(ctx, r.release)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the CRDs of release %s: %w", r.release.Title(), err)
 	}
-	if len(hooks) == 0 {
-		return resource.Present("")
-	}
-	objects := slices.Concat(r.crds, r.all())
-	inUse := slices.IndexFunc(objects, func(m resource.Manifest) bool {
-		fact, leaves := facts[resource.NoObject{Name: m.Key().Name}.Key()]
-		return definedKind(m) != nil && (!leaves || fact.Data != "")
-	})
-	if inUse < 0 {
-		return resource.Present("this Helm release is not in the spec; uninstalling it will run these hooks: " + strings.Join(hooks, ", "))
-	}
-	if !purge {
-		for _, name := range names(objects) {
-			delete(facts, resource.NoObject{Name: name}.Key())
+	if !recorded {
+		for key, fact := range facts {
+			name, isCRD := strings.CutPrefix(key.Name, crdPrefix)
+			if isCRD && (fact.Data != "" || key.Kind == resource.KindManifest && fact.Exists && r.hooksMayChange(schema.ParseGroupResource(name), deleteEvents...)) {
+				out = append(out, name)
+			}
 		}
 	}
-	return resource.Holding("deleting it would run the Helm chart's delete hooks, which might destroy all " + objects[inUse].Object.GetName() + " custom resources")
+	for _, m := range slices.Concat(r.crds, r.all()) {
+		if definedKind(m) != nil {
+			out = append(out, m.Object.GetName())
+		}
+	}
+	slices.Sort(out)
+	return out, nil
+}
+
+func (r *removal) plan(crds []string, facts resource.Facts) resource.Fact {
+	const hooksMight = "deleting it would run the Helm chart's delete hooks, which might destroy "
+	for _, name := range crds {
+		if fact, leaves := facts[resource.NoObject{Name: crdPrefix + name}.Key()]; !leaves || fact.Data != "" {
+			return resource.Holding(hooksMight + "all " + name + " custom resources")
+		}
+	}
+	for _, m := range r.all() {
+		held := facts[resource.NoObject{Name: m.Key().Name}.Key()].Data != ""
+		if r.hooksEndanger(m, held) {
+			return resource.Holding(hooksMight + "the data of " + m.Title())
+		}
+	}
+	var hooks []string
+	for _, m := range r.hooksOf(deleteEvents...) {
+		hooks = append(hooks, m.Title())
+	}
+	return resource.Present("this Helm release is not in the spec; uninstalling it will run these hooks: " + strings.Join(hooks, ", "))
+}
+
+// hooksEndanger reports whether the delete hooks have the permissions to destroy the data of one of the release's objects.
+func (r *removal) hooksEndanger(m resource.Manifest, held bool) bool {
+	templates, _, _ := unstructured.NestedSlice(m.Object.Object, "spec", "volumeClaimTemplates")
+	if !held && len(templates) == 0 && m.Object.GetKind() != "PersistentVolumeClaim" {
+		return false
+	}
+	return r.hooksMayChange(claimResource, deleteEvents...) || held && r.hooksMayChange(resourceOf(m), deleteEvents...)
 }
 
 // Uninstall runs a release's delete hooks and removes its history. Later steps of the plan delete its objects, so that
@@ -95,9 +146,9 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 		return err
 	}
 	if r != nil {
-		client := &inventoryClient{ctx: ctx, api: in.API, release: r.release}
-		if len(r.hookObjects[release.HookPostDelete]) > 0 {
-			client.obsolete = in.Obsolete
+		client := &inventoryClient{ctx: ctx, Installer: in, release: r.release}
+		if len(r.hookObjects[release.HookPostDelete]) == 0 {
+			client.Obsolete = nil
 		}
 		config, err := configure(client)
 		if err != nil {
@@ -106,10 +157,10 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 		a := action.NewUninstall(config)
 		a.WaitStrategy, a.WaitOptions, a.Timeout = helmkube.HookOnlyStrategy, []helmkube.WaitOption{helmkube.WithWaitContext(ctx)}, spec.DefaultHookTimeout
 		if _, err := a.Run(r.release.Name); err != nil {
-			err = kube.Discreet(resource.Manifest{Private: true}, err) // the spec no longer says which values are secret
-			if len(r.hookObjects[release.HookPreDelete])+len(r.hookObjects[release.HookPostDelete]) == 0 {
-				return err
+			if client.failure != nil && !errors.Is(err, client.failure) {
+				err = fmt.Errorf("%w: %w", err, client.failure)
 			}
+			err = kube.Discreet(resource.Manifest{Private: true}, err) // the spec no longer says which values are secret
 			return remedy.With(fmt.Errorf("the Helm uninstall or its delete hook failed: %w", err),
 				"to skip the hook, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
 		}

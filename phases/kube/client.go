@@ -22,10 +22,12 @@ import (
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 
 	"clusterctl/components/resource"
+	"clusterctl/provision/remedy"
 )
 
 // FieldManager owns the fields that we apply.
@@ -42,9 +44,10 @@ type Credentials struct {
 // Client is the cluster's API.
 type Client struct {
 	kubernetes.Interface
-	dynamic dynamic.Interface
-	mapper  meta.ResettableRESTMapper
-	config  *rest.Config
+	dynamic  dynamic.Interface
+	metadata metadata.Interface
+	mapper   meta.ResettableRESTMapper
+	config   *rest.Config
 }
 
 // New gives a client whose connections are opened by dial.
@@ -75,7 +78,11 @@ func NewWithTimeout(dial Dial, cred Credentials, timeout time.Duration) (*Client
 	if err != nil {
 		return nil, fmt.Errorf("kubernetes client: %w", err)
 	}
-	return &Client{Interface: set, config: cfg, dynamic: dyn, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(set.Discovery()))}, nil
+	partial, err := metadata.NewForConfigAndClient(cfg, shared)
+	if err != nil {
+		return nil, fmt.Errorf("kubernetes client: %w", err)
+	}
+	return &Client{Interface: set, config: cfg, dynamic: dyn, metadata: partial, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(set.Discovery()))}, nil
 }
 
 // Preload connects and fills the discovery cache. A failure is not cached: the next request tries again and reports it.
@@ -88,7 +95,7 @@ func (c *Client) Apply(ctx context.Context, m resource.Manifest) error {
 	if err != nil && !apierrors.IsNotFound(err) {
 		return err
 	}
-	if live != nil && m.Once {
+	if live != nil && (m.Once || yields(m, live) != "") {
 		return nil
 	}
 	o, err := c.Prepare(ctx, m, live)
@@ -109,6 +116,9 @@ func (c *Client) Prepare(ctx context.Context, m resource.Manifest, live *unstruc
 	}
 	if ownJob(live) {
 		if _, err := c.apply(ctx, o, managerOf(m, live), []string{metav1.DryRunAll}); apierrors.IsInvalid(err) || hasFailed(live) {
+			if err := c.CheckRecreation(ctx, live); err != nil {
+				return nil, err
+			}
 			options := Only(live.GetUID())
 			options.PropagationPolicy = new(metav1.DeletePropagationBackground)
 			return o, Deleted(c.BatchV1().Jobs(live.GetNamespace()).Delete(ctx, live.GetName(), options))
@@ -118,6 +128,16 @@ func (c *Client) Prepare(ctx context.Context, m resource.Manifest, live *unstruc
 		return o, c.handToHelm(ctx, live)
 	}
 	return o, nil
+}
+
+// CheckRecreation returns an error if deleting a Job or Pod in order to run it again would destroy data.
+func (c *Client) CheckRecreation(ctx context.Context, live *unstructured.Unstructured) error {
+	held, err := c.OwnedData(ctx, live)
+	if err != nil || held == "" {
+		return err
+	}
+	return remedy.With(fmt.Errorf("cannot recreate the %s; %s", live.GetKind(), held),
+		"to keep the data, delete only the owner: clusterctl kubectl SPEC -- delete %s --cascade=orphan", kubectlName(live))
 }
 
 func ownJob(live *unstructured.Unstructured) bool {

@@ -116,7 +116,11 @@ func (c *Client) manifestFact(ctx context.Context, m resource.Manifest, defined 
 	if err != nil {
 		return new(resource.Unknown(err.Error()))
 	}
-	fact := c.compare(ctx, m, live)
+	fact := c.compare(ctx, m, live, defined)
+	fact.Note = replicasNote(m, live)
+	if why := yields(m, live); why != "" && fact.Digest != m.Digest() {
+		fact = &resource.Fact{Exists: true, Digest: m.Digest(), Note: m.Title() + " differs from the copy in a chart's crds/ directory and will be left unchanged, because " + why}
+	}
 	fact.Foreign = !made(live)
 	return fact
 }
@@ -124,7 +128,7 @@ func (c *Client) manifestFact(ctx context.Context, m resource.Manifest, defined 
 // compare: an object is as wanted when applying it again would change nothing. The server itself says so,
 // defaults included. Where it refuses to say, as for an admission webhook that nobody answers for, the fields that
 // we own tell.
-func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured) *resource.Fact {
+func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured, defined map[string]bool) *resource.Fact {
 	if m.Once {
 		return &resource.Fact{Exists: true, Digest: m.Digest()}
 	}
@@ -133,13 +137,14 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 	}
 	wanted := marked(m.Object, live)
 	again, err := c.apply(ctx, wanted, managerOf(m, live), []string{metav1.DryRunAll})
-	if ownJob(live) && apierrors.IsInvalid(err) {
-		return &resource.Fact{Exists: true, Detail: "the Job changed and will be recreated"}
-	}
 	if _, refused := errors.AsType[*apierrors.StatusError](err); refused {
 		fact := ownedFact(live, wanted, managerOf(m, live), m.Digest())
-		if fact.Digest != m.Digest() && isWrong(err) {
-			fact.Rejected, fact.Detail = true, Refuses+strings.TrimPrefix(Discreet(m, err).Error(), Refuses)
+		if fact.Digest != m.Digest() && isRejection(err) {
+			fact = c.rejectedUpdate(ctx, m, live, err, defined)
+		}
+		adopted := m.Helm && live.GetKind() == "Job" && ReleaseOf(live) == ReleaseOf(m.Object) // labeled before the upgrade
+		if (ownJob(live) || adopted) && apierrors.IsInvalid(err) && (!fact.Rejected || fact.Cause == resource.Immutable) {
+			return &resource.Fact{Exists: true, Detail: "the Job changed and will be recreated"}
 		}
 		return fact
 	}
@@ -149,7 +154,7 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 	if reflect.DeepEqual(essence(live), essence(again)) {
 		return &resource.Fact{Exists: true, Digest: m.Digest()}
 	}
-	return &resource.Fact{Exists: true, Detail: differences(live, again, m.Private)}
+	return &resource.Fact{Exists: true, Detail: differences(live, again, hidesLive(m, live))}
 }
 
 // essence is an object without what the server changes by itself.

@@ -21,6 +21,44 @@ const HelmManager = "helm"
 
 const resourcePolicy = "helm.sh/resource-policy"
 
+// Helm adds these annotations to each object of a release (helm, pkg/action/validate.go).
+const (
+	ReleaseNameAnnotation      = "meta.helm.sh/release-name"
+	ReleaseNamespaceAnnotation = "meta.helm.sh/release-namespace"
+)
+
+// ReleaseOf returns the title of the release that a live object belongs to, or nothing.
+func ReleaseOf(live *unstructured.Unstructured) string {
+	annotations := live.GetAnnotations()
+	if annotations[ReleaseNameAnnotation] == "" {
+		return ""
+	}
+	return resource.Release{Name: annotations[ReleaseNameAnnotation], Namespace: annotations[ReleaseNamespaceAnnotation]}.Title()
+}
+
+// crdsAnnotation returns the inventory's annotation that lists the CRDs of a release. Helm stores no subcharts, so a
+// revision does not tell which CRDs came from their crds/ directories.
+func crdsAnnotation(release string) string { return "crds.clusterctl/" + entry(release) }
+
+// RecordRelease adds a release and the names of its CRDs to the inventory.
+func (c *Client) RecordRelease(ctx context.Context, r resource.Release) error {
+	name := r.Key().Name
+	return c.note(ctx, map[string]any{
+		"data":     map[string]string{entry(name): name},
+		"metadata": map[string]any{"annotations": map[string]string{crdsAnnotation(name): strings.Join(r.CRDs, ",")}},
+	})
+}
+
+// ReleaseCRDs returns the CRDs of a release. recorded is false if an earlier version of clusterctl last changed it.
+func (c *Client) ReleaseCRDs(ctx context.Context, r resource.Release) (names []string, recorded bool, err error) {
+	inventory, err := c.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, recordName, metav1.GetOptions{})
+	if err != nil {
+		return nil, false, err
+	}
+	list, recorded := inventory.Annotations[crdsAnnotation(r.Key().Name)]
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' }), recorded, nil
+}
+
 // RESTConfig returns a copy of the client's configuration.
 func (c *Client) RESTConfig() *rest.Config { return rest.CopyConfig(c.config) }
 
@@ -42,7 +80,7 @@ func keptByPolicy(o *unstructured.Unstructured) bool {
 
 // Matches reports whether applying m would leave the live object unchanged.
 func (c *Client) Matches(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured) (bool, error) {
-	fact := c.compare(ctx, m, live)
+	fact := c.compare(ctx, m, live, nil)
 	if fact.Unknown {
 		return false, errors.New(fact.Detail)
 	}
@@ -88,6 +126,13 @@ func managerOf(m resource.Manifest, live *unstructured.Unstructured) string {
 func appliedBy(live *unstructured.Unstructured, manager string) int {
 	return slices.IndexFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
 		return e.Manager == manager && e.Operation == metav1.ManagedFieldsOperationApply && e.Subresource == ""
+	})
+}
+
+// updatedBy reports whether a manager has set fields without server-side apply.
+func updatedBy(live *unstructured.Unstructured, manager string) bool {
+	return slices.ContainsFunc(live.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
+		return e.Manager == manager && e.Operation == metav1.ManagedFieldsOperationUpdate
 	})
 }
 

@@ -87,7 +87,10 @@ func (c *Client) RecordNames(ctx context.Context, names ...string) error {
 
 // Forget removes an object or a release from the list.
 func (c *Client) Forget(ctx context.Context, name string) error {
-	return c.record(ctx, map[string]any{entry(name): nil})
+	return c.note(ctx, map[string]any{
+		"data":     map[string]any{entry(name): nil},
+		"metadata": map[string]any{"annotations": map[string]any{crdsAnnotation(name): nil}},
+	})
 }
 
 // canonical returns an object's name without a namespace where its kind is in none: people may have given one, which the API
@@ -205,9 +208,9 @@ func (c *Client) obsolete(ctx context.Context, want []resource.Resource) (resour
 		return nil, err
 	}
 	found := make([]*resource.Fact, len(names))
-	errs := make([]error, len(names))
+	errs, owners := make([]error, len(names)), c.ownerGraph()
 	err = fanout.Each(ctx, 8, names, func(i int, name string) error {
-		found[i], errs[i] = c.obsoleteFact(ctx, resource.NoObject{Name: name}, slices.Contains(adopted, name), leaving)
+		found[i], errs[i] = c.obsoleteFact(ctx, resource.NoObject{Name: name}, slices.Contains(adopted, name), leaving, owners)
 		return nil // the first error says enough
 	})
 	facts := resource.Facts{}
@@ -246,7 +249,7 @@ func (c *Client) unwanted(listed, wanted []string) (names []string, leaving map[
 }
 
 // obsoleteFact returns nil for an object that is not ours. An adopted object is ours before it has the label.
-func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopted bool, leaving map[string]bool) (*resource.Fact, error) {
+func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopted bool, leaving map[string]bool, owners *ownerGraph) (*resource.Fact, error) {
 	if gone.IsRelease() {
 		return new(resource.Present("")), nil
 	}
@@ -261,7 +264,7 @@ func (c *Client) obsoleteFact(ctx context.Context, gone resource.NoObject, adopt
 	case err != nil || !made(live) && !adopted:
 		return nil, err
 	}
-	detail, err := c.heldData(ctx, live, leaving)
+	detail, err := c.heldData(ctx, live, leaving, owners)
 	return new(resource.Holding(detail)), err
 }
 
@@ -299,7 +302,7 @@ func (c *Client) find(ctx context.Context, o resource.NoObject) (*unstructured.U
 }
 
 // heldData names what would go with an object beside what we applied, and what is leaving, too; empty: nothing.
-func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, leaving map[string]bool) (held string, err error) {
+func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, leaving map[string]bool, owners *ownerGraph) (held string, err error) {
 	switch live.GroupVersionKind().GroupKind().String() {
 	case "Namespace":
 		claims, err := c.CoreV1().PersistentVolumeClaims(live.GetName()).List(ctx, metav1.ListOptions{})
@@ -312,7 +315,10 @@ func (c *Client) heldData(ctx context.Context, live *unstructured.Unstructured, 
 	case "StorageClass.storage.k8s.io":
 		held, err = c.volumesOf(ctx, live.GetName())
 	case "CustomResourceDefinition.apiextensions.k8s.io":
-		held, err = c.othersOf(ctx, live, leaving)
+		held, err = c.othersOf(ctx, live, leaving, owners)
+	}
+	if held == "" && err == nil {
+		held, err = owners.ownedData(ctx, live)
 	}
 	if held == "" && keptByPolicy(live) {
 		held = "it has the annotation " + resourcePolicy + ": keep"
@@ -345,15 +351,15 @@ func (c *Client) Volumes(ctx context.Context, class string, phase corev1.Persist
 	return out, nil
 }
 
-// othersOf names the objects of a definition that are not leaving.
-func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstructured, leaving map[string]bool) (string, error) {
+// othersOf names the objects of a definition that are not leaving, or that hold data themselves.
+func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstructured, leaving map[string]bool, owners *ownerGraph) (string, error) {
 	group, _, _ := unstructured.NestedString(definition.Object, "spec", "group")
 	plural, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "plural")
 	stored, _, _ := unstructured.NestedStringSlice(definition.Object, "status", "storedVersions")
 	if len(stored) == 0 {
 		return "", nil // it was never served
 	}
-	kind := schema.GroupVersionResource{Group: group, Version: stored[len(stored)-1], Resource: plural}
+	kind := schema.GroupVersionResource{Group: group, Version: listableVersion(definition, stored[len(stored)-1]), Resource: plural}
 	if group == "metallb.io" && slices.Contains([]string{"configurationstates", "servicel2statuses", "servicebgpstatuses"}, plural) {
 		return "", nil // status reports that are deleted with MetalLB's pods
 	}
@@ -364,9 +370,15 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 	}
 	var others []string
 	for _, o := range list.Items {
-		if m := (resource.Manifest{Object: &o}); !made(&o) || !leaving[m.Key().Name] {
-			others = append(others, m.Title())
+		m := resource.Manifest{Object: &o}
+		if made(&o) && leaving[m.Key().Name] {
+			if held, err := c.heldData(ctx, &o, leaving, owners); err != nil {
+				return "", err
+			} else if held == "" {
+				continue
+			}
 		}
+		others = append(others, m.Title())
 	}
 	if len(others) > most {
 		others = append(others[:most], "and more")
@@ -381,11 +393,17 @@ func (c *Client) othersOf(ctx context.Context, definition *unstructured.Unstruct
 // is a *HeldError: ask again. What somebody else made stays.
 func (c *Client) RemoveObject(ctx context.Context, o resource.NoObject) error {
 	live, all, err := c.find(ctx, o)
+	if kind, _, _ := o.Object(); apierrors.IsNotFound(err) && !isBuiltInGroup(kind.Group) {
+		c.mapper.Reset() // This run may have stopped serving the version that discovery preferred.
+		live, all, err = c.find(ctx, o)
+	}
 	if err == nil && made(live) {
-		if held, err := c.heldData(ctx, live, nil); err != nil {
-			return err
-		} else if held != "" && o.Data == "" {
-			return errors.New("not deleted: " + held)
+		if o.Data == "" && live.GetDeletionTimestamp() == nil {
+			if held, err := c.heldData(ctx, live, nil, c.ownerGraph()); err != nil {
+				return err
+			} else if held != "" {
+				return errors.New("not deleted: " + held)
+			}
 		}
 		if err := Deleted(all.Delete(ctx, live.GetName(), Only(live.GetUID()))); err != nil {
 			return err

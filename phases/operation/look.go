@@ -189,6 +189,7 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 			}
 		}
 	}
+	v.Notes = append(v.Notes, addonNotes(c.OurAddons(), seen.Facts, o.Spec.Path)...)
 	v.Findings = preflight.Run(o.checked(v, seen))
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {
 		return err

@@ -71,7 +71,7 @@ type Chart struct {
 	Namespace string `json:"namespace,omitempty" jsonschema:"default=default"`
 	// Pod Security level to enforce in the namespace: privileged, baseline or restricted. If unset, no label is added.
 	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted"`
-	// Time limit for each hook of an install or upgrade, such as 15m. If unset, the limit is 5m.
+	// Time limit for each hook of an install or upgrade and for the chart's webhooks to respond, such as 15m. If unset, the limit is 5m.
 	Timeout string `json:"timeout,omitempty"`
 	// Values files, relative to the spec file. Later files take precedence.
 	ValuesFiles []string `json:"valuesFiles,omitempty"`

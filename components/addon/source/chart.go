@@ -53,7 +53,18 @@ func (r Reader) chart(ctx context.Context, c spec.Chart) ([]resource.Resource, e
 	if err != nil {
 		return nil, err
 	}
+	for _, o := range crds {
+		if o.GetKind() == "CustomResourceDefinition" {
+			release.CRDs = append(release.CRDs, o.GetName())
+		}
+	}
 	out, err := r.finish(crds, c.Namespace)
+	for i, o := range out {
+		if m := o.(resource.Manifest); m.Object.GetKind() != "Namespace" {
+			m.Shared = true
+			out[i] = m
+		}
+	}
 	return append(out, release), err
 }
 
