@@ -24,7 +24,7 @@ export GOFLAGS := -trimpath -gcflags=all=-dwarf=false$(shell git rev-parse 2>/de
 
 # What a bare Debian machine lacks: a C compiler and libseccomp for runc, debootstrap for local
 # hosts, a real sshd, sudo and csh for the tests of the transport, an HSM in software for those of authorities.
-PACKAGES := ca-certificates csh debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps qemu-user softhsm2 sudo
+PACKAGES := ca-certificates csh curl debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps qemu-user softhsm2 sudo
 # Tests check cloud requests against botocore's API models and cloud-init, which needs these libraries.
 PACKAGES += $(addprefix python3-,botocore configobj jinja2 jsonpatch jsonschema netifaces requests serial yaml)
 

@@ -103,7 +103,7 @@ func nodeGoes(t *testing.T, c *harness.Cluster, name string) {
 // controllerInAnImage has the spec name an image, which then runs on all control planes. That it is the
 // one that every host has, and not a controller, makes no difference to nodes that are there.
 func controllerInAnImage(t *testing.T, _ *harness.Datacenter, c *harness.Cluster) {
-	c.Edit(t, "      # cloudController:\n      #   image: registry.example.com/cloud-controller-manager:v1.37.0\n      #   args: {v: 2}\n",
+	c.Edit(t, "      # cloudController:\n",
 		"      cloudController: {image: '"+release.PauseImage+"'}\n")
 	upAgainInTheCloud(t, nil, c)
 	c.Kubectl(t, "--namespace", "kube-system", "rollout", "status", "daemonset/cloud-controller-manager", "--timeout=60s")
@@ -125,7 +125,7 @@ func controllerInAManifest(t *testing.T, _ *harness.Datacenter, c *harness.Clust
 	if err := os.WriteFile(filepath.Join(filepath.Dir(c.Spec), "controller.yaml"), []byte(strings.ReplaceAll(string(text), "PAUSE", release.PauseImage)), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	c.Edit(t, "      # cloudController:\n      #   manifest: cloud-controller.yaml\n", "      cloudController: {manifest: controller.yaml}\n")
+	c.Edit(t, "      user: debian\n", "      user: debian\n      cloudController: {manifest: controller.yaml}\n")
 	upAgainInTheCloud(t, nil, c)
 	c.Kubectl(t, "--namespace", "cloud", "rollout", "status", "deployment/controller", "--timeout=60s")
 }

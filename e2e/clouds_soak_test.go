@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"clusterctl/e2e/harness"
@@ -92,7 +93,8 @@ func example(t *testing.T, cloud string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := harness.Replace(t, string(text), "\n  name: "+cloud+"\n", "\n  name: e2e-"+cloud+"\n")
+	base, _, _ := strings.Cut(string(text), "\n  addons:\n") // the hosts cannot pull the CSI driver
+	out := harness.Replace(t, base, "\n  name: "+cloud+"\n", "\n  name: e2e-"+cloud+"\n")
 	return harness.Replace(t, out, "    - name: default\n      replicas: 2\n", "    - name: default\n      replicas: 1\n")
 }
 
@@ -109,6 +111,7 @@ func awsSpec(t *testing.T) string {
 func gcpSpec(t *testing.T) string {
 	t.Helper()
 	out := harness.Replace(t, example(t, "gcp"), "        cidr: 10.0.0.0/20\n", "        cidr: 10.91.0.0/20\n")
+	out = harness.Replace(t, out, "      cloudController: {}\n", "      # cloudController:\n")
 	return harness.Replace(t, out, "    - name: memory\n      replicas: 1\n", "    - name: memory\n      replicas: 0\n")
 }
 

@@ -63,11 +63,13 @@ spec:
         - name: memory
           machineType: n2-highmem-2
 
-      # Optional cloud controller manager, as an image or a manifest:
-      # cloudController:
-      #   image: registry.example.com/cloud-controller-manager:v1.37.0
-      #   args: {v: 2}
-      #   manifest: cloud-controller.yaml # instead of an image
+      # Google's cloud controller manager creates load balancers for Services.
+      cloudController: {}
+      # Nodes pull images from the project's Artifact Registry.
+      artifactRegistry: true
+
+      # Cloud DNS zone for a record of spec.controlPlane.endpoint:
+      # dnsZone: example-com
 
       # Grant the permissions of the Persistent Disk CSI driver:
       # diskDriver: true

@@ -15,6 +15,8 @@ spec:
   provider:
     vsphere:
       server: vcenter.example.com
+      # Root certificate of vCenter, unless the system trusts it:
+      # caPath: vcenter-ca.pem
       datacenter: dc-1
       # Compute cluster and optional resource pool.
       cluster: cluster-1
@@ -49,11 +51,6 @@ spec:
         cpus: 4
         memoryGiB: 16
         rootDisk: {sizeGiB: 100}
-
-      # Optional cloud controller manager, as an image or a manifest:
-      # cloudController:
-      #   manifest: cloud-controller.yaml
-      #   image: registry.example.com/cloud-controller-manager:v1.37.0 # instead of a manifest
 
       # Omit the anti-affinity rules if there are too few ESXi hosts:
       # allowSharedHosts: true

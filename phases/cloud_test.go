@@ -67,7 +67,7 @@ func TestACloudControllerOfTheUsersThatDoesNothingIsTheirs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.Replace(string(example), "      # cloudController:\n", "      cloudController: {manifest: ccm.yaml}\n", 1)
+	text := strings.Replace(string(example), "      cloudController: {}\n", "      cloudController: {manifest: ccm.yaml}\n", 1)
 	e := &engine.Env{Cluster: clusterOf(t, text, newSecrets(t))}
 	gates := gate.InitialisedGates(e, e.Cluster.Inventory.Hosts[0])
 	if len(gates) != 1 {
@@ -83,7 +83,7 @@ func TestCloudControllerOfTheUsersIsReadFromItsFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.Replace(string(example), "      # cloudController:\n", "      cloudController: {manifest: ccm.yaml}\n", 1)
+	text := strings.Replace(string(example), "      cloudController: {}\n", "      cloudController: {manifest: ccm.yaml}\n", 1)
 	const good = "# one\napiVersion: v1\nkind: ServiceAccount\nmetadata: {name: ccm, namespace: kube-system}\n---\n---\napiVersion: apps/v1\nkind: DaemonSet\nmetadata: {name: ccm, namespace: kube-system}\nstatus: {}\n"
 	for name, c := range map[string]struct{ file, says string }{
 		"good":        {good, ""},

@@ -33,8 +33,8 @@ func rules() []rbacv1.PolicyRule {
 	}
 }
 
-// access binds a subject to the rules, and to the leader's lease.
-func access(name string, subject rbacv1.Subject, rules []rbacv1.PolicyRule) []runtime.Object {
+// access binds a subject to the rules, and in kube-system to the leader's lease and the namespaced rules.
+func access(name string, subject rbacv1.Subject, rules []rbacv1.PolicyRule, namespaced ...rbacv1.PolicyRule) []runtime.Object {
 	meta, local := metav1.ObjectMeta{Name: name}, metav1.ObjectMeta{Name: name, Namespace: metav1.NamespaceSystem}
 	ref := func(kind string) rbacv1.RoleRef {
 		return rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: kind, Name: name}
@@ -46,9 +46,9 @@ func access(name string, subject rbacv1.Subject, rules []rbacv1.PolicyRule) []ru
 	return []runtime.Object{
 		&rbacv1.ClusterRole{TypeMeta: kind("ClusterRole"), ObjectMeta: meta, Rules: rules},
 		&rbacv1.ClusterRoleBinding{TypeMeta: kind("ClusterRoleBinding"), ObjectMeta: meta, RoleRef: ref("ClusterRole"), Subjects: subjects},
-		&rbacv1.Role{TypeMeta: kind("Role"), ObjectMeta: local, Rules: []rbacv1.PolicyRule{
+		&rbacv1.Role{TypeMeta: kind("Role"), ObjectMeta: local, Rules: append([]rbacv1.PolicyRule{
 			rule("coordination.k8s.io", []string{"leases"}, []string{"create"}), held, // what is made has no name yet
-		}},
+		}, namespaced...)},
 		&rbacv1.RoleBinding{TypeMeta: kind("RoleBinding"), ObjectMeta: local, RoleRef: ref("Role"), Subjects: subjects},
 	}
 }

@@ -1,6 +1,11 @@
 package cloudcontroller
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
@@ -16,25 +21,44 @@ import (
 // foreignName is that of all objects of a controller in an image.
 const foreignName = "cloud-controller-manager"
 
-// providerName is what the controllers of a cloud call it.
-func providerName(p spec.Provider) string {
-	if p.GCP != nil {
-		return "gce"
+// gceConfigDir holds the controller's configuration in its pod.
+const gceConfigDir = "/etc/cloud"
+
+// gceImage returns the pinned image. A cloud controller manager may be one minor version older than the API server, but
+// not newer.
+func gceImage(kubernetes string) string {
+	const repository = "registry.k8s.io/cloud-provider-gcp/cloud-controller-manager"
+	if strings.HasPrefix(kubernetes, "v1.35.") {
+		return repository + ":v35.0.0"
 	}
-	return "vsphere"
+	return repository + ":v36.0.7"
 }
 
-// imageObjects runs a controller of the user's on every control plane.
+// gceConfig is the controller's configuration file (cloud-provider-gcp, providers/gce, ConfigGlobal). Without multizone,
+// the controller leaves the nodes of other zones out of load balancers.
+func gceConfig(c *spec.Cluster) string {
+	g, name := c.Spec.Provider.GCP, c.Metadata.Name
+	return fmt.Sprintf("[global]\nproject-id = %q\nnetwork-name = %q\nsubnetwork-name = %q\nnode-tags = %[4]q\nnode-instance-prefix = %[4]q\nmultizone = true\n",
+		g.Project, cmp.Or(g.Network.Name, name), cmp.Or(g.Network.Subnetwork, name), name)
+}
+
+// imageObjects runs Google's controller on every control plane.
 func imageObjects(c *spec.Cluster, foreign *spec.CloudController) []runtime.Object {
 	meta := metav1.ObjectMeta{Name: foreignName, Namespace: metav1.NamespaceSystem, Labels: map[string]string{"k8s-app": foreignName}}
 	subject := rbacv1.Subject{Kind: "ServiceAccount", Name: foreignName, Namespace: metav1.NamespaceSystem}
-	out := []runtime.Object{&corev1.ServiceAccount{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ServiceAccount"}, ObjectMeta: meta}}
-	out = append(out, access("clusterctl:"+foreignName, subject, append(rules(), foreignRules()...))...)
+	config := gceConfig(c)
+	out := []runtime.Object{
+		&corev1.ServiceAccount{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ServiceAccount"}, ObjectMeta: meta},
+		&corev1.ConfigMap{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}, ObjectMeta: meta, Data: map[string]string{"gce.conf": config}},
+	}
+	// The controller creates the ConfigMap ingress-uid, whose content names its cloud resources.
+	out = append(out, access("clusterctl:"+foreignName, subject, append(rules(), foreignRules()...), rule("", []string{"configmaps"}, []string{"create"}))...)
+	pod := metav1.ObjectMeta{Labels: meta.Labels, Annotations: map[string]string{"clusterctl/config": fmt.Sprintf("%x", sha256.Sum256([]byte(config)))}}
 	return append(out, &appsv1.DaemonSet{
 		TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "DaemonSet"}, ObjectMeta: meta,
 		Spec: appsv1.DaemonSetSpec{
 			Selector: &metav1.LabelSelector{MatchLabels: meta.Labels},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: foreignPod(c, foreign)},
+			Template: corev1.PodTemplateSpec{ObjectMeta: pod, Spec: foreignPod(c, foreign)},
 		},
 	})
 }
@@ -54,11 +78,11 @@ func foreignRules() []rbacv1.PolicyRule {
 // of its own host.
 func foreignPod(c *spec.Cluster, foreign *spec.CloudController) corev1.PodSpec {
 	own := map[string]string{
-		"cloud-provider": providerName(c.Spec.Provider), "cluster-name": c.Metadata.Name, "leader-elect": "true", "bind-address": "127.0.0.1",
+		"cloud-provider": "gce", "cluster-name": c.Metadata.Name, "leader-elect": "true", "bind-address": "127.0.0.1",
 		"use-service-account-credentials": "false", "authentication-skip-lookup": "true",
-	}
-	if _, ok := foreign.Args["configure-cloud-routes"]; !ok {
-		own["configure-cloud-routes"] = "false"
+		"cloud-config": gceConfigDir + "/gce.conf", "configure-cloud-routes": "false",
+		// kube-controller-manager assigns pod ranges. The controller's own IPAM exits unless it assigns them.
+		"controllers": "*,-node-ipam-controller,-node-route-controller",
 	}
 	return corev1.PodSpec{
 		HostNetwork: true, DNSPolicy: corev1.DNSDefault, PriorityClassName: "system-node-critical", ServiceAccountName: foreignName,
@@ -68,8 +92,12 @@ func foreignPod(c *spec.Cluster, foreign *spec.CloudController) corev1.PodSpec {
 			{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule},
 			{Key: corev1.TaintNodeNotReady, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule},
 		},
+		Volumes: []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{
+			ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: foreignName}},
+		}}},
 		Containers: []corev1.Container{{
-			Name: foreignName, Image: foreign.Image, Args: components.Flags(own, foreign.Args),
+			Name: foreignName, Image: cmp.Or(foreign.Image, gceImage(c.Spec.Kubernetes.Version)), Args: components.Flags(own, foreign.Args),
+			VolumeMounts: []corev1.VolumeMount{{Name: "config", MountPath: gceConfigDir, ReadOnly: true}},
 			Env: []corev1.EnvVar{
 				{Name: "KUBERNETES_SERVICE_HOST", Value: "127.0.0.1"},
 				{Name: "KUBERNETES_SERVICE_PORT", Value: "6443"},

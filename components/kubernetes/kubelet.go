@@ -52,7 +52,11 @@ func (c Kubelet) Resources(n components.Node) ([]resource.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
-	reads = append(reads, ecr...)
+	artifactRegistry, err := artifactRegistryResources(n)
+	if err != nil {
+		return nil, err
+	}
+	reads = slices.Concat(reads, ecr, artifactRegistry)
 	reads = append(reads, shutdownFiles(host, settings)...)
 	binary, link, err := program(n, c.Name())
 	if err != nil {
@@ -84,6 +88,7 @@ func KubeletArgs(n components.Node) []string {
 		own["cloud-provider"] = "external" // the node begins with a taint, which the cloud controller takes off
 	}
 	maps.Copy(own, ecrArgs(n))
+	maps.Copy(own, artifactRegistryArgs(n))
 	if id := n.Host.Place.ProviderID; id != "" {
 		own["provider-id"] = id
 	}
@@ -181,6 +186,10 @@ func NodeLabels(n components.Node) map[string]string {
 	}
 	if n.IsControlPlane() {
 		labels["node-role.kubernetes.io/control-plane"] = ""
+		// A GCP instance can be in only one load-balanced instance group, and control planes are in that of the API.
+		if s := n.Spec.Spec; s.Provider.GCP != nil && s.Provider.CloudControlled() && !*s.ControlPlane.Schedulable {
+			labels[corev1.LabelNodeExcludeBalancers] = ""
+		}
 		return labels
 	}
 	labels["node-role.kubernetes.io/worker"] = ""

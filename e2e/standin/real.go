@@ -50,7 +50,7 @@ func VSphereFields() Fields {
 		"vsphere:index/virtualMachine:VirtualMachine": {
 			"name": text, "folder": text, "resourcePoolId": text, "datastoreId": text, "datastoreClusterId": text, "hostSystemId": text,
 			"numCpus": number, "numCoresPerSocket": number, "memory": number, "guestId": text, "firmware": text, "scsiType": text,
-			"enableDiskUuid": yes, "annotation": text, "tags": list(text), "customAttributes": texts, "extraConfig": texts,
+			"enableDiskUuid": yes, "efiSecureBootEnabled": yes, "annotation": text, "tags": list(text), "customAttributes": texts, "extraConfig": texts,
 			"waitForGuestNetTimeout": number, "waitForGuestIpTimeout": number, "waitForGuestNetRoutable": yes, "poweronTimeout": number,
 			"cdroms":            list(object(map[string]Field{"clientDevice": yes})),
 			"clone":             object(map[string]Field{"templateUuid": text, "linkedClone": yes, "timeout": number}),

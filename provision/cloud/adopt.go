@@ -2,6 +2,7 @@ package cloud
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"clusterctl/provision/cloud/engine"
@@ -15,7 +16,7 @@ func (p *Provider) adopt(ctx context.Context, k known, to event.Sink) error {
 	if err != nil {
 		return err
 	}
-	if err := p.findUnfinished(ctx, &k); err != nil {
+	if err := errors.Join(p.verifyPlugin(ctx, k), p.findUnfinished(ctx, &k)); err != nil {
 		return err
 	}
 	k.ready(key)

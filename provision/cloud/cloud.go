@@ -50,6 +50,7 @@ type Provider struct {
 	discarded string // host that was taken away to be recreated; empty for none
 
 	deleteLeftovers bool
+	pluginVerified  bool
 	notes           []string // of the last preview
 }
 
@@ -111,7 +112,7 @@ func (p *Provider) read(ctx context.Context, s *spec.Cluster) (known, error) {
 	if k.state, err = k.engine.State(ctx); err != nil {
 		return k, err
 	}
-	k.cluster = layout.Cluster{Spec: s, Seen: kd.seen(k.state)}
+	k.cluster = layout.Cluster{Spec: s, Seen: kd.seen(k.state), Salt: strings.ToLower(rand.Text()[:6])}
 	if k.cluster.Machines, err = layout.Plan(s, k.cluster.Seen); err != nil {
 		return k, err
 	}
@@ -155,6 +156,9 @@ func bastionOf(s *spec.Cluster) string { return s.Metadata.Name + "-bastion" }
 func (k *known) told(err error) error {
 	if strangers, ok := errors.AsType[*layout.StrangersError](*k.cause); ok && err != nil {
 		return strangers
+	}
+	if refused, ok := errors.AsType[*remedy.RefusedError](*k.cause); ok && err != nil {
+		return refused
 	}
 	return err
 }
@@ -264,6 +268,9 @@ func (p *Provider) look(ctx context.Context, s *spec.Cluster, works bool) ([]pro
 		return nil, err
 	}
 	p.notes, k.notes = nil, &p.notes
+	if err := p.verifyPlugin(ctx, k); err != nil {
+		return nil, err
+	}
 	if works {
 		if err := p.preflight(ctx, k.kind, k.cluster); err != nil {
 			return nil, err
@@ -413,7 +420,7 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	if err != nil {
 		return k, err
 	}
-	if err := p.findUnfinished(ctx, &k); err != nil {
+	if err := errors.Join(p.verifyPlugin(ctx, k), p.findUnfinished(ctx, &k), p.place(ctx, &k)); err != nil {
 		return k, err
 	}
 	k.lose(t.reclaimed)
@@ -433,7 +440,7 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	if err != nil {
 		return k, err
 	}
-	if err := p.clearUnfinished(ctx, k, to); err != nil {
+	if err := errors.Join(k.engine.RecordPlugin(k.kind.plugin), p.clearUnfinished(ctx, k, to)); err != nil {
 		return k, err
 	}
 	if drifted := slices.DeleteFunc(slices.Clone(steps), func(st engine.Step) bool { return !st.Drifted }); len(drifted) > 0 {
@@ -537,6 +544,9 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 	if err != nil || !k.state.Exists {
 		return err
 	}
+	if err := p.verifyPlugin(ctx, k); err != nil {
+		return err
+	}
 	volumes, holding, err := k.findLeftovers(ctx)
 	if err != nil {
 		return err
@@ -608,9 +618,14 @@ func (kd kind) seen(state engine.State) layout.Seen {
 		Founded: len(state.Things) > 0, Images: texts(state.Outputs["images"]), Machines: map[string]string{}, Taken: map[string]bool{},
 		Nonces: map[string]string{}, Boot: map[string]layout.BootSettings{},
 		Addresses: map[string]netip.Addr{}, Zones: map[string]string{}, Pending: map[string][]string{},
+		Inputs: map[string]map[string]map[string]any{},
 	}
 	for _, t := range state.Things {
 		out.IDs = append(out.IDs, t.ID)
+		if out.Inputs[t.Type] == nil {
+			out.Inputs[t.Type] = map[string]map[string]any{}
+		}
+		out.Inputs[t.Type][t.Name] = t.Inputs
 		if t.Type == layout.ImagesType {
 			out.Images = texts(t.Inputs["images"])
 		} else if component(t.Type) {

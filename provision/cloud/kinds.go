@@ -20,6 +20,7 @@ import (
 // kind is one cloud.
 type kind struct {
 	name    string
+	plugin  engine.Plugin
 	machine string // type of a machine
 	disk    string // type of a disk that is not part of a machine; empty: there are none
 	// address finds a machine's cluster address in its inputs; empty: it has none.
@@ -54,6 +55,8 @@ type kind struct {
 	// unfinished lists the machines that an interrupted run left incomplete, and clear deletes them.
 	unfinished func(ctx context.Context, c layout.Cluster, getenv func(string) string) ([]string, error)
 	clear      func(ctx context.Context, c layout.Cluster, getenv func(string) string) error
+	// placement chooses physical hosts for new machines.
+	placement func(ctx context.Context, c layout.Cluster, getenv func(string) string) (map[string]string, error)
 	// roots returns additional PEM certificates that the plugin must trust.
 	roots func(s *spec.Cluster) ([]byte, error)
 }
@@ -70,21 +73,24 @@ func kindOf(s *spec.Cluster) (kind, error) {
 	switch p := s.Spec.Provider; {
 	case p.AWS != nil:
 		return kind{
-			name: "AWS", machine: aws.MachineType, zone: "availabilityZone", address: textOf("privateIp"), harmless: aws.LiveFields(),
+			name: "AWS", plugin: engine.Plugin{Name: "aws", Version: aws.Version},
+			machine: aws.MachineType, zone: "availabilityZone", address: textOf("privateIp"), harmless: aws.LiveFields(),
 			field: "spec.provider.aws", access: p.AWS.Access, createOnly: aws.CreateOnlyFields(), keyPair: aws.KeyPairType, permanent: aws.Permanent, sshSources: aws.SSHSources,
 			words: aws.Words(), sought: aws.Sought, program: aws.Program, place: aws.Place, leftovers: aws.Leftovers,
 		}, nil
 	case p.GCP != nil:
 		return kind{
-			name: "GCP", machine: gcp.MachineType, zone: "zone", disk: gcp.DiskType, address: textOf("networkInterfaces", 0, "networkIp"), harmless: gcp.LiveFields(),
+			name: "GCP", plugin: engine.Plugin{Name: "gcp", Version: gcp.Version},
+			machine: gcp.MachineType, zone: "zone", disk: gcp.DiskType, address: textOf("networkInterfaces", 0, "networkIp"), harmless: gcp.LiveFields(),
 			field: "spec.provider.gcp", access: p.GCP.Access, createOnly: []string{"scheduling.provisioningModel"}, identity: "serviceAccount.email",
 			permanent: gcp.Permanent, sshSources: gcp.SSHSources,
 			words: gcp.Words(), sought: gcp.Sought, program: gcp.Program, place: gcp.Place,
 		}, nil
 	case p.VSphere != nil:
 		return kind{
-			name: "vSphere", machine: vsphere.MachineType, address: vsphere.Address, taken: vsphere.Taken, harmless: []string{"annotation"},
-			field: "spec.provider.vsphere", preflight: vsphere.Preflight, roots: vsphere.Roots,
+			name: "vSphere", plugin: engine.Plugin{Name: "vsphere", Version: vsphere.Version},
+			machine: vsphere.MachineType, address: vsphere.Address, taken: vsphere.Taken, harmless: []string{"annotation"},
+			field: "spec.provider.vsphere", preflight: vsphere.Preflight, placement: vsphere.Placement, roots: vsphere.Roots,
 			differences: vsphere.Differences, keepVolumes: vsphere.KeepVolumes, unfinished: vsphere.Unfinished, clear: vsphere.ClearUnfinished,
 			words: vsphere.Words(), sought: vsphere.Sought, program: vsphere.Program, place: vsphere.Place,
 		}, nil

@@ -45,6 +45,19 @@ func (p *Provider) preflight(ctx context.Context, kd kind, c layout.Cluster) err
 	return nil
 }
 
+// place chooses physical hosts for new machines. If the cloud cannot be queried, it places the machines itself; the plan
+// has then reported that the preflight checks were skipped.
+func (p *Provider) place(ctx context.Context, k *known) error {
+	if k.kind.placement == nil {
+		return nil
+	}
+	var err error
+	if k.cluster.Placement, err = k.kind.placement(ctx, k.cluster, p.getenv); err != nil {
+		p.opts.Log.Warn("cannot choose physical hosts for the new machines", "error", err)
+	}
+	return ctx.Err()
+}
+
 // getenv reads the environment that plugins receive.
 func (p *Provider) getenv(name string) string {
 	for _, entry := range slices.Backward(p.opts.Env) {

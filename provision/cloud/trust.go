@@ -2,6 +2,7 @@ package cloud
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -34,4 +35,14 @@ func (p *Provider) trustEnv(kd kind, s *spec.Cluster) ([]string, error) {
 		return nil, fmt.Errorf("cannot pass the %s CA to Pulumi: %w", kd.name, err)
 	}
 	return []string{"SSL_CERT_DIR=" + dir + ":" + cmp.Or(p.getenv("SSL_CERT_DIR"), systemCertDirs)}, nil
+}
+
+// verifyPlugin compares the plugin with its recorded digest before this process first runs it.
+func (p *Provider) verifyPlugin(ctx context.Context, k known) error {
+	if p.pluginVerified {
+		return nil
+	}
+	err := k.engine.VerifyPlugin(ctx, k.kind.plugin)
+	p.pluginVerified = err == nil
+	return err
 }

@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"net/url"
 	"path"
 	"regexp"
@@ -88,6 +89,8 @@ type AWS struct {
 	AdditionalSecurityGroups AWSSecurityGroups `json:"additionalSecurityGroups,omitempty"`
 	// Additional IAM policies, or existing instance profiles.
 	IAM AWSIAM `json:"iam,omitempty"`
+	// ID of a Route 53 hosted zone in which to create a record for spec.controlPlane.endpoint. Default: no record.
+	DNSZone string `json:"dnsZone,omitempty"`
 	// Let nodes pull images from Amazon ECR with their IAM role. Requires a bundle built with --with aws. Default false.
 	ECR bool `json:"ecr,omitempty"`
 	// AWS cloud controller manager. It labels nodes, provisions load balancers for Services and deletes the nodes of terminated instances.
@@ -221,9 +224,9 @@ type AWSEndpoint struct {
 	SigningRegion string `json:"signingRegion,omitempty"`
 }
 
-// CloudController is a user-supplied cloud controller manager, as an image or a manifest.
+// CloudController is a cloud controller manager that runs in the cluster, from an image or a manifest.
 type CloudController struct {
-	// Controller image, such as registry.example.com/cloud-controller-manager:v1.37.0. It runs on control-plane nodes with host networking.
+	// Image of Google's cloud controller manager. It runs on control-plane nodes with host networking. Default: a pinned image from registry.k8s.io. Not supported on vSphere.
 	Image string `json:"image,omitempty"`
 	// Additional arguments of the controller in the image, without leading dashes.
 	Args map[string]string `json:"args,omitempty"`
@@ -297,7 +300,10 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 	if c == nil {
 		return
 	}
-	if (c.Image == "") == (c.Manifest == "") {
+	if v.c.Spec.Provider.VSphere != nil && c.Manifest == "" {
+		v.add(p, "requires \"manifest\" on vSphere, because vSphere's controller cannot run from an image alone and clusterctl needs none",
+			"remove this field; for Services of type LoadBalancer, set spec.addons.loadBalancer")
+	} else if c.Image != "" && c.Manifest != "" {
 		v.add(p, "must set exactly one of \"image\" and \"manifest\"", "specify the controller's image or its manifest file")
 	}
 	if strings.ContainsAny(c.Image, " \t\n") || strings.HasPrefix(c.Image, "/") {
@@ -320,5 +326,38 @@ func cloudControllerOwned() []OwnedArg {
 func (v *validator) checkCloudID(path *field.Path, text, pattern, what string) {
 	if v.isSet(path) && !regexp.MustCompile("^(?:"+pattern+")$").MatchString(text) {
 		v.add(path, fmt.Sprintf("must be %s, got %q", what, text), "")
+	}
+}
+
+// DNSZone returns the zone in which the provider creates a record for the API endpoint, or "" if it creates none.
+func (p Provider) DNSZone() string {
+	switch {
+	case p.AWS != nil:
+		return p.AWS.DNSZone
+	case p.GCP != nil:
+		return p.GCP.DNSZone
+	}
+	return ""
+}
+
+// checkDNSZone requires an endpoint that a record for the API load balancer can serve.
+func (v *validator) checkDNSZone(path *field.Path, pattern, what string) {
+	zone := v.c.Spec.Provider.DNSZone()
+	if zone == "" {
+		return
+	}
+	v.checkCloudID(path, zone, pattern, what)
+	host, port, _ := v.c.ControlPlaneEndpoint()
+	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") || port != DefaultAPIPort {
+		v.add(path, "requires spec.controlPlane.endpoint to be a name in that zone, with port 6443", "")
+	}
+}
+
+// checkCredentialProvider refuses kubelet arguments that would override clusterctl's image credential provider.
+func (v *validator) checkCredentialProvider(path *field.Path, enabled bool) {
+	for _, arg := range []string{"image-credential-provider-config", "image-credential-provider-bin-dir"} {
+		if _, set := v.c.Spec.Kubernetes.KubeletArgs[arg]; set && enabled {
+			v.add(path, "cannot be used with the kubelet argument "+arg, "")
+		}
 	}
 }

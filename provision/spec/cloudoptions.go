@@ -211,11 +211,8 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 				strings.TrimSuffix(prefix, "-"), prefix, resource), "")
 		}
 	}
-	for _, arg := range []string{"image-credential-provider-config", "image-credential-provider-bin-dir"} {
-		if _, set := v.c.Spec.Kubernetes.KubeletArgs[arg]; set && a.ECR {
-			v.add(path.Child("ecr"), "cannot be used with the kubelet argument "+arg, "")
-		}
-	}
+	v.checkCredentialProvider(path.Child("ecr"), a.ECR)
+	v.checkDNSZone(path.Child("dnsZone"), `Z[A-Z0-9]{1,31}`, "a hosted zone ID such as Z0123456789ABCDEFGHIJ")
 	groups := a.AdditionalSecurityGroups
 	for role, ids := range map[string][]string{"controlPlane": groups.ControlPlane, "etcd": groups.Etcd, "workers": groups.Workers} {
 		for i, id := range ids {
@@ -267,6 +264,8 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	v.checkNotEmpty(path.Child("zones"), g.Zones)
 	v.checkNotEmpty(path.Child("access", "sshFrom"), g.Access.SSHFrom)
 	v.checkGCPIdentifiers(path, g)
+	v.checkCredentialProvider(path.Child("artifactRegistry"), g.ArtifactRegistry)
+	v.checkDNSZone(path.Child("dnsZone"), `[a-z]([-a-z0-9]{0,61}[a-z0-9])?`, "the name of a managed zone, such as example-com")
 	bastion := g.BastionMachine()
 	v.checkGCPDisk(path.Child("bastion"), "rootDisk", bastion.MachineType, bastion.RootDiskType(), bastion.RootDisk)
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {

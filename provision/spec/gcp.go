@@ -38,7 +38,11 @@ type GCP struct {
 	Bastion GCPBastion `json:"bastion,omitempty"`
 	// Additional IAM roles, or existing service accounts.
 	IAM GCPIAM `json:"iam,omitempty"`
-	// Cloud controller manager to deploy. Default: none.
+	// Name of a Cloud DNS managed zone of the project in which to create a record for spec.controlPlane.endpoint. Default: no record.
+	DNSZone string `json:"dnsZone,omitempty"`
+	// Let nodes pull images from the project's Artifact Registry with their service account. Hosts need curl. Default false.
+	ArtifactRegistry bool `json:"artifactRegistry,omitempty"`
+	// Google's cloud controller manager, which provisions load balancers for Services. Set {} to run the pinned image. Default: none.
 	CloudController *CloudController `json:"cloudController,omitempty"`
 	// Grant the control plane the permissions of the Persistent Disk CSI driver. Default false.
 	DiskDriver bool `json:"diskDriver,omitempty"`

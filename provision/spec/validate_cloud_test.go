@@ -190,15 +190,40 @@ spec:
 `, "CONTROLLER", controller, 1)
 	}
 	const at = "16: spec.provider.vsphere.cloudController"
+	const onGCP = "10: spec.provider.gcp.cloudController"
+	const noImage = ": requires \"manifest\" on vSphere, because vSphere's controller cannot run from an image alone and clusterctl needs none; " +
+		"remove this field; for Services of type LoadBalancer, set spec.addons.loadBalancer"
 	check(t, cases{
-		"image":     {vsphere("{image: 'registry.example.com/ccm:v1', args: {v: 2}}"), nil},
-		"manifest":  {vsphere("{manifest: ccm.yaml}"), nil},
-		"none":      {vsphere("{}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
-		"both":      {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
-		"no file":   {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML or JSON file, got "ccm"; use a value such as cloud-controller.yaml`}},
-		"no image":  {vsphere("{image: 'a b'}"), []string{at + `.image: must be an image reference, got "a b"; use a value such as registry.example.com/cloud-controller-manager:v1.37.0`}},
-		"arguments": {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: cannot be used together with \"manifest\"; put the arguments in the manifest file, or use \"image\" instead of \"manifest\""}},
-		"our argument": {vsphere("{image: a, args: {leader-elect: false}}"),
-			[]string{at + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance of the component may be active at a time"}},
+		"image":         {vsphere("{image: 'registry.example.com/ccm:v1'}"), []string{at + noImage}},
+		"manifest":      {vsphere("{manifest: ccm.yaml}"), nil},
+		"none":          {vsphere("{}"), []string{at + noImage}},
+		"both":          {vsphere("{image: a, manifest: b.yaml}"), []string{at + ": must set exactly one of \"image\" and \"manifest\"; specify the controller's image or its manifest file"}},
+		"no file":       {vsphere("{manifest: ccm}"), []string{at + `.manifest: must be a YAML or JSON file, got "ccm"; use a value such as cloud-controller.yaml`}},
+		"no image":      {onGoogle(", cloudController: {image: 'a b'}"), []string{onGCP + `.image: must be an image reference, got "a b"; use a value such as registry.example.com/cloud-controller-manager:v1.37.0`}},
+		"arguments":     {vsphere("{manifest: ccm.yaml, args: {v: 2}}"), []string{at + ".args: cannot be used together with \"manifest\"; put the arguments in the manifest file, or use \"image\" instead of \"manifest\""}},
+		"default image": {onGoogle(", cloudController: {}"), nil},
+		"our argument": {onGoogle(", cloudController: {image: a, args: {leader-elect: false}}"),
+			[]string{onGCP + ".args[leader-elect]: this cloud-controller-manager flag is managed by clusterctl: only one instance of the component may be active at a time"}},
+	})
+}
+
+// onGoogle is the spec of aws with the GCP provider.
+func onGoogle(more string) string {
+	return strings.NewReplacer("aws:", "gcp:", "region: eu-central-1,", "project: my-project, region: europe-west3,", "eu-central-1a", "europe-west3-a").Replace(aws(more))
+}
+
+func TestDNSZoneNeedsANamedEndpoint(t *testing.T) {
+	with := func(text, endpoint string) string {
+		return strings.Replace(text, "{replicas: 3}", "{replicas: 3, endpoint: '"+endpoint+"'}", 1)
+	}
+	route53, needsName := aws(", dnsZone: Z123"), []string{"10: spec.provider.aws.dnsZone: requires spec.controlPlane.endpoint to be a name in that zone, with port 6443"}
+	check(t, cases{
+		"Route 53":    {with(route53, "api.example.com"), nil},
+		"Cloud DNS":   {with(onGoogle(", dnsZone: example-com"), "api.example.com:6443"), nil},
+		"no endpoint": {route53, needsName},
+		"address":     {with(route53, "192.0.2.1"), needsName},
+		"other port":  {with(route53, "api.example.com:443"), needsName},
+		"domain as zone": {with(onGoogle(", dnsZone: example.com"), "api.example.com"),
+			[]string{`10: spec.provider.gcp.dnsZone: must be the name of a managed zone, such as example-com, got "example.com"`}},
 	})
 }

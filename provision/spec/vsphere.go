@@ -43,7 +43,7 @@ type VSphere struct {
 	Workers VSphereMachine `json:"workers,omitempty"`
 	// Machine settings for individual worker pools.
 	Pools []VSpherePool `json:"pools,omitempty"`
-	// Cloud controller manager to deploy. Default: none.
+	// Manifest of a cloud controller manager. clusterctl needs none on vSphere. Default: none.
 	CloudController *CloudController `json:"cloudController,omitempty"`
 	// Omit the anti-affinity rules that keep control-plane and etcd machines on separate ESXi hosts. Default false.
 	AllowSharedHosts bool `json:"allowSharedHosts,omitempty"`

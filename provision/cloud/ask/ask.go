@@ -17,6 +17,7 @@ type Made struct {
 	Name     pulumi.StringOutput `pulumi:"name"`
 	PublicIp pulumi.StringOutput `pulumi:"publicIp"`
 	DnsName  pulumi.StringOutput `pulumi:"dnsName"`
+	ZoneID   pulumi.StringOutput `pulumi:"zoneId"`
 	SelfLink pulumi.StringOutput `pulumi:"selfLink"`
 	Email    pulumi.StringOutput `pulumi:"email"`
 	Address  pulumi.StringOutput `pulumi:"address"`

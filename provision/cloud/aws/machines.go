@@ -211,6 +211,9 @@ func (b *builder) balancer() (*ask.Made, error) {
 		LoadBalancerArn: made.Arn, Port: pulumi.Int(spec.DefaultAPIPort), Protocol: pulumi.String("TCP"), Tags: b.tags(name),
 		DefaultActions: []action{{Type: pulumi.String("forward"), TargetGroupArn: targets.Arn}},
 	})
+	if err != nil {
+		return nil, err
+	}
 	b.Export("endpoint", made.DnsName)
-	return targets, err
+	return targets, b.record(name, made)
 }

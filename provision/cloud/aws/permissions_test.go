@@ -71,6 +71,7 @@ func TestPolicyFileIsWhatTheProgramNeeds(t *testing.T) {
 		listenerType:   {"elasticloadbalancing:CreateListener", "elasticloadbalancing:DeleteListener", "elasticloadbalancing:ModifyListener"},
 		targetType:     {"elasticloadbalancing:RegisterTargets", "elasticloadbalancing:DeregisterTargets"},
 		classicType:    {"elasticloadbalancing:DeleteLoadBalancer"},
+		recordType:     nil, // granted on the hosted zone
 		volumeType:     nil, // they are looked at, and never deleted
 	})
 }

@@ -213,6 +213,7 @@ const (
 	instanceProfileType       = "aws:iam/instanceProfile:InstanceProfile"
 	loadBalancerType          = "aws:lb/loadBalancer:LoadBalancer"
 	targetGroupType           = "aws:lb/targetGroup:TargetGroup"
+	recordType                = "aws:route53/record:Record"
 	listenerType              = "aws:lb/listener:Listener"
 	targetType                = "aws:lb/targetGroupAttachment:TargetGroupAttachment"
 )
@@ -231,7 +232,7 @@ func Words() map[string]string {
 		securityGroupType: "security group", ingressType: "incoming rule", egressType: "outgoing rule", keyPairType: "key pair", roleType: "role",
 		rolePolicyType: "role's policy", instanceProfileType: "instance profile", loadBalancerType: "load balancer", targetGroupType: "target group",
 		listenerType: "load balancer's port", targetType: "load balancer's target", classicType: "load balancer", volumeType: "volume",
-		attachmentType: "policy attachment", powerType: "power state",
+		attachmentType: "policy attachment", powerType: "power state", recordType: "DNS record",
 	}
 }
 

@@ -47,7 +47,7 @@ func (r *Recorder) NewResource(a pulumi.MockResourceArgs) (string, resource.Prop
 	}
 	r.asked[key] = Asked{a.TypeToken, a.Name, a.Inputs.MapRepl(nil, opened), a.RegisterRPC.GetImportId(), a.RegisterRPC.GetIgnoreChanges()}
 	out := a.Inputs.Copy()
-	for _, computed := range []string{"arn", "dnsName", "publicIp", "selfLink", "email", "address"} {
+	for _, computed := range []string{"arn", "dnsName", "zoneId", "publicIp", "selfLink", "email", "address"} {
 		if _, ok := out[resource.PropertyKey(computed)]; !ok {
 			out[resource.PropertyKey(computed)] = resource.NewStringProperty(computed + " of " + a.Name)
 		}

@@ -3,13 +3,14 @@
 package gcp
 
 import (
+	"slices"
 	"strings"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/spec"
-
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 )
 
 const (
@@ -19,6 +20,8 @@ const (
 	MachineType = "gcp:compute/instance:Instance"
 	// clusterLabel says whose a thing is.
 	clusterLabel = "clusterctl-cluster"
+	// registryReader allows pulling images from the project's Artifact Registry repositories.
+	registryReader = "roles/artifactregistry.reader"
 )
 
 // builder is one run of the program.
@@ -78,9 +81,12 @@ func (b *builder) networks() error {
 		return err
 	}
 	b.network = network.SelfLink
-	subnetwork, err := b.Make(subnetworkType, b.name, subnetworkArgs{
-		Name: pulumi.String(b.name), Network: b.network, Region: pulumi.String(b.g.Region), IpCidrRange: pulumi.String(b.g.Network.CIDR),
-	})
+	args := subnetworkArgs{Name: pulumi.String(b.name), Network: b.network, Region: pulumi.String(b.g.Region), IpCidrRange: pulumi.String(b.g.Network.CIDR)}
+	// Without NAT, hosts reach Google's APIs only through Private Google Access. An existing subnetwork keeps its setting.
+	if recorded, exists := b.c.Seen.Inputs[subnetworkType][b.name]; recorded["privateIpGoogleAccess"] == true || !exists && b.g.Network.NAT == "none" {
+		args.PrivateIpGoogleAccess = pulumi.Bool(true)
+	}
+	subnetwork, err := b.Make(subnetworkType, b.name, args)
 	if err != nil {
 		return err
 	}
@@ -159,7 +165,11 @@ func (b *builder) serviceAccount(peer layout.Peer, name string) (email, id pulum
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, role := range custom.Roles {
+	roles := custom.Roles
+	if b.g.ArtifactRegistry && (peer == layout.ControlPlanes || peer == layout.Workers) && !slices.Contains(roles, registryReader) {
+		roles = append(slices.Clone(roles), registryReader)
+	}
+	for _, role := range roles {
 		args := memberArgs{Project: pulumi.String(b.g.Project), Role: pulumi.String(role), Member: pulumi.Sprintf("serviceAccount:%s", account.Email)}
 		if _, err := b.Make(memberType, name+"-"+role, args); err != nil {
 			return nil, nil, err
@@ -175,6 +185,11 @@ func (b *builder) controlPlanesAccount() pulumi.StringInput {
 // grant gives the control planes a role of the cluster's own.
 func (b *builder) grant(part string, permissions []string) error {
 	name, id := b.long(part), "clusterctl."+strings.ReplaceAll(b.name, "-", "_")+"."+part // a role's id has no hyphens
+	if recorded, ok := b.c.Seen.Inputs[roleType][name]["roleId"].(string); ok {
+		id = recorded
+	} else if b.c.Salt != "" { // IAM reserves the ID of a deleted role for up to 37 days
+		id += "_" + b.c.Salt
+	}
 	role, err := b.Make(roleType, name, roleArgs{
 		Project: pulumi.String(b.g.Project), RoleId: pulumi.String(id), Title: pulumi.String("clusterctl: " + part + " of " + b.name), Permissions: pulumi.ToStringArray(permissions),
 	})

@@ -59,7 +59,7 @@ func TestEveryInputIsOneThatTheProviderHas(t *testing.T) {
 }
 
 func TestInstancesAreShieldedAndHaveFewRights(t *testing.T) {
-	r := run(t, load(t, "", ""))
+	r := run(t, minimal(t))
 	for _, a := range r.Asked() {
 		switch a.Type {
 		case MachineType:
@@ -79,11 +79,21 @@ func TestInstancesAreShieldedAndHaveFewRights(t *testing.T) {
 	}
 }
 
-// controllers has the example name a cloud controller, and let control planes manage disks.
+// minimal is the example without the features that need IAM roles.
+func minimal(t *testing.T) layout.Cluster {
+	t.Helper()
+	c := load(t, "", "")
+	g := c.Spec.Spec.Provider.GCP
+	g.CloudController, g.ArtifactRegistry, c.Spec.Spec.Addons.Storage = nil, false, "none"
+	return c
+}
+
+// controllers has the example let control planes manage disks.
 func controllers(t *testing.T) layout.Cluster {
 	t.Helper()
-	const next = "      # Labels for created resources.\n"
-	return load(t, next, "      cloudController: {image: registry.example.com/ccm:v1}\n      diskDriver: true\n"+next)
+	c := load(t, "", "")
+	c.Spec.Spec.Provider.GCP.DiskDriver = true
+	return c
 }
 
 // TestControlPlanesMayDoWhatTheirControllersDo: and no more, such as making machines or giving rights away.

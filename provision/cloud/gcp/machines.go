@@ -220,7 +220,9 @@ func (b *builder) door(name, scheme string, targets *ask.Made) error {
 		return err
 	}
 	args.IpAddress = address.Address
-	_, err = b.Make(forwardingRuleType, name, args)
 	b.Export("endpoint", address.Address)
-	return err
+	if _, err := b.Make(forwardingRuleType, name, args); err != nil {
+		return err
+	}
+	return b.record(name, address)
 }

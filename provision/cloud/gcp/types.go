@@ -16,10 +16,11 @@ type (
 		AutoCreateSubnetworks pulumi.BoolInput   `pulumi:"autoCreateSubnetworks"`
 	}
 	subnetworkArgs struct {
-		Name        pulumi.StringInput `pulumi:"name"`
-		Network     pulumi.StringInput `pulumi:"network"`
-		Region      pulumi.StringInput `pulumi:"region"`
-		IpCidrRange pulumi.StringInput `pulumi:"ipCidrRange"`
+		Name                  pulumi.StringInput `pulumi:"name"`
+		Network               pulumi.StringInput `pulumi:"network"`
+		Region                pulumi.StringInput `pulumi:"region"`
+		IpCidrRange           pulumi.StringInput `pulumi:"ipCidrRange"`
+		PrivateIpGoogleAccess pulumi.BoolInput   `pulumi:"privateIpGoogleAccess"`
 	}
 	routerArgs struct {
 		Name    pulumi.StringInput `pulumi:"name"`
@@ -209,6 +210,7 @@ const (
 	instanceGroupType  = "gcp:compute/instanceGroup:InstanceGroup"
 	backendServiceType = "gcp:compute/regionBackendService:RegionBackendService"
 	forwardingRuleType = "gcp:compute/forwardingRule:ForwardingRule"
+	recordType         = "gcp:dns/recordSet:RecordSet"
 	DiskType           = "gcp:compute/disk:Disk"
 )
 
@@ -217,7 +219,7 @@ func Words() map[string]string {
 	return map[string]string{
 		MachineType: "machine", networkType: "network", subnetworkType: "subnet", routerType: "router", routerNatType: "NAT gateway", firewallType: "firewall rule",
 		accountType: "service account", roleType: "role", memberType: "role's member", accountMemberType: "service account's user", addressType: "public address", healthCheckType: "health check", instanceGroupType: "instance group",
-		backendServiceType: "load balancer's targets", forwardingRuleType: "load balancer", DiskType: "disk",
+		backendServiceType: "load balancer's targets", forwardingRuleType: "load balancer", DiskType: "disk", recordType: "DNS record",
 	}
 }
 
@@ -226,7 +228,7 @@ func Types() []string { return slices.Sorted(maps.Keys(Words())) }
 
 // Functions are the tokens of the look-ups that are used.
 func Functions() []string {
-	out := []string{imageFunction}
+	out := []string{imageFunction, recordFunction}
 	for _, by := range lookups() {
 		out = append(out, by.token)
 	}

@@ -66,6 +66,10 @@ type Cluster struct {
 	Replacing string
 	// Unfinished names machines that an interrupted run left incomplete. They are deleted before the program runs.
 	Unfinished []string
+	// Placement holds the physical host of each new machine that the cloud would not keep apart from its peers.
+	Placement map[string]string
+	// Salt is random text for the IDs of new resources whose previous ID the cloud may still reserve.
+	Salt string
 	// Notes takes what a reader of a preview should know besides the changes; nil: nobody reads.
 	Notes *[]string
 }
@@ -88,6 +92,8 @@ type Seen struct {
 	Founded bool
 	// IDs are those of everything in the state.
 	IDs []string
+	// Inputs holds the recorded inputs of each resource, by type and name.
+	Inputs map[string]map[string]map[string]any
 	// Images are the ids of images that were looked up before, by what was looked up.
 	Images map[string]string
 	// Machines are the ids of the machines in the state, by name.

@@ -170,7 +170,7 @@ func TestCAPathVerifiesVCenter(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	expect("; set spec.provider.vsphere.caPath to the root certificate of vCenter")
+	expect("; set spec.provider.vsphere.caPath to the root certificate of that server")
 	v.CAPath = filepath.Join(t.TempDir(), "ca.pem")
 	expect("no such file")
 	must(t, os.WriteFile(v.CAPath, []byte("text"), 0o600))

@@ -16,7 +16,7 @@ func TestPrivilegesAreWhatTheProgramNeeds(t *testing.T) {
 		t.Fatal(err)
 	}
 	cloudtest.Permissions(t, strings.Fields(string(text)), Types(), map[string][]string{
-		folderType:  folderPrivileges(),
+		folderType:  append(append(folderPrivileges(), cdromPrivileges()...), removeDisk),
 		ruleType:    {editCluster},
 		MachineType: append(datastorePrivileges(), readStorageProfiles, assignNetwork, assignToPool, applyRecommendation, deployTemplate, cloneMachine),
 	})

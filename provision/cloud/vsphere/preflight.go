@@ -32,6 +32,7 @@ type preflight struct {
 	machines []layout.Machine // to be created
 	client   *govmomi.Client
 	finder   *find.Finder
+	folder   *object.Folder // parent of the cluster's folder; nil if it was not found
 	session  string
 	problems []string
 }
@@ -71,9 +72,18 @@ func (p *preflight) run(ctx context.Context) {
 	}
 	p.finder.SetDatacenter(datacenter)
 	if folder, err := p.finder.Folder(ctx, path.Join(datacenter.InventoryPath, "vm", p.v.Folder)); p.ok("folder", err) {
+		p.folder = folder
 		p.require(ctx, "folder", folder, folderPrivileges()...)
+		if missing := p.lacks(ctx, "folder", folder, removeDisk); len(missing) > 0 {
+			p.c.Note("the vCenter user lacks the privilege " + removeDisk + ", so it cannot delete a VM that has volumes attached")
+		}
 	}
-	p.checkNetwork(ctx, p.checkCompute(ctx))
+	cluster := p.checkCompute(ctx)
+	p.checkNetwork(ctx, cluster)
+	if cluster != nil {
+		_, err := place(ctx, p.client, p.c)
+		p.ok("cluster", err)
+	}
 	p.checkStorage(ctx, p.checkTemplate(ctx))
 }
 
@@ -94,16 +104,22 @@ func (p *preflight) skips(check string) bool { return slices.Contains(p.v.SkipCh
 
 // require checks the user's privileges on an object.
 func (p *preflight) require(ctx context.Context, field string, on mo.Reference, privileges ...string) {
+	if missing := p.lacks(ctx, field, on, privileges...); len(missing) > 0 {
+		p.add(field, "the vCenter user lacks the privileges "+strings.Join(missing, ", "))
+	}
+}
+
+// lacks returns those of the privileges that the user does not have on an object.
+func (p *preflight) lacks(ctx context.Context, field string, on mo.Reference, privileges ...string) (missing []string) {
 	if p.skips("privileges") {
-		return
+		return nil
 	}
 	response, err := methods.HasPrivilegeOnEntities(ctx, p.client, &types.HasPrivilegeOnEntities{
 		This: *p.client.ServiceContent.AuthorizationManager, Entity: []types.ManagedObjectReference{on.Reference()}, SessionId: p.session, PrivId: privileges,
 	})
 	if !p.ok(field, err) {
-		return
+		return nil
 	}
-	var missing []string
 	for _, entity := range response.Returnval {
 		for _, privilege := range entity.PrivAvailability {
 			if !privilege.IsGranted {
@@ -111,9 +127,7 @@ func (p *preflight) require(ctx context.Context, field string, on mo.Reference, 
 			}
 		}
 	}
-	if len(missing) > 0 {
-		p.add(field, "the vCenter user lacks the privileges "+strings.Join(missing, ", "))
-	}
+	return missing
 }
 
 // checkCompute returns the cluster, or nil if the spec names none or it cannot be read.
@@ -191,18 +205,29 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 	if app := vm.Config.VAppConfig; app != nil && len(app.GetVmConfigInfo().OvfEnvironmentTransport) > 0 {
 		p.c.Note(fmt.Sprintf("template %s has vApp options, which can make cloud-init ignore clusterctl's settings on new VMs; %s", p.v.Template,
 			remedy.Text("disable the vApp options of the template, or list \"VMware\" first in cloud-init's datasource_list")))
+		if p.folder != nil && slices.Equal(app.GetVmConfigInfo().OvfEnvironmentTransport, []string{"iso"}) {
+			p.require(ctx, "folder", p.folder, cdromPrivileges()...)
+		}
 	}
-	p.checkDisks(object.VirtualDeviceList(vm.Config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil)))
+	devices := object.VirtualDeviceList(vm.Config.Hardware.Device)
+	if len(devices.SelectByType((*types.VirtualTPM)(nil))) > 0 {
+		p.c.Note(fmt.Sprintf("template %s has a virtual TPM, which new VMs do not keep", p.v.Template))
+	}
+	p.checkDisks(devices)
 	if vm.Summary.Storage == nil {
 		return 0
 	}
 	return vm.Summary.Storage.Committed
 }
 
-func (p *preflight) checkDisks(disks object.VirtualDeviceList) {
+func (p *preflight) checkDisks(devices object.VirtualDeviceList) {
+	disks := devices.SelectByType((*types.VirtualDisk)(nil))
 	if len(disks) != 1 {
 		p.add("template", fmt.Sprintf("%s must have exactly one disk but has %d", p.v.Template, len(disks)))
 		return
+	}
+	if _, scsi := devices.FindByKey(disks[0].GetVirtualDevice().ControllerKey).(types.BaseVirtualSCSIController); !scsi {
+		p.add("template", fmt.Sprintf("the disk of %s is not on a SCSI controller; %s", p.v.Template, remedy.Text("attach the disk to a VMware Paravirtual controller")))
 	}
 	need := (disks[0].(*types.VirtualDisk).CapacityInKB*1024 + gib - 1) / gib
 	for _, m := range p.machines {

@@ -29,3 +29,11 @@ func folderPrivileges() []string {
 	}
 	return out
 }
+
+// removeDisk, on the folder, detaches volumes from a VM that is being deleted.
+const removeDisk = "VirtualMachine.Config.RemoveDisk"
+
+// cdromPrivileges, on the folder, configure the CD-ROM drive of a template with the ISO vApp transport.
+func cdromPrivileges() []string {
+	return []string{"VirtualMachine.Interact.DeviceConnection", "VirtualMachine.Interact.SetCDMedia"}
+}

@@ -26,6 +26,8 @@ type (
 		GuestId                pulumi.StringInput `pulumi:"guestId"`
 		Firmware               pulumi.StringInput `pulumi:"firmware"`
 		ScsiType               pulumi.StringInput `pulumi:"scsiType"`
+		HostSystemId           pulumi.StringInput `pulumi:"hostSystemId"`
+		EfiSecureBootEnabled   pulumi.BoolInput   `pulumi:"efiSecureBootEnabled"`
 		EnableDiskUuid         pulumi.BoolInput   `pulumi:"enableDiskUuid"`
 		Annotation             pulumi.StringInput `pulumi:"annotation"`
 		NetworkInterfaces      []networkInterface `pulumi:"networkInterfaces"`

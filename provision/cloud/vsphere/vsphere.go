@@ -50,6 +50,7 @@ type template struct {
 	Id                    string   `pulumi:"id"`
 	GuestId               string   `pulumi:"guestId"`
 	Firmware              string   `pulumi:"firmware"`
+	EfiSecureBootEnabled  bool     `pulumi:"efiSecureBootEnabled"`
 	ScsiType              string   `pulumi:"scsiType"`
 	NetworkInterfaceTypes []string `pulumi:"networkInterfaceTypes"`
 	VappTransports        []string `pulumi:"vappTransports"`
@@ -255,13 +256,19 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	if b.template.Firmware != "" {
 		args.Firmware = pulumi.String(b.template.Firmware)
 	}
+	if b.secureBoot() {
+		args.EfiSecureBootEnabled = pulumi.Bool(true)
+	}
+	if !adopted {
+		args.HostSystemId = ask.OptionalString(b.c.Placement[m.Name])
+	}
 	if b.template.ScsiType != "" {
 		args.ScsiType = pulumi.String(b.template.ScsiType)
 	}
 	if m.MayHoldEtcd() {
 		args.Disks = append(args.Disks, disk{Label: pulumi.String("disk1"), Size: pulumi.Int(size.EtcdDisk.SizeGiB), UnitNumber: pulumi.Int(1), ThinProvisioned: pulumi.Bool(false)})
 	}
-	ignored := []string{"extraConfig", "guestId", "firmware", "scsiType", "cdroms", "vapp",
+	ignored := []string{"extraConfig", "guestId", "firmware", "scsiType", "cdroms", "vapp", "efiSecureBootEnabled", "hostSystemId",
 		"networkInterfaces[0].adapterType", "networkInterfaces[0].useStaticMac", "networkInterfaces[0].macAddress"}
 	if adopted {
 		// An import labels disks "Hard disk N", and an update destroys every disk whose label the program lacks.
@@ -276,6 +283,17 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 		pulumi.Parent(around), pulumi.Protect(m.MayHoldEtcd() && !b.c.Unprotected), pulumi.DeleteBeforeReplace(true),
 		pulumi.AdditionalSecretOutputs([]string{"extraConfig"}), // it has the nonce
 		pulumi.IgnoreChanges(ignored))
+}
+
+// secureBoot follows the template, unless the cluster has a VM without Secure Boot: its workloads may need unsigned
+// kernel modules.
+func (b *builder) secureBoot() bool {
+	for _, inputs := range b.c.Seen.Inputs[MachineType] {
+		if inputs["efiSecureBootEnabled"] != true {
+			return false
+		}
+	}
+	return b.template.EfiSecureBootEnabled
 }
 
 // macAddress derives a MAC address from the IP address, within VMware's range for static addresses. A MAC address is the

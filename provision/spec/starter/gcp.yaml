@@ -25,6 +25,10 @@ spec:
       access:
         # Ranges that may connect to SSH and to the API.
         sshFrom: [198.51.100.0/24]
+      # Google's cloud controller manager creates load balancers for Services.
+      cloudController: {}
+      # Nodes pull images from the project's Artifact Registry.
+      artifactRegistry: true
       # controlPlane:
       #   machineType: n2-standard-2
       # workers:
