@@ -104,7 +104,28 @@ type HostFacts struct {
 	LinkedTools    []string `json:"linkedTools,omitempty"`    // commands that are links to the bundle's netfilter tools
 	Firewalld      bool     `json:"firewalld,omitempty"`      // firewalld 0.9 or newer is running
 	NetworkManager bool     `json:"networkManager,omitempty"` // NetworkManager is running
+
+	FirewalldZones []FirewalldZone `json:"firewalldZones,omitempty"` // of a running firewalld
 }
+
+// FirewalldZone is a zone of the host's firewalld.
+type FirewalldZone struct {
+	Name, Target        string
+	Default             bool
+	Interfaces, Sources []string
+	Allowed             []string // services and ports
+}
+
+// Closed reports whether the zone's target denies traffic explicitly, as in the zones "drop" and "block".
+func (z FirewalldZone) Closed() bool {
+	return z.Target == "DROP" || strings.Contains(z.Target, "REJECT")
+}
+
+// HasInterfaces reports whether the zone gets the traffic of a network interface. The default zone gets all unassigned ones.
+func (z FirewalldZone) HasInterfaces() bool { return z.Default || len(z.Interfaces) > 0 }
+
+// Active reports whether the zone gets any traffic.
+func (z FirewalldZone) Active() bool { return z.HasInterfaces() || len(z.Sources) > 0 }
 
 // EvictionPercent is the free part of its images' file system below which a kubelet reports DiskPressure and takes no pods:
 // upstream's default (kubelet.config.k8s.io/v1beta1, evictionHard on Linux), and in a container, whose disk is that of the machine

@@ -43,7 +43,19 @@ func TestDefaultsOfNewClusters(t *testing.T) {
 
 func TestFirewalldFiles(t *testing.T) {
 	var out strings.Builder
-	for _, n := range []components.Node{nodes(t, plain())[0], nodes(t, ipv6())[3]} {
+	stock := []components.FirewalldZone{
+		{Name: "block", Target: "%%REJECT%%"}, {Name: "drop", Target: "DROP"},
+		{Name: "internal", Target: "default"}, {Name: "public", Target: "default", Default: true},
+	}
+	hardened := []components.FirewalldZone{
+		{Name: "banned", Target: "DROP", Sources: []string{"ipset:banned", "02:00:00:00:00:41", "2001:db8:bad::/48"}},
+		{Name: "block", Target: "%%REJECT%%"}, {Name: "drop", Target: "DROP", Interfaces: []string{"eth0"}, Sources: []string{"192.0.2.41"}},
+		{Name: "home", Target: "default"}, {Name: "internal", Target: "default", Interfaces: []string{"eth1"}},
+		{Name: "trusted", Target: "ACCEPT", Sources: []string{"192.0.2.9"}},
+	}
+	planes := nodes(t, plain())
+	for i, n := range []components.Node{planes[0], planes[1], nodes(t, ipv6())[3]} {
+		n.Facts.FirewalldZones = [][]components.FirewalldZone{stock, hardened, stock}[i]
 		n.Format, n.Facts.Firewalld = release.NewFormat(), true
 		for _, r := range linux.Firewalld(n) {
 			if f, ok := r.(resource.File); ok {

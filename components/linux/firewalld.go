@@ -31,11 +31,16 @@ func Firewalld(n components.Node) []resource.Resource {
 	if !n.Facts.Firewalld || !ManagesFirewalld(n.Spec.Spec.Host, n.Format) {
 		return nil
 	}
-	return firewallRules{peers: peers(n), service: peerPorts(n), policy: inputPolicy(n), zone: podSources(n)}.resources(n.Host.Name)
+	ports, zones := clientPorts(n), n.Facts.FirewalldZones
+	return firewallRules{
+		peers: peers(n), service: append(peerPorts(n), ports...), policy: inputPolicy(n),
+		zone: append(podSources(n), ports...), // A zone's ports precede the deny policy. Its target does not.
+		deny: denyPolicy(zones, ports), allow: allowPolicy(zones, ports),
+	}.resources(n.Host.Name)
 }
 
 // firewallRules holds the XML elements of each file.
-type firewallRules struct{ peers, service, policy, zone []string }
+type firewallRules struct{ peers, service, policy, zone, deny, allow []string }
 
 func (r firewallRules) resources(host string) []resource.Resource {
 	file := func(name, root, attributes string, elements []string) resource.Resource {
@@ -46,7 +51,9 @@ func (r firewallRules) resources(host string) []resource.Resource {
 		file("ipsets/clusterctl", "ipset", ` type="hash:ip"`, r.peers),
 		file("services/clusterctl", "service", "", r.service),
 		file("zones/clusterctl", "zone", ` target="ACCEPT"`, r.zone),
-		// The policy comes last, because it refers to the others. It cannot share its name with a zone.
+		// The policies come last, because they refer to the others. They cannot share a name with a zone.
+		file("policies/clusterctl-deny", "policy", ` target="CONTINUE" priority="32000"`, r.deny),
+		file("policies/clusterctl-allow", "policy", ` target="CONTINUE" priority="32001"`, r.allow),
 		file("policies/clusterctl-input", "policy", ` target="CONTINUE"`, r.policy),
 	)
 }
@@ -87,15 +94,20 @@ func peerPorts(n components.Node) []string {
 	return out
 }
 
-// inputPolicy admits the peers to the service, and any client to the API server. firewalld accepts NodePort and hostPort
-// traffic by itself after DNAT. IPVS does not use DNAT.
+// inputPolicy admits the peers to the service. It has the default priority, so it precedes the zones.
 func inputPolicy(n components.Node) []string {
 	family := "ipv4"
 	if n.Host.Address.Is6() {
 		family = "ipv6"
 	}
-	out := []string{`<ingress-zone name="ANY"/>`, `<egress-zone name="HOST"/>`,
+	return []string{ingress("ANY"), toHost,
 		`<rule family="` + family + `"><source ipset="clusterctl"/><service name="clusterctl"/><accept/></rule>`}
+}
+
+// clientPorts lists the ports for clients outside the cluster. firewalld accepts NodePort and hostPort traffic by itself
+// after DNAT. IPVS does not use DNAT.
+func clientPorts(n components.Node) []string {
+	var out []string
 	if n.IsControlPlane() {
 		out = append(out, tcpPort(components.APIServerPort))
 	}

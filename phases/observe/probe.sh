@@ -194,6 +194,9 @@ machine() {
   section disk; df -Pk "$@" 2>/dev/null
   section inodes; df -Pi "$@" 2>/dev/null
   [ ! -d /usr/lib/firewalld/policies ] || { section firewalld; echo policies; }
+  if [ -d /usr/lib/firewalld/policies ] && systemctl is-active --quiet firewalld; then
+    section firewalld-zones; firewall-cmd --get-default-zone 2>/dev/null && firewall-cmd --list-all-zones 2>/dev/null
+  fi
   section program
   for p in ipset iptables nft; do own_tool $p && printf '%s\n' $p; done
   for p in apparmor_parser awk chmod chown cp date dd df find grep ip journalctl ln mkdir modprobe mount mv rm sed \

@@ -76,11 +76,12 @@ type Report struct {
 	InotifyWatches int
 	Wildcards      []string // search domains under which a made-up name resolves
 
-	Inodes            map[string]Inodes // by directory
-	AppArmor          bool              // enabled in the kernel
-	NetworkManager    bool              // running
-	FirewalldPolicies bool              // the installed firewalld supports policies: 0.9 or newer
-	Flannel           *flannel.State    // nil if unknown
+	Inodes            map[string]Inodes          // by directory
+	AppArmor          bool                       // enabled in the kernel
+	NetworkManager    bool                       // running
+	FirewalldZones    []components.FirewalldZone // of a running firewalld; empty if they could not be read
+	FirewalldPolicies bool                       // the installed firewalld supports policies: 0.9 or newer
+	Flannel           *flannel.State             // nil if unknown
 
 	DropIns    []DropIn          // what is merged into units of ours
 	Mirrors    []string          // files of others that containerd reads, with mirrors in the way that it takes no more
@@ -127,6 +128,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.DropIns, rep.Sysctls, rep.SysctlConf, rep.CNIConfigs = r.dropIns(), r.sysctls(), r.settings(sysctlConf), r.cniConfigs()
 	rep.Off, rep.NFTFlush, rep.Dropping, rep.Devices, rep.Policies = r.sections["off"], r.nftFlush(), r.dropping(), r.sections["device"], r.kubeletPolicies()
 	rep.AppArmor, rep.FirewalldPolicies = r.first("/sys/module/apparmor/parameters/enabled") == "Y", r.section("firewalld") == "policies"
+	rep.FirewalldZones = firewalldZones(r.sections["firewalld-zones"])
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
 	rep.Flannel = flannel.ParseState(r.sections["flannel"])
 	r.manager(&rep)
@@ -338,7 +340,7 @@ func (r Report) Facts() components.HostFacts {
 		Arch: goArch(r.Arch), CgroupV2: r.CgroupV2, SysResource: r.SysResource, Container: r.Container != "", ResolvConf: file,
 		WebProxy: len(r.Proxies) > 0, NoProxy: r.NoProxy, Registries: r.Registries,
 		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools,
-		Firewalld: r.Firewall == "firewalld" && r.FirewalldPolicies, NetworkManager: r.NetworkManager,
+		Firewalld: r.Firewall == "firewalld" && r.FirewalldPolicies, FirewalldZones: r.FirewalldZones, NetworkManager: r.NetworkManager,
 	}
 }
 

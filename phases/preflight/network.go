@@ -14,6 +14,7 @@ import (
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -119,6 +120,9 @@ func firewall(m machine) []Finding {
 	}
 	manageable := m.report.Facts().Firewalld
 	managed := manageable && linux.ManagesFirewalld(m.spec().Host, m.in.Format)
+	if managed {
+		out = append(out, firewalldZones(m)...)
+	}
 	switch {
 	case m.report.Firewall == "", managed && (!m.node() || network.Of(m.spec().Network).Brought()):
 		return out
@@ -130,6 +134,18 @@ func firewall(m machine) []Finding {
 		found[0].Remedy = remedy.Textf("to configure firewalld automatically, set spec.host.firewalld: manage; or %s", found[0].Remedy)
 	}
 	return append(out, found...)
+}
+
+// firewalldZones checks that the zones are known, because they decide which clients the API server's port is opened to.
+func firewalldZones(m machine) []Finding {
+	switch zones := m.report.FirewalldZones; {
+	case len(zones) == 0:
+		return failure("make sure that this command works on the host: firewall-cmd --list-all-zones", "firewalld is active, but its zones cannot be read")
+	case m.host.Role == inventory.ControlPlane && !linux.AdmitsAPIClients(zones):
+		return warning("to admit clients, add the port to their zone on the host and reload firewalld: firewall-cmd --permanent --zone=ZONE --add-port=6443/tcp",
+			"firewalld's zones drop or reject other traffic, so only the cluster's hosts and pods will reach the API server")
+	}
+	return nil
 }
 
 // closedPorts names the ports that the operator must open in the host's firewall.

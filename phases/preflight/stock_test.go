@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/components"
 	"clusterctl/components/linux"
 	"clusterctl/components/release"
 	"clusterctl/phases/observe"
@@ -43,7 +44,10 @@ func TestStockHosts(t *testing.T) {
 	firewalld := func(setting string, format release.Format) func(*Input) {
 		return func(in *Input) {
 			in.Spec.Spec.Host.Firewalld, in.Format = setting, format
-			onW1(func(r *observe.Report) { r.Firewall, r.FirewalldPolicies = "firewalld", true })(in)
+			onW1(func(r *observe.Report) {
+				r.Firewall, r.FirewalldPolicies = "firewalld", true
+				r.FirewalldZones = []components.FirewalldZone{{Name: "public", Target: "default", Default: true}}
+			})(in)
 		}
 	}
 	runCases(t, []checkCase{
@@ -51,10 +55,34 @@ func TestStockHosts(t *testing.T) {
 		{"firewalld in an older cluster", firewalld("", release.Format{}), w1Warning("firewall", "to configure firewalld automatically, set spec.host.firewalld: manage; or ")},
 		{"an older cluster opts in", firewalld("manage", release.Format{}), nil},
 		{"a new cluster opts out", firewalld("ignore", release.NewFormat()), w1Warning("firewall", "udp 8472")},
+		{"unreadable zones", func(in *Input) {
+			firewalld("manage", release.Format{})(in)
+			onW1(func(r *observe.Report) { r.FirewalldZones = nil })(in)
+		}, w1Error("firewall", "zones cannot be read", "make sure that this command works on the host: firewall-cmd --list-all-zones")},
 		{"another CNI plugin", func(in *Input) { firewalld("manage", release.Format{})(in); in.Spec.Spec.Network.CNI = "none" },
 			w1Warning("firewall", "open the ports of your CNI plugin between the nodes")},
 		{"AppArmor without its parser", onW1(func(r *observe.Report) { r.AppArmor = true }), w1Warning("programs", "unconfined", "apt-get install apparmor")},
 	})
+}
+
+func TestFirewalldWarnsIfNoClientReachesTheAPI(t *testing.T) {
+	drop := components.FirewalldZone{Name: "drop", Target: "DROP", Interfaces: []string{"eth0"}}
+	pods := components.FirewalldZone{Name: "clusterctl", Target: "ACCEPT", Sources: []string{"10.244.0.0/17"}}
+	const advice = "to admit clients, add the port to their zone on the host and reload firewalld: firewall-cmd --permanent --zone=ZONE --add-port=6443/tcp"
+	for _, tt := range []struct {
+		other components.FirewalldZone
+		warns bool
+	}{
+		{components.FirewalldZone{Name: "public", Target: "default", Default: true}, true},
+		{components.FirewalldZone{Name: "internal", Target: "default", Interfaces: []string{"eth1"}}, false},
+		{components.FirewalldZone{Name: "admins", Target: "DROP", Sources: []string{"192.0.2.9"}, Allowed: []string{"6443/tcp"}}, false},
+	} {
+		var m machine
+		m.host.Role, m.report.FirewalldZones = inventory.ControlPlane, []components.FirewalldZone{drop, pods, tt.other}
+		if found := firewalldZones(m); (len(found) > 0) != tt.warns || tt.warns && found[0].Remedy != advice {
+			t.Errorf("%s: findings %v", tt.other.Name, found)
+		}
+	}
 }
 
 func TestHostWithoutTimeServiceIsBlamedForTheOffset(t *testing.T) {
