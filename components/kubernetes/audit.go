@@ -2,6 +2,8 @@ package kubernetes
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/audit/policy"
@@ -9,6 +11,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/provision/remedy"
 )
 
 // CheckAuditPolicy validates a policy as the API server does, and also rejects unknown fields.
@@ -23,9 +26,28 @@ func CheckAuditPolicy(text []byte) error {
 	return nil
 }
 
+// checkAuditVersion refuses what CheckAuditPolicy accepts and the node's API server does not. The validation of Kubernetes 1.35
+// differs in one rule: it rejects the group "*" (k8s.io/apiserver, pkg/apis/audit/validation).
+func checkAuditVersion(n components.Node, path string) error {
+	if !strings.HasPrefix(n.Release.Kubernetes, "v1.35.") {
+		return nil
+	}
+	var parsed auditv1.Policy
+	if err := yaml.Unmarshal(n.Texts.File(path), &parsed); err != nil {
+		return fmt.Errorf("invalid audit policy: %w", err)
+	}
+	for i, rule := range parsed.Rules {
+		if slices.ContainsFunc(rule.Resources, func(r auditv1.GroupResources) bool { return r.Group == "*" }) {
+			return remedy.Refuse("%s: spec.kubernetes.auditPolicyPath: rules[%d] uses the group \"*\", which requires Kubernetes 1.36 or later; %s",
+				n.Spec.Path, i, remedy.Text("list the API groups by name"))
+		}
+	}
+	return nil
+}
+
 func auditFile(n components.Node) (resource.File, error) {
 	if path := n.Spec.Spec.Kubernetes.AuditPolicyPath; path != "" {
-		return resource.File{Host: n.Host.Name, Path: auditPath, Mode: 0o600, Content: n.Texts.File(path)}, nil
+		return resource.File{Host: n.Host.Name, Path: auditPath, Mode: 0o600, Content: n.Texts.File(path)}, checkAuditVersion(n, path)
 	}
 	return n.YAML(auditPath, auditPolicy())
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/components"
 	"clusterctl/components/release"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -61,6 +62,22 @@ func TestAuditPolicyIsValidated(t *testing.T) {
 	for from, to := range map[string]string{"None": "Nothing", "verbs": "verb", "Policy": "Pod", "{level: None, verbs: [get]}": ""} {
 		if CheckAuditPolicy([]byte(strings.Replace(valid, from, to, 1))) == nil {
 			t.Errorf("accepted %q in place of %q", to, from)
+		}
+	}
+}
+
+func TestAuditPolicyWildcardGroupRequires136(t *testing.T) {
+	const refusal = `rules[1] uses the group "*", which requires Kubernetes 1.36 or later; list the API groups by name`
+	for _, tt := range []struct {
+		version, group string
+		refused        bool
+	}{{"v1.35.12", "*", true}, {"v1.35.12", "apps", false}, {"v1.36.8", "*", false}} {
+		n := components.Node{Spec: &spec.Cluster{}, Release: release.Release{Kubernetes: tt.version}, Texts: components.Texts{
+			{Path: "audit.yaml"}: []byte("rules: [{level: None, verbs: [get]}, {level: Metadata, resources: [{group: '" + tt.group + "'}]}]\n"),
+		}}
+		n.Spec.Spec.Kubernetes.AuditPolicyPath = "audit.yaml"
+		if _, err := auditFile(n); (err != nil) != tt.refused || err != nil && !strings.HasSuffix(err.Error(), refusal) {
+			t.Errorf("%+v: %v", tt, err)
 		}
 	}
 }

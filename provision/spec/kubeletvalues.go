@@ -76,9 +76,8 @@ func (v *validator) checkChoice(path *field.Path, value string, allowed ...strin
 
 func (v *validator) checkReserved(path *field.Path, reserved map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(reserved)) {
-		if !strings.HasPrefix(name, "hugepages-") {
-			v.checkChoice(path.Key(name), name, "cpu", "memory", "ephemeral-storage", "pid")
-		}
+		// The kubelet reserves no other resource, not even huge pages (cmd/kubelet/app/server.go, parseResourceList).
+		v.checkChoice(path.Key(name), name, "cpu", "memory", "ephemeral-storage", "pid")
 		if !isQuantity(reserved[name]) {
 			v.add(path.Key(name), fmt.Sprintf("must be a quantity, got %q", reserved[name]), "")
 		}

@@ -36,6 +36,8 @@ func TestSettingsOfTheKubelet(t *testing.T) {
 		"evictionHard: {memory.free: 1Gi}":                             "evictionHard[memory.free]: must be one of",
 		"evictionHard: {memory.available: 120%}":                       "must be a quantity or a percentage",
 		"evictionSoft: {memory.available: 1Gi}":                        "evictionSoftGracePeriod[memory.available]",
+		"systemReserved: {hugepages-2Mi: 4Mi}":                         "systemReserved[hugepages-2Mi]: must be one of cpu, memory, ephemeral-storage, pid",
+		"kubeReserved: {hugepages-1Gi: 1Gi}":                           "kubeReserved[hugepages-1Gi]: must be one of",
 		"kubeReserved: {memory: 1GB}":                                  "kubeReserved[memory]: must be a quantity",
 		"shutdownGracePeriod: 5s, shutdownGracePeriodCriticalPods: 9s": "requires shutdownGracePeriod to be set to the same or a longer duration",
 	} {
