@@ -26,6 +26,7 @@ ask= never=
 while :; do case $1 in -k) shift;; -S) ask=1; shift;; -n) never=1; shift;; -p) prompt=$2; shift 2;; --) shift; break;; *) echo "sudo: bad option $1" >&2; exit 1;; esac; done
 case $POLICY in
 nopasswd) ;;
+secure-path) PATH=/sbin:/bin:/usr/sbin:/usr/bin ;;
 requiretty) echo "sudo: sorry, you must have a tty to run sudo" >&2; exit 1;;
 sudo-rs) echo "sudo: interactive authentication is required" >&2; exit 1;;
 refuse) echo "ops is not in the sudoers file." >&2; exit 1;;
@@ -83,6 +84,14 @@ func TestSudoWithoutPassword(t *testing.T) {
 	r, err := h.Run(t.Context(), host.Cmd{Args: []string{"sh", "-c", "echo AS_ROOT=$AS_ROOT"}})
 	if err != nil || string(r.Stdout) != "AS_ROOT=\n" {
 		t.Errorf("a command that is not for root: %q, %v", r.Stdout, err)
+	}
+}
+
+func TestSudoSecurePathIsExtendedWithLocalDirectories(t *testing.T) {
+	h, _ := sudoHost(t, "secure-path", false, sshhost.Options{})
+	r, err := h.Run(t.Context(), host.Cmd{Root: true, Args: []string{"printenv", "PATH"}})
+	if want := "/sbin:/bin:/usr/sbin:/usr/bin:/usr/local/sbin:/usr/local/bin:"; err != nil || !strings.HasPrefix(string(r.Stdout), want) {
+		t.Errorf("PATH is %q, error %v, want the prefix %q", r.Stdout, err, want)
 	}
 }
 

@@ -27,8 +27,9 @@ var startMark = regexp.MustCompile(`clusterctl-start:(\d+)\n`)
 // starter is run by the remote sh. It makes sure that nothing read the command's input before, if there is
 // one: its first line is inputMark then. It tells its process group (proc_pid_stat(5), field 5), so that a
 // cancelled command can be ended with all its children, on both outputs: what came before is the login's
-// own. Then it becomes the command.
-const starter = `LC_ALL=C; export LC_ALL
+// own. Then it becomes the command. It appends the standard directories to PATH, because sudo's secure_path on RHEL
+// lacks /usr/local/bin, and an ordinary user's PATH on Debian lacks /usr/sbin.
+const starter = `LC_ALL=C PATH=${PATH:+$PATH:}/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export LC_ALL PATH
 [ "$0" = clusterctl ] || { IFS= read -r m && [ "$m" = "$0" ]; } || { echo "a shell startup file consumed the standard input" >&2; exit 1; }
 read -r a b c d g e </proc/$$/stat
 echo "clusterctl-start:$g"
