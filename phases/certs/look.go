@@ -166,7 +166,7 @@ func readFiles(ctx context.Context, h host.Host, places []place) (map[string]fil
 		Args: []string{"sh", "-c", script, "certificates"}, Stdin: strings.NewReader(paths.String()), Root: true,
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = &host.UnreachableError{Host: h.Name(), Err: fmt.Errorf("no response within %s", filesTimeout)}
+		err = &host.UnreachableError{Host: h.Name(), Err: fmt.Errorf("no response within %s", timescale.Of(ctx, filesTimeout))}
 	}
 	if err != nil {
 		return nil, 0, err

@@ -87,12 +87,14 @@ func connect(ctx context.Context, dial Dial, cred Credentials) (*clientv3.Client
 	if err != nil {
 		return nil, err
 	}
+	params := reconnect
+	params.MinConnectTimeout = timescale.Of(ctx, params.MinConnectTimeout)
 	c, err := clientv3.New(clientv3.Config{
-		Context: ctx, Endpoints: []string{endpoint}, DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
+		Context: ctx, Endpoints: []string{endpoint}, DialTimeout: timescale.Of(ctx, 5*time.Second), Logger: zap.NewNop(),
 		TLS: config,
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return dial(ctx, "tcp", "127.0.0.1:2379")
-		}), grpc.WithConnectParams(reconnect)},
+		}), grpc.WithConnectParams(params)},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("etcd client: %w", err)

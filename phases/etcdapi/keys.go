@@ -89,13 +89,13 @@ func greet(ctx context.Context, dial Dial, cred Credentials) error {
 	if err != nil {
 		return err
 	}
-	client := http.Client{Timeout: readTimeout + time.Second, Transport: &http.Transport{DialContext: dial, TLSClientConfig: config, DisableKeepAlives: true}}
+	client := http.Client{Timeout: timescale.Of(ctx, readTimeout) + time.Second, Transport: &http.Transport{DialContext: dial, TLSClientConfig: config, DisableKeepAlives: true}}
 	res, err := client.Do(req)
 	if around, ok := errors.AsType[*url.Error](err); ok { // its address is the member's own
 		err = around.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("no response within %s", readTimeout)
+		return fmt.Errorf("no response within %s", timescale.Of(ctx, readTimeout))
 	}
 	if err != nil {
 		return err

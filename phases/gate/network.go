@@ -276,7 +276,7 @@ func Reach(ctx context.Context, e *engine.Env, from, addr string) error {
 		if _, err := within(ctx, func(ctx context.Context) (host.Result, error) { return h.Run(ctx, host.Cmd{Args: []string{"true"}}) }); err != nil {
 			return fmt.Errorf("cannot test the connection from %s to %s; clusterctl cannot reach %s: %w", from, peerName(e, addr), from, err)
 		}
-		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", reachPatience)
+		err = fmt.Errorf("no response within %s: a firewall may be dropping packets", timescale.Of(ctx, reachPatience))
 	}
 	if advised, ok := errors.AsType[*remedy.Error](err); ok && errors.Is(err, host.ErrForwarding) {
 		// sshd did not try to connect, so nothing is known about the port.

@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/kube"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // releaseTime is how long controllers may take to delete what they made in a cloud.
@@ -49,7 +50,7 @@ func Release(ctx context.Context, api kubernetes.Interface, to event.Sink) error
 	}}, "hosts", to)
 	if left, ok := errors.AsType[*leftError](err); ok && len(left.services) == 0 {
 		for _, v := range left.volumes {
-			warn(fmt.Sprintf("%s still exists: the cluster did not delete it within %s; %s", v, releaseTime, remedy.Text("delete it in the cloud")))
+			warn(fmt.Sprintf("%s still exists: the cluster did not delete it within %s; %s", v, timescale.Of(ctx, releaseTime), remedy.Text("delete it in the cloud")))
 		}
 		err = nil
 	}

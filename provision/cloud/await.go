@@ -13,6 +13,9 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/knownhosts"
+
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
@@ -20,9 +23,7 @@ import (
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
-
-	"golang.org/x/crypto/ssh"
-	"golang.org/x/crypto/ssh/knownhosts"
+	"clusterctl/provision/timescale"
 )
 
 const (
@@ -93,7 +94,8 @@ func works(ctx context.Context, h host.Host, role inventory.Role) error {
 
 // until asks a condition again until it holds. The last reason why not is the error.
 func until(ctx context.Context, name, what string, to event.Sink, holds func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, bootTime, fmt.Errorf("timed out after %s", bootTime))
+	limit := timescale.Of(ctx, bootTime)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("timed out after %s", limit))
 	defer cancel()
 	tick := time.NewTicker(pause)
 	defer tick.Stop()

@@ -35,3 +35,9 @@ type UploadError struct {
 func (e *UploadError) Error() string {
 	return fmt.Sprintf("%s: cannot write %s: %s", e.Host, e.Path, e.Reason)
 }
+
+// IsTransport reports whether a command or connection failed in SSH, so that the error says nothing about its target.
+func IsTransport(err error) bool {
+	_, unreachable := errors.AsType[*UnreachableError](err)
+	return unreachable || errors.Is(err, ErrForwarding)
+}
