@@ -3,6 +3,7 @@ package reboot
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"clusterctl/phases/health"
+	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
@@ -35,18 +37,35 @@ func (r *Rollout) call(ctx context.Context, name, stdin string, args ...string) 
 	return strings.TrimSpace(string(out.Stdout)), err
 }
 
-func (r *Rollout) runCommand(ctx context.Context, name string) error {
-	_, err := r.call(ctx, name, r.Command, "run", strconv.Itoa(len(r.Command)))
-	if exit, ok := errors.AsType[*host.ExitError](err); ok {
-		return commandError(exit)
+// runCommand starts the user's command once and waits for its result, also across lost connections.
+func (r *Rollout) runCommand(ctx context.Context, name string, to event.Sink) error {
+	unit := "clusterctl-run-" + strings.ToLower(rand.Text()[:10])
+	out, err := r.call(ctx, name, r.Command, "run", unit, strconv.Itoa(len(r.Command)))
+	for host.IsTransport(err) {
+		responds := health.Condition{Name: "host reachable", Host: name, Timeout: r.Timeout, Every: time.Second, Check: func(ctx context.Context) error {
+			_, err := r.call(ctx, name, "", "boot")
+			return err
+		}}
+		if err := health.Wait(ctx, []health.Condition{responds}, phase, to); err != nil {
+			return unknownResult(err)
+		}
+		out, err = r.call(ctx, name, "", "await", unit)
 	}
-	return err
+	if err != nil {
+		return unknownResult(err)
+	}
+	code, output, _ := strings.Cut(out, "\n")
+	if code == "0" {
+		return nil
+	}
+	return remedy.With(fmt.Errorf("the --run command failed with exit code %s: %s", code, cmp.Or(output, "it printed nothing")),
+		"fix the cause and run the same reboot command again to resume")
 }
 
-// commandError omits the exit code, which is that of systemd-run and not of the user's command.
-func commandError(exit *host.ExitError) error {
-	return remedy.With(fmt.Errorf("the --run command failed: %s", cmp.Or(exit.Said(), "it printed nothing")),
-		"fix the cause and run the same reboot command again to resume")
+// unknownResult is the error of a wait that ended without the command's exit code.
+func unknownResult(err error) error {
+	return remedy.With(fmt.Errorf("cannot get the result of the --run command: %w", err),
+		"do not reboot the host by hand, because the command might still be running; to wait for it and resume, run the same reboot command again")
 }
 
 // order tells a host to end a boot. A broken connection is expected, and the wait for the next boot decides.

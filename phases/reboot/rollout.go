@@ -109,7 +109,7 @@ func (a applier) step(ctx context.Context, h inventory.Host, step Step) error {
 	case Drain:
 		return a.Env.Evacuate(ctx, h.Name, phase, a.to)
 	case Run:
-		return a.runCommand(ctx, h.Name)
+		return a.runCommand(ctx, h.Name, a.to)
 	case RebootIfNeeded:
 		if reason, err := a.call(ctx, h.Name, "", "needed"); err != nil || reason == "" {
 			return err
