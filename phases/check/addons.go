@@ -52,7 +52,7 @@ func JudgeRoles(ctx context.Context, e *engine.Env) []finding.Finding {
 	defer cancel()
 	roles, err := e.Kube.RbacV1().ClusterRoles().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil // others tell that the API does not answer
+		return unchecked("", "the roles in spec.access", err)
 	}
 	for _, r := range roles.Items {
 		delete(given, r.Name)

@@ -25,6 +25,7 @@ const (
 	Rotate                             // a stage of a certificate or key rotation
 	Restore                            // the replacement of etcd's data with a backup
 	AfterRestore                       // the run that reconciles the cluster with the restored data
+	Reboot                             // a rolling reboot
 
 	None Operation = 0 // a command that changes nothing
 
@@ -53,6 +54,9 @@ type Input struct {
 	Replaced     string          // the host that replace was called for
 	Discarded    string          // Replaced, if its machine is still to be deleted
 	Dead         string          // Replaced, if its machine does not run
+
+	Rebooted []string // the hosts of a rolling reboot
+	Drained  []string // those of them that it drains
 
 	dnsTimeout time.Duration // for the lookup of an external name
 }

@@ -102,9 +102,9 @@ func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
 	return kube.NodeReady(n) == nil, nil
 }
 
-// budgets reports pods that would block the drain of a node that is removed or recreated.
+// budgets reports pods that would block the drain of a node that is removed, recreated or rebooted.
 func budgets(ctx context.Context, in Input) ([]finding.Finding, error) {
-	nodes := Evacuated(in.Planned)
+	nodes := append(Evacuated(in.Planned), in.Drained...)
 	if in.Discarded != "" && in.Discarded != in.Dead {
 		drained, err := RunsPods(ctx, in.Env, in.Discarded)
 		if err != nil {

@@ -131,7 +131,10 @@ func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	list, err := e.Kube.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil || len(list.Items) == 0 {
+	if err != nil {
+		return unchecked("", "for NetworkPolicies", err)
+	}
+	if len(list.Items) == 0 {
 		return nil
 	}
 	found := finding.Finding{Check: "network-policies", Severity: finding.SeverityError,
@@ -167,11 +170,11 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 	all := metav1.ListOptions{}
 	wide, err := e.Kube.RbacV1().ClusterRoleBindings().List(ctx, all)
 	if err != nil {
-		return nil
+		return unchecked("", "the bindings of default ServiceAccounts", err)
 	}
 	narrow, err := e.Kube.RbacV1().RoleBindings(metav1.NamespaceAll).List(ctx, all)
 	if err != nil {
-		return nil
+		return unchecked("", "the bindings of default ServiceAccounts", err)
 	}
 	var used []string
 	note := func(binding string, subjects []rbacv1.Subject) {
@@ -209,6 +212,19 @@ func JudgeWebhooks(c *cluster.Cluster, dead []kube.Webhook, planned []engine.Pla
 		out = append(out, finding.Finding{Check: "webhooks", Severity: severity, Message: engine.Refuses(w), Remedy: engine.Revive(c, w)})
 	}
 	return out
+}
+
+// deadWebhooks also stops a rolling reboot that drains nodes.
+func deadWebhooks(_ context.Context, in Input) []finding.Finding {
+	found := JudgeWebhooks(in.Cluster, in.Observed.Dead, in.Planned)
+	for i, w := range in.Observed.Dead {
+		if len(in.Drained) > 0 && slices.ContainsFunc(w.Resources, func(r schema.GroupResource) bool {
+			return r.Group == "" && slices.Contains([]string{"nodes", "pods", "pods/eviction"}, r.Resource)
+		}) {
+			found[i].Severity = finding.SeverityError
+		}
+	}
+	return found
 }
 
 // movesPods reports whether a plan has pods leave their nodes.

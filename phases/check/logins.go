@@ -53,7 +53,9 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 			if err == nil {
 				err = s.ask(ctx, handle)
 			}
-			if err != nil {
+			if host.IsTransport(err) {
+				found[i] = append(found[i], unchecked(h.Name, s.name, err)...)
+			} else if err != nil {
 				found[i] = append(found[i], finding.Finding{Host: h.Name, Check: "logins", Severity: finding.SeverityWarning,
 					Message: fmt.Sprintf("the API server cannot use %s: %v", s.name, err),
 					Remedy:  loginRemedy(err, s.from, e.Cluster.Spec.Path)})

@@ -33,6 +33,14 @@ func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned)
 	return inadmissible(ctx, e, moves)
 }
 
+// podSecurity covers the drains of a plan and those of a rolling reboot.
+func podSecurity(ctx context.Context, in Input) []finding.Finding {
+	if len(in.Drained) > 0 {
+		return inadmissible(ctx, in.Env, true)
+	}
+	return Irreplaceable(ctx, in.Env, in.Planned)
+}
+
 // inadmissible reports running pods that Pod Security would reject. They are errors if the run moves pods.
 func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Finding {
 	judge, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
@@ -43,7 +51,7 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 	defer cancel()
 	pods, err := remadePods(ctx, e)
 	if err != nil {
-		return nil // others tell that the API does not answer
+		return unchecked("", "whether running pods pass Pod Security admission", err)
 	}
 	refused := func(p corev1.Pod, level api.Level) string {
 		at := api.LevelVersion{Level: level, Version: api.LatestVersion()}

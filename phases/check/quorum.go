@@ -29,6 +29,10 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 			reachable = append(reachable, h.Name)
 		}
 	}
+	if len(reachable) == 0 {
+		return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityError, Message: "cannot determine whether etcd has a quorum: no etcd host is reachable",
+			Remedy: remedy.Textf("check the SSH connections first; if the hosts are lost, restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.Spec.LatestBackup("HOST"))}}
+	}
 	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, restore a backup: clusterctl etcd restore %[1]s --from %[2]s",
 		c.Spec.Path, c.Spec.LatestBackup(append(reachable, "HOST")...))
 	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)

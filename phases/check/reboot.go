@@ -4,29 +4,22 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
-	"clusterctl/phases/cluster"
-	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 )
 
-// Reboot checks that the hosts of a rolling reboot belong to the cluster, and that the drained ones can release their pods.
-func Reboot(ctx context.Context, e *engine.Env, seen cluster.Observed, hosts, drained []string) []finding.Finding {
-	out := e.Cluster.HalfRestored()
-	for _, name := range hosts {
-		h, _ := e.Cluster.Inventory.Get(name)
-		claim, report := e.Cluster.Node(h).Claim(), seen.Reports[name]
+// rebootIdentities checks that the hosts of a rolling reboot belong to the cluster.
+func rebootIdentities(_ context.Context, in Input) []finding.Finding {
+	var out []finding.Finding
+	for _, name := range in.Rebooted {
+		h, _ := in.Cluster.Inventory.Get(name)
+		claim, report := in.Cluster.Node(h).Claim(), in.Observed.Reports[name]
 		if report.Owner(claim) != observe.Ours || report.Successor(claim.UID, name) != "" {
 			out = append(out, wrongMachine(name, cmp.Or(h.SSH.Address, h.Address.String()), report.Owner(claim), report.Successor(claim.UID, name)))
 		}
 	}
-	out = slices.Concat(out, ForeseeStuck(ctx, e, drained))
-	if len(drained) > 0 {
-		out = append(out, inadmissible(ctx, e, true)...)
-	}
-	return finding.Ignore(out, e.Cluster.Spec.Spec.Host.IgnorePreflight)
+	return out
 }
 
 // wrongMachine refuses to reboot a machine that does not identify itself as the named host.

@@ -29,6 +29,12 @@ func Checks() []Check {
 		{Code: "removed-host-login", Blocks: always,
 			Doc: "clusterctl can log in to each host that is being removed, to clean it up. Powered-off hosts are exempt.",
 			Run: plain(func(_ context.Context, in Input) []finding.Finding { return barred(in.Cluster, in.Observed) })},
+		{Code: "reboot-restore", Blocks: Reboot, Needs: reboots,
+			Doc: "No etcd restore is unfinished when hosts are rebooted.",
+			Run: plain(func(_ context.Context, in Input) []finding.Finding { return in.Cluster.HalfRestored() })},
+		{Code: "reboot-identity", Blocks: Reboot, Needs: reboots,
+			Doc: "Each machine that is to be rebooted identifies itself as that host of this cluster.",
+			Run: plain(rebootIdentities)},
 		{Code: "state-encryption", Blocks: always,
 			Doc: "Keys are encrypted before they are stored in a bucket.",
 			Run: exposed},
@@ -50,11 +56,9 @@ func Checks() []Check {
 		{Code: "bundle", Blocks: always,
 			Doc: "The binaries and images to install match the bundle's manifest.",
 			Run: plain(func(_ context.Context, in Input) []finding.Finding { return Unsendable(in.Planned, in.Bundles...) })},
-		{Code: "webhooks", Blocks: reconcile, Unhealthy: true,
+		{Code: "webhooks", Blocks: reconcile | Reboot, Unhealthy: true,
 			Doc: "Admission webhooks that fail closed have a ready endpoint.",
-			Run: plain(func(_ context.Context, in Input) []finding.Finding {
-				return JudgeWebhooks(in.Cluster, in.Observed.Dead, in.Planned)
-			})},
+			Run: plain(deadWebhooks)},
 		{Code: "external-etcd", Blocks: reconcile,
 			Doc: "The external etcd is reachable and the key prefix belongs to this cluster.",
 			Run: onEnv(AskExternalEtcd)},
@@ -71,17 +75,17 @@ func Checks() []Check {
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
 				return NewlyTokenless(ctx, in.Env, in.Observed.Facts)
 			})},
-		{Code: "pod-security", Blocks: reconcile, Needs: apiResponds,
+		{Code: "pod-security", Blocks: reconcile | Reboot, Needs: apiResponds,
 			Doc: "Pods that a drain will evict still pass Pod Security admission, so they can be recreated.",
-			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return Irreplaceable(ctx, in.Env, in.Planned) })},
+			Run: plain(podSecurity)},
 		{Code: "addon-pod-security", InPlan: changes, Needs: apiResponds,
 			Doc: "Pod Security admits the pods of the spec's add-ons.",
 			Run: addonPods},
 		{Code: "manifests", Blocks: Up,
 			Doc: "The API server accepts the spec's manifests in a dry run. A rejection is only a warning if other planned changes might resolve it.",
 			Run: plain(rejectedManifests)},
-		{Code: "budgets", Blocks: reconcile, Needs: apiResponds,
-			Doc: "PodDisruptionBudgets allow draining each host that is being removed.",
+		{Code: "budgets", Blocks: reconcile | Reboot, Needs: func(in Input) bool { return apiResponds(in) || len(in.Drained) > 0 },
+			Doc: "PodDisruptionBudgets allow draining each host that is being removed or rebooted.",
 			Run: budgets},
 		{Code: "local-volumes", Blocks: reconcile,
 			Doc: "Hosts that are being removed do not hold the only copy of a bound PersistentVolume.",
@@ -135,6 +139,8 @@ func changes(in Input) bool        { return in.Changes }
 func apiResponds(in Input) bool    { return in.Observed.APIError == nil }
 func etcdMayRespond(in Input) bool { return in.Observed.EtcdError == nil }
 func etcdHasQuorum(in Input) bool  { return in.Cluster.Members.Alive() > 0 }
+
+func reboots(in Input) bool { return len(in.Rebooted) > 0 }
 
 // etcdDown is false during a restore, which stops etcd on purpose.
 func etcdDown(in Input) bool { return in.Observed.EtcdDown && len(in.Cluster.HalfRestored()) == 0 }

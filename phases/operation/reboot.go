@@ -28,6 +28,9 @@ func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(r
 			}
 		}
 		return o.exclusively(ctx, rollout.Env.Cluster.Inventory, func(ctx context.Context, r *lockedRun) (err error) {
+			if err := o.recheckReboot(ctx, rollout.Env, p); err != nil {
+				return err
+			}
 			to := r.screen()
 			defer to.close()
 			rebooted, err = rollout.Apply(ctx, p, r.held, to, r.record)
@@ -59,12 +62,34 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 		if err != nil {
 			return err
 		}
-		found := check.Reboot(ctx, e, seen, p.With(reboot.Verify), p.With(reboot.Drain))
+		found, err := check.Plan(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: p.With(reboot.Verify), Drained: p.With(reboot.Drain)})
+		if err != nil {
+			return err
+		}
 		if err := errors.Join(show(p), o.Person.ShowFindings(found), finding.Verdict(found)); err != nil {
 			return err
 		}
 		return do(rollout, p)
 	})
+}
+
+// recheckReboot repeats the blocking checks under the lock, because the cluster may have changed while the prompt waited.
+func (o *Operation) recheckReboot(ctx context.Context, e *engine.Env, p reboot.Plan) error {
+	seen, err := engine.Observe(ctx, e, nil, o.Parallel)
+	if err != nil {
+		return err
+	}
+	hosts := p.With(reboot.Verify)
+	for _, name := range hosts {
+		if err := seen.Errors[name]; err != nil {
+			return err
+		}
+	}
+	found, err := check.Blocking(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: hosts, Drained: p.With(reboot.Drain)})
+	if refusal := finding.Verdict(found); refusal != nil {
+		return errors.Join(o.Person.ShowFindings(found), refusal)
+	}
+	return err
 }
 
 func (o *Operation) powerOn(ctx context.Context, host string) error {

@@ -156,7 +156,7 @@ func checksReference(_ *testing.T, p *referencePage) {
 	p.table("Code", "Requirement", "Commands blocked on failure")
 	for _, c := range check.Checks() {
 		var blocked []string
-		for operation, name := range map[check.Operation]string{check.Up: "`up`, `upgrade`, `replace`", check.Rotate: "`certs rotate`", check.Restore: "`etcd restore`"} {
+		for operation, name := range map[check.Operation]string{check.Up: "`up`, `upgrade`, `replace`", check.Rotate: "`certs rotate`", check.Restore: "`etcd restore`", check.Reboot: "`reboot`"} {
 			if c.Blocks&operation != 0 {
 				blocked = append(blocked, name)
 			}
