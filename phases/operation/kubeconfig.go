@@ -18,15 +18,20 @@ import (
 
 // Kubeconfig signs a certificate for a user, and returns a kubeconfig with it; without a name, that of the administrator.
 func (o *Operation) Kubeconfig(ctx context.Context, user pki.Request, life time.Duration) ([]byte, error) {
+	text, _, err := o.kubeconfig(ctx, user, life)
+	return text, err
+}
+
+func (o *Operation) kubeconfig(ctx context.Context, user pki.Request, life time.Duration) ([]byte, pki.Leaf, error) {
 	secrets, servers, err := o.reached(ctx)
 	if err != nil {
-		return nil, err
+		return nil, pki.Leaf{}, err
 	}
 	leaf, ok := secrets.Leaf("", pki.Admin)
 	switch {
 	case user.Name != "":
 	case !ok:
-		return nil, o.cutShort()
+		return nil, leaf, o.cutShort()
 	case time.Now().After(leaf.NotAfter()), secrets.Announced(): // nobody has run up for long, or it would end with its authority
 		user = pki.Request{Name: pki.Admin, CommonName: pki.AdminUser, Organization: []string{pki.AdminsGroup}, CA: pki.ClusterCA, Usage: pki.Client}
 		life = o.Spec.CertificateValidityPeriod()
@@ -34,10 +39,10 @@ func (o *Operation) Kubeconfig(ctx context.Context, user pki.Request, life time.
 	if user.Name != "" {
 		cluster.Reach(ctx, o.Spec, secrets)
 		if leaf, err = secrets.Sign(user, life, time.Now(), o.Rand); err != nil {
-			return nil, err
+			return nil, leaf, err
 		}
 	}
-	return pki.Kubeconfig(o.Spec.Metadata.Name, servers, secrets.Chains(pki.ClusterCA), leaf), nil
+	return pki.Kubeconfig(o.Spec.Metadata.Name, servers, secrets.Chains(pki.ClusterCA), leaf), leaf, nil
 }
 
 // reached returns the cluster's keys, and where its API servers are.

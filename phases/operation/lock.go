@@ -34,7 +34,7 @@ func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do
 	if err := cluster.CheckFormat(o.State); err != nil {
 		return err
 	}
-	r := &lockedRun{Operation: o, id: time.Now().UTC().Format("20060102T150405.000Z")}
+	r := &lockedRun{Operation: o, id: newRunID()}
 	unlock, err := o.State.LockLocal(ctx, o.holder())
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func Planes(pool *host.Pool, inv inventory.Inventory) ([]host.Host, error) {
 
 // journalled writes the beginning and the end of do in the journal.
 func (r *lockedRun) journalled(ctx context.Context, do func(context.Context, *lockedRun) error) (err error) {
-	if r.journal, err = r.State.Journal(); err != nil {
+	if r.journal, err = r.openJournal(); err != nil {
 		return err
 	}
 	defer r.journal.Close()

@@ -3,7 +3,6 @@ package operation
 import (
 	"context"
 	"errors"
-	"time"
 
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/lock"
@@ -114,16 +113,5 @@ func (o *Operation) moveState(ctx context.Context, from *state.Dir, keepDestinat
 	if !done.State && !done.Provider {
 		return done, nil
 	}
-	return done, o.recordAction(state.Entry{})
-}
-
-// recordAction adds a command that changed no host to the journal.
-func (o *Operation) recordAction(e state.Entry) error {
-	journal, err := o.State.Journal()
-	if err != nil {
-		return err
-	}
-	e.Time = time.Now()
-	e.Run, e.Command = e.Time.UTC().Format("20060102T150405.000Z"), o.Command
-	return errors.Join(journal.Record(e), journal.Close())
+	return done, o.recordAction(nil)
 }

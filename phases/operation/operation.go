@@ -69,6 +69,7 @@ type Operation struct {
 	Person    Person
 	Notice    func(host, text string) // tells a person what a host is waited for; nil: nobody listens
 	Who       state.Holder            // for those who meet its locks; Command is added
+	Origin    func() state.Origin     // for the history; nil: unknown
 	Log       *slog.Logger
 	Rand      io.Reader
 	Parallel  int // hosts worked on at the same time

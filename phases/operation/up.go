@@ -96,6 +96,7 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 		if err := r.ensureHosts(ctx, &v, to); err != nil {
 			return nil, err
 		}
+		r.recordProvider(v.Provider, func(verb provision.Verb) bool { return verb != provision.Delete })
 	}
 	work := func(ctx context.Context) error {
 		if err := v.Prepared.Save(r.State); err != nil {
@@ -318,12 +319,13 @@ func (o *Operation) loadBalancer() string {
 }
 
 // prune deletes machines of hosts that have left, and forgets them.
-func (o *Operation) prune(ctx context.Context, v *View, to event.Sink) error {
-	p, ok := o.Provider.(provision.Pruner)
+func (r *lockedRun) prune(ctx context.Context, v *View, to event.Sink) error {
+	p, ok := r.Provider.(provision.Pruner)
 	if ok && slices.ContainsFunc(v.Provider, func(c provision.Change) bool { return c.Verb == provision.Delete }) {
-		if err := p.Prune(ctx, o.Spec, to); err != nil {
+		if err := p.Prune(ctx, r.Spec, to); err != nil {
 			return err
 		}
+		r.recordProvider(v.Provider, func(verb provision.Verb) bool { return verb == provision.Delete })
 	}
-	return v.Prepared.Left(o.State)
+	return v.Prepared.Left(r.State)
 }

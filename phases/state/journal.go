@@ -33,6 +33,9 @@ type Entry struct {
 	Step    string    `json:"step,omitempty"`
 	Result  string    `json:"result"`
 	Error   string    `json:"error,omitempty"`
+
+	Origin     Origin      `json:"origin,omitzero"` // on the first entry of a run
+	Credential *Credential `json:"credential,omitempty"`
 }
 
 // ofRun says that the entry is about the run as a whole.
@@ -41,6 +44,9 @@ func (e Entry) ofRun() bool { return e.Phase == "" && e.Host == "" && e.Step == 
 // Journal is the history of runs, one JSON object a line, only ever appended to. It is for
 // people and decides nothing. It is safe for concurrent use.
 type Journal struct {
+	// Origin is written with the first entry of a run.
+	Origin Origin
+
 	dir *Dir
 
 	mu      sync.Mutex
@@ -61,7 +67,7 @@ func (d *Dir) Journal() (*Journal, error) {
 // Begin writes that a run starts; it is on disk when Begin returns, so that a run that was cut
 // off leaves a trace.
 func (j *Journal) Begin(at time.Time, run, command string) error {
-	return j.put(Entry{Time: at, Run: run, Command: command, Result: Started}, true)
+	return j.put(Entry{Time: at, Run: run, Command: command, Result: Started, Origin: j.Origin}, true)
 }
 
 // Step writes what a step came to.
@@ -78,7 +84,7 @@ func (j *Journal) End(at time.Time, run, command, result string, cause error) er
 
 // Record writes an action that changes no host, such as issuing a credential, as a run of one entry. LastRun skips it.
 func (j *Journal) Record(e Entry) error {
-	e.Result = Done
+	e.Result, e.Origin = Done, j.Origin
 	return j.put(e, true)
 }
 

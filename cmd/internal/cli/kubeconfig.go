@@ -21,7 +21,7 @@ func newKubeconfigCommand(o *clusterOptions) *cobra.Command {
 		Long: "Prints the admin kubeconfig.\n\n" +
 			"With --user, issues a client certificate for that user and --group that expires after --ttl. Grant\n" +
 			"permissions through RBAC. For emergency access, use --group system:masters with a short --ttl: that\n" +
-			"group bypasses RBAC.\n\n" +
+			"group bypasses RBAC. \"clusterctl history\" lists every printed kubeconfig that has a certificate.\n\n" +
 			"With --oidc, prints a kubeconfig without credentials. Users log in at an issuer from\n" +
 			"spec.authentication.jwt through the kubectl plugin oidc-login (kubelogin).",
 		Example: "  clusterctl kubeconfig cluster.yaml >admin.kubeconfig\n" +
@@ -42,7 +42,8 @@ func newKubeconfigCommand(o *clusterOptions) *cobra.Command {
 				if login || issuer != "" {
 					return o.print(s.LoginKubeconfig(cmd.Context(), issuer, append([]string{"profile", "email"}, scopes...)))
 				}
-				return o.print(s.Kubeconfig(cmd.Context(), pki.Request{Name: name, CommonName: name, Organization: groups, CA: pki.ClusterCA, Usage: pki.Client}, time.Duration(ttl)))
+				s.Command = "kubeconfig"
+				return o.print(s.IssueKubeconfig(cmd.Context(), pki.Request{Name: name, CommonName: name, Organization: groups, CA: pki.ClusterCA, Usage: pki.Client}, time.Duration(ttl)))
 			})
 		},
 	}

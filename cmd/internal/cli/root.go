@@ -65,6 +65,8 @@ func newRootCommand(s Streams) *cobra.Command {
 	root.InitDefaultCompletionCmd("completion") // any argument: make it also when completion itself was not called
 	root.InitDefaultHelpCmd()
 	strict(root)
+	addCompletions(root)
+	addSuggestions(root)
 	addVersionFlag(root)
 	return root
 }
@@ -104,7 +106,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 			o.ctx = cmd.Context()
 		}
 	}
-	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
+	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newHistoryCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
 	group("Specs and bundles:", newSpecCommand(s), newBundleCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -121,6 +122,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	s := &session{o, &operation.Operation{
 		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)).Open), Bundle: o.bundlesOf(c), Person: o, Notice: o.notice, Who: holder(),
 		Log: o.log, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
+		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c.File) }),
 	}}
 	return s, s.chooseProvider()
 }

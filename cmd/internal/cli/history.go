@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/state"
+	"clusterctl/provision/remedy"
+)
+
+const (
+	latestRun           = "latest"
+	defaultHistoryLimit = 20
+)
+
+func newHistoryCommand(o *clusterOptions) *cobra.Command {
+	var limit int
+	cmd := &cobra.Command{
+		Use:   "history SPEC [RUN]",
+		Short: "Show who changed the cluster, when and how",
+		Long: "Lists runs and issued kubeconfigs, newest first. With RUN, shows the details and steps of one run.\n" +
+			"RUN is an ID, the start of an ID, or \"latest\". The command reads only the state and contacts no host.",
+		Example: "  clusterctl history cluster.yaml\n  clusterctl history cluster.yaml latest\n  clusterctl history cluster.yaml --limit 0 -o json",
+		Args:    cobra.RangeArgs(1, 2),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if limit < 0 {
+				return usagef("--limit must not be negative")
+			}
+			return o.on(args[0], func(s *session) error {
+				if len(args) == 2 {
+					return s.showRun(args[1])
+				}
+				history, err := s.history(limit)
+				if err != nil {
+					return err
+				}
+				return s.results().History(history)
+			})
+		},
+	}
+	cmd.Flags().IntVar(&limit, "limit", defaultHistoryLimit, "`number` of runs to list; 0 lists all")
+	addOutputFlag(cmd, &o.format)
+	return cmd
+}
+
+func (s *session) history(limit int) (view.History, error) {
+	runs, err := s.State.History(limit)
+	if err == nil && len(runs) == 0 && !s.State.Exists() {
+		err = s.NoState()
+	}
+	out := view.History{Cluster: s.Spec.Metadata.Name}
+	for _, run := range runs {
+		out.Runs = append(out.Runs, shownRun(run))
+	}
+	return out, err
+}
+
+func (s *session) showRun(id string) error {
+	find := func() ([]state.Record, error) { return s.State.FindRuns(id) }
+	if id == latestRun {
+		find = func() ([]state.Record, error) { return s.State.History(1) }
+	}
+	runs, err := find()
+	if err != nil {
+		return err
+	}
+	if len(runs) != 1 {
+		matches := "no run matches"
+		if len(runs) > 1 {
+			matches = fmt.Sprintf("%d runs match", len(runs))
+		}
+		return remedy.Refuse("%s %q; %s", matches, id, remedy.Textf("list the runs: clusterctl history %s --limit 0", s.Spec.Path))
+	}
+	out := view.RunDetails{Cluster: s.Spec.Metadata.Name, Run: shownRun(runs[0])}
+	for _, e := range runs[0].Steps {
+		out.Steps = append(out.Steps, view.RunStep{Time: e.Time.UTC(), Phase: e.Phase, Host: e.Host, Step: e.Step, Result: e.Result})
+	}
+	return s.results().RunDetails(out)
+}
+
+func shownRun(r state.Record) view.Run {
+	out := view.Run{
+		ID: r.ID, Command: r.Command, Started: r.Started.UTC(), Ended: r.Ended.UTC(), Result: r.Result, Error: r.Error,
+		RunOrigin: view.RunOrigin(r.Origin), Credential: (*view.Credential)(r.Credential),
+	}
+	if r.Ended.IsZero() {
+		out.Result = "unfinished"
+	}
+	for _, e := range r.Steps {
+		if e.Result == state.Done {
+			out.Changes++
+		}
+	}
+	return out
+}

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+
+	"clusterctl/components/release"
+	"clusterctl/phases/state"
+)
+
+// originOf describes this process and its spec file for the history. It omits what it cannot find out.
+func originOf(ctx context.Context, specFile string) state.Origin {
+	who := holder()
+	origin := state.Origin{User: who.User, Machine: who.Machine, Actor: actor(), CIJob: ciJob(), Version: toolVersion()}
+	if text, err := os.ReadFile(specFile); err == nil {
+		origin.SpecSHA256 = fmt.Sprintf("%x", sha256.Sum256(text))
+	}
+	git := func(args ...string) (string, error) {
+		out, err := exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", filepath.Dir(specFile)}, args...)...).Output()
+		return strings.TrimSpace(string(out)), err
+	}
+	if commit, err := git("rev-parse", "--verify", "HEAD"); err == nil {
+		_, untracked := git("ls-files", "--error-unmatch", "--", ":(literal)"+filepath.Base(specFile))
+		_, edited := git("diff", "--quiet", "--no-ext-diff", "HEAD", "--", ".", ":(exclude).clusterctl")
+		origin.Commit, origin.Modified = commit, untracked != nil || edited != nil
+	}
+	return origin
+}
+
+func toolVersion() string {
+	info, _ := debug.ReadBuildInfo()
+	return cmp.Or(release.ToolVersion(), versionOf(info).Version)
+}
+
+// actor returns the person behind a CI job or sudo, if there is one.
+func actor() string {
+	return firstVariable("GITHUB_TRIGGERING_ACTOR", "GITHUB_ACTOR", "GITLAB_USER_LOGIN", "SUDO_USER")
+}
+
+func ciJob() string {
+	if run := os.Getenv("GITHUB_RUN_ID"); run != "" {
+		return os.Getenv("GITHUB_SERVER_URL") + "/" + os.Getenv("GITHUB_REPOSITORY") + "/actions/runs/" + run
+	}
+	return firstVariable("CI_JOB_URL", "BUILDKITE_BUILD_URL", "CIRCLE_BUILD_URL", "BUILD_URL")
+}
+
+func firstVariable(names ...string) string {
+	for _, name := range names {
+		if value := os.Getenv(name); value != "" {
+			return value
+		}
+	}
+	return ""
+}

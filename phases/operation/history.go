@@ -1,0 +1,65 @@
+package operation
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/phases/state"
+	"clusterctl/pki"
+	"clusterctl/provision"
+)
+
+// newRunID returns an ID that sorts by time.
+func newRunID() string { return time.Now().UTC().Format("20060102T150405.000Z") }
+
+// openJournal returns the journal for one run.
+func (o *Operation) openJournal() (*state.Journal, error) {
+	journal, err := o.State.Journal()
+	if err == nil && o.Origin != nil {
+		journal.Origin = o.Origin()
+	}
+	return journal, err
+}
+
+// recordAction adds a command that changed no host to the journal.
+func (o *Operation) recordAction(issued *state.Credential) error {
+	journal, err := o.openJournal()
+	if err != nil {
+		return err
+	}
+	id := newRunID() + "-" + strings.ToLower(rand.Text()[:4]) // No lock keeps two of these apart.
+	return errors.Join(journal.Record(state.Entry{Time: time.Now(), Run: id, Command: o.Command, Credential: issued}), journal.Close())
+}
+
+// recordProvider adds the provider's changes with the selected verbs to the journal.
+func (r *lockedRun) recordProvider(changes []provision.Change, selected func(provision.Verb) bool) {
+	for _, c := range changes {
+		if c.Verb != provision.Keep && selected(c.Verb) {
+			r.record("hosts", "", string(c.Verb)+" "+c.Kind+" "+c.Name, state.Done)
+		}
+	}
+}
+
+// IssueKubeconfig is Kubeconfig for a credential that leaves clusterctl. It records the certificate in the history.
+// A state that is read-only does not block emergency access.
+func (o *Operation) IssueKubeconfig(ctx context.Context, user pki.Request, life time.Duration) ([]byte, error) {
+	text, leaf, err := o.kubeconfig(ctx, user, life)
+	if err != nil {
+		return nil, err
+	}
+	issued := &state.Credential{User: leaf.User(), Groups: user.Organization, Serial: leaf.Serial(), Expires: leaf.NotAfter().UTC()}
+	if user.Name == "" {
+		issued.Groups = []string{pki.AdminsGroup}
+	}
+	if slices.Contains(issued.Groups, pki.MastersGroup) {
+		o.warn("kubeconfig", "this kubeconfig bypasses RBAC until %s, because it has the group %s; only a new cluster CA can revoke it", issued.Expires.Format(time.RFC3339), pki.MastersGroup)
+	}
+	if err := o.recordAction(issued); err != nil {
+		o.warn("kubeconfig", "the kubeconfig was not recorded in the history: %v", err)
+	}
+	return text, nil
+}
