@@ -24,17 +24,18 @@ type candidates func(c *spec.Cluster) []string
 
 // completions has the values of flags, and of the placeholders in usage lines, by command.
 var completions = map[string]map[string]candidates{
-	"up":           {"--phase": phaseCandidates, "--allow-remove": removedHosts},
-	"upgrade":      {"--workers": poolCandidates, "--pause-after": either(hostCandidates, phaseCandidates), "--stuck-budget": stuckActions},
-	"upgrade plan": {"--workers": poolCandidates, "--stuck-budget": stuckActions},
-	"replace":      {"HOST": hostCandidates},
-	"reboot":       {"[HOST...]": hostCandidates},
-	"ssh":          {"HOST": hostCandidates},
-	"down":         {"--forget": either(hostCandidates, removedHosts)},
-	"history":      {"[RUN]": runCandidates},
-	"certs rotate": {"--only": either(hostCandidates, certificateCandidates), "--ca": fixed(append(slices.Sorted(maps.Keys(authorities)), "all")...)},
-	"certs revoke": {"--leaked": fixed(slices.Sorted(maps.Keys(leaks))...)},
-	"etcd restore": {"--from": backupCandidates},
+	"up":             {"--phase": phaseCandidates, "--allow-remove": removedHosts},
+	"upgrade":        {"--workers": poolCandidates, "--pause-after": either(hostCandidates, phaseCandidates), "--stuck-budget": stuckActions},
+	"upgrade plan":   {"--workers": poolCandidates, "--stuck-budget": stuckActions},
+	"replace":        {"HOST": hostCandidates},
+	"reboot":         {"[HOST...]": hostCandidates},
+	"ssh":            {"HOST": hostCandidates},
+	"down":           {"--forget": either(hostCandidates, removedHosts)},
+	"support-bundle": {"--hosts": hostCandidates},
+	"history":        {"[RUN]": runCandidates},
+	"certs rotate":   {"--only": either(hostCandidates, certificateCandidates), "--ca": fixed(append(slices.Sorted(maps.Keys(authorities)), "all")...)},
+	"certs revoke":   {"--leaked": fixed(slices.Sorted(maps.Keys(leaks))...)},
+	"etcd restore":   {"--from": backupCandidates},
 }
 
 var stuckActions = fixed(string(drain.Stop), string(drain.Skip), string(drain.Delete))

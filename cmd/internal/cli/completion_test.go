@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,9 +15,12 @@ import (
 func TestCompletionOffersValuesFromTheSpecAndLocalFiles(t *testing.T) {
 	c := newOfflineCluster(t)
 	t.Chdir(filepath.Dir(c.path))
+	bucket := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("completion requested %s", r.URL) }))
+	t.Cleanup(bucket.Close)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	c.edit(`workers: [{name: web, hosts: [{name: web-1, address: web-1.invalid}]}, {name: db, hosts: [{name: db-1, address: db-1.invalid}]}]
-  state: {unencrypted: true, s3: {bucket: states, endpoint: "http://127.0.0.1:1"}}
-  etcd: {backupBucket: {bucket: backups, endpoint: "http://127.0.0.1:1"}}`)
+  state: {unencrypted: true, s3: {bucket: states, endpoint: "` + bucket.URL + `"}}
+  etcd: {backupBucket: {bucket: backups, endpoint: "` + bucket.URL + `"}}`)
 	snapshot, err := c.state().BackupPath("etcd-1.db")
 	noError(t, err, os.WriteFile(snapshot, nil, 0o600), c.state().SaveInventory(inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-0"}, {Name: "cp-1"}}}),
 		os.WriteFile("local.yaml", []byte("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: lab}\nspec: {kubernetes: {version: v1.37.3}, provider: {local: {}}, controlPlane: {replicas: 1}, workers: [{name: a, replicas: 2}]}\n"), 0o600))

@@ -32,11 +32,7 @@ func newHistoryCommand(o *clusterOptions) *cobra.Command {
 				if len(args) == 2 {
 					return s.showRun(args[1])
 				}
-				history, err := s.history(limit)
-				if err != nil {
-					return err
-				}
-				return s.results().History(history)
+				return s.showHistory(limit)
 			})
 		},
 	}
@@ -45,16 +41,19 @@ func newHistoryCommand(o *clusterOptions) *cobra.Command {
 	return cmd
 }
 
-func (s *session) history(limit int) (view.History, error) {
+func (s *session) showHistory(limit int) error {
 	runs, err := s.State.History(limit)
-	if err == nil && len(runs) == 0 && !s.State.Exists() {
-		err = s.NoState()
+	if err != nil {
+		return err
+	}
+	if len(runs) == 0 && !s.State.Exists() {
+		return s.NoState()
 	}
 	out := view.History{Cluster: s.Spec.Metadata.Name}
 	for _, run := range runs {
 		out.Runs = append(out.Runs, shownRun(run))
 	}
-	return out, err
+	return s.results().History(out)
 }
 
 func (s *session) showRun(id string) error {

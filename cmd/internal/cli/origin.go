@@ -1,42 +1,31 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 
 	"clusterctl/components/release"
 	"clusterctl/phases/state"
+	"clusterctl/provision/spec"
 )
 
 // originOf describes this process and its spec file for the history. It omits what it cannot find out.
-func originOf(ctx context.Context, specFile string) state.Origin {
+func originOf(ctx context.Context, c *spec.Cluster) state.Origin {
 	who := holder()
-	origin := state.Origin{User: who.User, Machine: who.Machine, Actor: actor(), CIJob: ciJob(), Version: toolVersion()}
-	if text, err := os.ReadFile(specFile); err == nil {
-		origin.SpecSHA256 = fmt.Sprintf("%x", sha256.Sum256(text))
-	}
+	origin := state.Origin{User: who.User, Machine: who.Machine, Actor: actor(), CIJob: ciJob(), Version: currentVersion(release.Supported).Version, SpecSHA256: c.Hash}
 	git := func(args ...string) (string, error) {
-		out, err := exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", filepath.Dir(specFile)}, args...)...).Output()
+		out, err := exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", filepath.Dir(c.File)}, args...)...).Output()
 		return strings.TrimSpace(string(out)), err
 	}
 	if commit, err := git("rev-parse", "--verify", "HEAD"); err == nil {
-		_, untracked := git("ls-files", "--error-unmatch", "--", ":(literal)"+filepath.Base(specFile))
+		_, untracked := git("ls-files", "--error-unmatch", "--", ":(literal)"+filepath.Base(c.File))
 		_, edited := git("diff", "--quiet", "--no-ext-diff", "HEAD", "--", ".", ":(exclude).clusterctl")
 		origin.Commit, origin.Modified = commit, untracked != nil || edited != nil
 	}
 	return origin
-}
-
-func toolVersion() string {
-	info, _ := debug.ReadBuildInfo()
-	return cmp.Or(release.ToolVersion(), versionOf(info).Version)
 }
 
 // actor returns the person behind a CI job or sudo, if there is one.

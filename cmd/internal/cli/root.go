@@ -106,7 +106,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 			o.ctx = cmd.Context()
 		}
 	}
-	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newHistoryCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
+	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newHistoryCommand(o()), newSupportBundleCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
 	group("Specs and bundles:", newSpecCommand(s), newBundleCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }
@@ -323,15 +323,20 @@ func newVersionCommand(s Streams, supported func() []string) *cobra.Command {
 		Short: "Show the clusterctl version and supported Kubernetes versions",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			info, _ := debug.ReadBuildInfo() // nil in a binary built without module support
-			v := versionOf(info)
-			v.Version, v.Format = cmp.Or(release.ToolVersion(), v.Version), release.CurrentFormat
-			v.Kubernetes, v.Untested = supported(), slices.DeleteFunc(supported(), release.Tested)
-			return view.NewOutput(s.Out, format).Version(v)
+			return view.NewOutput(s.Out, format).Version(currentVersion(supported))
 		},
 	}
 	addOutputFlag(cmd, &format)
 	return cmd
+}
+
+// currentVersion describes this binary.
+func currentVersion(supported func() []string) view.Version {
+	info, _ := debug.ReadBuildInfo() // nil in a binary built without module support
+	v := versionOf(info)
+	v.Version, v.Format = cmp.Or(release.ToolVersion(), v.Version), release.CurrentFormat
+	v.Kubernetes, v.Untested = supported(), slices.DeleteFunc(supported(), release.Tested)
+	return v
 }
 
 // versionOf reads what the Go toolchain stamped into the binary: the module version (from the

@@ -3,7 +3,6 @@ package cli
 import (
 	"crypto/rand"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,10 +10,12 @@ import (
 	"time"
 
 	"filippo.io/age"
+	"golang.org/x/crypto/ssh"
 
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/state"
+	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshkey"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/static"
@@ -29,10 +30,18 @@ func noError(t *testing.T, errs ...error) {
 	}
 }
 
-// offlineCluster has the state that "up" stores. Its hosts refuse connections.
+// offlineCluster has the state that "up" stores. Its host rejects the login.
 type offlineCluster struct {
 	t          *testing.T
 	path, text string
+}
+
+// rejectingHost returns the loopback port of an SSH server that accepts no key of the tests.
+func rejectingHost(t *testing.T) int {
+	t.Helper()
+	key, err := hosttest.NewKey()
+	noError(t, err)
+	return hosttest.NewServer(t, hosttest.ServerOptions{Authorized: []ssh.PublicKey{key.PublicKey()}}).Addr().Port
 }
 
 func newOfflineCluster(t *testing.T) *offlineCluster {
@@ -40,19 +49,16 @@ func newOfflineCluster(t *testing.T) *offlineCluster {
 	dir := t.TempDir()
 	t.Setenv("CLUSTERCTL_CACHE", filepath.Join(dir, "cache"))
 	t.Setenv("SSH_AUTH_SOCK", "")
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	_, err := sshkey.Make(filepath.Join(dir, "key"), "test")
 	noError(t, err)
-	port := listener.Addr().(*net.TCPAddr).Port
-	_, err = sshkey.Make(filepath.Join(dir, "key"), "test")
-	noError(t, err, listener.Close())
 	c := &offlineCluster{t: t, path: filepath.Join(dir, "dev.yaml"), text: fmt.Sprintf(`apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: dev}
 spec:
   kubernetes: {version: v1.37.3}
   provider: {ssh: {insecureHostKey: true, user: root, keyPath: %s/key}}
-  controlPlane: {hosts: [{name: cp-1, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.1}]}
-`, dir, port)}
+  controlPlane: {endpoint: api.invalid, hosts: [{name: cp-1, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.1}]}
+`, dir, rejectingHost(t))}
 	c.edit("")
 	loaded, err := spec.Load(c.path)
 	noError(t, err)
