@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -22,8 +23,9 @@ import (
 // The test binary plays the program in the pipelines' scripts: what reaches no host is done really,
 // the rest is written down and ends with the code that the test wants.
 const (
-	playCalls = "CLUSTERCTL_TEST_CALLS"
-	playCode  = "CLUSTERCTL_TEST_CODE"
+	playCalls    = "CLUSTERCTL_TEST_CALLS"
+	playCode     = "CLUSTERCTL_TEST_CODE"
+	playInBucket = "CLUSTERCTL_TEST_BUCKET" // the state is not in Git
 )
 
 func TestMain(m *testing.M) {
@@ -60,7 +62,12 @@ func play(calls string, args []string) int {
 		_, _ = os.Stderr.WriteString(err.Error() + "\n")
 		return 98
 	}
-	if args[0] == "up" {
+	key, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".ssh/id_ed25519"))
+	hosts, _ := os.ReadFile(filepath.Join(os.Getenv("HOME"), ".ssh/known_hosts"))
+	if string(key)+string(hosts) != "ssh-key\nhost-keys\n" {
+		return exitUnreachable
+	}
+	if (args[0] == "up" || args[0] == "certs") && os.Getenv(playInBucket) == "" {
 		if err := begin("clusters/dev.yaml"); err != nil {
 			_, _ = os.Stderr.WriteString(err.Error() + "\n")
 			return 97
@@ -94,28 +101,14 @@ func begin(spec string) error {
 	return d.SaveIdentity(state.Identity{Name: "dev", ClusterUID: run})
 }
 
-// pipelines gives the two YAML blocks of the page that are pipelines.
+const gitopsExample = "../../../examples/gitops/"
+
+// pipelines returns the two example pipelines.
 func pipelines(t *testing.T) (github, gitlab map[string]any) {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/guides/gitops.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, part := range strings.Split(string(text), "```yaml\n")[1:] {
-		block, _, _ := strings.Cut(part, "```")
-		var v map[string]any
-		if err := yaml.Unmarshal([]byte(block), &v); err != nil {
-			t.Fatalf("%v in\n%s", err, block)
-		}
-		switch {
-		case v["jobs"] != nil:
-			github = v
-		case v["stages"] != nil:
-			gitlab = v
-		}
-	}
-	if github == nil || gitlab == nil {
-		t.Fatal("the page lacks a pipeline")
+	for name, into := range map[string]*map[string]any{".github/workflows/clusters.yaml": &github, ".gitlab-ci.yml": &gitlab} {
+		text, err := os.ReadFile(gitopsExample + name)
+		noError(t, err, yaml.Unmarshal(text, into))
 	}
 	return github, gitlab
 }
@@ -134,18 +127,21 @@ func githubScripts(t *testing.T, pipeline map[string]any, job string) []string {
 
 // gitlabScript is the script of a job as GitLab joins it, and what follows it.
 func gitlabScript(pipeline map[string]any, job string) []string {
-	var out []string
-	for _, part := range []string{"script", "after_script"} {
-		var lines []string
+	out := []string{strings.Join(gitlabLines(pipeline, job, "before_script", "script"), "\n")}
+	if after := gitlabLines(pipeline, job, "after_script"); len(after) > 0 {
+		out = append(out, strings.Join(after, "\n"))
+	}
+	return out
+}
+
+func gitlabLines(pipeline map[string]any, job string, parts ...string) (lines []string) {
+	for _, part := range parts {
 		list, _ := pipeline[job].(map[string]any)[part].([]any)
 		for _, l := range list {
 			lines = append(lines, l.(string))
 		}
-		if len(lines) > 0 {
-			out = append(out, strings.Join(lines, "\n"))
-		}
 	}
-	return out
+	return lines
 }
 
 // checkout is a clone of a repository with a spec, and a PATH with the programs that scripts call.
@@ -166,17 +162,15 @@ func newCheckout(t *testing.T, code string) *checkout {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink(self, filepath.Join(bin, "clusterctl")); err != nil {
-		t.Fatal(err)
-	}
+	noError(t, os.MkdirAll(filepath.Join(root, "release/bin"), 0o755), os.Symlink(self, filepath.Join(root, "release/bin/clusterctl")))
 	for _, other := range []string{"gh", "curl"} { // what they would send is written down
-		script := "#!/bin/sh\necho " + other + " \"$@\" >>" + c.calls + "\ncase \"$*\" in *@-*) cat >>" + c.calls + " ;; esac\n"
+		script := "#!/bin/sh\ncase \"$*\" in *file://*) PATH=${PATH#*:} exec curl \"$@\" ;; esac\necho " + other + " \"$@\" >>" + c.calls + "\ncase \"$*\" in *@-*) cat >>" + c.calls + " ;; esac\n"
 		if err := os.WriteFile(filepath.Join(bin, other), []byte(script), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
 	c.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), playCalls+"="+c.calls, playCode+"="+code, "GITHUB_STEP_SUMMARY="+c.summary,
-		"PULL_REQUEST=7", "COMMENT_TOKEN=t0ken", "CI_API_V4_URL=https://gitlab.example/api/v4", "CI_PROJECT_ID=3", "MERGE_REQUEST=7",
+		"SSH_PRIVATE_KEY=ssh-key", "RETRY_SECONDS=0", "PULL_REQUEST=7", "COMMENT_TOKEN=t0ken", "CI_API_V4_URL=https://gitlab.example/api/v4", "CI_PROJECT_ID=3", "MERGE_REQUEST=7",
 		"CI_COMMIT_BRANCH=main", "CI_JOB_ID=12", "GITHUB_RUN_ID=12", "PUSH_TOKEN=t0ken", "CI_SERVER_HOST=gitlab.example", "CI_PROJECT_PATH=ops/clusters",
 		"GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=init.defaultBranch", "GIT_CONFIG_VALUE_0=main",
 		"GIT_CONFIG_KEY_1=url."+c.origin+".insteadOf", "GIT_CONFIG_VALUE_1=https://clusterctl:t0ken@gitlab.example/ops/clusters.git")
@@ -184,6 +178,9 @@ func newCheckout(t *testing.T, code string) *checkout {
 	if err := os.WriteFile(filepath.Join(c.dir, "clusters", "dev.yaml"), spec.Example("local"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	noError(t, os.CopyFS(filepath.Join(c.dir, "ci"), os.DirFS(gitopsExample+"ci")), os.WriteFile(filepath.Join(c.dir, "clusters", "known_hosts"), []byte("host-keys\n"), 0o644))
+	c.bash(t, 0, root, `tar -czf release.tar.gz -C release bin
+sed -i "s|^url=.*|url=file://$PWD/release.tar.gz|; s|^sha256=.*|sha256=$(sha256sum <release.tar.gz | cut -c-64)|" work/ci/pipeline.sh`)
 	c.bash(t, 0, c.dir, "git add . && git -c user.name=x -c user.email=x@example.com commit --quiet --message specs && git push --quiet origin HEAD:main && git checkout --quiet -B main origin/main")
 	return c
 }
@@ -263,11 +260,70 @@ func TestGitHubPipelineDoesWhatThePageSays(t *testing.T) {
 
 	for code, want := range map[string]int{"0": 0, "2": 2, "4": 4} {
 		c := newCheckout(t, code)
-		out := c.bash(t, want, c.dir, githubScripts(t, github, "drift")[0])
+		drift := githubScripts(t, github, "drift")
+		c.bash(t, want, c.dir, drift[0])
+		c.bash(t, 0, c.dir, drift[1]+`; grep "Cluster dev" "$GITHUB_STEP_SUMMARY"`)
 		c.wantCalls(t, "plan clusters/ --detailed-exitcode -o markdown")
-		if strings.Contains(out, "::error::") != (code == "2") {
-			t.Errorf("drift with code %s says %q", code, out)
+	}
+}
+
+func TestPipelinesBackUpAndRotateEverySpec(t *testing.T) {
+	github, gitlab := pipelines(t)
+	for name, scripts := range map[string][]string{
+		"GitHub": slices.Concat(githubScripts(t, github, "backup"), githubScripts(t, github, "rotate")),
+		"GitLab": slices.Concat(gitlabScript(gitlab, "backup"), gitlabScript(gitlab, "rotate")),
+	} {
+		c := newCheckout(t, "0")
+		c.bash(t, 0, c.dir, "cp clusters/dev.yaml 'clusters/pro d.yml'; echo 'replicas: 2' >clusters/values.yaml")
+		for _, s := range scripts {
+			c.bash(t, 0, c.dir, s)
 		}
+		c.wantCalls(t, "etcd backup --prune clusters/dev.yaml", "etcd backup --prune clusters/pro d.yml", "certs rotate --yes clusters/dev.yaml", "certs rotate --yes clusters/pro d.yml")
+		if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
+			t.Errorf("%s pushed\n%s", name, got)
+		}
+	}
+	triggers := github["on"].(map[string]any)["schedule"].([]any)
+	for i, job := range []string{"drift", "backup", "rotate"} {
+		want := "github.event.schedule == '" + triggers[i].(map[string]any)["cron"].(string) + "'"
+		if got := github["jobs"].(map[string]any)[job].(map[string]any)["if"]; got != want {
+			t.Errorf("%s runs if %s, want %s", job, got, want)
+		}
+	}
+}
+
+func TestPipelineRetriesALockedCluster(t *testing.T) {
+	for code, attempts := range map[int]int{exitLocked: 3, exitFailed: 1} {
+		c := newCheckout(t, strconv.Itoa(code))
+		c.bash(t, code, c.dir, "ci/pipeline.sh up")
+		c.wantCalls(t, slices.Repeat([]string{"up clusters/ --yes"}, attempts)...)
+	}
+}
+
+func TestPipelineCommitsNothingWithABucket(t *testing.T) {
+	c := newCheckout(t, "0")
+	c.bash(t, 0, c.dir, playInBucket+"=1 ci/pipeline.sh up; ci/pipeline.sh save-state")
+	if got := c.pushed(t); !strings.HasPrefix(got, "specs") {
+		t.Errorf("pushed\n%s", got)
+	}
+}
+
+func TestPipelineStopsOnABadInstallation(t *testing.T) {
+	c := newCheckout(t, "0")
+	if out := c.bash(t, 1, c.dir, "SSH_PRIVATE_KEY= ci/pipeline.sh up"); !strings.Contains(out, "SSH_PRIVATE_KEY: is not set") {
+		t.Errorf("without a key: %s", out)
+	}
+	if out := c.bash(t, 1, c.dir, "echo >>../release.tar.gz; ci/pipeline.sh up"); !strings.Contains(out, "did NOT match") {
+		t.Errorf("with a changed archive: %s", out)
+	}
+	if _, err := os.Stat(c.calls); err == nil {
+		t.Errorf("called %q", c.called(t))
+	}
+}
+
+func TestProductionExampleIsValid(t *testing.T) {
+	if code, out, errOut := run(t, "spec", "validate", gitopsExample+"clusters"); code != 0 {
+		t.Errorf("%s%s", out, errOut)
 	}
 }
 
@@ -279,6 +335,7 @@ func TestFailedPlanIsStillCommented(t *testing.T) {
 	c.bash(t, 0, c.dir, scripts[2]) // if: always()
 	c = newCheckout(t, "4").request(t)
 	c.bash(t, 4, c.dir, gitlabScript(gitlab, "plan")[0])
+	c.bash(t, 0, c.dir, gitlabScript(gitlab, "plan")[1])
 	if calls := c.called(t); len(calls) != 3 || !strings.HasPrefix(calls[1], "curl") {
 		t.Errorf("called %q", calls)
 	}
@@ -288,7 +345,7 @@ func TestGitLabPipelineDoesWhatThePageSays(t *testing.T) {
 	_, gitlab := pipelines(t)
 	c := newCheckout(t, "0").request(t)
 	c.bash(t, 0, c.dir, gitlabScript(gitlab, "check")[0])
-	c.bash(t, 0, c.dir, gitlabScript(gitlab, "plan")[0])
+	c.bash(t, 0, c.dir, strings.Join(gitlabScript(gitlab, "plan"), "\n"))
 	c.wantCalls(t, "spec validate clusters/", "plan clusters/ -o markdown",
 		"curl --silent --show-error --fail --header @- --data-urlencode body@plan.md https://gitlab.example/api/v4/projects/3/merge_requests/7/notes",
 		"PRIVATE-TOKEN: t0ken") // by standard input, not as an argument
@@ -304,7 +361,7 @@ func TestGitLabPipelineDoesWhatThePageSays(t *testing.T) {
 
 	c = newCheckout(t, "2")
 	c.bash(t, 2, c.dir, gitlabScript(gitlab, "drift")[0])
-	c.wantCalls(t, "plan clusters/ --detailed-exitcode")
+	c.wantCalls(t, "plan clusters/ --detailed-exitcode -o markdown")
 }
 
 // TestTheStateOfEveryRunArrives: jobs wait with the commit that they were begun for, and others push while one runs.
@@ -315,10 +372,8 @@ func TestTheStateOfEveryRunArrives(t *testing.T) {
 		t.Errorf("GitHub checks out %v, which is an old commit in a job that has waited", with["ref"])
 	}
 	pipelines := map[string][]string{"GitHub": append([]string{"git fetch --quiet && git checkout --quiet -B main origin/main"}, githubScripts(t, github, "up")...)}
-	for _, line := range gitlab["up"].(map[string]any)["script"].([]any) {
-		pipelines["GitLab"] = append(pipelines["GitLab"], line.(string))
-	}
-	pipelines["GitLab"] = pipelines["GitLab"][:len(pipelines["GitLab"])-1] // its exit code
+	job := gitlabLines(gitlab, "up", "before_script", "script")
+	pipelines["GitLab"] = append(job[:len(job)-2], gitlabLines(gitlab, "up", "after_script")...) // as if it were canceled
 	const identity = "clusters/.clusterctl/dev/identity.json"
 	for name, steps := range pipelines {
 		t.Run(name, func(t *testing.T) {

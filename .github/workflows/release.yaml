@@ -1,0 +1,97 @@
+# Builds, signs and publishes the packages and bundles of a version tag. See "Publish a release" in CONTRIBUTING.md.
+name: release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: read
+defaults:
+  run:
+    shell: bash
+jobs:
+  packages:
+    runs-on: ubuntu-latest
+    container: debian:12
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: make deps dist VERSION="$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: dist
+          if-no-files-found: error
+
+  bundles:
+    needs: packages
+    strategy:
+      max-parallel: 1 # Both architectures update the same tags.
+      matrix:
+        include:
+          - {arch: amd64, runner: ubuntu-24.04}
+          - {arch: arm64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    container: debian:12
+    environment: release
+    permissions:
+      contents: read
+      packages: write
+    env:
+      ARCH: ${{ matrix.arch }}
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates gcc git ipset iptables jq libc6-dev libseccomp-dev nftables pkg-config
+      - uses: actions/checkout@v4
+        with:
+          path: source
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: source/go.mod
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - name: Build the bundles with the released binary
+        run: |
+          tar -xzf "clusterctl-$GITHUB_REF_NAME-linux-$ARCH.tar.gz" -C /usr/local
+          clusterctl version -o json | jq -r '.kubernetes[]' >versions
+          while read -r version; do
+            clusterctl bundle build --kubernetes "$version" --with aws,storage,ingress,loadbalancer </dev/null
+          done <versions
+      - name: Sign and push the bundles
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+          TOKEN: ${{ github.token }}
+        run: |
+          umask 077
+          export DOCKER_CONFIG=$RUNNER_TEMP
+          jq -n '{auths: {"ghcr.io": {auth: "\(env.GITHUB_ACTOR):\(env.TOKEN)" | @base64}}}' >"$DOCKER_CONFIG/config.json"
+          printf '%s\n' "$SIGNING_KEY" >"$RUNNER_TEMP/key.pem"
+          # Each release has its own repository, so that it never changes the bundle of a running cluster.
+          while read -r version; do
+            clusterctl bundle push "oci://ghcr.io/${GITHUB_REPOSITORY,,}/bundle-${GITHUB_REF_NAME,,}" --kubernetes "$version" --key "$RUNNER_TEMP/key.pem" </dev/null
+          done <versions
+
+  publish:
+    needs: bundles
+    runs-on: ubuntu-latest
+    environment: release
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+          path: dist
+      - name: Sign the checksums
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+        run: |
+          openssl pkey -in <(printf '%s\n' "$SIGNING_KEY") -pubout -out dist/release.pub
+          openssl dgst -sha256 -sign <(printf '%s\n' "$SIGNING_KEY") -out dist/SHA256SUMS.sig dist/SHA256SUMS
+          openssl dgst -sha256 -verify dist/release.pub -signature dist/SHA256SUMS.sig dist/SHA256SUMS
+      - name: Create the release
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" dist/* --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes

@@ -1,0 +1,75 @@
+# The runners need bash, curl, git and tar.
+default:
+  tags: [clusterctl]
+
+# Anyone can open a merge request, so this job gets no protected variables.
+check:
+  tags: [check]
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+      changes: [clusters/**/*, ci/**/*]
+  script:
+    - ci/pipeline.sh check
+
+plan:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "web" && $MERGE_REQUEST
+  script:
+    - git fetch --quiet origin "merge-requests/$MERGE_REQUEST/head"
+    - test "$(git rev-parse FETCH_HEAD)" = "$COMMIT"
+    - git checkout --quiet --no-overlay FETCH_HEAD -- clusters ':(exclude)clusters/.clusterctl'
+    - ci/pipeline.sh plan
+  after_script:
+    - |
+      if [ -s plan.md ]; then
+        printf 'PRIVATE-TOKEN: %s\n' "$COMMENT_TOKEN" | curl --silent --show-error --fail --header @- \
+          --data-urlencode body@plan.md "$CI_API_V4_URL/projects/$CI_PROJECT_ID/merge_requests/$MERGE_REQUEST/notes"
+      fi
+  artifacts:
+    when: always
+    paths: [plan.md]
+
+up:
+  resource_group: clusters
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+      changes: [clusters/**/*]
+  # The branch tip has the previous run's state.
+  before_script: &tip
+    - git fetch --quiet origin "$CI_COMMIT_BRANCH"
+    - git checkout --quiet -B "$CI_COMMIT_BRANCH" FETCH_HEAD
+    - export PUSH_URL="https://clusterctl:$PUSH_TOKEN@$CI_SERVER_HOST/$CI_PROJECT_PATH.git"
+  script:
+    - code=0; ci/pipeline.sh up || code=$?
+    - ci/pipeline.sh save-state
+    - exit "$code"
+  # Saves the state of a canceled job.
+  after_script: &save
+    - PUSH_URL="https://clusterctl:$PUSH_TOKEN@$CI_SERVER_HOST/$CI_PROJECT_PATH.git" ci/pipeline.sh save-state
+
+# Create three pipeline schedules, with the variable JOB set to drift, backup and rotate.
+drift:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "drift"
+  script:
+    - ci/pipeline.sh drift
+  artifacts:
+    when: always
+    paths: [plan.md]
+
+backup:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "backup"
+  script:
+    - ci/pipeline.sh backup
+
+rotate:
+  resource_group: clusters
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "rotate"
+  before_script: *tip
+  script:
+    - code=0; ci/pipeline.sh rotate || code=$?
+    - ci/pipeline.sh save-state
+    - exit "$code"
+  after_script: *save

@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# Runs one CI job for all specs in clusters/. Start it in the root of the repository:
+#
+#   ci/pipeline.sh check|plan|up|drift|backup|rotate|save-state
+set -euo pipefail
+
+# Set these to a release archive of clusterctl and its checksum from SHA256SUMS.
+url=https://downloads.example.com/clusterctl-v1.0.0-linux-amd64.tar.gz
+sha256=0000000000000000000000000000000000000000000000000000000000000000
+
+# The binary and the credentials live in a directory that is deleted when the job ends.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+install_clusterctl() {
+  curl --silent --show-error --fail --location --retry 3 --output "$work/clusterctl.tar.gz" "$url"
+  echo "$sha256  $work/clusterctl.tar.gz" | sha256sum --check --quiet
+  tar -xzf "$work/clusterctl.tar.gz" -C "$work" bin/clusterctl
+}
+
+install_credentials() (
+  umask 077
+  mkdir "$work/.ssh" "$work/.docker"
+  printf '%s\n' "${SSH_PRIVATE_KEY:?is not set: add it as a CI secret}" >"$work/.ssh/id_ed25519"
+  if [ -f clusters/known_hosts ]; then
+    cp clusters/known_hosts "$work/.ssh/"
+  fi
+  if [ -n "${REGISTRY_CONFIG:-}" ]; then
+    printf '%s\n' "$REGISTRY_CONFIG" >"$work/.docker/config.json"
+  fi
+)
+
+clusterctl() {
+  env -u SSH_PRIVATE_KEY -u REGISTRY_CONFIG HOME="$work" "$work/bin/clusterctl" "$@"
+}
+
+# Exit code 5 means that another run holds the lock or has changed the state.
+retry() {
+  local code attempt
+  for attempt in 1 2 3; do
+    code=0
+    clusterctl "$@" || code=$?
+    if [ "$code" -ne 5 ] || [ "$attempt" -eq 3 ]; then
+      return "$code"
+    fi
+    sleep "${RETRY_SECONDS:-60}"
+    save_state && git pull --quiet --rebase origin "$(git branch --show-current)" || return
+  done
+}
+
+# Runs a command once for each spec. A failure does not stop the others.
+for_each_spec() {
+  local spec code=0 specs
+  mapfile -t specs < <(grep --files-with-matches --no-messages '^apiVersion: .\?clusterctl/' clusters/*.yaml clusters/*.yml)
+  for spec in "${specs[@]:?clusters/ has no spec}"; do
+    "$@" "$spec" || code=$?
+  done
+  return "$code"
+}
+
+# Commits and pushes a state that is kept in Git. A state in a bucket leaves nothing to commit.
+save_state() {
+  local branch remote=${PUSH_URL:-origin}
+  export GIT_{AUTHOR,COMMITTER}_NAME=clusterctl GIT_{AUTHOR,COMMITTER}_EMAIL=clusterctl@example.com
+  branch=$(git branch --show-current)
+  git add --all clusters || return
+  if git diff --cached --quiet; then
+    return
+  fi
+  git commit --quiet --message "State of the clusters [skip ci]" || return
+  if ! { git pull --quiet --rebase origin "$branch" && git push --quiet "$remote" "HEAD:$branch"; }; then
+    local rescue=state-${GITHUB_RUN_ID:-$CI_JOB_ID}
+    git rebase --abort 2>/dev/null || true
+    git push --quiet "$remote" "$branch:refs/heads/$rescue"
+    echo "cannot push the state to $branch: merge the branch $rescue" >&2
+    return 1
+  fi
+}
+
+job=${1:-}
+case $job in
+check) install_clusterctl ;;
+plan | up | drift | backup | rotate)
+  install_clusterctl
+  install_credentials
+  ;;
+save-state) ;;
+*)
+  echo "usage: $0 check|plan|up|drift|backup|rotate|save-state" >&2
+  exit 3
+  ;;
+esac
+
+case $job in
+check) clusterctl spec validate clusters/ ;;
+plan) clusterctl plan clusters/ -o markdown >plan.md ;;
+up) retry up clusters/ --yes ;;
+drift) clusterctl plan clusters/ --detailed-exitcode -o markdown >plan.md ;;
+backup) for_each_spec clusterctl etcd backup --prune ;;
+rotate) for_each_spec retry certs rotate --yes ;;
+save-state) save_state ;;
+esac
