@@ -24,6 +24,7 @@ type Bundle struct {
 	Manifest
 	store  store
 	digest string
+	remote bool
 }
 
 // NotBuiltError says that the store has no such bundle; its text says how to
@@ -53,6 +54,14 @@ func Open(dir, kubernetes, goos, goarch string) (*Bundle, error) {
 
 // Describe returns a bundle that is known only from its manifest. Check reports each artifact that the store lacks.
 func Describe(dir string, m Manifest) *Bundle { return &Bundle{Manifest: m, store: store(dir)} }
+
+// DescribeRemote returns a bundle whose artifacts are in a registry and were not downloaded. It is only good for planning.
+func DescribeRemote(dir string, m Manifest) *Bundle {
+	return &Bundle{Manifest: m, store: store(dir), remote: true}
+}
+
+// Remote reports whether the bundle came from DescribeRemote.
+func (b *Bundle) Remote() bool { return b.remote }
 
 func read(s store, name string) (*Bundle, error) {
 	path := filepath.Join(s.bundle(name), manifestFile)

@@ -39,7 +39,7 @@ func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.F
 	var out []finding.Finding
 	for _, b := range bundles {
 		for _, a := range b.Artifacts() {
-			if !sent[a.SHA256] {
+			if !sent[a.SHA256] || b.Remote() {
 				continue
 			}
 			if err := b.Check(a); err != nil {
@@ -147,6 +147,9 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 	if err != nil {
 		return nil, err
 	}
+	if b.Remote() {
+		return argumentsUnchecked(in), nil
+	}
 	paths := map[string]string{}
 	for _, a := range b.Artifacts() {
 		paths[a.Name] = b.Path(a)
@@ -156,4 +159,11 @@ func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
 		return nil, err
 	}
 	return nil, arguments.Check(ctx, vectors)
+}
+
+// argumentsUnchecked is the finding of a plan that did not download the binaries.
+func argumentsUnchecked(in Input) []finding.Finding {
+	return []finding.Finding{{Check: "arguments", Severity: finding.SeverityWarning,
+		Message: `the spec's component arguments were not checked, because the bundle was not downloaded; "up" checks them before it changes a host`,
+		Remedy:  remedy.Textf("to download the bundle and check them now: clusterctl upgrade plan %s", in.Cluster.Spec.Path)}}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/bundle"
 	"clusterctl/phases/arguments"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -39,6 +40,9 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 		return nil, err
 	}
 	vectors = slices.DeleteFunc(vectors, func(v arguments.Vector) bool { return len(v.Own) == 0 || !started[v.Component] && !restores })
+	if len(vectors) > 0 && slices.ContainsFunc(in.Bundles, (*bundle.Bundle).Remote) {
+		return argumentsUnchecked(in), nil
+	}
 	for i, v := range vectors { // The other arguments hold addresses, which new cloud hosts do not have yet.
 		emulation := slices.DeleteFunc(slices.Clone(v.Args), func(a string) bool { return !strings.HasPrefix(a, "--emulated-version=") })
 		vectors[i].Args = append(emulation, v.Own...)

@@ -9,6 +9,8 @@ import (
 	"os"
 
 	"github.com/opencontainers/go-digest"
+	"oras.land/oras-go/v2"
+	"oras.land/oras-go/v2/errdef"
 
 	"clusterctl/components"
 	"clusterctl/components/bundle"
@@ -17,6 +19,7 @@ import (
 	"clusterctl/phases/fetch"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -31,7 +34,7 @@ func (o *clusterOptions) localBundle(kubernetes, arch string) (*bundle.Bundle, e
 
 // bundlesOf opens the bundle of a version of Kubernetes and an architecture. One that this machine lacks, or has in part, is
 // fetched from where the spec says.
-func (o *clusterOptions) bundlesOf(c *spec.Cluster) func(kubernetes, arch string) (*bundle.Bundle, error) {
+func (o *clusterOptions) bundlesOf(c *spec.Cluster, get getBundle) func(kubernetes, arch string) (*bundle.Bundle, error) {
 	return func(kubernetes, arch string) (*bundle.Bundle, error) {
 		if err := checkRelease(c); err != nil {
 			return nil, err
@@ -48,11 +51,25 @@ func (o *clusterOptions) bundlesOf(c *spec.Cluster) func(kubernetes, arch string
 		if len(lacks) == 0 && (c.Spec.Bundle.Digest == "" || b.Origin() == c.Spec.Bundle.Digest) {
 			return b, nil
 		}
-		fetched, why := o.fetchBundle(c, kubernetes, arch)
+		fetched, why := o.fetchBundle(c, kubernetes, arch, get)
 		if why != nil {
 			return nil, &fetchError{cause: why, missing: err}
 		}
 		return fetched, nil
+	}
+}
+
+// getBundle is transport.Fetch or transport.Describe.
+type getBundle func(context.Context, oras.ReadOnlyGraphTarget, string, transport.Wanted, transport.Trust, string) (*bundle.Bundle, error)
+
+// download is transport.Fetch with a notice.
+func (o *clusterOptions) download(registry *spec.BundleSource) getBundle {
+	return func(ctx context.Context, from oras.ReadOnlyGraphTarget, reference string, want transport.Wanted, trust transport.Trust, dir string) (*bundle.Bundle, error) {
+		if _, err := transport.Describe(ctx, from, reference, want, trust, dir); err != nil { // Announce only a bundle that exists.
+			return nil, err
+		}
+		o.notice("", fmt.Sprintf("fetching the Kubernetes %s bundle for %s from %s", want.Kubernetes, want.Arch, registry.Registry))
+		return transport.Fetch(ctx, from, reference, want, trust, dir)
 	}
 }
 
@@ -63,10 +80,10 @@ func (e *fetchError) Error() string      { return e.cause.Error() }
 func (e *fetchError) Unwrap() error      { return e.cause }
 func (e *fetchError) As(target any) bool { return errors.As(e.missing, target) }
 
-// allowRecordedBundle lets a command that installs nothing compare hosts with the digests in the state if this machine
-// lacks the bundle.
+// allowRecordedBundle lets a command that installs nothing compare hosts with the digests in the registry's manifest,
+// or else in the state, if this machine lacks the bundle.
 func (s *session) allowRecordedBundle() {
-	open := s.Bundle
+	open := s.bundlesOf(s.Spec, transport.Describe)
 	s.Bundle = func(kubernetes, arch string) (*bundle.Bundle, error) {
 		b, err := open(kubernetes, arch)
 		missing, ok := errors.AsType[*bundle.NotBuiltError](err)
@@ -83,7 +100,7 @@ func (s *session) allowRecordedBundle() {
 	}
 }
 
-func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string) (*bundle.Bundle, error) {
+func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string, get getBundle) (*bundle.Bundle, error) {
 	from := c.Spec.Bundle
 	dir, err := bundleDir(o.bundleDir)
 	if err != nil {
@@ -103,9 +120,11 @@ func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string) (
 			return nil, &UsageError{fmt.Errorf("%s: spec.bundle.keyPath: %w", c.Path, err)}
 		}
 	}
-	o.notice("", fmt.Sprintf("fetching the Kubernetes %s bundle for %s from %s", kubernetes, arch, from.Registry))
 	// A tag moves when a bundle for another architecture joins it; a digest does not.
-	b, err := transport.Fetch(o.ctx, at, cmp.Or(from.Digest, at.Reference), transport.Wanted{Kubernetes: kubernetes, Arch: arch}, trust, dir)
+	b, err := get(o.ctx, at, cmp.Or(from.Digest, at.Reference), transport.Wanted{Kubernetes: kubernetes, Arch: arch}, trust, dir)
+	if errors.Is(err, errdef.ErrNotFound) {
+		err = remedy.With(err, "build it: clusterctl bundle build --kubernetes %[1]s; then sign and publish it: clusterctl bundle push %[2]s --kubernetes %[1]s --key KEY", kubernetes, from.Registry)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot fetch the Kubernetes %s bundle from %s: %w", kubernetes, from.Registry, err)
 	}

@@ -197,27 +197,52 @@ type Wanted struct {
 
 // Fetch stores a bundle in a directory, from a registry or an OCI layout.
 func Fetch(ctx context.Context, from oras.ReadOnlyGraphTarget, reference string, want Wanted, trust Trust, dir string) (*bundle.Bundle, error) {
-	root, err := from.Resolve(ctx, reference)
+	root, manifest, err := trusted(ctx, from, reference, want.Arch, trust)
 	if err != nil {
 		return nil, err
-	}
-	if trust.Digest != "" && root.Digest != trust.Digest {
-		return nil, fmt.Errorf("bundle digest mismatch: got %s, expected %s", root.Digest, trust.Digest)
-	}
-	manifest, err := platform(ctx, from, root, want.Arch)
-	if err != nil {
-		return nil, err
-	}
-	if trust.Key != nil {
-		if err := checkSignatures(ctx, from, manifest, trust.Key); err != nil {
-			return nil, err
-		}
 	}
 	b, err := receive(ctx, from, manifest, want, dir)
 	if err == nil {
 		err = b.ComesFrom(root.Digest.String())
 	}
 	return b, err
+}
+
+// Describe verifies a bundle like Fetch, but downloads only its manifest and stores nothing.
+func Describe(ctx context.Context, from oras.ReadOnlyGraphTarget, reference string, want Wanted, trust Trust, dir string) (*bundle.Bundle, error) {
+	_, manifest, err := trusted(ctx, from, reference, want.Arch, trust)
+	if err != nil {
+		return nil, err
+	}
+	_, is, _, err := read(ctx, from, manifest)
+	if err != nil {
+		return nil, err
+	}
+	if err := want.check(is); err != nil {
+		return nil, err
+	}
+	return bundle.DescribeRemote(dir, is), nil
+}
+
+// trusted resolves a reference to the manifest for an architecture, and verifies its digest or signature.
+func trusted(ctx context.Context, from oras.ReadOnlyGraphTarget, reference, arch string, trust Trust) (root, manifest ocispec.Descriptor, err error) {
+	if root, err = from.Resolve(ctx, reference); err != nil {
+		return root, manifest, err
+	}
+	if trust.Digest != "" && root.Digest != trust.Digest {
+		return root, manifest, fmt.Errorf("bundle digest mismatch: got %s, expected %s", root.Digest, trust.Digest)
+	}
+	if manifest, err = platform(ctx, from, root, arch); err == nil && trust.Key != nil {
+		err = checkSignatures(ctx, from, manifest, trust.Key)
+	}
+	return root, manifest, err
+}
+
+func (want Wanted) check(is bundle.Manifest) error {
+	if is.Arch != want.Arch || want.Kubernetes != "" && is.Kubernetes != want.Kubernetes {
+		return fmt.Errorf("the bundle has Kubernetes %s for %s, expected %s for %s", is.Kubernetes, is.Arch, cmp.Or(want.Kubernetes, is.Kubernetes), want.Arch)
+	}
+	return nil
 }
 
 // platform chooses the bundle for an architecture.
@@ -306,8 +331,8 @@ func receive(ctx context.Context, from oras.ReadOnlyTarget, manifest ocispec.Des
 			}
 		}
 	}
-	if is.Arch != want.Arch || want.Kubernetes != "" && is.Kubernetes != want.Kubernetes {
-		return nil, fmt.Errorf("the bundle has Kubernetes %s for %s, expected %s for %s", is.Kubernetes, is.Arch, cmp.Or(want.Kubernetes, is.Kubernetes), want.Arch)
+	if err := want.check(is); err != nil {
+		return nil, err
 	}
 	return bundle.Receive(ctx, dir, config, sbom, func(a bundle.Artifact) (io.ReadCloser, error) {
 		l, ok := layers[a.Name]
