@@ -45,6 +45,8 @@ func TestDropIns(t *testing.T) {
 		{"another command, running", runs(merged(own, "", "ExecStart", "/bin/x", "kubelet.service")), w1Error("drop-ins", "/bin/x")},
 		{"an environment", merged("/etc/systemd/system/containerd.service.d/proxy.conf", "", "Environment", "HTTPS_PROXY=http://192.0.2.99:3128", "containerd.service"), nil},
 		{"a limit", merged(own, "", "LimitNOFILE", "1000000", "kubelet.service"), nil},
+		{"a memory limit", merged(own, "", "MemoryMax", "200M", "kubelet.service"), w1Warning("drop-ins", own+" limits the resources of kubelet.service: MemoryMax=200M")},
+		{"no memory limit", merged(own, "", "MemoryMax", "infinity", "kubelet.service"), nil},
 		{"a restriction that is off", merged("/run/systemd/system/service.d/zzz-lxc-service.conf", "", "PrivateNetwork", "no", "kubelet.service"), nil},
 		{"a proxy for all services", merged(all, "", "Environment", `"https_proxy=http://u:secret@192.0.2.99:3128"`, "containerd.service", "kubelet.service"),
 			w1Error("proxy", all, "/etc/systemd/system/kubelet.service.d/a.conf")},

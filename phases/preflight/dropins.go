@@ -15,7 +15,7 @@ import (
 var replacing = []string{"ExecStart", "Type", "User", "Group", "DynamicUser", "RootDirectory", "RootImage"}
 
 // hindering are those that can keep a unit from its start or hide from it what the cluster needs, beside all that
-// begin with Condition or Assert. Limits, priorities and environments are nobody's trouble.
+// begin with Condition or Assert. Priorities and environments are nobody's trouble.
 var hindering = []string{
 	"BindsTo", "Conflicts", "PartOf", "Requires", "Requisite", "ExecCondition",
 	"CapabilityBoundingSet", "DevicePolicy", "InaccessiblePaths", "IPAddressDeny", "MountFlags", "NoNewPrivileges",
@@ -23,6 +23,9 @@ var hindering = []string{
 	"ProtectHome", "ProtectKernelModules", "ProtectKernelTunables", "ProtectSystem", "ReadOnlyPaths",
 	"RestrictAddressFamilies", "RestrictNamespaces", "SystemCallFilter",
 }
+
+// limiting are the settings that throttle or kill a unit under load.
+var limiting = []string{"CPUQuota", "MemoryHigh", "MemoryLimit", "MemoryMax", "TasksMax"}
 
 // dropIns: files that systemd merges into the cluster's units come with packages of kubeadm, with images and from
 // administrators. A unit that runs with what may hinder it shows that it can.
@@ -34,6 +37,9 @@ func dropIns(m machine) []Finding {
 			file += " (of the package " + d.Package + ")"
 		}
 		replaced, hindered := effects(d)
+		if limits := limitsOf(d); len(limits) > 0 {
+			out = append(out, warning(withoutDropIn(d), "%s limits the resources of %s: %s", file, units, strings.Join(limits, ", "))...)
+		}
 		switch {
 		case len(replaced) > 0:
 			out = append(out, failure(withoutDropIn(d),
@@ -65,6 +71,16 @@ func effects(d observe.DropIn) (replaced, hindered []string) {
 		}
 	}
 	return replaced, hindered
+}
+
+// limitsOf returns the settings that cap a unit's resources.
+func limitsOf(d observe.DropIn) (limits []string) {
+	for _, s := range d.Settings {
+		if slices.Contains(limiting, s.Name) && s.Value != "" && s.Value != "infinity" {
+			limits = append(limits, fmt.Sprintf("%s=%s in line %d", s.Name, firstWord(s.Value), s.Line))
+		}
+	}
+	return limits
 }
 
 // running reports whether all of these units run our programs.
