@@ -91,7 +91,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			}
 			return o.on(args[0], func(s *session) error {
 				s.Request = operation.Request{Command: "certs rotate"}
-				return s.told(s.Rotate(cmd.Context(), r))
+				return s.rotate(r, func() (*operation.Result, error) { return s.Rotate(cmd.Context(), r) })
 			})
 		},
 	}
@@ -143,7 +143,7 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 			}
 			return o.on(args[0], func(s *session) error {
 				s.Request = operation.Request{Command: "certs revoke"}
-				return s.told(s.Revoke(cmd.Context(), materials))
+				return s.rotate(rotation.Request{Materials: materials}, func() (*operation.Result, error) { return s.Revoke(cmd.Context(), materials) })
 			})
 		},
 	}
@@ -166,7 +166,7 @@ func newCertsRecoverCommand(o *clusterOptions) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
 				s.Request = operation.Request{Command: "certs recover"}
-				return s.told(s.Rotate(cmd.Context(), rotation.Request{}))
+				return s.rotate(rotation.Request{}, func() (*operation.Result, error) { return s.Rotate(cmd.Context(), rotation.Request{}) })
 			})
 		},
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"errors"
 	"os"
 
 	"clusterctl/cmd/internal/view"
@@ -13,8 +12,17 @@ func withSpecPath(err error, path string) error {
 	if info, statErr := os.Stat(path); statErr != nil || info.IsDir() {
 		return err
 	}
-	return errors.New(remedy.FillSpec(err.Error(), path))
+	return &filledError{err, path}
 }
+
+// filledError keeps the exit code of the error that it wraps.
+type filledError struct {
+	error
+	spec string
+}
+
+func (e *filledError) Error() string { return remedy.FillSpec(e.error.Error(), e.spec) }
+func (e *filledError) Unwrap() error { return e.error }
 
 // results returns the output for the command's results. Its suggested commands name the session's spec file.
 func (s *session) results() view.Output {

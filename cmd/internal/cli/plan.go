@@ -3,10 +3,11 @@ package cli
 import (
 	"context"
 	"errors"
-
-	"clusterctl/cmd/internal/view"
+	"slices"
 
 	"github.com/spf13/cobra"
+
+	"clusterctl/cmd/internal/view"
 )
 
 func newPlanCommand(o *clusterOptions) *cobra.Command {
@@ -40,17 +41,30 @@ func (s *session) plan(ctx context.Context, full, detailed bool) error {
 	out := view.NewOutput(s.streams.Out, s.format)
 	s.allowRecordedBundle()
 	v, err := s.Look(ctx)
-	if err != nil && s.format == view.Markdown { // a comment has no other place for it
-		err = errors.Join(err, out.Clusters(view.ClusterTable{}, []view.ClusterResult{{Cluster: s.Spec.Metadata.Name, Error: err.Error()}}))
-	}
 	if err != nil {
-		return err
+		return s.notPlanned(s.Spec.Metadata.Name, withSpecPath(err, s.Spec.Path))
 	}
-	if err := errors.Join(out.Plan(shownPlan(v.Plan()), full), s.ShowFindings(v.Findings), v.Verdict(), v.Unsure()); err != nil {
-		return err
+	planned := v.Plan()
+	show := []func() error{
+		func() error { return out.Plan(shownPlan(planned), full) },
+		func() error { return s.ShowFindings(v.Findings) },
+	}
+	if v.Unsure() != nil { // The findings are the reason that the plan is incomplete.
+		slices.Reverse(show)
+	}
+	if err := errors.Join(show[0](), show[1](), v.Verdict(), v.Unsure()); err != nil {
+		return s.saidOnce(err, v.Findings)
 	}
 	if detailed && v.Changes() {
 		return ErrChanges
 	}
 	return nil
+}
+
+// notPlanned returns err. It first writes it as the Markdown result, because a pull request comment has no stderr.
+func (o *clusterOptions) notPlanned(cluster string, err error) error {
+	if o.format != view.Markdown {
+		return err
+	}
+	return errors.Join(err, view.NewOutput(o.streams.Out, o.format).Clusters(view.ClusterTable{}, []view.ClusterResult{{Cluster: cluster, Error: err.Error()}}))
 }

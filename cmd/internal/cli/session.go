@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -43,8 +44,9 @@ type clusterOptions struct {
 	format    view.Format
 	yes       bool // nothing is asked
 	asked     *prompts
-	whose     string     // begins questions where there are several clusters: "prod: "
-	notes     event.Sink // nil: the streams' own
+	whose     string            // begins questions where there are several clusters: "prod: "
+	notes     event.Sink        // nil: the streams' own
+	blocking  []finding.Finding // the errors that ShowFindings printed last
 }
 
 // addYesFlag is for commands that ask.
@@ -120,9 +122,9 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 		return nil, err
 	}
 	s := &session{o, &operation.Operation{
-		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)).Open), Bundle: o.bundlesOf(c), Person: o, Notice: o.notice, Who: holder(),
+		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)).Open), Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
 		Log: o.log, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
-		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c.File) }),
+		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
 	return s, s.chooseProvider()
 }
@@ -212,6 +214,7 @@ func (o *clusterOptions) ShowPlan(p operation.Plan) error {
 
 // ShowFindings writes findings to standard error.
 func (o *clusterOptions) ShowFindings(found []finding.Finding) error {
+	o.blocking = slices.DeleteFunc(slices.Clone(found), func(f finding.Finding) bool { return !f.Blocks() })
 	if len(found) == 0 {
 		return nil
 	}

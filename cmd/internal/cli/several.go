@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -92,12 +93,12 @@ func (o *clusterOptions) addClustersFlag(cmd *cobra.Command) {
 func (o *clusterOptions) each(ctx context.Context, args []string, table view.ClusterTable, do work) error {
 	paths, err := specPaths(args)
 	if err != nil {
-		return err
+		return o.notPlanned(strings.Join(args, " "), err)
 	}
 	if len(paths) == 1 {
 		s, err := o.open(paths[0])
 		if err != nil {
-			return err
+			return o.notPlanned(cmp.Or(spec.NameIn(paths[0]), paths[0]), withSpecPath(err, paths[0]))
 		}
 		defer s.Close()
 		return do(ctx, s)
@@ -144,7 +145,7 @@ func (o *clusterOptions) one(ctx context.Context, l spec.Loaded, table view.Clus
 	}
 	result.ExitCode = exitCode(ctx, err)
 	if err != nil && result.ExitCode != exitChanges {
-		result.Error = err.Error()
+		result.Error = withSpecPath(err, l.Path).Error()
 	}
 	return result, err
 }

@@ -86,9 +86,12 @@ func (s *session) up(ctx context.Context) error {
 
 // told says at the end of a run what it brought, and what to do next. There is a result also where some hosts were
 // skipped, which is the error then.
-func (s *session) told(r *operation.Result, err error) error {
+func (s *session) told(r *operation.Result, err error) error { return s.finish("", r, err) }
+
+// finish is told with a summary that replaces the closing lines, unless it is empty.
+func (s *session) finish(summary string, r *operation.Result, err error) error {
 	if r == nil {
-		return err
+		return s.saidOnce(err, s.blocking)
 	}
 	out, name, path := view.NewOutput(s.streams.Out, s.format), s.Spec.Metadata.Name, s.Spec.File
 	var wrote error
@@ -105,7 +108,7 @@ func (s *session) told(r *operation.Result, err error) error {
 		kubeconfig, wrong := filepath.Abs(r.Kubeconfig) // a shell keeps it when it changes its directory
 		wrote = errors.Join(wrong, out.Done(view.Done{
 			Cluster: name, Version: s.Spec.Spec.Kubernetes.Version, Hosts: r.Hosts, Skipped: r.Skipped, Kubeconfig: kubeconfig, Inside: r.Inside,
-			Spec: path, Former: r.Former, LoadBalancer: r.LoadBalancer,
+			Spec: path, Former: r.Former, LoadBalancer: r.LoadBalancer, Summary: summary,
 		}))
 	}
 	return errors.Join(wrote, err)

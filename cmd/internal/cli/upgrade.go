@@ -83,7 +83,7 @@ func newUpgradePlanCommand(o *clusterOptions, f *upgradeFlags) *cobra.Command {
 			if err := view.NewOutput(o.streams.Out, o.format).Upgrade(shownUpgrade(v)); err != nil {
 				return err
 			}
-			return errors.Join(o.ShowFindings(v.Findings), v.Verdict())
+			return o.saidOnce(errors.Join(o.ShowFindings(v.Findings), v.Verdict()), v.Findings)
 		},
 	}
 	o.addFlags(cmd)

@@ -20,6 +20,8 @@ type Done struct {
 	Former     string `json:"former,omitempty"`
 	// LoadBalancer is the one that the provider made, where the spec's endpoint is a name of its own.
 	LoadBalancer string `json:"loadBalancer,omitempty"`
+	// Summary says what a command other than up and upgrade did. It replaces their closing lines.
+	Summary string `json:"summary,omitempty"`
 }
 
 // soaks says what may be done while a control plane emulates a former version.
@@ -36,6 +38,12 @@ func (o Output) Done(d Done) error {
 		text := fmt.Sprintf("Cluster %s is up: Kubernetes %s on %s.\n", d.Cluster, d.Version, plural(d.Hosts, "host"))
 		if d.Skipped > 0 {
 			text = fmt.Sprintf("Cluster %s runs Kubernetes %s on %d of %d hosts (%d skipped).\n", d.Cluster, d.Version, d.Hosts-d.Skipped, d.Hosts, d.Skipped)
+		}
+		if d.Summary != "" && d.Skipped > 0 {
+			return text + o.paragraph("", d.Summary)
+		}
+		if d.Summary != "" {
+			return o.paragraph("", d.Summary)
 		}
 		if d.Former != "" {
 			text += soaks(d.Former)

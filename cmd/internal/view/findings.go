@@ -41,6 +41,7 @@ func (o Output) findingsText(findings []Finding) string {
 	}
 	paint := palette(o.Color)
 	var b strings.Builder
+	var previous remedy.Text
 	for _, group := range fold(findings, same) {
 		f := group[0]
 		var hosts []string
@@ -52,7 +53,12 @@ func (o Output) findingsText(findings []Finding) string {
 			severity = paint.red(f.Severity)
 		}
 		fmt.Fprintf(&b, "%s [%s] on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
-		b.WriteString(o.steps("  ", f.Message) + o.steps("  -> ", string(f.Remedy)))
+		fix := string(f.Remedy)
+		if fix != "" && f.Remedy == previous {
+			fix = "same fix as above"
+		}
+		previous = f.Remedy
+		b.WriteString(o.steps("  ", f.Message) + o.steps("  -> ", fix))
 	}
 	return b.String()
 }

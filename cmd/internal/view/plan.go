@@ -156,13 +156,12 @@ func (o Output) planText(p Plan, much detail) string {
 	if p.Summary().Total > onScreen {
 		few = 0
 	}
-	for _, phase := range p.Phases {
+	phases, unchecked := p.Phases, ""
+	if much == counted {
+		phases, unchecked = withoutUnchecked(paint, p.Phases)
+	}
+	for _, phase := range phases {
 		if line, ok := addedText(paint, phase, few); ok && much == counted {
-			b.WriteString(line)
-			added, hidden = true, true
-			continue
-		}
-		if line, ok := uncheckedText(paint, phase); ok && much == counted {
 			b.WriteString(line)
 			added, hidden = true, true
 			continue
@@ -172,6 +171,10 @@ func (o Output) planText(p Plan, much detail) string {
 		}
 		b.WriteString(phaseText(paint, phase, much) + "\n")
 		added = false
+	}
+	if unchecked != "" {
+		b.WriteString(unchecked)
+		added, hidden = true, true
 	}
 	if hidden && p.FullCommand != "" {
 		b.WriteString(paint.faint("  to list every step: "+oneLine(string(p.FullCommand))) + "\n\n")
@@ -213,9 +216,6 @@ func phaseText(paint palette, phase PhasePlan, much detail) string {
 		if text, rest := addedSteps(steps); much == counted && len(steps)-len(rest) > mostAdded {
 			b.WriteString("    " + paint.green("+") + " " + text + "\n")
 			steps = rest
-		}
-		if much == counted {
-			steps = countUnchecked(steps)
 		}
 		for _, s := range steps {
 			b.WriteString("    " + stepLine(paint, s.Verb, s.Kind, s.Title, s.Why) + "\n")

@@ -3,7 +3,6 @@ package view
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -97,13 +96,5 @@ func TestPlanFoldsManyHosts(t *testing.T) {
 	want := "nodes\n  w-1, w-2, w-3, w-4, w-5, and 3 more: 1 step each\n    + create file /etc/a\n"
 	if got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
-	}
-}
-
-func TestAnUnreachableHostIsOneLine(t *testing.T) {
-	unknown := slices.Repeat([]Step{{Check, "file", "/etc/a", "the host could not be reached"}}, 9)
-	got := phaseText(false, PhasePlan{Name: "os", Hosts: []HostPlan{{"w-1", unknown}}}, counted)
-	if want := "os\n  w-1: 9 steps\n    ? cannot check 9 resources (the host could not be reached)\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

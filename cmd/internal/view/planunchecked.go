@@ -1,35 +1,43 @@
 package view
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
-// uncheckedText is a phase on one line if none of its resources could be checked, on several hosts and for one reason.
-// Listing them would push the cause, which follows the plan, off the screen.
-func uncheckedText(paint palette, phase PhasePlan) (string, bool) {
-	if len(phase.Hosts) < 2 {
-		return "", false
+// withoutUnchecked takes the steps that could not be checked out of the phases, and returns one line for each reason.
+// Listing them would bury the cause. A few steps stay in place, because their names are then useful.
+func withoutUnchecked(paint palette, phases []PhasePlan) ([]PhasePlan, string) {
+	type unchecked struct{ host, why string }
+	var all []unchecked
+	var rest []PhasePlan
+	for _, phase := range phases {
+		kept := PhasePlan{Name: phase.Name, Doc: phase.Doc}
+		for _, h := range phase.Hosts {
+			steps := HostPlan{Host: h.Host}
+			for _, s := range h.Steps {
+				if s.Verb == Check {
+					all = append(all, unchecked{h.Host, s.Why})
+				} else {
+					steps.Steps = append(steps.Steps, s)
+				}
+			}
+			kept.Hosts = append(kept.Hosts, steps)
+		}
+		rest = append(rest, kept)
 	}
-	why, count := phase.Hosts[0].Steps[0].Why, 0
-	var names []string
-	for _, h := range phase.Hosts {
-		for _, s := range h.Steps {
-			if s.Verb != Check || s.Why != why {
-				return "", false
+	if len(all) <= mostAdded {
+		return phases, ""
+	}
+	text := ""
+	for _, same := range fold(all, func(a, b unchecked) bool { return a.why == b.why }) {
+		var hosts []string
+		for _, u := range same {
+			if !slices.Contains(hosts, u.host) {
+				hosts = append(hosts, u.host)
 			}
 		}
-		names, count = append(names, h.Host), count+len(h.Steps)
+		text += fmt.Sprintf("? cannot check %s on %s %s\n", plural(len(same), "resource"), hostNames(hosts), paint.faint("("+oneLine(same[0].why)+")"))
 	}
-	return fmt.Sprintf("%s cannot check %s on %s %s\n", paint.bold(fmt.Sprintf("%-12s", oneLine(phase.Name))),
-		plural(count, "resource"), hostNames(names), paint.faint("("+oneLine(why)+")")), true
-}
-
-// countUnchecked replaces many steps that could not be checked for the same reason with their count.
-func countUnchecked(steps []Step) []Step {
-	var out []Step
-	for _, same := range fold(steps, func(a, b Step) bool { return a.Verb == Check && b.Verb == Check && a.Why == b.Why }) {
-		if len(same) > mostAdded {
-			same = []Step{{Verb: Check, Title: plural(len(same), "resource"), Why: same[0].Why}}
-		}
-		out = append(out, same...)
-	}
-	return out
+	return Plan{Phases: rest}.complete().Phases, text
 }

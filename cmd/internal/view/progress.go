@@ -205,6 +205,11 @@ func (p *phaseWork) end(e event.Event) time.Time {
 	return start
 }
 
+// endedEmpty reports whether e ends a phase that had no steps and took no noticeable time.
+func (p *phaseWork) endedEmpty(e event.Event) bool {
+	return e.Err == nil && p.total == 0 && p.done == 0 && tookOf(e, p.start) < time.Second
+}
+
 // calm forgets the waits of a host that continues.
 func (p *phaseWork) calm(host string) {
 	p.waits = slices.DeleteFunc(p.waits, func(w waitWork) bool { return w.host == host })
@@ -271,6 +276,8 @@ func (p *liveProgress) draw(text string, now time.Time) {
 func (p *liveProgress) permanent(e event.Event, phase *phaseWork, started time.Time) string {
 	var mark, text string
 	switch {
+	case e.Kind == event.PhaseEnd && phase.endedEmpty(e):
+		return ""
 	case e.Kind == event.PhaseEnd && e.Err != nil:
 		mark, text = p.color.red("✗"), p.color.bold(oneLine(e.Phase))+" "+firstThenIndented(phaseEndText(e, phase))
 	case e.Kind == event.PhaseEnd:

@@ -38,7 +38,7 @@ func (p *plainProgress) event(e event.Event) {
 		}
 		p.line(e.Time, e.Phase, "started, "+plural(e.Total, "step"))
 	case event.PhaseEnd:
-		if e.Err == nil && phase.total == 0 && phase.done == 0 && tookOf(e, phase.start) < time.Second {
+		if phase.endedEmpty(e) {
 			return
 		}
 		p.line(e.Time, e.Phase, phaseEndText(e, phase))
