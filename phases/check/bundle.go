@@ -21,6 +21,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/plan"
 	"clusterctl/provision/remedy"
 )
 
@@ -30,16 +31,18 @@ const BundleCheck = "bundle"
 // Unsendable returns a finding for each program and image that the plan sends and that is not in a bundle as it
 // was built, or is for another machine: known before the first host is changed.
 func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.Finding {
-	sent := map[string]bool{}
+	sent, certain := map[string]bool{}, map[string]bool{}
 	for s := range engine.Each(planned) {
 		if a, ok := s.Want.(resource.Artifact); ok {
 			sent[a.SHA256] = true
+			certain[a.SHA256] = certain[a.SHA256] || s.Verb != plan.Check
 		}
 	}
 	var out []finding.Finding
 	for _, b := range bundles {
 		for _, a := range b.Artifacts() {
-			if !sent[a.SHA256] || b.Remote() {
+			// A plan without the bundle does not blame it for a host that could not be inspected.
+			if !sent[a.SHA256] || b.Remote() || b.Digest() == "" && !certain[a.SHA256] {
 				continue
 			}
 			if err := b.Check(a); err != nil {

@@ -57,7 +57,7 @@ func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err e
 	if err := o.busy(ctx, v); err != nil {
 		return nil, err
 	}
-	if v.Changes() {
+	if v.Changes() && (v.Verdict() == nil || v.Unsure() == nil) { // A blocked plan of hosts that were not inspected only hides the cause.
 		if err := o.Person.ShowPlan(v.Plan()); err != nil {
 			return nil, err
 		}

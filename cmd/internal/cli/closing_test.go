@@ -11,7 +11,6 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/network"
-	"clusterctl/e2e/sim"
 	"clusterctl/phases/operation"
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
@@ -58,19 +57,16 @@ func TestRotationEndsWithWhatItChanged(t *testing.T) {
 
 func TestFailureLeadsWithTheCauseAndSaysItOnce(t *testing.T) {
 	c := newOfflineCluster(t)
-	bundles := t.TempDir()
-	_, err := sim.WriteBundle(bundles, "v1.37.3", "amd64")
-	noError(t, err)
 	port := rejectingHost(t)
 	c.edit(fmt.Sprintf("workers: [{name: web, hosts: [{name: web-1, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.2}]}]", port))
 	var screen bytes.Buffer
-	code := Execute(t.Context(), []string{"plan", c.path, "--bundle-dir", bundles}, Streams{Out: &screen, Err: &screen})
-	text := screen.String()
+	code := Execute(t.Context(), []string{"plan", c.path}, Streams{Out: &screen, Err: &screen})
+	_, text, _ := strings.Cut(screen.String(), "saved in the cluster state\n")
 	if code != exitUnreachable || !strings.HasPrefix(text, "error [reachable] on cp-1\n") || strings.Count(text, fmt.Sprintf("127.0.0.1:%d:", port)) != 1 || strings.Count(text, "\n") > 24 ||
 		!strings.Contains(text, `error: the "reachable" check failed on cp-1 (see above)`) {
 		t.Errorf("exit code %d:\n%s", code, text)
 	}
-	if _, _, errOut := run(t, "plan", c.path, "--bundle-dir", bundles, "-o", "json"); !strings.Contains(errOut, "check failed on cp-1: 127.0.0.1:") {
+	if _, _, errOut := run(t, "plan", c.path, "-o", "json"); !strings.Contains(errOut, "check failed on cp-1: 127.0.0.1:") {
 		t.Errorf("the JSON error lacks the cause:\n%s", errOut)
 	}
 }

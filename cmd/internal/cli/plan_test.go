@@ -69,7 +69,7 @@ func TestPlanDownloadsOnlyTheBundleManifest(t *testing.T) {
 	if _, err := os.Stat(os.Getenv("CLUSTERCTL_CACHE")); err == nil || len(blobs) != 1 {
 		t.Errorf("plan downloaded %d blobs; cache: %v", len(blobs), err)
 	}
-	c.expect("up SPEC --yes", exitUnreachable, "fetching the Kubernetes v1.37.3 bundle")
+	c.expect("up SPEC --yes", exitFailed, "fetching the Kubernetes v1.37.3 bundle") // It rejects the fake binaries.
 }
 
 func TestFailedPlanWritesMarkdown(t *testing.T) {

@@ -28,13 +28,12 @@ func (o *clusterOptions) saidOnce(err error, printed []finding.Finding) error {
 	if failed, ok := errors.AsType[*finding.Error](err); ok && !slices.ContainsFunc(failed.Findings, func(f finding.Finding) bool { return !slices.Contains(printed, f) }) {
 		text = strings.Replace(text, failed.Error(), failed.Summary(), 1)
 	}
-	for _, f := range printed {
-		if i := strings.Index(text, f.Host+" was skipped: "); i >= 0 && f.Check == finding.Reachable {
-			rest := text[i+len(f.Host+" was skipped"):]
-			if line, _, _ := strings.Cut(rest, "\n"); strings.Contains(line, f.Message) {
-				text = text[:len(text)-len(rest)] + rest[len(line):]
-			}
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		host, _, skipped := strings.Cut(line, " was skipped: ")
+		if skipped && slices.ContainsFunc(printed, func(f finding.Finding) bool { return f.Host == host && f.Check == finding.Reachable }) {
+			lines[i] = host + " was skipped (see above)"
 		}
 	}
-	return &shortenedError{err, text}
+	return &shortenedError{err, strings.Join(lines, "\n")}
 }

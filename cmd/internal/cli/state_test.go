@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/sim"
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/state"
@@ -65,7 +66,9 @@ spec:
 	inv, err := static.New().Inventory(t.Context(), loaded)
 	noError(t, err)
 	dev := c.state()
-	prepared, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: loaded, Inventory: inv, State: dev, Now: time.Now(), Rand: rand.Reader})
+	built, err := sim.WriteBundle(t.TempDir(), "v1.37.3", "amd64") // The state records it; the cache stays empty.
+	noError(t, err)
+	prepared, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: loaded, Inventory: inv, State: dev, Bundle: built, Now: time.Now(), Rand: rand.Reader})
 	noError(t, err, prepared.Save(dev))
 	return c
 }

@@ -31,6 +31,9 @@ func (o Output) Findings(findings []Finding) error {
 	return o.write(answer, func() string { return o.findingsText(findings) })
 }
 
+// shortRemedy is the length up to which a repeated remedy is easier to read than a reference to it.
+const shortRemedy = 40
+
 func (o Output) findingsText(findings []Finding) string {
 	if len(findings) == 0 {
 		return "No findings.\n"
@@ -54,7 +57,7 @@ func (o Output) findingsText(findings []Finding) string {
 		}
 		fmt.Fprintf(&b, "%s [%s] on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
 		fix := string(f.Remedy)
-		if fix != "" && f.Remedy == previous {
+		if len(fix) > shortRemedy && f.Remedy == previous {
 			fix = "same fix as above"
 		}
 		previous = f.Remedy
