@@ -175,7 +175,7 @@ func firstOf(list []string) string {
 // drift says that it has something to do.
 func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) []finding.Finding {
 	var out []finding.Finding
-	for _, p := range s.Problems {
+	for _, p := range slices.Concat(s.Problems, s.Warnings) {
 		if slices.ContainsFunc(v.Findings, func(f finding.Finding) bool {
 			return f.Host == p.Host && f.Check == p.Code && (f.Blocks() || v.skip[f.Host])
 		}) {

@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/gate"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
@@ -188,6 +189,10 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 	}
 	if errors.Is(err, engine.ErrNoEtcdCertificate) {
 		note("etcd-members", finding.SeverityError, engine.IssueMissing(spec), "cannot check this member: %v", err)
+		return out
+	}
+	if host.IsTransport(err) {
+		note("etcd-members", finding.SeverityError, "", "cannot check this member: %v", err)
 		return out
 	}
 	readLog := remedy.Textf("read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name)

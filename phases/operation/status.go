@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
 	"clusterctl/provision/inventory"
@@ -39,7 +40,9 @@ func (o *Operation) Status(ctx context.Context) (status.Status, error) {
 	if err != nil {
 		return seen, err
 	}
-	seen.OffSite, seen.Warnings = o.backups().OffSite(ctx, e, seen.At)
+	var offSite []finding.Finding
+	seen.OffSite, offSite = o.backups().OffSite(ctx, e, seen.At)
+	seen.Warnings = append(seen.Warnings, offSite...)
 	err = o.lastRun(ctx, &seen, openHosts{running(inv, e.Skip), pool})
 	return seen, err
 }

@@ -54,6 +54,7 @@ type Status struct {
 	Hosts         []Host
 	Etcd          []Member
 	API           []Server
+	VirtualIP     *VirtualIP // nil: the spec has none
 	Problems      []finding.Finding
 	Warnings      []finding.Finding // do not affect the verdict
 	OffSite       time.Time         // when the newest backup in the bucket was taken; zero: none
@@ -79,7 +80,7 @@ type Host struct {
 	Name, Role, Address string
 	Reachable           string // yes, or why not
 	Node                string // Ready, NotReady, silent when its kubelet is, - without a node object, or unknown
-	Network             string // ok, or how much of what pods need does not answer from here; - where nobody could ask
+	Network             string // ok, or how much of what pods need does not answer from here; unknown if it was not checked; - on a host that is no node
 	OnDisk, Running     string // Kubernetes versions
 	Components          []Component
 	CertName            string // certificate that ends first
@@ -99,10 +100,16 @@ type Member struct {
 	Healthy   bool
 	Version   string
 	Alarms    []string
+	Health    Health
+
+	knowsLeader, leaderless, stopped bool
 }
 
 // Server is one API server.
-type Server struct{ Host, Readyz string }
+type Server struct {
+	Host, Readyz string
+	Health       Health
+}
 
 // Problem says that a status shows something that is not as it should be.
 type Problem struct{ Count int }
@@ -158,7 +165,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		}
 		plane := slices.IndexFunc(planes, func(p inventory.Host) bool { return p.Name == h.Name })
 		if member := slices.Index(members, h.Name); member >= 0 {
-			s.Etcd[member] = readMember(ctx, e, h.Name, err, note)
+			s.Etcd[member] = readMember(ctx, e, h.Name, err, note).withUnit(s.Hosts[i].answer)
 		}
 		if plane >= 0 {
 			s.API[plane] = readServer(ctx, e, h.Name, err, note)
@@ -181,10 +188,15 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	s.readProofs(c.Spec.Path, note)
 	s.readComponents(c, note)
 	e.Skip = s.away()
+	s.readVirtualIP(ctx, e, note)
 	s.readNodes(ctx, e, note)
 	if !slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Node == unknown }) { // Both need the API.
 		s.readNetwork(ctx, e, parallel, note)
-		readStrangers(ctx, e, note)
+		s.readStrangers(ctx, e, note)
+		s.readLeaseWebhooks(ctx, e)
+	}
+	for _, h := range s.Hosts {
+		s.Warnings = append(s.Warnings, uncheckedRestarts(h)...)
 	}
 	s.judge(c.Spec.Path, !c.Inventory.ExternalEtcd, note)
 	slices.SortFunc(s.Problems, func(a, b finding.Finding) int { return cmp.Compare(a.Message, b.Message) })
@@ -204,6 +216,9 @@ func (s Status) away() map[string]bool {
 
 func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h inventory.Host, note func(finding.Finding)) (Host, error) {
 	out := Host{Name: h.Name, Role: string(h.Role), Address: h.Address.String(), Reachable: "yes", Node: "-", Network: "-", OnDisk: "-", Running: "-"}
+	if h.Role != inventory.Etcd {
+		out.Network = unknown
+	}
 	out.CertName, out.CertEnd = stored.NearestEnd(h.Name)
 	handle, err := e.Hosts.Get(h.Name)
 	if err != nil {
@@ -213,11 +228,11 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
 	res, err := handle.Run(ctx, host.Cmd{
-		Args: append([]string{"sh", "-c", script + observe.StartsScript, "versions"}, cluster.Units(e.Cluster, h)...),
+		Args: append([]string{"sh", "-c", journalLimit(ctx) + script + observe.StartsScript, "versions"}, cluster.Units(e.Cluster, h)...),
 		Root: true, Stdin: bytes.NewReader(nil),
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = &host.UnreachableError{Host: h.Name, Addr: h.SSH.Address, Err: fmt.Errorf("no response within %s", 2*timeout)}
+		err = &host.UnreachableError{Host: h.Name, Addr: h.SSH.Address, Err: fmt.Errorf("no response within %s", timescale.Of(ctx, 2*timeout))}
 	}
 	if err != nil {
 		out.Reachable = "no"
@@ -367,7 +382,7 @@ func list(versions []string) string {
 var errNoResponse = errors.New("the request timed out")
 
 func readMember(ctx context.Context, e *engine.Env, name string, unreachable error, note func(finding.Finding)) Member {
-	out := Member{Name: name, Quota: e.Cluster.Spec.EtcdQuota(), Version: "-"}
+	out := Member{Name: name, Quota: e.Cluster.Spec.EtcdQuota(), Version: "-", Health: Unknown}
 	if e.Cluster.Inventory.ExternalEtcd {
 		out.Quota = 0
 	}
@@ -381,6 +396,9 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 		err = errNoResponse
 	}
 	if err != nil {
+		if out.leaderless = st.MemberID != 0; out.leaderless { // The member responded.
+			out.Health = Unhealthy
+		}
 		note(faultf(name, "etcd member %s: %v", name, err))
 		return out
 	}
@@ -402,13 +420,16 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 
 func fill(m Member, st etcdapi.Status) Member {
 	m.Leader, m.RaftIndex, m.DBSize, m.Version, m.Alarms = st.Leader, st.RaftIndex, st.DBSize, st.Version, st.Errors
-	m.Healthy = len(st.Errors) == 0
+	m.Healthy, m.Health, m.knowsLeader = true, Healthy, true
+	if len(st.Errors) > 0 {
+		m.Healthy, m.Health = false, Unhealthy
+	}
 	return m
 }
 
 func readServer(ctx context.Context, e *engine.Env, name string, unreachable error, note func(finding.Finding)) Server {
 	if unreachable != nil {
-		return Server{Host: name, Readyz: "host cannot be reached"}
+		return Server{Host: name, Readyz: "host cannot be reached", Health: Unknown}
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -416,11 +437,18 @@ func readServer(ctx context.Context, e *engine.Env, name string, unreachable err
 	if err == nil {
 		err = kube.ReadyAt(ctx, handle.Dial, e.Cluster.Secrets.Trusted(pki.ClusterCA), components.APIServerPort, "/readyz")
 	}
-	if err != nil {
-		note(faultf(name, "API server on %s is not ready: %v", name, err))
-		return Server{Host: name, Readyz: err.Error()}
+	switch {
+	case err == nil:
+		return Server{Host: name, Readyz: "ok", Health: Healthy}
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("no response within %s", timescale.Of(ctx, timeout))
+		fallthrough
+	case host.IsTransport(err):
+		note(faultf(name, "cannot check the API server on %s: %v", name, err))
+		return Server{Host: name, Readyz: err.Error(), Health: Unknown}
 	}
-	return Server{Host: name, Readyz: "ok"}
+	note(faultf(name, "API server on %s is not ready: %v", name, err))
+	return Server{Host: name, Readyz: err.Error(), Health: Unhealthy}
 }
 
 // unknown is the state of a node while the API does not answer.
@@ -508,6 +536,10 @@ func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, n
 	}
 	for i, h := range s.Hosts {
 		found, asked := faults[h.Name]
+		if lost := slices.IndexFunc(found, host.IsTransport); lost >= 0 {
+			note(advised(faultf(h.Name, "%s: cannot check the cluster network: %v", h.Name, found[lost]), found[lost]))
+			continue
+		}
 		for _, err := range found {
 			note(advised(faultf(h.Name, "%s: %v", h.Name, err), err))
 		}
@@ -528,11 +560,14 @@ func advised(f finding.Finding, err error) finding.Finding {
 	return f
 }
 
-// readStrangers finds API servers on hosts that have left. Where the API does not answer, that is said already.
-func readStrangers(ctx context.Context, e *engine.Env, note func(finding.Finding)) {
+// readStrangers finds API servers on hosts that have left.
+func (s *Status) readStrangers(ctx context.Context, e *engine.Env, note func(finding.Finding)) {
 	ctx, cancel := timescale.WithTimeout(ctx, 2*timeout)
 	defer cancel()
-	found, _ := check.Strangers(ctx, e)
+	found, err := check.Strangers(ctx, e)
+	if err != nil {
+		s.Warnings = append(s.Warnings, warning("", "cannot check for API servers outside the spec: "+err.Error()))
+	}
 	for _, err := range found {
 		note(advised(faultf("", "%v", err), err))
 	}
@@ -577,18 +612,8 @@ func shortages(spec string, n corev1.Node) []finding.Finding {
 
 // judge names what is not as the spec says. Of an external etcd the leader may be none of the endpoints.
 func (s *Status) judge(spec string, ownEtcd bool, note func(finding.Finding)) {
-	leaders := 0
-	for _, m := range s.Etcd {
-		if m.Leader {
-			leaders++
-		}
-	}
-	if leaders == 0 && ownEtcd {
-		f := faultf("", "etcd has no leader")
-		f.Remedy = remedy.Textf("find the cause and the recovery steps: clusterctl doctor %s", spec)
-		note(f)
-	} else if leaders > 1 && ownEtcd {
-		note(faultf("", "etcd has %d leaders", leaders))
+	if ownEtcd {
+		judgeLeader(spec, s.Etcd, note)
 	}
 	for _, h := range s.Hosts {
 		if h.Reachable == "yes" && h.Node != unknown && h.Role != string(inventory.Etcd) && !strings.HasPrefix(h.Node, "Ready") {

@@ -3,7 +3,8 @@
 # not run ("down unit state, and since when"); then its clock ("now seconds"), the host's addresses, the pod networks that the runtime may choose, of the backup of etcd
 # that was proven here last "proven what number", until when the host's certificates last with those in store
 # ("unattended seconds"), which could not be renewed ("unrenewed name"), which work of our timers has failed ("failed unit"), and
-# when systemd restarted those of the units in the last hour that it restarted often ("restarted unit seconds").
+# when systemd restarted those of the units in the last hour that it restarted often ("restarted unit seconds"), or "unchecked restarts"
+# if that takes longer than $journal_limit seconds.
 for d in /opt/clusterctl/*/*/; do [ -d "$d" ] && printf 'disk %s\n' "$d"; done
 id= pid=0 state= since= restarts=0 many=
 tell() {
@@ -20,8 +21,9 @@ tell() {
 }
 # restarted asks the journal, which may take long, for systemd's SD_MESSAGE_UNIT_RESTART_SCHEDULED (sd-messages.h) of some units.
 restarted() {
-  timeout 2 journalctl --quiet --since=-1h --output=short-unix MESSAGE_ID=5eb03494b6584870a536b337290809b3 "$@" 2>/dev/null |
-    sed -n 's/^\([0-9]*\)\..* \([^ ]*\.service\): .*/restarted \2 \1/p'
+  { timeout "${journal_limit:-2}" journalctl --quiet --since=-1h --output=short-unix MESSAGE_ID=5eb03494b6584870a536b337290809b3 "$@" 2>/dev/null ||
+    [ $? -ne 124 ] || printf '\nunchecked restarts\n'; } |
+    sed -n -e '/^unchecked restarts$/p' -e 's/^\([0-9]*\)\..* \([^ ]*\.service\): .*/restarted \2 \1/p'
 }
 { [ $# -eq 0 ] || systemctl show --property=Id,ActiveState,MainPID,ActiveExitTimestamp,NRestarts -- "$@" 2>/dev/null; echo; } | {
 while IFS= read -r line; do

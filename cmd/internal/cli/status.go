@@ -56,10 +56,14 @@ func shownStatus(s status.Status) view.Status {
 		out.Hosts = append(out.Hosts, shownHost(h))
 	}
 	for _, m := range s.Etcd {
-		out.Etcd = append(out.Etcd, view.EtcdMember(m))
+		out.Etcd = append(out.Etcd, view.EtcdMember{Name: m.Name, Leader: m.Leader, RaftIndex: m.RaftIndex, DBSize: m.DBSize, Quota: m.Quota,
+			Healthy: m.Healthy, Version: m.Version, Alarms: m.Alarms, Health: string(m.Health)})
 	}
 	for _, a := range s.API {
-		out.API = append(out.API, view.APIServer(a))
+		out.API = append(out.API, view.APIServer{Host: a.Host, Readyz: a.Readyz, Health: string(a.Health)})
+	}
+	if v := s.VirtualIP; v != nil {
+		out.VirtualIP = &view.VirtualIP{Address: v.Address, Holders: append([]string{}, v.Holders...), Readyz: v.Readyz, Health: string(v.Health)}
 	}
 	return out
 }

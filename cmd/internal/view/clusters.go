@@ -125,9 +125,9 @@ func StatusTable() ClusterTable {
 		return []string{
 			s.KubernetesVersion,
 			share(s.Hosts, func(h HostStatus) bool { return h.Reachable == "yes" }),
-			share(s.Hosts, func(h HostStatus) bool { return h.Node == "Ready" }),
-			share(s.Etcd, func(m EtcdMember) bool { return m.Healthy }),
-			share(s.API, func(a APIServer) bool { return a.Readyz == "ok" }),
+			share(s.Hosts, func(h HostStatus) bool { return h.Node == "Ready" }) + unchecked(s.Hosts, func(h HostStatus) string { return h.Node }),
+			share(s.Etcd, func(m EtcdMember) bool { return m.Healthy }) + unchecked(s.Etcd, func(m EtcdMember) string { return m.Health }),
+			share(s.API, func(a APIServer) bool { return a.Readyz == "ok" }) + unchecked(s.API, func(a APIServer) string { return a.Health }),
 			fmt.Sprint(len(s.Problems)),
 		}
 	}}
@@ -142,6 +142,20 @@ func share[T any](list []T, good func(T) bool) string {
 		}
 	}
 	return fmt.Sprintf("%d/%d", n, len(list))
+}
+
+// unchecked is the suffix of a share that says how many items have an unknown state.
+func unchecked[T any](list []T, state func(T) string) string {
+	n := 0
+	for _, item := range list {
+		if state(item) == unknown {
+			n++
+		}
+	}
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%d unknown)", n)
 }
 
 // Labelled gives a writer whose lines say which cluster they are about: text begins with its name,

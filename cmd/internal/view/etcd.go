@@ -119,6 +119,10 @@ func (s EtcdStatus) gauges() *gauges {
 			}
 		}
 	}
+	checked := g.add("etcd_member_checked", "1 if the member's state was read, 0 if it is unknown.")
+	for _, member := range s.Members {
+		checked(map[bool]float64{true: 1}[member.Version != ""], "member", member.Name)
+	}
 	g.findings("etcd_findings", "Number of etcd findings.", s.Findings)
 	return g
 }

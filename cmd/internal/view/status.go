@@ -33,6 +33,19 @@ type Status struct {
 	OffSiteBackup time.Time `json:"offSiteBackup,omitzero"`
 	// Warnings do not affect the exit code.
 	Warnings []string `json:"warnings,omitempty"`
+	// VirtualIP is omitted if the spec has none.
+	VirtualIP *VirtualIP `json:"virtualIP,omitempty"`
+}
+
+// unknown is the state of something that could not be checked.
+const unknown = "unknown"
+
+// VirtualIP is the API's virtual address.
+type VirtualIP struct {
+	Address string   `json:"address"`
+	Holders []string `json:"holders"` // the reachable hosts that have the address
+	Readyz  string   `json:"readyz"`  // ok, or why not
+	Health  string   `json:"health"`  // healthy, unhealthy or unknown
 }
 
 // ProvenRestore is a backup that a throw-away etcd began with.
@@ -77,12 +90,14 @@ type EtcdMember struct {
 	Healthy   bool     `json:"healthy"`
 	Version   string   `json:"version"`
 	Alarms    []string `json:"alarms"`
+	Health    string   `json:"health"` // healthy, unhealthy or unknown
 }
 
 // APIServer is one API server.
 type APIServer struct {
 	Host   string `json:"host"`
 	Readyz string `json:"readyz"` // ok, or what /readyz or the connection said
+	Health string `json:"health"` // healthy, unhealthy or unknown
 }
 
 // Status writes s: tables, or the fields of [Status].
@@ -142,7 +157,7 @@ func (o Output) statusText(s Status) string {
 	if s.UnfinishedRun != "" {
 		b.WriteString(o.message(paint.yellow("unfinished run:")+" ", oneLine(s.UnfinishedRun)))
 	}
-	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API)} {
+	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
 		if part != "" {
 			b.WriteString("\n" + part)
 		}
@@ -240,7 +255,7 @@ func (o Output) etcdTable(members []EtcdMember) string {
 			role = "leader"
 		}
 		if !m.Healthy {
-			health = "unhealthy"
+			health = cmp.Or(m.Health, "unhealthy")
 		}
 		if !m.Healthy && m.RaftIndex == 0 { // the member's status is unknown
 			rows = append(rows, []string{m.Name, health, "-", "-", "-", "-", "-"})
@@ -267,9 +282,23 @@ func (o Output) apiTable(servers []APIServer) string {
 	}
 	var rows [][]string
 	for _, a := range servers {
-		rows = append(rows, []string{a.Host, dash(a.Readyz)})
+		rows = append(rows, []string{a.Host, readyzCell(a.Readyz, a.Health)})
 	}
 	return o.table([]string{"API SERVER", "READYZ"}, rows)
+}
+
+func (o Output) virtualIPTable(v *VirtualIP) string {
+	if v == nil {
+		return ""
+	}
+	return o.table([]string{"VIRTUAL IP", "HOLDER", "READYZ"}, [][]string{{v.Address, dash(strings.Join(v.Holders, ", ")), readyzCell(v.Readyz, v.Health)}})
+}
+
+func readyzCell(readyz, health string) string {
+	if health == unknown {
+		return unknown + " (" + readyz + ")"
+	}
+	return dash(readyz)
 }
 
 func dash(s string) string {

@@ -1,6 +1,8 @@
 package view
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,11 +23,12 @@ func exampleStatus() Status {
 			{"worker-1", "worker", "worker-1.some.long.domain.example.org", "dial tcp 10.89.0.4:22: connect: connection refused", "", "", "", "", "", time.Time{}, nil},
 		},
 		Etcd: []EtcdMember{
-			{"cp-1", true, 184467, 1610612736, 8 << 30, true, "3.6.5", nil},
-			{"cp-2", false, 184460, 20 << 20, 8 << 30, false, "", []string{"NOSPACE"}},
+			{"cp-1", true, 184467, 1610612736, 8 << 30, true, "3.6.5", nil, "healthy"},
+			{"cp-2", false, 184460, 20 << 20, 8 << 30, false, "", []string{"NOSPACE"}, "unhealthy"},
 		},
-		API:      []APIServer{{"cp-1", "ok"}, {"cp-2", "etcd failed: reason withheld"}},
-		Problems: []string{"cp-2: the certificate etcd-peer ended 30 h ago; run \"clusterctl certs rotate\"", "worker-1 cannot be reached"},
+		API:       []APIServer{{"cp-1", "ok", "healthy"}, {"cp-2", "etcd failed: reason withheld", "unhealthy"}},
+		VirtualIP: &VirtualIP{"10.89.0.100", []string{"cp-1"}, "ok", "healthy"},
+		Problems:  []string{"cp-2: the certificate etcd-peer ended 30 h ago; run \"clusterctl certs rotate\"", "worker-1 cannot be reached"},
 	}
 }
 
@@ -69,5 +72,29 @@ func TestAnUpgradedHostShowsOnlyItsVersion(t *testing.T) {
 		if got := versionCell("v1.36.8, v1.37.3", running); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestUncheckedComponentsAreShownAsUnknown(t *testing.T) {
+	s := Status{
+		Hosts: []HostStatus{{Name: "cp-1", Reachable: "no", Node: unknown}},
+		Etcd:  []EtcdMember{{Name: "cp-1", Health: unknown}},
+		API:   []APIServer{{Host: "cp-1", Readyz: "host cannot be reached", Health: unknown}},
+	}
+	text := strings.Join(strings.Fields(Output{}.statusText(s)), " ")
+	for _, want := range []string{"cp-1 unknown - - - - -", "cp-1 unknown (host cannot be reached)"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("got %q, want the row %q", text, want)
+		}
+	}
+	result, err := json.Marshal(s)
+	want := []string{"", "0/1", "0/1 (1 unknown)", "0/1 (1 unknown)", "0/1 (1 unknown)", "0"}
+	if got := StatusTable().Row(result); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+	var metrics strings.Builder
+	err = EtcdStatus{Cluster: "dev", Members: []EtcdHealth{{Name: "cp-1", Role: "unreachable"}}}.gauges().write(&metrics)
+	if got := metrics.String(); err != nil || !strings.Contains(got, `clusterctl_etcd_member_checked{cluster="dev",member="cp-1"} 0`) || strings.Contains(got, "member_leads") {
+		t.Errorf("metrics: %s, %v", got, err)
 	}
 }

@@ -1,0 +1,69 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/phases/finding"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
+)
+
+// Health is the result of checking a component.
+type Health string
+
+// A component is Unknown if it could not be checked, or if its check timed out without evidence of a fault.
+const (
+	Healthy   Health = "healthy"
+	Unhealthy Health = "unhealthy"
+	Unknown   Health = unknown
+)
+
+// warning returns a finding that does not affect the verdict.
+func warning(host, message string) finding.Finding {
+	return finding.Finding{Host: host, Check: finding.Status, Severity: finding.SeverityWarning, Message: message}
+}
+
+// withUnit marks a member that did not respond as unhealthy if its host reports that the unit is not running.
+func (m Member) withUnit(answer string) Member {
+	if m.Health == Unknown && strings.Contains("\n"+answer, "\ndown etcd.service ") {
+		m.Health, m.stopped = Unhealthy, true
+	}
+	return m
+}
+
+// judgeLeader reports a missing leader only on evidence. A follower that knows a leader is evidence of one.
+func judgeLeader(spec string, members []Member, note func(finding.Finding)) {
+	count := func(matches func(Member) bool) int {
+		return len(members) - len(slices.DeleteFunc(slices.Clone(members), matches))
+	}
+	leaders, stopped := count(func(m Member) bool { return m.Leader }), count(func(m Member) bool { return m.stopped })
+	f := faultf("", "etcd has no leader")
+	switch {
+	case leaders > 1:
+		note(faultf("", "etcd has %d leaders", leaders))
+		return
+	case leaders == 1 || count(func(m Member) bool { return m.knowsLeader }) > 0:
+		return
+	case count(func(m Member) bool { return m.leaderless }) == 0 && 2*stopped < len(members):
+		f = faultf("", "cannot determine whether etcd has a leader: %d of %d members could not be checked", len(members)-stopped, len(members))
+	}
+	f.Remedy = remedy.Textf("find the cause and the recovery steps: clusterctl doctor %s", spec)
+	note(f)
+}
+
+// journalLimit returns the assignment of the script's time limit for reading the journal.
+func journalLimit(ctx context.Context) string {
+	return fmt.Sprintf("journal_limit=%.0f\n", timescale.Of(ctx, 2*time.Second).Seconds())
+}
+
+// uncheckedRestarts warns if the script could not read the journal in time.
+func uncheckedRestarts(h Host) []finding.Finding {
+	if !strings.Contains(h.answer, "unchecked restarts\n") {
+		return nil
+	}
+	return []finding.Finding{warning(h.Name, h.Name+": cannot check how often units restarted: reading the journal timed out")}
+}
