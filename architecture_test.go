@@ -24,7 +24,7 @@ const module = "clusterctl/"
 type pkg struct {
 	ImportPath, Dir string
 	GoFiles         []string
-	Imports         []string
+	Imports, Deps   []string
 }
 
 func (p pkg) path() string { return strings.TrimPrefix(p.ImportPath, module) }
@@ -33,7 +33,7 @@ func (p pkg) path() string { return strings.TrimPrefix(p.ImportPath, module) }
 // are not among them.
 func list(t *testing.T) []pkg {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Dir,GoFiles,Imports", "./...")
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Dir,GoFiles,Imports,Deps", "./...")
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
@@ -99,7 +99,9 @@ var layers = []struct {
 	{"phases/helm", append(below, "phases/health", "phases/kube")},
 	{"phases/apply", append(below, "phases/etcdapi", "phases/health", "phases/kube", "phases/observe", "phases/plan")},
 	{"phases/cluster", append(below, "phases/etcdapi", "phases/kube", "phases/observe", "phases/state", "phases/upgrade")},
-	{"phases/engine", append(below, "phases/apply", "phases/cluster", "phases/drain", "phases/etcdapi", "phases/health", "phases/kube",
+	{"phases/access", append(below, "phases/apply", "phases/cluster", "phases/etcdapi", "phases/kube")},
+	{"phases/survey", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/helm", "phases/kube", "phases/observe")},
+	{"phases/engine", append(below, "phases/access", "phases/apply", "phases/cluster", "phases/drain", "phases/etcdapi", "phases/health", "phases/kube",
 		"phases/fetch", "phases/helm", "phases/observe", "phases/plan")},
 	{"phases/dataplane", append(below, "phases/kube")},
 	{"phases/drain", append(below, "phases/health", "phases/kube")},
@@ -108,16 +110,16 @@ var layers = []struct {
 	{"phases/triage", append(below, "phases/drain")},
 	{"phases/upgrade", append(below, "phases/drain")},
 	{"phases/certs", append(below, "phases/cluster")},
-	{"phases/gate", append(below, "phases/cluster", "phases/dataplane", "phases/engine", "phases/health", "phases/kube", "phases/observe")},
-	{"phases/check", append(below, "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
+	{"phases/gate", append(below, "phases/access", "phases/cluster", "phases/dataplane", "phases/engine", "phases/health", "phases/kube", "phases/observe")},
+	{"phases/check", append(below, "phases/access", "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
 		"phases/gate", "phases/kube", "phases/observe", "phases/plan", "phases/state", "phases/triage", "phases/upgrade")},
-	{"phases/backup", append(below, "phases/cluster", "phases/engine", "phases/etcdapi", "phases/observe", "phases/state")},
-	{"phases/defrag", append(below, "phases/engine", "phases/etcdapi", "phases/gate")},
-	{"phases/reboot", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube", "phases/lock", "phases/plan", "phases/state")},
-	{"phases/rotation", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/kube", "phases/state")},
+	{"phases/backup", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/observe", "phases/state")},
+	{"phases/defrag", append(below, "phases/access", "phases/engine", "phases/etcdapi", "phases/gate")},
+	{"phases/reboot", append(below, "phases/access", "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube", "phases/lock", "phases/plan", "phases/state")},
+	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/kube", "phases/state")},
 	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
-	{"phases/status", append(below, "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe")},
+	{"phases/status", append(below, "phases/access", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe")},
 	{"phases/operation", append(below, "phases*")},
 	{"phases*", below},
 

@@ -69,7 +69,7 @@ func wasOff(t *testing.T, c *harness.Cluster, long time.Duration) {
 	if err := c.State().SaveSecrets(keys); err != nil {
 		t.Fatal(err)
 	}
-	files, err := p.Cluster.Resources(nil, nil, func(r resource.Resource) bool { f, ok := r.(resource.File); return ok && f.Secret })
+	files, err := p.Cluster.Resources(nil, func(r resource.Resource) bool { f, ok := r.(resource.File); return ok && f.Secret })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 // addonWaves: those that come with the cluster together, then each of the spec's own, behind the gates of all before it:
 // they may need names, volumes or a webhook of one another. Before all of them, images go to hosts that this run does not touch:
 // their pods run there, too.
-func addonWaves(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, error) {
+func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 	accounts, err := cluster.DefaultAccounts(c)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func addonWaves(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, error) {
 
 // networkBefore reports whether pods can be connected before the add-on with this index: by the cluster's network, or one that
 // an add-on before it brings.
-func networkBefore(c *cluster.Cluster, index int) bool {
+func networkBefore(c *cluster.Model, index int) bool {
 	return c.Network().Brought() || slices.ContainsFunc(c.OurAddons()[:index], func(a addon.Addon) bool {
 		return slices.ContainsFunc(a.Objects, func(r resource.Resource) bool {
 			return r.Key().Name == "DaemonSet.apps/"+c.Spec.Spec.Network.DaemonSet

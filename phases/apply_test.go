@@ -20,10 +20,10 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
-	"clusterctl/phases/observe"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
@@ -46,7 +46,7 @@ func newStage(t *testing.T) *stage {
 	return stageOf(t, clusterOf(t, sshSpec("v1.37.3", 3, 2, ""), newSecrets(t)))
 }
 
-func stageOf(t *testing.T, c *cluster.Cluster) *stage {
+func stageOf(t *testing.T, c *cluster.Model) *stage {
 	t.Helper()
 	s := &stage{fakes: map[string]*hosttest.Fake{}}
 	for _, h := range c.Inventory.Hosts {
@@ -101,7 +101,7 @@ func (s *stage) run(ctx context.Context, planned []engine.Planned) error {
 
 // phase is a phase that puts a file on every host and restarts a unit that reads it.
 func phase(name string, gates func(*engine.Env, inventory.Host) []health.Condition, hosts ...string) engine.Phase {
-	return engine.Phase{Name: name, Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
+	return engine.Phase{Name: name, Waves: func(*cluster.Model) ([]engine.Wave, error) {
 		w := engine.Wave{Gates: gates}
 		for _, h := range hosts {
 			f := resource.File{Host: h, Path: "/" + name, Mode: 0o644, Content: []byte(name)}
@@ -115,7 +115,7 @@ func phase(name string, gates func(*engine.Env, inventory.Host) []health.Conditi
 func running(name string, hosts ...string) resource.Facts {
 	facts := resource.Facts{}
 	for _, h := range hosts {
-		facts[resource.Key{Host: h, Kind: resource.KindUnit, Name: name + ".service"}] = resource.Fact{Exists: true, Active: true, Digest: "old", Detail: "enabled"}
+		facts[resource.Key{Host: h, Kind: resource.KindUnit, Name: name + ".service"}] = resource.Fact{Exists: true, Active: true, Digest: "old", Enabled: true}
 	}
 	return facts
 }
@@ -157,7 +157,7 @@ func TestAMissingClientCertificateHasARemedy(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "; make sure that your external CA can sign (signCommand in spec.pki.authorities), then request the certificate: clusterctl up ") {
 		t.Errorf("error %v", err)
 	}
-	if _, _, err := s.env.EtcdOn("cp-1"); !errors.Is(err, engine.ErrNoEtcdCertificate) {
+	if _, _, err := s.env.EtcdOn("cp-1"); !errors.Is(err, access.ErrNoEtcdCertificate) {
 		t.Errorf("etcd: error %v", err)
 	}
 }
@@ -232,7 +232,7 @@ func TestAWorkerThatIsLostOnTheWayIsLeftOut(t *testing.T) {
 			return err
 		}}}
 	}
-	labels := engine.Phase{Name: "labels", Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
+	labels := engine.Phase{Name: "labels", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 		return []engine.Wave{{Resources: []resource.Resource{resource.Node{Host: "worker-1", Labels: map[string]string{"a": "b"}}}}}, nil
 	}}
 	err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", gone, every...), labels, phase("y", gone, every...)}, nil))
@@ -314,7 +314,7 @@ func TestTheAPIIsReachedThroughTheFirstControlPlaneThatIsReady(t *testing.T) {
 				})
 			}
 			wave := engine.Wave{Resources: []resource.Resource{resource.Node{Host: "worker-1", Labels: map[string]string{"a": "b"}}}}
-			labels := engine.Phase{Name: "labels", Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) { return []engine.Wave{wave}, nil }}
+			labels := engine.Phase{Name: "labels", Waves: func(*cluster.Model) ([]engine.Wave, error) { return []engine.Wave{wave}, nil }}
 			if err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{labels}, nil)); err != nil {
 				t.Fatal(err)
 			}
@@ -357,7 +357,7 @@ func serveAt(t *testing.T, s *stage, plane string, port int, answer http.Handler
 // TestArtifactsThatHadToBeReadAreRemembered: only those, where they are right.
 func TestArtifactsThatHadToBeReadAreRemembered(t *testing.T) {
 	s := newStage(t)
-	wants, err := engine.Wants(s.env.Cluster, phases.Up(), nil)
+	wants, err := engine.Wants(s.env.Cluster, phases.Up())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -369,9 +369,9 @@ func TestArtifactsThatHadToBeReadAreRemembered(t *testing.T) {
 		f := resource.Fact{Exists: true, Digest: w.Digest()}
 		switch w.Key().Host {
 		case "cp-1":
-			f.Detail = observe.Unremembered
+			f.Rehashed = true
 		case "cp-2":
-			f.Detail, f.Digest = observe.Unremembered, "another"
+			f.Rehashed, f.Digest = true, "another"
 		}
 		facts[w.Key()] = f
 	}

@@ -82,7 +82,7 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 		return host.Result{}, err
 	}, "cat")
 	dir := state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
-	if _, err := backup.Fetch(t.Context(), s.env, dir, h, "latest"); !errors.Is(err, backup.ErrNoBackup) {
+	if _, err := backup.Fetch(t.Context(), s.env.Clients, dir, h, "latest"); !errors.Is(err, backup.ErrNoBackup) {
 		t.Errorf("before the first one: %v", err)
 	}
 	if err := os.Mkdir(there, 0o700); err != nil {
@@ -94,7 +94,7 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"latest", newest} {
-		path, err := backup.Fetch(t.Context(), s.env, dir, h, name)
+		path, err := backup.Fetch(t.Context(), s.env.Clients, dir, h, name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -104,7 +104,7 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 			t.Errorf("%s: %q, %+v, %v", name, text, kept.Record, err)
 		}
 	}
-	if _, err := backup.Fetch(t.Context(), s.env, dir, h, "../../etc/shadow"); err == nil {
+	if _, err := backup.Fetch(t.Context(), s.env.Clients, dir, h, "../../etc/shadow"); err == nil {
 		t.Error("any file is fetched")
 	}
 }

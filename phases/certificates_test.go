@@ -16,10 +16,10 @@ import (
 func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 	secrets := newSecrets(t)
 	c := clusterOf(t, sshSpec(newVersion, 1, 1, ""), secrets)
-	if got, err := check.Ending(c, secrets, nil, noon); err != nil || len(got) > 0 {
+	if got, err := check.Ending(c, secrets, noon); err != nil || len(got) > 0 {
 		t.Fatalf("at the beginning %v, %v", got, err)
 	}
-	got, err := check.Ending(c, secrets, map[string]bool{"worker-1": true}, noon.Add(2*pki.LeafLife))
+	got, err := check.Ending(c.Excluding("worker-1"), secrets, noon.Add(2*pki.LeafLife))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
 	secrets := newSecrets(t)
 	c := clusterOf(t, sshSpec(newVersion, 1, 0, ""), secrets)
 	now := secrets.Signer(pki.EtcdCA).NotAfter().Add(-time.Hour)
-	got, err := check.Ending(c, secrets, nil, now)
+	got, err := check.Ending(c, secrets, now)
 	if err != nil {
 		t.Fatal(err)
 	}

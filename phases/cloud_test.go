@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
@@ -29,10 +30,10 @@ func TestNodeOfAFormerMachineGoesBeforeTheKubeletStarts(t *testing.T) {
 	facts := installed(t, c)
 	delete(facts, resource.Key{Host: name, Kind: resource.KindUnit, Name: "kubelet.service"})
 	facts[resource.NoNode{Name: name}.Key()] = resource.Present("")
-	facts[resource.Node{Host: name}.Key()] = resource.Fact{Exists: true, Detail: resource.OtherMachine}
-	c.Learn(cluster.Observed{Facts: facts})
+	facts[resource.Node{Host: name}.Key()] = resource.Fact{Exists: true, OtherMachine: true}
+	c = resolve(t, c, cluster.Snapshot{Facts: facts})
 	var got []string
-	for _, p := range planOf(t, c, phases.Up(), facts) {
+	for _, p := range planOf(t, c, phases.Up(), c.Facts) {
 		for _, w := range p.Waves {
 			for _, b := range w.Batches {
 				for _, s := range append(b.Steps[""], b.Steps[name]...) {
@@ -68,7 +69,7 @@ func TestACloudControllerOfTheUsersThatDoesNothingIsTheirs(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Replace(string(example), "      cloudController: {}\n", "      cloudController: {manifest: ccm.yaml}\n", 1)
-	e := &engine.Env{Cluster: clusterOf(t, text, newSecrets(t))}
+	e := &engine.Env{Clients: &access.Clients{Cluster: clusterOf(t, text, newSecrets(t))}}
 	gates := gate.InitialisedGates(e, e.Cluster.Inventory.Hosts[0])
 	if len(gates) != 1 {
 		t.Fatalf("%d conditions", len(gates))
@@ -136,7 +137,7 @@ func TestAnAPIServerServesUntilBalancersSendNobodyThere(t *testing.T) {
 		"nobody else": {strings.Replace(read("aws.yaml"), "replicas: 3", "replicas: 1", 1), "2s", "30s"},
 		"as told":     {strings.Replace(read("aws.yaml"), "  kubernetes:\n", "  kubernetes:\n    apiServerArgs: {shutdown-delay-duration: 130s}\n", 1), "130s", "158s"},
 	} {
-		units, err := clusterOf(t, c.text, newSecrets(t)).Resources(nil, []string{"kube-apiserver"}, func(r resource.Resource) bool {
+		units, err := clusterOf(t, c.text, newSecrets(t)).Resources([]string{"kube-apiserver"}, func(r resource.Resource) bool {
 			return strings.HasSuffix(r.Key().Name, "/kube-apiserver.service")
 		})
 		if err != nil || len(units) == 0 {

@@ -12,12 +12,10 @@ func Down() []engine.Phase {
 }
 
 // vacantHosts is one wave: a host that cannot be reached keeps no other from being emptied.
-func vacantHosts(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
+func vacantHosts(c *cluster.Model) ([]engine.Wave, error) {
 	var out []resource.Resource
-	for _, h := range c.Known().Hosts {
-		if !skip[h.Name] {
-			out = append(out, c.Vacant(h, true))
-		}
+	for _, h := range c.InScope(c.Known().Hosts) {
+		out = append(out, c.Vacant(h, true))
 	}
 	return []engine.Wave{{Resources: out}}, nil
 }

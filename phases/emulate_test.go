@@ -18,7 +18,7 @@ import (
 
 // emulation is a cluster of the old version, and what its spec may say next.
 type emulation struct {
-	old, soak, raise *cluster.Cluster
+	old, soak, raise *cluster.Model
 	facts            resource.Facts // of the old version
 }
 
@@ -40,12 +40,12 @@ func newEmulation(t *testing.T) emulation {
 }
 
 // seen gives the cluster as it is planned where that runs.
-func seen(t *testing.T, c *cluster.Cluster, m moment) *cluster.Cluster {
+func seen(t *testing.T, c *cluster.Model, m moment) *cluster.Model {
 	t.Helper()
 	next := *c
-	next.Running, next.Emulating, next.Leader = copied(m.running), copied(m.emulating), "cp-2"
+	next.Running, next.Emulating, next.Etcd.Leader = copied(m.running), copied(m.emulating), "cp-2"
 	var err error
-	if next.Release.Former, err = cluster.Former(&next); err != nil {
+	if next.Release.Former, err = cluster.Former(next.Desired, next.Running, next.Emulating); err != nil {
 		t.Fatal(err)
 	}
 	return &next
@@ -54,7 +54,7 @@ func seen(t *testing.T, c *cluster.Cluster, m moment) *cluster.Cluster {
 func (e emulation) start() moment { return moment{"the start", runs(e.old), cluster.Versions{}} }
 
 // moments are what runs behind each restart of a plan, with the facts there.
-func moments(c *cluster.Cluster, planned []engine.Planned, facts resource.Facts) (out []moment, behind []resource.Facts) {
+func moments(c *cluster.Model, planned []engine.Planned, facts resource.Facts) (out []moment, behind []resource.Facts) {
 	steps := stepsOf(planned)
 	for i, s := range steps {
 		if s.Verb == plan.Restart {
@@ -79,7 +79,7 @@ func (m moment) behaves() cluster.Versions {
 
 // walk plans c from a moment and holds every moment of the way to the skew rules, by what programs are
 // and by what they behave as. It gives the end, where nothing may be left to do.
-func walk(t *testing.T, name string, c *cluster.Cluster, from moment, facts resource.Facts) (moment, resource.Facts) {
+func walk(t *testing.T, name string, c *cluster.Model, from moment, facts resource.Facts) (moment, resource.Facts) {
 	t.Helper()
 	c = seen(t, c, from)
 	planned := planOf(t, c, phases.Up(), facts)
@@ -98,7 +98,7 @@ func walk(t *testing.T, name string, c *cluster.Cluster, from moment, facts reso
 }
 
 // way is Find's answer for a cluster at a moment.
-func way(t *testing.T, c *cluster.Cluster, m moment) error {
+func way(t *testing.T, c *cluster.Model, m moment) error {
 	t.Helper()
 	c = seen(t, c, m)
 	_, err := upgrade.Find(upgrade.Request{Running: c.Running, Emulating: c.Emulating, To: c.Release})

@@ -208,7 +208,7 @@ func TestAnAlarmDoesNotHideAMemberThatHangs(t *testing.T) {
 func etcdBefore(t *testing.T, env *engine.Env, name string) func(context.Context) error {
 	t.Helper()
 	i := slices.IndexFunc(phases.Up(), func(p engine.Phase) bool { return p.Name == "etcd" })
-	waves, err := phases.Up()[i].Waves(env.Cluster, nil)
+	waves, err := phases.Up()[i].Waves(env.Cluster)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,7 @@ func (m *etcdHosts) look(planes int) (*engine.Env, resource.Facts) {
 	if m.founded.EtcdClusterID == "" {
 		m.founded = c.Identity
 	}
-	c.Identity, c.Leaving = m.founded, cluster.Leavers(inv, m.known)
+	c.Identity, c.Before.Hosts, c.Leaving = m.founded, m.known, cluster.Leavers(inv, m.known)
 	m.known = c.Known().Hosts
 	facts, reports := resource.Facts{}, map[string]observe.Report{}
 	for _, h := range m.known {
@@ -121,10 +121,11 @@ func (m *etcdHosts) look(planes int) (*engine.Env, resource.Facts) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	c.Members, _ = env.Etcd().List(m.t.Context(), 5*time.Second) // before the first start nobody tells
-	c.Learn(cluster.Observed{Facts: facts, Reports: reports})
+	members, _ := env.Etcd().List(m.t.Context(), 5*time.Second) // before the first start nobody tells
+	c = resolve(m.t, c, cluster.Snapshot{Facts: facts, Reports: reports, Members: members})
+	env.Use(c)
 	m.founded = c.Identity
-	return env, facts
+	return env, c.Facts
 }
 
 // up is the phase etcd of a run, with programs that are there already, and without the gates behind it: these wait for

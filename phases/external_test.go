@@ -28,7 +28,7 @@ import (
 const externalSpec = "  etcd: {external: {endpoints: ['https://etcd.example.com:2379'], caFile: ca.pem, certFile: c.pem, keyFile: k.pem}}\n"
 
 // external is a cluster whose etcd others run.
-func external(t *testing.T) *cluster.Cluster {
+func external(t *testing.T) *cluster.Model {
 	c := clusterOf(t, sshSpec("v1.37.3", 1, 1, externalSpec), newSecrets(t))
 	c.Texts = components.Texts{{Path: "ca.pem"}: []byte("the authority"), {Path: "c.pem"}: []byte("the certificate"), {Path: "k.pem"}: []byte("a key that nobody sees")}
 	return c
@@ -67,13 +67,13 @@ func TestNoHostRunsAnExternalEtcd(t *testing.T) {
 func TestNothingIsCopiedToAnExternalEtcd(t *testing.T) {
 	theirs := external(t)
 	ours := clusterOf(t, sshSpec("v1.37.3", 1, 1, ""), newSecrets(t))
-	for _, c := range []*cluster.Cluster{theirs, ours} {
+	for _, c := range []*cluster.Model{theirs, ours} {
 		if refused := cluster.Refusals(c); len(refused) > 0 {
 			t.Errorf("it stays where it is: refused %+v", refused)
 		}
 	}
 	theirs.Identity, ours.Identity = ours.Identity, theirs.Identity
-	for c, do := range map[*cluster.Cluster]string{theirs: "remove spec.etcd.external, or create a new cluster", ours: "add spec.etcd.external back, or create a new cluster"} {
+	for c, do := range map[*cluster.Model]string{theirs: "remove spec.etcd.external, or create a new cluster", ours: "add spec.etcd.external back, or create a new cluster"} {
 		if refused := cluster.Refusals(c); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), do) {
 			t.Errorf("refused %+v, want %q", refused, do)
 		}
@@ -86,7 +86,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 	founded := clusterOf(t, one, secrets).Identity
 	c := clusterOf(t, apart(one, 1), secrets)
 	c.Identity = founded
-	c.Learn(cluster.Observed{
+	c = resolve(t, c, cluster.Snapshot{
 		Facts: resource.Facts{
 			resource.Aside{Host: "cp-1"}.Key():   resource.Present("data of an earlier life"),
 			resource.Aside{Host: "etcd-1"}.Key(): resource.Gone(),
@@ -152,7 +152,7 @@ func TestAShareOfAnEtcdBelongsToOneCluster(t *testing.T) {
 
 // TestAClusterKeepsItsExternalEtcdWhileItIsOff: nothing on its hosts shows then that it ever ran.
 func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
-	off := cluster.Observed{Reports: map[string]observe.Report{"cp-1": {}, "worker-1": {}}}
+	off := cluster.Snapshot{Reports: map[string]observe.Report{"cp-1": {}, "worker-1": {}}}
 	const prefix = "/clusterctl/dev"
 	c := external(t)
 	c.Identity.EtcdPrefix = prefix
@@ -168,7 +168,7 @@ func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
 	}
 	own := clusterOf(t, one, c.Secrets)
 	own.Identity = components.Identity{EtcdToken: own.Identity.EtcdToken, EtcdPrefix: prefix}
-	own.Learn(off)
+	own = resolve(t, own, off)
 	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), "add spec.etcd.external back, or create a new cluster") {
 		t.Errorf("with etcd of its own: refused %+v", refused)
 	}
@@ -192,8 +192,8 @@ func TestAnExternalEtcdIsLeftAlone(t *testing.T) {
 // TestFoundersDoNotBeginAgainWhileOthersHoldTheData: all is switched off, and etcd is to move back.
 func TestFoundersDoNotBeginAgainWhileOthersHoldTheData(t *testing.T) {
 	c := clusterOf(t, one, newSecrets(t))
-	c.Leaving = []cluster.Leaver{{Host: inventory.Host{Name: "etcd-1", Role: inventory.Etcd, Address: netip.MustParseAddr("192.0.2.99")}}}
-	c.Learn(cluster.Observed{
+	c.Before.Hosts = []inventory.Host{{Name: "etcd-1", Role: inventory.Etcd, Address: netip.MustParseAddr("192.0.2.99")}}
+	c = resolve(t, c, cluster.Snapshot{
 		Facts: resource.Facts{
 			resource.Aside{Host: "cp-1"}.Key():   resource.Gone(),
 			resource.Aside{Host: "etcd-1"}.Key(): resource.Present("data"),
@@ -234,7 +234,7 @@ func TestHostsForEtcdAreUpgradedOneByOne(t *testing.T) {
 	secrets := newSecrets(t)
 	before := clusterOf(t, apart(sshSpec(oldVersion, 1, 1, ""), 1, 2, 3), secrets)
 	c := clusterOf(t, apart(sshSpec(newVersion, 1, 1, ""), 1, 2, 3), secrets)
-	c.Running, c.Leader = runs(before), "etcd-1"
+	c.Running, c.Etcd.Leader = runs(before), "etcd-1"
 	var got []string
 	for _, s := range engine.Stages(planOf(t, c, phases.Up(), installed(t, before)))[:2] {
 		got = append(got, fmt.Sprintf("%s %v", s.Phase, s.Batches))

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
@@ -87,13 +88,13 @@ func newSecrets(t testing.TB) *pki.Secrets {
 }
 
 // clusterOf gives the cluster value of a spec; certificates that secrets lack are issued.
-func clusterOf(t testing.TB, text string, secrets *pki.Secrets) *cluster.Cluster {
+func clusterOf(t testing.TB, text string, secrets *pki.Secrets) *cluster.Model {
 	t.Helper()
 	s, inv := parse(t, text)
 	return valueOf(t, s, inv, secrets)
 }
 
-func valueOf(t testing.TB, s *spec.Cluster, inv inventory.Inventory, secrets *pki.Secrets) *cluster.Cluster {
+func valueOf(t testing.TB, s *spec.Cluster, inv inventory.Inventory, secrets *pki.Secrets) *cluster.Model {
 	t.Helper()
 	rel, err := release.For(s.Spec.Kubernetes.Version)
 	if err != nil {
@@ -114,7 +115,7 @@ func valueOf(t testing.TB, s *spec.Cluster, inv inventory.Inventory, secrets *pk
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &cluster.Cluster{Wanted: cluster.Wanted{
+	return &cluster.Model{Desired: cluster.Desired{
 		Spec: s, Inventory: inv, Release: rel, Secrets: secrets, Identity: id, Programs: components.Programs{"amd64": binaries(rel)}, Addons: addons,
 	}}
 }
@@ -139,9 +140,9 @@ func binaries(rel release.Release) map[string]components.Binary {
 	return out
 }
 
-func planOf(t testing.TB, c *cluster.Cluster, runbook []engine.Phase, facts resource.Facts) []engine.Planned {
+func planOf(t testing.TB, c *cluster.Model, runbook []engine.Phase, facts resource.Facts) []engine.Planned {
 	t.Helper()
-	planned, err := engine.Plan(c, runbook, facts, nil)
+	planned, err := engine.Plan(c, runbook, facts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -183,22 +184,41 @@ func done(facts resource.Facts, steps []plan.Step) resource.Facts {
 }
 
 // installed is the model of a cluster after its first up.
-func installed(t testing.TB, c *cluster.Cluster) resource.Facts {
+func installed(t testing.TB, c *cluster.Model) resource.Facts {
 	t.Helper()
 	return done(nil, stepsOf(planOf(t, c, phases.Up(), nil)))
 }
 
 // frozen is a runbook whose resources were computed once: laws about order do not need them anew.
-func frozen(t testing.TB, c *cluster.Cluster, runbook []engine.Phase) []engine.Phase {
+func frozen(t testing.TB, c *cluster.Model, runbook []engine.Phase) []engine.Phase {
 	t.Helper()
 	var out []engine.Phase
 	for _, p := range runbook {
-		waves, err := p.Waves(c, nil)
+		waves, err := p.Waves(c)
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.Waves = func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) { return waves, nil }
+		p.Waves = func(*cluster.Model) ([]engine.Wave, error) { return waves, nil }
 		out = append(out, p)
+	}
+	return out
+}
+
+// resolve returns the model of c's desired state and request with a snapshot.
+func resolve(t testing.TB, c *cluster.Model, snapshot cluster.Snapshot) *cluster.Model {
+	t.Helper()
+	model, err := cluster.Resolve(c.Desired, snapshot, c.Request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return model
+}
+
+// reportsOf returns the reports of hosts that run these versions.
+func reportsOf(running cluster.Versions) map[string]observe.Report {
+	out := map[string]observe.Report{}
+	for name, versions := range running {
+		out[name] = observe.Report{Running: versions}
 	}
 	return out
 }

@@ -43,7 +43,7 @@ func TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody(t *testing.T) {
 			return true, nil, api.Tracker().Update(corev1.SchemeGroupVersion.WithResource("nodes"), next, "")
 		})
 		s.env.Kube = &kube.Client{Interface: api}
-		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
+		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 			return []engine.Wave{{Resources: []resource.Resource{resource.NoNode{Name: "worker-8"}}}, {Resources: []resource.Resource{resource.NoNode{Name: "worker-9"}}}}, nil
 		}}
 		began := time.Now()
@@ -95,7 +95,7 @@ func TestNoPodMovesToAHostThatLeavesNext(t *testing.T) {
 	s.env.Kube = &kube.Client{Interface: api}
 	closed := map[string][]string{"worker-7": {"worker-7"}, "worker-8": {"worker-7", "worker-8", "worker-9"}}
 	for _, first := range []string{"worker-7", "worker-8"} {
-		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
+		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 			return []engine.Wave{{Resources: []resource.Resource{resource.NoPods{Node: first}}}}, nil
 		}}
 		if err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil)); err != nil {
@@ -164,7 +164,7 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := fake.NewClientset(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-9"}}, driver, attached("csi-1", "worker-9"), attached("csi-2", "worker-1"))
 		s.env.Kube = &kube.Client{Interface: api}
-		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
+		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 			return []engine.Wave{{Resources: []resource.Resource{resource.NoNode{Name: "worker-9"}}}}, nil
 		}}
 		planned := planOf(t, s.env.Cluster, []engine.Phase{leave}, nil)
@@ -199,7 +199,7 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 // TestAVolumeWhoseDriverIsGoneIsNotWaitedFor (case 71): how it is released is said at once.
 func TestAVolumeWhoseDriverIsGoneIsNotWaitedFor(t *testing.T) {
 	s := newStage(t)
-	leave := engine.Phase{Name: "leave", Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
+	leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 		return []engine.Wave{{Resources: []resource.Resource{resource.NoNode{Name: "worker-9"}}}}, nil
 	}}
 	synctest.Test(t, func(t *testing.T) {

@@ -13,13 +13,13 @@ import (
 // that joins is added as a learner, started, and votes only when it has caught up: until then the
 // cluster needs it for nothing. Of members that are restarted the leader comes last, when the others
 // can follow a new version.
-func etcdWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-	all, err := c.Resources(skip, []string{"etcd"}, cluster.Everything)
+func etcdWaves(c *cluster.Model) ([]engine.Wave, error) {
+	all, err := c.Resources([]string{"etcd"}, cluster.Everything)
 	if err != nil {
 		return nil, err
 	}
 	joining := map[string]bool{}
-	for _, h := range c.Joiners(skip) {
+	for _, h := range c.Joiners() {
 		joining[h.Name] = true
 	}
 	byHost := map[string][]resource.Resource{}
@@ -32,21 +32,21 @@ func etcdWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 		}
 	}
 	waves := []engine.Wave{voting}
-	if moved := moved(c, skip); len(moved.Resources) > 0 && len(c.Members.Voters()) > 1 && !c.Members.Lost() {
+	if moved := moved(c); len(moved.Resources) > 0 && len(c.Etcd.Members.Voters()) > 1 && !c.Etcd.Members.Lost() {
 		waves = []engine.Wave{moved, voting} // the others must know where it will be
 	} else if len(moved.Resources) > 0 {
 		waves = []engine.Wave{voting, moved} // alone, or needed for the quorum, it must run before the list can be changed
 	}
-	for _, h := range c.Joiners(skip) {
+	for _, h := range c.Joiners() {
 		waves = append(waves, join(c, h, byHost[h.Name])...)
 	}
 	return waves, nil
 }
 
 // moved are members whose host has another address than the list says.
-func moved(c *cluster.Cluster, skip map[string]bool) engine.Wave {
+func moved(c *cluster.Model) engine.Wave {
 	var w engine.Wave
-	order, circle := c.Moved(skip)
+	order, circle := c.Moved()
 	for _, h := range append(order, circle...) {
 		w.Resources = append(w.Resources, resource.Member{Name: h.Name, PeerURL: cluster.PeerURL(h)})
 	}
@@ -54,14 +54,14 @@ func moved(c *cluster.Cluster, skip map[string]bool) engine.Wave {
 }
 
 // join is the waves by which one host becomes a voting member.
-func join(c *cluster.Cluster, h inventory.Host, wants []resource.Resource) []engine.Wave {
+func join(c *cluster.Model, h inventory.Host, wants []resource.Resource) []engine.Wave {
 	url := cluster.PeerURL(h)
 	member := resource.Member{Name: h.Name, PeerURL: url}
 	rollback := []resource.Resource{resource.NoMember{Name: h.Name, PeerURL: url, Learner: true}, resource.Aside{Host: h.Name}}
 	var waves []engine.Wave
 	if !c.Learner(h) {
-		if _, there := c.Members.Find(h.Name, url); there { // one that never started, lost its data, or is replaced
-			none := resource.NoMember{Name: h.Name, PeerURL: url, Learner: c.Replacing != h.Name}
+		if _, there := c.Etcd.Members.Find(h.Name, url); there { // one that never started, lost its data, or is replaced
+			none := resource.NoMember{Name: h.Name, PeerURL: url, Learner: c.Etcd.Replacing != h.Name}
 			waves = append(waves, engine.Wave{Resources: []resource.Resource{none}})
 		}
 		waves = append(waves,

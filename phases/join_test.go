@@ -159,13 +159,13 @@ func (p *peers) listen(_ context.Context, c host.Cmd) (host.Result, error) {
 func join(t *testing.T, s *stage, etcd *fakeEtcd) error {
 	t.Helper()
 	c := s.env.Cluster
-	c.Members = slices.Clone(etcd.list)
+	c.Etcd.Members = slices.Clone(etcd.list)
 	i := slices.IndexFunc(phases.Up(), func(p engine.Phase) bool { return p.Name == "etcd" })
 	phase := phases.Up()[i]
 	phase.Gates = nil
 	waves := phase.Waves
-	phase.Waves = func(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-		all, err := waves(c, skip)
+	phase.Waves = func(c *cluster.Model) ([]engine.Wave, error) {
+		all, err := waves(c)
 		for i := range all { // made-up programs have no bytes
 			all[i].Resources = slices.DeleteFunc(slices.Clone(all[i].Resources), func(r resource.Resource) bool { return r.Key().Kind == resource.KindArtifact })
 		}

@@ -20,7 +20,7 @@ func TestNoAPIServerIsRestartedWithoutItsKeyService(t *testing.T) {
 		if p.Name != "apiserver" {
 			continue
 		}
-		waves, err := p.Waves(s.env.Cluster, nil)
+		waves, err := p.Waves(s.env.Cluster)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,7 +29,7 @@ func TestNoAPIServerIsRestartedWithoutItsKeyService(t *testing.T) {
 		}
 	}
 	const want = "socket /run/kms.sock does not exist; start the KMS plugin on the host, or correct spec.kubernetes.kms"
-	if len(said) != len(s.env.Cluster.Planes(nil)) || !strings.HasSuffix(said[0], want) {
+	if len(said) != len(s.env.Cluster.Planes()) || !strings.HasSuffix(said[0], want) {
 		t.Errorf("%q", said)
 	}
 }

@@ -20,13 +20,13 @@ import (
 )
 
 // examples gives the cluster of every example.
-func examples(t *testing.T) map[string]*cluster.Cluster {
+func examples(t *testing.T) map[string]*cluster.Model {
 	t.Helper()
 	paths, err := filepath.Glob("../examples/*.yaml")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no examples: %v", err)
 	}
-	out := map[string]*cluster.Cluster{}
+	out := map[string]*cluster.Model{}
 	for _, path := range paths {
 		s, err := spec.Load(path)
 		if err != nil {
@@ -98,7 +98,7 @@ func TestCrashAfterAnyStepEndsInTheSamePlace(t *testing.T) {
 	crashEverywhere(t, "change", clusterOf(t, sshSpec("v1.36.8", 3, 2, changed), secrets), facts)
 }
 
-func crashEverywhere(t *testing.T, name string, c *cluster.Cluster, have resource.Facts) {
+func crashEverywhere(t *testing.T, name string, c *cluster.Model, have resource.Facts) {
 	t.Helper()
 	runbook := frozen(t, c, phases.Up())
 	all := stepsOf(planOf(t, c, runbook, have))
@@ -118,7 +118,7 @@ func crashEverywhere(t *testing.T, name string, c *cluster.Cluster, have resourc
 		if s.Key.Kind == resource.KindUnit {
 			// The unit runs with its new inputs, but nobody could stamp it.
 			half := crashed[s.Key]
-			half.Exists, half.Active, half.Detail = true, true, plan.Enabled
+			half.Exists, half.Active, half.Enabled = true, true, true
 			if s.Verb == plan.Start {
 				half.Digest = ""
 			}
@@ -180,7 +180,7 @@ func TestNoPlanShowsASecret(t *testing.T) {
 
 func TestResourceKeysAreUniqueInAPlan(t *testing.T) {
 	for name, c := range examples(t) {
-		wants, err := engine.Wants(c, phases.Up(), nil)
+		wants, err := engine.Wants(c, phases.Up())
 		if err != nil {
 			t.Fatal(err)
 		}

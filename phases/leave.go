@@ -13,14 +13,14 @@ import (
 // leaveWaves takes hosts out of the cluster one after the other: its pods move to others, the etcd
 // member goes while the others have quorum, then all that runs on the host, then the node object. A host that cannot be
 // reached only goes from the lists.
-func leaveWaves(now cluster.Departure) func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
-	return func(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
+func leaveWaves(now cluster.Departure) func(*cluster.Model) ([]engine.Wave, error) {
+	return func(c *cluster.Model) ([]engine.Wave, error) {
 		var waves []engine.Wave
-		for _, name := range c.Demoted {
-			if now != cluster.Early || skip[name] {
+		for _, h := range c.InScope(c.Demoted()) {
+			if now != cluster.Early {
 				continue
 			}
-			for _, r := range []resource.Resource{resource.NoPods{Node: name}, c.Emptied(name), resource.NoNode{Name: name}} {
+			for _, r := range []resource.Resource{resource.NoPods{Node: h.Name}, c.Emptied(h.Name), resource.NoNode{Name: h.Name}} {
 				waves = append(waves, engine.Wave{Resources: []resource.Resource{r}})
 			}
 		}
@@ -30,7 +30,7 @@ func leaveWaves(now cluster.Departure) func(*cluster.Cluster, map[string]bool) (
 		for _, h := range c.RetireOrder(now) {
 			waves = append(waves, retire(h)...)
 		}
-		if rules := c.FirewallsWithoutLeavers(skip); now == cluster.Late && len(rules) > 0 {
+		if rules := c.FirewallsWithoutLeavers(); now == cluster.Late && len(rules) > 0 {
 			waves = append(waves, engine.Wave{Resources: rules})
 		}
 		return waves, nil
@@ -51,7 +51,7 @@ func withoutMember(h inventory.Host) engine.Wave {
 	}}
 }
 
-func leave(c *cluster.Cluster, l cluster.Leaver) []engine.Wave {
+func leave(c *cluster.Model, l cluster.Leaver) []engine.Wave {
 	var waves []engine.Wave
 	add := func(r resource.Resource) { waves = append(waves, engine.Wave{Resources: []resource.Resource{r}}) }
 	node := l.Host.Role != inventory.Etcd

@@ -81,9 +81,9 @@ func TestAFormerControlPlaneIsEmptiedBeforeItIsAWorker(t *testing.T) {
 		facts[resource.Node{Host: "worker-2"}.Key()] = resource.Fact{Exists: c.ready, Digest: "old"}
 		facts[resource.Scheduling{Host: "worker-2"}.Key()] = resource.Fact{Exists: c.ready, Active: c.ready}
 		ours := observe.Evidence{Identity: linux.IdentityFile{UID: value.Secrets.ClusterUID(), Host: "worker-2"}}
-		value.Learn(cluster.Observed{Facts: facts, Reports: map[string]observe.Report{"worker-2": {Evidence: ours}}})
+		value = resolve(t, value, cluster.Snapshot{Facts: facts, Reports: map[string]observe.Report{"worker-2": {Evidence: ours}}})
 		var order []string
-		for _, s := range describe(stepsOf(planOf(t, value, phases.Up(), facts))) {
+		for _, s := range describe(stepsOf(planOf(t, value, phases.Up(), value.Facts))) {
 			if strings.Contains(s, "worker-2") {
 				order = append(order, s)
 			}
@@ -97,7 +97,7 @@ func TestAFormerControlPlaneIsEmptiedBeforeItIsAWorker(t *testing.T) {
 		if len(order) < 9 || order[0] != c.first || order[1] != c.next {
 			t.Errorf("ready %v: the first steps are %q, want %q", c.ready, order[:min(len(order), 4)], c.first)
 		}
-		without, err := engine.Plan(value, phases.Up(), facts, map[string]bool{"worker-2": true})
+		without, err := engine.Plan(value.Excluding("worker-2"), phases.Up(), value.Facts)
 		if err != nil || slices.ContainsFunc(describe(stepsOf(without)), func(s string) bool { return strings.Contains(s, "worker-2") }) {
 			t.Errorf("a run that skips it does %q, error %v", describe(stepsOf(without)), err)
 		}

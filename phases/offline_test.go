@@ -8,11 +8,12 @@ import (
 	"clusterctl/components/flannel"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
-	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
+	"clusterctl/phases/survey"
 )
 
 // A run may be cut off after a kubelet's first start and before its stamp. The next one restarts the
@@ -20,11 +21,10 @@ import (
 func TestRestartBeforeThePodNetworkIsThereWaitsForNoReadyNode(t *testing.T) {
 	c := clusterOf(t, sshSpec("v1.37.3", 1, 1, ""), newSecrets(t))
 	conflist := resource.Key{Host: "worker-1", Kind: resource.KindFile, Name: flannel.ConflistPath}
-	reports := map[string]observe.Report{"worker-1": {}}
+	reports := reportsOf(cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}})
 	worker, _ := c.Inventory.Get("worker-1")
-	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	for _, there := range []bool{false, true} {
-		c.Learn(cluster.Observed{Reports: reports, Facts: resource.Facts{conflist: {Exists: there}}})
+		c = resolve(t, c, cluster.Snapshot{Reports: reports, Facts: resource.Facts{conflist: {Exists: there}}})
 		waves := 0
 		for _, p := range planOf(t, c, phases.Up(), nil) {
 			for _, w := range p.Waves {
@@ -32,7 +32,7 @@ func TestRestartBeforeThePodNetworkIsThereWaitsForNoReadyNode(t *testing.T) {
 					continue
 				}
 				waves++
-				got := slices.ContainsFunc(w.Wave.Restarted(&engine.Env{Cluster: c}, worker), func(gate health.Condition) bool { return gate.Name == "node Ready" })
+				got := slices.ContainsFunc(w.Wave.Restarted(&engine.Env{Clients: &access.Clients{Cluster: c}}, worker), func(gate health.Condition) bool { return gate.Name == "node Ready" })
 				if got != there {
 					t.Errorf("phase %s, configuration there %v: waits %v", p.Phase.Name, there, got)
 				}
@@ -78,12 +78,13 @@ func TestFlannelIsRestartedBehindTheKubeletAndBegunBeforeIt(t *testing.T) {
 // TestAHostThatDoesNotAnswerIsNotTakenForAnEmptyOne: what nobody could look at is unknown.
 func TestAHostThatDoesNotAnswerIsNotTakenForAnEmptyOne(t *testing.T) {
 	s := newStage(t) // whose hosts do operations and have no answer to the probe
-	seen, err := engine.Observe(t.Context(), s.env, nil, 5)
+	seen, err := survey.Collect(t.Context(), s.env.Clients, survey.Options{Parallel: 5,
+		Wants: func(c *cluster.Model) ([]resource.Resource, error) { return engine.Wants(c, phases.Up()) }})
 	if err != nil || len(seen.Errors) < len(every) {
 		t.Fatalf("errors %v, %v", seen.Errors, err)
 	}
-	steps := 0
-	for _, step := range stepsOf(planOf(t, s.env.Cluster, phases.Up(), seen.Facts)) {
+	steps, c := 0, resolve(t, s.env.Cluster, seen)
+	for _, step := range stepsOf(planOf(t, c, phases.Up(), c.Facts)) {
 		if step.Key.Host != "" && step.Verb != plan.Check {
 			t.Errorf("%s %s: %s", step.Verb, step.Key, step.Why)
 		}

@@ -26,7 +26,7 @@ func TestAClusterIsKnownWithoutItsBundle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if wants, err := engine.Wants(p.Cluster, phases.Up(), nil); err != nil || len(wants) == 0 {
+	if wants, err := engine.Wants(p.Cluster, phases.Up()); err != nil || len(wants) == 0 {
 		t.Errorf("%d resources, %v", len(wants), err)
 	}
 	for _, h := range inv.Hosts {
@@ -70,37 +70,37 @@ func TestTheIdentityFollowsTheSpecsNewName(t *testing.T) {
 }
 
 // nextRun is what a run knows that stores its state and ends before etcd starts. All hosts answer, and hold no data.
-func nextRun(t *testing.T, st *state.Dir, text string, see func(cluster.Observed)) (*cluster.Cluster, resource.Facts) {
+func nextRun(t *testing.T, st *state.Dir, text string, see func(cluster.Snapshot)) (*cluster.Model, resource.Facts) {
 	t.Helper()
 	s, inv := parse(t, text)
 	p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := cluster.Observed{Facts: resource.Facts{}, Reports: map[string]observe.Report{}, Away: map[string]error{}}
+	out := cluster.Snapshot{Facts: resource.Facts{}, Reports: map[string]observe.Report{}, Away: map[string]error{}}
 	for _, h := range p.Cluster.Known().Hosts {
 		out.Reports[h.Name], out.Facts[resource.Aside{Host: h.Name}.Key()] = observe.Report{}, resource.Gone()
 	}
 	see(out)
-	p.Cluster.Learn(out)
+	p.Cluster = resolve(t, p.Cluster, out)
 	if err := p.Save(st); err != nil {
 		t.Fatal(err)
 	}
-	return p.Cluster, out.Facts
+	return p.Cluster, p.Cluster.Facts
 }
 
 func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
-	nothing := func(cluster.Observed) {}
+	nothing := func(cluster.Snapshot) {}
 	for name, c := range map[string]struct {
-		see     func(cluster.Observed)
+		see     func(cluster.Snapshot)
 		founds  int
 		refuses string
 	}{
 		"nobody has data": {nothing, 1, ""},
-		"one that left has data": {func(out cluster.Observed) {
+		"one that left has data": {func(out cluster.Snapshot) {
 			out.Facts[resource.Aside{Host: "cp-3"}.Key()] = resource.Present("data of an earlier life")
 		}, 3, ""},
-		"one that left is unreachable": {func(out cluster.Observed) { delete(out.Reports, "cp-3") }, 3, "cp-3"},
+		"one that left is unreachable": {func(out cluster.Snapshot) { delete(out.Reports, "cp-3") }, 3, "cp-3"},
 	} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 		nextRun(t, st, sshSpec("v1.37.3", 3, 1, ""), nothing)
@@ -121,10 +121,10 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 	text := sshSpec("v1.37.3", 3, 1, "")
-	nextRun(t, st, text, func(cluster.Observed) {})
+	nextRun(t, st, text, func(cluster.Snapshot) {})
 	const moves = "      - {name: cp-3, address: 192.0.2.13}\n"
 	text = strings.Replace(strings.Replace(text, moves, "", 1), "{name: cp-2, address: 192.0.2.12}\n", "{name: cp-4, address: 192.0.2.14}\n"+"      - {name: cp-5, address: 192.0.2.15}\n", 1) + moves
-	c, _ := nextRun(t, st, text, func(cluster.Observed) {})
+	c, _ := nextRun(t, st, text, func(cluster.Snapshot) {})
 	err := finding.Verdict(cluster.Refusals(c))
 	if err == nil || !strings.Contains(err.Error(), "cp-3: a control plane cannot be converted to a worker in place; remove the host from the spec and run: clusterctl up spec.yaml --allow-remove cp-3; then add it as a worker") {
 		t.Errorf("error %v", err)
@@ -135,7 +135,7 @@ func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 	text := sshSpec("v1.37.3", 1, 0, "")
-	nextRun(t, st, text, func(cluster.Observed) {})
+	nextRun(t, st, text, func(cluster.Snapshot) {})
 	id, _, err := st.Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -155,8 +155,8 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 func TestAHostMayBeRenamedBeforeEtcdHasStarted(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 	text := sshSpec("v1.37.3", 3, 1, "")
-	nextRun(t, st, text, func(cluster.Observed) {})
-	for _, see := range []func(cluster.Observed){func(cluster.Observed) {}, func(out cluster.Observed) { // that run was cut off when cp-9 was there
+	nextRun(t, st, text, func(cluster.Snapshot) {})
+	for _, see := range []func(cluster.Snapshot){func(cluster.Snapshot) {}, func(out cluster.Snapshot) { // that run was cut off when cp-9 was there
 		delete(out.Reports, "cp-1")
 		out.Away["cp-1"] = &cluster.SucceededError{By: "cp-9"}
 	}} {
@@ -185,14 +185,14 @@ func TestAHostThatLeavesIsReachedAsTheOthersAreNow(t *testing.T) {
 		"its address is taken": {spec("alice", own), strings.NewReplacer("worker-3", "worker-4", "carl", "dora").Replace(spec("bob", own)), "worker-3", "dora"},
 	} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-		nextRun(t, st, c.before, func(cluster.Observed) {})
+		nextRun(t, st, c.before, func(cluster.Snapshot) {})
 		var kept []string
 		for line := range strings.Lines(c.now) {
 			if !strings.Contains(line, "name: "+c.leaves+",") {
 				kept = append(kept, line)
 			}
 		}
-		last, _ := nextRun(t, st, strings.Join(kept, ""), func(cluster.Observed) {})
+		last, _ := nextRun(t, st, strings.Join(kept, ""), func(cluster.Snapshot) {})
 		if h := last.Leaving[0].Host; h.Name != c.leaves || h.SSH.User != c.user || !strings.HasPrefix(h.SSH.Address, "198.18.0.") {
 			t.Errorf("%s: %s is reached by %+v, want %s", name, h.Name, h.SSH, c.user)
 		}
@@ -203,21 +203,22 @@ func TestAHostThatLeavesIsReachedAsTheOthersAreNow(t *testing.T) {
 func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 	text := sshSpec("v1.37.3", 3, 1, "")
-	if first, _ := nextRun(t, st, text, func(cluster.Observed) {}); len(cluster.Refusals(first)) > 0 {
+	if first, _ := nextRun(t, st, text, func(cluster.Snapshot) {}); len(cluster.Refusals(first)) > 0 {
 		t.Errorf("a first up is refused: %+v", cluster.Refusals(first))
 	}
 	s, inv := parse(t, text)
 	c := valueOf(t, s, inv, newSecrets(t))
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
-	c.Blank = map[string]bool{"cp-1": true, "cp-2": true, "cp-3": true}
+	blank := cluster.HostStatus{EtcdData: cluster.NoData}
+	c.Hosts = map[string]cluster.HostStatus{"cp-1": blank, "cp-2": blank, "cp-3": blank}
 	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "restore a backup: clusterctl etcd restore spec.yaml --from latest; if you have no recent backup, see docs/guides/disaster-recovery.md") {
 		t.Errorf("refused %+v", got)
 	}
-	c.Unknown = []string{"cp-4"}
+	c.Etcd.Unchecked = []string{"cp-4"}
 	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "make cp-4 reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore spec.yaml --from latest") {
 		t.Errorf("refused %+v", got)
 	}
-	c.Blank["cp-2"], c.Unknown = false, nil
+	c.Hosts["cp-2"], c.Etcd.Unchecked = cluster.HostStatus{EtcdData: cluster.HasData}, nil
 	if got := cluster.Refusals(c); len(got) > 0 {
 		t.Errorf("with the data of one left: refused %+v", got)
 	}
@@ -247,7 +248,7 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			last, _ := nextRun(t, st, c.text, func(out cluster.Observed) {
+			last, _ := nextRun(t, st, c.text, func(out cluster.Snapshot) {
 				for _, name := range c.away {
 					delete(out.Reports, name)
 					delete(out.Facts, resource.Aside{Host: name}.Key())
@@ -267,7 +268,7 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 // TestMembersThatHaveAllMovedAreNotStarted: none would find another. One that is where it was is found by the others.
 func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 	text := sshSpec("v1.37.3", 3, 0, "")
-	hold := func(out cluster.Observed) {
+	hold := func(out cluster.Snapshot) {
 		for name := range out.Reports {
 			out.Facts[resource.Aside{Host: name}.Key()] = resource.Present("data of an earlier life")
 		}
@@ -280,7 +281,7 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 		for i := range moved {
 			now = strings.Replace(now, fmt.Sprintf("address: 192.0.2.1%d}", i+1), fmt.Sprintf("address: 192.0.2.7%d}", i+1), 1)
 		}
-		judge := func(by string, c *cluster.Cluster) {
+		judge := func(by string, c *cluster.Model) {
 			if got := finding.Verdict(cluster.Refusals(c)); (got != nil) != (want != "") || got != nil && !strings.HasSuffix(got.Error(), want) {
 				t.Errorf("%d moved, by %s: refused %v", moved, by, got)
 			}
@@ -289,12 +290,12 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 		judge("the last run", c)
 		c, _ = nextRun(t, st, now, hold) // which knows the new addresses by now
 		for i := range 3 {
-			c.Members = append(c.Members, etcdapi.Entry{
+			c.Etcd.Members = append(c.Etcd.Members, etcdapi.Entry{
 				ID: uint64(i + 1), Name: fmt.Sprint("cp-", i+1), PeerURL: fmt.Sprintf("https://192.0.2.1%d:2380", i+1), Voter: true, Started: true,
 			})
 		}
 		judge("etcd's list", c)
-		c.Members[2].Alive = true
+		c.Etcd.Members[2].Alive = true
 		if got := cluster.Refusals(c); len(got) > 0 {
 			t.Errorf("%d moved, with a quorum: refused %+v", moved, got)
 		}

@@ -281,9 +281,9 @@ func TestAKubeletIsRestartedWhereItsNodeWasDeleted(t *testing.T) {
 		plan.Model(facts, s)
 	}
 	delete(facts, resource.Node{Host: "worker-2"}.Key())
-	c.Learn(cluster.Observed{Facts: facts})
+	c = resolve(t, c, cluster.Snapshot{Facts: facts})
 	restarted := 0
-	for s := range engine.Each(planOf(t, c, phases.Up(), facts)) {
+	for s := range engine.Each(planOf(t, c, phases.Up(), c.Facts)) {
 		if s.Verb == plan.Restart {
 			restarted++
 			if s.Key.Host != "worker-2" || s.Key.Name != "kubelet.service" || s.Why != resource.Unregistered {

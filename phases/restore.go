@@ -1,7 +1,6 @@
 package phases
 
 import (
-	"maps"
 	"slices"
 
 	"clusterctl/components/resource"
@@ -27,29 +26,24 @@ func Restore() []engine.Phase {
 
 // withoutWorkers leaves the workers to the run that follows the restore. A failure on one of them must not keep the control
 // plane stopped.
-func withoutWorkers(waves func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error)) func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
-	return func(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-		skipped := map[string]bool{}
-		maps.Copy(skipped, skip)
-		for _, h := range c.Inventory.Workers() {
-			skipped[h.Name] = true
-		}
-		return waves(c, skipped)
+func withoutWorkers(waves func(*cluster.Model) ([]engine.Wave, error)) func(*cluster.Model) ([]engine.Wave, error) {
+	return func(c *cluster.Model) ([]engine.Wave, error) {
+		return waves(c.Excluding(inventory.Inventory{Hosts: c.Inventory.Workers()}.Names()...))
 	}
 }
 
 // backupWaves: each member's data is made of the backup, which proves it, before anything stops. Nobody writes any more
 // when the members stop, and none of them starts again with the former data. They stop one after the other: a leader offers
 // its place to another one, and waits for 7 seconds where all stop at once.
-func backupWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
+func backupWaves(c *cluster.Model) ([]engine.Wave, error) {
 	var made, writers, members, data []resource.Resource
-	for _, h := range c.EtcdHosts(skip) {
+	for _, h := range c.InScope(c.Inventory.Members()) {
 		file, restored, exchange := c.RestoredOn(h)
 		made = append(made, file, restored)
 		members = append(members, resource.NoUnit{Host: h.Name, Name: exchange.Unit, Until: exchange.Former})
 		data = append(data, exchange)
 	}
-	for _, h := range c.Planes(skip) {
+	for _, h := range c.InScope(c.Inventory.ControlPlanes()) {
 		until := "" // a run that was cut off stops them once more
 		if c.Inventory.RunsEtcd(h) {
 			_, _, exchange := c.RestoredOn(h)
@@ -58,7 +52,7 @@ func backupWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error
 		for _, unit := range append(slices.Clone(cluster.Controllers), "kube-apiserver") {
 			writers = append(writers, resource.NoUnit{Host: h.Name, Name: unit + ".service", Until: until})
 		}
-		if c.Retired[h.Name] {
+		if c.Hosts[h.Name].Transition == cluster.RetiresMember {
 			writers = append(writers, resource.NoUnit{Host: h.Name, Name: "etcd.service"})
 		}
 	}

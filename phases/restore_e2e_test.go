@@ -182,7 +182,7 @@ func (m *etcdHosts) backUp(t *testing.T) (*state.Dir, cluster.Backup) {
 	t.Helper()
 	dir := state.Open(filepath.Join(m.dir, "spec.yaml"), "dev")
 	env, _ := m.look(len(m.founded.EtcdMembers))
-	path, err := backup.Take(t.Context(), env, dir, event.Discard)
+	path, err := backup.Take(t.Context(), env.Clients, dir, event.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -238,11 +238,12 @@ func (m *etcdHosts) restore(dir *state.Dir, b cluster.Backup, first, cut int) er
 		m.t.Fatal(err)
 	}
 	facts := m.facts(c)
-	c.Learn(cluster.Observed{Facts: facts, Reports: reports})
+	c = resolve(m.t, c, cluster.Snapshot{Facts: facts, Reports: reports})
+	env.Use(c)
 	ctx, cancel := context.WithCancel(m.t.Context())
 	defer cancel()
 	done := 0
-	err = engine.Apply(ctx, env, planOf(m.t, c, onlyEtcd(phases.Restore()), facts), 1, event.Discard, func(_, _, _, _ string) {
+	err = engine.Apply(ctx, env, planOf(m.t, c, onlyEtcd(phases.Restore()), c.Facts), 1, event.Discard, func(_, _, _, _ string) {
 		if done++; done == cut {
 			cancel()
 		}
@@ -262,8 +263,8 @@ func onlyEtcd(runbook []engine.Phase) []engine.Phase {
 			continue
 		}
 		waves := phase.Waves
-		phase.Waves = func(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-			all, err := waves(c, skip)
+		phase.Waves = func(c *cluster.Model) ([]engine.Wave, error) {
+			all, err := waves(c)
 			for i := range all {
 				all[i].Resources = slices.DeleteFunc(slices.Clone(all[i].Resources), func(r resource.Resource) bool {
 					return r.Key().Kind == resource.KindArtifact
@@ -277,7 +278,7 @@ func onlyEtcd(runbook []engine.Phase) []engine.Phase {
 }
 
 // facts is what there is of a restore.
-func (m *etcdHosts) facts(c *cluster.Cluster) resource.Facts {
+func (m *etcdHosts) facts(c *cluster.Model) resource.Facts {
 	out := resource.Facts{}
 	for _, h := range c.Inventory.Hosts {
 		x := m.open(h)

@@ -23,7 +23,7 @@ import (
 )
 
 // restoring is a cluster of three control planes that runs and gets the data of a backup.
-func restoring(t *testing.T) (*cluster.Cluster, resource.Facts) {
+func restoring(t *testing.T) (*cluster.Model, resource.Facts) {
 	t.Helper()
 	c := clusterOf(t, sshSpec("v1.37.3", 3, 1, ""), newSecrets(t))
 	facts := resource.Facts{}
@@ -92,12 +92,12 @@ func TestNoWorkerStepRunsWhileARestoreHasTheControlPlaneStopped(t *testing.T) {
 func TestRunbooksProbeEverythingThatTheyPlan(t *testing.T) {
 	for name, runbook := range map[string][]engine.Phase{"up": phases.Up(), "restore": phases.Restore()} {
 		c, _ := restoring(t)
-		before, err := engine.Wants(c, runbook, nil)
+		before, err := engine.Wants(c, runbook)
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.Running = cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.3"}}
-		after, err := engine.Wants(c, runbook, nil)
+		after, err := engine.Wants(c, runbook)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -147,15 +147,15 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 			save()
 		}
 		prepare(nil)
-		seen := cluster.Observed{Facts: resource.Facts{}, Reports: map[string]observe.Report{}}
+		seen := cluster.Snapshot{Facts: resource.Facts{}, Reports: map[string]observe.Report{}}
 		for i, h := range inv.Hosts {
-			p.Cluster.Members = append(p.Cluster.Members, etcdapi.Entry{ID: uint64(i + 1), Name: h.Name, PeerURL: cluster.PeerURL(h), Voter: true, Started: true, Alive: true})
+			seen.Members = append(seen.Members, etcdapi.Entry{ID: uint64(i + 1), Name: h.Name, PeerURL: cluster.PeerURL(h), Voter: true, Started: true, Alive: true})
 			seen.Reports[h.Name] = observe.Report{Evidence: observe.Evidence{EtcdClusterID: ids[0].EtcdClusterID}}
 		}
 		if other != nil {
 			seen.Reports[name] = *other
 		}
-		p.Cluster.Learn(seen)
+		p.Cluster = resolve(t, p.Cluster, seen)
 		refused := finding.Verdict(cluster.Refusals(p.Cluster))
 		save()
 		ids[0].EtcdRan = true

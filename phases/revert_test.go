@@ -177,7 +177,7 @@ func TestAStopIsGuardedLikeARestart(t *testing.T) {
 		facts[f.Key()] = resource.Present("")
 		wave.Resources = append(wave.Resources, u, f)
 	}
-	stop := engine.Phase{Name: "x", Waves: func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) { return []engine.Wave{wave}, nil }}
+	stop := engine.Phase{Name: "x", Waves: func(*cluster.Model) ([]engine.Wave, error) { return []engine.Wave{wave}, nil }}
 	synctest.Test(t, func(t *testing.T) {
 		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{stop}, facts))
 		if err == nil || !strings.Contains(err.Error(), "one of three is left") || !strings.Contains(err.Error(), "cp-2 was rolled back") {

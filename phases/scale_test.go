@@ -67,21 +67,21 @@ func apart(spec string, etcd ...int) string {
 }
 
 // look gives the cluster of a spec as a run sees it, and the run's steps.
-func (w *world) look(text string, edit ...func(*cluster.Cluster)) (*cluster.Cluster, []plan.Step) {
+func (w *world) look(text string, edit ...func(*cluster.Model)) (*cluster.Model, []plan.Step) {
 	w.t.Helper()
 	c := clusterOf(w.t, text, w.secrets)
 	if w.founded.EtcdClusterID == "" {
 		w.founded = c.Identity
 	}
 	c.Identity = w.founded
-	c.Leaving = cluster.Leavers(c.Inventory, w.known)
+	c.Before.Hosts, c.Leaving = w.known, cluster.Leavers(c.Inventory, w.known)
 	for _, e := range edit {
 		e(c)
 	}
+	out := cluster.Snapshot{Facts: maps.Clone(w.facts), Away: map[string]error{}, Reports: reportsOf(c.Running)}
 	if w.up {
-		c.Members = w.members
+		out.Members = w.members
 	}
-	out := cluster.Observed{Facts: maps.Clone(w.facts), Away: map[string]error{}}
 	for _, l := range c.Leaving {
 		if by := w.successor(l.Host.Name); by != "" {
 			out.Away[l.Host.Name] = &cluster.SucceededError{By: by}
@@ -90,8 +90,8 @@ func (w *world) look(text string, edit ...func(*cluster.Cluster)) (*cluster.Clus
 	for _, h := range c.Inventory.ControlPlanes() {
 		w.seeLeft(out.Facts, h.Name)
 	}
-	c.Learn(out)
-	steps := stepsOf(planOf(w.t, c, phases.Up(), out.Facts))
+	c = resolve(w.t, c, out)
+	steps := stepsOf(planOf(w.t, c, phases.Up(), c.Facts))
 	w.known = c.Known().Hosts
 	return c, steps
 }
@@ -124,7 +124,7 @@ func (w *world) seeLeft(facts resource.Facts, host string) {
 }
 
 // run does all steps of a spec, and holds that nothing is left then.
-func (w *world) run(text string, edit ...func(*cluster.Cluster)) {
+func (w *world) run(text string, edit ...func(*cluster.Model)) {
 	w.t.Helper()
 	_, steps := w.look(text, edit...)
 	w.do(steps)
@@ -324,7 +324,7 @@ func TestWhatHappensToDataIsSaidWhereThereIsAny(t *testing.T) {
 	w.run(three)
 	for _, purge := range []bool{false, true} {
 		said := map[string]string{}
-		_, steps := w.clone().look(hosts([]int{2, 3, 4}, []int{2}), func(c *cluster.Cluster) { c.Purge = purge })
+		_, steps := w.clone().look(hosts([]int{2, 3, 4}, []int{2}), func(c *cluster.Model) { c.Purge = purge })
 		for _, s := range steps {
 			if s.Key.Kind == resource.KindVacant {
 				said[s.Key.Host] = s.Want.Title()
@@ -377,7 +377,7 @@ func TestJoiningMembersRestartNobodysEtcd(t *testing.T) {
 func TestBalancersKnowNewAPIServersBeforeAnOldOneStops(t *testing.T) {
 	w := newWorld(t)
 	w.run(one)
-	_, steps := w.look(three, func(c *cluster.Cluster) { c.Running = cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.3"}} })
+	_, steps := w.look(three, func(c *cluster.Model) { c.Running = cluster.Versions{"cp-1": {"kube-apiserver": "v1.37.3"}} })
 	at := func(host string, verb plan.Verb, name string) int {
 		return slices.IndexFunc(steps, func(s plan.Step) bool {
 			return s.Key.Host == host && s.Verb == verb && s.Key.Name == name
@@ -404,7 +404,7 @@ func TestAReplacedMemberIsRemovedByItsEntryAndJoinsWithTheListThatIsLeft(t *test
 	if c, _ := w.clone().look(three); len(cluster.Refusals(c)) != 1 || !strings.Contains(string(cluster.Refusals(c)[0].Remedy), "replace the host: clusterctl replace spec.yaml cp-2") {
 		t.Errorf("a voter without data is started: %+v", cluster.Refusals(c))
 	}
-	replace := func(c *cluster.Cluster) { c.Replacing = "cp-2" }
+	replace := func(c *cluster.Model) { c.Replace.Host = "cp-2" }
 	c, steps := w.look(three, replace)
 	if bad := cluster.Refusals(c); len(bad) != 0 {
 		t.Errorf("refused: %+v", bad)
@@ -555,7 +555,7 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefusedBeforeAnythingIsChanged(t *test
 func TestTheOnlyMemberIsNotReplaced(t *testing.T) {
 	w := newWorld(t)
 	w.run(one)
-	c, _ := w.clone().look(one, func(c *cluster.Cluster) { c.Replacing, c.Forced = "cp-1", true })
+	c, _ := w.clone().look(one, func(c *cluster.Model) { c.Replace.Host, c.Replace.Force = "cp-1", true })
 	got := cluster.Refusals(c)
 	if len(got) != 1 || got[0].Remedy != "first add more hosts that run etcd to the spec, then run: clusterctl up spec.yaml" {
 		t.Errorf("refused %+v", got)
@@ -570,11 +570,11 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
 		w.edit(name, "", func(m *etcdapi.Entry) { m.Alive = false })
 	}
-	replaced, _ := w.clone().look(three, func(c *cluster.Cluster) { c.Replacing, c.Forced = "cp-2", true })
+	replaced, _ := w.clone().look(three, func(c *cluster.Model) { c.Replace.Host, c.Replace.Force = "cp-2", true })
 	leave, _ := w.clone().look(one)
 	stopped, _ := w.clone().look(one)
 	stopped.Running = cluster.Versions{"cp-3": {"etcd": "3.7.0"}}
-	for c, from := range map[*cluster.Cluster]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
+	for c, from := range map[*cluster.Model]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
 		got := cluster.Refusals(c)
 		for _, r := range got {
 			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on every other host where it is stopped, then retry; if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest; for other options, see docs/guides/disaster-recovery.md") {
@@ -617,14 +617,14 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 
 // TestWhatPodsHaveOfTheNetworkStays while they run: addresses of the former range, and the domain in their tokens and resolv.conf.
 func TestWhatPodsHaveOfTheNetworkStays(t *testing.T) {
-	for want, edit := range map[string]func(*cluster.Cluster){
-		"revert to spec.network.podCIDR: 10.99.0.0/16":       func(c *cluster.Cluster) { c.Pods = "10.99.0.0/16" },
-		"revert to spec.network.clusterDomain: k8s.internal": func(c *cluster.Cluster) { c.Domain = "k8s.internal" },
-		"revert to spec.network.nodeMask: 25":                func(c *cluster.Cluster) { c.NodeMask = 25 },
+	for want, edit := range map[string]func(*cluster.Model){
+		"revert to spec.network.podCIDR: 10.99.0.0/16":       func(c *cluster.Model) { c.Live.PodCIDR = "10.99.0.0/16" },
+		"revert to spec.network.clusterDomain: k8s.internal": func(c *cluster.Model) { c.Live.ClusterDomain = "k8s.internal" },
+		"revert to spec.network.nodeMask: 25":                func(c *cluster.Model) { c.Live.NodeMask = 25 },
 	} {
 		c := clusterOf(t, sshSpec("v1.37.3", 1, 1, ""), newSecrets(t))
 		network := c.Spec.Spec.Network
-		c.Services, c.Pods, c.Domain, c.NodeMask = network.ServiceCIDR, network.PodCIDR, network.ClusterDomain, network.NodeMask-1
+		c.Live.ServiceCIDR, c.Live.PodCIDR, c.Live.ClusterDomain, c.Live.NodeMask = network.ServiceCIDR, network.PodCIDR, network.ClusterDomain, network.NodeMask-1
 		edit(c)
 		if refused := cluster.Refusals(c); len(refused) != 1 || string(refused[0].Remedy) != want {
 			t.Errorf("refused %+v, want %q alone", refused, want)

@@ -60,7 +60,7 @@ func TestAnAuthorityWhoseKeyNobodySees(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			files, err := p.Cluster.Resources(nil, nil, func(r resource.Resource) bool { return r.Key().Name == components.ClusterCAKeyPath })
+			files, err := p.Cluster.Resources(nil, func(r resource.Resource) bool { return r.Key().Name == components.ClusterCAKeyPath })
 			if err != nil || len(files) > 0 {
 				t.Errorf("hosts get %v, error %v", files, err)
 			}

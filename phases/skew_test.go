@@ -24,7 +24,7 @@ type moment struct {
 }
 
 // record is what runs after each restart of an upgrade, in order.
-func record(c *cluster.Cluster, planned []engine.Planned) []moment {
+func record(c *cluster.Model, planned []engine.Planned) []moment {
 	var out []moment
 	now := moment{"", copied(c.Running), copied(c.Emulating)}
 	for _, b := range batchesOf(planned) {
@@ -112,10 +112,10 @@ func TestSkewRulesHoldAtEveryMomentOfAnUpgrade(t *testing.T) {
 			c = clusterOf(t, text(newVersion), secrets)
 			c.Running = runs(before)
 		}
-		c.Leader = "cp-2"
+		c.Etcd.Leader = "cp-2"
 		runbook := frozen(t, c, phases.Up())
 		planned := planOf(t, c, runbook, facts)
-		check := func(start string, c *cluster.Cluster, planned []engine.Planned) {
+		check := func(start string, c *cluster.Model, planned []engine.Planned) {
 			moments := record(c, planned)
 			for _, m := range moments {
 				for _, bad := range skews(m.running, true) {
@@ -150,7 +150,7 @@ func TestSkewRulesHoldAtEveryMomentOfAnUpgrade(t *testing.T) {
 // TestTheOrderOfAnUpgrade is the whole order of restarts, etcd's leader last of its kind.
 func TestTheOrderOfAnUpgrade(t *testing.T) {
 	c, facts := upgrading(t, 2, "")
-	c.Leader = "cp-2"
+	c.Etcd.Leader = "cp-2"
 	var events []string
 	for _, m := range record(c, planOf(t, c, phases.Up(), facts)) {
 		events = append(events, m.event)
@@ -209,8 +209,8 @@ func TestAHostThatStaysAsItIsGetsImagesAlone(t *testing.T) {
 	c := clusterOf(t, sshSpec(newVersion, 3, 2, "  addons: {storage: local-path}\n"), secrets)
 	c.Running = runs(c)
 	delete(c.Running, "worker-2") // nothing was ever installed there
-	c.Untouched = map[string]bool{"worker-1": true, "worker-2": true}
-	planned, err := engine.Plan(c, phases.Up(), facts, c.Untouched)
+	c.Hosts = map[string]cluster.HostStatus{"worker-1": {Scope: cluster.Untouched}, "worker-2": {Scope: cluster.Untouched}}
+	planned, err := engine.Plan(c, phases.Up(), facts)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,9 +46,9 @@ var planePrograms = append([]string{"etcd", "kube-apiserver"}, cluster.Controlle
 
 // detached is one wave of units whose first start the phase ready waits for; gates must hold where one
 // is restarted.
-func detached(gates func(*engine.Env, inventory.Host) []health.Condition, names ...string) func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
-	return func(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-		rs, err := c.Resources(skip, names, cluster.Everything)
+func detached(gates func(*engine.Env, inventory.Host) []health.Condition, names ...string) func(*cluster.Model) ([]engine.Wave, error) {
+	return func(c *cluster.Model) ([]engine.Wave, error) {
+		rs, err := c.Resources(names, cluster.Everything)
 		return []engine.Wave{{Resources: rs, Restarted: gates}}, err
 	}
 }
@@ -56,28 +56,28 @@ func detached(gates func(*engine.Env, inventory.Host) []health.Condition, names 
 // programWaves: where something runs already, everything new is on every host before anything is
 // restarted: a full disk or a lost link then costs nothing. On a first up the control planes start
 // while the rest travels.
-func programWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
+func programWaves(c *cluster.Model) ([]engine.Wave, error) {
 	if len(c.Running) == 0 || c.Running.None() {
-		return only(artifacts, planePrograms...)(c, skip)
+		return only(artifacts, planePrograms...)(c)
 	}
-	return only(artifacts)(c, skip)
+	return only(artifacts)(c)
 }
 
 // apiServerWaves: balancers that run know every API server before one that they know stops; on a way
 // back controllers go first, since none is ever newer than an API server.
-func apiServerWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-	servers, err := detached(gate.SteadyAPIServer, "kube-apiserver")(c, skip)
+func apiServerWaves(c *cluster.Model) ([]engine.Wave, error) {
+	servers, err := detached(gate.SteadyAPIServer, "kube-apiserver")(c)
 	for i := range servers {
 		servers[i].Before = gate.OtherAPIServers
 		servers[i].Entry = func(e *engine.Env) []health.Condition { return append(gate.KMSPlugins(e), gate.EtcdReachable(e)...) }
 	}
 	var before []engine.Wave
 	if err == nil && !c.Running.None() {
-		before, err = only(backends, balancer.Component{}.Name())(c, skip)
+		before, err = only(backends, balancer.Component{}.Name())(c)
 	}
 	if err == nil && c.GoesBack() {
 		var controllers []engine.Wave
-		controllers, err = controllerWaves(c, skip)
+		controllers, err = controllerWaves(c)
 		for i := range controllers { // API servers may be what is broken, and phase ready waits for all of them
 			controllers[i].Entry, controllers[i].Restarted = nil, nil
 		}
@@ -89,8 +89,8 @@ func apiServerWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, er
 // controllerWaves: a controller manager that became the leader gives its host's API server 10 s to
 // become healthy, else it ends, and no other may lead before its lease is over
 // (kubernetes, cmd/kube-controller-manager/app, CreateControllerContext).
-func controllerWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-	waves, err := detached(gate.Controllers, cluster.Controllers...)(c, skip)
+func controllerWaves(c *cluster.Model) ([]engine.Wave, error) {
+	waves, err := detached(gate.Controllers, cluster.Controllers...)(c)
 	for i := range waves {
 		waves[i].Entry = func(e *engine.Env) []health.Condition { return gate.EachControlPlane(e, gate.APIServer) }
 	}
@@ -99,19 +99,19 @@ func controllerWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, e
 
 // runtimeWaves: programs of everything, then what runs containers, on hosts that are no nodes yet. On those that are,
 // it is restarted together with the kubelet: see nodeWaves.
-func runtimeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-	programs, err := only(artifacts)(c, skip)
+func runtimeWaves(c *cluster.Model) ([]engine.Wave, error) {
+	programs, err := only(artifacts)(c)
 	if err != nil {
 		return nil, err
 	}
-	units, err := c.Resources(skip, runtimeUnits, func(r resource.Resource) bool { return !c.IsNode(r.Key().Host) })
+	units, err := c.Resources(runtimeUnits, func(r resource.Resource) bool { return !c.IsNode(r.Key().Host) })
 	return append(programs, engine.Wave{Resources: units}), err
 }
 
 // runtimeUnits are what a kubelet needs on its host.
 var runtimeUnits = []string{"containerd", "clusterctl-balancer"}
 
-func none(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) { return nil, nil }
+func none(*cluster.Model) ([]engine.Wave, error) { return nil, nil }
 
 func artifacts(r resource.Resource) bool {
 	k := r.Key().Kind
@@ -124,14 +124,14 @@ func backends(r resource.Resource) bool {
 }
 
 // only is one wave over all hosts with what keep accepts of the named components, or of all.
-func only(keep func(resource.Resource) bool, names ...string) func(*cluster.Cluster, map[string]bool) ([]engine.Wave, error) {
-	return func(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-		rs, err := c.Resources(skip, names, keep)
+func only(keep func(resource.Resource) bool, names ...string) func(*cluster.Model) ([]engine.Wave, error) {
+	return func(c *cluster.Model) ([]engine.Wave, error) {
+		rs, err := c.Resources(names, keep)
 		return []engine.Wave{{Resources: rs}}, err
 	}
 }
 
-func bootstrapObjects(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, error) {
+func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 	rs, err := kubernetes.Objects()
 	if err != nil {
 		return nil, err
@@ -156,10 +156,10 @@ func bootstrapObjects(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, err
 // network. A program that runs is restarted behind the kubelet: that waits until it is ready. A host that is a node
 // already is restarted in one pass: its pods leave once, where they must, everything on it changes, and they may come
 // again.
-func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
+func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 	var before []resource.Resource
-	for _, name := range c.Remade {
-		before = append(before, resource.NoNode{Name: name}) // before the new machine's kubelet takes it for its own
+	for _, h := range c.Where(c.Inventory.Hosts, func(s cluster.HostStatus) bool { return s.StaleNode }) {
+		before = append(before, resource.NoNode{Name: h.Name}) // before the new machine's kubelet takes it for its own
 	}
 	pods, names := c.Network(), []string{cni.Component{}.Name()}
 	for _, p := range pods.Programs {
@@ -170,7 +170,7 @@ func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 		}
 		before = append(before, access...)
 	}
-	network, err := c.Resources(skip, names, cluster.Everything)
+	network, err := c.Resources(names, cluster.Everything)
 	if err != nil {
 		return nil, err
 	}
@@ -178,17 +178,17 @@ func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 		return pods.Brought() && c.Running[r.Key().Host][pods.Programs[0].Name()] != ""
 	})
 	own := []string{"kubectl", "kubelet", "kube-proxy"}
-	kubelets, err := c.Resources(skip, own, func(r resource.Resource) bool { return !c.IsNode(r.Key().Host) })
+	kubelets, err := c.Resources(own, func(r resource.Resource) bool { return !c.IsNode(r.Key().Host) })
 	if err != nil {
 		return nil, err
 	}
-	living, err := c.Resources(skip, slices.Concat(runtimeUnits, own, names), func(r resource.Resource) bool { return c.IsNode(r.Key().Host) })
+	living, err := c.Resources(slices.Concat(runtimeUnits, own, names), func(r resource.Resource) bool { return c.IsNode(r.Key().Host) })
 	if err != nil {
 		return nil, err
 	}
 	kubelets = append(kubelets, living...)
 	var nodes, conflists []resource.Resource
-	for _, h := range c.Nodes(skip) {
+	for _, h := range c.InScope(c.Inventory.Nodes()) {
 		kubelets = append(kubelets, resource.Scheduling{Host: h.Name})
 		nodes = append(nodes, kubernetes.Node(c.Node(h)))
 		if !pods.Brought() {
@@ -199,11 +199,11 @@ func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 			return nil, err
 		}
 		conflists = append(conflists, f)
-		if slices.Contains(c.Bridges, h.Name) {
+		if c.Hosts[h.Name].StaleBridge {
 			conflists = append(conflists, resource.Bridge{Host: h.Name})
 		}
 	}
-	virtualIP, err := virtualIPWaves(c, skip)
+	virtualIP, err := virtualIPWaves(c)
 	return append([]engine.Wave{
 		{Resources: before},
 		{Resources: first},
@@ -215,7 +215,7 @@ func nodeWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) 
 
 // obsoleteWaves takes away what this program made in the cluster and the spec does not ask for any more. Where data
 // would go with an object it stays, until that is said.
-func obsoleteWaves(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, error) {
+func obsoleteWaves(c *cluster.Model) ([]engine.Wave, error) {
 	var gone []resource.Resource
 	for _, o := range c.Obsolete {
 		if o.Data == "" || c.Purge {
@@ -226,13 +226,13 @@ func obsoleteWaves(c *cluster.Cluster, _ map[string]bool) ([]engine.Wave, error)
 }
 
 // osWaves: first of all a host writes down what will be put on it, then come its own settings.
-func osWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
-	waves, err := only(cluster.Everything, "os")(c, skip)
+func osWaves(c *cluster.Model) ([]engine.Wave, error) {
+	waves, err := only(cluster.Everything, "os")(c)
 	if err != nil {
 		return nil, err
 	}
 	var records []resource.Resource
-	for _, h := range c.Reachable(skip) {
+	for _, h := range c.InScope(c.Inventory.Hosts) {
 		r, err := c.Record(h)
 		if err != nil {
 			return nil, err

@@ -3,6 +3,7 @@ package phases_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ const (
 )
 
 // upgrading is a cluster that runs from, with the facts of its hosts, and whose spec says to.
-func upgrading(t *testing.T, workers int, lines string) (*cluster.Cluster, resource.Facts) {
+func upgrading(t *testing.T, workers int, lines string) (*cluster.Model, resource.Facts) {
 	t.Helper()
 	secrets := newSecrets(t)
 	before := clusterOf(t, sshSpec(oldVersion, 3, workers, lines), secrets)
@@ -38,7 +39,7 @@ func upgrading(t *testing.T, workers int, lines string) (*cluster.Cluster, resou
 }
 
 // runs is what runs on a cluster that is as its release says.
-func runs(c *cluster.Cluster) cluster.Versions {
+func runs(c *cluster.Model) cluster.Versions {
 	out := cluster.Versions{}
 	for _, h := range c.Inventory.Hosts {
 		out[h.Name] = map[string]string{"kubelet": c.Release.Kubernetes, "kube-proxy": c.Release.Kubernetes}
@@ -97,19 +98,22 @@ func TestAnOnlyWorkerIsNotDrained(t *testing.T) {
 // TestAWorkerIsNotDrainedWhereNoOtherTakesItsPods: the other one is dead, not Ready or cordoned by a person.
 func TestAWorkerIsNotDrainedWhereNoOtherTakesItsPods(t *testing.T) {
 	node := func(name string) resource.Key { return resource.Scheduling{Host: name}.Key() }
-	for name, change := range map[string]func(*cluster.Observed){
-		"unreachable": func(o *cluster.Observed) { o.Errors["worker-2"] = errors.New("no route to host") },
-		"closed":      func(o *cluster.Observed) { o.Facts[node("worker-2")] = resource.Fact{Exists: true, Digest: "open"} },
-		"":            func(*cluster.Observed) {},
+	for name, change := range map[string]func(*cluster.Snapshot){
+		"unreachable": func(o *cluster.Snapshot) {
+			o.Errors["worker-2"] = errors.New("no route to host")
+			delete(o.Reports, "worker-2")
+		},
+		"closed": func(o *cluster.Snapshot) { o.Facts[node("worker-2")] = resource.Fact{Exists: true, Digest: "open"} },
+		"":       func(*cluster.Snapshot) {},
 	} {
 		c, facts := upgrading(t, 2, "")
 		for _, h := range c.Inventory.Hosts {
 			facts[node(h.Name)] = resource.Fact{Exists: true, Digest: "open", Active: true}
 		}
-		seen := cluster.Observed{Facts: facts, Errors: map[string]error{}}
+		seen := cluster.Snapshot{Facts: facts, Errors: map[string]error{}, Reports: reportsOf(c.Running)}
 		change(&seen)
-		c.Learn(seen)
-		planned, err := engine.Plan(c, phases.Up(), facts, map[string]bool{"worker-2": name == "unreachable"})
+		c = resolve(t, c, seen)
+		planned, err := engine.Plan(c.Excluding(slices.Collect(maps.Keys(seen.Errors))...), phases.Up(), c.Facts)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -127,9 +131,9 @@ func TestAKubeletThatPinsOtherwiseIsDrained(t *testing.T) {
 		secrets := newSecrets(t)
 		before := clusterOf(t, sshSpec(newVersion, 1, 2, from), secrets)
 		c := clusterOf(t, sshSpec(newVersion, 1, 2, to), secrets)
-		c.Running, c.Pinning = runs(before), map[string]string{}
+		c.Running, c.Hosts = runs(before), map[string]cluster.HostStatus{}
 		for _, h := range c.Inventory.Hosts {
-			c.Pinning[h.Name] = kubernetes.Pinning(kubernetes.KubeletArgs(before.Node(h)))
+			c.Hosts[h.Name] = cluster.HostStatus{Pinning: kubernetes.Pinning(kubernetes.KubeletArgs(before.Node(h)))}
 		}
 		got := nodeSteps(planOf(t, c, phases.Up(), installed(t, before)))
 		want := []string{"restart cp-1", "drain worker-1", "restart worker-1", "uncordon worker-1", "drain worker-2", "restart worker-2", "uncordon worker-2"}
@@ -197,7 +201,7 @@ func TestAnUpgradeThatIsKilledAnywhereEndsWithTheNewVersionAndOpenNodes(t *testi
 }
 
 // versionOf is what a unit runs once its step is done.
-func versionOf(c *cluster.Cluster, s plan.Step) string {
+func versionOf(c *cluster.Model, s plan.Step) string {
 	if s.Key.Name == "etcd.service" {
 		return c.Release.Of("etcd").Version("etcd")
 	}
@@ -257,7 +261,7 @@ func TestAPlanIsCutBehindAPhaseOrAHost(t *testing.T) {
 
 func TestStagesSayWhatIsInterruptedInWhichOrder(t *testing.T) {
 	c, facts := upgrading(t, 2, "")
-	c.Leader = "cp-1"
+	c.Etcd.Leader = "cp-1"
 	var got []string
 	for _, s := range engine.Stages(planOf(t, c, phases.Up(), facts)) {
 		got = append(got, fmt.Sprintf("%s %v %v %v", s.Phase, s.Units, s.Batches, s.Drains))

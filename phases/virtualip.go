@@ -7,7 +7,7 @@ import (
 )
 
 // virtualIPWaves starts the election once the API servers are ready.
-func virtualIPWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, error) {
+func virtualIPWaves(c *cluster.Model) ([]engine.Wave, error) {
 	if !c.Spec.VirtualIP().IsValid() {
 		return nil, nil
 	}
@@ -15,6 +15,6 @@ func virtualIPWaves(c *cluster.Cluster, skip map[string]bool) ([]engine.Wave, er
 	if err != nil {
 		return nil, err
 	}
-	units, err := c.Resources(skip, []string{vip.Name}, cluster.Everything)
+	units, err := c.Resources([]string{vip.Name}, cluster.Everything)
 	return []engine.Wave{{Resources: access}, {Resources: units}}, err
 }

@@ -103,9 +103,6 @@ type Node struct {
 	ProviderID string
 }
 
-// OtherMachine is the Detail of a node object whose provider id is another machine's than the host's.
-const OtherMachine = "they must be reapplied because the node's machine was replaced"
-
 func (n Node) Key() Key { return Key{"", KindNode, n.Host} }
 func (n Node) Digest() string {
 	var parts []string

@@ -42,6 +42,14 @@ type Fact struct {
 	Digest string // of what is there; for a unit, the inputs digest stamped at its last good start, Touched or OtherProgram
 	Active bool   // units: running; nodes: pods may come
 	Detail string // for people: version, mode, state
+	// Enabled is set for a unit that starts at boot.
+	Enabled bool
+	// Rehashed is set for an artifact whose digest was computed, because the host had none cached.
+	Rehashed bool
+	// OtherMachine is set for a Node whose provider ID belongs to another machine than its host.
+	OtherMachine bool
+	// Terminating is set for a Node that must go and is already being deleted.
+	Terminating bool
 	// Drift is set for a running unit if something that it writes only at startup is lost or stale. It says what.
 	Drift string
 	// NeedsReload is set for a unit whose file changed after systemd loaded it.

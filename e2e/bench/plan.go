@@ -45,7 +45,7 @@ func measurePlan(ctx context.Context, b *bench) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	planned, err := engine.Plan(p.Cluster, phases.Up(), resource.Facts{}, nil)
+	planned, err := engine.Plan(p.Cluster, phases.Up(), resource.Facts{})
 	took := time.Since(began)
 	if err != nil {
 		return nil, err

@@ -46,7 +46,7 @@ type backend struct {
 	saves    atomic.Bool // etcd members send snapshots
 }
 
-func newBackend(c *cluster.Cluster, objects []resource.Resource) (*backend, error) {
+func newBackend(c *cluster.Model, objects []resource.Resource) (*backend, error) {
 	b := &backend{ports: map[string]string{}, api: newAPI(c, objects)}
 	first := c.Inventory.ControlPlanes()[0].Name
 	healthy := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") })
@@ -94,7 +94,7 @@ func (b *backend) http(port int, config *tls.Config, h http.Handler) error {
 	return nil
 }
 
-func (b *backend) https(c *cluster.Cluster, host, name string, port int, h http.Handler) error {
+func (b *backend) https(c *cluster.Model, host, name string, port int, h http.Handler) error {
 	config, err := serving(c, host, name)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (b *backend) https(c *cluster.Cluster, host, name string, port int, h http.
 	return b.http(port, config, h)
 }
 
-func serving(c *cluster.Cluster, host, name string) (*tls.Config, error) {
+func serving(c *cluster.Model, host, name string) (*tls.Config, error) {
 	leaf, ok := c.Secrets.Leaf(host, name)
 	if !ok {
 		return nil, fmt.Errorf("no certificate %s of %s", name, host)
@@ -112,7 +112,7 @@ func serving(c *cluster.Cluster, host, name string) (*tls.Config, error) {
 }
 
 // etcd is one member: its status and the list of all members, of which the first leads.
-func (b *backend) etcd(c *cluster.Cluster, host string) error {
+func (b *backend) etcd(c *cluster.Model, host string) error {
 	config, err := serving(c, host, pki.EtcdServer)
 	if err != nil {
 		return err
@@ -218,7 +218,7 @@ type api struct {
 	overrides sync.Map // URL path to http.HandlerFunc
 }
 
-func newAPI(c *cluster.Cluster, wants []resource.Resource) *api {
+func newAPI(c *cluster.Model, wants []resource.Resource) *api {
 	a := &api{
 		nodes: corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}},
 		pods:  corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}},

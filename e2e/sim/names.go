@@ -14,7 +14,7 @@ import (
 
 // names is the cluster's DNS over TCP: every name in the cluster is the API's service address. Of others there are none,
 // or no name server tells.
-func (b *backend) names(c *cluster.Cluster) error {
+func (b *backend) names(c *cluster.Model) error {
 	l, err := b.listen(53)
 	if err != nil {
 		return err

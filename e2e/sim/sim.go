@@ -97,28 +97,32 @@ func (c *Cluster) Close() {
 
 // Become makes the hosts what the cluster value wants of them; machine is the answer to the probe of a
 // machine that has nothing of ours yet. The order of the inventory is that of Listen.
-func (c *Cluster) Become(ctx context.Context, cluster *cluster.Cluster, machine string) error {
+func (c *Cluster) Become(ctx context.Context, desired *cluster.Model, machine string) error {
 	// What components want follows from what hosts report: all report the same.
-	bare := plainAnswer(machine, cluster.Inventory.Hosts[0])
-	report, err := readReport(ctx, cluster.Inventory.Hosts[0], bare)
+	bare := plainAnswer(machine, desired.Inventory.Hosts[0])
+	report, err := readReport(ctx, desired.Inventory.Hosts[0], bare)
 	if err != nil {
 		return err
 	}
-	cluster.Facts = map[string]components.HostFacts{}
-	for _, h := range cluster.Inventory.Hosts {
-		cluster.Facts[h.Name] = report.Facts()
+	reports := map[string]observe.Report{}
+	for _, h := range desired.Inventory.Hosts {
+		reports[h.Name] = report
 	}
-	wants, err := engine.Wants(cluster, phases.Up(), nil)
+	model, err := cluster.Provisional(desired.Desired, cluster.Snapshot{Reports: reports}, desired.Request)
+	if err != nil {
+		return err
+	}
+	wants, err := engine.Wants(model, phases.Up())
 	if err != nil {
 		return err
 	}
 	byHost, objects := split(wants)
 	c.mu.Lock()
-	for i, h := range cluster.Inventory.Hosts {
+	for i, h := range desired.Inventory.Hosts {
 		c.answers[i] = answer(machine, h, byHost[h.Name])
 	}
 	c.mu.Unlock()
-	c.back, err = newBackend(cluster, objects)
+	c.back, err = newBackend(model, objects)
 	return err
 }
 

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components/etcd"
-	"clusterctl/phases/engine"
+	"clusterctl/phases/access"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
@@ -41,7 +41,7 @@ type Record struct {
 
 // Take keeps a snapshot of etcd in the state directory and returns its path. It takes the first member that can give
 // one; the leader is asked last, since it has the most to do.
-func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (path string, err error) {
+func Take(ctx context.Context, e *access.Clients, dir *state.Dir, to event.Sink) (path string, err error) {
 	began := time.Now()
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "backup", Text: "take and verify an etcd snapshot"})
 	defer func() {
@@ -55,7 +55,7 @@ func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (pa
 		if err == nil {
 			return path, nil
 		}
-		errs = append(errs, engine.At(name, err))
+		errs = append(errs, access.At(name, err))
 		if ctx.Err() != nil {
 			break
 		}
@@ -64,7 +64,7 @@ func Take(ctx context.Context, e *engine.Env, dir *state.Dir, to event.Sink) (pa
 }
 
 // Quietest returns the host whose member has least to do.
-func Quietest(ctx context.Context, e *engine.Env) (host.Host, error) {
+func Quietest(ctx context.Context, e *access.Clients) (host.Host, error) {
 	members := followersFirst(ctx, e)
 	if len(members) == 0 {
 		return nil, errors.New("no etcd host is reachable")
@@ -73,13 +73,13 @@ func Quietest(ctx context.Context, e *engine.Env) (host.Host, error) {
 }
 
 // Objects is etcdapi.Objects of the first member that answers; nil where none does.
-func Objects(ctx context.Context, e *engine.Env) map[string]sets.Set[string] {
+func Objects(ctx context.Context, e *access.Clients) map[string]sets.Set[string] {
 	for _, name := range followersFirst(ctx, e) {
 		dial, cred, err := e.EtcdOn(name)
 		if err != nil {
 			continue
 		}
-		asked, cancel := timescale.WithTimeout(ctx, engine.EtcdPatience)
+		asked, cancel := timescale.WithTimeout(ctx, access.EtcdPatience)
 		all, err := etcdapi.Objects(asked, dial, cred)
 		if cancel(); err == nil {
 			return all
@@ -89,9 +89,9 @@ func Objects(ctx context.Context, e *engine.Env) map[string]sets.Set[string] {
 }
 
 // followersFirst returns the members' names.
-func followersFirst(ctx context.Context, e *engine.Env) []string {
+func followersFirst(ctx context.Context, e *access.Clients) []string {
 	members := e.EtcdNames()
-	list, err := e.Etcd().List(ctx, engine.EtcdPatience)
+	list, err := e.Etcd().List(ctx, access.EtcdPatience)
 	if leader, ok := list.Leader(); err == nil && ok {
 		if i := slices.Index(members, leader.Name); i >= 0 {
 			members = append(slices.Delete(members, i, i+1), leader.Name)
@@ -101,7 +101,7 @@ func followersFirst(ctx context.Context, e *engine.Env) []string {
 }
 
 // served is the version of the API servers; empty where none answers.
-func served(ctx context.Context, e *engine.Env) string {
+func served(ctx context.Context, e *access.Clients) string {
 	ctx, cancel := timescale.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	v, err := e.Kube.Discovery().ServerVersionWithContext(ctx)
@@ -111,7 +111,7 @@ func served(ctx context.Context, e *engine.Env) string {
 	return v.GitVersion
 }
 
-func backUp(ctx context.Context, e *engine.Env, dir *state.Dir, name string, now time.Time) (string, error) {
+func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string, now time.Time) (string, error) {
 	if _, err := e.EtcdMember(ctx, name); err != nil {
 		return "", err
 	}
@@ -191,7 +191,7 @@ const hostBackup = "etcd-20060102T150405Z.db"
 var ErrNoBackup = errors.New("there is no backup on this host yet")
 
 // Fetch keeps a backup of a host's own in the state directory, and returns its path. latest is the newest, or ErrNoBackup.
-func Fetch(ctx context.Context, e *engine.Env, dir *state.Dir, h host.Host, name string) (string, error) {
+func Fetch(ctx context.Context, e *access.Clients, dir *state.Dir, h host.Host, name string) (string, error) {
 	if name == "latest" {
 		out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", `[ ! -e "$1" ] || ls "$1"`, "backups", etcd.BackupDir}, Root: true})
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"clusterctl/components"
-	"clusterctl/phases/engine"
+	"clusterctl/phases/access"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
@@ -31,7 +31,7 @@ var errNoDatabase = errors.New("the member has no database")
 
 // FromMembers saves the member database with the highest revision as a backup and returns its path. It needs no quorum,
 // but it must read every member: the one that is missing could have the latest writes. It reports members without data to empty.
-func FromMembers(ctx context.Context, e *engine.Env, dir *state.Dir, empty func(member string)) (string, error) {
+func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, empty func(member string)) (string, error) {
 	keys := e.Cluster.Secrets
 	record := Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: keys.ClusterUID(), Taken: time.Now().UTC(), Encryption: keys.EncryptionNames(), Turns: keys.Turns()}
 	var newest *state.Backup
@@ -60,7 +60,7 @@ func FromMembers(ctx context.Context, e *engine.Env, dir *state.Dir, empty func(
 }
 
 // readMember copies a member's database and returns its revision.
-func readMember(ctx context.Context, e *engine.Env, member inventory.Host, to *state.Backup) (int64, error) {
+func readMember(ctx context.Context, e *access.Clients, member inventory.Host, to *state.Backup) (int64, error) {
 	h, err := e.Hosts.Get(member.Name)
 	if err != nil {
 		return 0, err

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components/offsite"
-	"clusterctl/phases/engine"
+	"clusterctl/phases/access"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
@@ -22,7 +22,7 @@ const manualInterval = 24 * time.Hour
 
 // OffSite returns when the newest backup in the bucket was taken, with a warning if there is none or two in a row were
 // missed. Hosts report their own uploads, so that needs no credentials for the bucket.
-func (s Store) OffSite(ctx context.Context, e *engine.Env, now time.Time) (time.Time, []finding.Finding) {
+func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (time.Time, []finding.Finding) {
 	if s.Copies == nil {
 		return time.Time{}, nil
 	}
@@ -58,9 +58,9 @@ func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do r
 	return []finding.Finding{f}
 }
 
-func newestUpload(ctx context.Context, e *engine.Env) (newest time.Time, err error) {
+func newestUpload(ctx context.Context, e *access.Clients) (newest time.Time, err error) {
 	var errs []error
-	for _, member := range e.Cluster.EtcdHosts(e.Skip) {
+	for _, member := range e.Cluster.EtcdHosts() {
 		h, err := e.Hosts.Get(member.Name)
 		if err != nil {
 			return newest, err

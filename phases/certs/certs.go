@@ -18,9 +18,9 @@ import (
 
 // Input is what certificates are looked for and judged by.
 type Input struct {
-	Cluster    *cluster.Cluster // as the spec wants it: certificates that the state lacks are issued in it
-	Stored     *pki.Secrets     // what hosts were given
-	Wanted     []pki.Change     // what the spec wants otherwise than it was issued
+	Cluster    *cluster.Model // as the spec wants it: certificates that the state lacks are issued in it
+	Stored     *pki.Secrets   // what hosts were given
+	Wanted     []pki.Change   // what the spec wants otherwise than it was issued
 	Hosts      *host.Pool
 	Kubeconfig string // path of the administrator's on this machine
 	Now        time.Time

@@ -126,7 +126,7 @@ func (r *rig) wants(text string) {
 // bringUp gives every host what up would give it.
 func (r *rig) bringUp() {
 	r.t.Helper()
-	files, err := r.in.Cluster.Resources(nil, nil, func(r resource.Resource) bool {
+	files, err := r.in.Cluster.Resources(nil, func(r resource.Resource) bool {
 		return r.Key().Kind == resource.KindFile
 	})
 	if err != nil {

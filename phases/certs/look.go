@@ -41,7 +41,7 @@ type place struct {
 // placesOf finds by host where the cluster's keys and certificates are.
 func placesOf(in Input) (map[string][]place, error) {
 	c := in.Cluster
-	files, err := c.Resources(nil, nil, func(r resource.Resource) bool {
+	files, err := c.Resources(nil, func(r resource.Resource) bool {
 		f, ok := r.(resource.File)
 		return ok && (f.Secret || strings.HasPrefix(f.Path, components.PKIDir+"/"))
 	})

@@ -99,7 +99,7 @@ func enforcedLevel(ctx context.Context, in Input, namespace string) api.Level {
 			}
 		}
 	}
-	if cluster.Runs(in.Cluster, in.Observed.Facts, "kube-apiserver.service") {
+	if cluster.APIServerRuns(in.Cluster, in.Cluster.Facts) {
 		if live, err := in.Kube.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{}); err == nil && live.Labels[api.EnforceLevelLabel] != "" {
 			return api.Level(live.Labels[api.EnforceLevelLabel])
 		}

@@ -31,7 +31,7 @@ func TestPlanWarnsAboutAddonPodsThatPodSecurityRejects(t *testing.T) {
 		in.Cluster.Spec.Spec.Kubernetes.PodSecurity = "baseline"
 		in.Cluster.Spec.Spec.Addons.Charts = []spec.Chart{{Name: "shop", Namespace: "shop"}}
 		in.Cluster.Addons = []addon.Addon{{Title: "shop", Own: true, Objects: objects}}
-		in.Observed.Facts = resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "kube-apiserver.service"}: {Active: true}}
+		in.Cluster.Facts = resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "kube-apiserver.service"}: {Active: true}}
 		in.Kube = &kube.Client{Interface: fake.NewClientset(&corev1.Namespace{
 			ObjectMeta: metav1.ObjectMeta{Name: "shop", Labels: map[string]string{api.EnforceLevelLabel: c.live}},
 		})}

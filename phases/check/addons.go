@@ -22,7 +22,7 @@ func JudgeAddons(ctx context.Context, e *engine.Env) []finding.Finding {
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	var out []finding.Finding
-	for _, a := range e.Cluster.OurAddons() {
+	for _, a := range e.Addons() {
 		if !a.Own || e.Changed(a.Objects) {
 			continue
 		}

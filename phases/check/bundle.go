@@ -61,12 +61,12 @@ func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.F
 // Vectors are the arguments that components are going to be started with, for the programs of
 // the bundle that stand at paths on this machine, by artifact. Those of one host stand for all:
 // only addresses differ.
-func Vectors(c *cluster.Cluster, paths map[string]string) ([]arguments.Vector, error) {
+func Vectors(c *cluster.Model, paths map[string]string) ([]arguments.Vector, error) {
 	out, err := componentVectors(c, paths)
 	return append(out, gates(out)...), err
 }
 
-func componentVectors(c *cluster.Cluster, paths map[string]string) ([]arguments.Vector, error) {
+func componentVectors(c *cluster.Model, paths map[string]string) ([]arguments.Vector, error) {
 	n := c.Node(c.Inventory.ControlPlanes()[0])
 	member, err := etcd.Args(n)
 	if err != nil {
@@ -90,7 +90,7 @@ func componentVectors(c *cluster.Cluster, paths map[string]string) ([]arguments.
 // UnknownAPIs returns an *arguments.UnknownError where the spec switches versions of APIs that the new API server does not
 // have: it says so only when it starts, and etcd, which never goes back, is upgraded before. Only the newest release is
 // judged: its APIs are those that this program knows.
-func UnknownAPIs(c *cluster.Cluster) error {
+func UnknownAPIs(c *cluster.Model) error {
 	if c.Release.Pinned != release.Supported()[0] {
 		return nil
 	}

@@ -19,8 +19,8 @@ var authorityFiles = map[pki.Authority]string{
 
 // Ending gives the certificates on hosts that end within the time of an upgrade. stored is the secrets
 // as the hosts have them: those of c may be renewed already, in memory.
-func Ending(c *cluster.Cluster, stored *pki.Secrets, skip map[string]bool, now time.Time) ([]upgrade.Certificate, error) {
-	files, err := c.Resources(nil, nil, secrets)
+func Ending(c *cluster.Model, stored *pki.Secrets, now time.Time) ([]upgrade.Certificate, error) {
+	files, err := c.ResourcesOn(c.Inventory.Hosts, nil, secrets)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func Ending(c *cluster.Cluster, stored *pki.Secrets, skip map[string]bool, now t
 		if e.NotAfter.Sub(now) > upgrade.Soak {
 			continue
 		}
-		found := upgrade.Certificate{Host: e.Host, Name: e.Name, End: e.NotAfter, LeftOut: skip[e.Host]}
+		found := upgrade.Certificate{Host: e.Host, Name: e.Name, End: e.NotAfter, LeftOut: !c.Hosts[e.Host].InScope()}
 		if path, ok := authorityFiles[pki.Authority(e.Name)]; ok && e.Host == "" {
 			found.Authority, found.Files = true, []string{path}
 		} else if leaf, ok := c.Secrets.Leaf(e.Host, e.Name); ok {

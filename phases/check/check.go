@@ -38,7 +38,7 @@ const (
 type Input struct {
 	*engine.Env
 	SpecError  error // invalid settings that do not prevent inspection
-	Observed   cluster.Observed
+	Observed   cluster.Snapshot
 	Planned    []engine.Planned
 	Provider   []provision.Change
 	Path       upgrade.Path
@@ -47,13 +47,9 @@ type Input struct {
 	OpenBundle func(kubernetes, arch string) (*bundle.Bundle, error)
 	Parallel   int
 
-	Fresh        bool            // this run creates the cluster
-	Changes      bool            // the plan is not empty
-	SkippedHosts map[string]bool // workers that the run leaves as they are
-	AllowRemove  []string        // hosts named with --allow-remove
-	Replaced     string          // the host that replace was called for
-	Discarded    string          // Replaced, if its machine is still to be deleted
-	Dead         string          // Replaced, if its machine does not run
+	Fresh       bool     // this run creates the cluster
+	Changes     bool     // the plan is not empty
+	AllowRemove []string // hosts named with --allow-remove
 
 	Rebooted []string // the hosts of a rolling reboot
 	Drained  []string // those of them that it drains

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/drain"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -87,7 +88,7 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Po
 // RunsPods tells whether a node works and its pods have another to go to: then it is drained before it
 // is taken away.
 func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
-	if !slices.ContainsFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return h.Name != name && !e.Skip[h.Name] }) {
+	if !slices.ContainsFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return h.Name != name && e.Cluster.Hosts[h.Name].Online() }) {
 		return false, nil
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
@@ -105,13 +106,13 @@ func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
 // budgets reports pods that would block the drain of a node that is removed, recreated or rebooted.
 func budgets(ctx context.Context, in Input) ([]finding.Finding, error) {
 	nodes := append(Evacuated(in.Planned), in.Drained...)
-	if in.Discarded != "" && in.Discarded != in.Dead {
-		drained, err := RunsPods(ctx, in.Env, in.Discarded)
+	if name := in.Cluster.MachineToDelete(); name != "" && in.Cluster.Hosts[name].Reach != cluster.Absent {
+		drained, err := RunsPods(ctx, in.Env, name)
 		if err != nil {
 			return nil, err
 		}
 		if drained {
-			nodes = append(nodes, in.Discarded)
+			nodes = append(nodes, name)
 		}
 	}
 	return ForeseeStuck(ctx, in.Env, nodes), nil

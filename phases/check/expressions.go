@@ -19,7 +19,7 @@ import (
 
 // Expressions refuses what API servers would find wrong with the spec's logins and permissions when they start, above all expressions
 // that do not compile.
-func Expressions(c *cluster.Cluster) ([]finding.Finding, error) {
+func Expressions(c *cluster.Model) ([]finding.Finding, error) {
 	s := c.Spec.Spec
 	if len(s.Authentication.JWT)+len(s.Authorization.Webhooks) == 0 {
 		return nil, nil

@@ -125,7 +125,7 @@ func judgeAttachments(ctx context.Context, e *engine.Env) ([]finding.Finding, er
 // runs, until the spec says what is meant: the default follows from how services are served.
 func TurnedPolicies(ctx context.Context, e *engine.Env, facts resource.Facts) []finding.Finding {
 	pods, said := e.Cluster.Network(), e.Cluster.Spec.Spec.Network.NetworkPolicies != ""
-	if pods.Enforces == e.Cluster.Enforced || said || !pods.Brought() || !cluster.Runs(e.Cluster, facts, "kube-apiserver.service") {
+	if pods.Enforces == e.Cluster.Live.EnforcesPolicies || said || !pods.Brought() || !cluster.APIServerRuns(e.Cluster, facts) {
 		return nil
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
@@ -200,7 +200,7 @@ func NewlyTokenless(ctx context.Context, e *engine.Env, facts resource.Facts) []
 
 // JudgeWebhooks names admission webhooks that nobody answers for. They stop a run that moves pods: these would not
 // leave their node, or not come up on another; and one by which a host joins whose node they refuse.
-func JudgeWebhooks(c *cluster.Cluster, dead []kube.Webhook, planned []engine.Planned) []finding.Finding {
+func JudgeWebhooks(c *cluster.Model, dead []kube.Webhook, planned []engine.Planned) []finding.Finding {
 	moves := movesPods(planned)
 	joins := slices.ContainsFunc(planned, registers)
 	var out []finding.Finding

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"sync"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
@@ -22,7 +23,7 @@ func AskExternalEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 	if external == nil {
 		return nil
 	}
-	planes := e.Cluster.Planes(e.Skip)
+	planes := e.Cluster.Planes()
 	var mu sync.Mutex
 	var found []finding.Finding
 	var shares []etcdapi.Share
@@ -54,7 +55,7 @@ func AskExternalEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 }
 
 // JudgeShare refuses to work with the data of another cluster, and to have one that runs begin with nothing.
-func JudgeShare(c *cluster.Cluster, s etcdapi.Share) *finding.Finding {
+func JudgeShare(c *cluster.Model, s etcdapi.Share) *finding.Finding {
 	prefix, uid := c.Spec.Spec.Etcd.External.Prefix, c.Secrets.ClusterUID()
 	switch {
 	case s.Owner != uid && (s.Owner != "" || s.Keys > 0):
@@ -82,5 +83,5 @@ func externalFrom(e *engine.Env, h inventory.Host, address string) (etcdapi.Dial
 		return nil, etcdapi.Credentials{}, err
 	}
 	_, cred, err := e.EtcdOn(u.Host)
-	return engine.Through(handle, u.Host), cred, err
+	return access.Through(handle, u.Host), cred, err
 }

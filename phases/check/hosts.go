@@ -13,7 +13,7 @@ import (
 )
 
 // barred refuses to take a host for dead that leaves and only lacks a login for us: it would run on with the cluster's keys.
-func barred(c *cluster.Cluster, seen cluster.Observed) (out []finding.Finding) {
+func barred(c *cluster.Model, seen cluster.Snapshot) (out []finding.Finding) {
 	for _, l := range c.Leaving {
 		if away, ok := errors.AsType[*host.UnreachableError](seen.Errors[l.Host.Name]); ok {
 			out = append(out, finding.Refusal(l.Host.Name, fmt.Sprintf("cannot remove this host, because the SSH login to %s failed; %v", away.Addr, away.Err),
@@ -27,7 +27,7 @@ func barred(c *cluster.Cluster, seen cluster.Observed) (out []finding.Finding) {
 func outdatedMachines(_ context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	for _, c := range in.Provider {
-		if c.Kind == "host" && c.Verb == provision.Replace && c.Name != in.Replaced {
+		if c.Kind == "host" && c.Verb == provision.Replace && c.Name != in.Cluster.Replace.Host {
 			out = append(out, finding.Refusal(c.Name, "the spec change requires recreating the machine (changed: "+c.Detail+")",
 				remedy.Textf("revert the change, or replace the hosts one at a time: clusterctl replace %s %s --force", in.Cluster.Spec.Path, c.Name)))
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/provision/spec"
@@ -13,7 +14,7 @@ func TestMorePodsThanAddressesIsAWarning(t *testing.T) {
 	s := &spec.Cluster{}
 	s.Spec.Network.PodCIDR, s.Spec.Network.NodeMask = "10.244.0.0/16", 24
 	s.Spec.Kubernetes.KubeletArgs = map[string]string{"max-pods": "300"}
-	found := kubeletArgs(t.Context(), &engine.Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}}})
+	found := kubeletArgs(t.Context(), &engine.Env{Clients: &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: s}}}})
 	if len(found) != 1 || found[0].Remedy != "lower max-pods so that every pod can get an address" {
 		t.Errorf("found %+v", found)
 	}
@@ -23,7 +24,7 @@ func TestAPartialEvictionFlagIsAWarning(t *testing.T) {
 	for thresholds, warned := range map[string]bool{"memory.available<1Gi": true, "memory.available<1Gi,nodefs.available<5%": false} {
 		s := &spec.Cluster{}
 		s.Spec.Kubernetes.KubeletArgs = map[string]string{"eviction-hard": thresholds}
-		found := kubeletArgs(t.Context(), &engine.Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}}})
+		found := kubeletArgs(t.Context(), &engine.Env{Clients: &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: s}}}})
 		if (len(found) == 1) != warned {
 			t.Fatalf("%s: found %+v", thresholds, found)
 		}

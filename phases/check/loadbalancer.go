@@ -20,7 +20,7 @@ func setsLoadBalancer(in Input) bool { return in.Cluster.Spec.Spec.Addons.LoadBa
 func loadBalancer(ctx context.Context, in Input) ([]finding.Finding, error) {
 	s := in.Cluster.Spec
 	var out []finding.Finding
-	if in.Observed.Facts[resource.Key{Kind: resource.KindManifest, Name: "CustomResourceDefinition.apiextensions.k8s.io//ipaddresspools.metallb.io"}].Foreign {
+	if in.Cluster.Facts[resource.Key{Kind: resource.KindManifest, Name: "CustomResourceDefinition.apiextensions.k8s.io//ipaddresspools.metallb.io"}].Foreign {
 		out = append(out, finding.Refusal(s.Path, "spec.addons.loadBalancer: another tool has installed MetalLB", "uninstall MetalLB and its CRDs, or remove spec.addons.loadBalancer"))
 	}
 	reserved, subnets := hostAddresses(in)

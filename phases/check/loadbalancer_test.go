@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
@@ -32,14 +33,14 @@ func TestLoadBalancerConflicts(t *testing.T) {
 		{pool: "203.0.113.9", want: "outside the hosts' subnets"},
 		{pool: "192.0.2.64/28", installed: true, want: "uninstall MetalLB and its CRDs, or remove spec.addons.loadBalancer"},
 	} {
-		c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
+		c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}}}
 		c.Spec.Spec.Addons.LoadBalancer = &spec.LoadBalancerAddon{Addresses: []string{tt.pool}}
 		c.Inventory.Hosts = []inventory.Host{{Name: "cp", Role: inventory.ControlPlane, Address: own.Addr()}}
 		fake := hosttest.NewFake("cp")
 		fake.Handle(hosttest.Print("default via 192.0.2.1 dev eth0\n"), "sh")
-		in := Input{Env: &engine.Env{Cluster: c, Hosts: host.NewPool(c.Inventory, func(inventory.Host) host.Host { return fake })}}
+		in := Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c, Hosts: host.NewPool(c.Inventory, func(inventory.Host) host.Host { return fake })}}}
 		in.Observed.Reports = map[string]observe.Report{"cp": {Nets: nets}}
-		in.Observed.Facts = resource.Facts{definition: {Exists: true, Foreign: tt.installed}}
+		in.Cluster.Facts = resource.Facts{definition: {Exists: true, Foreign: tt.installed}}
 		found, err := loadBalancer(t.Context(), in)
 		if err != nil || (len(found) == 0) != (tt.want == "") || len(found) > 0 && !strings.Contains(found[0].Text(), tt.want) {
 			t.Errorf("%s: %v, %v, want %q", tt.pool, found, err, tt.want)

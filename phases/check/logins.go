@@ -42,7 +42,7 @@ func JudgeLogins(ctx context.Context, e *engine.Env, seen map[string]observe.Rep
 	services := loginServices(e.Cluster)
 	planes := slices.DeleteFunc(e.Cluster.Inventory.ControlPlanes(), func(h inventory.Host) bool {
 		r, answered := seen[h.Name]
-		return !answered || e.Skip[h.Name] || hasOwnProxy(r)
+		return !answered || !e.Cluster.Hosts[h.Name].Online() || hasOwnProxy(r)
 	})
 	found := make([][]finding.Finding, len(planes))
 	_ = fanout.Each(ctx, len(planes), planes, func(i int, h inventory.Host) error {
@@ -99,7 +99,7 @@ type loginService struct {
 	ask        func(context.Context, host.Host) error
 }
 
-func loginServices(c *cluster.Cluster) []loginService {
+func loginServices(c *cluster.Model) []loginService {
 	var out []loginService
 	for i, j := range c.Spec.Spec.Authentication.JWT {
 		authority := []byte(j.Issuer.CertificateAuthority)

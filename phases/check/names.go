@@ -17,8 +17,8 @@ import (
 // it so.
 func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []finding.Finding {
 	c := e.Cluster.Spec
-	hosts := e.Cluster.Nodes(e.Skip)
-	hosts = slices.DeleteFunc(hosts, func(h inventory.Host) bool { return e.Cluster.Closed[h.Name] })
+	hosts := e.Cluster.Nodes()
+	hosts = slices.DeleteFunc(hosts, func(h inventory.Host) bool { return e.Cluster.Hosts[h.Name].Unschedulable })
 	if !gate.ManagesNetwork(e) || len(hosts) == 0 {
 		return nil
 	}

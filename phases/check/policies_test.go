@@ -17,6 +17,7 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -31,11 +32,11 @@ import (
 // withPolicy is a cluster of one control plane, whose API has a policy.
 func withPolicy(network spec.Network) *engine.Env {
 	policy := &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "deny"}}
-	c := &cluster.Cluster{Wanted: cluster.Wanted{
+	c := &cluster.Model{Desired: cluster.Desired{
 		Spec:      &spec.Cluster{Path: "dev.yaml", Spec: spec.Spec{Network: network}},
 		Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-1", Role: inventory.ControlPlane}}},
 	}}
-	return &engine.Env{Cluster: c, Kube: &kube.Client{Interface: fake.NewClientset(policy)}}
+	return &engine.Env{Clients: &access.Clients{Cluster: c, Kube: &kube.Client{Interface: fake.NewClientset(policy)}}}
 }
 
 // TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo: in a cluster that runs traffic may count on either.
@@ -60,7 +61,7 @@ func TestPoliciesBeginAndCeaseToBlockWhenSomebodySaysSo(t *testing.T) {
 		"they are to block no more":     {spec.Network{CNI: "flannel", KubeProxy: "nftables", NetworkPolicies: "ignore"}, true, runs, ""},
 	} {
 		e := withPolicy(c.network)
-		e.Cluster.Enforced = c.enforced
+		e.Cluster.Live.EnforcesPolicies = c.enforced
 		found := TurnedPolicies(t.Context(), e, c.facts)
 		if len(found) == 0 && c.remedy == "" {
 			continue

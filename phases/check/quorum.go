@@ -44,10 +44,10 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 		switch _, reached := in.Observed.Reports[h.Name]; {
 		case !reached:
 			f.Message += "the host is unreachable"
-		case c.Expired:
+		case c.Etcd.CertificatesExpired:
 			f.Message = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable"
 			f.Remedy = remedy.Textf("to renew the certificates, run: clusterctl certs recover %s", c.Spec.Path)
-		case in.Observed.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
+		case in.Cluster.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
 			f.Message += "etcd is running on this host, but cannot serve requests"
 			f.Remedy = remedy.Textf("to find the cause, read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50; %s", c.Spec.Path, h.Name, do)
 			running = append(running, f)

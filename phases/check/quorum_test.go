@@ -17,7 +17,7 @@ func TestLostQuorumNamesTheStoppedMemberFirst(t *testing.T) {
 	in := Input{Env: withPolicy(spec.Network{})}
 	in.Cluster.Inventory.Hosts = append(in.Cluster.Inventory.Hosts, inventory.Host{Name: "cp-2", Role: inventory.ControlPlane})
 	in.Observed.Reports = map[string]observe.Report{"cp-1": {}, "cp-2": {}}
-	in.Observed.Facts = resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "etcd.service"}: {Active: true}}
+	in.Cluster.Facts = resource.Facts{{Host: "cp-1", Kind: resource.KindUnit, Name: "etcd.service"}: {Active: true}}
 	in.Hosts = host.NewPool(in.Cluster.Inventory, func(h inventory.Host) host.Host {
 		f := hosttest.NewFake(h.Name)
 		f.Handle(func(context.Context, host.Cmd) (host.Result, error) {
@@ -36,7 +36,7 @@ func TestLostQuorumNamesTheStoppedMemberFirst(t *testing.T) {
 
 func TestLostQuorumNamesExpiredCertificates(t *testing.T) {
 	in := Input{Env: withPolicy(spec.Network{})}
-	in.Cluster.Expired = true
+	in.Cluster.Etcd.CertificatesExpired = true
 	in.Observed.Reports = map[string]observe.Report{"cp-1": {}}
 	const want = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable; " +
 		"to renew the certificates, run: clusterctl certs recover dev.yaml"

@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"clusterctl/components/release"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/provision/spec"
 )
 
 func TestOnlyOlderClustersAreAdvisedToReserve(t *testing.T) {
-	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
-	in := Input{Env: &engine.Env{Cluster: c}}
+	c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}}}
+	in := Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c}}}
 	if got := reservations(t.Context(), in); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "if the nodes can spare that much CPU and memory") {
 		t.Errorf("older cluster: %v", got)
 	}

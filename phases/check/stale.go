@@ -50,9 +50,9 @@ func unknownMembers(ctx context.Context, in Input) []string {
 		if l.Host.SSH.Address != "" || slices.Contains(in.AllowRemove, name) {
 			continue
 		}
-		node := in.Observed.Facts[resource.NoNode{Name: name}.Key()]
-		registered := node.Exists && node != resource.Gone() && node.Detail == "" // A Node with a detail is terminating.
-		if member, _ := c.Members.Find(name, cluster.PeerURL(l.Host)); member.Started || registered && !onlyInBackup(ctx, in.Env, name) {
+		node := in.Cluster.Facts[resource.NoNode{Name: name}.Key()]
+		registered := node.Exists && node != resource.Gone() && !node.Terminating
+		if member, _ := c.Etcd.Members.Find(name, cluster.PeerURL(l.Host)); member.Started || registered && !onlyInBackup(ctx, in.Env, name) {
 			out = append(out, name)
 		}
 	}

@@ -32,7 +32,7 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 	for _, end := range servers.Endpoints {
 		strange = append(strange, slices.DeleteFunc(slices.Clone(end.Addresses), func(address string) bool {
 			known := slices.ContainsFunc(hosts, func(h inventory.Host) bool { return h.Address.String() == address })
-			return known || !slices.ContainsFunc(e.Cluster.Planes(e.Skip), func(h inventory.Host) bool {
+			return known || !slices.ContainsFunc(e.Cluster.Planes(), func(h inventory.Host) bool {
 				return gate.Reach(ctx, e, h.Name, components.HostPort(address, components.APIServerPort)) == nil
 			})
 		})...)

@@ -68,12 +68,12 @@ func Checks() []Check {
 		{Code: "network-policies", Blocks: reconcile, Needs: apiResponds,
 			Doc: "Fails if a spec change would turn NetworkPolicy enforcement on or off as a side effect. To pass, set spec.network.networkPolicies to `enforce` or `ignore`.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
-				return TurnedPolicies(ctx, in.Env, in.Observed.Facts)
+				return TurnedPolicies(ctx, in.Env, in.Cluster.Facts)
 			})},
 		{Code: "default-accounts", InPlan: changes, Needs: apiResponds,
 			Doc: "Warns if a default ServiceAccount has role bindings, because `up` turns off token automounting for that account.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding {
-				return NewlyTokenless(ctx, in.Env, in.Observed.Facts)
+				return NewlyTokenless(ctx, in.Env, in.Cluster.Facts)
 			})},
 		{Code: "pod-security", Blocks: reconcile | Reboot, Needs: apiResponds,
 			Doc: "Pods that a drain will evict still pass Pod Security admission, so they can be recreated.",
@@ -138,7 +138,7 @@ func anyRun(Input) bool            { return true }
 func changes(in Input) bool        { return in.Changes }
 func apiResponds(in Input) bool    { return in.Observed.APIError == nil }
 func etcdMayRespond(in Input) bool { return in.Observed.EtcdError == nil }
-func etcdHasQuorum(in Input) bool  { return in.Cluster.Members.Alive() > 0 }
+func etcdHasQuorum(in Input) bool  { return in.Cluster.Etcd.Members.Alive() > 0 }
 
 func reboots(in Input) bool { return len(in.Rebooted) > 0 }
 

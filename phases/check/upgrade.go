@@ -128,7 +128,7 @@ func upgradeReadiness(ctx context.Context, in Input) ([]finding.Finding, error) 
 	}
 	seen := LookForUpgrade(ctx, in.Env, in.Parallel)
 	if stored != nil {
-		if seen.Ending, err = Ending(in.Cluster, stored, in.SkippedHosts, time.Now()); err != nil {
+		if seen.Ending, err = Ending(in.Cluster, stored, time.Now()); err != nil {
 			return nil, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
@@ -26,13 +27,13 @@ func TestVirtualIPMustBeFreeAndInTheSubnet(t *testing.T) {
 		{"192.0.2.1", "", "is already an address of cp"},
 		{"198.51.100.9", "", "is not a usable address in the subnet 192.0.2.0/24"},
 	} {
-		c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
+		c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}}}
 		c.Spec.Spec.ControlPlane.VirtualIP = tt.ip
 		c.Inventory.Hosts = []inventory.Host{{Name: "cp", Role: inventory.ControlPlane, Address: own.Addr()}}
 		fake := hosttest.NewFake("cp")
 		fake.Handle(hosttest.Print(tt.neighbours), "sh")
 		fake.HandleDial(func(context.Context, string, string) (net.Conn, error) { return nil, context.DeadlineExceeded })
-		in := Input{Env: &engine.Env{Cluster: c, Hosts: host.NewPool(c.Inventory, func(inventory.Host) host.Host { return fake })}}
+		in := Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c, Hosts: host.NewPool(c.Inventory, func(inventory.Host) host.Host { return fake })}}}
 		in.Observed.Reports = map[string]observe.Report{"cp": {Nets: []observe.Net{{Prefix: own}, {Prefix: held, Dynamic: true}}}}
 		found, err := virtualIP(t.Context(), in)
 		if err != nil || (len(found) == 0) != (tt.want == "") || len(found) > 0 && !strings.Contains(found[0].Text(), tt.want) {

@@ -88,8 +88,12 @@ func onlyOn(v corev1.PersistentVolume, node string) bool {
 // except if the whole API is down: the run then repairs the API and repeats this check before it removes a host.
 func localVolumes(ctx context.Context, in Input) []finding.Finding {
 	hosts := slices.Concat(Evacuated(in.Planned), Emptied(in.Planned))
-	if in.Discarded != "" {
-		hosts = append(hosts, in.Discarded)
+	if name := in.Cluster.MachineToDelete(); name != "" {
+		hosts = append(hosts, name)
+	}
+	dead := ""
+	if name := in.Cluster.Replace.Host; in.Cluster.Hosts[name].Reach == cluster.Absent {
+		dead = name
 	}
 	if len(hosts) == 0 {
 		return nil
@@ -99,14 +103,14 @@ func localVolumes(ctx context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	err := in.Observed.APIError
 	if !in.Observed.EtcdDown {
-		out, err = foreseeLost(ctx, in.Kube, in.Cluster.Spec.Path, hosts, in.Dead)
+		out, err = foreseeLost(ctx, in.Kube, in.Cluster.Spec.Path, hosts, dead)
 	}
 	if err == nil {
 		return out
 	}
 	unknown := finding.Finding{Check: "api", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("cannot check for local PersistentVolumes on %s: %v", strings.Join(slices.Compact(hosts), ", "), err)}
-	if apiResponds(in) && cluster.Runs(in.Cluster, in.Observed.Facts, "kube-apiserver.service") {
+	if apiResponds(in) && cluster.APIServerRuns(in.Cluster, in.Cluster.Facts) {
 		unknown.Severity = finding.SeverityError
 	}
 	return append(out, unknown)

@@ -17,7 +17,7 @@ import (
 
 // TestADeadWebhookStopsARunThatMovesPods before it begins, and is named with what helps in any case.
 func TestADeadWebhookStopsARunThatMovesPods(t *testing.T) {
-	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{Path: "dev.yaml"}}}
+	c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{Path: "dev.yaml"}}}
 	dead := []kube.Webhook{{Kind: "ValidatingWebhookConfiguration", Configuration: "policy", Name: "all.example.com", Server: "service default/nobody", Fault: "it has no ready endpoint",
 		Resources: []schema.GroupResource{{Resource: "nodes"}, {Resource: "pods"}}}}
 	leaves := plan.Step{Verb: plan.Delete, Want: resource.NoPods{Node: "w"}}

@@ -8,7 +8,7 @@ import (
 )
 
 // DefaultAccounts are kubernetes.Accounts but for those of which an add-on says more.
-func DefaultAccounts(c *Cluster) ([]resource.Resource, error) {
+func DefaultAccounts(c *Model) ([]resource.Resource, error) {
 	accounts, err := kubernetes.Accounts()
 	theirs := map[resource.Key]bool{}
 	for _, a := range c.OurAddons() {

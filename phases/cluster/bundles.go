@@ -62,7 +62,7 @@ func MissingArtifacts(s *spec.Cluster, b *bundle.Bundle) ([]string, error) {
 }
 
 // bundleRecords describes the bundles that the cluster is planned with.
-func (c *Cluster) bundleRecords() []state.BundleRecord {
+func (c *Model) bundleRecords() []state.BundleRecord {
 	var out []state.BundleRecord
 	add := func(kubernetes string, programs components.Programs) {
 		for _, arch := range release.Architectures() {

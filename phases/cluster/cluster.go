@@ -1,5 +1,3 @@
-// Package cluster is all that plans are made from, as values: what is wanted, what was seen, and what this run was
-// asked for. Nothing in it reaches a host.
 package cluster
 
 import (
@@ -7,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"clusterctl/components"
 	"clusterctl/components/addon"
@@ -23,85 +20,10 @@ import (
 	"clusterctl/components/renewal"
 	"clusterctl/components/resource"
 	"clusterctl/components/vip"
-	"clusterctl/phases/etcdapi"
-	"clusterctl/phases/state"
-	"clusterctl/pki"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
-
-// Cluster is all that plans are made from. It is a value: nothing in it reaches a host.
-type Cluster struct {
-	Wanted
-	Seen
-	Asked
-
-	made *made // what components gave already, in a value that lives for one plan
-}
-
-// Wanted is what the cluster shall be.
-type Wanted struct {
-	Spec           *spec.Cluster
-	Inventory      inventory.Inventory
-	Release        release.Release
-	Format         release.Format
-	Secrets        *pki.Secrets
-	Identity       components.Identity
-	Programs       components.Programs // of the release
-	FormerPrograms components.Programs // of Release.Former
-	CloudObjects   []resource.Resource // those of the spec's file with a cloud controller
-	Addons         []addon.Addon       // what runs as pods and comes with the cluster, in the order of need
-	Restore        *Restore            // a backup that takes the place of etcd's data; nil: none
-	Texts          components.Texts    // what the spec needs and does not hold; where nothing is installed those of an external etcd
-}
-
-// Seen is what hosts, etcd and the API said, and what the state knows of the last run. Maps are by host.
-type Seen struct {
-	Facts     map[string]components.HostFacts // a host that is missing is taken for a plain machine
-	Running   Versions                        // what runs on the hosts that were asked
-	Emulating Versions                        // of what runs, the minor versions that are emulated
-	Pinning   map[string]string               // how the running kubelet pins pods to processors and memory
-	Services  string                          // address range that running API servers give services; empty: none runs
-	Pods      string                          // likewise, that controller managers give pods
-	NodeMask  int                             // the longest that running controller managers give a node; 0: none runs
-	Issuers   []string                        // of the tokens that running API servers issue
-	Domain    string                          // DNS domain in the tokens of running API servers; empty: none runs
-	Enforced  bool                            // a host's NetworkPolicy unit enforces policies, or would if it were running
-	Closed    map[string]bool                 // hosts that take no pods: unreachable, not Ready, or cordoned by a person
-	Offline   map[string]bool                 // hosts that lack the pod network's configuration: their nodes were never Ready
-	Blank     map[string]bool                 // hosts where a member may be and that hold no data of etcd
-	Stored    map[string]bool                 // of them those that were seen to hold some
-	Retired   map[string]bool                 // control planes that have something of a member, and etcd is elsewhere now
-	Leader    string                          // etcd's, where it was asked; it is restarted last
-	Expired   bool                            // certificates of etcd's members have ended: they refuse each other
-	Members   etcdapi.Members                 // etcd's member list; nil: it was not seen
-	Ran       bool                            // etcd had a quorum once
-	Before    inventory.Inventory             // hosts as the last run knew them
-	Leaving   []Leaver                        // hosts that are in the cluster and not in the spec
-	Recast    []Recast                        // hosts of the spec that had another role
-	Obsolete  []resource.NoObject             // objects that this program made and that the spec does not ask for any more
-	Rendered  []addon.Addon                   // Addons with the hooks and objects of their Helm releases; nil: there is no release
-	Remnants  []resource.Resource             // removes optional components that the spec no longer asks for
-	Foreign   []string                        // add-ons that others have installed, and that stay as they are
-	Demoted   []string                        // workers that have what they had as control planes: they are emptied first
-	Remade    []string                        // hosts whose node object is of a machine that is gone
-	Bridges   []string                        // hosts whose pod bridge needs repair
-	Unfounded bool                            // etcd never started: nowhere is a member or its data
-	Unknown   []string                        // hosts out of the spec of which nobody knows whether they founded etcd's cluster
-	Begun     state.Restore                   // a restore that has not ended: some hosts may have its data; zero: there is none
-
-	RestoredAt time.Time // see state.Identity
-}
-
-// Asked is what this run was asked for beside the spec.
-type Asked struct {
-	Replacing string          // a host whose member is replaced
-	Forced    bool            // also where it is alive
-	Ends      bool            // the whole cluster is removed
-	Untouched map[string]bool // hosts that stay as they are; their pods count, and get images
-	Purge     bool            // data that the spec does not ask for any more is deleted: of hosts that leave, and objects that hold some
-}
 
 // made keeps the resources of components: several phases look at the same ones.
 type made struct {
@@ -134,7 +56,7 @@ type owner struct{ host, component string }
 
 // Remembering gives the same cluster, which asks each component once for each host. Its fields
 // must not change from then on.
-func (c *Cluster) Remembering() *Cluster {
+func (c *Model) Remembering() *Model {
 	next := *c
 	next.made = &made{byOwner: map[owner][]resource.Resource{}}
 	return &next
@@ -143,12 +65,17 @@ func (c *Cluster) Remembering() *Cluster {
 // plainHost is what a machine is taken for before it was asked.
 var plainHost = components.HostFacts{CgroupV2: true, SysResource: true, ResolvConf: "/etc/resolv.conf"}
 
-// Node is what components may look at for one host.
-func (c *Cluster) Node(h inventory.Host) components.Node {
-	facts, ok := c.Facts[h.Name]
-	if !ok {
-		facts = plainHost
+// HostFacts returns what a host reported about itself, or the facts of a typical machine if it was not probed.
+func (c *Model) HostFacts(name string) components.HostFacts {
+	if facts := c.Hosts[name].Facts; facts != nil {
+		return *facts
 	}
+	return plainHost
+}
+
+// Node is what components may look at for one host.
+func (c *Model) Node(h inventory.Host) components.Node {
+	facts := c.HostFacts(h.Name)
 	n := components.Node{
 		Spec: c.Spec, Inventory: c.Inventory, Host: h, Facts: facts, Release: c.Release,
 		Secrets: c.Secrets, Identity: c.Identity, Binaries: c.Programs.For(facts.Arch), EtcdStart: c.etcdStart(h), Emulated: c.Release.Emulated(),
@@ -162,7 +89,7 @@ func (c *Cluster) Node(h inventory.Host) components.Node {
 }
 
 // Known is the inventory with the hosts that leave.
-func (c *Cluster) Known() inventory.Inventory {
+func (c *Model) Known() inventory.Inventory {
 	out := c.Inventory
 	out.Hosts = slices.Clone(out.Hosts)
 	for _, l := range c.Leaving {
@@ -171,22 +98,11 @@ func (c *Cluster) Known() inventory.Inventory {
 	return out
 }
 
-// Reachable gives the hosts without those that cannot be reached in this run. What the others are
-// told of the cluster stays whole.
-func (c *Cluster) Reachable(skip map[string]bool) []inventory.Host {
-	return slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool { return skip[h.Name] })
-}
-
-// Nodes is Reachable for what only nodes have.
-func (c *Cluster) Nodes(skip map[string]bool) []inventory.Host {
-	return slices.DeleteFunc(c.Inventory.Nodes(), func(h inventory.Host) bool { return skip[h.Name] })
-}
-
 // Network is the cluster's pod network.
-func (w Wanted) Network() network.Network { return network.Of(w.Spec.Spec.Network) }
+func (w Desired) Network() network.Network { return network.Of(w.Spec.Spec.Network) }
 
 // componentsOf lists what runs on a host, in the order in which it is put there.
-func (c *Cluster) componentsOf(h inventory.Host) []components.Component {
+func (c *Model) componentsOf(h inventory.Host) []components.Component {
 	out := []components.Component{linux.Component{}}
 	if _, stays := c.Inventory.Get(h.Name); c.Inventory.RunsEtcd(h) || !stays && h.Role != inventory.Worker {
 		out = append(out, etcd.Component{})
@@ -207,9 +123,13 @@ func (c *Cluster) componentsOf(h inventory.Host) []components.Component {
 	return out
 }
 
-// Resources gives the resources of the named components on all hosts that keep accepts.
-func (c *Cluster) Resources(skip map[string]bool, names []string, keep func(resource.Resource) bool) ([]resource.Resource, error) {
-	hosts := c.Reachable(skip)
+// Resources gives the resources of the named components that keep accepts, on all hosts in the run's scope.
+func (c *Model) Resources(names []string, keep func(resource.Resource) bool) ([]resource.Resource, error) {
+	return c.ResourcesOn(c.InScope(c.Inventory.Hosts), names, keep)
+}
+
+// ResourcesOn is Resources for the given hosts, whatever their scope.
+func (c *Model) ResourcesOn(hosts []inventory.Host, names []string, keep func(resource.Resource) bool) ([]resource.Resource, error) {
 	kept, errs := make([][]resource.Resource, len(hosts)), make([]error, len(hosts))
 	_ = fanout.Compute(hosts, func(i int, h inventory.Host) error {
 		kept[i], errs[i] = c.onHost(h, names, keep)
@@ -223,7 +143,7 @@ func (c *Cluster) Resources(skip map[string]bool, names []string, keep func(reso
 	return slices.Concat(kept...), nil
 }
 
-func (c *Cluster) onHost(h inventory.Host, names []string, keep func(resource.Resource) bool) ([]resource.Resource, error) {
+func (c *Model) onHost(h inventory.Host, names []string, keep func(resource.Resource) bool) ([]resource.Resource, error) {
 	var out []resource.Resource
 	n := c.Node(h)
 	for _, comp := range c.componentsOf(h) {
@@ -244,7 +164,7 @@ func (c *Cluster) onHost(h inventory.Host, names []string, keep func(resource.Re
 }
 
 // Units are the names of the units that a host of the cluster runs, with suffix.
-func Units(c *Cluster, h inventory.Host) []string {
+func Units(c *Model, h inventory.Host) []string {
 	var out []string
 	for _, r := range c.owned(h) {
 		if r.Key().Kind == resource.KindUnit {
@@ -255,7 +175,7 @@ func Units(c *Cluster, h inventory.Host) []string {
 }
 
 // of gives a component's resources on a node; those of the runtime include the images.
-func (c *Cluster) of(comp components.Component, n components.Node) ([]resource.Resource, error) {
+func (c *Model) of(comp components.Component, n components.Node) ([]resource.Resource, error) {
 	key := owner{n.Host.Name, comp.Name()}
 	if rs, ok := c.made.get(key); ok {
 		return rs, nil
@@ -279,19 +199,18 @@ func (c *Cluster) of(comp components.Component, n components.Node) ([]resource.R
 }
 
 // ImagesOfUntouched are images for pods on nodes that otherwise stay as they are, with their archives.
-func (c *Cluster) ImagesOfUntouched() ([]resource.Resource, error) {
-	others := map[string]bool{}
-	for _, h := range c.Inventory.Hosts {
-		others[h.Name] = !c.Untouched[h.Name] || !c.IsNode(h.Name)
-	}
-	return c.Resources(others, []string{"containerd"}, func(r resource.Resource) bool {
+func (c *Model) ImagesOfUntouched() ([]resource.Resource, error) {
+	nodes := slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool {
+		return c.Hosts[h.Name].Scope != Untouched || !c.IsNode(h.Name)
+	})
+	return c.ResourcesOn(nodes, []string{"containerd"}, func(r resource.Resource) bool {
 		k := r.Key()
 		return k.Kind == resource.KindImage || k.Kind == resource.KindArtifact && strings.HasPrefix(k.Name, containerd.ImageDir)
 	})
 }
 
 // OurAddons are the add-ons without those that others have installed.
-func (c *Cluster) OurAddons() []addon.Addon {
+func (c *Model) OurAddons() []addon.Addon {
 	all := c.Addons
 	if c.Rendered != nil {
 		all = c.Rendered
@@ -300,7 +219,7 @@ func (c *Cluster) OurAddons() []addon.Addon {
 }
 
 // images are the artifacts of those that a host holds: its pods may be any.
-func (c *Cluster) images(h inventory.Host) []string {
+func (c *Model) images(h inventory.Host) []string {
 	out := []string{"pause-image"}
 	for _, a := range c.OurAddons() {
 		for _, name := range a.Images {
@@ -321,7 +240,7 @@ func wanted(s *spec.Cluster, name string, names []string) bool {
 }
 
 // InstallSize is the bytes that a host receives from its bundle, at most.
-func InstallSize(c *Cluster) int64 {
+func InstallSize(c *Model) int64 {
 	var most int64
 	images := c.images(inventory.Host{Role: inventory.ControlPlane})
 	for _, binaries := range c.Programs {
@@ -338,7 +257,7 @@ func InstallSize(c *Cluster) int64 {
 }
 
 // Installed returns by host how many of InstallSize's bytes are there already.
-func Installed(c *Cluster, facts resource.Facts) map[string]int64 {
+func Installed(c *Model, facts resource.Facts) map[string]int64 {
 	sizes := map[string]int64{}
 	for _, binaries := range c.Programs {
 		for _, b := range binaries {

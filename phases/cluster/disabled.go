@@ -9,7 +9,7 @@ import (
 )
 
 // Disabled returns the absence of the optional components that the spec does not ask for.
-func Disabled(c *Cluster) []resource.Resource {
+func Disabled(c *Model) []resource.Resource {
 	var out []resource.Resource
 	for _, h := range c.Inventory.MayHoldEtcd() {
 		if !c.Spec.VirtualIP().IsValid() {
@@ -23,7 +23,7 @@ func Disabled(c *Cluster) []resource.Resource {
 }
 
 // remnants returns the part of Disabled that hosts still have.
-func (c *Cluster) remnants(facts resource.Facts) []resource.Resource {
+func (c *Model) remnants(facts resource.Facts) []resource.Resource {
 	return slices.DeleteFunc(Disabled(c), func(r resource.Resource) bool {
 		fact := facts[r.Key()]
 		return !fact.Exists || fact == resource.Gone()

@@ -11,16 +11,15 @@ import (
 
 // startupDrift marks running units that must restart because something that they write only at startup is lost or stale,
 // for example after an etcd restore. It also finds the pod bridges that need repair.
-func (c *Cluster) startupDrift(seen Observed) {
-	c.Bridges = nil
+func (c *Model) startupDrift(seen Snapshot) {
 	if seen.Nodes == nil {
 		return
 	}
 	restart := func(host, unit, why string) {
 		key := resource.Unit{Host: host, Name: unit}.Key()
-		if fact := seen.Facts[key]; fact.Active {
+		if fact := c.Facts[key]; fact.Active {
 			fact.Drift = cmp.Or(fact.Drift, why)
-			seen.Facts[key] = fact
+			c.Facts[key] = fact
 		}
 	}
 	for _, n := range seen.Nodes.Items {
@@ -31,7 +30,7 @@ func (c *Cluster) startupDrift(seen Observed) {
 	const daemon = "flanneld.service"
 	hosts, states := c.Inventory.Nodes(), map[string]*flannel.State{}
 	for _, h := range hosts {
-		if seen.Facts[resource.Unit{Host: h.Name, Name: daemon}.Key()].Exists {
+		if c.Facts[resource.Unit{Host: h.Name, Name: daemon}.Key()].Exists {
 			states[h.Name] = seen.Reports[h.Name].Flannel
 		}
 	}
@@ -39,8 +38,8 @@ func (c *Cluster) startupDrift(seen Observed) {
 	for _, h := range hosts {
 		restart(h.Name, daemon, drift[h.Name].Daemon)
 		if why := drift[h.Name].Bridge; why != "" {
-			c.Bridges = append(c.Bridges, h.Name)
-			seen.Facts[resource.Bridge{Host: h.Name}.Key()] = resource.Fact{Exists: true, Detail: why}
+			c.update(h.Name, func(s *HostStatus) { s.StaleBridge = true })
+			c.Facts[resource.Bridge{Host: h.Name}.Key()] = resource.Fact{Exists: true, Detail: why}
 		}
 	}
 }

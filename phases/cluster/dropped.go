@@ -12,7 +12,7 @@ import (
 )
 
 // Dropped asks every node for the units by which an earlier spec connected pods and served services.
-func Dropped(c *Cluster) []resource.Resource {
+func Dropped(c *Model) []resource.Resource {
 	units, _ := network.Dropped(c.Spec.Spec.Network)
 	var out []resource.Resource
 	for _, h := range c.Inventory.Nodes() {
@@ -25,7 +25,7 @@ func Dropped(c *Cluster) []resource.Resource {
 
 // keptNetwork: what connects pods or serves services is taken off no host whose pods use it, and another one beside it
 // would meet its ports, devices and rules. These last until the host boots.
-func (c *Cluster) keptNetwork() []finding.Finding {
+func (c *Model) keptNetwork() []finding.Finding {
 	units, configs := network.Dropped(c.Spec.Spec.Network)
 	units = slices.DeleteFunc(units, func(unit string) bool { return c.Running.Of(unit) == "" })
 	if len(units) == 0 {

@@ -10,11 +10,11 @@ import (
 
 // Former is the release that the cluster comes from and that its control plane emulates; nil when the
 // spec does not want it, or when there is nothing to go back to. What runs decides, and no file.
-func Former(c *Cluster) (*release.Release, error) {
+func Former(c Desired, running, emulating Versions) (*release.Release, error) {
 	if !c.Spec.Spec.UpgradePolicy.Emulate {
 		return nil, nil
 	}
-	v, err := upgrade.Former(upgrade.Request{Running: c.Running, Emulating: c.Emulating, To: c.Release})
+	v, err := upgrade.Former(upgrade.Request{Running: running, Emulating: emulating, To: c.Release})
 	if err != nil || v == "" {
 		return nil, err
 	}

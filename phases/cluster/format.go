@@ -23,7 +23,7 @@ func CheckFormat(dir *state.Dir) error {
 }
 
 // learnFormat corrects the format record from the cluster's hosts, because the state may be an outdated or incomplete copy.
-func (c *Cluster) learnFormat(reports map[string]observe.Report) {
+func (c *Model) learnFormat(reports map[string]observe.Report) {
 	for _, name := range slices.Sorted(maps.Keys(reports)) {
 		id := reports[name].Identity
 		if id.UID != c.Secrets.ClusterUID() {

@@ -7,7 +7,7 @@ import (
 )
 
 // leavingHosts returns the hosts that are still in the cluster but no longer in the spec.
-func (c *Cluster) leavingHosts() []inventory.Host {
+func (c *Model) leavingHosts() []inventory.Host {
 	var out []inventory.Host
 	for _, l := range c.Leaving {
 		out = append(out, l.Host)
@@ -16,12 +16,12 @@ func (c *Cluster) leavingHosts() []inventory.Host {
 }
 
 // FirewallsWithoutLeavers returns the hosts' firewall rules for the time after the leaving hosts are removed.
-func (c *Cluster) FirewallsWithoutLeavers(skip map[string]bool) []resource.Resource {
+func (c *Model) FirewallsWithoutLeavers() []resource.Resource {
 	if len(c.Leaving) == 0 {
 		return nil
 	}
 	var out []resource.Resource
-	for _, h := range c.Reachable(skip) {
+	for _, h := range c.InScope(c.Inventory.Hosts) {
 		n := c.Node(h)
 		n.Leaving = nil
 		out = append(out, linux.Firewalld(n)...)
@@ -30,10 +30,29 @@ func (c *Cluster) FirewallsWithoutLeavers(skip map[string]bool) []resource.Resou
 }
 
 // Installs reports whether a host lacks any of its binaries or images. It is true if they cannot be determined.
-func (c *Cluster) Installs(h inventory.Host, facts resource.Facts) bool {
+func (c *Model) Installs(h inventory.Host, facts resource.Facts) bool {
 	missing, err := c.onHost(h, nil, func(r resource.Resource) bool {
 		a, ok := r.(resource.Artifact)
 		return ok && a.Size > 0 && facts[a.Key()].Digest != a.Digest()
 	})
 	return err != nil || len(missing) > 0
+}
+
+// RoleChange is a host whose role in the spec differs from its role in the last run.
+type RoleChange struct {
+	Host     string
+	From, To string // for messages
+}
+
+// RoleChanges returns the changes of role that cannot be made in place. Only a worker can become a control-plane host.
+func (d Desired) RoleChanges() []RoleChange {
+	title := map[inventory.Role]string{inventory.ControlPlane: "a control plane", inventory.Worker: "a worker", inventory.Etcd: "an etcd host"}
+	var out []RoleChange
+	for _, was := range d.Before.Hosts {
+		is, ok := d.Inventory.Get(was.Name)
+		if ok && is.Role != was.Role && (was.Role != inventory.Worker || is.Role != inventory.ControlPlane) {
+			out = append(out, RoleChange{was.Name, title[was.Role], title[is.Role]})
+		}
+	}
+	return out
 }

@@ -7,9 +7,9 @@ import (
 	"clusterctl/components/resource"
 )
 
-// NameImages makes the bundled add-ons refer to their images by the names that the nodes hold. Those depend on the
-// bundle's manifest and the cluster's format, so it must be called again after either has changed.
-func (c *Cluster) NameImages() error {
+// nameImages makes the bundled add-ons refer to their images by the names that the nodes hold. Those depend on the
+// bundle's manifest and the cluster's format.
+func (c *Model) nameImages() error {
 	pinned, bundled := unbuilt(c.Release), c.Programs.For("")
 	onNodes := bundled
 	if c.Release.Former != nil {

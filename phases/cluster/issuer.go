@@ -10,9 +10,9 @@ import (
 )
 
 // droppedIssuers refuses a spec that would invalidate the tokens that API servers are issuing now.
-func (c *Cluster) droppedIssuers() []finding.Finding {
+func (c *Model) droppedIssuers() []finding.Finding {
 	var out []finding.Finding
-	for _, issuer := range slices.Compact(slices.Sorted(slices.Values(c.Issuers))) {
+	for _, issuer := range slices.Compact(slices.Sorted(slices.Values(c.Live.Issuers))) {
 		if issuer != "" && !strings.HasPrefix(issuer, spec.IssuerPrefix) && !slices.Contains(c.Spec.ServiceAccountIssuers(), issuer) {
 			out = append(out, finding.Refusal(c.Spec.Path, "running pods have service account tokens issued by "+issuer+", but the spec no longer accepts that issuer",
 				remedy.Text("add that issuer to spec.kubernetes.serviceAccountIssuer.accepted")))

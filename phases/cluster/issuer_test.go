@@ -7,8 +7,8 @@ import (
 )
 
 func TestRunningIssuerMustStayAccepted(t *testing.T) {
-	c := &Cluster{}
-	c.Issuers = []string{"", "https://a.example.com", "https://a.example.com"}
+	c := &Model{}
+	c.Live.Issuers = []string{"", "https://a.example.com", "https://a.example.com"}
 	c.Spec = &spec.Cluster{}
 	issuer := &c.Spec.Spec.Kubernetes.ServiceAccountIssuer
 	issuer.URL = "https://b.example.com"

@@ -26,7 +26,7 @@ func (e *SucceededError) Error() string { return "the address was reassigned to 
 
 // Succeeded returns a *SucceededError where the machine at the address of a host that leaves is another host of the cluster.
 // One that does not say which it is may be any host that was in the cluster and has the address now.
-func (c *Cluster) Succeeded(h inventory.Host, seen observe.Evidence) error {
+func (c *Model) Succeeded(h inventory.Host, seen observe.Evidence) error {
 	claim := c.Node(h).Claim()
 	if by := seen.Successor(claim.UID, h.Name); by != "" {
 		return &SucceededError{by}
@@ -109,7 +109,7 @@ func (l Leaver) departure() Departure {
 }
 
 // LeaveOrder returns the hosts that leave now: workers before control planes and hosts of etcd.
-func (c *Cluster) LeaveOrder(now Departure) []Leaver {
+func (c *Model) LeaveOrder(now Departure) []Leaver {
 	var workers, planes []Leaver
 	for _, l := range c.Leaving {
 		switch {
@@ -126,7 +126,7 @@ func (c *Cluster) LeaveOrder(now Departure) []Leaver {
 
 // LeaveWith returns the hosts that leave at the time when this one does. Those that leave later may have to take its pods until
 // others have joined.
-func (c *Cluster) LeaveWith(name string) []Leaver {
+func (c *Model) LeaveWith(name string) []Leaver {
 	for _, now := range Departures() {
 		if all := c.LeaveOrder(now); slices.ContainsFunc(all, func(l Leaver) bool { return l.Host.Name == name }) {
 			return all
@@ -136,20 +136,20 @@ func (c *Cluster) LeaveWith(name string) []Leaver {
 }
 
 // alive is 0 for a host whose member is dead, which goes before those that the quorum may need.
-func (c *Cluster) alive(l Leaver) int {
-	if m, ok := c.Members.Find(l.Host.Name, PeerURL(l.Host)); ok && m.Alive {
+func (c *Model) alive(l Leaver) int {
+	if m, ok := c.Etcd.Members.Find(l.Host.Name, PeerURL(l.Host)); ok && m.Alive {
 		return 1
 	}
 	return 0
 }
 
 // Vacant is a host that the cluster has left.
-func (c *Cluster) Vacant(h inventory.Host, purge bool) resource.Vacant {
-	return resource.Vacant{Host: h.Name, Cluster: c.Node(h).Claim(), Owned: c.owned(h), Purge: purge, Any: c.Ends}
+func (c *Model) Vacant(h inventory.Host, purge bool) resource.Vacant {
+	return resource.Vacant{Host: h.Name, Cluster: c.Node(h).Claim(), Owned: c.owned(h), Purge: purge, Any: c.Teardown}
 }
 
 // Emptied is a worker that was a control plane, without what it had as one.
-func (c *Cluster) Emptied(name string) resource.Vacant {
+func (c *Model) Emptied(name string) resource.Vacant {
 	h, _ := c.Inventory.Get(name)
 	v := c.Vacant(h, false)
 	v.Owned = append(v.Owned, resource.File{Host: name, Path: components.ServiceKeyPath}, resource.Unit{Host: name, Name: "etcd.service"})
@@ -157,7 +157,7 @@ func (c *Cluster) Emptied(name string) resource.Vacant {
 }
 
 // owned is what the cluster may have put on a host; certificates that were dropped do not matter.
-func (c *Cluster) owned(h inventory.Host) []resource.Resource {
+func (c *Model) owned(h inventory.Host) []resource.Resource {
 	rs, err := c.onHost(h, nil, Everything)
 	if err != nil {
 		return nil // its own record, and what is fixed, says the same

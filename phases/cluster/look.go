@@ -9,19 +9,16 @@ import (
 	"slices"
 	"strings"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"clusterctl/components"
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
-	"clusterctl/phases/kube"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
 )
 
-// ToObserve returns the hosts that can be asked: those of the spec without absent, and those that leave.
-func (c *Cluster) ToObserve(absent map[string]bool) []inventory.Host {
-	out := c.Reachable(absent)
+// ToObserve returns the hosts to probe: those of the spec that exist, and those that leave and have an SSH address.
+func (c *Model) ToObserve() []inventory.Host {
+	out := c.Online(c.Inventory.Hosts)
 	for _, l := range c.Leaving {
 		if l.Host.SSH.Address != "" {
 			out = append(out, l.Host)
@@ -32,7 +29,7 @@ func (c *Cluster) ToObserve(absent map[string]bool) []inventory.Host {
 
 // DataOf asks every host where a member of etcd may be whether it holds its data, control planes without one for all
 // that a former one may have left, and workers for the key of a control plane.
-func DataOf(c *Cluster) []resource.Resource {
+func DataOf(c *Model) []resource.Resource {
 	var out []resource.Resource
 	for _, h := range c.Known().MayHoldEtcd() {
 		_, stays := c.Inventory.Get(h.Name)
@@ -53,28 +50,60 @@ func planeKey(host string) resource.NoFile {
 	return resource.NoFile{Host: host, Path: components.ServiceKeyPath}
 }
 
-// demote finds the workers that were control planes and left the cluster while they were unreachable. Nothing stays of what
-// they have, nor their node objects.
-func (c *Cluster) demote(facts resource.Facts, reports map[string]observe.Report) {
-	c.Demoted = nil
+// demote finds the workers that were control planes and left the cluster while they were unreachable.
+func (c *Model) demote(snapshot Snapshot) {
+	taken := c.Taken()
 	for _, h := range c.Inventory.Workers() {
-		key, whose := facts[planeKey(h.Name).Key()], reports[h.Name].Owner(c.Node(h).Claim())
-		if !key.Exists || key == resource.Gone() || whose != observe.Ours {
+		key := snapshot.Facts[planeKey(h.Name).Key()]
+		if taken[h.Name] || !key.Exists || key == resource.Gone() || snapshot.Reports[h.Name].Owner(c.Node(h).Claim()) != observe.Ours {
 			continue // a control plane of others is for preflight to refuse
 		}
-		c.Demoted = append(c.Demoted, h.Name)
+		c.update(h.Name, func(s *HostStatus) { s.Transition = Demoted })
 		delete(c.Running, h.Name)
-		node := resource.Node{Host: h.Name}.Key()
-		if !facts[node].Exists {
-			facts[resource.NoNode{Name: h.Name}.Key()] = resource.Gone()
-		}
-		if !facts[resource.Scheduling{Host: h.Name}.Key()].Active {
-			facts[resource.NoPods{Node: h.Name}.Key()] = resource.Gone()
-		}
-		delete(facts, node)
-		emptied(facts, h.Name)
-		facts[resource.Vacant{Host: h.Name}.Key()] = resource.Present("the host changes from control plane to worker")
 	}
+}
+
+// Demoted returns the workers that still have the files of a control-plane host.
+func (c *Model) Demoted() []inventory.Host {
+	return c.Where(c.Inventory.Workers(), func(s HostStatus) bool { return s.Transition == Demoted })
+}
+
+// demotedFacts drops the facts of a demoted host and of its Node object, because the run removes both first.
+func demotedFacts(facts resource.Facts, name string) {
+	node := resource.Node{Host: name}.Key()
+	if !facts[node].Exists {
+		facts[resource.NoNode{Name: name}.Key()] = resource.Gone()
+	}
+	if !facts[resource.Scheduling{Host: name}.Key()].Active {
+		facts[resource.NoPods{Node: name}.Key()] = resource.Gone()
+	}
+	delete(facts, node)
+	emptied(facts, name)
+	facts[resource.Vacant{Host: name}.Key()] = resource.Present("the host changes from control plane to worker")
+}
+
+// strangers returns the etcd members and Nodes that neither the spec nor the state lists.
+func (c *Model) strangers(facts resource.Facts) []inventory.Host {
+	known := c.Known()
+	var out []inventory.Host
+	for _, m := range c.Etcd.Members {
+		if _, ok := known.Get(m.Name); !ok && !slices.ContainsFunc(known.Hosts, func(h inventory.Host) bool { return m.Name == "" && PeerURL(h) == m.PeerURL }) {
+			out = append(out, memberHost(m.Name, m.ID, m.PeerURL))
+		}
+	}
+	names := map[string]bool{}
+	for _, h := range known.Hosts {
+		names[h.Name] = true
+	}
+	for k, fact := range facts {
+		if k.Kind == resource.KindNoNode && !names[k.Name] && fact != resource.Gone() {
+			out = append(out, inventory.Host{Name: k.Name, Role: inventory.Worker})
+		}
+	}
+	slices.SortFunc(out, func(a, b inventory.Host) int {
+		return slices.Compare([]string{string(a.Role), a.Name}, []string{string(b.Role), b.Name})
+	})
+	return out
 }
 
 // emptied drops the facts of what a host was, which takes along all but kernel modules.
@@ -83,76 +112,10 @@ func emptied(facts resource.Facts, host string) {
 }
 
 // Runs tells whether a unit runs on any control plane or host of etcd.
-func Runs(c *Cluster, facts resource.Facts, unit string) bool {
+func Runs(c *Model, facts resource.Facts, unit string) bool {
 	return slices.ContainsFunc(c.Inventory.MayHoldEtcd(), func(h inventory.Host) bool {
 		return facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: unit}].Active
 	})
-}
-
-// Learn takes what was seen into the cluster: who leaves, who has no pod network yet, and which facts are none.
-func (c *Cluster) Learn(out Observed) {
-	c.spared(out.Reports)
-	c.learnFormat(out.Reports)
-	known := c.Known()
-	var strangers []inventory.Host
-	for _, m := range c.Members {
-		if _, ok := known.Get(m.Name); !ok && !slices.ContainsFunc(known.Hosts, func(h inventory.Host) bool { return m.Name == "" && PeerURL(h) == m.PeerURL }) {
-			strangers = append(strangers, memberHost(m.Name, m.ID, m.PeerURL))
-		}
-	}
-	names := map[string]bool{}
-	for _, h := range known.Hosts {
-		names[h.Name] = true
-	}
-	for k, fact := range out.Facts {
-		if k.Kind == resource.KindNoNode && !names[k.Name] && fact != resource.Gone() {
-			strangers = append(strangers, inventory.Host{Name: k.Name, Role: inventory.Worker})
-		}
-	}
-	c.Obsolete = obsolete(out.Facts)
-	c.Remnants = c.remnants(out.Facts)
-	c.Foreign = nil
-	for _, a := range c.Addons {
-		if a.Yields && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool { return out.Facts[r.Key()].Foreign }) {
-			c.Foreign = append(c.Foreign, a.Title)
-		}
-	}
-	c.Remade = c.remade(out.Facts)
-	c.lookForData(out.Facts)
-	c.found(out)
-	slices.SortFunc(strangers, func(a, b inventory.Host) int {
-		return slices.Compare([]string{string(a.Role), a.Name}, []string{string(b.Role), b.Name})
-	})
-	c.Leaving = append(c.Leaving, Leavers(c.Inventory, strangers)...)
-	for i, l := range c.Leaving {
-		m, ok := c.Members.Find(l.Host.Name, PeerURL(l.Host))
-		c.Leaving[i].Away = l.Host.SSH.Address == "" || out.Away[l.Host.Name] != nil
-		c.Leaving[i].First = l.First || ok && !m.Alive
-	}
-	if c.Restore != nil { // what is at their addresses now is another machine
-		c.Leaving = slices.DeleteFunc(c.Leaving, func(l Leaver) bool { return l.First })
-	}
-	for name := range c.Taken() {
-		emptied(out.Facts, name)
-	}
-	c.demote(out.Facts, out.Reports)
-	c.unregistered(out.Facts)
-	c.startupDrift(out)
-	c.Offline = map[string]bool{}
-	for name := range out.Reports { // of a host that is no node nobody asks
-		c.Offline[name] = !out.Facts[resource.Key{Host: name, Kind: resource.KindFile, Name: c.Network().ConfigPath}].Exists
-	}
-	c.Closed = map[string]bool{}
-	for _, h := range c.Inventory.Nodes() {
-		node := out.Facts[resource.Scheduling{Host: h.Name}.Key()]
-		c.Closed[h.Name] = out.Errors[h.Name] != nil || node.Exists && !node.Active
-	}
-	if m, ok := c.Members.Find(c.Replacing, ""); c.Members != nil && (!ok || !m.Voter || m.Alive && !c.Forced) {
-		c.Replacing = "" // its entry is gone already, or nothing is wrong with it
-	}
-	for k, v := range c.memberFacts() {
-		out.Facts[k] = v
-	}
 }
 
 // obsolete are the objects that must go, in order: none needs one that went before it to be let go of.
@@ -214,7 +177,7 @@ func removalRank(o resource.NoObject) int {
 }
 
 // unregistered marks kubelets that run without a node object. Where the API was not asked, nodes are unknown.
-func (c *Cluster) unregistered(facts resource.Facts) {
+func (c *Model) unregistered(facts resource.Facts) {
 	for _, h := range c.Inventory.Hosts {
 		kubelet := resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "kubelet.service"}
 		if _, there := facts[resource.Node{Host: h.Name}.Key()]; !there && facts[kubelet].Active {
@@ -223,18 +186,6 @@ func (c *Cluster) unregistered(facts resource.Facts) {
 			facts[kubelet] = fact
 		}
 	}
-}
-
-// remade are the hosts whose node object is of a machine that is gone: what tells machines apart on a node
-// can be set once only.
-func (c *Cluster) remade(facts resource.Facts) []string {
-	var out []string
-	for _, h := range c.Inventory.Hosts {
-		if facts[resource.Node{Host: h.Name}.Key()].Detail == resource.OtherMachine {
-			out = append(out, h.Name)
-		}
-	}
-	return out
 }
 
 // memberHost is a host of which only its entry in the member list is known.
@@ -250,7 +201,7 @@ func memberHost(name string, id uint64, peerURL string) inventory.Host {
 }
 
 // Taken are the hosts of the spec that take the address of one that leaves, which is still on the machine there.
-func (c *Cluster) Taken() map[string]bool {
+func (c *Model) Taken() map[string]bool {
 	out := map[string]bool{}
 	for _, l := range c.Leaving {
 		for _, h := range c.Inventory.Hosts {
@@ -260,18 +211,4 @@ func (c *Cluster) Taken() map[string]bool {
 		}
 	}
 	return out
-}
-
-// Observed is what all hosts and the API said.
-type Observed struct {
-	Facts   resource.Facts
-	Reports map[string]observe.Report
-	Errors  map[string]error // hosts that could not be asked
-	Away    map[string]error // likewise those that leave the cluster; one that only lets nobody in from here is in Errors
-	Nodes   *corev1.NodeList // nil if the API was not queried, or no kubelet runs
-	Dead    []kube.Webhook   // admission webhooks that refuse what runs do, since nobody answers for them
-
-	APIError  error // why API objects are unknown
-	EtcdError error // why the etcd member list is unknown
-	EtcdDown  bool  // etcd has no quorum
 }

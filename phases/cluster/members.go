@@ -19,34 +19,34 @@ func PeerURL(h inventory.Host) string {
 
 // Joins tells whether a host's etcd member has to be added. Without a member list those are members that found the
 // cluster, and those that hold data of it.
-func (c *Cluster) Joins(h inventory.Host) bool {
-	if c.Replacing == h.Name {
+func (c *Model) Joins(h inventory.Host) bool {
+	if c.Etcd.Replacing == h.Name {
 		return true
 	}
-	if c.Members == nil {
-		return !c.founds(h) && !c.Stored[h.Name]
+	if c.Etcd.Members == nil {
+		return !c.founds(h) && c.Hosts[h.Name].EtcdData != HasData
 	}
-	m, ok := c.Members.Find(h.Name, PeerURL(h))
+	m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
 	return !ok || !m.Voter
 }
 
 // founds tells whether a host is one of those that the cluster was founded with.
-func (c *Cluster) founds(h inventory.Host) bool {
+func (c *Model) founds(h inventory.Host) bool {
 	return slices.ContainsFunc(c.Identity.EtcdMembers, func(m components.EtcdMember) bool { return m.Name == h.Name && m.PeerURL == PeerURL(h) })
 }
 
 // Joiners are the hosts whose members have to be added, in order: one after the other.
-func (c *Cluster) Joiners(skip map[string]bool) []inventory.Host {
-	return slices.DeleteFunc(c.EtcdHosts(skip), func(h inventory.Host) bool { return !c.Joins(h) })
+func (c *Model) Joiners() []inventory.Host {
+	return slices.DeleteFunc(c.InScope(c.Inventory.Members()), func(h inventory.Host) bool { return !c.Joins(h) })
 }
 
 // Moved returns the hosts of members that have another address than the list says, in an order in which each new one is free:
 // etcd refuses an address that another entry has (etcd, server/etcdserver/api/membership, ValidateConfigurationChange).
 // Where the last of them wait for each other there is none, and they are the circle.
-func (c *Cluster) Moved(skip map[string]bool) (order, circle []inventory.Host) {
+func (c *Model) Moved() (order, circle []inventory.Host) {
 	listed := map[string]string{}
-	left := slices.DeleteFunc(c.EtcdHosts(skip), func(h inventory.Host) bool {
-		m, ok := c.Members.Find(h.Name, PeerURL(h))
+	left := slices.DeleteFunc(c.InScope(c.Inventory.Members()), func(h inventory.Host) bool {
+		m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
 		listed[h.Name] = m.PeerURL
 		return !ok || c.Joins(h) || m.PeerURL == PeerURL(h)
 	})
@@ -62,60 +62,55 @@ func (c *Cluster) Moved(skip map[string]bool) (order, circle []inventory.Host) {
 	return order, left
 }
 
-// EtcdHosts returns the hosts that shall run etcd without those that cannot be reached in this run.
-func (c *Cluster) EtcdHosts(skip map[string]bool) []inventory.Host {
-	return slices.DeleteFunc(slices.Clone(c.Inventory.Members()), func(h inventory.Host) bool { return skip[h.Name] })
-}
-
 // Standing returns the hosts whose members vote while others join: those of the spec, and those whose members go after
 // that.
-func (c *Cluster) Standing(skip map[string]bool) []inventory.Host {
-	if c.Members == nil {
-		return slices.DeleteFunc(c.EtcdHosts(skip), c.Joins)
+func (c *Model) Standing() []inventory.Host {
+	if c.Etcd.Members == nil {
+		return slices.DeleteFunc(c.EtcdHosts(), c.Joins)
 	}
 	return slices.DeleteFunc(c.Known().MayHoldEtcd(), func(h inventory.Host) bool {
-		m, ok := c.Members.Find(h.Name, PeerURL(h))
+		m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
 		i := slices.IndexFunc(c.Leaving, func(l Leaver) bool { return l.Host.Name == h.Name })
-		leaves := i >= 0 && (c.Leaving[i].First || c.Leaving[i].Away) || c.Retired[h.Name] && !m.Alive
-		return !ok || !m.Voter || leaves || skip[h.Name] || c.Replacing == h.Name
+		leaves := i >= 0 && (c.Leaving[i].First || c.Leaving[i].Away) || c.Hosts[h.Name].Transition == RetiresMember && !m.Alive
+		return !ok || !m.Voter || leaves || !c.Hosts[h.Name].Online() || c.Etcd.Replacing == h.Name
 	})
 }
 
 // RetireOrder returns the control planes that stay and whose members go, since etcd is elsewhere now: first those whose
 // members are dead, which would count when the next one joins, or those that go when the others have joined.
-func (c *Cluster) RetireOrder(now Departure) []inventory.Host {
+func (c *Model) RetireOrder(now Departure) []inventory.Host {
 	return slices.DeleteFunc(c.Inventory.ControlPlanes(), func(h inventory.Host) bool {
 		when := Late
-		if m, listed := c.Members.Find(h.Name, PeerURL(h)); listed && !m.Alive {
+		if m, listed := c.Etcd.Members.Find(h.Name, PeerURL(h)); listed && !m.Alive {
 			when = Early
 		}
-		return !c.Retired[h.Name] || now != when
+		return c.Hosts[h.Name].Transition != RetiresMember || now != when
 	})
-}
-
-// Planes returns the control planes without those that cannot be reached in this run.
-func (c *Cluster) Planes(skip map[string]bool) []inventory.Host {
-	return slices.DeleteFunc(c.Inventory.ControlPlanes(), func(h inventory.Host) bool { return skip[h.Name] })
 }
 
 // Learner reports whether a control plane's member has started and does not vote yet: a run ended before it
 // caught up. An entry that never started, or whose data is lost, is removed and added again.
-func (c *Cluster) Learner(h inventory.Host) bool {
-	m, ok := c.Members.Find(h.Name, PeerURL(h))
-	return ok && !m.Voter && m.Started && !c.Blank[h.Name] && c.Replacing != h.Name
+func (c *Model) Learner(h inventory.Host) bool {
+	m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
+	return ok && !m.Voter && m.Started && c.Hosts[h.Name].EtcdData != NoData && c.Etcd.Replacing != h.Name
 }
 
 // lookForData finds where data of etcd is, where none is, and what is left of members that have moved.
-func (c *Cluster) lookForData(facts resource.Facts) {
-	c.Blank, c.Stored, c.Retired = map[string]bool{}, map[string]bool{}, map[string]bool{}
+func (c *Model) lookForData(facts resource.Facts) {
 	for _, h := range c.Known().MayHoldEtcd() {
-		data := facts[resource.Aside{Host: h.Name}.Key()]
-		c.Blank[h.Name], c.Stored[h.Name] = data == resource.Gone(), data.Exists && data != resource.Gone()
+		switch data := facts[resource.Aside{Host: h.Name}.Key()]; {
+		case data == resource.Gone():
+			c.update(h.Name, func(s *HostStatus) { s.EtcdData = NoData })
+		case data.Exists:
+			c.update(h.Name, func(s *HostStatus) { s.EtcdData = HasData })
+		}
 	}
 	for _, h := range c.Inventory.ControlPlanes() {
-		_, listed := c.Members.Find(h.Name, PeerURL(h))
+		_, listed := c.Etcd.Members.Find(h.Name, PeerURL(h))
 		left := slices.ContainsFunc(leftOf(h), func(r resource.Resource) bool { f := facts[r.Key()]; return f.Exists && f != resource.Gone() })
-		c.Retired[h.Name] = !c.Inventory.ExternalEtcd && !c.Inventory.RunsEtcd(h) && (listed || left)
+		if !c.Inventory.ExternalEtcd && !c.Inventory.RunsEtcd(h) && (listed || left) {
+			c.update(h.Name, func(s *HostStatus) { s.Transition = RetiresMember })
+		}
 	}
 }
 
@@ -127,7 +122,7 @@ func leftOf(h inventory.Host) []resource.Resource {
 
 // etcdStart is what the member on a host starts with when it has no data: the founders,
 // or the list as it will be once this one was added.
-func (c *Cluster) etcdStart(h inventory.Host) components.EtcdStart {
+func (c *Model) etcdStart(h inventory.Host) components.EtcdStart {
 	if !c.Inventory.RunsEtcd(h) || !c.Joins(h) {
 		return components.EtcdStart{}
 	}
@@ -146,18 +141,18 @@ func (c *Cluster) etcdStart(h inventory.Host) components.EtcdStart {
 
 // entries are the members that are in the list when the first one joins: without those that leave
 // before, and without entries that are recreated.
-func (c *Cluster) entries() []components.EtcdMember {
-	if c.Members == nil {
+func (c *Model) entries() []components.EtcdMember {
+	if c.Etcd.Members == nil {
 		return slices.Clone(c.Identity.EtcdMembers)
 	}
 	var out []components.EtcdMember
-	for _, m := range c.Members {
+	for _, m := range c.Etcd.Members {
 		name := m.Name
 		if i := slices.IndexFunc(c.Inventory.Hosts, func(h inventory.Host) bool { return PeerURL(h) == m.PeerURL }); name == "" && i >= 0 {
 			name = c.Inventory.Hosts[i].Name
 		}
-		leaves := slices.ContainsFunc(c.Leaving, func(l Leaver) bool { return l.First && l.Host.Name == name }) || c.Retired[name] && !m.Alive
-		if name == c.Replacing || leaves || !m.Voter && !m.Started {
+		leaves := slices.ContainsFunc(c.Leaving, func(l Leaver) bool { return l.First && l.Host.Name == name }) || c.Hosts[name].Transition == RetiresMember && !m.Alive
+		if name == c.Etcd.Replacing || leaves || !m.Voter && !m.Started {
 			continue
 		}
 		out = append(out, components.EtcdMember{Name: name, PeerURL: m.PeerURL})
@@ -166,14 +161,14 @@ func (c *Cluster) entries() []components.EtcdMember {
 }
 
 // memberFacts turns the member list into facts: of the entries, and of entries that are not there.
-func (c *Cluster) memberFacts() resource.Facts {
+func (c *Model) memberFacts() resource.Facts {
 	facts := resource.Facts{}
-	if c.Members == nil && !c.Unfounded {
+	if c.Etcd.Members == nil && !c.Etcd.NeverStarted {
 		return facts
 	}
 	absent := func(h inventory.Host) {
 		facts[resource.NoMember{Name: h.Name}.Key()] = resource.Gone()
-		if m, ok := c.Members.Find(h.Name, PeerURL(h)); ok {
+		if m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h)); ok {
 			facts[resource.NoMember{Name: h.Name}.Key()] = resource.Present("")
 			for k, v := range resource.MemberFacts(h.Name, m.PeerURL, m.Voter) {
 				facts[k] = v
@@ -191,11 +186,11 @@ func (c *Cluster) memberFacts() resource.Facts {
 
 // lostData are the members that vote, have been up, and have no data now: they must not start with nothing, since they
 // forgot what they agreed to.
-func (c *Cluster) lostData() etcdapi.Members {
+func (c *Model) lostData() etcdapi.Members {
 	var out etcdapi.Members
 	for _, h := range c.Inventory.Members() {
-		m, ok := c.Members.Find(h.Name, PeerURL(h))
-		if ok && m.Voter && m.Started && !m.Alive && c.Blank[h.Name] && c.Replacing != h.Name {
+		m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
+		if ok && m.Voter && m.Started && !m.Alive && c.Hosts[h.Name].EtcdData == NoData && c.Etcd.Replacing != h.Name {
 			out = append(out, m)
 		}
 	}
@@ -204,25 +199,27 @@ func (c *Cluster) lostData() etcdapi.Members {
 
 // emptied reports whether every host of etcd lost its data: the state knows that there was some, or something of the cluster
 // runs, which began after etcd.
-func (c *Cluster) emptied() bool {
-	return c.Begun.ID == "" && c.Members == nil && !c.Inventory.ExternalEtcd && (c.Ran || !c.Running.None()) &&
+func (c *Model) emptied() bool {
+	return c.Begun.ID == "" && c.Etcd.Members == nil && !c.Inventory.ExternalEtcd && (c.EtcdRan || !c.Running.None()) &&
 		!slices.ContainsFunc(c.Inventory.MayHoldEtcd(), func(h inventory.Host) bool {
-			return !c.Blank[h.Name] || c.Running[h.Name]["etcd"] != ""
+			return c.Hosts[h.Name].EtcdData != NoData || c.Running[h.Name]["etcd"] != ""
 		})
 }
 
 // elsewhere are hosts with etcd's data whose members are to move, while none of those that shall run etcd has any and no
 // member answers: nothing could be copied from them. Founders may begin with nothing until the cluster has begun to run, which
 // data on any other host proves.
-func (c *Cluster) elsewhere() []string {
-	ran := c.Ran || slices.ContainsFunc(c.Known().MayHoldEtcd(), func(h inventory.Host) bool { return c.Stored[h.Name] && !c.founds(h) })
-	begins := func(h inventory.Host) bool { return !c.Blank[h.Name] || !ran && c.founds(h) && c.Running.None() }
-	if c.Restore != nil || c.Members != nil || slices.ContainsFunc(c.Inventory.Members(), begins) {
+func (c *Model) elsewhere() []string {
+	ran := c.EtcdRan || slices.ContainsFunc(c.Known().MayHoldEtcd(), func(h inventory.Host) bool { return c.Hosts[h.Name].EtcdData == HasData && !c.founds(h) })
+	begins := func(h inventory.Host) bool {
+		return c.Hosts[h.Name].EtcdData != NoData || !ran && c.founds(h) && c.Running.None()
+	}
+	if c.Restore != nil || c.Etcd.Members != nil || slices.ContainsFunc(c.Inventory.Members(), begins) {
 		return nil
 	}
 	var out []string
 	for _, h := range c.Known().MayHoldEtcd() {
-		if c.Stored[h.Name] {
+		if c.Hosts[h.Name].EtcdData == HasData {
 			out = append(out, h.Name)
 		}
 	}
@@ -232,18 +229,17 @@ func (c *Cluster) elsewhere() []string {
 // found has the spec's hosts of etcd found its cluster for as long as it never started: the first start decides
 // for good. While one does not answer nothing is decided; one that left the spec is named, since nobody
 // else says that it is unreachable.
-func (c *Cluster) found(out Observed) {
+func (c *Model) found(out Snapshot) {
 	if c.Restore != nil || c.Identity.EtcdPrefix != "" {
 		return // they do, with the data of a backup; or an external etcd has it
 	}
 	now := founding(c.Identity.EtcdToken, c.Inventory)
-	c.Unfounded, c.Unknown = false, nil
 	var unknown []string
 	for _, h := range c.Known().MayHoldEtcd() {
 		_, stays := c.Inventory.Get(h.Name)
 		_, succeeded := errors.AsType[*SucceededError](out.Away[h.Name])
 		switch _, seen := out.Reports[h.Name]; {
-		case c.Members != nil || seen && !c.Blank[h.Name] || c.Running[h.Name]["etcd"] != "":
+		case c.Etcd.Members != nil || seen && c.Hosts[h.Name].EtcdData != NoData || c.Running[h.Name]["etcd"] != "":
 			return // it has started
 		case out.Errors[h.Name] != nil:
 			return
@@ -252,10 +248,10 @@ func (c *Cluster) found(out Observed) {
 		}
 	}
 	if !slices.Equal(now.EtcdMembers, c.Identity.EtcdMembers) {
-		c.Unknown = unknown
+		c.Etcd.Unchecked = unknown
 	}
 	if len(unknown) == 0 && c.Running.None() {
-		c.Unfounded, c.Identity = true, now
+		c.Etcd.NeverStarted, c.Identity = true, now
 	}
 }
 

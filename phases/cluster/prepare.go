@@ -34,6 +34,9 @@ type Sources struct {
 	Getenv    func(string) string // environment variables, for passwords that the spec names
 	Keep      bool                // passwords that the environment lacks stay as they are on hosts
 
+	Request Request
+	Bundles *Bundles // that an earlier survey of the same run loaded; may be nil
+
 	// StoredKeys uses the keys in the state even if the spec asks for other CAs or another KMS plugin.
 	StoredKeys bool
 }
@@ -52,7 +55,7 @@ type OwnAddons func(context.Context, *spec.Cluster, []addon.Addon) ([]addon.Addo
 
 // Prepared is a cluster value, and what making it changed in the state.
 type Prepared struct {
-	Cluster  *Cluster
+	Cluster  *Model       // provisional, until the run replaces it with the result of Resolve
 	Fresh    bool         // there was no state: this run founds the cluster
 	Issued   []pki.Change // certificates that were issued, with their reasons
 	identity state.Identity
@@ -112,11 +115,10 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if id.Restore != nil {
 		begun = *id.Restore
 	}
-	seen, err := lastRun(src)
+	before, err := lastRun(src)
 	if err != nil {
 		return Prepared{}, err
 	}
-	seen.Begun, seen.Ran, seen.RestoredAt = begun, id.EtcdRan, id.RestoredAt
 	cloud, err := cloudObjects(src.Spec)
 	if err != nil {
 		return Prepared{}, err
@@ -152,14 +154,12 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if src.Bundle != nil {
 		programs = components.Programs{src.Bundle.Arch: Binaries(src.Bundle)}
 	}
-	c := &Cluster{
-		Wanted: Wanted{
-			Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: etcdIdentity(id),
-			Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
-		},
-		Seen: seen,
-	}
-	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id}, c.NameImages()
+	c, err := Provisional(Desired{
+		Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: etcdIdentity(id),
+		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
+		Recorded: Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt},
+	}, Snapshot{Bundles: src.Bundles}, src.Request)
+	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id}, err
 }
 
 // Found stores the keys of a new cluster, before anything is made for it. Of runs that found the same
@@ -191,7 +191,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	if records := p.Cluster.bundleRecords(); records != nil {
 		id.Bundles = records
 	}
-	id.EtcdRan = id.EtcdRan || p.Cluster.Members.Alive() > 0
+	id.EtcdRan = id.EtcdRan || p.Cluster.Etcd.Members.Alive() > 0
 	return dir.SaveIdentity(id)
 }
 
@@ -259,34 +259,15 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 	}, nil
 }
 
-// Recast is a host whose role in the spec was another one in the last run.
-type Recast struct {
-	Host     string
-	From, To string // for people
-}
-
-// lastRun is what the state knows of the hosts: which the spec does not name any more, and which have another role now. A
-// worker may become a control plane as it is. Those of a cluster of another name, whose backup brought the state, stay its own.
-func lastRun(src Sources) (seen Seen, err error) {
+// lastRun returns the hosts of the last run. A state that came with the backup of another cluster lists that cluster's
+// hosts, so it has none.
+func lastRun(src Sources) (inventory.Inventory, error) {
 	id, found, err := src.State.Identity()
 	if err != nil || found && id.Name != src.Spec.Metadata.Name {
-		return Seen{}, err
+		return inventory.Inventory{}, err
 	}
-	if seen.Before, _, err = src.State.Inventory(); err != nil {
-		return Seen{}, err
-	}
-	title := map[inventory.Role]string{inventory.ControlPlane: "a control plane", inventory.Worker: "a worker", inventory.Etcd: "an etcd host"}
-	for _, was := range seen.Before.Hosts {
-		is, ok := src.Inventory.Get(was.Name)
-		if ok && is.Role != was.Role && (was.Role != inventory.Worker || is.Role != inventory.ControlPlane) {
-			seen.Recast = append(seen.Recast, Recast{was.Name, title[was.Role], title[is.Role]})
-		}
-	}
-	seen.Leaving = Leavers(src.Inventory, seen.Before.Hosts)
-	for i, l := range seen.Leaving {
-		seen.Leaving[i].Host.SSH = loginNow(l.Host.SSH, seen.Before, src.Inventory)
-	}
-	return seen, nil
+	before, _, err := src.State.Inventory()
+	return before, err
 }
 
 // unbuilt are the artifacts of a release as they are known without a bundle: enough to look at hosts, and

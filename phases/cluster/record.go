@@ -8,7 +8,7 @@ import (
 )
 
 // Record is the list of what is put on a host.
-func (c *Cluster) Record(h inventory.Host) (resource.Record, error) {
+func (c *Model) Record(h inventory.Host) (resource.Record, error) {
 	rs, err := c.onHost(h, nil, Everything)
 	if err != nil {
 		return resource.Record{}, err

@@ -16,19 +16,19 @@ import (
 
 // Refusals judges what would lose the cluster's data: a member that forgot what it agreed to, and
 // removals after which the others have no quorum.
-func Refusals(c *Cluster) []finding.Finding {
+func Refusals(c *Model) []finding.Finding {
 	var out []finding.Finding
 	for _, m := range c.lostData() {
 		why := "this voting etcd member has lost its data and cannot safely restart"
 		do := remedy.Textf("replace the host: clusterctl replace %s %s", c.Spec.Path, m.Name)
-		if c.Members.MayRemove(m.ID) != nil {
+		if c.Etcd.Members.MayRemove(m.ID) != nil {
 			why, do = "this etcd member has lost its data, and too few other members are reachable for a quorum", c.regainQuorum()
 		}
 		out = append(out, finding.Refusal(m.Name, why, do))
 	}
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
-	if _, circle := c.Moved(nil); len(circle) > 0 {
+	if _, circle := c.Moved(); len(circle) > 0 {
 		var names []string
 		for _, h := range circle {
 			names = append(names, h.Name)
@@ -39,12 +39,12 @@ func Refusals(c *Cluster) []finding.Finding {
 	out = append(out, c.unfounded()...)
 	out = append(out, c.HalfRestored()...)
 	out = append(out, c.keptNetwork()...)
-	for _, r := range c.Recast {
+	for _, r := range c.RoleChanges() {
 		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remedy.Textf(
 			"remove the host from the spec and run: clusterctl up %s --allow-remove %s; then add it as %s", c.Spec.Path, r.Host, r.To)))
 	}
 	out = append(out, c.movedRanges()...)
-	if c.Replacing != "" {
+	if c.Etcd.Replacing != "" {
 		out = append(out, replaceRefusals(c)...)
 	}
 	return append(out, c.lostQuorums()...)
@@ -52,19 +52,19 @@ func Refusals(c *Cluster) []finding.Finding {
 
 // scattered: a member whose host has another address now finds those that are where they were, and they answer it, so one of
 // these is enough for a quorum that can change the list. Where all have moved none finds another.
-func (c *Cluster) scattered() []finding.Finding {
+func (c *Model) scattered() []finding.Finding {
 	members := c.Inventory.Members()
-	if c.Restore != nil || c.Members.Alive() > 0 || len(members) < 2 {
+	if c.Restore != nil || c.Etcd.Members.Alive() > 0 || len(members) < 2 {
 		return nil
 	}
 	var moved []string
 	for _, h := range members {
 		was, known := c.Before.Get(h.Name)
 		url := PeerURL(was)
-		if m, ok := c.Members.Find(h.Name, ""); ok {
+		if m, ok := c.Etcd.Members.Find(h.Name, ""); ok {
 			url = m.PeerURL
 		}
-		if !known || !c.Stored[h.Name] || url == PeerURL(h) {
+		if !known || c.Hosts[h.Name].EtcdData != HasData || url == PeerURL(h) {
 			return nil
 		}
 		moved = append(moved, h.Name+" (was "+url+")")
@@ -74,11 +74,11 @@ func (c *Cluster) scattered() []finding.Finding {
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
-func (c *Cluster) unfounded() (out []finding.Finding) {
+func (c *Model) unfounded() (out []finding.Finding) {
 	if c.emptied() && len(c.elsewhere()) == 0 {
 		return []finding.Finding{c.lostEtcd()}
 	}
-	for _, name := range c.Unknown {
+	for _, name := range c.Etcd.Unchecked {
 		out = append(out, finding.Refusal(name, "cannot remove this host: it is unreachable and might hold the only copy of the etcd data",
 			"make the host reachable, so that it can be checked for etcd data"))
 	}
@@ -86,15 +86,15 @@ func (c *Cluster) unfounded() (out []finding.Finding) {
 }
 
 // lostEtcd is for a cluster that has run.
-func (c *Cluster) lostEtcd() finding.Finding {
+func (c *Model) lostEtcd() finding.Finding {
 	members := c.Inventory.Members()
 	what := "etcd data is missing on every etcd host"
 	if members[0].Role == inventory.ControlPlane {
 		what = "etcd data is missing on every control-plane host"
 	}
 	do := remedy.Textf("restore a backup: clusterctl etcd restore %s --from %s; if you have no recent backup, see docs/guides/disaster-recovery.md", c.Spec.Path, c.backup())
-	if len(c.Unknown) > 0 {
-		removed := strings.Join(c.Unknown, ", ")
+	if len(c.Etcd.Unchecked) > 0 {
+		removed := strings.Join(c.Etcd.Unchecked, ", ")
 		what += fmt.Sprintf(" in the spec; the data might still be on %s (unreachable, and no longer in the spec)", removed)
 		do = remedy.Textf("make %s reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore %s --from %s", removed, c.Spec.Path, c.backup())
 	}
@@ -102,13 +102,13 @@ func (c *Cluster) lostEtcd() finding.Finding {
 }
 
 // backup names the newest backup that is at hand. A member that does not run has made none since it stopped.
-func (c *Cluster) backup() string {
+func (c *Model) backup() string {
 	var run, hold []string
 	for _, h := range c.Known().MayHoldEtcd() {
 		switch {
 		case c.Running[h.Name]["etcd"] != "":
 			run = append(run, h.Name)
-		case c.Stored[h.Name]:
+		case c.Hosts[h.Name].EtcdData == HasData:
 			hold = append(hold, h.Name)
 		}
 	}
@@ -116,7 +116,7 @@ func (c *Cluster) backup() string {
 }
 
 // HalfRestored says that a restore was begun and has not ended; nil where none was, or where the run continues it.
-func (c *Cluster) HalfRestored() []finding.Finding {
+func (c *Model) HalfRestored() []finding.Finding {
 	if c.Restore != nil || c.Begun.ID == "" {
 		return nil
 	}
@@ -126,9 +126,9 @@ func (c *Cluster) HalfRestored() []finding.Finding {
 }
 
 // lostQuorums goes through the member list as it will be, and names the members that cannot go.
-func (c *Cluster) lostQuorums() []finding.Finding {
+func (c *Model) lostQuorums() []finding.Finding {
 	var out []finding.Finding
-	list := c.Members
+	list := c.Etcd.Members
 	for _, now := range Departures() {
 		var gone []inventory.Host
 		for _, l := range c.LeaveOrder(now) {
@@ -141,7 +141,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 			}
 			if err := list.MayRemove(m.ID); err != nil {
 				do := remedy.Text("keep this host in the spec until enough other etcd members are healthy")
-				if c.Members.Lost() {
+				if c.Etcd.Members.Lost() {
 					do = c.regainQuorum()
 				}
 				out = append(out, finding.Refusal(h.Name, err.Error(), do))
@@ -149,7 +149,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 			list = list.Without(m.ID)
 		}
 		if now == Early { // in between, those that join
-			for i, h := range c.Joiners(nil) {
+			for i, h := range c.Joiners() {
 				list = append(list, etcdapi.Entry{ID: uint64(i), Name: h.Name, PeerURL: PeerURL(h), Voter: true, Started: true, Alive: true})
 			}
 		}
@@ -159,7 +159,7 @@ func (c *Cluster) lostQuorums() []finding.Finding {
 
 // movedEtcd: members move to other hosts by joining and leaving. To an etcd of others and back nothing is copied, and
 // without a member that answers nothing can be.
-func (c *Cluster) movedEtcd() []finding.Finding {
+func (c *Model) movedEtcd() []finding.Finding {
 	own := len(c.Identity.EtcdMembers) > 0
 	if own && c.Inventory.ExternalEtcd {
 		return []finding.Finding{finding.Refusal(c.Spec.Path, "migrating from managed etcd to spec.etcd.external is not supported", "remove spec.etcd.external, or create a new cluster that uses the external etcd")}
@@ -188,20 +188,20 @@ func (c *Cluster) movedEtcd() []finding.Finding {
 // movedRanges: services and pods keep their addresses, and so must the ranges that these are from. Pods keep the domain, too: it is
 // in their resolv.conf and in the tokens by which API servers know them. A shorter nodeMask makes blocks that hold the ranges of
 // several nodes, and the controller manager frees a block as a whole (kubernetes, pkg/controller/nodeipam/ipam/cidrset).
-func (c *Cluster) movedRanges() []finding.Finding {
+func (c *Model) movedRanges() []finding.Finding {
 	out := c.droppedIssuers()
 	for _, r := range []struct{ field, runs, wanted string }{
-		{"serviceCIDR", c.Services, c.Spec.Spec.Network.ServiceCIDR}, {"podCIDR", c.Pods, c.Spec.Spec.Network.PodCIDR},
-		{"clusterDomain", c.Domain, c.Spec.Spec.Network.ClusterDomain},
+		{"serviceCIDR", c.Live.ServiceCIDR, c.Spec.Spec.Network.ServiceCIDR}, {"podCIDR", c.Live.PodCIDR, c.Spec.Spec.Network.PodCIDR},
+		{"clusterDomain", c.Live.ClusterDomain, c.Spec.Spec.Network.ClusterDomain},
 	} {
 		if r.runs != "" && r.runs != r.wanted {
 			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s cannot be changed: the spec has %s, but the cluster uses %s", r.field, r.wanted, r.runs),
 				remedy.Textf("revert to spec.network.%s: %s", r.field, r.runs)))
 		}
 	}
-	if mask := c.Spec.Spec.Network.NodeMask; mask < c.NodeMask {
-		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, but the cluster uses %d; lowering it could give two nodes the same pod addresses", mask, c.NodeMask),
-			remedy.Textf("revert to spec.network.nodeMask: %d", c.NodeMask)))
+	if mask := c.Spec.Spec.Network.NodeMask; mask < c.Live.NodeMask {
+		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, but the cluster uses %d; lowering it could give two nodes the same pod addresses", mask, c.Live.NodeMask),
+			remedy.Textf("revert to spec.network.nodeMask: %d", c.Live.NodeMask)))
 	}
 	return out
 }
@@ -222,7 +222,7 @@ func (e *OlderError) ExitCode() int { return 5 }
 
 // Older returns an *OlderError when a host of the cluster has newer keys than this state: they would be lost.
 // It also returns an error if the cluster's format is newer than this clusterctl.
-func Older(c *Cluster, reports map[string]observe.Report) error {
+func Older(c *Model, reports map[string]observe.Report) error {
 	if err := c.Format.Check(); err != nil {
 		return err
 	}
@@ -236,10 +236,10 @@ func Older(c *Cluster, reports map[string]observe.Report) error {
 }
 
 // regainQuorum is what helps where no member can be replaced.
-func (c *Cluster) regainQuorum() remedy.Text {
+func (c *Model) regainQuorum() remedy.Text {
 	members, blank := c.Inventory.Members(), 0
 	for _, h := range members {
-		if c.Blank[h.Name] {
+		if c.Hosts[h.Name].EtcdData == NoData {
 			blank++
 		}
 	}
@@ -253,29 +253,29 @@ func (c *Cluster) regainQuorum() remedy.Text {
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.
-func replaceRefusals(c *Cluster) []finding.Finding {
-	if c.Members == nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: etcd might have lost quorum (its members cannot be listed)", c.regainQuorum())}
+func replaceRefusals(c *Model) []finding.Finding {
+	if c.Etcd.Members == nil {
+		return []finding.Finding{finding.Refusal(c.Etcd.Replacing, "cannot replace this host: etcd might have lost quorum (its members cannot be listed)", c.regainQuorum())}
 	}
-	m, _ := c.Members.Find(c.Replacing, "")
-	if m.Voter && m.Alive && len(c.Members.Voters()) == 1 {
-		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace the only voting etcd member, because the cluster's data would be lost",
+	m, _ := c.Etcd.Members.Find(c.Etcd.Replacing, "")
+	if m.Voter && m.Alive && len(c.Etcd.Members.Voters()) == 1 {
+		return []finding.Finding{finding.Refusal(c.Etcd.Replacing, "cannot replace the only voting etcd member, because the cluster's data would be lost",
 			remedy.Textf("first add more hosts that run etcd to the spec, then run: clusterctl up %s", c.Spec.Path))}
 	}
-	if err := c.Members.MayRemove(m.ID); err != nil {
-		return []finding.Finding{finding.Refusal(c.Replacing, "cannot replace this host: "+err.Error(), c.regainQuorum())}
+	if err := c.Etcd.Members.MayRemove(m.ID); err != nil {
+		return []finding.Finding{finding.Refusal(c.Etcd.Replacing, "cannot replace this host: "+err.Error(), c.regainQuorum())}
 	}
 	return nil
 }
 
 // ReplaceArithmetic tells what becomes of the quorum while a member is replaced.
-func ReplaceArithmetic(c *Cluster, name string) string {
-	text := "etcd now: " + c.Members.Arithmetic()
-	m, ok := c.Members.Find(name, "")
-	if !ok || !m.Voter || c.Replacing != name {
+func ReplaceArithmetic(c *Model, name string) string {
+	text := "etcd now: " + c.Etcd.Members.Arithmetic()
+	m, ok := c.Etcd.Members.Find(name, "")
+	if !ok || !m.Voter || c.Etcd.Replacing != name {
 		return text
 	}
-	rest := c.Members.Without(m.ID)
+	rest := c.Etcd.Members.Without(m.ID)
 	added := append(rest, etcdapi.Entry{Name: name, Voter: true, Alive: true})
 	return fmt.Sprintf("%s; while %s is removed: %s; after it rejoins: %s", text, name, rest.Arithmetic(), added.Arithmetic())
 }

@@ -50,9 +50,9 @@ func restoring(id state.Identity, src Sources, token string) state.Identity {
 
 // spared returns to the etcd cluster that a backup was to replace, where that has a quorum and each host that was to get the
 // backup's data has the former: the restore ended before it touched anything.
-func (c *Cluster) spared(reports map[string]observe.Report) {
+func (c *Model) spared(reports map[string]observe.Report) {
 	b := c.Begun
-	if c.Restore != nil || b.Token == "" || c.Members.Alive() < c.Members.Quorum() {
+	if c.Restore != nil || b.Token == "" || c.Etcd.Members.Alive() < c.Etcd.Members.Quorum() {
 		return
 	}
 	former := b.Former[len(b.Former)-1]
@@ -75,7 +75,7 @@ func (p Prepared) Restored(dir *state.Dir) error {
 
 // RestoredOn is how a control plane's member gets the data of the backup, as resources in order: the file, the member's
 // data, and its exchange while the unit is stopped.
-func (c *Cluster) RestoredOn(h inventory.Host) (resource.Upload, resource.Restored, resource.Data) {
+func (c *Model) RestoredOn(h inventory.Host) (resource.Upload, resource.Restored, resource.Data) {
 	next, former := components.EtcdMemberDir+".restored-"+c.Restore.ID, components.EtcdMemberDir+"."+c.Restore.ID
 	file := resource.Upload{
 		Host: h.Name, Path: components.StampDir + "/etcd-" + c.Restore.ID + ".db", SHA256: c.Restore.Backup.SHA256,

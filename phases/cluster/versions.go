@@ -40,27 +40,27 @@ func (v Versions) Of(unit string) string {
 }
 
 // IsNode reports whether a kubelet runs on a host.
-func (c *Cluster) IsNode(host string) bool { return c.Running[host]["kubelet"] != "" }
+func (c *Model) IsNode(host string) bool { return c.Running[host]["kubelet"] != "" }
 
 // Drains reports whether a worker's pods are drained before its kubelet is restarted: where Kubernetes wants
 // them gone, and another worker can take them.
-func (c *Cluster) Drains(h inventory.Host) bool { return c.wantsEmpty(h) && c.hasRefuge(h) }
+func (c *Model) Drains(h inventory.Host) bool { return c.wantsEmpty(h) && c.hasRefuge(h) }
 
 // wantsEmpty reports whether a worker's pods must not see its kubelet restart: it goes to another minor version, or
 // forgets which processors and memory are theirs alone.
-func (c *Cluster) wantsEmpty(h inventory.Host) bool {
+func (c *Model) wantsEmpty(h inventory.Host) bool {
 	from, to := c.Running[h.Name]["kubelet"], c.Release.Of("kubelet").Kubernetes
 	return h.Role == inventory.Worker && from != "" &&
-		(!sameMinor(from, to) || c.Pinning[h.Name] != kubernetes.Pinning(kubernetes.KubeletArgs(c.Node(h))))
+		(!sameMinor(from, to) || c.Hosts[h.Name].Pinning != kubernetes.Pinning(kubernetes.KubeletArgs(c.Node(h))))
 }
 
 // hasRefuge reports whether another worker can take a worker's pods.
-func (c *Cluster) hasRefuge(h inventory.Host) bool {
-	return slices.ContainsFunc(c.Inventory.Workers(), func(o inventory.Host) bool { return o.Name != h.Name && !c.Closed[o.Name] })
+func (c *Model) hasRefuge(h inventory.Host) bool {
+	return slices.ContainsFunc(c.Inventory.Workers(), func(o inventory.Host) bool { return o.Name != h.Name && !c.Hosts[o.Name].Unschedulable })
 }
 
 // Undrained are the workers whose pods should go before the kubelet is restarted, and have nowhere to go.
-func Undrained(c *Cluster) []string {
+func Undrained(c *Model) []string {
 	var out []string
 	for _, h := range c.Inventory.Workers() {
 		if c.wantsEmpty(h) && !c.hasRefuge(h) {
@@ -71,7 +71,7 @@ func Undrained(c *Cluster) []string {
 }
 
 // GoesBack reports whether a controller runs that is newer than the wanted API server.
-func (c *Cluster) GoesBack() bool {
+func (c *Model) GoesBack() bool {
 	to, err := version.NewSemver(c.Release.Kubernetes)
 	for _, h := range c.Inventory.ControlPlanes() {
 		for _, unit := range Controllers {

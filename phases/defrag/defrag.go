@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/gate"
@@ -70,14 +71,14 @@ func isFull(m etcdapi.Health) bool {
 // server/etcdserver/raft.go).
 func free(ctx context.Context, e *engine.Env, members []etcdapi.Health, to event.Sink) ([]Saved, error) {
 	var failed []error
-	skip := map[string]bool{}
+	var dead []string
 	for _, m := range members {
 		if isDead(m) {
-			skip[m.Name] = true
+			dead = append(dead, m.Name)
 			failed = append(failed, fmt.Errorf("%s: the etcd member is unreachable", m.Name))
 		}
 	}
-	e.Skip = skip
+	e.Use(e.Cluster.Excluding(dead...))
 	members = slices.DeleteFunc(slices.Clone(members), isDead)
 	if err := onMember(ctx, e, members[0].Name, etcdapi.Compact); err != nil {
 		return nil, err
@@ -109,7 +110,7 @@ func onMember(ctx context.Context, e *engine.Env, name string, do func(context.C
 	if err == nil {
 		err = do(ctx, dial, cred)
 	}
-	return engine.At(name, err)
+	return access.At(name, err)
 }
 
 func leaderLast(a, b etcdapi.Health) int {
@@ -131,7 +132,7 @@ func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.S
 	}()
 	plane, _ := e.Cluster.Inventory.Get(m.Name)
 	if err := gate.EtcdCanSpare(e, plane)[0].Check(ctx); err != nil { // the others are healthy, and one of them leads
-		return 0, engine.At(m.Name, fmt.Errorf("cannot start defragmenting etcd: %w", err))
+		return 0, access.At(m.Name, fmt.Errorf("cannot start defragmenting etcd: %w", err))
 	}
 	if err := onMember(ctx, e, m.Name, etcdapi.Defragment); err != nil {
 		return 0, err
@@ -140,5 +141,5 @@ func defragment(ctx context.Context, e *engine.Env, m etcdapi.Health, to event.S
 	if err != nil {
 		err = fmt.Errorf("the etcd member was defragmented, but its status check failed: %w", err)
 	}
-	return st.DBSize, engine.At(m.Name, err)
+	return st.DBSize, access.At(m.Name, err)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/health"
 	"clusterctl/phases/plan"
@@ -14,7 +15,7 @@ import (
 // starts for the first time may need others that start beside it.
 func TestOnlyAfterARestartIsAHostGivenUp(t *testing.T) {
 	inv := inventory.Inventory{Hosts: []inventory.Host{{Name: "old"}, {Name: "new"}}}
-	e := &Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Inventory: inv}}}
+	e := &Env{Clients: &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Inventory: inv}}}}
 	steps := map[string][]plan.Step{}
 	for name, verb := range map[string]plan.Verb{"old": plan.Restart, "new": plan.Start} {
 		u := resource.Unit{Host: name, Name: "kube-scheduler.service"}

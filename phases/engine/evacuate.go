@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/apply"
 	"clusterctl/phases/drain"
 	"clusterctl/phases/health"
@@ -27,7 +28,7 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 	policy := e.EvacuationPolicy()
 	err := drain.Node(ctx, e.Kube, node, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: policy, Phase: phase}, to)
 	if err != nil {
-		return At(node, fmt.Errorf("cannot drain the node: %w", remedied(err, string(policy), `"delete"`)))
+		return access.At(node, fmt.Errorf("cannot drain the node: %w", remedied(err, string(policy), `"delete"`)))
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		if waited, ok := errors.AsType[*health.Error](err); ok {
@@ -195,7 +196,7 @@ func (e *Env) vacate(ctx context.Context, h host.Host, v resource.Vacant, phase 
 	warn := func(text string, err error) {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: v.Host, Text: text, Err: err})
 	}
-	if !e.Cluster.Ends {
+	if !e.Cluster.Teardown {
 		// Its node object may be held for long, and pods that came to it meanwhile would start nowhere.
 		if err := kube.Cordon(ctx, e.Kube, v.Host); err != nil {
 			warn("cannot cordon the node, so new pods might be scheduled on it", err)

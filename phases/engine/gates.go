@@ -2,20 +2,11 @@ package engine
 
 import (
 	"context"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
-	"clusterctl/components"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
-	"clusterctl/provision/host"
-	"clusterctl/provision/timescale"
 )
 
 // UnitTimeout is how long a unit may take to become healthy.
@@ -41,63 +32,4 @@ func (e *Env) HTTP(name, unit, state string, port int, path string) health.Condi
 		}
 		return kube.PlainAt(ctx, h.Dial, port, path)
 	}}
-}
-
-// LastLines gives the end of a unit's log.
-func (e *Env) LastLines(name, unit string) func(context.Context) string {
-	return func(ctx context.Context) string {
-		h, err := e.Hosts.Get(name)
-		if err != nil {
-			return ""
-		}
-		out, err := h.Run(ctx, host.Cmd{Args: []string{"journalctl", "--unit", unit, "--lines", "20", "--no-pager", "--output", "cat"}, Root: true})
-		if err != nil {
-			return "" // the condition's own error is what counts
-		}
-		return "last lines of the " + unit + " log on " + name + ":\n" + strings.TrimSpace(string(out.Stdout))
-	}
-}
-
-// Node returns the node object of a host.
-func (e *Env) Node(ctx context.Context, name string) (*corev1.Node, error) {
-	return e.Kube.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
-}
-
-// admitting is ready without the checks of etcd: where it is slow all API servers fail them, and nobody knows which of them
-// have read their access rules.
-const admitting = "/readyz?exclude=etcd&exclude=etcd-readiness"
-
-// Serving returns nil when the API server on a control plane is ready.
-func (e *Env) Serving(ctx context.Context, name string) error { return e.ready(ctx, name, "/readyz") }
-
-func (e *Env) ready(ctx context.Context, name, path string) error {
-	h, err := e.Hosts.Get(name)
-	if err != nil {
-		return err
-	}
-	return kube.ReadyAt(ctx, h.Dial, e.Cluster.Secrets.Trusted(pki.ClusterCA), components.APIServerPort, path)
-}
-
-// Others are the control planes beside the named one.
-func (e *Env) Others(name string) []string {
-	var out []string
-	for _, h := range e.Cluster.Planes(e.Skip) {
-		if h.Name != name {
-			out = append(out, h.Name)
-		}
-	}
-	return out
-}
-
-// anyServing reports whether an API server is ready, which proves that etcd works even if its members cannot be queried.
-func (e *Env) anyServing(ctx context.Context) bool {
-	ctx, cancel := timescale.WithTimeout(ctx, readiness)
-	defer cancel()
-	var serving atomic.Bool
-	var probes sync.WaitGroup
-	for _, h := range e.Cluster.Planes(e.Skip) {
-		probes.Go(func() { serving.CompareAndSwap(false, e.Serving(ctx, h.Name) == nil) })
-	}
-	probes.Wait()
-	return serving.Load()
 }

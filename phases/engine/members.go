@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/plan"
@@ -18,11 +19,11 @@ import (
 // list: a voter without its data is a lost vote. When the whole cluster ends, nobody votes.
 func (e *Env) spareMember(ctx context.Context, name string, steps []plan.Step) error {
 	h, _ := e.Cluster.Known().Get(name)
-	never := h.Role != inventory.ControlPlane && h.Role != inventory.Etcd && !slices.Contains(e.Cluster.Demoted, name)
-	if never || e.Cluster.Unfounded || e.Cluster.Ends || e.Cluster.Inventory.ExternalEtcd || !slices.ContainsFunc(steps, takesData) {
+	never := h.Role != inventory.ControlPlane && h.Role != inventory.Etcd && e.Cluster.Hosts[name].Transition != cluster.Demoted
+	if never || e.Cluster.Etcd.NeverStarted || e.Cluster.Teardown || e.Cluster.Inventory.ExternalEtcd || !slices.ContainsFunc(steps, takesData) {
 		return nil
 	}
-	list, err := e.Etcd().Agreed(ctx, EtcdPatience)
+	list, err := e.Etcd().Agreed(ctx, access.EtcdPatience)
 	if err != nil {
 		return fmt.Errorf("%s: cannot safely delete the etcd data, because the member list is unavailable; %w", name, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/apply"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
@@ -26,10 +27,10 @@ func (a agreed) Agreed(context.Context, time.Duration) (etcdapi.Members, error) 
 func TestDataOfAMemberStaysOnAWorkerThatWasAControlPlane(t *testing.T) {
 	steps := []plan.Step{{Want: resource.Vacant{Host: "cp-3"}}}
 	for _, name := range []string{"cp-3", "cp-1"} {
-		e := &Env{EtcdAPI: agreed{list: etcdapi.Members{{ID: 1, Name: name, Voter: true}}}, Cluster: &cluster.Cluster{
-			Wanted: cluster.Wanted{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-3", Role: inventory.Worker}}}},
-			Seen:   cluster.Seen{Demoted: []string{"cp-3"}},
-		}}
+		e := &Env{Clients: &access.Clients{EtcdAPI: agreed{list: etcdapi.Members{{ID: 1, Name: name, Voter: true}}}, Cluster: &cluster.Model{
+			Desired: cluster.Desired{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-3", Role: inventory.Worker}}}},
+			Hosts:   map[string]cluster.HostStatus{"cp-3": {Transition: cluster.Demoted}},
+		}}}
 		err := e.spareMember(t.Context(), "cp-3", steps)
 		if (err != nil) != (name == "cp-3") || err != nil && !strings.Contains(err.Error(), "the etcd data was not removed, because cp-3") {
 			t.Errorf("the list has %s: error %v", name, err)

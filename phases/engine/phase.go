@@ -20,7 +20,7 @@ import (
 type Phase struct {
 	Name, Doc string
 	// Waves gives what must be there; a wave begins when the one before it is done.
-	Waves func(c *cluster.Cluster, skip map[string]bool) ([]Wave, error)
+	Waves func(c *cluster.Model) ([]Wave, error)
 	// Gates must hold before the next phase. May be nil.
 	Gates func(e *Env) []health.Condition
 	// Replan makes the run observe and plan again before this phase if the API or etcd could not be queried for the plan.
@@ -105,7 +105,7 @@ func Steps(planned []Planned) int {
 
 // Plan compares a runbook with facts. It is pure: the steps of each phase are modelled before
 // the next is compared, so a resource that several phases name is done once, by the first.
-func Plan(c *cluster.Cluster, runbook []Phase, facts resource.Facts, skip map[string]bool) ([]Planned, error) {
+func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, error) {
 	c = c.Remembering()
 	model, known := maps.Clone(facts), c.Known()
 	if model == nil {
@@ -117,13 +117,13 @@ func Plan(c *cluster.Cluster, runbook []Phase, facts resource.Facts, skip map[st
 	}
 	var out []Planned
 	for _, phase := range runbook {
-		waves, err := phase.Waves(c, skip)
+		waves, err := phase.Waves(c)
 		if err != nil {
 			return nil, err
 		}
 		planned := Planned{Phase: phase}
 		for _, w := range waves {
-			steps := plan.Diff(unique(w.Resources), model)
+			steps := plan.Diff(resource.Unique(w.Resources), model)
 			for _, s := range steps {
 				plan.Model(model, s)
 			}
@@ -137,18 +137,18 @@ func Plan(c *cluster.Cluster, runbook []Phase, facts resource.Facts, skip map[st
 // order is how hosts are restarted one after the other: of etcd's members the leader last, workers by their pods' needs. Programs go to
 // etcd's hosts one by one: what travels takes disk and processor from a member, and a majority must not feel that at
 // once. So do certificates that members take while they run.
-func order(c *cluster.Cluster, steps []plan.Step, unavailable int) plan.Order {
+func order(c *cluster.Model, steps []plan.Step, unavailable int) plan.Order {
 	var last []string
 	etcd := slices.ContainsFunc(steps, func(s plan.Step) bool {
 		return s.Key.Name == "etcd.service" || s.Key.Name == components.Certificates[pki.EtcdPeer].Path
 	})
 	if etcd {
-		last = []string{c.Leader}
+		last = []string{c.Etcd.Leader}
 	}
 	return plan.Order{
 		Unavailable: unavailable,
 		Last:        last,
-		Together:    etcd && c.Expired || c.Restore != nil, // nobody serves during a restore
+		Together:    etcd && c.Etcd.CertificatesExpired || c.Restore != nil, // nobody serves during a restore
 		Apart:       func(name string) bool { return c.Running[name]["etcd"] != "" },
 		Drain: func(name string) bool {
 			h, ok := c.Inventory.Get(name)
@@ -158,11 +158,11 @@ func order(c *cluster.Cluster, steps []plan.Step, unavailable int) plan.Order {
 }
 
 // Wants is everything that a runbook names, each resource once.
-func Wants(c *cluster.Cluster, runbook []Phase, skip map[string]bool) ([]resource.Resource, error) {
+func Wants(c *cluster.Model, runbook []Phase) ([]resource.Resource, error) {
 	c = c.Remembering()
 	var out []resource.Resource
 	for _, phase := range runbook {
-		waves, err := phase.Waves(c, skip)
+		waves, err := phase.Waves(c)
 		if err != nil {
 			return nil, err
 		}
@@ -170,18 +170,5 @@ func Wants(c *cluster.Cluster, runbook []Phase, skip map[string]bool) ([]resourc
 			out = append(out, w.Resources...)
 		}
 	}
-	return unique(out), nil
-}
-
-// unique keeps the first of each key: components that share a file name it both.
-func unique(rs []resource.Resource) []resource.Resource {
-	seen := make(map[resource.Key]bool, len(rs))
-	out := make([]resource.Resource, 0, len(rs))
-	for _, r := range rs {
-		if !seen[r.Key()] {
-			seen[r.Key()] = true
-			out = append(out, r)
-		}
-	}
-	return out
+	return resource.Unique(out), nil
 }

@@ -8,8 +8,8 @@ import (
 )
 
 // Programs is all that hosts receive from the bundles by a runbook, each path once.
-func Programs(c *cluster.Cluster, runbook []Phase, bundles ...*bundle.Bundle) ([]provision.Program, error) {
-	wants, err := Wants(c, runbook, nil)
+func Programs(c *cluster.Model, runbook []Phase, bundles ...*bundle.Bundle) ([]provision.Program, error) {
+	wants, err := Wants(c, runbook)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ func (e *Env) ExplainRegistration(name string) func(context.Context) string {
 			return e.LastLines(name, "kubelet")(ctx)
 		}
 		lines := []string{string(remedy.Text("if the hosts are slow, raise spec.host.timeoutScale"))}
-		for _, h := range e.Cluster.Planes(e.Skip) {
+		for _, h := range e.Cluster.Planes() {
 			lines = append(lines, e.LastLines(h.Name, "kube-controller-manager")(ctx))
 		}
 		return strings.Join(lines, "\n")

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/apply"
 	"clusterctl/phases/health"
 	"clusterctl/phases/plan"
@@ -102,7 +103,7 @@ func (e *Env) keep(ctx context.Context, b plan.Batch, name string) error {
 	if err != nil {
 		return err
 	}
-	return At(name, apply.Keep(ctx, h, b.Steps[name]))
+	return access.At(name, apply.Keep(ctx, h, b.Steps[name]))
 }
 
 // endBatch ends a batch: what was set aside is dropped when all is well. Where a unit that ran before
@@ -168,11 +169,11 @@ func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b pl
 		to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: name, Text: "roll back the failed update", Err: err})
 	}()
 	if err := apply.Revert(ctx, h, b.Steps[name]); err != nil {
-		return fmt.Errorf("the automatic rollback also failed: %w", At(name, err))
+		return fmt.Errorf("the automatic rollback also failed: %w", access.At(name, err))
 	}
 	alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
 	if err := health.Wait(ctx, batchGates(e, w, alone), phase, to); err != nil {
-		return fmt.Errorf("%s was rolled back, but is still unhealthy; %w", name, At(name, err))
+		return fmt.Errorf("%s was rolled back, but is still unhealthy; %w", name, access.At(name, err))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/apply"
 	"clusterctl/phases/health"
 	"clusterctl/phases/plan"
@@ -220,7 +221,7 @@ func (e *Env) ownAddons(steps []plan.Step) []string {
 		changed[s.Key] = true
 	}
 	var out []string
-	for _, a := range e.Cluster.OurAddons() {
+	for _, a := range e.Addons() {
 		if a.Own && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool { return changed[r.Key()] }) {
 			out = append(out, a.Title)
 		}
@@ -270,7 +271,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 		if err = e.vacate(ctx, h, v, phase, to); err == nil {
 			done(steps[0])
 		}
-		return At(name, err)
+		return access.At(name, err)
 	}
 	for len(steps) > 0 {
 		n := 1
@@ -286,7 +287,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 			err = apply.Host(ctx, e.transfers.On(h), steps[:n], done)
 		}
 		if err != nil {
-			return At(name, err)
+			return access.At(name, err)
 		}
 		steps = steps[n:]
 	}

@@ -60,7 +60,7 @@ func into(plain, drained *Stage, b plan.Batch) {
 
 // Until cuts a plan behind a phase, or behind the last batch that restarts something on a host or has its pods come and go; where
 // none does, behind its last steps. False when there is neither phase nor host of the name.
-func Until(c *cluster.Cluster, planned []Planned, name string) ([]Planned, bool) {
+func Until(c *cluster.Model, planned []Planned, name string) ([]Planned, bool) {
 	if i := slices.IndexFunc(planned, func(p Planned) bool { return p.Phase.Name == name }); i >= 0 {
 		return planned[:i+1], true
 	}

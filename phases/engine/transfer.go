@@ -60,13 +60,13 @@ func artifactsOf(planned []Planned, facts resource.Facts) (p fetch.Plan) {
 func (e *Env) peers() ([]fetch.Peer, error) {
 	c := e.Cluster
 	var out []fetch.Peer
-	for _, h := range c.Reachable(e.Skip) {
+	for _, h := range c.Online(c.Inventory.Hosts) {
 		handle, err := e.Hosts.Get(h.Name)
 		if err != nil {
 			return nil, err
 		}
 		peer := fetch.Peer{Host: handle, Address: netip.AddrPortFrom(h.Address, components.TransferPort),
-			Helper: c.Programs.For(c.Facts[h.Name].Arch)[fetch.Helper], RunsEtcd: c.Running[h.Name]["etcd"] != ""}
+			Helper: c.Programs.For(c.HostFacts(h.Name).Arch)[fetch.Helper], RunsEtcd: c.Running[h.Name]["etcd"] != ""}
 		if h.Role == inventory.Etcd {
 			peer.Group = string(h.Role)
 		}

@@ -7,10 +7,7 @@ import (
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/remedy"
@@ -18,27 +15,8 @@ import (
 
 // DeadWebhooks returns the webhooks that must allow what this program and the nodes change, and do not answer.
 func (e *Env) DeadWebhooks(ctx context.Context) ([]kube.Webhook, error) {
-	want, _ := Wants(e.Cluster, e.Runbook, e.Skip) // nodes and pods are looked at in any case
-	return kube.DeadWebhooks(ctx, e.Kube, touched(want))
-}
-
-// touched are the resources of the API that runs change: nodes, the pods on them, and what is applied; and by which
-// nodes say that they are alive.
-func touched(want []resource.Resource) []schema.GroupResource {
-	out := []schema.GroupResource{{Resource: "nodes"}, {Resource: "pods"}, {Resource: "pods/eviction"}, {Group: "coordination.k8s.io", Resource: "leases"}}
-	seen := map[schema.GroupResource]bool{}
-	for _, w := range want {
-		if w.Key().Kind != resource.KindManifest && w.Key().Kind != resource.KindNoObject {
-			continue
-		}
-		kind, _, _ := resource.NoObject{Name: w.Key().Name}.Object()
-		plural, _ := meta.UnsafeGuessKindToResource(kind.WithVersion(""))
-		if r := plural.GroupResource(); !seen[r] {
-			seen[r] = true
-			out = append(out, r)
-		}
-	}
-	return out
+	want, _ := Wants(e.Cluster, e.Runbook) // nodes and pods are looked at in any case
+	return kube.DeadWebhooks(ctx, e.Kube, kube.AffectedResources(want))
 }
 
 // Refuses says what a webhook that does not answer keeps from happening.
@@ -56,7 +34,7 @@ func Refuses(w kube.Webhook) string {
 }
 
 // Revive is what helps against it.
-func Revive(c *cluster.Cluster, w kube.Webhook) remedy.Text {
+func Revive(c *cluster.Model, w kube.Webhook) remedy.Text {
 	return remedy.Textf("make the backend (%s) available again, or temporarily delete the webhook configuration: clusterctl kubectl %s -- delete %s %s",
 		w.Server, c.Spec.Path, strings.ToLower(w.Kind), w.Configuration)
 }
@@ -67,8 +45,8 @@ func (e *Env) blame(ctx context.Context, err error) error {
 	if !apierrors.IsInternalError(err) {
 		return err
 	}
-	want, _ := Wants(e.Cluster, e.Runbook, e.Skip)
-	failed, _ := kube.FailedWebhooks(ctx, e.Kube, touched(want), err)
+	want, _ := Wants(e.Cluster, e.Runbook)
+	failed, _ := kube.FailedWebhooks(ctx, e.Kube, kube.AffectedResources(want), err)
 	for _, w := range failed {
 		err = errors.Join(err, &remedy.Error{Err: fmt.Errorf("webhook %s is defined in %s %q", w.Name, w.Kind, w.Configuration), Remedy: Revive(e.Cluster, w)})
 	}

@@ -22,7 +22,7 @@ func connected(e *engine.Env) (gates []health.Condition, pods bool) {
 		return nil, false
 	}
 	gates = append(gates, workloadGate(e, "pod network "+name, daemonSet, namespace, name))
-	for _, h := range e.Cluster.Nodes(e.Skip) {
+	for _, h := range e.Cluster.Nodes() {
 		gates = append(gates, nodeReadyGate(e, h))
 	}
 	return gates, true
@@ -34,13 +34,13 @@ func Addons(e *engine.Env) []health.Condition {
 	if !pods {
 		return nil
 	}
-	return append(out, AddonsAvailable(e, len(e.Cluster.OurAddons()), lasting)...)
+	return append(out, AddonsAvailable(e, len(e.Addons()), lasting)...)
 }
 
 // bundledGates are those of the add-ons that come with the cluster.
 func bundledGates(e *engine.Env) []health.Condition {
 	out, pods := connected(e)
-	for _, a := range e.Cluster.OurAddons() {
+	for _, a := range e.Addons() {
 		if !a.Own && pods {
 			out = append(out, Workloads(e, a.Title, a.Objects)...)
 		}
@@ -52,7 +52,7 @@ func bundledGates(e *engine.Env) []health.Condition {
 // as long as steady then: a shop that is out of order must not keep a cluster from its repair.
 func AddonsAvailable(e *engine.Env, n int, steady time.Duration) []health.Condition {
 	var out []health.Condition
-	for _, a := range e.Cluster.OurAddons()[:n] {
+	for _, a := range e.Addons()[:n] {
 		for _, c := range Workloads(e, a.Title, a.Objects) {
 			if a.Own {
 				c.Steady = steady
@@ -76,7 +76,7 @@ func Settle(ctx context.Context, e *engine.Env, to event.Sink) error {
 		return err
 	}
 	var gates []health.Condition
-	for _, a := range e.Cluster.OurAddons() {
+	for _, a := range e.Addons() {
 		if !a.Own || !slices.Contains(changed, a.Title) {
 			continue
 		}

@@ -72,7 +72,7 @@ func cloudLeader(ctx context.Context, e *engine.Env) (string, error) {
 	if held.Spec.HolderIdentity != nil {
 		holder, _, _ = strings.Cut(*held.Spec.HolderIdentity, "_")
 	}
-	for _, h := range e.Cluster.Planes(e.Skip) {
+	for _, h := range e.Cluster.Planes() {
 		if h.Name == holder {
 			return h.Name, nil
 		}

@@ -10,6 +10,7 @@ import (
 
 	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
@@ -27,10 +28,10 @@ const lag = 500
 
 // CaughtUp: the member has started, and knows what the leader knows.
 func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
-	source, _ := e.Cluster.Members.Leader()
+	source, _ := e.Cluster.Etcd.Members.Leader()
 	timeout := learnerTimeout + etcd.Transfer(source.Bytes)
 	return []health.Condition{{Name: "etcd member caught up", Host: h.Name, Timeout: timeout, Explain: e.LastLines(h.Name, "etcd"), Check: func(ctx context.Context) error {
-		list, err := e.Etcd().List(ctx, engine.EtcdPatience)
+		list, err := e.Etcd().List(ctx, access.EtcdPatience)
 		if err != nil {
 			return err
 		}
@@ -53,7 +54,7 @@ func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
 // QuorumWithout: without the member the others have quorum, and each of them answers.
 func QuorumWithout(e *engine.Env, leaves resource.NoMember) health.Condition {
 	return health.Condition{Name: "etcd has quorum without " + leaves.Name, Timeout: 30 * time.Second, Check: func(ctx context.Context) error {
-		list, err := e.Etcd().List(ctx, engine.EtcdPatience)
+		list, err := e.Etcd().List(ctx, access.EtcdPatience)
 		if err != nil {
 			return err
 		}
@@ -76,7 +77,7 @@ func QuorumWithout(e *engine.Env, leaves resource.NoMember) health.Condition {
 // EtcdReachable: API servers reach each member of an etcd that does not run beside them, before one is restarted for it.
 func EtcdReachable(e *engine.Env) []health.Condition {
 	var out []health.Condition
-	for _, h := range e.Cluster.Planes(e.Skip) {
+	for _, h := range e.Cluster.Planes() {
 		if e.Cluster.Inventory.RunsEtcd(h) {
 			continue
 		}

@@ -47,7 +47,7 @@ func EtcdMember(e *engine.Env, h inventory.Host) []health.Condition {
 
 func Quorum(e *engine.Env) []health.Condition {
 	var out []health.Condition
-	for _, h := range e.Cluster.EtcdHosts(e.Skip) {
+	for _, h := range e.Cluster.EtcdHosts() {
 		out = append(out, EtcdMember(e, h)...)
 	}
 	return out
@@ -56,7 +56,7 @@ func Quorum(e *engine.Env) []health.Condition {
 // writeGates: etcd takes writes. One that is full answers all other questions, and each member knows the alarms of all. A
 // member that does not answer has a gate of its own.
 func writeGates(e *engine.Env) []health.Condition {
-	members := e.Cluster.EtcdHosts(e.Skip)
+	members := e.Cluster.EtcdHosts()
 	if len(members) == 0 {
 		return nil
 	}
@@ -122,7 +122,7 @@ func isAt(n *corev1.Node, address netip.Addr) bool {
 // PodNetwork: the pod network is set up on every host.
 func PodNetwork(e *engine.Env) []health.Condition {
 	var out []health.Condition
-	for _, h := range e.Cluster.Nodes(e.Skip) {
+	for _, h := range e.Cluster.Nodes() {
 		for _, p := range e.Cluster.Network().Programs {
 			out = append(out, e.HTTP(h.Name, p.Name(), "ready", p.HealthPort, "/readyz"))
 		}
@@ -135,7 +135,7 @@ func Nodes(e *engine.Env) []health.Condition { return hostGates(e, nodeReadyGate
 // hostGates: what runs on every node is healthy, and so is the node, by gates of its own.
 func hostGates(e *engine.Env, node func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
 	out := PodNetwork(e)
-	for _, h := range e.Cluster.Nodes(e.Skip) {
+	for _, h := range e.Cluster.Nodes() {
 		out = slices.Concat(out, proxyGates(e, h), node(e, h), InitialisedGates(e, h))
 	}
 	return out
@@ -251,7 +251,7 @@ func readySince(n *corev1.Node, kubelet observe.Start, previous string) error {
 // NodeRestarted: a node on which something was restarted is Ready again, and its service proxy works. Where a run was
 // cut off before the pod network had its configuration the node never was Ready, and what makes it so comes later.
 func NodeRestarted(e *engine.Env, h inventory.Host) []health.Condition {
-	if e.Cluster.Offline[h.Name] {
+	if e.Cluster.Hosts[h.Name].NetworkPending {
 		return proxyGates(e, h)
 	}
 	return append(proxyGates(e, h), nodeReadyGates(e, h)...)
@@ -267,7 +267,7 @@ func Verify(e *engine.Env) []health.Condition {
 
 func EachControlPlane(e *engine.Env, gates func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
 	var out []health.Condition
-	for _, h := range e.Cluster.Planes(e.Skip) {
+	for _, h := range e.Cluster.Planes() {
 		out = append(out, gates(e, h)...)
 	}
 	return out
@@ -296,7 +296,7 @@ func EtcdCanSpare(e *engine.Env, h inventory.Host) []health.Condition {
 			return err
 		}
 		next, nextName := uint64(0), ""
-		for _, o := range e.Cluster.Standing(e.Skip) {
+		for _, o := range e.Cluster.Standing() {
 			other := o.Name
 			if other == h.Name {
 				continue
@@ -328,7 +328,7 @@ func KMSPlugins(e *engine.Env) []health.Condition {
 		if k.Socket == "" {
 			continue
 		}
-		for _, h := range e.Cluster.Planes(e.Skip) {
+		for _, h := range e.Cluster.Planes() {
 			out = append(out, health.Condition{Name: "KMS plugin " + k.Name + " listens", Host: h.Name, Timeout: socketTimeout, Check: func(ctx context.Context) error {
 				handle, err := e.Hosts.Get(h.Name)
 				if err == nil {

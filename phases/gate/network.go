@@ -19,6 +19,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/coredns"
+	"clusterctl/phases/access"
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
@@ -42,9 +43,9 @@ func pathGate(e *engine.Env) []health.Condition {
 			return err
 		}
 		var errs []error
-		for _, h := range e.Cluster.Nodes(e.Skip) {
+		for _, h := range e.Cluster.Nodes() {
 			if err := errors.Join(faults[h.Name]...); err != nil && !e.SkipHost(h.Name, err) {
-				errs = append(errs, engine.At(h.Name, err))
+				errs = append(errs, access.At(h.Name, err))
 			}
 		}
 		return errors.Join(errs...)
@@ -54,7 +55,7 @@ func pathGate(e *engine.Env) []health.Condition {
 // AskNetwork asks from every host that is reached, parallel at a time, for what its pods need, and for traefik at the
 // host's own ports; and from control planes for the kubelets. It returns by host an error for each thing that does not answer.
 func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]error, error) {
-	hosts := slices.DeleteFunc(e.Cluster.Nodes(e.Skip), func(h inventory.Host) bool { return e.Skipped(h.Name) })
+	hosts := slices.DeleteFunc(e.Cluster.Nodes(), func(h inventory.Host) bool { return e.Skipped(h.Name) })
 	target, err := networkTarget(ctx, e, hosts)
 	if err != nil {
 		return nil, err
@@ -207,7 +208,7 @@ const peersTimeout = 20 * time.Second
 // the host. Nothing listens on its peer port yet, and what a firewall rejects looks just like that;
 // so it listens for as long as the others ask.
 func PeersReachable(e *engine.Env, h inventory.Host) []health.Condition {
-	members := slices.DeleteFunc(e.Cluster.Standing(e.Skip), func(m inventory.Host) bool { return m.Name == h.Name })
+	members := slices.DeleteFunc(e.Cluster.Standing(), func(m inventory.Host) bool { return m.Name == h.Name })
 	own := peerAddress(h)
 	return []health.Condition{{Name: "etcd peer connectivity", Host: h.Name, Timeout: peersTimeout, Check: func(ctx context.Context) error {
 		return listening(ctx, e, h.Name, own, func(ctx context.Context) error {

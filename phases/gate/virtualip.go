@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/vip"
+	"clusterctl/phases/access"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
@@ -26,7 +27,7 @@ func VirtualIP(e *engine.Env, h inventory.Host) []health.Condition {
 			if err != nil {
 				return err
 			}
-			return kube.ReadyAt(ctx, kube.Dial(engine.Through(handle, address)), e.Cluster.Secrets.Trusted(pki.ClusterCA), components.APIServerPort, "/readyz")
+			return kube.ReadyAt(ctx, kube.Dial(access.Through(handle, address)), e.Cluster.Secrets.Trusted(pki.ClusterCA), components.APIServerPort, "/readyz")
 		},
 	}}
 }

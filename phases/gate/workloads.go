@@ -232,7 +232,7 @@ func available(ctx context.Context, e *engine.Env, read reader, namespace, name 
 	for _, n := range nodes.Items {
 		ready[n.Name] = kube.NodeReady(&n) == nil
 	}
-	return w.rolledOut(pods.Items, ready, func(node string) bool { return e.Skip[node] && !e.Cluster.Untouched[node] || e.Skipped(node) })
+	return w.rolledOut(pods.Items, ready, func(node string) bool { return e.Cluster.Hosts[node].Down() || e.Skipped(node) })
 }
 
 // hopeless tells of a pod whose container will never start as it is: nothing pulls its image.

@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	"k8s.io/utils/ptr"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
@@ -54,16 +55,16 @@ func TestPodsCountOnHostsThatStayAsTheyAre(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: meta, Spec: corev1.PodSpec{NodeName: "worker-1"}, Status: corev1.PodStatus{Phase: corev1.PodRunning,
 		Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}}}
 	pod.Labels = labels
-	e := &engine.Env{Cluster: &cluster.Cluster{}, Skip: map[string]bool{"worker-1": true}, Kube: &kube.Client{Interface: fake.NewClientset(pod,
+	e := &engine.Env{Clients: &access.Clients{Cluster: new(cluster.Model).Excluding("worker-1"), Kube: &kube.Client{Interface: fake.NewClientset(pod,
 		&appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Selector: &metav1.LabelSelector{MatchLabels: labels}},
 			Status: appsv1.DeploymentStatus{Replicas: 1, UpdatedReplicas: 1}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-1"}, Status: corev1.NodeStatus{
 			Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}},
-	)}}
+	)}}}
 	if err := available(t.Context(), e, deployment, meta.Namespace, meta.Name); err == nil {
 		t.Error("a pod counts whose host cannot be reached")
 	}
-	e.Cluster.Untouched = e.Skip
+	e.Cluster.Hosts["worker-1"] = cluster.HostStatus{Scope: cluster.Untouched}
 	if err := available(t.Context(), e, deployment, meta.Namespace, meta.Name); err != nil {
 		t.Error(err)
 	}
@@ -86,7 +87,7 @@ func TestPodsThatPodSecurityRefusesAreNotWaitedFor(t *testing.T) {
 		refused := &corev1.Event{ObjectMeta: meta("refused"), InvolvedObject: c.of, Reason: "FailedCreate", Message: "Error creating: " + says, LastTimestamp: metav1.Unix(100, 0)}
 		api := fake.NewClientset(refused, &appsv1.DaemonSet{ObjectMeta: meta("speaker"), Spec: appsv1.DaemonSetSpec{Selector: selector}},
 			&appsv1.Deployment{ObjectMeta: meta("speaker"), Spec: appsv1.DeploymentSpec{Selector: selector}})
-		e := &engine.Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{Path: "dev.yaml"}}}}
+		e := &engine.Env{Clients: &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{Path: "dev.yaml"}}}}}
 		e.Kube = &kube.Client{Interface: api}
 		gate := workloadGate(e, "metallb", c.read, "metallb", "speaker")
 		if err := gate.GiveUp(t.Context()); err != nil {

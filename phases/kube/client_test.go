@@ -422,10 +422,10 @@ func TestNodeOfAMachineThatIsGoneIsSeen(t *testing.T) {
 	old := node(nil)
 	old.Spec.ProviderID = "x://1"
 	api, _ := nodeClient(old)
-	if f := factOf(t, api, resource.Node{Host: "worker-1", ProviderID: "x://2"}); f.Detail != resource.OtherMachine {
+	if f := factOf(t, api, resource.Node{Host: "worker-1", ProviderID: "x://2"}); !f.OtherMachine {
 		t.Errorf("fact %+v", f)
 	}
-	if f := factOf(t, api, resource.Node{Host: "worker-1"}); f.Detail == resource.OtherMachine {
+	if f := factOf(t, api, resource.Node{Host: "worker-1"}); f.OtherMachine {
 		t.Errorf("a host whose provider says nothing: %+v", f)
 	}
 }

@@ -223,7 +223,7 @@ func nodeFact(n corev1.Node, want resource.Node) *resource.Fact {
 		}
 	}
 	if id := n.Spec.ProviderID; id != "" && want.ProviderID != "" && id != want.ProviderID {
-		return &resource.Fact{Exists: true, Detail: resource.OtherMachine}
+		return &resource.Fact{Exists: true, OtherMachine: true, Detail: "they must be reapplied because the node's machine was replaced"}
 	}
 	for k, v := range want.Initial {
 		if _, ok := n.Labels[k]; ok {
@@ -259,7 +259,7 @@ func (c *Client) SetNode(ctx context.Context, want resource.Node) error {
 func staying(n corev1.Node) resource.Fact {
 	fact := resource.Fact{Exists: true, Digest: string(n.UID)}
 	if heldBy(&n) != nil {
-		fact.Detail = "already terminating"
+		fact.Terminating, fact.Detail = true, "already terminating"
 		if len(n.Finalizers) > 0 {
 			fact.Detail += "; waiting for finalizers: " + strings.Join(n.Finalizers, ", ")
 		}

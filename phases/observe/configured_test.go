@@ -107,8 +107,8 @@ func TestRedHatsUnitEndsAllOtherRules(t *testing.T) {
 func TestAUnitThatRunsAnotherProgramIsNotAsItWasStarted(t *testing.T) {
 	unit := resource.Unit{Name: "kubelet.service", Inputs: []string{"in"}}
 	for program, want := range map[string]resource.Fact{
-		"/opt/clusterctl/kubernetes/v1.37.3/kubelet": {Exists: true, Active: true, Digest: unit.Digest(), Detail: "enabled"},
-		"/usr/bin/kubelet":                           {Exists: true, Active: true, Digest: resource.OtherProgram, Detail: "/usr/bin/kubelet"},
+		"/opt/clusterctl/kubernetes/v1.37.3/kubelet": {Exists: true, Active: true, Digest: unit.Digest(), Enabled: true},
+		"/usr/bin/kubelet":                           {Exists: true, Active: true, Enabled: true, Digest: resource.OtherProgram, Detail: "/usr/bin/kubelet"},
 	} {
 		facts, _ := parse("@\tunit\nId=kubelet.service\nActiveState=active\nUnitFileState=enabled\nMainPID=12\n" +
 			"@\tfile\n/proc/12/cmdline:" + program + "\x00--config=/a\n" + stampPath("units", "kubelet.service") + ":" + unit.Digest() + "\n").

@@ -280,7 +280,7 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 	}
 	fact := resource.Fact{
 		Exists: true, Active: u["ActiveState"] == "active" || u["ActiveState"] == "reloading",
-		Digest: r.stamp("units", name), Detail: u["UnitFileState"],
+		Digest: r.stamp("units", name), Enabled: u["UnitFileState"] == "enabled",
 	}
 	if u["NeedDaemonReload"] == "yes" {
 		fact.NeedsReload = true

@@ -137,10 +137,6 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 	return b.Bytes()
 }
 
-// Unremembered is the Detail of an artifact whose digest was computed, since none was remembered
-// in this boot of the host. A plan shows the text only if the artifact differs.
-const Unremembered = "checksum, mode or owner differs"
-
 // hashScript prints "SUM *PATH" for each file, by the program that uses the processor's
 // instructions for it where there is one.
 const hashScript = `command -v openssl >/dev/null 2>&1 && exec openssl dgst -sha256 -r "$@"; exec sha256sum -b -- "$@"`
@@ -163,7 +159,7 @@ func rehash(ctx context.Context, h host.Host, unsure []resource.Resource, raw ra
 			continue
 		}
 		key := resource.Key{Host: h.Name(), Kind: resource.KindArtifact, Name: path}
-		facts[key] = resource.Fact{Exists: true, Digest: resource.FileDigest(sum, p.mode, p.owner), Detail: Unremembered}
+		facts[key] = resource.Fact{Exists: true, Digest: resource.FileDigest(sum, p.mode, p.owner), Rehashed: true, Detail: "checksum, mode or owner differs"}
 	}
 	return nil
 }

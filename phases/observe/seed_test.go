@@ -59,7 +59,7 @@ func TestAUnitThatSomebodyElseStartedIsKnownByWhatItRead(t *testing.T) {
 			"@\tpath\n" + at(stampPath("units", "x.service"), c.stamp) + at(invocationPath("x.service"), c.start) + read +
 			"@\tfile\n" + stampPath("units", "x.service") + ":" + unit.Digest() + "\n"
 		facts, _ := parse(out).facts([]resource.Resource{unit})
-		if got := facts[unit.Key()]; got.Digest != c.want || !got.Active || got.Detail != "enabled" {
+		if got := facts[unit.Key()]; got.Digest != c.want || !got.Active || !got.Enabled {
 			t.Errorf("%s: %+v, want digest %s", name, got, c.want)
 		}
 	}

@@ -34,7 +34,7 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 	err = o.withCluster(ctx, func(e *engine.Env) error {
 		to, stop := o.Person.Progress()
 		defer stop()
-		path, err := backup.Take(ctx, e, o.State, to)
+		path, err := backup.Take(ctx, e.Clients, o.State, to)
 		if err != nil {
 			return errors.Join(err, finding.Verdict(e.Cluster.HalfRestored()))
 		}
@@ -138,7 +138,7 @@ func (r *lockedRun) completeRestore(_ context.Context, v *View, _ *engine.Env, _
 // objects returns what etcd holds, as backup.Objects does; nil where no member answers.
 func (o *Operation) objects(ctx context.Context) (out map[string]sets.Set[string]) {
 	_ = o.withCluster(ctx, func(e *engine.Env) error {
-		out = backup.Objects(ctx, e)
+		out = backup.Objects(ctx, e.Clients)
 		return nil
 	})
 	return out
@@ -202,7 +202,7 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 			return err
 		}
 		defer f.Close()
-		h, err := backup.Quietest(ctx, e)
+		h, err := backup.Quietest(ctx, e.Clients)
 		if err == nil {
 			proof, err = backup.Prove(ctx, h, "", f, kept.Size)
 		}
@@ -218,7 +218,7 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 		if err != nil {
 			return remedy.Refuse("--from %s:%s: %v", from, name, err)
 		}
-		path, err := backup.Fetch(ctx, e, o.State, h, name)
+		path, err := backup.Fetch(ctx, e.Clients, o.State, h, name)
 		if errors.Is(err, backup.ErrNoBackup) {
 			return remedy.With(remedy.Refuse("--from %s:%s: %v", from, name, err), "use a backup from another etcd host, or list other backups: clusterctl etcd backups %s", o.Spec.Path)
 		}
@@ -238,7 +238,7 @@ func (o *Operation) choose(ctx context.Context, from string) (backup.Kept, error
 	_, missing := os.Stat(from)
 	if from == backup.Members && missing != nil {
 		err := o.withCluster(ctx, func(e *engine.Env) (err error) {
-			from, err = backup.FromMembers(ctx, e, o.State, func(member string) {
+			from, err = backup.FromMembers(ctx, e.Clients, o.State, func(member string) {
 				o.warn("backup", "%s has no etcd data; restoring from the other members, which might lack the most recent writes", member)
 			})
 			return err

@@ -157,7 +157,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 // TestARestoreIsNoUpgrade: with both at once nobody could tell what went wrong, nor go back.
 func TestARestoreIsNoUpgrade(t *testing.T) {
 	v := View{Path: upgrade.Path{Stops: []string{"v1.37.3"}}}
-	v.Prepared.Cluster = &cluster.Cluster{Seen: cluster.Seen{Running: cluster.Versions{cp: {"kube-apiserver": "v1.36.8"}}}}
+	v.Prepared.Cluster = &cluster.Model{Running: cluster.Versions{cp: {"kube-apiserver": "v1.36.8"}}}
 	if err := v.keepsVersion(); err == nil || !strings.Contains(err.Error(), "set spec.kubernetes.version to the running version, v1.36.8, for the restore") {
 		t.Errorf("error %v", err)
 	}

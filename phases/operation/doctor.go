@@ -57,15 +57,15 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	}
 	defer pool.Close()
 	seen := status.Status{Unattended: stored.Unattended()}
-	e.Skip = v.unreached()
+	e.Use(e.Cluster.Excluding(slices.Collect(maps.Keys(v.observed.Errors))...))
 	if !v.observed.EtcdDown { // Without etcd, every further query would time out and report only consequences.
 		if seen, err = status.Read(ctx, e, stored, o.Parallel); err != nil {
 			return Checkup{}, err
 		}
 	}
-	_, offSite := o.backups().OffSite(ctx, e, seen.At)
+	_, offSite := o.backups().OffSite(ctx, e.Clients, seen.At)
 	checks := append(v.checks(), offSite...)
-	cutOff := o.cutOffRun(ctx, seen, openHosts{running(e.Cluster.Inventory, e.Skip), pool})
+	cutOff := o.cutOffRun(ctx, seen, onlineHosts(e))
 	stale := slices.ContainsFunc(checks, func(f finding.Finding) bool { return f.Check == finding.StaleState })
 	if stale || len(v.Prepared.Cluster.HalfRestored()) > 0 { // all else is for an up, which is refused until then
 		return Checkup{v, seen.Unattended, append(cutOff, checks...)}, nil
@@ -73,15 +73,6 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	taken := preflight.Taken(checks) // up does nothing there
 	drift := slices.DeleteFunc(v.drift(o.Spec.Path), func(f finding.Finding) bool { return taken[f.Host] })
 	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(slices.Concat(checks, drift, o.problems(v, seen, drift))))}, nil
-}
-
-// unreached returns the hosts that could not be observed.
-func (v View) unreached() map[string]bool {
-	out := maps.Clone(v.absent)
-	for name := range v.observed.Errors {
-		out[name] = true
-	}
-	return out
 }
 
 // errorsFirst moves warnings to the end. The order is otherwise kept, so causes on hosts precede their effects.
@@ -104,7 +95,7 @@ func (v View) checks() []finding.Finding {
 	out, inv := slices.Concat(v.Findings, v.Refusals), v.Prepared.Cluster.Inventory
 	for i, f := range out {
 		h, _ := inv.Get(f.Host)
-		if v.skip[f.Host] || v.observed.EtcdDown && f.Check == "disk" && inv.RunsEtcd(h) {
+		if v.leftOut(f.Host) || v.observed.EtcdDown && f.Check == "disk" && inv.RunsEtcd(h) {
 			out[i].Severity = finding.SeverityError
 		}
 	}
@@ -177,7 +168,7 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 	var out []finding.Finding
 	for _, p := range slices.Concat(s.Problems, s.Warnings) {
 		if slices.ContainsFunc(v.Findings, func(f finding.Finding) bool {
-			return f.Host == p.Host && f.Check == p.Code && (f.Blocks() || v.skip[f.Host])
+			return f.Host == p.Host && f.Check == p.Code && (f.Blocks() || v.leftOut(f.Host))
 		}) {
 			continue
 		}

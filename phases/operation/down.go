@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -151,13 +152,12 @@ func (o *Operation) removals(ctx context.Context) ([]provision.Change, error) {
 // vacate takes the cluster off hosts that stay. It returns nil when every host was seen to have nothing of it any more;
 // else the error names those where that is not so, and those that were seen to be clean.
 func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
-	return r.withCluster(ctx, func(e *engine.Env) error {
-		e.Cluster.Ends = true
+	return r.withRun(ctx, Run{Runbook: phases.Down(), Teardown: true}, func(e *engine.Env) error {
 		gone, err := r.forgotten(ctx, e, to)
 		if err != nil {
 			return err
 		}
-		planned, err := engine.Plan(e.Cluster, phases.Down(), nil, gone)
+		planned, err := engine.Plan(e.Cluster.Excluding(slices.Collect(maps.Keys(gone))...), e.Runbook, nil)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // APIServers are where people find the API: the spec's endpoint, else each control plane.
-func APIServers(c *cluster.Cluster) []pki.APIEndpoint {
+func APIServers(c *cluster.Model) []pki.APIEndpoint {
 	if name, port, ok := c.Spec.ControlPlaneEndpoint(); ok {
 		return []pki.APIEndpoint{{URL: components.URL("https", name, port)}}
 	}
@@ -29,7 +29,7 @@ func APIServers(c *cluster.Cluster) []pki.APIEndpoint {
 }
 
 // inside reports whether an address of APIServers is behind a bastion.
-func inside(c *cluster.Cluster) bool {
+func inside(c *cluster.Model) bool {
 	_, _, ok := c.Spec.ControlPlaneEndpoint()
 	return !ok && slices.ContainsFunc(c.Inventory.ControlPlanes(), func(h inventory.Host) bool { return h.SSH.Bastion != nil })
 }
@@ -39,7 +39,7 @@ const probeTimeout = 2 * time.Second
 
 // kubeconfigServers returns APIServers, preceded by another default if that one works from this machine. Candidates are the SSH
 // addresses of the control-plane nodes, because a private address may not be routed here and the first node may be down.
-func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Cluster) []pki.APIEndpoint {
+func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Model) []pki.APIEndpoint {
 	servers, planes := APIServers(c), c.Inventory.ControlPlanes()
 	if o.Dial == nil || len(planes) == 0 || servers[0].Host == "" || inside(c) {
 		return servers

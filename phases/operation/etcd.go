@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
 	"clusterctl/phases/defrag"
@@ -92,9 +93,9 @@ const externalRemedy = "ask the etcd administrator to check the member and its c
 
 // members asks every member how it is.
 func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err error) {
-	list, err := e.Etcd().List(ctx, engine.EtcdPatience)
-	if errors.Is(err, engine.ErrNoControlPlane) {
-		return out, fmt.Errorf("cannot list etcd members: %w", engine.ErrNoControlPlane)
+	list, err := e.Etcd().List(ctx, access.EtcdPatience)
+	if errors.Is(err, access.ErrNoControlPlane) {
+		return out, fmt.Errorf("cannot list etcd members: %w", access.ErrNoControlPlane)
 	}
 	if err != nil && e.Cluster.Inventory.ExternalEtcd {
 		return out, remedy.With(err, externalRemedy)
@@ -187,8 +188,8 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 	note := func(check string, severity finding.Severity, do remedy.Text, format string, args ...any) {
 		out = append(out, finding.Finding{Host: m.Name, Check: check, Severity: severity, Message: fmt.Sprintf(format, args...), Remedy: do})
 	}
-	if errors.Is(err, engine.ErrNoEtcdCertificate) {
-		note("etcd-members", finding.SeverityError, engine.IssueMissing(spec), "cannot check this member: %v", err)
+	if errors.Is(err, access.ErrNoEtcdCertificate) {
+		note("etcd-members", finding.SeverityError, access.IssueMissing(spec), "cannot check this member: %v", err)
 		return out
 	}
 	if host.IsTransport(err) {
@@ -280,12 +281,12 @@ func hashOf(ctx context.Context, e *engine.Env, name string, revision int64) (ha
 
 // claimExternalEtcd writes down in an external etcd whose the keys below the cluster's prefix are, before there are any, and in
 // the cluster's identity that they are there.
-func claimExternalEtcd(ctx context.Context, e *engine.Env) error {
+func (v *View) claimExternalEtcd(ctx context.Context, e *engine.Env) error {
 	external := e.Cluster.Spec.Spec.Etcd.External
 	if external == nil {
 		return nil
 	}
-	if len(e.Cluster.Planes(e.Skip)) == 0 {
+	if len(e.Cluster.Planes()) == 0 {
 		return errors.New("no control-plane host is reachable, and clusterctl needs one to connect to the external etcd")
 	}
 	dial, cred, err := e.EtcdOn(e.EtcdNames()[0])
@@ -295,6 +296,6 @@ func claimExternalEtcd(ctx context.Context, e *engine.Env) error {
 	if err != nil {
 		return fmt.Errorf("cannot reserve key prefix %s in the external etcd: %w", external.Prefix, err)
 	}
-	e.Cluster.Identity.EtcdPrefix = external.Prefix
+	v.use(e, e.Cluster.WithEtcdPrefix(external.Prefix))
 	return nil
 }

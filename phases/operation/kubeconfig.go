@@ -61,7 +61,7 @@ func (o *Operation) reached(ctx context.Context) (*pki.Secrets, []pki.APIEndpoin
 	if err == nil && len(inv.ControlPlanes()) == 0 {
 		err = o.cutShort()
 	}
-	return secrets, o.kubeconfigServers(ctx, &cluster.Cluster{Wanted: cluster.Wanted{Spec: o.Spec, Inventory: inv, Secrets: secrets}}), err
+	return secrets, o.kubeconfigServers(ctx, &cluster.Model{Desired: cluster.Desired{Spec: o.Spec, Inventory: inv, Secrets: secrets}}), err
 }
 
 func (o *Operation) cutShort() error {

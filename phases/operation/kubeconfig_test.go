@@ -55,7 +55,7 @@ func TestAKubeconfigOfHostsBehindABastionIsOfUseInsideAlone(t *testing.T) {
 		s := &spec.Cluster{}
 		s.Spec.ControlPlane.Endpoint = c.endpoint
 		inv := inventory.Inventory{Hosts: []inventory.Host{{Name: cp, Role: inventory.ControlPlane, SSH: inventory.SSH{Bastion: c.bastion}}}}
-		if got := inside(&cluster.Cluster{Wanted: cluster.Wanted{Spec: s, Inventory: inv}}); got != c.want {
+		if got := inside(&cluster.Model{Desired: cluster.Desired{Spec: s, Inventory: inv}}); got != c.want {
 			t.Errorf("endpoint %q, bastion %v: %t", c.endpoint, c.bastion, got)
 		}
 	}

@@ -34,13 +34,12 @@ type View struct {
 	Path     upgrade.Path // from what runs to what the spec says
 
 	run       Run
-	observed  cluster.Observed
+	observed  cluster.Snapshot
 	absent    map[string]bool // hosts that do not run yet
 	exists    bool            // all hosts run: the plan is of what they said
-	skip      map[string]bool // workers that are skipped
-	left      []error         // why
+	fresh     bool            // the run creates the cluster
+	left      []error         // why workers were skipped
 	previewed bool            // the plan command shows the same steps
-	discarded bool            // the host to replace has been deleted
 	ailing    error           // of people's own add-ons; the cluster has all else
 }
 
@@ -66,11 +65,12 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 		return View{}, err
 	}
 	v := View{run: run, Provider: changes, absent: absent(changes)}
-	v.previewed = run.Operation == check.Up && o.Instead == "" && o.Replace.Host == ""
+	v.previewed = run.Operation == check.Up && o.Instead == "" && run.Replace.Host == ""
 	v.exists = len(v.absent) == 0
 	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
 		return View{}, err
 	}
+	v.fresh = v.Prepared.Fresh
 	if !v.exists {
 		v.Notes = append(v.Notes, "the plan assumes that nothing is installed on these hosts, which are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}
@@ -124,8 +124,7 @@ func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
 		return err
 	}
 	o.looked, o.lookEnv = &openHosts{v.Prepared.Cluster.Known(), pool}, e
-	e.Skip = v.absent
-	seen, err := engine.Observe(ctx, e, v.absent, o.Parallel)
+	seen, err := o.observe(ctx, e, v.absent)
 	if err != nil {
 		return err
 	}
@@ -133,8 +132,8 @@ func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
 }
 
 // evaluate plans from an observation and runs the host checks and the cluster checks.
-func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen cluster.Observed, with checks) error {
-	if err := o.judge(v, seen); err != nil {
+func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen cluster.Snapshot, with checks) error {
+	if err := o.judge(v, e, seen); err != nil {
 		return err
 	}
 	check.RelaxForRecovery(v.run.Operation, o.checkInput(v, e), v.Findings)
@@ -152,18 +151,11 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 
 // checkInput is what the cluster checks read.
 func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
-	in := check.Input{
+	return check.Input{
 		Env: e, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
 		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
-		Fresh: v.Prepared.Fresh, Changes: v.Changes(), SkippedHosts: v.skip, AllowRemove: v.run.Remove.Allow, Replaced: o.Replace.Host,
+		Fresh: v.fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow,
 	}
-	if o.discards(v) {
-		in.Discarded = o.Replace.Host
-	}
-	if v.absent[o.Replace.Host] {
-		in.Dead = o.Replace.Host
-	}
-	return in
 }
 
 // deletionsWait is the note for a Helm release whose chart cannot be rendered yet.
@@ -173,9 +165,9 @@ func deletionsWait(title string) string {
 }
 
 // judge turns what was seen into findings and a plan.
-func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
-	c := v.Prepared.Cluster
-	v.observed, v.Reports = seen, seen.Reports
+func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err error) {
+	c := e.Cluster
+	v.Prepared.Cluster, v.observed, v.Reports, v.run.bundles = c, seen, seen.Reports, seen.Bundles
 	if err := cluster.Older(c, seen.Reports); err != nil {
 		return err
 	}
@@ -208,23 +200,18 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 	if o.Instead != "" {
 		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s; change it to %s after the upgrade, or \"up\" will reject the spec as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
 	}
-	v.skip, c.Untouched, v.left = map[string]bool{}, map[string]bool{}, nil
-	if !v.Prepared.Fresh {
-		v.skipLost(seen.Errors)
+	if v.left = nil; !v.fresh {
+		c = c.Excluding(v.skipLost(seen.Errors)...)
+		v.use(e, c)
 	}
-	o.Replace.keepOthers(v)
+	v.keepOthers()
 	v.noteLeavers(seen)
 	v.noteKept()
-	for _, h := range c.Inventory.Hosts {
-		if o.Untouched != nil && o.Untouched(h) && !v.skip[h.Name] {
-			v.skip[h.Name], c.Untouched[h.Name] = true, true
-		}
-	}
-	if v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), seen.Facts, v.skip); err != nil {
+	if v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), c.Facts); err != nil {
 		return err
 	}
 	for _, name := range cluster.Undrained(c) {
-		if !v.skip[name] {
+		if !v.leftOut(name) {
 			v.Notes = append(v.Notes, fmt.Sprintf("%s will not be drained before its kubelet restarts: no other worker is reachable, Ready and schedulable", name))
 		}
 	}
@@ -232,10 +219,10 @@ func (o *Operation) judge(v *View, seen cluster.Observed) (err error) {
 }
 
 // checked is what preflight looks at.
-func (o *Operation) checked(v *View, seen cluster.Observed) preflight.Input {
+func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 	c := v.Prepared.Cluster
 	uid := c.Secrets.ClusterUID()
-	if v.Prepared.Fresh {
+	if v.fresh {
 		uid = ""
 	}
 	return preflight.Input{
@@ -243,16 +230,16 @@ func (o *Operation) checked(v *View, seen cluster.Observed) preflight.Input {
 		Inventory:     running(running(c.Inventory, v.absent), c.Taken()),
 		Reports:       seen.Reports,
 		Errors:        seen.Errors,
-		Facts:         seen.Facts,
+		Facts:         c.Facts,
 		ClusterUID:    uid,
 		ClusterCA:     string(c.Secrets.Known(pki.ClusterCA)),
 		EtcdClusterID: c.Identity.EtcdClusterID,
 		EtcdReplaced:  c.Begun.Former,
 		Need:          cluster.InstallSize(c),
-		Installed:     cluster.Installed(c, seen.Facts),
+		Installed:     cluster.Installed(c, c.Facts),
 		Programs:      c.Programs,
 		Format:        c.Format,
-		Installs:      func(h inventory.Host) bool { return c.Installs(h, seen.Facts) },
+		Installs:      func(h inventory.Host) bool { return c.Installs(h, c.Facts) },
 		Archs:         slices.Sorted(maps.Keys(c.Programs)),
 	}
 }
@@ -267,15 +254,16 @@ func running(inv inventory.Inventory, absent map[string]bool) inventory.Inventor
 
 // skipLost turns workers that cannot be reached into warnings: one dead worker must not keep the
 // others from what they need. An unreachable control plane stops the run.
-func (v *View) skipLost(errs map[string]error) {
+func (v *View) skipLost(errs map[string]error) (lost []string) {
 	for i, f := range v.Findings {
 		h, _ := v.Prepared.Cluster.Inventory.Get(f.Host)
 		if f.Check == "reachable" && h.Role == inventory.Worker && errs[h.Name] != nil {
 			v.Findings[i].Severity = finding.SeverityWarning
-			v.skip[h.Name] = true
+			lost = append(lost, h.Name)
 			v.left = append(v.left, fmt.Errorf("%s was skipped: %w", h.Name, errs[h.Name]))
 		}
 	}
+	return lost
 }
 
 // Changes reports whether up would change anything.
@@ -284,7 +272,7 @@ func (v View) Changes() bool {
 }
 
 // way asks whether the cluster may go from what runs to what the spec says.
-func (o *Operation) way(c *cluster.Cluster) upgrade.Request {
+func (o *Operation) way(c *cluster.Model) upgrade.Request {
 	r := o.Policy
 	r.Spec, r.Emulate = o.Spec.Path, o.Spec.Spec.UpgradePolicy.Emulate
 	r.Running, r.Emulating, r.To, r.Supported = c.Running, c.Emulating, c.Release, release.Supported()

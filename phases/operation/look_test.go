@@ -46,7 +46,7 @@ func TestMissingBastionDoesNotKeepUpFromMakingIt(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			v := View{Provider: []provision.Change{c.change}, Findings: c.findings, exists: true}
-			v.Prepared.Cluster = &cluster.Cluster{Wanted: cluster.Wanted{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-1"}, {Name: "w-1"}}}}}
+			v.Prepared.Cluster = &cluster.Model{Desired: cluster.Desired{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-1"}, {Name: "w-1"}}}}}
 			if got := v.cutOff(); got != c.want || v.exists == c.want {
 				t.Errorf("continues: %v, hosts are taken for asked: %v", got, v.exists)
 			}

@@ -28,11 +28,8 @@ func requireErrorText(t *testing.T, err error, want string) {
 
 func offSiteWarning(t *testing.T, o *Operation, now time.Time) error {
 	return o.withCluster(t.Context(), func(e *engine.Env) error {
-		e.Skip = map[string]bool{} // Simulated hosts run no backup timer.
-		for _, name := range e.Cluster.Inventory.Names() {
-			e.Skip[name] = true
-		}
-		if _, found := o.backups().OffSite(t.Context(), e, now); len(found) > 0 {
+		e.Use(e.Cluster.Excluding(e.Cluster.Inventory.Names()...)) // Simulated hosts run no backup timer.
+		if _, found := o.backups().OffSite(t.Context(), e.Clients, now); len(found) > 0 {
 			return errors.New(found[0].Text())
 		}
 		return nil

@@ -19,6 +19,7 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
 	"clusterctl/phases"
+	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -161,18 +162,13 @@ func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventor
 	}
 	o.balance()
 	src := cluster.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: run.KeyChange.Apply, Backup: run.Backup, Getenv: o.Getenv,
-		Keep: run.KeepPasswords, StoredKeys: !run.Bundle}
+		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, Request: o.request(run, inv), Bundles: run.bundles}
 	if o.OwnAddons != nil && run.Addons {
 		src.OwnAddons = func(ctx context.Context, c *spec.Cluster, before []addon.Addon) ([]addon.Addon, error) {
 			return o.OwnAddons(ctx, c, before, run.KeepChartSecrets) // charts may need passwords and a registry, which nothing else should
 		}
 	}
-	p, err := cluster.Prepare(ctx, src)
-	if err == nil {
-		o.Replace.mark(p.Cluster)
-		p.Cluster.Purge = o.Remove.Purge
-	}
-	return p, err
+	return cluster.Prepare(ctx, src)
 }
 
 // balance names the load balancer that the provider made, as the last inventory found it, where the spec names no endpoint.
@@ -183,7 +179,7 @@ func (o *Operation) balance() {
 }
 
 // preload has hosts that are made from now on hold the bundle's programs from the start, where their provider can.
-func (o *Operation) preload(c *cluster.Cluster) error {
+func (o *Operation) preload(c *cluster.Model) error {
 	if o.Preload == nil {
 		return nil
 	}
@@ -196,18 +192,15 @@ func (o *Operation) preload(c *cluster.Cluster) error {
 
 // Env returns the hands for a prepared cluster, with the connections of a look where there was one at the same hosts.
 // The pool must be closed.
-func (o *Operation) Env(run Run, c *cluster.Cluster) (*engine.Env, *host.Pool, error) {
+func (o *Operation) Env(run Run, c *cluster.Model) (*engine.Env, *host.Pool, error) {
 	pool := host.NewPool(c.Known(), o.Login)
 	var earlier *engine.Env
 	if o.looked != nil && reflect.DeepEqual(o.looked.inv, c.Known()) {
 		pool, earlier, o.looked = o.looked.pool, o.lookEnv, nil
 	}
 	e, err := engine.NewEnv(c, pool, run.Runbook)
-	if err == nil {
-		e.Bundle = o.binaries
-		if earlier != nil {
-			e.ReuseAPI(earlier)
-		}
+	if err == nil && earlier != nil {
+		e.ReuseAPI(earlier.Clients)
 	}
 	return e, pool, err
 }
@@ -244,15 +237,25 @@ func (o *Operation) warn(phase, format string, args ...any) {
 // withCluster does something with the cluster as the provider knows it. Without keys it does nothing: they are stored
 // before the first host sees a part of them, so nothing of ours is anywhere.
 func (o *Operation) withCluster(ctx context.Context, do func(*engine.Env) error) error {
+	return o.withRun(ctx, Inspection(), do)
+}
+
+// withClients is withCluster for work that needs only the connections.
+func (o *Operation) withClients(ctx context.Context, do func(*access.Clients) error) error {
+	return o.withCluster(ctx, func(e *engine.Env) error { return do(e.Clients) })
+}
+
+// withRun is withCluster for a run other than an inspection.
+func (o *Operation) withRun(ctx context.Context, run Run, do func(*engine.Env) error) error {
 	inv, err := o.Provider.Inventory(ctx, o.Spec)
 	if err != nil {
 		return err
 	}
-	p, err := o.Prepare(ctx, Inspection(), inv)
+	p, err := o.Prepare(ctx, run, inv)
 	if err != nil || p.Fresh {
 		return err
 	}
-	e, pool, err := o.Env(Inspection(), p.Cluster)
+	e, pool, err := o.Env(run, p.Cluster)
 	if err != nil {
 		return err
 	}

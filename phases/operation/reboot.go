@@ -45,7 +45,7 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 		return err
 	}
 	return o.withCluster(ctx, func(e *engine.Env) error {
-		if c := e.Cluster; !slices.Equal(c.Before.Names(), c.Inventory.Names()) || len(c.Recast) > 0 {
+		if c := e.Cluster; !slices.Equal(c.Before.Names(), c.Inventory.Names()) || len(c.RoleChanges()) > 0 {
 			return remedy.Refuse("the hosts in the spec differ from those of the cluster; %s", remedy.Textf("apply the spec before rebooting: clusterctl up %s", o.Spec.Path))
 		}
 		rollout := &reboot.Rollout{Request: want, Env: e, State: o.State, Parallel: o.Parallel, PowerOn: o.powerOn}
@@ -54,7 +54,7 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 		if stop(); err != nil {
 			return err
 		}
-		seen, err := engine.Observe(ctx, e, nil, o.Parallel)
+		seen, err := o.observe(ctx, e, nil)
 		if err != nil {
 			return err
 		}
@@ -75,7 +75,7 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 
 // recheckReboot repeats the blocking checks under the lock, because the cluster may have changed while the prompt waited.
 func (o *Operation) recheckReboot(ctx context.Context, e *engine.Env, p reboot.Plan) error {
-	seen, err := engine.Observe(ctx, e, nil, o.Parallel)
+	seen, err := o.observe(ctx, e, nil)
 	if err != nil {
 		return err
 	}

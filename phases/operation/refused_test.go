@@ -73,7 +73,7 @@ func TestAPhaseAloneIsNoWayToAnotherVersion(t *testing.T) {
 func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	o := about(t, "local")
 	gone := inventory.Host{Name: "dev-cp-3", Role: inventory.ControlPlane}
-	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: o.Spec}, Seen: cluster.Seen{Leaving: []cluster.Leaver{{Host: gone}}}}
+	c := &cluster.Model{Desired: cluster.Desired{Spec: o.Spec}, Leaving: []cluster.Leaver{{Host: gone}}}
 	err := Removal{}.allowed(c)
 	if err == nil {
 		t.Fatal("it may leave")
@@ -95,8 +95,8 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 
 func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	o := about(t, "local")
-	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: o.Spec},
-		Seen: cluster.Seen{Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: resource.HoldsData + "everything in the namespace"}}}}}}
+	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: o.Spec},
+		Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: resource.HoldsData + "everything in the namespace"}}}}}
 	restore := View{Prepared: v.Prepared, run: Run{Operation: check.Restore}}
 	if restore.noteKept(); len(restore.Notes) > 0 {
 		t.Errorf("notes of a restore: %q", restore.Notes)
@@ -144,7 +144,7 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 func TestDoctorSaysWhatHelpsWhereAProgramDoesNotRun(t *testing.T) {
 	o := about(t, "local")
 	hosts := []inventory.Host{{Name: "a"}, {Name: "b"}}
-	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Inventory: inventory.Inventory{Hosts: hosts}}}}}
+	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Inventory: inventory.Inventory{Hosts: hosts}}}}}
 	var seen status.Status
 	for _, h := range hosts {
 		seen.Problems = append(seen.Problems, finding.Finding{Host: h.Name, Message: h.Name + ": kubelet does not run"})

@@ -32,7 +32,7 @@ func (v View) permitted() error {
 }
 
 // allowed is nil when every control plane and host of etcd that leaves was named: --yes is not enough for these.
-func (r Removal) allowed(c *cluster.Cluster) error {
+func (r Removal) allowed(c *cluster.Model) error {
 	if c.Restore != nil {
 		return nil // they leave after that
 	}
@@ -63,7 +63,7 @@ func (r Removal) allowed(c *cluster.Cluster) error {
 }
 
 // takers are the hosts of the spec at the address of one that leaves.
-func takers(c *cluster.Cluster, l cluster.Leaver) []string {
+func takers(c *cluster.Model, l cluster.Leaver) []string {
 	var out []string
 	for _, h := range c.Inventory.Hosts {
 		if h.Address == l.Host.Address {
@@ -74,7 +74,7 @@ func takers(c *cluster.Cluster, l cluster.Leaver) []string {
 }
 
 // noteLeavers tells of hosts that leave and cannot be reached.
-func (v *View) noteLeavers(seen cluster.Observed) {
+func (v *View) noteLeavers(seen cluster.Snapshot) {
 	for _, l := range v.Prepared.Cluster.Leaving {
 		note := l.Host.Name + " will be removed from the cluster; its systemd services will keep running, because clusterctl has no SSH address for the host"
 		if err := seen.Away[l.Host.Name]; err != nil {
@@ -84,7 +84,7 @@ func (v *View) noteLeavers(seen cluster.Observed) {
 					remedy.Text("if the removed machine is still running, shut it down"))
 			}
 		}
-		if l.Away && seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Detail == "" { // else only its node object is left, which the plan explains
+		if l.Away && !seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Terminating { // else only its node object is left, which the plan explains
 			v.Notes = append(v.Notes, note)
 		}
 	}

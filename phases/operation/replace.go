@@ -24,25 +24,16 @@ type Replacement struct {
 	Force bool // also where it is alive
 }
 
-// mark tells a cluster which of its etcd members is replaced.
-func (r Replacement) mark(c *cluster.Cluster) {
-	if h, ok := c.Inventory.Get(r.Host); ok && c.Inventory.RunsEtcd(h) {
-		c.Replacing, c.Forced = r.Host, r.Force
-	}
-}
-
 // ReplaceHost makes the host of the request a member of its cluster again, then does what Up does.
 func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
-	run := o.upRun()
-	run.Question = fmt.Sprintf("Replace %s in cluster %q?", o.Replace.Host, o.Spec.Metadata.Name)
-	v, err := o.look(ctx, run, check.Plan)
+	v, err := o.look(ctx, o.replaceRun(), check.Plan)
 	if err != nil {
 		return nil, err
 	}
-	name := o.Replace.Host
+	name := v.run.Replace.Host
 	h, ok := v.Prepared.Cluster.Inventory.Get(name)
 	if !ok {
 		return nil, remedy.Refuse("%s has no host %q; available hosts: %s", o.Spec.Path, name, strings.Join(v.Prepared.Cluster.Inventory.Names(), ", "))
@@ -51,15 +42,15 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	if c := v.Prepared.Cluster; c.Inventory.RunsEtcd(h) {
-		if err := once(c.Members, func(host string) []string { return lookUp(ctx, host) }); err != nil {
+		if err := once(c.Etcd.Members, func(host string) []string { return lookUp(ctx, host) }); err != nil {
 			return nil, err
 		}
 		v.Notes = append(v.Notes, cluster.ReplaceArithmetic(c, name))
 	}
-	if o.alive(v, name) {
+	if v.alive(name) {
 		return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace", name)
 	}
-	if p, ok := o.Provider.(provision.ReplacementChecker); ok && o.discards(&v) {
+	if p, ok := o.Provider.(provision.ReplacementChecker); ok && v.Prepared.Cluster.MachineToDelete() != "" {
 		notes, err := p.CheckReplacement(ctx, o.Spec, name)
 		if err != nil {
 			return nil, err
@@ -79,8 +70,8 @@ func once(members etcdapi.Members, resolve func(host string) []string) error {
 }
 
 // alive reports whether a host answers and has nothing to be done: an interrupted replacement has.
-func (o *Operation) alive(v View, name string) bool {
-	if o.Replace.Force || v.absent[name] || v.skip[name] || v.Prepared.Cluster.Replacing == name {
+func (v View) alive(name string) bool {
+	if v.run.Replace.Force || v.absent[name] || v.leftOut(name) || v.Prepared.Cluster.Etcd.Replacing == name {
 		return false
 	}
 	todo := false
@@ -92,9 +83,8 @@ func (o *Operation) alive(v View, name string) bool {
 
 // giveUp takes an unreachable host for one that is to be made: its provider can make another.
 func (o *Operation) giveUp(ctx context.Context, v *View, name string) error {
-	_, can := o.Provider.(provision.Discarder)
 	dead := slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name })
-	if !can || v.absent[name] || !dead && !o.Replace.Force {
+	if !v.run.Replace.CanDeleteMachine || v.absent[name] || !dead && !v.run.Replace.Force {
 		return nil
 	}
 	for i, c := range v.Provider {
@@ -111,7 +101,8 @@ func (o *Operation) giveUp(ctx context.Context, v *View, name string) error {
 }
 
 // keepOthers leaves other outdated machines as they are while one host is replaced, and says so in the plan.
-func (r Replacement) keepOthers(v *View) {
+func (v *View) keepOthers() {
+	r := v.run.Replace
 	for i, c := range v.Provider {
 		if r.Host != "" && c.Kind == "host" && c.Verb == provision.Replace && c.Name != r.Host {
 			v.Provider[i].Verb = provision.Keep
@@ -129,19 +120,13 @@ func lookUp(ctx context.Context, host string) []string {
 	return addrs
 }
 
-// discards reports whether a replacement deletes the host that the provider has.
-func (o *Operation) discards(v *View) bool {
-	_, ok := o.Provider.(provision.Discarder)
-	return ok && !v.discarded && o.Replace.Host != "" && (v.absent[o.Replace.Host] || o.Replace.Force)
-}
-
 // discard deletes what the provider has of a host, so that it is made again. Pods of one that is alive
 // are moved before.
 func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
-	if !o.discards(v) {
+	name := v.Prepared.Cluster.MachineToDelete()
+	if name == "" {
 		return nil
 	}
-	name := o.Replace.Host
 	if !v.absent[name] {
 		// The host is deleted before the regular re-check, and the prompt may have waited for a long time.
 		if err := o.ask(ctx, v, check.Blocking); err != nil {
@@ -154,7 +139,7 @@ func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
 			return err
 		}
 	}
-	v.exists, v.discarded = false, true // it has to be made again
+	v.exists, v.run.Replace.CanDeleteMachine = false, false // it has to be made again
 	return o.Provider.(provision.Discarder).Discard(ctx, o.Spec, name, to)
 }
 
@@ -165,7 +150,6 @@ func (o *Operation) evacuate(ctx context.Context, v *View, name string, to event
 		return err
 	}
 	defer pool.Close()
-	e.Skip = v.skip
 	drained, err := check.RunsPods(ctx, e, name)
 	if err != nil || !drained {
 		return err

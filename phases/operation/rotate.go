@@ -60,7 +60,7 @@ func (o *Operation) saveKeys(ctx context.Context) error {
 
 // rotator returns a Rotator that runs up for each stage and stores the result of the latest run in last.
 func (o *Operation) rotator(last **Result) *rotation.Rotator {
-	return &rotation.Rotator{Spec: o.Spec, State: o.State, Inspect: o.withCluster, Progress: o.Person.Progress,
+	return &rotation.Rotator{Spec: o.Spec, State: o.State, Inspect: o.withClients, Progress: o.Person.Progress,
 		Up: func(ctx context.Context, change cluster.KeyChange, confirmed bool) (err error) {
 			*last, err = o.Reconcile(ctx, o.rotationRun(change, confirmed))
 			return err

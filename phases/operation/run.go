@@ -9,6 +9,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
 )
@@ -20,6 +21,8 @@ type Run struct {
 	KeyChange cluster.KeyChange
 	Backup    *cluster.Backup // replaces etcd's data; nil: none
 	Remove    Removal         // the removals that the user consented to
+	Replace   cluster.Replacement
+	Teardown  bool // the run removes the whole cluster
 
 	Question  string // the confirmation prompt
 	Confirmed bool   // the user confirmed an earlier run of the same command
@@ -28,6 +31,8 @@ type Run struct {
 	Addons           bool // the run reads the manifests and charts of the spec
 	KeepPasswords    bool // registry passwords that are missing from the environment stay unchanged on hosts
 	KeepChartSecrets bool // charts whose secret values are missing from the environment count as unchanged
+
+	bundles *cluster.Bundles // what the last survey of the run loaded
 
 	// complete runs after the runbook, still under the lock.
 	complete func(*lockedRun, context.Context, *View, *engine.Env, event.Sink) (*Result, error)
@@ -44,6 +49,15 @@ func (o *Operation) upRun() Run {
 		Bundle:   true, Addons: o.includes("addons", "obsolete"), KeepPasswords: !o.includes("runtime", "nodes"),
 		complete: (*lockedRun).completeUp,
 	}
+}
+
+// replaceRun applies the spec and replaces one host.
+func (o *Operation) replaceRun() Run {
+	run := o.upRun()
+	_, canDelete := o.Provider.(provision.Discarder)
+	run.Replace = cluster.Replacement{Host: o.Replace.Host, Force: o.Replace.Force, CanDeleteMachine: canDelete}
+	run.Question = fmt.Sprintf("Replace %s in cluster %q?", o.Replace.Host, o.Spec.Metadata.Name)
+	return run
 }
 
 // rotationRun applies one stage of a rotation.
@@ -100,4 +114,15 @@ func (o *Operation) confirm(ctx context.Context, run Run, question string) error
 		return nil
 	}
 	return o.Person.Confirm(ctx, question)
+}
+
+// request returns what the model of a run must know about the command.
+func (o *Operation) request(run Run, inv inventory.Inventory) cluster.Request {
+	out := cluster.Request{Replace: run.Replace, Purge: o.Remove.Purge, Teardown: run.Teardown}
+	for _, h := range inv.Hosts {
+		if o.Untouched != nil && o.Untouched(h) {
+			out.Untouched = append(out.Untouched, h.Name)
+		}
+	}
+	return out
 }

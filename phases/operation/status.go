@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
@@ -41,9 +42,9 @@ func (o *Operation) Status(ctx context.Context) (status.Status, error) {
 		return seen, err
 	}
 	var offSite []finding.Finding
-	seen.OffSite, offSite = o.backups().OffSite(ctx, e, seen.At)
+	seen.OffSite, offSite = o.backups().OffSite(ctx, e.Clients, seen.At)
 	seen.Warnings = append(seen.Warnings, offSite...)
-	err = o.lastRun(ctx, &seen, openHosts{running(inv, e.Skip), pool})
+	err = o.lastRun(ctx, &seen, onlineHosts(e))
 	return seen, err
 }
 
@@ -101,4 +102,11 @@ func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHo
 		outcome = "failed"
 	}
 	return fmt.Sprintf("%q %s (%s); %s", command, outcome, run, again)
+}
+
+// onlineHosts returns the hosts that are not known to be down.
+func onlineHosts(e *engine.Env) openHosts {
+	inv := e.Cluster.Inventory
+	inv.Hosts = e.Cluster.Online(inv.Hosts)
+	return openHosts{inv, e.Hosts}
 }

@@ -71,7 +71,7 @@ func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err e
 		}
 	}
 	var there inventory.Inventory
-	if v.exists && v.Changes() && o.Replace.Host == "" {
+	if v.exists && v.Changes() && v.run.Replace.Host == "" {
 		there = v.Prepared.Cluster.Inventory // locked before anything is made or stored
 	}
 	err = o.exclusively(ctx, there, func(ctx context.Context, r *lockedRun) (err error) {
@@ -92,7 +92,7 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 	if err := r.discard(ctx, &v, to); err != nil {
 		return nil, err
 	}
-	if v.Changes() || !v.exists || v.Prepared.Fresh {
+	if v.Changes() || !v.exists || v.fresh {
 		if err := r.ensureHosts(ctx, &v, to); err != nil {
 			return nil, err
 		}
@@ -115,7 +115,7 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 		}
 		return errors.Join(append(v.left, v.ailing)...)
 	}
-	if !v.exists || r.Replace.Host != "" { // they answer now
+	if !v.exists || v.run.Replace.Host != "" { // they answer now
 		err = r.hold(ctx, v.Prepared.Cluster.Inventory, lock.Options{}, work)
 	} else {
 		err = work(ctx)
@@ -135,13 +135,8 @@ func (o *Operation) ensureHosts(ctx context.Context, v *View, to event.Sink) err
 	if err != nil {
 		return fmt.Errorf("phase \"hosts\": %w", err)
 	}
-	before := v.Prepared
-	if v.Prepared, err = o.Prepare(ctx, v.run, inv); err != nil {
-		return err
-	}
-	v.Prepared.Fresh = before.Fresh // it still is, though the keys are stored
-	v.Prepared.Cluster.Release.Former, v.Prepared.Cluster.FormerPrograms = before.Cluster.Release.Former, before.Cluster.FormerPrograms
-	return nil
+	v.Prepared, err = o.Prepare(ctx, v.run, inv)
+	return err
 }
 
 // apply observes under the lock and carries the plan out.
@@ -150,15 +145,14 @@ func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *scree
 		if err := r.check(ctx, v, e, to); err != nil {
 			return err
 		}
-		if err := claimExternalEtcd(ctx, e); err != nil {
+		if err := v.claimExternalEtcd(ctx, e); err != nil {
 			return err
 		}
 		if err := v.Prepared.Save(r.State); err != nil { // who founds the cluster is known now, or where its data is
 			return err
 		}
 	}
-	e.Skip = v.skip
-	if err := engine.Remember(ctx, e, v.observed.Facts, r.Parallel); err != nil {
+	if err := engine.Remember(ctx, e, e.Cluster.Facts, r.Parallel); err != nil {
 		return err
 	}
 	if len(v.Path.Stops) > 0 && engine.Steps(v.Planned) > 0 {
@@ -204,7 +198,7 @@ func (r *lockedRun) settle(ctx context.Context, v *View, e *engine.Env, to event
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if len(v.left) > 0 || len(v.skip) > 0 {
+	if c := e.Cluster; len(v.left) > 0 || len(c.InScope(c.Inventory.Hosts)) < len(c.Inventory.Hosts) {
 		return nil
 	}
 	if err := gate.ExtensionsTrust(ctx, e, to); err != nil {
@@ -230,7 +224,7 @@ func (o *Operation) noteMade(ctx context.Context, e *engine.Env) error {
 func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	began, confirmed := time.Now(), *v
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "preflight", Text: "check all hosts"})
-	seen, err := engine.Observe(ctx, e, nil, r.Parallel)
+	seen, err := r.observe(ctx, e, nil)
 	if err == nil {
 		v.absent, v.Notes = nil, nil
 		err = r.evaluate(ctx, v, e, seen, check.Blocking)
@@ -266,7 +260,7 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *scree
 // saveEtcd keeps a snapshot of etcd, here and where the spec says: the disk of a pipeline's machine may go with the job.
 // A place that takes no copy keeps nobody from an upgrade.
 func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) error {
-	path, err := backup.Take(ctx, e, o.State, to)
+	path, err := backup.Take(ctx, e.Clients, o.State, to)
 	if err != nil {
 		return err
 	}

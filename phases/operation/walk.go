@@ -9,19 +9,19 @@ import (
 )
 
 // walk applies the plan. A plan that was made while the API or etcd did not respond lacks steps and checks, so the phases
-// that repair them run first, and the rest is planned again.
+// that repair them run first, and the rest is planned again. So is a plan that was made through a host that leaves.
 func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	for i := 0; i < len(v.Planned); i++ {
 		phase := v.Planned[i].Phase
-		if phase.Replan && (v.observed.APIError != nil || v.observed.EtcdError != nil) {
+		if phase.Replan && (v.observed.APIError != nil || v.observed.EtcdError != nil || len(e.Cluster.OutgoingAPIHosts()) > 0) {
 			if err := r.applyPhases(ctx, v, e, v.Planned[:i], to); err != nil {
 				return err
 			}
-			e.Cluster.Replacing = "" // The etcd member has been replaced.
+			v.run.Replace.MemberReplaced = true
+			v.use(e, e.Cluster.WithReplacement(v.run.Replace))
 			if err := r.check(ctx, v, e, to); err != nil {
 				return err
 			}
-			e.Skip = v.skip
 		}
 		if err := v.observed.APIError; err != nil && phase.NeedsAPI {
 			return remedy.With(fmt.Errorf("cannot check for hosts or objects that were removed from the spec: %w", err),
@@ -33,7 +33,7 @@ func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen
 
 // applyPhases records workers that were skipped in the view instead of failing.
 func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, planned []engine.Planned, to *screen) error {
-	stop, err := e.Distribute(ctx, planned, v.observed.Facts, r.Parallel, to)
+	stop, err := e.Distribute(ctx, planned, e.Cluster.Facts, r.Parallel, to)
 	if err != nil {
 		return err
 	}

@@ -50,9 +50,6 @@ func (s Step) Interrupts() bool {
 	return (s.Verb == Restart || s.Verb == Stop) && !strings.HasSuffix(s.Key.Name, ".timer")
 }
 
-// Enabled is the Detail of a unit that starts at boot.
-const Enabled = "enabled"
-
 // Diff gives the steps that lead from have to want, in want's order. A restart is due when the
 // inputs' digest differs from the one stamped at the unit's last good start, never because this
 // run wrote a file: a crash between the two loses nothing.
@@ -111,7 +108,7 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 		return Restart, fact.Drift
 	case fact.NeedsReload:
 		return Start, resource.NotReloaded
-	case fact.Detail != Enabled:
+	case !fact.Enabled:
 		return Start, "not enabled at boot"
 	}
 	return "", ""
@@ -164,7 +161,7 @@ func Model(have resource.Facts, s Step) {
 func Modelled(s Step) resource.Fact {
 	fact := resource.Fact{Exists: true, Digest: s.Want.Digest()}
 	if s.Key.Kind == resource.KindUnit {
-		fact.Active, fact.Detail = true, Enabled
+		fact.Active, fact.Enabled = true, true
 	}
 	return fact
 }

@@ -21,11 +21,11 @@ func TestDiffOfAUnit(t *testing.T) {
 		want Verb
 	}{
 		"absent":                        {resource.Fact{}, Start},
-		"runs as wanted":                {resource.Fact{Exists: true, Active: true, Digest: good, Detail: Enabled}, ""},
-		"stopped":                       {resource.Fact{Exists: true, Digest: good, Detail: Enabled}, Start},
-		"stopped with old inputs":       {resource.Fact{Exists: true, Digest: "old", Detail: Enabled}, Start},
-		"runs with old inputs":          {resource.Fact{Exists: true, Active: true, Digest: "old", Detail: Enabled}, Restart},
-		"runs and was never stamped":    {resource.Fact{Exists: true, Active: true, Detail: Enabled}, Restart},
+		"runs as wanted":                {resource.Fact{Exists: true, Active: true, Digest: good, Enabled: true}, ""},
+		"stopped":                       {resource.Fact{Exists: true, Digest: good, Enabled: true}, Start},
+		"stopped with old inputs":       {resource.Fact{Exists: true, Digest: "old", Enabled: true}, Start},
+		"runs with old inputs":          {resource.Fact{Exists: true, Active: true, Digest: "old", Enabled: true}, Restart},
+		"runs and was never stamped":    {resource.Fact{Exists: true, Active: true, Enabled: true}, Restart},
 		"runs another program":          {resource.Fact{Exists: true, Active: true, Digest: resource.OtherProgram, Detail: "/x"}, Restart},
 		"runs but not at the next boot": {resource.Fact{Exists: true, Active: true, Digest: good, Detail: "disabled"}, Start},
 		"old inputs and not enabled":    {resource.Fact{Exists: true, Active: true, Digest: "old", Detail: "disabled"}, Restart},
@@ -51,7 +51,7 @@ func TestDiffOfAUnit(t *testing.T) {
 // behind that, and a second plan has nothing to do.
 func TestStoppingAUnitInterruptsAndDisablingOneDoesNot(t *testing.T) {
 	off, on := resource.NoUnit{Host: "a", Name: "x.service", Until: "/done"}, resource.Unit{Host: "a", Name: "x.service", Inputs: []string{"in"}}
-	runs := resource.Facts{on.Key(): {Exists: true, Active: true, Digest: on.Digest(), Detail: Enabled}}
+	runs := resource.Facts{on.Key(): {Exists: true, Active: true, Digest: on.Digest(), Enabled: true}}
 	for _, c := range []struct {
 		have       resource.Fact
 		verb       Verb
@@ -275,7 +275,7 @@ func TestWhatCouldNotBeLookedAtIsNeitherAbsentNorDone(t *testing.T) {
 	unit := resource.Unit{Host: "w", Name: "kubelet.service", Inputs: []string{"new"}}
 	steps := Diff([]resource.Resource{node, open, unit}, resource.Facts{
 		node.Key(): resource.Unknown("no answer"), open.Key(): resource.Unknown("no answer"),
-		unit.Key(): {Exists: true, Active: true, Digest: "old", Detail: Enabled},
+		unit.Key(): {Exists: true, Active: true, Digest: "old", Enabled: true},
 	})
 	var got []string
 	for _, b := range Batches(steps, inventory.Inventory{Hosts: []inventory.Host{{Name: "w", Role: inventory.Worker}}}, Order{}) {

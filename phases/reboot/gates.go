@@ -72,7 +72,7 @@ func (a applier) unavailableWorkers(ctx context.Context) (sets.Set[string], erro
 }
 
 // hasNetwork reports whether nodes can become Ready. With cni: none, they cannot before the user installs a CNI.
-func hasNetwork(c *cluster.Cluster, seen cluster.Observed) bool {
+func hasNetwork(c *cluster.Model, seen cluster.Snapshot) bool {
 	return c.Network().Brought() || slices.ContainsFunc(c.Inventory.Nodes(), func(h inventory.Host) bool { return len(seen.Reports[h.Name].CNIConfigs) > 0 })
 }
 

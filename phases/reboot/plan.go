@@ -97,7 +97,7 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 }
 
 // Plan decides what to do with each selected host of an observed cluster.
-func (r *Rollout) Plan(ctx context.Context, seen cluster.Observed) (Plan, error) {
+func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error) {
 	c := r.Env.Cluster
 	r.networked = hasNetwork(c, seen)
 	hosts := slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool { return len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) })
@@ -137,7 +137,7 @@ func (r *Rollout) rank(h inventory.Host) int {
 		return 0
 	case h.Role == inventory.Worker:
 		return 3
-	case h.Name == r.Env.Cluster.Leader:
+	case h.Name == r.Env.Cluster.Etcd.Leader:
 		return 2
 	}
 	return 1

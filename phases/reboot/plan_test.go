@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/state"
@@ -24,7 +25,7 @@ func TestResumedPlanRebootsNoHostTwice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}, Seen: cluster.Seen{Leader: "cp-0"}}
+	c := &cluster.Model{Desired: cluster.Desired{Spec: s}, Etcd: cluster.EtcdStatus{Leader: "cp-0"}}
 	for i := range 3 {
 		c.Inventory.Hosts = append(c.Inventory.Hosts,
 			inventory.Host{Name: fmt.Sprint("cp-", i), Role: inventory.ControlPlane}, inventory.Host{Name: fmt.Sprint("w-", i), Role: inventory.Worker})
@@ -34,9 +35,9 @@ func TestResumedPlanRebootsNoHostTwice(t *testing.T) {
 		fake.Handle(hosttest.Print("current\n"), "sh")
 		return fake
 	})
-	r := &Rollout{Request: Request{Command: "true"}, Env: &engine.Env{Cluster: c, Hosts: pool}, Parallel: 1}
+	r := &Rollout{Request: Request{Command: "true"}, Env: &engine.Env{Clients: &access.Clients{Cluster: c, Hosts: pool}}, Parallel: 1}
 	r.progress.Hosts = map[string]state.HostReboot{"cp-1": {Boot: "previous", Done: true}, "w-1": {Boot: "previous"}, "w-2": {Boot: "current"}}
-	p, err := r.Plan(t.Context(), cluster.Observed{})
+	p, err := r.Plan(t.Context(), cluster.Snapshot{})
 	var got []string
 	for _, target := range p.Targets {
 		got = append(got, fmt.Sprint(target.Name, target.Steps))
@@ -73,11 +74,11 @@ func TestPlanSaysWhenItDiscardsProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, want := range map[string]string{"first": "resuming the rolling reboot", "second": "hosts might reboot again"} {
-		r := &Rollout{Request: Request{Command: command}, State: dir, Env: &engine.Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}}}, Parallel: 1}
+		r := &Rollout{Request: Request{Command: command}, State: dir, Env: &engine.Env{Clients: &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: s}}}}, Parallel: 1}
 		if err := r.Load(t.Context(), event.Discard); err != nil {
 			t.Fatal(err)
 		}
-		if p, err := r.Plan(t.Context(), cluster.Observed{}); err != nil || len(p.Notes) != 1 || !strings.Contains(p.Notes[0], want) {
+		if p, err := r.Plan(t.Context(), cluster.Snapshot{}); err != nil || len(p.Notes) != 1 || !strings.Contains(p.Notes[0], want) {
 			t.Errorf("--run %s: notes %q, error %v, want %q", command, p.Notes, err, want)
 		}
 	}

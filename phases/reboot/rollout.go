@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
@@ -95,9 +96,9 @@ func (a applier) host(ctx context.Context, t Target) error {
 		if err != nil {
 			a.record(phase, t.Name, string(step), "failed")
 			if step == Run {
-				return engine.At(t.Name, err)
+				return access.At(t.Name, err)
 			}
-			return engine.At(t.Name, fmt.Errorf("the %q step failed: %w", step, err))
+			return access.At(t.Name, fmt.Errorf("the %q step failed: %w", step, err))
 		}
 		a.record(phase, t.Name, string(step), "done")
 	}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
-	"clusterctl/phases/engine"
 	"clusterctl/provision/event"
 )
 
@@ -32,7 +32,7 @@ func (o *Rotator) keyKnown(ctx context.Context) error {
 
 // rewriteSecrets has each Secret written with the key that writes now.
 func (o *Rotator) rewriteSecrets(ctx context.Context) error {
-	return o.Inspect(ctx, func(e *engine.Env) error {
+	return o.Inspect(ctx, func(e *access.Clients) error {
 		to, stop := o.Progress()
 		defer stop()
 		began := time.Now()

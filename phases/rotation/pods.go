@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/phases/engine"
+	"clusterctl/phases/access"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
@@ -23,7 +23,7 @@ const (
 // found out later.
 func (o *Rotator) podsTrust(ctx context.Context) error {
 	var left []kube.Workload
-	_ = o.Inspect(ctx, func(e *engine.Env) (err error) {
+	_ = o.Inspect(ctx, func(e *access.Clients) (err error) {
 		left, err = e.Kube.Distrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), time.Time{})
 		return err
 	})
@@ -37,7 +37,7 @@ func (o *Rotator) podsTrust(ctx context.Context) error {
 // of it: programs may read it only when they start. Where the former key of tokens ends at once, they have tokens of the
 // new one, too.
 func (o *Rotator) renewPods(ctx context.Context, r Request) error {
-	return o.Inspect(ctx, func(e *engine.Env) error {
+	return o.Inspect(ctx, func(e *access.Clients) error {
 		to, stop := o.Progress()
 		defer stop()
 		var since time.Time

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
-	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
@@ -25,7 +25,7 @@ type Rotator struct {
 	// Up applies a key change to all hosts. It prompts unless confirmed is true.
 	Up func(ctx context.Context, change cluster.KeyChange, confirmed bool) error
 	// Inspect connects to the cluster with the stored keys.
-	Inspect  func(context.Context, func(*engine.Env) error) error
+	Inspect  func(context.Context, func(*access.Clients) error) error
 	Progress func() (to event.Sink, stop func())
 
 	confirmed bool // the user confirmed an earlier stage
@@ -128,7 +128,7 @@ func (o *Rotator) course(ctx context.Context, m pki.Material, r Request) (*cours
 		if err := o.tokensEnded(time.Now()); err != nil {
 			return nil, err
 		}
-		if err := o.Inspect(ctx, func(e *engine.Env) error { return tokensKept(ctx, e.Kube, stored, o.Spec.Path) }); err != nil {
+		if err := o.Inspect(ctx, func(e *access.Clients) error { return tokensKept(ctx, e.Kube, stored, o.Spec.Path) }); err != nil {
 			return nil, err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/engine"
+	"clusterctl/phases/access"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
@@ -27,7 +27,7 @@ func (o *Rotator) CheckDependents(ctx context.Context, rotated []pki.Material) e
 	}
 	var trusting []string
 	var deaf []kube.Deaf
-	err = o.Inspect(ctx, func(e *engine.Env) (err error) {
+	err = o.Inspect(ctx, func(e *access.Clients) (err error) {
 		if former {
 			present := s.Signer(pki.ClusterCA).Alone()
 			trusting, err = e.Kube.Trusting(ctx, bytes.ReplaceAll(s.Trusted(pki.ClusterCA), present, nil), present)

@@ -19,19 +19,18 @@ type Component struct {
 
 // readComponents compares what runs with what is wanted, which depends on what runs everywhere: a
 // control plane may emulate the version that the cluster comes from.
-func (s *Status) readComponents(c *cluster.Cluster, note func(finding.Finding)) {
-	c.Running, c.Emulating = cluster.Versions{}, cluster.Versions{}
+func (s *Status) readComponents(c *cluster.Model, note func(finding.Finding)) {
+	versions, emulating := cluster.Versions{}, cluster.Versions{}
 	for _, h := range s.Hosts {
-		c.Running[h.Name], c.Emulating[h.Name] = running(h.answer)
+		versions[h.Name], emulating[h.Name] = running(h.answer)
 	}
+	wanted := c.Release
 	var err error
-	if c.Release.Former, err = cluster.Former(c); err != nil {
+	if wanted.Former, err = cluster.Former(c.Desired, versions, emulating); err != nil {
 		note(faultf("", "%v", err))
 	}
-	if c.Release.Former != nil {
-		s.Former = c.Release.Former.Kubernetes
-	}
-	wanted := runningPatches(c.Release, s.Hosts)
+	s.Former = wanted.FormerVersion()
+	wanted = runningPatches(wanted, s.Hosts)
 	for i, h := range s.Hosts {
 		s.Hosts[i].Components = componentVersions(h.answer, wanted)
 	}

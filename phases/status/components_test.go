@@ -26,7 +26,7 @@ func TestComponentsShowWhatIsOnDiskRunsAndIsWanted(t *testing.T) {
 
 // TestAnEmulatingControlPlaneWantsTheFormerReleaseBesideIt.
 func TestAnEmulatingControlPlaneWantsTheFormerReleaseBesideIt(t *testing.T) {
-	c := &cluster.Cluster{Wanted: cluster.Wanted{Spec: &spec.Cluster{}}}
+	c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}}}
 	c.Spec.Spec.UpgradePolicy.Emulate = true
 	var err error
 	if c.Release, err = release.For("v1.37.3"); err != nil {

@@ -187,7 +187,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	}
 	s.readProofs(c.Spec.Path, note)
 	s.readComponents(c, note)
-	e.Skip = s.away()
+	e.Use(c.Excluding(s.away()...))
 	s.readVirtualIP(ctx, e, note)
 	s.readNodes(ctx, e, note)
 	if !slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Node == unknown }) { // Both need the API.
@@ -204,11 +204,11 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 }
 
 // away are the hosts that did not answer.
-func (s Status) away() map[string]bool {
-	out := map[string]bool{}
+func (s Status) away() []string {
+	var out []string
 	for _, h := range s.Hosts {
 		if h.Reachable != "yes" {
-			out[h.Name] = true
+			out = append(out, h.Name)
 		}
 	}
 	return out

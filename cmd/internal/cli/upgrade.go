@@ -226,7 +226,7 @@ func shownUpgrade(v operation.View) view.Upgrade {
 }
 
 // disruption says what users of the cluster may notice.
-func disruption(c *cluster.Cluster, stages []view.Stage) []string {
+func disruption(c *cluster.Model, stages []view.Stage) []string {
 	var out []string
 	one, alone := len(c.Inventory.ControlPlanes()) == 1, len(c.Inventory.Members()) == 1
 	for _, s := range stages {

@@ -16,6 +16,7 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -95,10 +96,10 @@ func TestReleasedRebootProgressIsResumed(t *testing.T) {
 			keepsAll(t, "plain/reboot.json", progress)
 			r := &reboot.Rollout{
 				Request: reboot.Request{Command: "apt-get -y upgrade", IfNeeded: true}, State: dir, Parallel: 1,
-				Env: &engine.Env{Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: s}}},
+				Env: &engine.Env{Clients: &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: s}}}},
 			}
 			must(t, r.Load(t.Context(), event.Discard))
-			plan, err := r.Plan(t.Context(), cluster.Observed{})
+			plan, err := r.Plan(t.Context(), cluster.Snapshot{})
 			if err != nil || !strings.Contains(strings.Join(plan.Notes, "\n"), "resuming the rolling reboot") {
 				t.Errorf("%s: notes %q, error %v", form, plan.Notes, err)
 			}

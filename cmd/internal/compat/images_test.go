@@ -35,7 +35,7 @@ func TestOnlyNewClustersUseTheProjectsImageNames(t *testing.T) {
 		now := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
 		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
 		must(t, err)
-		wants, err := engine.Wants(p.Cluster, phases.Up(), nil)
+		wants, err := engine.Wants(p.Cluster, phases.Up())
 		must(t, err)
 		held, used := map[string]bool{}, map[string]bool{}
 		for _, want := range wants {

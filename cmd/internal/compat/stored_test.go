@@ -194,7 +194,7 @@ func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 			t.Errorf("fresh %v, etcd %s, want %s", p.Fresh, p.Cluster.Release.Version("etcd"), etcd.Version)
 		}
 		if len(missing) == 0 {
-			_, err = engine.Wants(p.Cluster, phases.Up(), nil)
+			_, err = engine.Wants(p.Cluster, phases.Up())
 			must(t, err)
 		}
 		must(t, p.Save(dir))

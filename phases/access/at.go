@@ -1,4 +1,4 @@
-package engine
+package access
 
 import "strings"
 

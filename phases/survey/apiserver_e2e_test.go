@@ -1,6 +1,6 @@
 //go:build e2e
 
-package engine
+package survey
 
 import (
 	"context"

@@ -1,24 +1,25 @@
-package engine
+package survey
 
 import (
 	"context"
 
 	"clusterctl/components"
+	"clusterctl/phases/access"
 	"clusterctl/phases/etcdapi"
 )
 
 // warmUp connects to the API and lists etcd's members while the hosts are probed, which saves about ten serial round trips.
 // It starts only if the first control-plane host accepts the login and its API server listens. The channel receives the
 // list only if every member is healthy, because a slow login would make a member look dead.
-func (e *Env) warmUp(ctx context.Context, absent map[string]bool) <-chan etcdapi.Members {
-	planes := e.Cluster.Planes(e.Skip)
-	if len(absent) > 0 || len(planes) == 0 || e.EtcdAPI != nil {
+func (s *survey) warmUp(ctx context.Context) <-chan etcdapi.Members {
+	planes := s.Cluster.Planes()
+	if len(s.Absent) > 0 || len(planes) == 0 || s.EtcdAPI != nil {
 		return nil
 	}
-	api, etcd, healthy := e.Kube, etcdapi.NewCluster(e.etcdEnds()), make(chan etcdapi.Members, 1)
-	managed := !e.Cluster.Inventory.ExternalEtcd
+	api, etcd, healthy := s.Kube, etcdapi.NewCluster(s.EtcdEndpoints()), make(chan etcdapi.Members, 1)
+	managed := !s.Cluster.Inventory.ExternalEtcd
 	go func() {
-		conn, err := e.dial(ctx, planes[0].Name, components.APIServerPort)
+		conn, err := s.DialPort(ctx, planes[0].Name, components.APIServerPort)
 		if err != nil {
 			return
 		}
@@ -27,7 +28,7 @@ func (e *Env) warmUp(ctx context.Context, absent map[string]bool) <-chan etcdapi
 		if !managed {
 			return
 		}
-		if list, err := etcd.Agreed(ctx, EtcdPatience); err == nil && list.Alive() == len(list) {
+		if list, err := etcd.Agreed(ctx, access.EtcdPatience); err == nil && list.Alive() == len(list) {
 			healthy <- list
 		}
 	}()

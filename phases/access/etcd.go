@@ -1,4 +1,4 @@
-package engine
+package access
 
 import (
 	"context"
@@ -27,28 +27,28 @@ var ErrNoControlPlane = errors.New("no control-plane host is reachable, and clus
 var ErrNoEtcdCertificate = errors.New("the etcd client certificate is missing from the cluster state")
 
 // Etcd is etcd's member list, through whichever member can be reached.
-func (e *Env) Etcd() apply.EtcdAPI {
+func (e *Clients) Etcd() apply.EtcdAPI {
 	if e.EtcdAPI == nil {
-		e.EtcdAPI = etcdapi.NewCluster(e.etcdEnds())
+		e.EtcdAPI = etcdapi.NewCluster(e.EtcdEndpoints())
 	}
 	return e.EtcdAPI
 }
 
 // EtcdNames returns what members are called towards EtcdOn and EtcdMember: the hosts that run one, or the addresses of
 // an external etcd.
-func (e *Env) EtcdNames() []string {
+func (e *Clients) EtcdNames() []string {
 	var out []string
 	for _, end := range e.externalEnds() {
 		out = append(out, end.Name)
 	}
-	for _, h := range e.Cluster.EtcdHosts(e.Skip) {
+	for _, h := range e.Cluster.EtcdHosts() {
 		out = append(out, h.Name)
 	}
 	return out
 }
 
-// etcdEnds are the hosts where members may run, and a certificate that all of them accept.
-func (e *Env) etcdEnds() ([]etcdapi.Endpoint, etcdapi.Credentials) {
+// EtcdEndpoints are the hosts where members may run, and a certificate that all of them accept.
+func (e *Clients) EtcdEndpoints() ([]etcdapi.Endpoint, etcdapi.Credentials) {
 	if e.Cluster.Inventory.ExternalEtcd {
 		return e.externalEnds(), e.externalLogin()
 	}
@@ -58,7 +58,7 @@ func (e *Env) etcdEnds() ([]etcdapi.Endpoint, etcdapi.Credentials) {
 		if leaf, ok := e.Cluster.Secrets.Leaf(h.Name, pki.APIServerEtcdClient); ok {
 			cred.Cert, cred.Key = leaf.CertPEM, leaf.KeyPEM.Reveal()
 		}
-		if handle, err := e.Hosts.Get(h.Name); err == nil && !e.Skip[h.Name] && h.SSH.Address != "" {
+		if handle, err := e.Hosts.Get(h.Name); err == nil && e.Cluster.Hosts[h.Name].Online() && h.SSH.Address != "" {
 			ends = append(ends, etcdapi.Endpoint{Name: h.Name, Dial: handle.Dial, Peer: components.HostPort(h.Address.String(), components.EtcdPeerPort)})
 		}
 	}
@@ -66,7 +66,7 @@ func (e *Env) etcdEnds() ([]etcdapi.Endpoint, etcdapi.Credentials) {
 }
 
 // externalEnds are the members of an external etcd, each reached through the first control plane that can.
-func (e *Env) externalEnds() []etcdapi.Endpoint {
+func (e *Clients) externalEnds() []etcdapi.Endpoint {
 	var out []etcdapi.Endpoint
 	if external := e.Cluster.Spec.Spec.Etcd.External; external != nil {
 		for _, text := range external.Endpoints {
@@ -85,8 +85,8 @@ func Through(h host.Host, address string) etcdapi.Dial {
 }
 
 // dialThrough connects to an address from the first control plane that reaches it.
-func (e *Env) dialThrough(ctx context.Context, address string) (net.Conn, error) {
-	planes := e.Cluster.Planes(e.Skip)
+func (e *Clients) dialThrough(ctx context.Context, address string) (net.Conn, error) {
+	planes := e.model().Planes()
 	if len(planes) == 0 {
 		return nil, ErrNoControlPlane
 	}
@@ -106,7 +106,7 @@ func (e *Env) dialThrough(ctx context.Context, address string) (net.Conn, error)
 }
 
 // externalLogin is what API servers show to an external etcd.
-func (e *Env) externalLogin() etcdapi.Credentials {
+func (e *Clients) externalLogin() etcdapi.Credentials {
 	external, texts := e.Cluster.Spec.Spec.Etcd.External, e.Cluster.Texts
 	return etcdapi.Credentials{CA: texts.File(external.CAFile), Cert: texts.File(external.CertFile), Key: texts.File(external.KeyFile)}
 }
@@ -116,7 +116,7 @@ func (e *Env) externalLogin() etcdapi.Credentials {
 const memberTimeout = 10 * time.Second
 
 // EtcdMember asks a member how it is; see EtcdNames.
-func (e *Env) EtcdMember(ctx context.Context, name string) (etcdapi.Status, error) {
+func (e *Clients) EtcdMember(ctx context.Context, name string) (etcdapi.Status, error) {
 	dial, cred, err := e.EtcdOn(name)
 	if err != nil {
 		return etcdapi.Status{}, err
@@ -127,7 +127,7 @@ func (e *Env) EtcdMember(ctx context.Context, name string) (etcdapi.Status, erro
 }
 
 // EtcdOn is the way to a member, with the credentials of an API server; see EtcdNames.
-func (e *Env) EtcdOn(name string) (etcdapi.Dial, etcdapi.Credentials, error) {
+func (e *Clients) EtcdOn(name string) (etcdapi.Dial, etcdapi.Credentials, error) {
 	if external := e.externalEnds(); len(external) > 0 {
 		i := slices.IndexFunc(external, func(end etcdapi.Endpoint) bool { return end.Name == name })
 		if i < 0 {

@@ -1,6 +1,6 @@
 //go:build e2e
 
-package engine
+package survey
 
 import (
 	"context"
@@ -25,7 +25,9 @@ import (
 	"clusterctl/components/addon/source"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
+	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/event"
@@ -75,24 +77,26 @@ func (c *chartTest) write(name string, documents ...string) {
 }
 
 // plan returns the steps of the phases addons and obsolete, by wave.
-func (c *chartTest) plan() (*Env, [][]plan.Step, error) {
+func (c *chartTest) plan() (*engine.Env, [][]plan.Step, error) {
 	s, err := spec.Parse("test.yaml", fmt.Appendf(nil, "{apiVersion: %s, kind: Cluster, metadata: {name: test}, "+
 		"spec: {kubernetes: {version: %s}, provider: {local: {}}, controlPlane: {replicas: 1}}}", spec.APIVersion, release.Supported()[0]))
 	noError(c.T, err)
 	s.Spec.Addons = c.addons
 	addons, err := addon.Own(c.Context(), s, source.Reader{Dir: c.dir, Kubernetes: s.Spec.Kubernetes.Version, Getenv: func(string) string { return c.secret }}, nil)
 	noError(c.T, err)
-	e := &Env{Kube: c.server.client(c.T), Cluster: &cluster.Cluster{Wanted: cluster.Wanted{Spec: s, Addons: addons}}}
+	e := &engine.Env{Clients: &access.Clients{Kube: c.server.client(c.T), Cluster: &cluster.Model{Desired: cluster.Desired{Spec: s, Addons: addons}}}}
 	e.Cluster.Purge = c.purge
 	var want, gone []resource.Resource
 	for _, a := range addons {
 		want = append(want, a.Objects...)
 	}
-	seen := cluster.Observed{Facts: resource.Facts{}}
-	if err := askAPI(c.Context(), e, &seen, want); err != nil {
+	observer := survey{Clients: e.Clients, snapshot: cluster.Snapshot{Facts: resource.Facts{}}}
+	if err := observer.queryAPI(c.Context(), want); err != nil {
 		return nil, nil, err
 	}
-	e.Cluster.Learn(seen)
+	seen, err := cluster.Resolve(e.Cluster.Desired, observer.snapshot, e.Cluster.Request)
+	noError(c.T, err)
+	e.Use(seen)
 	var waves [][]plan.Step
 	for _, a := range e.Cluster.OurAddons() {
 		waves = append(waves, plan.Diff(a.Objects, seen.Facts))
@@ -122,7 +126,8 @@ func (c *chartTest) apply() error {
 	e, waves, err := c.plan()
 	for _, steps := range waves {
 		if err == nil {
-			err = e.applyObjects(c.Context(), "addons", steps, event.Discard, func(plan.Step) {})
+			wave := engine.PlannedWave{Batches: []plan.Batch{{Hosts: []string{""}, Steps: map[string][]plan.Step{"": steps}}}}
+			err = engine.Apply(c.Context(), e, []engine.Planned{{Phase: engine.Phase{Name: "addons"}, Waves: []engine.PlannedWave{wave}}}, 1, event.Discard, func(_, _, _, _ string) {})
 		}
 	}
 	return err

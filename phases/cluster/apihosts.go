@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"slices"
+
+	"clusterctl/components/resource"
+	"clusterctl/provision/inventory"
+)
+
+// APIHosts returns the hosts through which the Kubernetes API may be reached, in order of preference.
+func (c *Model) APIHosts() []inventory.Host { return append(c.Planes(), c.OutgoingAPIHosts()...) }
+
+// OutgoingAPIHosts returns the control-plane hosts that left the spec, as long as no host of the spec has an API server.
+// A restore does not use them, because they serve the data that it replaces.
+func (c *Model) OutgoingAPIHosts() []inventory.Host {
+	if c.Restore != nil || slices.ContainsFunc(c.Planes(), c.hasAPIServer) {
+		return nil
+	}
+	var out []inventory.Host
+	for _, l := range c.Leaving {
+		if l.Host.SSH.Address != "" && c.Hosts[l.Host.Name].Online() && c.hasAPIServer(l.Host) {
+			out = append(out, l.Host)
+		}
+	}
+	return out
+}
+
+// hasAPIServer reports whether an API server runs on a host. Before the host is probed, its role in the last run decides.
+func (c *Model) hasAPIServer(h inventory.Host) bool {
+	if c.Hosts[h.Name].Reach == NotProbed {
+		before, known := c.Before.Get(h.Name)
+		return known && before.Role == inventory.ControlPlane
+	}
+	return c.Running[h.Name]["kube-apiserver"] != ""
+}
+
+// APIServerRuns reports whether any host of the cluster runs an API server.
+func APIServerRuns(c *Model, facts resource.Facts) bool {
+	return Runs(c, facts, "kube-apiserver.service") || len(c.OutgoingAPIHosts()) > 0
+}

@@ -1,0 +1,137 @@
+package cluster
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"clusterctl/components/resource"
+)
+
+// Resolve returns the model of an observed cluster. It is pure and does not change its inputs.
+func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error) {
+	c := fromReports(desired, snapshot, request)
+	c.resolveIdentity(snapshot)
+	c.resolveMembership(snapshot)
+	c.resolveObjects(snapshot)
+	if err := c.nameImages(); err != nil {
+		return nil, err
+	}
+	c.deriveFacts(snapshot)
+	c.resolveNodes(snapshot)
+	return c, nil
+}
+
+// Provisional returns the model that holds before a survey is complete. It uses only the hosts' reports and the bundles of
+// the snapshot, which may be empty, and draws no conclusion from a missing fact. It is pure.
+func Provisional(desired Desired, snapshot Snapshot, request Request) (*Model, error) {
+	c := fromReports(desired, snapshot, request)
+	return c, c.nameImages()
+}
+
+// fromReports returns a model with everything that follows from the state and from single hosts.
+func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
+	c := &Model{Desired: desired, Request: request, Hosts: map[string]HostStatus{}, Running: Versions{}, Emulating: Versions{}}
+	if b := snapshot.Bundles; b != nil {
+		c.Programs, c.Release.Former, c.FormerPrograms = b.Programs, b.Former, b.FormerPrograms
+	}
+	c.Leaving = Leavers(c.Inventory, c.Before.Hosts)
+	for i, l := range c.Leaving {
+		c.Leaving[i].Host.SSH = loginNow(l.Host.SSH, c.Before, c.Inventory)
+	}
+	if h, ok := c.Inventory.Get(request.Replace.Host); ok && c.Inventory.RunsEtcd(h) && !request.Replace.MemberReplaced {
+		c.Etcd.Replacing = h.Name
+	}
+	for _, h := range c.Known().Hosts {
+		if snapshot.Absent[h.Name] {
+			c.Hosts[h.Name] = HostStatus{Reach: Absent}
+		} else if snapshot.Errors[h.Name] != nil || snapshot.Away[h.Name] != nil {
+			c.Hosts[h.Name] = HostStatus{Reach: Unreachable}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(snapshot.Reports)) {
+		r := snapshot.Reports[name]
+		c.Hosts[name] = HostStatus{Reach: Reachable, Facts: new(r.Facts()), Pinning: r.Pinning}
+		c.Running[name], c.Emulating[name] = r.Running, r.Emulating
+		c.Live = LiveSettings{
+			ServiceCIDR: cmp.Or(r.Services, c.Live.ServiceCIDR), PodCIDR: cmp.Or(r.Pods, c.Live.PodCIDR), NodeMask: max(r.NodeMask, c.Live.NodeMask),
+			ClusterDomain: cmp.Or(r.Domain, c.Live.ClusterDomain), Issuers: append(c.Live.Issuers, r.Issuer),
+			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces,
+		}
+	}
+	return c
+}
+
+// resolveIdentity decides which cluster the hosts belong to: its format, and which etcd cluster has its data.
+func (c *Model) resolveIdentity(snapshot Snapshot) {
+	c.Etcd.Members, c.Etcd.CertificatesExpired = snapshot.Members, snapshot.CertificatesExpired
+	if leader, ok := snapshot.Members.Leader(); ok {
+		c.Etcd.Leader = leader.Name
+	}
+	c.spared(snapshot.Reports)
+	c.learnFormat(snapshot.Reports)
+	c.lookForData(snapshot.Facts)
+	c.found(snapshot)
+}
+
+// resolveMembership decides which hosts leave, change their role, are replaced or stay untouched.
+func (c *Model) resolveMembership(snapshot Snapshot) {
+	c.Leaving = append(c.Leaving, Leavers(c.Inventory, c.strangers(snapshot.Facts))...)
+	for i, l := range c.Leaving {
+		m, ok := c.Etcd.Members.Find(l.Host.Name, PeerURL(l.Host))
+		c.Leaving[i].Away = l.Host.SSH.Address == "" || snapshot.Away[l.Host.Name] != nil
+		c.Leaving[i].First = l.First || ok && !m.Alive
+	}
+	if c.Restore != nil { // Their addresses belong to other machines now.
+		c.Leaving = slices.DeleteFunc(c.Leaving, func(l Leaver) bool { return l.First })
+	}
+	c.demote(snapshot)
+	if m, ok := c.Etcd.Members.Find(c.Etcd.Replacing, ""); c.Etcd.Members != nil && (!ok || !m.Voter || m.Alive && !c.Replace.Force) {
+		c.Etcd.Replacing = "" // The member is already removed, or it is healthy.
+	}
+	for _, name := range c.Untouched {
+		c.update(name, func(s *HostStatus) { s.Scope = Untouched })
+	}
+}
+
+// resolveObjects decides which add-ons clusterctl manages, and what it removes.
+func (c *Model) resolveObjects(snapshot Snapshot) {
+	c.Rendered = snapshot.Rendered
+	c.Obsolete = obsolete(snapshot.Facts)
+	c.Remnants = c.remnants(snapshot.Facts)
+	for _, a := range c.Addons {
+		if a.Yields && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool { return snapshot.Facts[r.Key()].Foreign }) {
+			c.Foreign = append(c.Foreign, a.Title)
+		}
+	}
+}
+
+// deriveFacts copies the snapshot's facts without those of hosts that the run cleans up first. It adds the facts that
+// need several sources.
+func (c *Model) deriveFacts(snapshot Snapshot) {
+	c.Facts = make(resource.Facts, len(snapshot.Facts))
+	maps.Copy(c.Facts, snapshot.Facts)
+	for name := range c.Taken() {
+		emptied(c.Facts, name)
+	}
+	for _, h := range c.Demoted() {
+		demotedFacts(c.Facts, h.Name)
+	}
+	c.unregistered(c.Facts)
+	c.startupDrift(snapshot)
+	maps.Copy(c.Facts, c.memberFacts())
+	c.recheckRecords(snapshot)
+}
+
+// resolveNodes completes each host's status with the condition of its node.
+func (c *Model) resolveNodes(snapshot Snapshot) {
+	config := c.Network().ConfigPath
+	for _, h := range c.Inventory.Nodes() {
+		scheduling := c.Facts[resource.Scheduling{Host: h.Name}.Key()]
+		c.update(h.Name, func(s *HostStatus) {
+			s.NetworkPending = s.Reach == Reachable && !c.Facts[resource.Key{Host: h.Name, Kind: resource.KindFile, Name: config}].Exists
+			s.Unschedulable = s.Reach == Unreachable || scheduling.Exists && !scheduling.Active
+			s.StaleNode = snapshot.Facts[resource.Node{Host: h.Name}.Key()].OtherMachine // A Node's provider ID is immutable.
+		})
+	}
+}

@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"clusterctl/components"
+	"clusterctl/components/addon"
+	"clusterctl/components/release"
+	"clusterctl/components/resource"
+	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/kube"
+	"clusterctl/phases/observe"
+)
+
+// Snapshot is what the hosts, etcd and the API reported at one time. Its maps with string keys are by host.
+type Snapshot struct {
+	Facts   resource.Facts
+	Reports map[string]observe.Report
+	Absent  map[string]bool  // hosts that the provider has yet to create or start
+	Errors  map[string]error // hosts that could not be probed, including removed hosts that reject the login
+	Away    map[string]error // removed hosts that are unreachable
+	Bundles *Bundles         // nil if the desired state has all binaries that the hosts need
+
+	Members             etcdapi.Members // nil if the list is unknown
+	EtcdError           error           // why the member list is unknown
+	EtcdDown            bool            // etcd has no quorum
+	CertificatesExpired bool            // the etcd members reject each other's certificates
+
+	Nodes    *corev1.NodeList // nil if the API was not queried, or no kubelet runs
+	Dead     []kube.Webhook   // unavailable admission webhooks that can block a run
+	Rendered []addon.Addon    // see Model
+	APIError error            // why API objects are unknown
+}
+
+// Bundles are the binaries for the architectures and versions that were found on the hosts.
+type Bundles struct {
+	Programs       components.Programs
+	Former         *release.Release // the release that the control plane emulates; may be nil
+	FormerPrograms components.Programs
+}

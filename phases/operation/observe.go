@@ -1,0 +1,35 @@
+package operation
+
+import (
+	"context"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/survey"
+)
+
+// observe surveys the cluster and continues e with the resolved model. Hosts in absent do not run yet and are not probed.
+func (o *Operation) observe(ctx context.Context, e *engine.Env, absent map[string]bool) (cluster.Snapshot, error) {
+	snapshot, err := survey.Collect(ctx, e.Clients, survey.Options{
+		Wants:  func(c *cluster.Model) ([]resource.Resource, error) { return engine.Wants(c, e.Runbook) },
+		Bundle: o.binaries, Absent: absent, Parallel: o.Parallel,
+	})
+	if err != nil {
+		return snapshot, err
+	}
+	model, err := cluster.Resolve(e.Cluster.Desired, snapshot, e.Cluster.Request)
+	if err == nil {
+		e.Use(model)
+	}
+	return snapshot, err
+}
+
+// use continues a run with a newer model.
+func (v *View) use(e *engine.Env, c *cluster.Model) {
+	v.Prepared.Cluster = c
+	e.Use(c)
+}
+
+// leftOut reports whether the run leaves a host unchanged, because it is unreachable or was not selected.
+func (v View) leftOut(name string) bool { return !v.Prepared.Cluster.Hosts[name].InScope() }

@@ -1,0 +1,45 @@
+package survey
+
+import (
+	"crypto/rand"
+	"testing"
+	"time"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/access"
+	"clusterctl/phases/cluster"
+	"clusterctl/pki"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
+)
+
+// TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData, and absent before.
+func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
+	inv := inventory.Inventory{Hosts: []inventory.Host{{Name: "cp", Role: inventory.ControlPlane}}}
+	secrets, err := pki.New(pki.Options{Cluster: "dev"}, time.Now(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clients := &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}, Inventory: inv, Secrets: secrets}}}
+	node, data := resource.Node{Host: "cp"}, resource.Aside{Host: "cp"}.Key()
+	for _, fact := range []resource.Fact{resource.Gone(), resource.Present("")} {
+		s := survey{Clients: clients, snapshot: cluster.Snapshot{Facts: resource.Facts{data: fact}}}
+		out := &s.snapshot
+		if err := s.observeAPI(t.Context(), []resource.Resource{node}); err != nil {
+			t.Fatal(err)
+		}
+		founded := fact != resource.Gone()
+		if out.Facts[node.Key()].Unknown != founded || (out.APIError != nil) != founded {
+			t.Errorf("data %v: fact %+v, errors %v", founded, out.Facts[node.Key()], out.Errors)
+		}
+	}
+	runs := resource.Key{Host: "cp", Kind: resource.KindUnit, Name: "kube-apiserver.service"}
+	s := survey{Clients: clients, snapshot: cluster.Snapshot{Facts: resource.Facts{data: resource.Present(""), runs: {Active: true}}, EtcdDown: true}}
+	out := &s.snapshot
+	if err := s.observeAPI(t.Context(), []resource.Resource{node}); err != nil { // There is no API client to query.
+		t.Fatal(err)
+	}
+	if got := out.APIError; got == nil || got.Error() != "the Kubernetes API is unavailable: etcd has no quorum" || !out.Facts[node.Key()].Unknown {
+		t.Errorf("without a quorum: fact %+v, errors %v", out.Facts[node.Key()], out.Errors)
+	}
+}
