@@ -189,7 +189,7 @@ func TestEachJobIsDoneInOneWay(t *testing.T) {
 
 // pure are the parts that compute and touch nothing outside of them.
 var pure = []string{"components", "components/addon", "components/balancer", "components/cni", "components/containerd", "components/coredns", "components/etcd",
-	"components/flannel", "components/kubernetes", "components/linux", "components/network", "components/release", "components/resource", "pki", "templates", "phases/plan",
+	"components/flannel", "components/kubernetes", "components/linux", "components/network", "components/optional", "components/release", "components/resource", "pki", "templates", "phases/plan",
 	"provision/inventory"}
 
 func TestPurePackagesDoNoInputOrOutput(t *testing.T) {

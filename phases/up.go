@@ -203,14 +203,14 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 			conflists = append(conflists, resource.Bridge{Host: h.Name})
 		}
 	}
-	virtualIP, err := virtualIPWaves(c)
+	last, err := afterNodesWaves(c)
 	return append([]engine.Wave{
 		{Resources: before},
 		{Resources: first},
 		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted},
 		{Resources: append(nodes, network...)},
 		{Resources: conflists, Entry: gate.PodNetwork},
-	}, virtualIP...), err
+	}, last...), err
 }
 
 // obsoleteWaves takes away what this program made in the cluster and the spec does not ask for any more. Where data

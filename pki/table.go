@@ -86,7 +86,7 @@ func Table(s *spec.Cluster, inv inventory.Inventory, more []Request) []Request {
 		}
 		if h.Role == inventory.ControlPlane {
 			out = append(out, apiServerTable(s, h)...)
-			out = append(out, controllerTable(s, h)...)
+			out = append(out, controllerTable(h)...)
 		}
 		if h.Role != inventory.Etcd {
 			out = append(out, kubeletTable(h)...)
@@ -166,28 +166,23 @@ func apiServerNames(s *spec.Cluster, h inventory.Host) *names {
 
 // controllerTable: the serving certificates are for metrics and health, which would otherwise be
 // self-signed and refused by everybody who verifies.
-func controllerTable(s *spec.Cluster, h inventory.Host) []Request {
+func controllerTable(h inventory.Host) []Request {
+	return append(controller(h, "kube-controller-manager", ControllerManagerUser, ControllerManager, ControllerManagerServing),
+		controller(h, "kube-scheduler", SchedulerUser, Scheduler, SchedulerServing)...)
+}
+
+// CloudControllerTable returns the certificates of a cloud controller that runs as the named unit.
+func CloudControllerTable(h inventory.Host, unit string) []Request {
+	return controller(h, unit, CloudControllerUser, CloudController, CloudControllerServing)
+}
+
+// controller returns a controller's client and serving certificates, with the given names.
+func controller(h inventory.Host, unit, user, client, serving string) []Request {
 	n := loopback(hostNames(h))
-	client := func(name, user, program string) Request {
-		return Request{Host: h.Name, Name: name, CA: ClusterCA, Usage: Client, CommonName: user, Readers: []string{program}}
+	return []Request{
+		{Host: h.Name, Name: client, CA: ClusterCA, Usage: Client, CommonName: user, Readers: []string{unit}},
+		{Host: h.Name, Name: serving, CA: ClusterCA, Usage: Server, CommonName: unit, DNSNames: n.dns, IPs: n.ips, Readers: []string{unit}},
 	}
-	serving := func(name, program string) Request {
-		return Request{
-			Host: h.Name, Name: name, CA: ClusterCA, Usage: Server, CommonName: program,
-			DNSNames: n.dns, IPs: n.ips, Readers: []string{program},
-		}
-	}
-	out := []Request{
-		client(ControllerManager, ControllerManagerUser, "kube-controller-manager"),
-		serving(ControllerManagerServing, "kube-controller-manager"),
-		client(Scheduler, SchedulerUser, "kube-scheduler"),
-		serving(SchedulerServing, "kube-scheduler"),
-	}
-	if s.Spec.Provider.OwnCloudController() {
-		const program = "aws-cloud-controller-manager"
-		out = append(out, client(CloudController, CloudControllerUser, program), serving(CloudControllerServing, program))
-	}
-	return out
 }
 
 // kubeletTable: the node authorizer knows a kubelet by user and group; its serving certificate

@@ -8,9 +8,9 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/flannel"
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/optional"
 	"clusterctl/components/policies"
 	"clusterctl/components/resource"
-	"clusterctl/components/vip"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -126,10 +126,9 @@ func Certificates(s *spec.Cluster, inv inventory.Inventory) []pki.Request {
 			more = append(more, pki.ProxyClient(h))
 		}
 	}
-	for _, h := range inv.ControlPlanes() {
-		if s.VirtualIP().IsValid() {
-			more = append(more, vip.Certificate(h))
-		}
+	for _, h := range inv.MayHoldEtcd() {
+		enabled, _ := optional.On(s, inv, h)
+		more = append(more, optional.Certificates(enabled, h)...)
 	}
 	return pki.Table(s, inv, more)
 }

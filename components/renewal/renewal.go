@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/optional"
 	"clusterctl/components/resource"
 	"clusterctl/pki"
 )
@@ -93,12 +94,14 @@ func dates(n components.Node) string {
 
 // used gives the certificates of a node by name, in the order of names.
 func used(n components.Node) iter.Seq2[string, pki.Leaf] {
+	_, off := optional.On(n.Spec, n.Inventory, n.Host)
+	unused := optional.Certificates(off, n.Host)
 	return func(yield func(string, pki.Leaf) bool) {
 		for _, name := range slices.Sorted(maps.Keys(components.Certificates)) {
 			if (name == pki.EtcdServer || name == pki.EtcdPeer) && !n.Inventory.RunsEtcd(n.Host) {
 				continue // of a member that moves, which is dropped when it has
 			}
-			if name == pki.VirtualIP && !n.Spec.VirtualIP().IsValid() {
+			if slices.ContainsFunc(unused, func(r pki.Request) bool { return r.Name == name }) {
 				continue // The state keeps it until the run ends.
 			}
 			if leaf, ok := n.Secrets.Leaf(n.Host.Name, name); ok && !yield(name, leaf) {

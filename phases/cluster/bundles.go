@@ -7,12 +7,10 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/addon"
 	"clusterctl/components/bundle"
-	"clusterctl/components/cloudcontroller"
 	"clusterctl/components/network"
-	"clusterctl/components/offsite"
+	"clusterctl/components/optional"
 	"clusterctl/components/release"
 	"clusterctl/components/renewal"
-	"clusterctl/components/vip"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
@@ -38,14 +36,8 @@ func MissingArtifacts(s *spec.Cluster, b *bundle.Bundle) ([]string, error) {
 	for _, p := range network.Of(s.Spec.Network).Programs {
 		needed = append(needed, p.Name())
 	}
-	if s.Spec.Provider.OwnCloudController() {
-		needed = append(needed, cloudcontroller.AWSName)
-	}
-	if s.VirtualIP().IsValid() {
-		needed = append(needed, vip.Name)
-	}
-	if s.Spec.Etcd.BackupUpload != nil {
-		needed = append(needed, offsite.Name)
+	for _, o := range optional.Enabled(s) {
+		needed = append(needed, o.Name)
 	}
 	addons, err := addon.Of(s, 1)
 	for _, a := range addons {

@@ -9,20 +9,18 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/addon"
 	"clusterctl/components/balancer"
-	"clusterctl/components/cloudcontroller"
 	"clusterctl/components/cni"
 	"clusterctl/components/containerd"
 	"clusterctl/components/etcd"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/linux"
 	"clusterctl/components/network"
+	"clusterctl/components/optional"
 	"clusterctl/components/release"
 	"clusterctl/components/renewal"
 	"clusterctl/components/resource"
-	"clusterctl/components/vip"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/spec"
 )
 
 // made keeps the resources of components: several phases look at the same ones.
@@ -107,14 +105,17 @@ func (c *Model) componentsOf(h inventory.Host) []components.Component {
 	if _, stays := c.Inventory.Get(h.Name); c.Inventory.RunsEtcd(h) || !stays && h.Role != inventory.Worker {
 		out = append(out, etcd.Component{})
 	}
+	if h.Role == inventory.ControlPlane {
+		out = append(out, kubernetes.APIServer{}, kubernetes.ControllerManager{}, kubernetes.Scheduler{})
+	}
+	enabled, _ := optional.On(c.Spec, c.Inventory, h)
+	for _, o := range enabled {
+		if o.Unit != nil {
+			out = append(out, o.Unit)
+		}
+	}
 	if h.Role == inventory.Etcd {
 		return append(out, renewal.Component{})
-	}
-	if h.Role == inventory.ControlPlane {
-		out = append(out, kubernetes.APIServer{}, kubernetes.ControllerManager{}, kubernetes.Scheduler{}, cloudcontroller.AWS{})
-		if c.Spec.VirtualIP().IsValid() {
-			out = append(out, vip.Component{})
-		}
 	}
 	out = append(out, containerd.Component{}, cni.Component{}, balancer.Component{}, kubernetes.Kubectl{}, kubernetes.Kubelet{}, kubernetes.Proxy{}, renewal.Component{})
 	for _, p := range c.Network().Programs {
@@ -147,7 +148,7 @@ func (c *Model) onHost(h inventory.Host, names []string, keep func(resource.Reso
 	var out []resource.Resource
 	n := c.Node(h)
 	for _, comp := range c.componentsOf(h) {
-		if !wanted(c.Spec, comp.Name(), names) {
+		if len(names) > 0 && !slices.Contains(names, comp.Name()) {
 			continue
 		}
 		rs, err := c.of(comp, n)
@@ -231,14 +232,6 @@ func (c *Model) images(h inventory.Host) []string {
 	return out
 }
 
-// wanted tells whether a component is asked for (no names: all) and part of this spec.
-func wanted(s *spec.Cluster, name string, names []string) bool {
-	if name == cloudcontroller.AWSName && !s.Spec.Provider.OwnCloudController() {
-		return false
-	}
-	return len(names) == 0 || slices.Contains(names, name)
-}
-
 // InstallSize is the bytes that a host receives from its bundle, at most.
 func InstallSize(c *Model) int64 {
 	var most int64
@@ -246,7 +239,8 @@ func InstallSize(c *Model) int64 {
 	for _, binaries := range c.Programs {
 		var n int64
 		for name, b := range binaries {
-			if b.Reference != "" && !slices.Contains(images, name) || name == cloudcontroller.AWSName && !c.Spec.Spec.Provider.OwnCloudController() {
+			disabled := slices.ContainsFunc(optional.All(), func(o optional.Component) bool { return o.Name == name && !o.Enabled(c.Spec) })
+			if disabled || b.Reference != "" && !slices.Contains(images, name) {
 				continue
 			}
 			n += b.Size

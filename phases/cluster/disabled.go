@@ -3,20 +3,17 @@ package cluster
 import (
 	"slices"
 
-	"clusterctl/components/offsite"
+	"clusterctl/components/optional"
 	"clusterctl/components/resource"
-	"clusterctl/components/vip"
 )
 
 // Disabled returns the absence of the optional components that the spec does not ask for.
 func Disabled(c *Model) []resource.Resource {
 	var out []resource.Resource
 	for _, h := range c.Inventory.MayHoldEtcd() {
-		if !c.Spec.VirtualIP().IsValid() {
-			out = append(out, vip.Absent(h.Name)...)
-		}
-		if c.Spec.Spec.Etcd.BackupUpload == nil || !c.Inventory.RunsEtcd(h) {
-			out = append(out, offsite.Absent(h.Name)...)
+		_, off := optional.On(c.Spec, c.Inventory, h)
+		for _, o := range off {
+			out = append(out, o.Absent(h.Name)...)
 		}
 	}
 	return out

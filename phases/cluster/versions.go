@@ -6,15 +6,15 @@ import (
 
 	"github.com/hashicorp/go-version"
 
-	"clusterctl/components/cloudcontroller"
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/optional"
 	"clusterctl/components/release"
 	"clusterctl/provision/inventory"
 )
 
 // Controllers are the components that follow their API server to a newer version, and go before it on
 // the way back.
-var Controllers = []string{"kube-controller-manager", "kube-scheduler", cloudcontroller.AWSName}
+var Controllers = append([]string{"kube-controller-manager", "kube-scheduler"}, optional.Names(optional.WithControllers)...)
 
 // Versions is what runs: by host and unit, without suffix, the version of the running program.
 type Versions map[string]map[string]string

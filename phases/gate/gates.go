@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
-	"clusterctl/components/cloudcontroller"
+	"clusterctl/components/optional"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
@@ -85,8 +85,10 @@ func Controllers(e *engine.Env, h inventory.Host) []health.Condition {
 		e.HTTPS(h.Name, "kube-controller-manager", "healthy", components.ControllerManagerPort, "/healthz"),
 		e.HTTPS(h.Name, "kube-scheduler", "ready", components.SchedulerPort, "/readyz"),
 	}
-	if e.Cluster.Spec.Spec.Provider.OwnCloudController() {
-		out = append(out, e.HTTPS(h.Name, cloudcontroller.AWSName, "healthy", components.CloudControllerPort, "/healthz"))
+	for _, o := range optional.Enabled(e.Cluster.Spec) {
+		if o.Stage == optional.WithControllers && o.HealthPort != 0 {
+			out = append(out, e.HTTPS(h.Name, o.Name, "healthy", o.HealthPort, "/healthz"))
+		}
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/linux"
 	"clusterctl/components/network"
+	"clusterctl/components/optional"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
@@ -49,8 +50,11 @@ func wantedPorts(m machine) []port {
 			port{components.APIServerPort, "kube-apiserver", nil},
 			port{components.ControllerManagerPort, "kube-controller-manager", loopback}, port{components.SchedulerPort, "kube-scheduler", loopback})
 	}
-	if m.controlPlane() && m.spec().Provider.OwnCloudController() {
-		out = append(out, port{components.CloudControllerPort, "aws-cloud-controller-manager", loopback})
+	enabled, _ := optional.On(m.in.Spec, m.in.Inventory, m.host)
+	for _, o := range enabled {
+		if o.HealthPort != 0 {
+			out = append(out, port{o.HealthPort, o.Name, loopback})
+		}
 	}
 	if components.ServicesOf(m.spec().Network).Proxied {
 		out = append(out, port{components.KubeProxyHealthPort, "kube-proxy", nil}, port{components.KubeProxyMetricsPort, "kube-proxy", loopback})

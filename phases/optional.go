@@ -1,0 +1,30 @@
+package phases
+
+import (
+	"clusterctl/components/optional"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+)
+
+// afterNodesWaves starts the optional components that need a ready API, each after its API objects.
+func afterNodesWaves(c *cluster.Model) ([]engine.Wave, error) {
+	var waves []engine.Wave
+	for _, o := range optional.Enabled(c.Spec) {
+		if o.Stage != optional.AfterNodes {
+			continue
+		}
+		if o.Objects != nil {
+			objects, err := o.Objects()
+			if err != nil {
+				return nil, err
+			}
+			waves = append(waves, engine.Wave{Resources: objects})
+		}
+		units, err := c.Resources([]string{o.Name}, cluster.Everything)
+		if err != nil {
+			return nil, err
+		}
+		waves = append(waves, engine.Wave{Resources: units})
+	}
+	return waves, nil
+}
