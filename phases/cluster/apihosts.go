@@ -25,6 +25,15 @@ func (c *Model) OutgoingAPIHosts() []inventory.Host {
 	return out
 }
 
+// OutgoingAPIServers returns what a survey must probe to learn whether the outgoing hosts run an API server.
+func OutgoingAPIServers(c *Model) []resource.Resource {
+	var out []resource.Resource
+	for _, h := range c.OutgoingAPIHosts() {
+		out = append(out, resource.NoUnit{Host: h.Name, Name: "kube-apiserver.service"})
+	}
+	return out
+}
+
 // hasAPIServer reports whether an API server runs on a host. Before the host is probed, its role in the last run decides.
 func (c *Model) hasAPIServer(h inventory.Host) bool {
 	if c.Hosts[h.Name].Reach == NotProbed {
