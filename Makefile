@@ -153,7 +153,7 @@ bench: bundle pulumi ## Run the benchmarks
 	go run ./e2e/bench
 
 .PHONY: conformance
-conformance: bundle ## Run the full Kubernetes conformance suite on five hosts (one to two hours)
+conformance: bundle ## Run the full Kubernetes conformance suite on five hosts
 	$(CLI) up examples/local-ha.yaml --yes
 	$(CLI) conformance examples/local-ha.yaml; code=$$?; $(CLI) down examples/local-ha.yaml --yes; exit $$code
 
@@ -192,13 +192,15 @@ stage-%: recipes
 	  go build -v $(BUILD_FLAGS) -o $(STAGE)/$*/bin/clusterctl ./cmd/clusterctl 2>&1 | $(COUNTED)
 	@umask 022; go run $(BUILD_FLAGS) ./cmd/packaging/assets $(STAGE)/$*
 	@gzip -9n $(STAGE)/$*/share/man/man1/*.1
-	@install -d $(STAGE)/$*/share/doc/clusterctl/examples
-	@install -m 644 examples/*.yaml $(STAGE)/$*/share/doc/clusterctl/examples
+	@umask 022; { ls examples/*.yaml; find docs examples/gitops -name .clusterctl -prune -o -type f -print; } | while read -r file; do \
+	  mode=644; [ ! -x "$$file" ] || mode=755; to="$(STAGE)/$*/share/doc/clusterctl/$$file"; \
+	  mkdir -p "$${to%/*}"; install -m $$mode "$$file" "$$to"; \
+	done
 
 .PHONY: install
 install: stage-$(NATIVE) ## Install the binary, man pages and completions below DESTDIR and PREFIX
 	@umask 022; for file in $$(cd $(STAGE)/$(NATIVE) && find bin share -type f); do \
-	  mode=644; [ $$file != bin/clusterctl ] || mode=755; \
+	  mode=644; [ ! -x $$file ] || mode=755; \
 	  mkdir -p "$(DESTDIR)$(PREFIX)/$${file%/*}"; install -m $$mode $(STAGE)/$(NATIVE)/$$file "$(DESTDIR)$(PREFIX)/$$file"; \
 	done
 	@echo "installed clusterctl $(VERSION) as $(DESTDIR)$(PREFIX)/bin/clusterctl"
