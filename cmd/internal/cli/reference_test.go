@@ -164,6 +164,14 @@ func checksReference(_ *testing.T, p *referencePage) {
 		slices.Sort(blocked)
 		p.row(inlineCode(c.Code), c.Doc, cmp.Or(strings.Join(blocked, ", "), "none"))
 	}
+	p.paragraphs("## Other findings of doctor")
+	p.table("Name", "Meaning")
+	p.row(inlineCode("drift"), "A host or object differs from the spec. `plan` lists the steps.")
+	p.row(inlineCode("keys"), "A key that all control-plane hosts share differs on one of them.")
+	p.row(inlineCode("api"), "Some resources could not be inspected.")
+	p.row(inlineCode("status"), "A problem that `status` reports too, or an unfinished run.")
+	p.row(inlineCode("offsite-backup"), "The newest off-site backup is missing or old.")
+	p.row("`pods`, `replicas` and others", "See [workload warnings](../guides/troubleshooting.md#workload-warnings).")
 }
 
 func phasesReference(_ *testing.T, p *referencePage) {
@@ -176,6 +184,7 @@ func phasesReference(_ *testing.T, p *referencePage) {
 		}
 	}
 	list("up and upgrade", phases.Up())
+	p.paragraphs("Before these, progress shows `hosts` while the provider creates hosts, and `preflight` while the checks run again under the lock.")
 	list("etcd restore", phases.Restore())
 	list("down", phases.Down())
 }

@@ -1,9 +1,11 @@
 package cli
 
 import (
-	"clusterctl/phases/operation"
+	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"clusterctl/phases/operation"
 )
 
 func newReplaceCommand(o *clusterOptions) *cobra.Command {
@@ -23,7 +25,8 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 			return o.on(args[0], func(s *session) error {
 				want.Replace.Host = args[1]
 				s.Request = want
-				return s.told(s.ReplaceHost(cmd.Context()))
+				result, err := s.ReplaceHost(cmd.Context())
+				return s.toldAs(fmt.Sprintf("Replaced host %s of cluster %s.", args[1], s.Spec.Metadata.Name), result, err)
 			})
 		},
 	}
