@@ -65,6 +65,7 @@ func NewWithTimeout(dial Dial, cred Credentials, timeout time.Duration) (*Client
 		TLSClientConfig: rest.TLSClientConfig{CAData: cred.CA, CertData: cred.Cert, KeyData: cred.Key},
 		UserAgent:       FieldManager,
 		WarningHandler:  rest.NoWarnings{},
+		WrapTransport:   func(next http.RoundTripper) http.RoundTripper { return operatorTransport{next} },
 	}
 	shared, err := rest.HTTPClientFor(cfg) // a second connection would cost four more round trips
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/phases/kube"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -23,6 +24,16 @@ func (o *Operation) openJournal() (*state.Journal, error) {
 		journal.Origin = o.Origin()
 	}
 	return journal, err
+}
+
+// attributed lets the API server's audit log attribute the requests of this run.
+func (r *lockedRun) attributed(ctx context.Context) context.Context {
+	origin := r.journal.Origin
+	who := origin.User + "@" + origin.Machine
+	if origin.Actor != "" && origin.Actor != origin.User {
+		who = origin.Actor + " as " + who
+	}
+	return kube.WithOperator(ctx, origin.Version, who+"; run "+r.id)
 }
 
 // recordAction adds a command that changed no host to the journal.

@@ -143,7 +143,7 @@ func (r *lockedRun) journalled(ctx context.Context, do func(context.Context, *lo
 	if err := r.journal.Begin(time.Now(), r.id, r.Command); err != nil {
 		return err
 	}
-	err = r.blame(ctx, do(ctx, r))
+	err = r.blame(ctx, do(r.attributed(ctx), r))
 	if endErr := r.journal.End(time.Now(), r.id, r.Command, ended(ctx, err), err); err == nil {
 		return endErr
 	}
