@@ -10,6 +10,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/renewal"
+	"clusterctl/components/resource"
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -72,13 +74,36 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	}
 	taken := preflight.Taken(checks) // up does nothing there
 	drift := slices.DeleteFunc(v.drift(o.Spec.Path), func(f finding.Finding) bool { return taken[f.Host] })
-	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(slices.Concat(checks, drift, o.problems(v, seen, drift))))}, nil
+	if v.renewalStopped() {
+		seen.Unattended = time.Time{}
+	}
+	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(causesFirst(slices.Concat(checks, drift, o.problems(v, seen, drift)))))}, nil
 }
 
 // errorsFirst moves warnings to the end. The order is otherwise kept, so causes on hosts precede their effects.
 func errorsFirst(found []finding.Finding) []finding.Finding {
 	warnings := slices.DeleteFunc(slices.Clone(found), finding.Finding.Blocks)
 	return append(slices.DeleteFunc(found, func(f finding.Finding) bool { return !f.Blocks() }), warnings...)
+}
+
+// effects are the codes of checks that usually fail because of another finding.
+var effects = []string{"addons", "extensions", "outside-names", "webhooks", "workloads"}
+
+// causesFirst moves the findings of those checks to the end.
+func causesFirst(found []finding.Finding) []finding.Finding {
+	isEffect := func(f finding.Finding) bool { return slices.Contains(effects, f.Code) }
+	causes := slices.DeleteFunc(slices.Clone(found), isEffect)
+	return append(causes, slices.DeleteFunc(found, func(f finding.Finding) bool { return !isEffect(f) })...)
+}
+
+// renewalStopped reports whether a host's renewal timer is stopped or disabled, so that the cluster cannot run unattended.
+func (v View) renewalStopped() bool {
+	for s := range engine.Each(v.Planned) {
+		if s.Verb == plan.Start && s.Key.Name == (renewal.Component{}).Name()+".timer" && s.Why != resource.NotReloaded {
+			return true
+		}
+	}
+	return false
 }
 
 // cutOffRun says that the last run did not come to its end: much of what follows may be its doing.
@@ -125,7 +150,7 @@ func (v View) drift(spec string) []finding.Finding {
 			continue
 		case s.Verb == plan.Update && slices.Contains(sharedKeys, s.Key.Name):
 			differ[s.Key.Name] = append(differ[s.Key.Name], s.Key.Host)
-		case s.Verb == plan.Delete, s.Have.Rejected:
+		case s.Verb == plan.Delete, s.Have.Rejected, s.Verb == plan.Start && s.Have.Active:
 			title += " (" + s.Why + ")" // what holds it, where something does
 		}
 		todo[s.Key.Host] = append(todo[s.Key.Host], s.Verb.Action(s.Key.Kind)+" "+title)
@@ -147,15 +172,19 @@ func (v View) drift(spec string) []finding.Finding {
 	for _, host := range append([]string{""}, v.Prepared.Cluster.Known().Names()...) {
 		if len(todo[host]) > 0 {
 			out = append(out, finding.Finding{Host: host, Check: "drift", Severity: finding.SeverityError,
-				Message: "the current state differs from the spec; applying the spec would " + firstOf(todo[host]), Remedy: remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)})
+				Message: "the current state differs from the spec; applying the spec would " + atMost(mostDrift, todo[host]), Remedy: remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)})
 		}
 	}
 	return out
 }
 
 // firstOf lists the first few of many.
-func firstOf(list []string) string {
-	const most = 3
+func firstOf(list []string) string { return atMost(3, list) }
+
+// mostDrift is the number of steps that doctor names for one host. Any of them can be the cause.
+const mostDrift = 12
+
+func atMost(most int, list []string) string {
 	if len(list) > most {
 		list = append(slices.Clone(list[:most]), fmt.Sprintf("and %d more", len(list)-most))
 	}
