@@ -38,7 +38,7 @@ func checkName(c *spec.Cluster, dir *state.Dir) error {
 	all, _ := os.ReadDir(filepath.Dir(dir.Path())) // there is none where no cluster was made
 	for _, d := range all {
 		was, found, _ := state.Open(c.File, d.Name()).Identity()
-		if found && was.Name == d.Name() && filepath.Base(was.SpecPath) == filepath.Base(c.File) { // a copy has another name
+		if found && d.Name() != c.Metadata.Name && was.Name == d.Name() && filepath.Base(was.SpecPath) == filepath.Base(c.File) { // a copy has another name
 			return remedy.Refuse("%s: cluster %s cannot be renamed to %s; %s", c.Path, d.Name(), c.Metadata.Name,
 				remedy.Textf("revert to metadata.name: %s; to create a second cluster, use another spec file", d.Name()))
 		}

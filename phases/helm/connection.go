@@ -39,7 +39,7 @@ func connect(ctx context.Context, api *kube.Client) (connection, error) {
 	}
 	config := &rest.Config{
 		Host: base.Host, Transport: cancelable{ctx, transport}, QPS: base.QPS, Burst: base.Burst, Timeout: base.Timeout,
-		UserAgent: base.UserAgent, WarningHandler: base.WarningHandler,
+		UserAgent: kube.UserAgent(ctx), WarningHandler: base.WarningHandler,
 	}
 	return connection{config, memory.NewMemCacheClient(api.Discovery())}, nil
 }

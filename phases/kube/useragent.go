@@ -20,6 +20,14 @@ func WithOperator(ctx context.Context, version, operator string) context.Context
 	return context.WithValue(ctx, userAgentKey{}, strings.Map(printable, FieldManager+"/"+version+" ("+operator+")"))
 }
 
+// UserAgent returns the user agent for a client whose requests do not carry ctx, such as Helm's.
+func UserAgent(ctx context.Context) string {
+	if agent, ok := ctx.Value(userAgentKey{}).(string); ok {
+		return agent
+	}
+	return FieldManager
+}
+
 // operatorTransport applies WithOperator.
 type operatorTransport struct{ next http.RoundTripper }
 
