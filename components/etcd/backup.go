@@ -1,7 +1,9 @@
 package etcd
 
 import (
+	"cmp"
 	_ "embed"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -50,17 +52,38 @@ func backups(n components.Node) ([]res.Resource, error) {
 	members := n.Inventory.Members()
 	i := slices.IndexFunc(members, func(h inventory.Host) bool { return h.Name == n.Host.Name })
 	first := firstBackup(n.Host.Name, every*time.Duration(i+1)/time.Duration(len(members)+1))
-	save := res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(strings.Replace(script, "ETCDCTL", components.Etcdctl, 1))}
 	prove := res.File{Host: n.Host.Name, Path: drillScript, Mode: 0o755, Content: []byte(Drill)}
-	upload, afterBackup, err := offsite.Upload(n, BackupDir)
+	save, helpers, err := backupProgram(n)
 	if err != nil {
 		return nil, err
 	}
 	return slices.Concat(
-		upload,
-		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport+afterBackup, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
+		helpers,
+		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
 		scheduled(n, prove, drillUnit, "Restore test of the newest etcd backup", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
 	), nil
+}
+
+//go:embed legacyprune.sh
+var legacyPrune string
+
+// backupProgram returns the backup script, and the binaries and files that it uses.
+func backupProgram(n components.Node) (res.File, []res.Resource, error) {
+	helpers, upload, err := offsite.Upload(n, BackupDir)
+	if err != nil {
+		return res.File{}, nil, err
+	}
+	binary, prune, err := offsite.Prune(n)
+	switch {
+	case errors.Is(err, offsite.ErrFixedRetention):
+		prune = legacyPrune
+	case err != nil:
+		return res.File{}, nil, err
+	default:
+		helpers = append(helpers, binary)
+	}
+	text := strings.NewReplacer("ETCDCTL", components.Etcdctl, "PRUNE", prune, "UPLOAD", cmp.Or(upload, ":")).Replace(script)
+	return res.File{Host: n.Host.Name, Path: backupScript, Mode: 0o755, Content: []byte(text)}, helpers, nil
 }
 
 // nights are the days of the week of the one with index i of n.

@@ -1,10 +1,8 @@
 #!/bin/sh
-# Keeps a snapshot of this host's etcd member in $1, and thins out older ones: of the last hour all stay, of the last day
-# one an hour, of the last week one a day, of four weeks one a week, of all before one, each the newest. The newest of all
-# never goes, nor does a file that has another name. After four weeks without a backup all stay once: the clock may be
-# wrong. The oldest go where etcd, which writes to the same file system, would have room for less than five databases, and
-# where backups have more than a tenth of it while less than a fifth is free.
-# $2 gets metrics for Prometheus.
+# Saves a snapshot of this host's etcd member in $1, prunes older ones and uploads the new one. The newest snapshot always
+# sorts last by name. The oldest go where etcd, which writes to the same file system, would have room for less than five
+# databases, and where backups have more than a tenth of it while less than a fifth is free.
+# $2 gets metrics for Prometheus. A snapshot whose data may be stale is kept, but is neither reported nor uploaded.
 set -eu
 LC_ALL=C; export LC_ALL
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
@@ -14,9 +12,6 @@ cd "$1"
 rm -f etcd-*.db.new etcd-*.db.new.part
 ours() { ls | grep -E '^etcd-[0-9]{8}T[0-9]{6}Z[.]db$' || :; }
 now=$(date -u +%s)
-ahead=$(date -u -d "@$((now + 3600))" +%Y%m%d%H%M%S)
-later() { t=${1#*etcd-} t=${t%Z.db}; [ "${t%T*}${t#*T}" -gt "$ahead" ]; }
-for f in ahead-etcd-*Z.db; do [ ! -e "$f" ] || later "$f" || mv -- "$f" "${f#ahead-}"; done
 kib() { echo $(($(stat -c %s "$1") / 1024)); }
 size=$(kib ../member/snap/db)
 whole=$(df -kP . | awk 'NR == 2 { print $2 }') free=$(df -kP . | awk 'NR == 2 { print $4 }')
@@ -29,32 +24,30 @@ for f in $old; do
   rm -f -- "$f"
 done
 name=etcd-$(date -u -d "@$now" +%Y%m%dT%H%M%SZ).db
+# etcd serves a snapshot without a quorum. After a linearizable read, the member has every committed write.
+get() { ETCDCTL get health --command-timeout=10s --write-out=fields "$@"; }
+current=true
+header=$(get || get) || { current=false header=$(get --consistency=s); }
+field() { printf '%s\n' "$header" | sed -n "s/^\"$1\" : //p"; }
 ETCDCTL snapshot save "$name.new" >&2
 etcdutl snapshot status "$name.new" >&2 # it opens, and its keys can be read
-sync "$name.new"
+printf '%x %s\n' "$(field ClusterID)" "$(field Revision)" >"$name.revision"
+sync "$name.new" "$name.revision"
 mv "$name.new" "$name"
-for f in $(ours); do ! later "$f" || mv -- "$f" "ahead-$f"; done # of a clock that was ahead: it would be the newest for ever
-kept=' ' n=0
-for f in $(ours | sort -r); do
-  t=${f#etcd-} t=${t%Z.db}
-  day=${t%T*} clock=${t#*T}
-  hour=${clock%????}
-  at=$(date -u -d "$day $hour:$(printf %.2s "${clock#??}"):${clock#????}" +%s)
-  age=$((now - at))
-  n=$((n + 1))
-  [ $n -ne 2 ] || [ $age -lt 2419200 ] || break
-  if [ $age -lt 3600 ]; then slot=$t
-  elif [ $age -lt 86400 ]; then slot=$day-$hour
-  elif [ $age -lt 604800 ]; then slot=$day
-  elif [ $age -lt 2419200 ]; then slot=$(date -u -d "@$at" +%G-W%V)
-  else slot=before
-  fi
-  case $kept in
-  *" $slot "*) rm -f -- "$f" ;;
-  *) kept="$kept$slot " ;;
-  esac
-done
-[ "${2-}" ] || exit 0
+# Snapshots from a clock that was ahead are set aside until their time has come.
+stamp() { t=${1#*etcd-} t=${t%Z.db}; echo "${t%T*}${t#*T}"; }
+for f in $(ours | awk -v new="$name" '$0 > new'); do mv -- "$f" "ahead-$f"; done
+for f in ahead-etcd-*Z.db; do [ ! -e "$f" ] || [ "$(stamp "$f")" -ge "$(stamp "$name")" ] || mv -- "$f" "${f#ahead-}"; done
+prune() (
+PRUNE
+)
+status=0
+prune || status=$?
+for f in etcd-*Z.db.revision; do [ -e "${f%.revision}" ] || [ -e "ahead-${f%.revision}" ] || rm -f -- "$f"; done
+if ! $current; then
+  echo "the etcd member cannot reach a quorum, so $name may have stale data; it is kept only on this host" >&2
+  exit $status
+fi
 cat >"$2.new" <<EOF
 # HELP clusterctl_backup_timestamp_seconds When this host last kept a backup of etcd.
 # TYPE clusterctl_backup_timestamp_seconds gauge
@@ -65,3 +58,5 @@ clusterctl_backup_bytes $(stat -c %s "$name")
 EOF
 chmod 644 "$2.new"
 mv "$2.new" "$2"
+UPLOAD || : # "clusterctl status" reports missing uploads
+exit $status

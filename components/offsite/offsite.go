@@ -1,4 +1,4 @@
-// Package offsite configures the upload of a host's automatic etcd backups to the bucket.
+// Package offsite configures the programs that upload and prune a host's automatic etcd backups.
 package offsite
 
 import (
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/offsite/retention"
 	"clusterctl/components/resource"
 )
 
@@ -18,6 +19,7 @@ const (
 	Name = "clusterctl-offsite"
 
 	configPath = components.KubernetesDir + "/etcd-offsite.json"
+	caPath     = components.KubernetesDir + "/etcd-offsite-ca.crt"
 )
 
 // config is read by components/offsite/build.
@@ -28,6 +30,7 @@ type config struct {
 	Host, Directory, Report          string
 	Timeout                          time.Duration
 	Record                           record
+	Retention                        retention.Policy
 }
 
 type record struct {
@@ -37,9 +40,9 @@ type record struct {
 	Turns      int      `json:"turns"`
 }
 
-// Upload returns the uploader for the snapshots in dir, and the setting that runs it after the backup service. Both are
-// empty if the spec asks for no upload. A failed upload does not fail the service, and ends before the next backup is due.
-func Upload(n components.Node, dir string) (files []resource.Resource, setting string, err error) {
+// Upload returns the uploader for the snapshots in dir, and the shell command that runs it. Both are empty if the spec
+// asks for no upload. The command ends before the next backup is due.
+func Upload(n components.Node, dir string) (files []resource.Resource, command string, err error) {
 	upload, bucket := n.Spec.Spec.Etcd.BackupUpload, n.Spec.Spec.Etcd.BackupBucket
 	if upload == nil {
 		return nil, "", nil
@@ -48,17 +51,25 @@ func Upload(n components.Node, dir string) (files []resource.Resource, setting s
 	if err != nil {
 		return nil, "", err
 	}
+	policy, err := Policy(n.Spec)
+	if err != nil {
+		return nil, "", err
+	}
 	file, err := components.JSON(n.Host.Name, configPath, config{
 		Endpoint: bucket.Endpoint, Region: bucket.Region, Bucket: bucket.Bucket, Prefix: bucket.Prefix,
 		AccessKeyID: upload.AccessKeyID, SecretAccessKey: strings.TrimSpace(string(n.Texts.File(upload.SecretAccessKeyPath))),
 		Recipients: n.Spec.Spec.State.AgeRecipients, Host: n.Host.Name, Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
-		Record: record{n.Spec.Metadata.Name, n.Secrets.ClusterUID(), n.Secrets.EncryptionNames(), n.Secrets.Turns()},
+		Record: record{n.Spec.Metadata.Name, n.Secrets.ClusterUID(), n.Secrets.EncryptionNames(), n.Secrets.Turns()}, Retention: policy,
 	})
 	file.Mode, file.Secret = 0o600, true
-	return []resource.Resource{binary, file}, "\nExecStartPost=-" + binary.Path + " --config=" + configPath, err
+	files, command = []resource.Resource{binary, file}, binary.Path+" --config="+configPath
+	if bucket.CAPath != "" { // The uploader of every bundle adds this file to the system's CAs.
+		files, command = append(files, components.Public(n.Host.Name, caPath, n.Texts.File(bucket.CAPath))), "SSL_CERT_FILE="+caPath+" "+command
+	}
+	return files, command, err
 }
 
 // Absent returns what must be gone from a host that no longer uploads.
 func Absent(host string) []resource.Resource {
-	return []resource.Resource{resource.NoFile{Host: host, Path: configPath}, resource.NoFile{Host: host, Path: ReportPath}}
+	return []resource.Resource{resource.NoFile{Host: host, Path: configPath}, resource.NoFile{Host: host, Path: caPath}, resource.NoFile{Host: host, Path: ReportPath}}
 }

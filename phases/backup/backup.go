@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components/etcd"
+	"clusterctl/components/offsite/retention"
 	"clusterctl/phases/access"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/state"
@@ -147,16 +148,18 @@ type Kept struct {
 	Size   int64   // bytes
 	Record *Record // nil: nothing stands beside it, as with one that etcdctl wrote
 
+	Unreadable error // why Record is nil although the backup has one
+
 	withState bool // a copy in the bucket that includes the packed state
 }
 
-// List returns those of the state directory, the newest first.
+// List returns those of the state directory, the newest first by their names.
 func List(dir *state.Dir) ([]Kept, error) {
 	files, err := dir.Backups()
 	var out []Kept
 	for _, path := range files {
 		k, err := Read(path)
-		if err != nil {
+		if err != nil && k.Unreadable == nil {
 			return nil, err
 		}
 		out = append(out, k)
@@ -179,35 +182,28 @@ func Read(path string) (Kept, error) {
 		err = json.Unmarshal(about, &out.Record)
 	}
 	if err != nil {
-		return out, fmt.Errorf("cannot read the metadata of backup %s: %w", path, err)
+		out.Record, out.Unreadable = nil, fmt.Errorf("cannot read the metadata of backup %s: %w", path, err)
 	}
-	return out, nil
+	return out, out.Unreadable
 }
-
-// hostBackup is how hosts of etcd name their backups.
-const hostBackup = "etcd-20060102T150405Z.db"
 
 // ErrNoBackup says that a host has kept none so far.
 var ErrNoBackup = errors.New("there is no backup on this host yet")
 
 // Fetch keeps a backup of a host's own in the state directory, and returns its path. latest is the newest, or ErrNoBackup.
 func Fetch(ctx context.Context, e *access.Clients, dir *state.Dir, h host.Host, name string) (string, error) {
-	if name == "latest" {
-		out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", `[ ! -e "$1" ] || ls "$1"`, "backups", etcd.BackupDir}, Root: true})
-		if err != nil {
-			return "", err
-		}
-		for _, there := range strings.Fields(string(out.Stdout)) { // sorted, and with it by time
-			if _, err := time.Parse(hostBackup, there); err == nil {
-				name = there
-			}
-		}
-		if name == "latest" {
+	all, err := snapshotsOn(ctx, h)
+	if err != nil {
+		return "", err
+	}
+	if name == Latest {
+		if len(all) == 0 {
 			return "", ErrNoBackup
 		}
+		name = all[len(all)-1].Name
 	}
-	taken, err := time.Parse(hostBackup, name)
-	if err != nil {
+	i := slices.IndexFunc(all, func(b retention.Backup) bool { return b.Name == name })
+	if i < 0 {
 		return "", fmt.Errorf("%s has no backup %q", h.Name(), name)
 	}
 	b, err := dir.NewBackup(strings.TrimSuffix(name, ".db") + "-" + h.Name() + ".db")
@@ -218,5 +214,6 @@ func Fetch(ctx context.Context, e *access.Clients, dir *state.Dir, h host.Host, 
 		return "", errors.Join(err, b.Cleanup())
 	}
 	s := e.Cluster.Secrets
-	return b.Commit(Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: s.ClusterUID(), Taken: taken, Encryption: s.EncryptionNames(), Turns: s.Turns()})
+	return b.Commit(Record{Snapshot: etcdapi.Snapshot{Revision: all[i].Revision, ClusterID: all[i].History, Member: h.Name()},
+		Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: s.ClusterUID(), Taken: all[i].Taken, Encryption: s.EncryptionNames(), Turns: s.Turns()})
 }

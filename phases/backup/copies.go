@@ -1,17 +1,21 @@
 package backup
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"filippo.io/age"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/state"
 )
@@ -52,36 +56,70 @@ func CopyTo(to Copies, file string, recipients ...age.Recipient) (string, error)
 	return to.String() + object, nil
 }
 
-// CopiesIn returns the backups that were copied, the newest first by their names. The cluster's state may be in the same place.
-func CopiesIn(from Copies) ([]Kept, error) {
+// listCopies returns the complete backups in a bucket without their records, the newest first by their names. The cluster's
+// state may be in the same place.
+func listCopies(from Copies) ([]Kept, error) {
 	names, err := from.List("")
-	if err != nil {
-		return nil, err
-	}
+	exists := sets.New(names...)
 	var out []Kept
-	for _, name := range names {
+	for _, name := range slices.Backward(names) {
 		name, whole := strings.CutSuffix(name, about)
 		if !whole || path.Ext(name) != ".db" {
 			continue
 		}
-		text, _, err := from.Read(name + about)
-		if err == nil && len(text) == 0 {
-			continue // A host has just pruned it.
-		}
-		k := Kept{Path: from.String() + name, withState: slices.Contains(names, name+state.PackedSuffix)}
-		if slices.Contains(names, name+encrypted) {
+		k := Kept{Path: from.String() + name, withState: exists.Has(name + state.PackedSuffix)}
+		if exists.Has(name + encrypted) {
 			k.Path += encrypted
 		}
-		if err == nil {
-			err = json.Unmarshal(text, &k.Record)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("cannot read the metadata of backup %s: %w", k.Path, err)
-		}
-		k.Size = k.Record.Bytes
-		out = append([]Kept{k}, out...)
+		out = append(out, k)
 	}
-	return out, nil
+	return out, err
+}
+
+// readRecord sets k.Record or k.Unreadable. It sets neither if a host has just pruned the backup.
+func readRecord(from Copies, k *Kept) {
+	k.Record = nil
+	text, version, err := from.Read(copyName(from, *k) + about)
+	if err == nil && version == "" {
+		return
+	}
+	var record Record
+	if err == nil {
+		err = json.Unmarshal(text, &record)
+	}
+	if err != nil {
+		k.Unreadable = fmt.Errorf("cannot read the metadata of backup %s: %w", k.Path, err)
+		return
+	}
+	k.Record, k.Size = &record, record.Bytes
+}
+
+// parallelReads is the number of connections that the S3 client keeps open.
+const parallelReads = 16
+
+// CopiesIn returns the backups that were copied, the newest first by their names. It fails if the bucket stops responding.
+func CopiesIn(from Copies) ([]Kept, error) {
+	out, err := listCopies(from)
+	if err != nil {
+		return nil, err
+	}
+	for batch := range slices.Chunk(out, parallelReads) {
+		var reads sync.WaitGroup
+		for i := range batch {
+			reads.Go(func() { readRecord(from, &batch[i]) })
+		}
+		reads.Wait()
+		if i := slices.IndexFunc(batch, Kept.unanswered); i >= 0 {
+			return nil, batch[i].Unreadable
+		}
+	}
+	return slices.DeleteFunc(out, func(k Kept) bool { return k.Record == nil && k.Unreadable == nil }), nil
+}
+
+// unanswered reports whether the record is unreadable because of the network or an interruption, not because of the object.
+func (k Kept) unanswered() bool {
+	_, network := errors.AsType[net.Error](k.Unreadable)
+	return network || errors.Is(k.Unreadable, context.Canceled)
 }
 
 // copyName returns the name that all objects of a backup start with.
@@ -131,7 +169,7 @@ func BringBack(from Copies, name string, dir *state.Dir) (string, error) {
 		return "", fmt.Errorf("backup %s%s does not exist", from, name)
 	}
 	if slices.Contains(names, name+encrypted) && !slices.Contains(names, name+state.PackedSuffix) {
-		return file, borrowState(from, file)
+		return file, borrowState(from, file, dir)
 	}
 	return file, nil
 }

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"clusterctl/components/offsite"
 	"clusterctl/phases/access"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
+	"clusterctl/pki"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 )
@@ -20,27 +22,65 @@ import (
 // manualInterval is how often "etcd backup" is expected to run if hosts do not upload.
 const manualInterval = 24 * time.Hour
 
-// OffSite returns when the newest backup in the bucket was taken, with a warning if there is none or two in a row were
-// missed. Hosts report their own uploads, so that needs no credentials for the bucket.
+// OffSite returns when the newest backup in the bucket was taken. It warns if there is none, if two in a row were missed, or
+// if the bucket lacks the current keys. Hosts report their own uploads, so their time needs no credentials for the bucket.
 func (s Store) OffSite(ctx context.Context, e *access.Clients, now time.Time) (time.Time, []finding.Finding) {
 	if s.Copies == nil {
 		return time.Time{}, nil
 	}
+	keys := e.Cluster.Secrets
+	in := &search{from: s.Copies, of: owner{uid: keys.ClusterUID(), history: e.Cluster.Identity.EtcdClusterID}, now: now}
+	list := sync.OnceValues(func() ([]Kept, error) { return listCopies(s.Copies) })
 	if s.Spec.Spec.Etcd.BackupUpload != nil {
 		newest, err := newestUpload(ctx, e)
 		member := "HOST"
 		if members := e.Cluster.Inventory.Members(); len(members) > 0 {
 			member = members[0].Name
 		}
-		return newest, judgeOffSite(newest, now, s.Spec.BackupEvery(), err,
-			remedy.Textf("check the upload log: clusterctl ssh %s %s --root -- journalctl --unit etcd-backup", s.Spec.Path, member))
+		return newest, append(judgeOffSite(newest, now, s.Spec.BackupEvery(), err,
+			remedy.Textf("check the upload log: clusterctl ssh %s %s --root -- journalctl --unit etcd-backup", s.Spec.Path, member)), s.judgeKeys(in, list, keys)...)
 	}
 	var newest time.Time
-	all, err := CopiesIn(s.Copies)
-	if k, ok := Newest(all, e.Cluster.Secrets.ClusterUID(), now); ok {
-		newest = k.Record.Taken
+	ranked, err := list()
+	if err == nil {
+		ranked, err = in.newest(ranked)
 	}
-	return newest, judgeOffSite(newest, now, manualInterval, err, remedy.Textf("for automatic uploads, add bucket credentials to spec.etcd.backupUpload; or run this command daily: clusterctl etcd backup %s", s.Spec.Path))
+	var missingKeys []finding.Finding
+	if err == nil && len(ranked) > 0 {
+		newest, missingKeys = ranked[0].Record.Taken, s.judgeKeys(in, list, keys)
+	} else if err == nil && len(in.skipped) > 0 {
+		err = in.skipped[0].Unreadable
+	}
+	return newest, append(judgeOffSite(newest, now, manualInterval, err,
+		remedy.Textf("for automatic uploads, add bucket credentials to spec.etcd.backupUpload; or run this command daily: clusterctl etcd backup %s", s.Spec.Path)), missingKeys...)
+}
+
+// judgeKeys warns if the backups in the bucket could not be restored after a loss of the state directory.
+func (s Store) judgeKeys(in *search, list func() ([]Kept, error), keys *pki.Secrets) []finding.Finding {
+	if state := s.Spec.Spec.State; len(state.AgeRecipients) == 0 || state.S3 != nil {
+		return nil // Backups include no state, or the state is already off-site.
+	}
+	var newest Kept
+	var found bool
+	listed, err := list()
+	if err == nil {
+		newest, found, err = in.newestState(listed)
+	}
+	if found && newest.Record.Turns >= keys.Turns() {
+		return nil
+	}
+	if i := slices.IndexFunc(in.skipped, func(k Kept) bool { return k.withState }); err == nil && i >= 0 {
+		err = in.skipped[i].Unreadable
+	}
+	f := finding.Finding{
+		Check: "offsite-backup", Severity: finding.SeverityWarning,
+		Message: "the backup bucket has no copy of the cluster's current keys, which a restore needs if the state is lost",
+		Remedy:  remedy.Textf("upload a backup that includes the keys: clusterctl etcd backup %s", s.Spec.Path),
+	}
+	if err != nil {
+		f.Message, f.Remedy = fmt.Sprintf("cannot check whether the backup bucket has the cluster's current keys: %v", err), ""
+	}
+	return []finding.Finding{f}
 }
 
 func judgeOffSite(newest, now time.Time, interval time.Duration, err error, do remedy.Text) []finding.Finding {
@@ -76,19 +116,20 @@ func newestUpload(ctx context.Context, e *access.Clients) (newest time.Time, err
 }
 
 // borrowState gives a downloaded backup that a host uploaded the newest packed state of its cluster. Hosts have no state to upload.
-func borrowState(from Copies, path string) error {
+func borrowState(from Copies, path string, dir *state.Dir) error {
 	kept, err := Read(path)
 	if err != nil || kept.Record == nil {
 		return err
 	}
-	all, err := CopiesIn(from)
-	if donor, ok := newestWithState(all, kept.Record.ClusterUID); ok {
-		return from.Download(copyName(from, donor)+state.PackedSuffix, path+state.PackedSuffix)
+	listed, err := listCopies(from)
+	if err != nil {
+		return err
 	}
-	return err
-}
-
-// newestWithState returns the newest backup of a cluster in the bucket that includes its state.
-func newestWithState(all []Kept, uid string) (Kept, bool) {
-	return Newest(slices.DeleteFunc(slices.Clone(all), func(k Kept) bool { return !k.withState }), uid, time.Now())
+	in := search{from: from, of: owner{uid: kept.Record.ClusterUID, history: kept.Record.ClusterID}, now: time.Now()}
+	donor, found, err := in.newestState(listed)
+	warnUnreadable(dir, in.skipped)
+	if err != nil || !found {
+		return err
+	}
+	return from.Download(copyName(from, donor)+state.PackedSuffix, path+state.PackedSuffix)
 }

@@ -1,65 +1,66 @@
 package backup
 
 import (
-	"fmt"
 	"slices"
 	"time"
+
+	"clusterctl/components/offsite/retention"
 )
 
-// Outlived returns the backups that may go: of the last hour and of the time keep all stay, of the last day one an hour, of
-// the last week one a day, of the last four weeks one a week, of all before one, each the newest. The newest of all always
-// stays, and so does whatever is not known to be a backup of the cluster with this uid. After four weeks without a backup
-// all stay once: the clock may be wrong.
-func Outlived(kept []Kept, uid string, now time.Time, keep time.Duration) []Kept {
-	var out []Kept
-	ours, taken := newestFirst(kept, uid), map[string]bool{}
-	if len(ours) > 1 && now.Sub(ours[1].Record.Taken) >= fourWeeks {
-		return nil
-	}
-	for _, k := range ours {
-		slot := slotOf(k.Record.Taken, now, keep)
-		if taken[slot] {
-			out = append(out, k)
+// ranking returns what package retention needs to know of a backup that has a record.
+func (k Kept) ranking() retention.Backup {
+	return retention.Backup{Name: k.Path, Taken: k.Record.Taken, History: k.Record.ClusterID, Revision: k.Record.Revision}
+}
+
+// selectBy passes the backups that have a record to choose, and returns its choice.
+func selectBy(kept []Kept, choose func([]retention.Backup) []retention.Backup) []Kept {
+	var all []retention.Backup
+	byPath := map[string]Kept{}
+	for _, k := range kept {
+		if k.Record != nil {
+			all, byPath[k.Path] = append(all, k.ranking()), k
 		}
-		taken[slot] = true
+	}
+	var out []Kept
+	for _, b := range choose(all) {
+		out = append(out, byPath[b.Name])
 	}
 	return out
 }
 
-const fourWeeks = 28 * 24 * time.Hour
-
-// Newest returns the newest backup that is known to be of the cluster with this uid, or of any where it is empty; false where
-// there is none. One without a record may be a copy of anything, and has no time. One from the future was taken while a clock was
-// wrong, so it counts only where there is no other.
-func Newest(kept []Kept, uid string, now time.Time) (Kept, bool) {
-	ours := newestFirst(kept, uid)
-	if len(ours) == 0 {
-		return Kept{}, false
-	}
-	i := slices.IndexFunc(ours, func(k Kept) bool { return k.Record.Taken.Sub(now) < time.Hour })
-	return ours[max(i, 0)], true
+// rank returns the backups that have a record, the newest data first. history is the cluster's etcd cluster ID.
+func rank(kept []Kept, history string, now time.Time) []Kept {
+	return selectBy(kept, func(all []retention.Backup) []retention.Backup { return retention.Rank(all, history, now) })
 }
 
-func newestFirst(kept []Kept, uid string) []Kept {
-	ours := slices.DeleteFunc(slices.Clone(kept), func(k Kept) bool { return k.Record == nil || uid != "" && k.Record.ClusterUID != uid })
-	slices.SortFunc(ours, func(a, b Kept) int { return b.Record.Taken.Compare(a.Record.Taken) })
-	return ours
+// reorder sorts the cluster's backups by rank, in place. The others keep their positions.
+func reorder(kept []Kept, of owner) []Kept {
+	ranked := rank(of.filter(kept), of.history, time.Now())
+	for i, k := range kept {
+		if of.owns(k) {
+			kept[i], ranked = ranked[0], ranked[1:]
+		}
+	}
+	return kept
 }
 
-// slotOf names the time of which one backup stays.
-func slotOf(taken, now time.Time, keep time.Duration) string {
-	const day = 24 * time.Hour
-	taken = taken.UTC()
-	switch age := now.Sub(taken); {
-	case age < max(keep, time.Hour):
-		return taken.Format(time.RFC3339Nano)
-	case age < day:
-		return taken.Format("2006-01-02T15")
-	case age < 7*day:
-		return taken.Format(time.DateOnly)
-	case age < fourWeeks:
-		year, week := taken.ISOWeek()
-		return fmt.Sprintf("%d-W%d", year, week)
-	}
-	return "before"
+// expired returns the backups of a cluster that the policy does not keep.
+func expired(kept []Kept, of owner, policy retention.Policy, now time.Time) []Kept {
+	return selectBy(of.filter(kept), func(all []retention.Backup) []retention.Backup { return policy.Expired(all, of.history, now) })
+}
+
+// owner identifies the cluster whose backups are wanted.
+type owner struct {
+	uid     string // empty if the state is lost
+	name    string // identifies the cluster if the state is lost
+	history string // etcd cluster ID in the state
+}
+
+// owns is false for a backup without a record, which could be a copy of anything.
+func (o owner) owns(k Kept) bool {
+	return k.Record != nil && (k.Record.ClusterUID == o.uid && o.uid != "" || o.uid == "" && k.Record.Cluster == o.name)
+}
+
+func (o owner) filter(kept []Kept) []Kept {
+	return slices.DeleteFunc(slices.Clone(kept), func(k Kept) bool { return !o.owns(k) })
 }

@@ -11,7 +11,9 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes/scheme"
 )
 
 // contents summarizes an etcd database.
@@ -19,6 +21,10 @@ type contents struct {
 	revision   int64            // the highest one stored
 	kubernetes bool             // it contains Kubernetes objects
 	keys       sets.Set[string] // names of the encryption keys that any stored revision uses
+	storage    string           // version of etcd's data format, such as 3.6.0; empty: unknown
+
+	heartbeat []byte            // the Lease that a control-plane component wrote last
+	nodes     map[string][]byte // by key
 }
 
 // scan reads every revision in the "key" bucket of a snapshot or a member's database.
@@ -35,8 +41,11 @@ func scan(path string) (out contents, err error) {
 		return out, err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	out.keys = sets.New[string]()
+	out.keys, out.nodes = sets.New[string](), map[string][]byte{}
 	err = db.View(func(tx *bolt.Tx) error {
+		if meta := tx.Bucket([]byte("meta")); meta != nil {
+			out.storage = string(meta.Get([]byte("storageVersion")))
+		}
 		revisions := tx.Bucket([]byte("key"))
 		if revisions == nil {
 			return nil
@@ -60,10 +69,26 @@ func (c *contents) add(revision []byte) error {
 		return nil
 	}
 	c.kubernetes = true
+	switch {
+	case bytes.HasPrefix(kv.Key, []byte("/registry/minions/")):
+		c.nodes[string(kv.Key)] = kv.Value // empty after a deletion
+	case bytes.HasPrefix(kv.Key, []byte("/registry/leases/kube-system/")) && len(kv.Value) > 0:
+		c.heartbeat = kv.Value
+	}
 	if rest, encrypted := bytes.CutPrefix(kv.Value, []byte("k8s:enc:")); encrypted {
 		if fields := bytes.SplitN(rest, []byte(":"), 4); len(fields) == 4 {
 			c.keys.Insert(string(fields[2]))
 		}
 	}
 	return nil
+}
+
+// lastWrite returns when the control plane last wrote to the data, or zero if that is unknown. Its components renew their
+// Leases every few seconds.
+func (c contents) lastWrite() time.Time {
+	var lease coordinationv1.Lease
+	if _, _, err := scheme.Codecs.UniversalDeserializer().Decode(c.heartbeat, nil, &lease); err != nil || lease.Spec.RenewTime == nil {
+		return time.Time{}
+	}
+	return lease.Spec.RenewTime.UTC()
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
+	"clusterctl/components/offsite"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -41,23 +41,33 @@ func (s Store) Keep(path string, prune *time.Duration) (out []Kept, err error) {
 	return out, err
 }
 
-// Prune deletes backups of the cluster that may go, here and where they were copied to; see Outlived for keep.
+// Prune applies the spec's retention policy here and in the bucket. It also keeps all backups that are younger than keep.
 func (s Store) Prune(keep time.Duration) error {
+	policy, err := offsite.Policy(s.Spec)
+	if err != nil {
+		return err
+	}
+	policy.All = max(policy.All, keep)
 	secrets, found, err := s.State.Secrets()
 	if err != nil || !found { // Without keys, no backup is known to belong to the cluster.
 		return err
 	}
-	uid := secrets.ClusterUID()
+	of, err := s.owner()
+	if err != nil {
+		return err
+	}
+	of.uid = secrets.ClusterUID()
+	now := time.Now()
 	kept, err := List(s.State)
-	for _, old := range Outlived(kept, uid, time.Now(), keep) {
+	for _, old := range expired(kept, of, policy, now) {
 		err = errors.Join(err, s.State.RemoveBackup(old.Path))
 	}
 	if err != nil || s.Copies == nil {
 		return err
 	}
 	kept, err = CopiesIn(s.Copies)
-	withState, _ := newestWithState(kept, uid) // Newer uploads from hosts depend on it.
-	for _, old := range Outlived(kept, uid, time.Now(), keep) {
+	withState, _ := newestKeys(of.filter(kept), of.history, now) // Newer uploads from hosts depend on it.
+	for _, old := range expired(kept, of, policy, now) {
 		if old.Path != withState.Path {
 			err = errors.Join(err, RemoveCopy(s.Copies, old))
 		}
@@ -65,14 +75,29 @@ func (s Store) Prune(keep time.Duration) error {
 	return err
 }
 
+// owner identifies the cluster by its state. A state that came from a backup does not count, because another may replace it.
+func (s Store) owner() (owner, error) {
+	out := owner{name: s.Spec.Metadata.Name}
+	secrets, found, err := s.State.Secrets()
+	if err != nil || !found || s.State.Unpacked() {
+		return out, err
+	}
+	id, _, err := s.State.Identity()
+	out.uid, out.history = secrets.ClusterUID(), id.EtcdClusterID
+	return out, err
+}
+
 // All returns those of this machine, and those that were copied, each the newest first.
-func (s Store) All() ([]Kept, error) {
-	out, err := List(s.State)
-	if err != nil || s.Copies == nil {
+func (s Store) All() (out []Kept, err error) {
+	defer func() { warnUnreadable(s.State, out) }()
+	id, _, _ := s.State.Identity() // The list needs neither a state nor the key that decrypts it.
+	of := owner{uid: id.ClusterUID, name: s.Spec.Metadata.Name, history: id.EtcdClusterID}
+	local, err := List(s.State)
+	if out = reorder(local, of); err != nil || s.Copies == nil {
 		return out, err
 	}
 	copied, err := CopiesIn(s.Copies)
-	return append(out, copied...), err
+	return append(out, reorder(copied, of)...), err
 }
 
 // s3 begins the names of copies, as Backups returns them.
@@ -82,21 +107,14 @@ const s3 = "s3://"
 func (s Store) Locate(from string) (string, error) {
 	switch {
 	case from == Latest:
-		all, err := List(s.State)
-		if err != nil {
-			return "", err
-		}
-		return s.newest(all, s.State.Path())
+		return s.newest(s.State.Path(), s.rankLocal)
 	case !strings.HasPrefix(from, s3):
 		return from, nil
 	case s.Copies == nil:
 		return "", remedy.Refuse("--from %s: no backup bucket is configured; %s", from, remedy.Text("set spec.etcd.backupBucket"))
 	case from == s3+Latest:
-		all, err := CopiesIn(s.Copies)
-		if err == nil {
-			from, err = s.newest(all, s.Copies.String())
-		}
-		if err != nil {
+		var err error
+		if from, err = s.newest(s.Copies.String(), s.rankCopies); err != nil {
 			return "", err
 		}
 	}
@@ -107,23 +125,38 @@ func (s Store) Locate(from string) (string, error) {
 	return BringBack(s.Copies, name, s.State)
 }
 
-// newest returns the path of the cluster's newest of all backups in a place. Where the state is lost its own have its name.
-func (s Store) newest(all []Kept, place string) (string, error) {
-	uid := ""
-	stored, found, err := s.State.Secrets()
+// newest returns the path of the cluster's backup with the newest data in a place.
+func (s Store) newest(place string, rank func(owner) ([]Kept, error)) (string, error) {
+	of, err := s.owner()
 	if err != nil {
 		return "", err
 	}
-	if found && !s.State.Unpacked() {
-		uid = stored.ClusterUID()
-	} else {
-		all = slices.DeleteFunc(all, func(k Kept) bool { return k.Record == nil || k.Record.Cluster != s.Spec.Metadata.Name })
+	ranked, err := rank(of)
+	if err != nil {
+		return "", err
 	}
-	kept, ok := Newest(all, uid, time.Now())
-	if !ok {
+	if len(ranked) == 0 {
 		return "", remedy.Refuse("there is no backup of this cluster in %s; %s", place, remedy.Text("specify a snapshot file: --from FILE"))
 	}
-	return kept.Path, nil
+	warn(s.State, passedOver(ranked))
+	return ranked[0].Path, nil
+}
+
+func (s Store) rankLocal(of owner) ([]Kept, error) {
+	all, err := List(s.State)
+	warnUnreadable(s.State, all)
+	return rank(of.filter(all), of.history, time.Now()), err
+}
+
+func (s Store) rankCopies(of owner) ([]Kept, error) {
+	listed, err := listCopies(s.Copies)
+	if err != nil {
+		return nil, err
+	}
+	in := search{from: s.Copies, of: of, now: time.Now()}
+	ranked, err := in.newest(listed)
+	warnUnreadable(s.State, in.skipped)
+	return ranked, err
 }
 
 // Latest names the newest backup of the state directory.

@@ -46,16 +46,16 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 	if err != nil {
 		return cluster.KeyChange{}, err
 	}
+	data, unreadable := scan(k.Path)
 	note := fmt.Sprintf("cannot check whether the cluster can decrypt the Secrets in %s, because the snapshot has no metadata file", k.Path)
 	if r := k.Record; r != nil {
-		note = fmt.Sprintf("the backup of cluster %s was taken at %s, %s ago: all later changes will be lost",
-			r.Cluster, r.Taken.Format("2006-01-02 15:04:05 MST"), time.Since(r.Taken).Round(time.Second))
+		note = describeAge(r, data.lastWrite(), time.Now())
 		err = s.fits(k.Path, r, stored)
 	}
 	if err != nil {
 		return cluster.KeyChange{}, err
 	}
-	names, err := encryptedWith(k, stored)
+	names, err := encryptedWith(k, data, unreadable, stored)
 	if err != nil {
 		return cluster.KeyChange{}, err
 	}
@@ -74,6 +74,22 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 	return cluster.KeyChange{Apply: recall, Notes: []string{note}}, nil
 }
 
+// staleAfter is well above the interval at which Leases are renewed, plus a tolerable clock skew.
+const staleAfter = 2 * time.Minute
+
+// describeAge says which changes a restore discards. The data is older than the backup if the member was cut off from its
+// peers, or if the control plane was down.
+func describeAge(r *Record, lastWrite, now time.Time) string {
+	at := func(t time.Time) string {
+		return fmt.Sprintf("%s, %s ago", t.Format("2006-01-02 15:04:05 MST"), now.Sub(t).Round(time.Second))
+	}
+	if !lastWrite.IsZero() && r.Taken.Sub(lastWrite) > staleAfter {
+		return fmt.Sprintf("the backup of cluster %s has the data of %s: all later changes will be lost; the backup was taken %s later, but its etcd member had no newer data",
+			r.Cluster, at(lastWrite), r.Taken.Sub(lastWrite).Round(time.Second))
+	}
+	return fmt.Sprintf("the backup of cluster %s was taken at %s: all later changes will be lost", r.Cluster, at(r.Taken))
+}
+
 // fits refuses a backup of another cluster, and one of a newer Kubernetes.
 func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
@@ -90,14 +106,13 @@ func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 
 // encryptedWith returns the names of the keys that Secrets in a backup may be encrypted with. A previous KMS plugin is
 // included only if the data uses it, because an API server does not become ready without its plugins.
-func encryptedWith(k Kept, stored *pki.Secrets) ([]string, error) {
+func encryptedWith(k Kept, data contents, unreadable error, stored *pki.Secrets) ([]string, error) {
 	if k.Record != nil && !slices.ContainsFunc(k.Record.Encryption, stored.Served) {
 		return k.Record.Encryption, nil
 	}
-	data, err := scan(k.Path)
 	switch {
-	case err != nil:
-		return nil, remedy.Refuse("%s is not a readable etcd database: %v", k.Path, err)
+	case unreadable != nil:
+		return nil, remedy.Refuse("%s is not a readable etcd database: %v", k.Path, unreadable)
 	case !data.kubernetes:
 		return nil, remedy.Refuse("%s contains no Kubernetes data", k.Path)
 	case k.Record == nil:

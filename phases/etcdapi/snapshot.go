@@ -9,7 +9,12 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"time"
+
+	"clusterctl/provision/timescale"
 )
+
+const catchUpTimeout = 15 * time.Second
 
 // Snapshot describes a snapshot that was streamed to its end and is whole.
 type Snapshot struct {
@@ -30,6 +35,12 @@ func Save(ctx context.Context, name string, dial Dial, cred Credentials, w io.Wr
 		return Snapshot{}, err
 	}
 	defer c.Close()
+	// etcd serves a snapshot of stale data too. This read is linearizable: it returns when the member has caught up.
+	current, cancel := timescale.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if _, err := c.MemberList(current); err != nil {
+		return Snapshot{}, fmt.Errorf("cannot confirm that etcd member %s has current data: %w", name, err)
+	}
 	st, err := c.Status(ctx, endpoint) // the stream itself says neither revision nor cluster
 	if err != nil {
 		return Snapshot{}, fmt.Errorf("cannot take a snapshot of etcd member %s: %w", name, err)

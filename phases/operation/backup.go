@@ -228,8 +228,13 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 		if err != nil {
 			return remedy.With(err, "list the host's backups: clusterctl ssh %s %s --root -- ls %s", o.Spec.Path, from, etcd.BackupDir)
 		}
-		kept, err = backup.Read(path)
-		return err
+		if kept, err = backup.Read(path); err != nil || name != backup.Latest {
+			return err
+		}
+		if newer := backup.NewerElsewhere(ctx, e, from, kept); newer != "" {
+			o.warn("backup", "%s", newer)
+		}
+		return nil
 	})
 	return kept, err
 }

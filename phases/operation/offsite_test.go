@@ -87,3 +87,49 @@ func TestOffSiteCopiesAreEncryptedAndWatched(t *testing.T) {
 	_, err = o.Look(t.Context())
 	requireErrorText(t, err, "; create a separate key for uploads")
 }
+
+func TestBucketWithoutTheCurrentKeysIsReported(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "operator")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	o, _, _ := living(t)
+	store, err := bucket.Open(t.Context(), bucket.Place{Endpoint: buckettest.Start(t, "../../e2e/standin/s3"), Region: "us-east-1", Bucket: buckettest.Bucket, Prefix: "dev"})
+	keys, missing := o.keys()
+	if err := errors.Join(err, missing); err != nil {
+		t.Fatal(err)
+	}
+	o.Copies, o.Spec.Spec.State.AgeRecipients, o.Spec.Spec.Etcd.BackupUpload = store, []string{"age1"}, &spec.BackupUpload{InstanceRole: true}
+	expect := func(want string) {
+		t.Helper()
+		var got []string
+		err := o.withCluster(t.Context(), func(e *engine.Env) error {
+			e.Skip = map[string]bool{cp: true}
+			_, found := o.backups().OffSite(t.Context(), e, time.Now())
+			for _, f := range found[1:] { // the first is about the missing uploads
+				got = append(got, f.Text())
+			}
+			return nil
+		})
+		if text := strings.Join(got, "\n"); err != nil || !strings.Contains(text, want) || want == "" && text != "" {
+			t.Errorf("findings %q, error %v; want %q", got, err, want)
+		}
+	}
+	upload := func(turns int) {
+		t.Helper()
+		path := filepath.Join(t.TempDir(), "a.db")
+		snapshot(t, path, &backup.Record{ClusterUID: keys.ClusterUID(), Taken: time.Now(), Turns: turns})
+		if err := os.WriteFile(path+state.PackedSuffix, []byte("state"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := backup.CopyTo(store, path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lacks := "no copy of the cluster's current keys, which a restore needs if the state is lost; upload a backup that includes the keys: clusterctl etcd backup " + o.Spec.Path
+	expect(lacks)
+	upload(keys.Turns() - 1)
+	expect(lacks)
+	upload(keys.Turns())
+	expect("")
+	o.Copies = refusing{}
+	expect("cannot check whether the backup bucket has the cluster's current keys")
+}

@@ -276,6 +276,8 @@ type Etcd struct {
 	Quota string `json:"quota,omitempty" jsonschema:"default=8Gi"`
 	// Interval between automatic backups on each etcd host, or never. A restore test runs nightly. Default 1h.
 	BackupEvery string `json:"backupEvery,omitempty" jsonschema:"default=1h"`
+	// How long backups are kept on the etcd hosts, in the state directory and in backupBucket.
+	BackupRetention BackupRetention `json:"backupRetention,omitempty"`
 	// S3-compatible bucket that receives a copy of each "etcd backup".
 	BackupBucket *Bucket `json:"backupBucket,omitempty"`
 	// Upload each automatic backup to backupBucket, encrypted for state.ageRecipients.
@@ -372,6 +374,8 @@ type Bucket struct {
 	Prefix string `json:"prefix,omitempty"`
 	// URL of the S3 endpoint. An http URL disables TLS. Default https://s3.amazonaws.com.
 	Endpoint string `json:"endpoint,omitempty" jsonschema:"default=https://s3.amazonaws.com"`
+	// PEM file with a CA certificate that verifies the endpoint, in addition to the system's CAs. Relative to the spec file.
+	CAPath string `json:"caPath,omitempty"`
 	// Region of the bucket. Default: detected from the endpoint.
 	Region string `json:"region,omitempty"`
 }

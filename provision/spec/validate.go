@@ -49,6 +49,7 @@ func (v *validator) validate() []Problem {
 	v.checkEtcd()
 	v.checkEtcdHosts()
 	v.checkBackupUpload()
+	v.checkBackupRetention()
 	v.checkPreflight()
 	v.checkUpgradePolicy()
 	v.checkState()
@@ -284,6 +285,9 @@ func (v *validator) checkBucket(path *field.Path, b *Bucket) {
 	}
 	if u, err := url.Parse(b.Endpoint); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || strings.Trim(u.Path, "/") != "" || u.User != nil {
 		v.add(path.Child("endpoint"), "is not a valid server URL", "write https://HOST or https://HOST:PORT")
+	}
+	if b.CAPath != "" && strings.HasPrefix(b.Endpoint, "http:") {
+		v.add(path.Child("caPath"), "requires an https endpoint", "")
 	}
 	if strings.HasPrefix(b.Prefix, "/") || strings.Contains(b.Prefix, "..") || strings.Contains(b.Prefix, "//") {
 		v.add(path.Child("prefix"), "must not start with \"/\" or contain \"..\" or \"//\"", "")

@@ -131,8 +131,8 @@ func newPruneCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "prune SPEC",
 		Short: "Delete old snapshots locally and in the backup bucket",
-		Long: "Deletes old snapshots, but keeps:\n\n" +
-			"  - the newest snapshot, and all from the last hour\n" +
+		Long: "Applies spec.etcd.backupRetention. By default, it keeps:\n\n" +
+			"  - the snapshot with the newest data, and all from the last hour\n" +
 			"  - one per hour for the last day\n" +
 			"  - one per day for the last week\n" +
 			"  - one per week for the last four weeks\n" +
@@ -210,7 +210,8 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 			"  latest        the newest snapshot on this machine\n" +
 			"  HOST:latest   the newest automatic snapshot on HOST\n" +
 			"  s3://latest   the newest snapshot in the backup bucket\n" +
-			"  members       the data of the most up-to-date etcd member",
+			"  members       the data of the most up-to-date etcd member\n\n" +
+			"The newest snapshot is the one with the highest revision since the last restore.",
 		Example: "  clusterctl etcd restore cluster.yaml --from latest --verify-only\n  clusterctl etcd restore cluster.yaml --from latest\n" +
 			"  clusterctl etcd restore cluster.yaml --from .clusterctl/dev/backups/etcd-20260102T030405Z.db --yes",
 		Args: cobra.ExactArgs(1),

@@ -86,5 +86,8 @@ func (s *session) previousState(ctx context.Context, url string) (*state.Dir, er
 	if err != nil {
 		return nil, usagef("invalid --from: %v", err)
 	}
-	return stateAt(ctx, s.State, b)
+	if current := s.Spec.Spec.State.S3; current != nil {
+		b.CAPath = current.CAPath // a URL cannot name one
+	}
+	return stateAt(ctx, s.Spec, s.State, b)
 }

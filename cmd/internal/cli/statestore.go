@@ -37,20 +37,20 @@ func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state
 		d.Sealed.Names = append(d.Sealed.Names, text)
 		d.Sealed.Recipients = append(d.Sealed.Recipients, r)
 	}
-	return stateAt(ctx, d, c.Spec.State.S3)
+	return stateAt(ctx, c, d, c.Spec.State.S3)
 }
 
 // stateAt returns the state of d's cluster in a bucket, or in the directory if the bucket is nil.
-func stateAt(ctx context.Context, d *state.Dir, b *spec.Bucket) (*state.Dir, error) {
+func stateAt(ctx context.Context, c *spec.Cluster, d *state.Dir, b *spec.Bucket) (*state.Dir, error) {
 	d = d.Local()
 	if b == nil {
 		return d, nil
 	}
-	store, err := bucket.Open(ctx, placeOf(b))
+	store, err := bucket.Open(ctx, placeOf(c, b))
 	if err != nil {
 		return nil, err
 	}
-	d.Shared, d.URL = store, b.URL()
+	d.Shared, d.URL, store.Events = store, b.URL(), d.Events
 	return d, nil
 }
 
@@ -59,11 +59,15 @@ func (o *clusterOptions) openCopies(c *spec.Cluster) (backup.Copies, error) {
 	if c.Spec.Etcd.BackupBucket == nil {
 		return nil, nil
 	}
-	return bucket.Open(o.ctx, placeOf(c.Spec.Etcd.BackupBucket))
+	return bucket.Open(o.ctx, placeOf(c, c.Spec.Etcd.BackupBucket))
 }
 
-func placeOf(b *spec.Bucket) bucket.Place {
-	return bucket.Place{Endpoint: b.Endpoint, Region: b.Region, Bucket: b.Bucket, Prefix: b.Prefix}
+func placeOf(c *spec.Cluster, b *spec.Bucket) bucket.Place {
+	p := bucket.Place{Endpoint: b.Endpoint, Region: b.Region, Bucket: b.Bucket, Prefix: b.Prefix}
+	if b.CAPath != "" {
+		p.CAPath = c.Beside(b.CAPath)
+	}
+	return p
 }
 
 // identities reads the private keys from the environment.

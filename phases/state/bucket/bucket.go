@@ -6,16 +6,20 @@ package bucket
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 
 	"clusterctl/phases/state"
+	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 )
 
@@ -28,13 +32,18 @@ type Place struct {
 	Region   string // empty: the server tells
 	Bucket   string
 	Prefix   string // of all object names, without a slash at the end
+	CAPath   string // PEM file with additional CAs; empty: none
 }
 
 // Store is a state.Store for one command, whose context ends its requests. It is safe for concurrent use.
 type Store struct {
-	ctx    context.Context
-	client *minio.Client
-	place  Place
+	// Events receives warnings. Open sets event.Discard.
+	Events event.Sink
+
+	conditional func() error // runs checkConditions once
+	ctx         context.Context
+	client      *minio.Client
+	place       Place
 }
 
 var _ state.Store = (*Store)(nil)
@@ -45,16 +54,29 @@ func Open(ctx context.Context, p Place) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bucket: endpoint: %w", err)
 	}
+	retries := 3
+	via, err := transport(p, u.Scheme == "https")
+	if err != nil {
+		via, retries = unusable{err}, 1
+	}
 	client, err := minio.New(u.Host, &minio.Options{
 		Creds:      newCredentials(ctx, p.Region),
 		Secure:     u.Scheme == "https",
 		Region:     p.Region,
-		MaxRetries: 3,
+		MaxRetries: retries,
+		Transport:  via,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("bucket: %w", err)
 	}
-	return &Store{ctx: ctx, client: client, place: p}, nil
+	s := &Store{Events: event.Discard, ctx: ctx, client: client, place: p}
+	s.conditional = sync.OnceValue(s.checkConditions)
+	return s, nil
+}
+
+// putOptions sends Content-MD5, which a bucket with Object Lock requires.
+func putOptions() minio.PutObjectOptions {
+	return minio.PutObjectOptions{ContentType: "application/octet-stream", SendContentMd5: true}
 }
 
 // String is where the state is, for people: s3://bucket/prefix/.
@@ -90,7 +112,11 @@ func (s *Store) Read(name string) ([]byte, string, error) {
 // Write replaces an object that has this version, empty for one that must not be there, and returns the new
 // version, or a *state.ChangedError.
 func (s *Store) Write(name string, data []byte, version string) (string, error) {
-	opts := minio.PutObjectOptions{ContentType: "application/octet-stream", DisableMultipart: true}
+	if err := s.conditional(); err != nil {
+		return "", err
+	}
+	opts := putOptions()
+	opts.DisableMultipart = true
 	if version != "" {
 		opts.SetMatchETag(version)
 	} else {
@@ -143,7 +169,7 @@ func (s *Store) List(prefix string) ([]string, error) {
 
 // Upload writes a file of any size as an object.
 func (s *Store) Upload(name, path string) error {
-	if _, err := s.client.FPutObject(s.ctx, s.place.Bucket, s.object(name), path, minio.PutObjectOptions{ContentType: "application/octet-stream"}); err != nil {
+	if _, err := s.client.FPutObject(s.ctx, s.place.Bucket, s.object(name), path, putOptions()); err != nil {
 		return s.explain("write", name, err)
 	}
 	return nil
@@ -162,6 +188,9 @@ func code(err error) string { return minio.ToErrorResponse(err).Code }
 // explain says what was done where and what to do next.
 func (s *Store) explain(verb, name string, err error) error {
 	said := fmt.Errorf("cannot %s %s at %s: %w", verb, s.String()+name, s.place.Endpoint, err)
+	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+		return remedy.With(said, "if the server has a private CA, set the bucket's caPath in the spec to a PEM file with the CA certificate")
+	}
 	switch code(err) {
 	case minio.NoSuchBucket:
 		return remedy.With(said, "create the bucket, or correct its name in the spec")

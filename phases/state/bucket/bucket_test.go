@@ -124,7 +124,7 @@ func answerLost(t *testing.T, p Place) {
 	var lost atomic.Int32
 	forward := httputil.NewSingleHostReverseProxy(server)
 	forward.ModifyResponse = func(r *http.Response) error {
-		if r.Request.Method == http.MethodPut && lost.Add(1) == 1 {
+		if r.Request.Method == http.MethodPut && strings.HasSuffix(r.Request.URL.Path, "/x") && lost.Add(1) == 1 {
 			panic(http.ErrAbortHandler)
 		}
 		return nil

@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"os"
 	"time"
+
+	"clusterctl/components/offsite/build/1/retention"
 )
 
 // version is set by the linker.
@@ -22,6 +24,7 @@ type config struct {
 	Host, Directory, Report          string
 	Timeout                          time.Duration
 	Record                           record
+	Retention                        *retention.Policy
 }
 
 // record describes a backup. It is a subset of Record in package phases/backup.
@@ -32,6 +35,9 @@ type record struct {
 	Turns      int       `json:"turns"`
 	Taken      time.Time `json:"taken"`
 	Bytes      int64     `json:"bytes"`
+	Revision   int64     `json:"revision,omitempty"`
+	ClusterID  string    `json:"clusterID,omitempty"`
+	Member     string    `json:"member,omitempty"`
 }
 
 func main() {
@@ -59,18 +65,18 @@ func run(ctx context.Context, path string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	b, err := openBucket(c)
+	b, err := openBucket(c, nil)
 	if err != nil {
 		return err
 	}
-	taken, err := b.uploadNewest(ctx)
+	snapshot, err := b.uploadNewest(ctx)
 	if err != nil {
 		return err
 	}
-	if err := report(c.Report, taken); err != nil {
+	if err := report(c.Report, snapshot.Taken); err != nil {
 		return err
 	}
-	return b.prune(ctx, time.Now())
+	return b.prune(ctx, snapshot.History, time.Now())
 }
 
 // report writes a metric for the node exporter's textfile collector.

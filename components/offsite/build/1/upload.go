@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,7 +14,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,13 +21,14 @@ import (
 	"filippo.io/age/agessh"
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"clusterctl/components/offsite/build/1/retention"
+	"clusterctl/components/offsite/build/1/snapshots"
 )
 
 const (
-	// nameLayout starts the name of every snapshot.
-	nameLayout   = "etcd-20060102T150405Z"
-	dataSuffix   = ".db.age"
-	recordSuffix = ".db.json"
+	dataSuffix   = ".age"
+	recordSuffix = ".json"
 	// partSize bounds memory use. S3 allows 10,000 parts, which is more than the largest etcd quota needs.
 	partSize = 16 << 20
 )
@@ -36,7 +38,8 @@ type bucket struct {
 	client *minio.Client
 }
 
-func openBucket(c config) (bucket, error) {
+// openBucket uses the default transport if transport is nil. That one also trusts the CA in $SSL_CERT_FILE.
+func openBucket(c config, transport http.RoundTripper) (bucket, error) {
 	u, err := url.Parse(c.Endpoint)
 	if err != nil {
 		return bucket{}, err
@@ -46,66 +49,72 @@ func openBucket(c config) (bucket, error) {
 		direct := &http.Client{Transport: &http.Transport{}, Timeout: 10 * time.Second} // bypasses the host's HTTP proxy
 		creds = credentials.New(&credentials.IAM{Client: direct})
 	}
-	client, err := minio.New(u.Host, &minio.Options{Creds: creds, Secure: u.Scheme == "https", Region: c.Region, MaxRetries: 5})
+	client, err := minio.New(u.Host, &minio.Options{Creds: creds, Secure: u.Scheme == "https", Region: c.Region, MaxRetries: 5, Transport: transport})
 	return bucket{c, client}, err
 }
 
-// tag ends the names of this cluster's uploads, so that retention recognizes them without read access.
-func (b bucket) tag() string { return fmt.Sprintf("-%.8s", b.Record.ClusterUID) }
-
 // uploadNewest uploads the snapshot and then its record, which marks the backup as complete.
-func (b bucket) uploadNewest(ctx context.Context) (time.Time, error) {
-	taken, err := newest(b.Directory)
+func (b bucket) uploadNewest(ctx context.Context) (retention.Backup, error) {
+	all, err := snapshots.List(b.Directory)
 	if err != nil {
-		return taken, err
+		return retention.Backup{}, err
 	}
-	snapshot, err := os.Open(filepath.Join(b.Directory, taken.Format(nameLayout)+".db"))
+	newest := all[len(all)-1]
+	name := path.Join(b.Prefix, retention.UploadName(newest, b.Host, b.Record.ClusterUID))
+	r := b.Record
+	r.Taken, r.Revision, r.ClusterID, r.Member = newest.Taken, newest.Revision, newest.History, b.Host
+	if r.Bytes, err = b.putEncrypted(ctx, name+dataSuffix, filepath.Join(b.Directory, newest.Name)); err != nil {
+		return newest, err
+	}
+	about, err := json.Marshal(r)
 	if err != nil {
-		return taken, err
+		return newest, err
 	}
-	defer func() { _ = snapshot.Close() }()
-	info, err := snapshot.Stat()
+	return newest, b.put(ctx, name+recordSuffix, bytes.NewReader(about), int64(len(about)))
+}
+
+// putEncrypted uploads a file and returns its unencrypted size. It encrypts into a temporary file, because Google Cloud
+// Storage needs the size in advance. The backup script has checked that there is room for it.
+func (b bucket) putEncrypted(ctx context.Context, name, file string) (int64, error) {
+	plain, err := os.Open(file)
 	if err != nil {
-		return taken, err
+		return 0, err
 	}
-	b.Record.Taken, b.Record.Bytes = taken, info.Size()
-	about, err := json.Marshal(b.Record)
+	defer func() { _ = plain.Close() }()
+	info, err := plain.Stat()
 	if err != nil {
-		return taken, err
+		return 0, err
 	}
-	encrypted, err := encrypt(snapshot, b.Recipients)
+	encrypted, err := encrypt(plain, b.Recipients)
 	if err != nil {
-		return taken, err
+		return 0, err
 	}
-	name := path.Join(b.Prefix, taken.Format(nameLayout)+"-"+b.Host+b.tag())
-	if err := b.put(ctx, name+dataSuffix, encrypted, -1); err != nil {
-		return taken, err
+	temporary, err := os.CreateTemp(b.Directory, ".upload-")
+	if err != nil {
+		return 0, err
 	}
-	return taken, b.put(ctx, name+recordSuffix, bytes.NewReader(about), int64(len(about)))
+	defer func() { _ = temporary.Close() }()
+	if err := os.Remove(temporary.Name()); err != nil { // frees the space however the process exits
+		return 0, err
+	}
+	size, err := io.Copy(temporary, encrypted)
+	if err != nil {
+		return 0, fmt.Errorf("encrypt %s: %w", file, err)
+	}
+	return info.Size(), b.put(ctx, name, io.NewSectionReader(temporary, 0, size), size)
 }
 
 func (b bucket) put(ctx context.Context, name string, content io.Reader, size int64) error {
 	// Over HTTP, the client would sign each part in chunks, which not every server decodes. Content-MD5 covers the part.
 	options := minio.PutObjectOptions{PartSize: partSize, SendContentMd5: true, DisableContentSha256: true}
 	if _, err := b.client.PutObject(ctx, b.Bucket, name, content, size, options); err != nil {
+		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
+			err = fmt.Errorf("%w; set spec.etcd.backupBucket.caPath to the server's CA certificate and run \"clusterctl up\"", err)
+		}
 		return fmt.Errorf("upload s3://%s/%s: %w", b.Bucket, name, err)
 	}
 	slog.Info("Uploaded", "object", name)
 	return nil
-}
-
-// newest returns the time of the newest complete snapshot in a directory.
-func newest(dir string) (time.Time, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return time.Time{}, err
-	}
-	for _, e := range slices.Backward(entries) {
-		if taken, err := time.Parse(nameLayout+".db", e.Name()); err == nil {
-			return taken, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("no snapshot in %s", dir)
 }
 
 func encrypt(plain io.Reader, keys []string) (io.Reader, error) {
