@@ -79,7 +79,7 @@ func TestHostWithNewerDataIsNamed(t *testing.T) {
 		{ClusterID: "6b90", Revision: 846}: "cp-1 has a backup with newer data (revision 852 instead of 846); to restore that one: clusterctl etcd restore " + s.env.Cluster.Spec.Path + " --from cp-1:latest",
 		{ClusterID: "6b90", Revision: 852}: "", {ClusterID: "ffff", Revision: 846}: "", {}: "",
 	} {
-		if got := backup.NewerElsewhere(t.Context(), s.env, "cp-3", backup.Kept{Record: &backup.Record{Snapshot: chosen}}); got != want {
+		if got := backup.NewerElsewhere(t.Context(), s.env.Clients, "cp-3", backup.Kept{Record: &backup.Record{Snapshot: chosen}}); got != want {
 			t.Errorf("%+v: got %q, want %q", chosen, got, want)
 		}
 	}

@@ -75,7 +75,7 @@ func apiServerWaves(c *cluster.Model) ([]engine.Wave, error) {
 	if err == nil && !c.Running.None() {
 		before, err = only(backends, balancer.Component{}.Name())(c)
 	}
-	if err == nil && c.GoesBack() {
+	if err == nil && c.GoesBack() && c.Restore == nil { // a restore has stopped the controllers
 		var controllers []engine.Wave
 		controllers, err = controllerWaves(c)
 		for i := range controllers { // API servers may be what is broken, and phase ready waits for all of them

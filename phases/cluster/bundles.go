@@ -8,6 +8,7 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/bundle"
 	"clusterctl/components/network"
+	"clusterctl/components/offsite"
 	"clusterctl/components/optional"
 	"clusterctl/components/release"
 	"clusterctl/components/renewal"
@@ -38,6 +39,9 @@ func MissingArtifacts(s *spec.Cluster, b *bundle.Bundle) ([]string, error) {
 	}
 	for _, o := range optional.Enabled(s) {
 		needed = append(needed, o.Name)
+	}
+	if offsite.NeedsPrune(s) {
+		needed = append(needed, offsite.PruneName)
 	}
 	addons, err := addon.Of(s, 1)
 	for _, a := range addons {

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -80,14 +81,14 @@ func (o *Operation) ownsEtcd() error {
 }
 
 // Restore has etcd begin again with the data of a backup, on the hosts that the spec names for it, and makes the rest
-// of the cluster follow. from is the path of a file, Latest, HOST:NAME for one that a host of etcd has kept, or s3://... for a
-// copy, of which s3://latest is the newest; bare
-// allows a member's own database. A restore that was cut off is continued by the same one.
-func (o *Operation) Restore(ctx context.Context, from string, bare bool) (*Result, error) {
+// of the cluster follow. source is the path of a file, Latest, HOST:NAME for one that a host of etcd has kept, or s3://... for a
+// copy, of which s3://latest is the newest. If the spec has the backup's minor version, the cluster changes to it.
+// A restore that was cut off is continued by the same one.
+func (o *Operation) Restore(ctx context.Context, source string, options RestoreOptions) (*Result, error) {
 	if err := o.ownsEtcd(); err != nil {
 		return nil, err
 	}
-	from, err := o.backups().Locate(from)
+	from, err := o.backups().Locate(source)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +99,7 @@ func (o *Operation) Restore(ctx context.Context, from string, bare bool) (*Resul
 	if err != nil {
 		return nil, err
 	}
-	snapshot, err := o.backups().Verify(kept, bare)
+	snapshot, err := o.backups().Verify(kept, options.Database)
 	if err != nil {
 		return nil, err
 	}
@@ -106,18 +107,26 @@ func (o *Operation) Restore(ctx context.Context, from string, bare bool) (*Resul
 	if err != nil {
 		return nil, err
 	}
+	wrote := backup.Version(kept)
+	if err := o.refuseNewerBackup(kept.Path, wrote); err != nil {
+		return nil, err
+	}
+	o.Policy.Backup = wrote
 	v, err := o.look(ctx, o.restoreRun(snapshot, keys), check.Plan)
 	if err != nil {
 		return nil, err
 	}
-	if err := v.keepsVersion(); err != nil {
+	if err := cmp.Or(o.refuseOlderBackup(v, source, wrote, options), v.keepsVersion()); err != nil {
 		return nil, err
 	}
+	v.noteVersionChange()
 	v.noteFormer()
 	before := o.objects(ctx)
 	if result, err := o.CarryOut(ctx, v); result == nil { // else some workers were skipped, which the next run says again
 		return nil, err
 	}
+	// The bundle of the backup's version may also have an older container runtime.
+	o.Policy.Backup, o.Policy.Older = nil, o.Policy.Older || v.Path.Restored
 	result, err := o.Reconcile(ctx, o.afterRestoreRun(v.Prepared.Cluster.Leaving))
 	if after := o.objects(ctx); err == nil && len(after) > 0 {
 		if gone := missing(before, after); gone != "" {
@@ -231,7 +240,7 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 		if kept, err = backup.Read(path); err != nil || name != backup.Latest {
 			return err
 		}
-		if newer := backup.NewerElsewhere(ctx, e, from, kept); newer != "" {
+		if newer := backup.NewerElsewhere(ctx, e.Clients, from, kept); newer != "" {
 			o.warn("backup", "%s", newer)
 		}
 		return nil

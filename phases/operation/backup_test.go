@@ -141,7 +141,7 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 		}
 		path := filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db")
 		from := spoil(t, o, path, backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now()})
-		_, err = o.Restore(t.Context(), from, false)
+		_, err = o.Restore(t.Context(), from, RestoreOptions{})
 		if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 3 || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v", want, err)
 		}
@@ -196,7 +196,7 @@ func TestARestoreSaysWhatIsLost(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "copy.db")
 	snapshot(t, path, &backup.Record{Cluster: "dev", ClusterUID: stored.ClusterUID(), Taken: time.Now().Add(-2 * time.Hour), Encryption: []string{stored.Encryption()[0].Name}})
-	if _, err := o.Restore(t.Context(), path, false); !errors.Is(err, errNo) || len(hosts.Done()) > 0 {
+	if _, err := o.Restore(t.Context(), path, RestoreOptions{}); !errors.Is(err, errNo) || len(hosts.Done()) > 0 {
 		t.Errorf("error %v, done %q", err, hosts.Done())
 	}
 	if len(p.plans) != 1 || !strings.Contains(strings.Join(p.plans[0].Notes, "\n"), "2h0m0s ago: all later changes will be lost") {
@@ -311,7 +311,7 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 	}
 	o, p := open(t, o.Spec.Path)
 	seal(o)
-	if _, err := o.Restore(t.Context(), filepath.Join(o.State.Path(), "backups", "copy.db"), false); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients") {
+	if _, err := o.Restore(t.Context(), filepath.Join(o.State.Path(), "backups", "copy.db"), RestoreOptions{}); err == nil || !strings.Contains(err.Error(), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients") {
 		t.Errorf("without the private key: %v", err)
 	}
 	if _, err := o.Prove(t.Context(), backup.Latest); err == nil {
@@ -319,7 +319,7 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 	}
 	p.answer = func(string) error { return errNo }
 	o.State.Sealed.Identities = identities
-	if _, err := o.Restore(t.Context(), backup.Latest, false); !errors.Is(err, errNo) {
+	if _, err := o.Restore(t.Context(), backup.Latest, RestoreOptions{}); !errors.Is(err, errNo) {
 		t.Errorf("error %v", err)
 	}
 	if now, found, err := o.State.Secrets(); !found || err != nil || now.ClusterUID() != stored.ClusterUID() {
@@ -356,7 +356,7 @@ func TestABackupThatAHostDoesNotHaveIsLookedForThere(t *testing.T) {
 		cp + ":latest":    "there is no backup on this host yet; use a backup from another etcd host, or list other backups: clusterctl etcd backups " + o.Spec.Path,
 		cp + ":etcd-1.db": "list the host's backups: clusterctl ssh " + o.Spec.Path + " " + cp + " --root -- ls /var/lib/etcd/backups", "cp-9:latest": "--from cp-9:latest",
 	} {
-		if _, err := o.Restore(t.Context(), from, false); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := o.Restore(t.Context(), from, RestoreOptions{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v", from, err)
 		}
 	}
@@ -404,7 +404,7 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 		if o.Copies = nil; from != "s3://latest" {
 			o.Copies = store
 		}
-		if _, err := o.Restore(t.Context(), from, false); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := o.Restore(t.Context(), from, RestoreOptions{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", from, err)
 		}
 	}

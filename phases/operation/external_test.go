@@ -13,7 +13,7 @@ func TestAnExternalEtcdIsAskedAndNotWorkedOn(t *testing.T) {
 	o, _, _ := living(t)
 	o.Spec.Spec.Etcd.External = &spec.ExternalEtcd{Endpoints: []string{"https://etcd.example.com:2379"}, CAFile: "ca.pem", CertFile: "c.pem", KeyFile: "k.pem", Prefix: "/dev"}
 	for name, do := range map[string]func() error{
-		"restore": func() error { _, err := o.Restore(t.Context(), backup.Latest, false); return err },
+		"restore": func() error { _, err := o.Restore(t.Context(), backup.Latest, RestoreOptions{}); return err },
 		"prove":   func() error { _, err := o.Prove(t.Context(), backup.Latest); return err },
 		"defrag":  func() error { _, err := o.Defragment(t.Context()); return err },
 	} {

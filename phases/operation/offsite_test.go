@@ -102,8 +102,8 @@ func TestBucketWithoutTheCurrentKeysIsReported(t *testing.T) {
 		t.Helper()
 		var got []string
 		err := o.withCluster(t.Context(), func(e *engine.Env) error {
-			e.Skip = map[string]bool{cp: true}
-			_, found := o.backups().OffSite(t.Context(), e, time.Now())
+			e.Use(e.Cluster.Excluding(e.Cluster.Inventory.Names()...))
+			_, found := o.backups().OffSite(t.Context(), e.Clients, time.Now())
 			for _, f := range found[1:] { // the first is about the missing uploads
 				got = append(got, f.Text())
 			}

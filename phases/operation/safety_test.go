@@ -106,7 +106,7 @@ func TestOutdatedCheckoutDoesNotRestore(t *testing.T) {
 		o, p, hosts := living(t)
 		add(o, hosts)
 		p.answer = func(string) error { return errNo }
-		_, err := o.Restore(t.Context(), ownBackup(t, o), false)
+		_, err := o.Restore(t.Context(), ownBackup(t, o), RestoreOptions{})
 		if exitCode(err) != 5 || len(p.asked) > 0 {
 			t.Fatalf("%s: error %v, prompts %q", name, err, p.asked)
 		}
@@ -123,7 +123,7 @@ func TestNodesOfTheBackupDoNotBlockAnInterruptedRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.answer = func(string) error { return errNo }
-	if _, err := o.Restore(t.Context(), ownBackup(t, o), false); !errors.Is(err, errNo) {
+	if _, err := o.Restore(t.Context(), ownBackup(t, o), RestoreOptions{}); !errors.Is(err, errNo) {
 		t.Errorf("error %v, want the prompt", err)
 	}
 }

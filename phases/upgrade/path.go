@@ -20,12 +20,13 @@ type Request struct {
 	Running    map[string]map[string]string // by host and unit: version of the running program
 	Emulating  map[string]map[string]string // of those that emulate: the minor version, such as 1.36
 	To         release.Release
-	Supported  []string // versions of Kubernetes that a step may lead to
-	Prerelease bool     // alpha, beta and release candidates are meant
-	Older      bool     // an older patch version is meant
-	Chain      bool     // more than one minor version is meant, one after the other
-	Emulate    bool     // each minor version is emulated until it is raised, so none can be skipped over
-	Spec       string   // path, for the commands that people are told
+	Supported  []string         // versions of Kubernetes that a step may lead to
+	Prerelease bool             // alpha, beta and release candidates are meant
+	Older      bool             // an older patch version is meant
+	Chain      bool             // more than one minor version is meant, one after the other
+	Emulate    bool             // each minor version is emulated until it is raised, so none can be skipped over
+	Backup     *version.Version // Kubernetes version of the backup that is being restored; nil: none, or unknown
+	Spec       string           // path, for the commands that people are told
 }
 
 // older allows what is refused.
@@ -39,8 +40,9 @@ const dontEmulate remedy.Text = "set spec.upgradePolicy.emulate: false"
 
 // Path is the answer.
 type Path struct {
-	Stops   []string // versions of Kubernetes in order, the wanted one last; empty: nothing runs, or all runs as wanted
-	Changes []Change // of the first stop, components in their order
+	Stops    []string // versions of Kubernetes in order, the wanted one last; empty: nothing runs, or all runs as wanted
+	Changes  []Change // of the first stop, components in their order
+	Restored bool     // a restore makes the changes, so there are no stops
 }
 
 // Change is one component's way.
@@ -94,9 +96,12 @@ func Find(r Request) (Path, error) {
 	if err != nil {
 		return Path{}, err
 	}
+	if r.replacedByRestore(to, all) {
+		return Path{Changes: changes, Restored: true}, nil
+	}
 	reasons := r.prerelease(to, all)
 	reasons = append(reasons, r.raised(to, all)...)
-	reasons = append(reasons, r.backwards(to, all)...)
+	reasons = append(reasons, r.backwards(to, withoutNodesAhead(to, all))...)
 	stops, more := r.stops(to, of(all, plane...))
 	reasons = append(reasons, more...)
 	if len(stops) > 0 {

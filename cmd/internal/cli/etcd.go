@@ -196,13 +196,15 @@ func (s *session) showBackups(kept []backup.Kept) error {
 
 func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 	var from string
-	var database, verify bool
+	var verify bool
+	var options operation.RestoreOptions
 	cmd := &cobra.Command{
 		Use:   "restore SPEC --from FILE",
 		Short: "Restore etcd from a snapshot",
 		Long: "Restores etcd after quorum loss, data loss or an accidental deletion. All changes since the snapshot\n" +
 			"are lost, and the API is briefly unavailable. Pods that exist in the snapshot keep running.\n\n" +
 			"If a control-plane host is permanently lost, first edit the spec to list its replacement.\n\n" +
+			"To undo a minor upgrade, set spec.kubernetes.version to the snapshot's version first.\n\n" +
 			"Each etcd host verifies the snapshot before anything is stopped, and keeps its previous data\n" +
 			"directory. To resume after an interruption, run the same command again.\n\n" +
 			"Sources for --from:\n" +
@@ -221,12 +223,13 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 					return s.prove(cmd.Context(), from)
 				}
 				s.Request = operation.Request{Command: "etcd restore"}
-				return s.told(s.Restore(cmd.Context(), from, database))
+				return s.told(s.Restore(cmd.Context(), from, options))
 			})
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "snapshot file or other `source` to restore from (see the list of sources above)")
-	cmd.Flags().BoolVar(&database, "database", false, "treat the --from file as a copy of etcd's database file (member/snap/db), which has no checksum")
+	cmd.Flags().BoolVar(&options.Database, "database", false, "treat the --from file as a copy of etcd's database file (member/snap/db), which has no checksum")
+	cmd.Flags().BoolVar(&options.KeepVersion, "keep-version", false, "restore a snapshot from before a minor upgrade without returning to its Kubernetes version")
 	cmd.Flags().BoolVar(&verify, "verify-only", false, "test the restore in a temporary etcd without changing the cluster")
 	_ = cmd.MarkFlagRequired("from") // the error is for a flag that does not exist
 	o.addFlags(cmd)

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
+	"clusterctl/components/bundle"
 	"clusterctl/components/resource"
 	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
@@ -144,4 +145,16 @@ func TestReleasedHelmRevisionIsUpToDate(t *testing.T) {
 			t.Errorf("planned %q, want %q", titles, want)
 		}
 	})
+}
+
+func TestCustomRetentionNeedsANewerBundle(t *testing.T) {
+	t.Chdir("testdata/releases/427cb431")
+	s, err := spec.Load("cluster.yaml")
+	must(t, err)
+	b, err := bundle.Open("bundles", s.Spec.Kubernetes.Version, "linux", "amd64")
+	must(t, err)
+	s.Spec.Etcd.BackupRetention.Daily = "90d"
+	if missing, err := cluster.MissingArtifacts(s, b); err != nil || !slices.Equal(missing, []string{"clusterctl-prune"}) {
+		t.Errorf("the bundle lacks %v, error %v", missing, err)
+	}
 }
