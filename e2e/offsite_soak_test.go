@@ -4,16 +4,25 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"filippo.io/age"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"k8s.io/client-go/util/cert"
 
+	"clusterctl/components"
 	"clusterctl/components/offsite"
 	"clusterctl/e2e/harness"
+	"clusterctl/phases/state/bucket"
 )
 
 func TestControlPlaneIsRestoredFromAnUploadOfTheTimer(t *testing.T) {
@@ -46,7 +55,7 @@ spec:
 	c.Shell(t, plane, "systemctl start etcd-backup") // succeeds although the bucket is unreachable
 	c.CLI(t, "status", c.Spec).Says(t, "no backup has been uploaded")
 
-	startSeaweedFS(t, endpoint)
+	startSeaweedFS(t, endpoint, "")
 	harness.Eventually(t, 3*time.Minute, "the timer has uploaded a backup", func(ctx context.Context) error {
 		_, err := c.TryShell(ctx, plane, "test -e "+offsite.ReportPath)
 		return err
@@ -61,8 +70,82 @@ spec:
 	}
 }
 
-// startSeaweedFS serves the bucket "backups". The key of the hosts is write-only.
-func startSeaweedFS(t *testing.T, endpoint string) {
+// The bucket has a private CA and Object Lock.
+func TestIsolatedMemberDoesNotProvideTheLatestBackup(t *testing.T) {
+	const healthy, isolated, address = "stale-cp-1", "stale-cp-3", "10.89.236.1" // this machine, on the hosts' network
+	key, err := age.GenerateX25519Identity()
+	certificate, private, invalid := cert.GenerateSelfSignedCertKey(address, nil, nil)
+	if err := errors.Join(err, invalid); err != nil {
+		t.Fatal(err)
+	}
+	c := harness.NewCluster(t, "stale", `apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: stale}
+spec:
+  kubernetes: {version: `+harness.KubernetesVersion+`}
+  provider: {local: {subnet: 10.89.236.0/24}}
+  controlPlane: {replicas: 3}
+  network: {cni: none}
+  state: {ageRecipients: [`+key.Recipient().String()+`]}
+  etcd:
+    backupRetention: {daily: 90d}
+    backupBucket: {bucket: backups, region: us-east-1, endpoint: "https://`+address+`:18333", caPath: s3.crt}
+    backupUpload: {accessKeyID: hosts, secretAccessKeyPath: secret}
+`, "CLUSTERCTL_AGE_IDENTITY="+key.String(), "AWS_ACCESS_KEY_ID=operator", "AWS_SECRET_ACCESS_KEY=secret")
+	dir := filepath.Dir(c.Spec)
+	for name, content := range map[string][]byte{"secret": []byte("secret\n"), "s3.crt": certificate, "s3.key": private} {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	startSeaweedFS(t, address+":18333", dir)
+
+	c.Shell(t, isolated, `cd /var/lib/etcd && mkdir -p backups && for age in 80 100 120; do touch "backups/$(date -u -d "$age days ago" +etcd-%Y%m%dT%H%M%SZ.db)"; done
+		systemctl start etcd-backup`)
+	c.Shell(t, isolated, `nft 'add table inet isolate; add chain inet isolate in { type filter hook input priority 0; }
+		add rule inet isolate in tcp dport 2380 drop; add rule inet isolate in tcp sport 2380 drop'`)
+	harness.Eventually(t, time.Minute, "the majority accepts a write", func(ctx context.Context) error {
+		_, err := c.TryShell(ctx, healthy, components.Etcdctl+" put /written-during-the-partition 1")
+		return err
+	})
+	c.Shell(t, healthy, "systemctl start etcd-backup")
+	if log := c.Shell(t, isolated, "systemctl start etcd-backup && journalctl --unit etcd-backup"); strings.Count(log, "Uploaded") != 2 || !strings.Contains(log, "cannot reach a quorum") {
+		t.Errorf("want only the snapshot and the record of the first backup to be uploaded:\n%s", log)
+	}
+	if got := c.Shell(t, isolated, "ls /var/lib/etcd/backups/*.db | wc -l"); got != "4" {
+		t.Errorf("%s snapshots, want two new ones and those that are 80 and 100 days old", got)
+	}
+	revision := c.Shell(t, healthy, "cut -d ' ' -f 2 /var/lib/etcd/backups/*.revision")
+	c.CLI(t, "etcd", "backups", c.Spec).Exits(t, 0).Says(t, "_r"+revision+"-")
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", "s3://latest", "--verify-only").Exits(t, 0)
+	if got := harness.Glob(t, filepath.Join(c.StateDir(), "backups", "*.db")); len(got) != 1 || !strings.Contains(got[0], healthy) {
+		t.Errorf("downloaded %v, want the upload of %s", got, healthy)
+	}
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", isolated+":latest").Says(t, healthy+" has a backup with newer data (revision "+revision)
+
+	c.Shell(t, isolated, "nft delete table inet isolate")
+	const missingKeys = "no copy of the cluster's current keys"
+	c.CLI(t, "status", c.Spec).Says(t, missingKeys)
+	c.CLI(t, "etcd", "backup", c.Spec, "--prune").Exits(t, 0)
+	if status := c.CLI(t, "status", c.Spec, "-o", "json"); strings.Contains(status.Stdout, "offsite-backup") {
+		t.Errorf("after a backup with the keys: %s", status.Stdout)
+	}
+
+	t.Setenv("AWS_ACCESS_KEY_ID", "operator")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	store, err := bucket.Open(t.Context(), bucket.Place{Endpoint: "https://" + address + ":18333", Region: "us-east-1", Bucket: "backups", Prefix: "state", CAPath: filepath.Join(dir, "s3.crt")})
+	if err == nil {
+		_, err = store.Write("secrets", []byte("keys"), "")
+	}
+	if err != nil {
+		t.Errorf("the bucket cannot hold a state: %v", err)
+	}
+}
+
+// startSeaweedFS serves the bucket "backups", which has Object Lock with a default retention. The key of the hosts is
+// write-only. If tlsDir is set, the server uses the files s3.crt and s3.key in it.
+func startSeaweedFS(t *testing.T, endpoint, tlsDir string) {
 	address, port, err := net.SplitHostPort(endpoint)
 	if err != nil {
 		t.Fatal(err)
@@ -72,9 +155,27 @@ func startSeaweedFS(t *testing.T, endpoint string) {
 	server.Write("s3.json", `{"identities": [
 		{"name": "operator", "credentials": [{"accessKey": "operator", "secretKey": "secret"}], "actions": ["Admin", "Read", "Write", "List"]},
 		{"name": "hosts", "credentials": [{"accessKey": "hosts", "secretKey": "secret"}], "actions": ["Write"]}]}`)
-	server.Start("env/bin/weed", "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
+	args := []string{"server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false",
 		"-master.port=19333", "-volume.port=18080", "-filer.port=18888", "-master.volumeSizeLimitMB=64", "-volume.max=40",
-		"-s3", "-s3.ip.bind="+address, "-s3.port="+port, "-s3.config=s3.json")
-	harness.AwaitPage(t, "http://"+endpoint+"/backups", "<Error>")
-	server.Run("sh", "-c", "echo s3.bucket.create -name backups | env/bin/weed shell -master=127.0.0.1:19333 -filer=127.0.0.1:18888")
+		"-s3", "-s3.ip.bind=" + address, "-s3.port=" + port, "-s3.port.iceberg=0", "-s3.config=s3.json"}
+	options := &minio.Options{Creds: credentials.NewStaticV4("operator", "secret", ""), Region: "us-east-1", MaxRetries: 1}
+	if tlsDir != "" {
+		args = append(args, "-s3.cert.file="+tlsDir+"/s3.crt", "-s3.key.file="+tlsDir+"/s3.key")
+		roots, err := cert.NewPool(tlsDir + "/s3.crt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		options.Secure, options.Transport = true, &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}
+	}
+	server.Start("env/bin/weed", args...)
+	client, err := minio.New(endpoint, options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	harness.Eventually(t, 2*time.Minute, "SeaweedFS creates the bucket", func(ctx context.Context) error {
+		return client.MakeBucket(ctx, "backups", minio.MakeBucketOptions{ObjectLocking: true})
+	})
+	if err := client.SetObjectLockConfig(t.Context(), "backups", new(minio.Governance), new(uint(1)), new(minio.Days)); err != nil {
+		t.Fatal(err)
+	}
 }
