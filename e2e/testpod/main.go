@@ -8,6 +8,7 @@
 //	testpod read FILE     print it
 //	testpod work          keep a processor busy, and serve
 //	testpod ask           write and read an object of the API 20 times a second, and keep count in it
+//	testpod webhook DIR   serve an admission webhook with the certificate in DIR
 package main
 
 import (
@@ -42,6 +43,8 @@ func run(args []string) error {
 		return get(ctx, args[1])
 	case len(args) == 2 && args[0] == "resolve":
 		return resolve(ctx, args[1])
+	case len(args) == 2 && args[0] == "webhook":
+		return webhook(args[1])
 	case len(args) == 2 && args[0] == "write":
 		text, err := io.ReadAll(os.Stdin)
 		return errors.Join(err, os.WriteFile(args[1], text, 0o600))

@@ -10,14 +10,19 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
+	"clusterctl/provision/remedy"
 )
 
 // rejectedManifests reports the objects of manifests and charts that the API server rejected in a dry run. A rejection is
 // an error only if the run is certain to fail on it, and repairs nothing before it gets there.
 func rejectedManifests(_ context.Context, in Input) []finding.Finding {
+	return rejections(in.Planned, in.Cluster.Spec.Path)
+}
+
+func rejections(planned []engine.Planned, specPath string) []finding.Finding {
 	var out []finding.Finding
 	var before precedingSteps
-	for _, phase := range in.Planned {
+	for _, phase := range planned {
 		for _, wave := range phase.Waves {
 			var release resource.Release
 			for s := range engine.Each([]engine.Planned{{Waves: []engine.PlannedWave{wave}}}) {
@@ -29,12 +34,16 @@ func rejectedManifests(_ context.Context, in Input) []finding.Finding {
 					before.add(s)
 					continue
 				}
-				f := finding.Finding{Check: "manifests", Severity: finding.SeverityError, Message: m.Describe() + ": " + s.Have.Detail, Remedy: s.Have.Remedy}
+				f := finding.Finding{Check: "manifests", Severity: finding.SeverityError, Message: m.Describe() + ": " + s.Have.Detail,
+					Remedy: remedy.Text(remedy.FillSpec(string(s.Have.Remedy), specPath))}
 				if m.Helm {
 					f.Message = "Helm release " + kube.ReleaseOf(m.Object) + ": " + f.Message
 				}
 				if slices.Contains(release.Provisional, m.Key().Name) || before.mayResolve(m, s.Have.Cause) {
 					f.Severity = finding.SeverityWarning
+					if f.Remedy != "" {
+						f.Remedy = remedy.Textf("if the earlier steps of this run do not resolve this, %s", f.Remedy)
+					}
 					before.add(s)
 				}
 				out = append(out, f)

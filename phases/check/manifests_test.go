@@ -23,7 +23,7 @@ func TestRejectedManifestBlocksOnlyIfNoEarlierStepCanHelp(t *testing.T) {
 	typo, deployment := step("apps/v1", "Deploymnt", rejected), step("apps/v1", "Deployment", resource.Fact{})
 	restart := plan.Step{Verb: plan.Restart, Want: resource.Unit{Host: "cp-1", Name: "kube-apiserver.service"}}
 	with := func(s plan.Step, cause resource.Cause) plan.Step {
-		s.Have = resource.Fact{Rejected: true, Detail: "invalid", Cause: cause}
+		s.Have = resource.Fact{Rejected: true, Detail: "invalid", Cause: cause, Remedy: "clusterctl kubectl SPEC"}
 		return s
 	}
 	ofChart := func(s plan.Step) plan.Step {
@@ -76,9 +76,16 @@ func TestRejectedManifestBlocksOnlyIfNoEarlierStepCanHelp(t *testing.T) {
 		for _, steps := range c.waves {
 			phase.Waves = append(phase.Waves, engine.PlannedWave{Batches: []plan.Batch{{Hosts: []string{""}, Steps: map[string][]plan.Step{"": steps}}}})
 		}
-		found := rejectedManifests(t.Context(), Input{Planned: []engine.Planned{phase}})
+		found := rejections([]engine.Planned{phase}, "prod.yaml")
 		if len(found) != 1 || found[0].Severity != c.severity || found[0].Message != c.message {
-			t.Errorf("%s: got %+v", name, found)
+			t.Fatalf("%s: got %+v", name, found)
+		}
+		want := "clusterctl kubectl prod.yaml"
+		if c.severity == finding.SeverityWarning {
+			want = "if the earlier steps of this run do not resolve this, " + want
+		}
+		if got := string(found[0].Remedy); got != want && c.message != message {
+			t.Errorf("%s: remedy %q, want %q", name, got, want)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func readRemoval(api *kube.Client, gone resource.NoObject) (*removal, error) {
 
 // PlanRemovals completes the facts of releases that have delete hooks. Such hooks often destroy an operator's custom
 // resources or a database's volumes. If they might, the whole release stays until a purge.
-func PlanRemovals(api *kube.Client, facts resource.Facts, purge bool) error {
+func PlanRemovals(ctx context.Context, api *kube.Client, facts resource.Facts, purge bool) error {
 	before := maps.Clone(facts) // The result must not depend on the order of the releases.
 	for key := range before {
 		gone := resource.NoObject{Name: key.Name}
@@ -63,7 +63,7 @@ func PlanRemovals(api *kube.Client, facts resource.Facts, purge bool) error {
 		if r == nil || len(r.hooksOf(deleteEvents...)) == 0 {
 			continue
 		}
-		crds, err := r.crdNames(context.TODO(), api, before)
+		crds, err := r.crdNames(ctx, api, before)
 		if err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (in Installer) Uninstall(ctx context.Context, gone resource.NoObject) error
 			}
 			err = kube.Discreet(resource.Manifest{Private: true}, err) // the spec no longer says which values are secret
 			return remedy.With(fmt.Errorf("the Helm uninstall or its delete hook failed: %w", err),
-				"to skip the hook, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
+				"to skip the uninstall and its hooks, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace %s --selector owner=helm,name=%s", r.release.Namespace, r.release.Name)
 		}
 	}
 	return in.API.Forget(ctx, gone.Name)

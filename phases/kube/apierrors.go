@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -20,6 +21,10 @@ var (
 	schemaMismatch = regexp.MustCompile(`^failed to create typed patch object`)
 	mismatchedPath = regexp.MustCompile(`\s\.([\w./\[\]="-]+): (?:field not declared in schema|expected )`)
 	listKeys       = regexp.MustCompile(`\[.*?\]`)
+	// unconvertible is server-side apply's error for a field that the API version of a field manager lacks.
+	unconvertible = regexp.MustCompile(`(?s)^failed to (prune fields|convert (old|new) object): .*field not declared in schema`)
+	// operation matches the fixed words with which an unclassified error starts.
+	operation = regexp.MustCompile(`^failed to [a-z ]*[a-z]`)
 	// admission names the webhook or policy that denied a request.
 	admission = regexp.MustCompile(`^(admission webhook "([^"]+)") denied|(ValidatingAdmissionPolicy '([^']+)') with binding`)
 	// notAboutTheObject matches Forbidden errors of the authorizer and of an API server that is still starting.
@@ -105,7 +110,7 @@ func withoutValues(err error, fields []string) string {
 	} else if schemaMismatch.MatchString(err.Error()) {
 		reason = "unknown field or wrong type"
 	} else if reason == string(metav1.StatusReasonUnknown) {
-		reason = "Failure"
+		reason = cmp.Or(operation.FindString(err.Error()), "Failure")
 	}
 	return strings.TrimSpace(reason+" "+strings.Join(fields, ", ")) + " (details hidden: they may contain a secret value)"
 }

@@ -125,6 +125,9 @@ func (c *Client) Prepare(ctx context.Context, m resource.Manifest, live *unstruc
 			return o, Deleted(c.BatchV1().Jobs(live.GetNamespace()).Delete(ctx, live.GetName(), options))
 		}
 	}
+	if err := c.migrateManagedFields(ctx, o, live, managerOf(m, live)); err != nil {
+		return nil, err
+	}
 	if m.Helm && managerOf(m, live) != HelmManager {
 		return o, c.handToHelm(ctx, live)
 	}

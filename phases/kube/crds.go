@@ -1,13 +1,16 @@
 package kube
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/util/retry"
 
 	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
@@ -94,4 +97,28 @@ func listableVersion(crd *unstructured.Unstructured, stored string) string {
 		return stored
 	}
 	return fmt.Sprint(served[0]["name"])
+}
+
+// migrateManagedFields moves the managedFields of a custom resource to the API version of o, if o cannot be applied
+// otherwise. Server-side apply converts an object to the version of each entry, and fails on a field that an older schema
+// lacks. That happens only without a conversion webhook, so the paths are the same in all versions.
+func (c *Client) migrateManagedFields(ctx context.Context, o, live *unstructured.Unstructured, manager string) error {
+	otherVersion := func(e metav1.ManagedFieldsEntry) bool { return e.APIVersion != o.GetAPIVersion() }
+	if IsBuiltIn(o) || !slices.ContainsFunc(live.GetManagedFields(), otherVersion) {
+		return nil
+	}
+	if _, err := c.apply(ctx, o, manager, []string{metav1.DryRunAll}); err == nil || !unconvertible.MatchString(err.Error()) {
+		return nil // Applying the object reports any other error.
+	}
+	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
+		live, err := c.Get(ctx, o)
+		if err != nil {
+			return err
+		}
+		fields := live.GetManagedFields()
+		for i := range fields {
+			fields[i].APIVersion = o.GetAPIVersion()
+		}
+		return c.patchMetadata(ctx, live, metav1.ObjectMeta{ResourceVersion: live.GetResourceVersion(), ManagedFields: fields})
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -57,14 +58,12 @@ func rejected(m resource.Manifest, err error, defined map[string]bool) *resource
 		fact.Cause = resource.Dependent
 	}
 	switch {
-	case fact.Cause != resource.Invalid:
+	case fact.Cause == resource.Denied, fact.Cause == resource.Dependent:
+		fact.Remedy = "revert the change, or change the rule that denies it"
 	case m.Helm:
 		fact.Remedy = "correct the chart's values, or use another version of the chart"
-	default:
+	case m.Source != "":
 		fact.Remedy = "correct the object in its manifest"
-	}
-	if fact.Cause == resource.Denied || fact.Cause == resource.Dependent {
-		fact.Remedy = "revert the change, or change the rule that denies it"
 	}
 	return fact
 }
@@ -118,6 +117,9 @@ func (c *Client) recreation(ctx context.Context, m resource.Manifest, live *unst
 	if IsBuiltIn(live) && live.GetKind() == "StatefulSet" {
 		return remedy.Textf("revert the change, or delete the StatefulSet without its pods and PVCs and run \"up\" again: clusterctl kubectl SPEC -- delete %s --cascade=orphan", kubectlName(live))
 	}
+	if live.GetKind() == "CustomResourceDefinition" {
+		return "revert the change; to drop a stored version, first migrate its objects and remove it from the CRD's status.storedVersions"
+	}
 	replaceable := IsBuiltIn(live) && (!IsDataKind(live) || live.GetKind() == "StorageClass") && (!m.Helm || live.GetKind() != "Secret")
 	if replaceable {
 		if held, err := c.OwnedData(ctx, live); err == nil && held == "" {
@@ -155,7 +157,7 @@ func includes(have, want any) bool {
 		items, _ := have.([]any)
 		return slices.EqualFunc(items, want, includes)
 	}
-	return fmt.Sprint(have) == fmt.Sprint(want)
+	return fmt.Sprint(have) == fmt.Sprint(want) || have == nil && reflect.ValueOf(want).IsZero() // The API server omits zero values.
 }
 
 // definedBy returns the kinds, admission webhooks and admission policies that resources define, by name.

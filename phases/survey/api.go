@@ -95,7 +95,7 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 	})
 	facts, err := s.Kube.Facts(brief, want)
 	if err == nil {
-		err = helm.PlanRemovals(s.Kube, facts, s.Cluster.Purge)
+		err = helm.PlanRemovals(brief, s.Kube, facts, s.Cluster.Purge)
 	}
 	othersErr := others.Wait()
 	if err != nil {

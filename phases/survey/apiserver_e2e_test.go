@@ -65,7 +65,7 @@ func startAPIServer(t *testing.T) apiServer {
 		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/16", "--allow-privileged",
 		"--tls-cert-file=cert", "--tls-private-key-file=key", "--client-ca-file=cert", "--authorization-mode=RBAC",
 		"--service-account-issuer=test", "--service-account-key-file=key", "--service-account-signing-key-file=key",
-		"--disable-admission-plugins=StorageObjectInUseProtection,MutatingAdmissionWebhook,ValidatingAdmissionWebhook")
+		"--disable-admission-plugins=StorageObjectInUseProtection,MutatingAdmissionWebhook")
 	api := s.client(t)
 	noError(t, wait.PollUntilContextTimeout(t.Context(), 200*time.Millisecond, 3*time.Minute, true, func(ctx context.Context) (bool, error) {
 		_, err := api.CoreV1().Services(metav1.NamespaceDefault).Get(ctx, "kubernetes", metav1.GetOptions{})

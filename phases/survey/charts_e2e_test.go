@@ -54,6 +54,12 @@ func TestHelmReleases(t *testing.T) {
 		"manual":          ownershipSurvivesHelm,
 		"migrate":         func(c *chartTest) { objectsMigrate(c, 1) },
 		"migrate-upgrade": func(c *chartTest) { objectsMigrate(c, 2) },
+
+		"owners": ownersOfVolumesStay, "owner-chain": ownerChainsAreFollowed, "owner-hook": hooksThatOwnVolumesStay,
+		"subchart": subchartCRDsHoldTheRelease, "cleanup": cleanupHooksHoldTheRelease,
+		"former-secret": formerSecretsStayHidden, "unserved": unservedVersionsDoNotBlock, "foreign-crd": newerCRDsStay,
+		"immutable": rejectedUpgradesChangeNothing, "rejections": rejectionsAreClassified, "scaled": ignoredReplicasAreNoted,
+		"webhook": ownWebhooksAreAwaited,
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := &chartTest{T: t, server: server, api: server.client(t), dir: t.TempDir(), namespace: name}
@@ -331,7 +337,7 @@ func operatorsStayWhileInUse(c *chartTest) {
 	c.version(2)
 	c.up()
 	c.addons.Charts = nil
-	c.fails("to skip the hook, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace operator --selector owner=helm,name=app")
+	c.fails("to skip the uninstall and its hooks, delete Helm's record of the release, then run \"up\" again to delete its objects: kubectl delete secret --namespace operator --selector owner=helm,name=app")
 	noError(c.T, c.api.CoreV1().Secrets(c.namespace).DeleteCollection(c.Context(), metav1.DeleteOptions{}, metav1.ListOptions{LabelSelector: "owner=helm,name=app"}))
 	c.up()
 }

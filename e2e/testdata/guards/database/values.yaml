@@ -1,0 +1,3 @@
+replicas: 0
+size: 1Gi
+password: ""
