@@ -207,7 +207,7 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 	return append([]engine.Wave{
 		{Resources: before},
 		{Resources: first},
-		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted},
+		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted, DisruptsNodes: true},
 		{Resources: append(nodes, network...)},
 		{Resources: conflists, Entry: gate.PodNetwork},
 	}, last...), err

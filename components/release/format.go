@@ -12,8 +12,9 @@ import (
 const (
 	Format1 = 1 // clusters that record no format
 	Format2 = 2
+	Format3 = 3 // a rollout stops if a workload does not recover
 
-	CurrentFormat = Format2
+	CurrentFormat = Format3
 )
 
 // Format is a cluster's format record, stored in its state and on each host. The zero value means Format1.

@@ -50,6 +50,7 @@ type Input struct {
 	Fresh       bool     // this run creates the cluster
 	Changes     bool     // the plan is not empty
 	AllowRemove []string // hosts named with --allow-remove
+	SkipChecks  []string // the values of --skip-check
 
 	Rebooted []string // the hosts of a rolling reboot
 	Drained  []string // those of them that it drains

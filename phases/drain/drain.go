@@ -45,6 +45,7 @@ type Pod struct {
 	Namespace, Name string
 	UID             types.UID
 	Why             string
+	Obstacle        Obstacle
 }
 
 // StuckError says that pods did not leave a node. It names each with the budget that keeps it.
@@ -114,7 +115,7 @@ func round(ctx context.Context, api kubernetes.Interface, node string) error {
 	if err != nil {
 		return err
 	}
-	why := make([]string, len(pods))
+	why := make([]reason, len(pods))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(8)
 	for i, p := range pods {
@@ -130,13 +131,13 @@ func round(ctx context.Context, api kubernetes.Interface, node string) error {
 }
 
 // stuckOn is a *StuckError with the pods of which why says that they are still there; nil without any.
-func stuckOn(node string, pods []corev1.Pod, why []string) error {
+func stuckOn(node string, pods []corev1.Pod, why []reason) error {
 	stuck, ending := &StuckError{Node: node}, 0
 	for i, p := range pods {
-		if why[i] == "" {
+		if why[i].text == "" {
 			continue
 		}
-		stuck.Pods = append(stuck.Pods, Pod{p.Namespace, p.Name, p.UID, why[i]})
+		stuck.Pods = append(stuck.Pods, Pod{p.Namespace, p.Name, p.UID, why[i].text, why[i].obstacle})
 		if p.DeletionTimestamp != nil { // when its grace period is over
 			ending++
 			if end := p.DeletionTimestamp.Time; end.After(stuck.ends) {
@@ -167,19 +168,21 @@ func leaving(ctx context.Context, api kubernetes.Interface, node string) ([]core
 func stays(p corev1.Pod) bool {
 	_, static := p.Annotations[corev1.MirrorPodAnnotationKey]
 	owner := metav1.GetControllerOf(&p)
-	ended := p.DeletionTimestamp == nil && (p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed)
+	// The grace period drops to zero when the kubelet has unmounted the volumes. Only finalizers keep the pod after that.
+	cleanedUp := p.DeletionTimestamp == nil || p.DeletionGracePeriodSeconds != nil && *p.DeletionGracePeriodSeconds == 0
+	ended := cleanedUp && hasEnded(p)
 	return static || ended || owner != nil && owner.Kind == "DaemonSet"
 }
 
 const unowned = "the pod has no controller to recreate it"
 
 // evict asks for one pod and says why it is still there; empty when it is gone.
-func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why string, err error) {
+func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why reason, err error) {
 	switch {
 	case p.DeletionTimestamp != nil:
-		return "is terminating", nil
+		return terminating(p), nil
 	case metav1.GetControllerOf(&p) == nil:
-		return unowned, nil
+		return reason{unowned, Unowned}, nil
 	}
 	err = api.PolicyV1().Evictions(p.Namespace).Evict(ctx, &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},
@@ -187,27 +190,30 @@ func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why str
 	})
 	switch {
 	case err == nil:
-		return "is terminating", nil
+		return reason{"is terminating", Shutdown}, nil
 	case kube.Deleted(err) == nil:
-		return "", nil
+		return reason{}, nil
 	case apierrors.IsTooManyRequests(err), apierrors.IsInternalError(err), // a budget, or several
 		apierrors.IsForbidden(err), apierrors.IsBadRequest(err), apierrors.IsInvalid(err): // an admission webhook or policy
 		return refusal(err), nil
 	}
-	return "", fmt.Errorf("cannot evict pod %s/%s: %w", p.Namespace, p.Name, err)
+	return reason{}, fmt.Errorf("cannot evict pod %s/%s: %w", p.Namespace, p.Name, err)
 }
 
 // refusal is what the server says of the budget that keeps a pod, or of who else does.
-func refusal(err error) string {
+func refusal(err error) reason {
 	var status apierrors.APIStatus
 	if errors.As(err, &status) && status.Status().Details != nil {
 		for _, c := range status.Status().Details.Causes {
 			if c.Type == policyv1.DisruptionBudgetCause {
-				return c.Message
+				return reason{c.Message, Protected}
 			}
 		}
 	}
-	return err.Error()
+	if text := err.Error(); strings.Contains(text, "webhook") || strings.Contains(text, "ValidatingAdmissionPolicy") { // The API has no code for these.
+		return reason{text, Admission}
+	}
+	return reason{err.Error(), Protected}
 }
 
 // remove deletes pods without asking their budgets. Another pod of the same name, as a StatefulSet makes it

@@ -26,7 +26,7 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 			return nil, err
 		}
 		if why != "" {
-			out = append(out, Pod{p.Namespace, p.Name, p.UID, why})
+			out = append(out, Pod{Namespace: p.Namespace, Name: p.Name, UID: p.UID, Why: why})
 		}
 	}
 	return out, nil

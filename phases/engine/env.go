@@ -8,6 +8,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/disruption"
 	"clusterctl/phases/fetch"
 	"clusterctl/provision/host"
 )
@@ -15,7 +16,8 @@ import (
 // Env is a cluster's clients and the progress of one run.
 type Env struct {
 	*access.Clients
-	Runbook []Phase // all phases that are observed; a run may apply only some of them
+	Runbook []Phase           // all phases that are observed; a run may apply only some of them
+	Guard   *disruption.Guard // protects the workloads; nil if the run disrupts no node
 
 	mu       sync.Mutex
 	left     map[string]error      // hosts that were lost during the run, and why

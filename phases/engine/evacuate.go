@@ -13,6 +13,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/access"
 	"clusterctl/phases/apply"
+	"clusterctl/phases/disruption"
 	"clusterctl/phases/drain"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
@@ -53,6 +54,10 @@ func (e *Env) EvacuationPolicy() drain.Policy {
 func (e *Env) evacuateAll(ctx context.Context, phase string, steps []plan.Step, to event.Sink, done func(plan.Step)) error {
 	for _, s := range steps {
 		node := s.Want.(resource.NoPods).Node
+		if err := e.Guard.Begin(ctx, phase, disruption.Node{Name: node, Drained: true, Removed: true}); err != nil {
+			return err
+		}
+		e.Guard.Release(node)
 		for _, l := range e.Cluster.LeaveWith(node) {
 			if err := kube.Cordon(ctx, e.Kube, l.Host.Name); err != nil {
 				return err
@@ -182,12 +187,22 @@ func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.
 	return e.blame(ctx, kube.Uncordon(ctx, e.Kube, s.Key.Host))
 }
 
-// remedied says what can be done about pods that stay, and which other policies would help.
+// remedied adds the remedy for each obstacle of a drain. others names the policies that would let the run continue.
 func remedied(err error, policy, others string) error {
-	if stuck, ok := errors.AsType[*drain.StuckError](err); ok && policy == string(drain.Stop) {
-		return remedy.With(fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node), "move the blocking pods or relax their PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
+	stuck, ok := errors.AsType[*drain.StuckError](err)
+	if !ok || policy != string(drain.Stop) {
+		return err
 	}
-	return err
+	err = fmt.Errorf("%w; node %s stays cordoned", err, stuck.Node)
+	switch {
+	case stuck.Has(drain.Finalizer):
+		return remedy.With(err, "restore the controller that owns the finalizer, or remove the finalizer from the pod; then run the same command again")
+	case stuck.Has(drain.Shutdown):
+		return remedy.With(err, "check the kubelet's log on the node for a container that does not stop or a volume that does not unmount; then run the same command again")
+	case stuck.Has(drain.Admission):
+		return remedy.With(err, "make the admission webhook or policy allow the eviction, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
+	}
+	return remedy.With(err, "move the blocking pods or relax their PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
 }
 
 // vacate takes the cluster off a host, and to is told of the files beside its own that stay. A host that left, and that

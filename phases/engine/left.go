@@ -57,10 +57,12 @@ func (e *Env) isLost(name string, err error) bool {
 }
 
 // Skipped reports whether the run continues without a host.
-func (e *Env) Skipped(name string) bool {
+func (e *Env) Skipped(name string) bool { return e.whySkipped(name) != nil }
+
+func (e *Env) whySkipped(name string) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.left[name] != nil
+	return e.left[name]
 }
 
 // Left is a *LeftError when the run continued without some hosts.

@@ -41,6 +41,8 @@ type Wave struct {
 	Restarted func(e *Env, h inventory.Host) []health.Condition
 	// Entry must hold before the wave's first step; a wave without steps asks nothing. May be nil.
 	Entry func(e *Env) []health.Condition
+	// DisruptsNodes marks a wave whose restarts can affect pods. The run's Guard admits each of its hosts.
+	DisruptsNodes bool
 	// Rollback is what is brought about when the wave goes wrong, so that it leaves nothing half done.
 	Rollback []resource.Resource
 }
@@ -111,7 +113,7 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 	if model == nil {
 		model = resource.Facts{}
 	}
-	unavailable, err := plan.Unavailable(len(c.Inventory.Workers()), c.Spec.MaxUnavailable())
+	limits, err := Limits(c)
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +129,7 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 			for _, s := range steps {
 				plan.Model(model, s)
 			}
-			planned.Waves = append(planned.Waves, PlannedWave{Wave: w, Batches: plan.Batches(steps, known, order(c, steps, unavailable))})
+			planned.Waves = append(planned.Waves, PlannedWave{Wave: w, Batches: plan.Batches(steps, known, order(c, steps, limits))})
 		}
 		out = append(out, planned)
 	}
@@ -137,7 +139,7 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 // order is how hosts are restarted one after the other: of etcd's members the leader last, workers by their pods' needs. Programs go to
 // etcd's hosts one by one: what travels takes disk and processor from a member, and a majority must not feel that at
 // once. So do certificates that members take while they run.
-func order(c *cluster.Model, steps []plan.Step, unavailable int) plan.Order {
+func order(c *cluster.Model, steps []plan.Step, limits plan.Limits) plan.Order {
 	var last []string
 	etcd := slices.ContainsFunc(steps, func(s plan.Step) bool {
 		return s.Key.Name == "etcd.service" || s.Key.Name == components.Certificates[pki.EtcdPeer].Path
@@ -146,10 +148,10 @@ func order(c *cluster.Model, steps []plan.Step, unavailable int) plan.Order {
 		last = []string{c.Etcd.Leader}
 	}
 	return plan.Order{
-		Unavailable: unavailable,
-		Last:        last,
-		Together:    etcd && c.Etcd.CertificatesExpired || c.Restore != nil, // nobody serves during a restore
-		Apart:       func(name string) bool { return c.Running[name]["etcd"] != "" },
+		Limits:   limits,
+		Last:     last,
+		Together: etcd && c.Etcd.CertificatesExpired || c.Restore != nil, // nobody serves during a restore
+		Apart:    func(name string) bool { return c.Running[name]["etcd"] != "" },
 		Drain: func(name string) bool {
 			h, ok := c.Inventory.Get(name)
 			return ok && c.Drains(h)

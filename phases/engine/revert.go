@@ -13,7 +13,6 @@ import (
 	"clusterctl/phases/health"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/event"
-	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 )
@@ -176,22 +175,4 @@ func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b pl
 		return fmt.Errorf("%s was rolled back, but is still unhealthy; %w", name, access.At(name, err))
 	}
 	return nil
-}
-
-// reopen lets pods come again to hosts of a batch that went wrong because of cause, as the batch behind it would have done: none
-// that is healthy waits for the repair of another. Those that are closed stay so, and the next run continues there.
-func (e *Env) reopen(ctx context.Context, phase string, w PlannedWave, batch int, cause error, to event.Sink, record Record) error {
-	if batch+1 == len(w.Batches) || ctx.Err() != nil {
-		return nil
-	}
-	b, open, shut := w.Batches[batch], w.Batches[batch+1], closed(cause)
-	hosts := slices.DeleteFunc(slices.Clone(open.Hosts), func(name string) bool {
-		return !slices.Contains(b.Hosts, name) || slices.Contains(shut, name)
-	})
-	return fanout.Each(ctx, len(hosts), hosts, func(_ int, name string) error {
-		if err := e.hold(ctx, batchGates(e, w, plan.Batch{Hosts: []string{name}, Steps: b.Steps}), phase, to); err != nil {
-			return err
-		}
-		return applyBatch(ctx, e, phase, plan.Batch{Hosts: []string{name}, Steps: open.Steps}, 1, to, record)
-	})
 }

@@ -60,54 +60,38 @@ func applyWave(ctx context.Context, e *Env, phase string, w PlannedWave, paralle
 			return err
 		}
 	}
-	w.Batches = slices.Clone(w.Batches) // applyGroup does a part of the next one
-	for i, b := range w.Batches {
-		if b.Interrupts() && w.Wave.Before != nil {
-			if err := e.hold(ctx, eachHost(e, b, w.Wave.Before), phase, to); err != nil {
-				return err
-			}
+	for batches := w.Batches; len(batches) > 0; {
+		var err error
+		n := rollingRun(e.Cluster.Inventory, batches)
+		if n > 0 {
+			err = applyRolling(ctx, e, phase, w, batches[:n], parallel, to, record)
+		} else {
+			err = applyGated(ctx, e, phase, w, batches[0], parallel, to, record)
 		}
-		wait := e.hold
-		if b.Interrupts() {
-			wait = health.Wait // a worker that is lost behind its restart stops the run: the next would be lost the same way
+		if err != nil {
+			return err
 		}
-		err := applyGroup(ctx, e, phase, w, i, parallel, to, record)
-		if err == nil {
-			err = wait(ctx, batchGates(e, w, b), phase, to)
-		}
-		if err := e.endBatch(ctx, w, b, err, phase, to); err != nil {
-			return joined(err, e.reopen(ctx, phase, w, i, err, to, record))
-		}
+		batches = batches[max(n, 1):]
 	}
 	return nil
 }
 
-// applyGroup does a batch. Where the next one lets pods come again to several of its hosts, each is opened as soon as it is
-// healthy: while another one is drained, a pod may wait for one whose data is there.
-func applyGroup(ctx context.Context, e *Env, phase string, w PlannedWave, batch, parallel int, to event.Sink, record Record) error {
-	b := w.Batches[batch]
-	if len(b.Hosts) == 1 || batch+1 == len(w.Batches) || !slices.Contains(b.Hosts, w.Batches[batch+1].Hosts[0]) {
-		return applyBatch(ctx, e, phase, b, parallel, to, record)
+// applyGated applies a batch between the gates of its wave, and rolls back the hosts that fail.
+func applyGated(ctx context.Context, e *Env, phase string, w PlannedWave, b plan.Batch, parallel int, to event.Sink, record Record) error {
+	if b.Interrupts() && w.Wave.Before != nil {
+		if err := e.hold(ctx, eachHost(e, b, w.Wave.Before), phase, to); err != nil {
+			return err
+		}
 	}
-	open := w.Batches[batch+1]
-	opened := make([]bool, len(b.Hosts))
-	err := fanout.Each(ctx, parallel, b.Hosts, func(i int, name string) error {
-		alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
-		err := applyBatch(ctx, e, phase, alone, 1, to, record)
-		if err == nil {
-			err = health.Wait(ctx, batchGates(e, w, alone), phase, to)
-		}
-		if err == nil {
-			err = applyBatch(ctx, e, phase, plan.Batch{Hosts: alone.Hosts, Steps: open.Steps}, 1, to, record)
-			opened[i] = err == nil
-		}
-		return err
-	})
-	w.Batches[batch+1].Hosts = slices.DeleteFunc(slices.Clone(open.Hosts), func(name string) bool {
-		i := slices.Index(b.Hosts, name)
-		return i >= 0 && opened[i]
-	})
-	return err
+	wait := e.hold
+	if b.Interrupts() {
+		wait = health.Wait // a worker that is lost behind its restart stops the run: the next would be lost the same way
+	}
+	err := applyBatch(ctx, e, phase, b, parallel, to, record)
+	if err == nil {
+		err = wait(ctx, batchGates(e, w, b), phase, to)
+	}
+	return e.endBatch(ctx, w, b, err, phase, to)
 }
 
 // rollBack brings about what a wave that went wrong must leave behind, up to the first thing that fails: what

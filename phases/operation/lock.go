@@ -140,6 +140,7 @@ func (r *lockedRun) journalled(ctx context.Context, do func(context.Context, *lo
 		return err
 	}
 	defer r.journal.Close()
+	r.journal.Rollout = state.Rollout{Resume: r.Resume, PauseAfter: r.PauseAfter}
 	if err := r.journal.Begin(time.Now(), r.id, r.Command); err != nil {
 		return err
 	}

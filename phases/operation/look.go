@@ -56,6 +56,9 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	if o.SpecError != nil && run.Operation != check.None {
 		return View{}, o.SpecError
 	}
+	if err := o.validSkips(); err != nil {
+		return View{}, err
+	}
 	changes, err := o.Provider.Preview(ctx, o.Spec)
 	if err != nil {
 		return View{}, err
@@ -154,7 +157,7 @@ func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 	return check.Input{
 		Env: e, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
 		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
-		Fresh: v.fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow,
+		Fresh: v.fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow, SkipChecks: o.SkipChecks,
 	}
 }
 

@@ -67,6 +67,7 @@ type Operation struct {
 	Getenv    func(string) string                                                  // environment variables, for passwords that the spec names
 	OwnAddons OwnAddons                                                            // nil: the spec brings no add-ons
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error) // from this machine; nil: API addresses are not probed
+	Tunnel    Tunnel                                                               // for the checks and hooks of the spec
 	Person    Person
 	Notice    func(host, text string) // tells a person what a host is waited for; nil: nobody listens
 	Who       state.Holder            // for those who meet its locks; Command is added
@@ -74,6 +75,9 @@ type Operation struct {
 	Log       *slog.Logger
 	Rand      io.Reader
 	Parallel  int // hosts worked on at the same time
+
+	SkipChecks []string // rollout checks that the user overrides
+	Resume     string   // see state.Rollout
 
 	Request
 

@@ -33,6 +33,7 @@ func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(r
 			}
 			to := r.screen()
 			defer to.close()
+			rollout.Env.Guard = r.guard(rollout.Env.Clients, to)
 			rebooted, err = rollout.Apply(ctx, p, r.held, to, r.record)
 			return err
 		})
@@ -42,6 +43,9 @@ func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(r
 
 func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, show func(reboot.Plan) error, do func(*reboot.Rollout, reboot.Plan) error) error {
 	if _, err := o.keys(); err != nil {
+		return err
+	}
+	if err := o.validSkips(); err != nil {
 		return err
 	}
 	return o.withCluster(ctx, func(e *engine.Env) error {
@@ -62,7 +66,7 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 		if err != nil {
 			return err
 		}
-		found, err := check.Plan(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: p.With(reboot.Verify), Drained: p.With(reboot.Drain)})
+		found, err := check.Plan(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: p.With(reboot.Verify), Drained: p.With(reboot.Drain), SkipChecks: o.SkipChecks})
 		if err != nil {
 			return err
 		}
@@ -85,7 +89,7 @@ func (o *Operation) recheckReboot(ctx context.Context, e *engine.Env, p reboot.P
 			return err
 		}
 	}
-	found, err := check.Blocking(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: hosts, Drained: p.With(reboot.Drain)})
+	found, err := check.Blocking(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: hosts, Drained: p.With(reboot.Drain), SkipChecks: o.SkipChecks})
 	if refusal := finding.Verdict(found); refusal != nil {
 		return errors.Join(o.Person.ShowFindings(found), refusal)
 	}

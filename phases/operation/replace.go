@@ -10,6 +10,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
@@ -152,6 +153,9 @@ func (o *Operation) evacuate(ctx context.Context, v *View, name string, to event
 	defer pool.Close()
 	drained, err := check.RunsPods(ctx, e, name)
 	if err != nil || !drained {
+		return err
+	}
+	if err := o.guard(e.Clients, to).Begin(ctx, "hosts", disruption.Node{Name: name, Drained: true, Removed: true}); err != nil {
 		return err
 	}
 	return e.Evacuate(ctx, name, "hosts", to)

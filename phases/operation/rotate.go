@@ -8,12 +8,14 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
+	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
@@ -61,6 +63,9 @@ func (o *Operation) saveKeys(ctx context.Context) error {
 // rotator returns a Rotator that runs up for each stage and stores the result of the latest run in last.
 func (o *Operation) rotator(last **Result) *rotation.Rotator {
 	return &rotation.Rotator{Spec: o.Spec, State: o.State, Inspect: o.withClients, Progress: o.Person.Progress,
+		BeforeRestart: func(ctx context.Context, clients *access.Clients, to event.Sink) error {
+			return o.guard(clients, to).Hold(ctx, "pods")
+		},
 		Up: func(ctx context.Context, change cluster.KeyChange, confirmed bool) (err error) {
 			*last, err = o.Reconcile(ctx, o.rotationRun(change, confirmed))
 			return err

@@ -74,28 +74,31 @@ func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there open
 		return err
 	}
 	last, found, err := journal.LastRun()
-	switch {
-	case err != nil || !found:
+	if err != nil || !found {
+		return err
+	}
+	if !last.Finished() {
+		if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
+			seen.UnfinishedRun = fmt.Sprintf("%q is still running (started %s by %s@%s, PID %d)", "clusterctl "+last.Command, last.Started.Format("2006-01-02 15:04:05"), by.Holder.User, by.Holder.Machine, by.Holder.PID)
+			return nil
+		}
+	}
+	switch seen.Rollout = o.pendingRollout(last); {
 	case last.Result != state.Done:
-		seen.UnfinishedRun = o.unfinished(ctx, last, there)
+		seen.UnfinishedRun = o.unfinished(last)
 	case last.Command == "up":
 		seen.Verified = last.Ended
 	}
-	return err
+	return nil
 }
 
-// unfinished tells of a run that did not come to its end, or not yet.
-func (o *Operation) unfinished(ctx context.Context, last state.Run, there openHosts) string {
+// unfinished tells of a run that did not come to its end.
+func (o *Operation) unfinished(last state.Run) string {
 	command := "clusterctl " + last.Command
 	run := fmt.Sprintf("run %s, started %s", last.ID, last.Started.Format("2006-01-02 15:04:05"))
 	again := again
 	if id, _, err := o.State.Identity(); err == nil && last.Command == "etcd restore" && id.Restore == nil { // again it would lose what was written since
 		again = remedy.Textf("the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up %s", o.Spec.Path)
-	}
-	if !last.Finished() {
-		if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
-			return fmt.Sprintf("%q is still running (started %s by %s@%s, PID %d)", command, last.Started.Format("2006-01-02 15:04:05"), by.Holder.User, by.Holder.Machine, by.Holder.PID)
-		}
 	}
 	outcome := "was interrupted"
 	if last.Result == state.Failed {

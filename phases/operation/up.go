@@ -107,6 +107,9 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 			return err
 		}
 		defer pool.Close()
+		if v.run.Operation&(check.Up|check.Rotate) != 0 { // After a restore, the workloads are already disrupted.
+			e.Guard = r.guard(e.Clients, to)
+		}
 		if err := r.apply(ctx, &v, e, to); err != nil {
 			return err
 		}
@@ -179,6 +182,9 @@ func (r *lockedRun) completeUp(ctx context.Context, v *View, e *engine.Env, to e
 
 // settle prints the final warnings, deletes the machines of removed hosts, and waits for changed add-ons.
 func (r *lockedRun) settle(ctx context.Context, v *View, e *engine.Env, to event.Sink) error {
+	if err := e.Guard.Finish(ctx, "verify"); err != nil {
+		return err
+	}
 	found, err := check.AfterRun(ctx, r.checkInput(v, e))
 	if err != nil {
 		return err

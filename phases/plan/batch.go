@@ -15,6 +15,9 @@ import (
 type Batch struct {
 	Hosts []string          // in inventory order; "" is the cluster as a whole
 	Steps map[string][]Step // by host
+	// Rolling marks the restarts and uncordons that the engine applies in a sliding window. A host of such a batch may
+	// start before the previous batch is complete, within the same Limits.
+	Rolling bool
 }
 
 // Len is the number of steps.
@@ -34,11 +37,11 @@ func (b Batch) InterruptsOn(host string) bool { return interrupts(b.Steps[host])
 
 // Order says how hosts follow each other on which something is restarted.
 type Order struct {
-	Unavailable int               // workers that are restarted at the same time
-	Last        []string          // control planes and hosts of etcd that come after the others
-	Together    bool              // these are started and restarted at the same time, since none works without the others
-	Apart       func(string) bool // hosts that get programs and certificates one by one; nil: none
-	Drain       func(string) bool // workers that are drained first; nil: none
+	Limits   Limits
+	Last     []string          // control planes and hosts of etcd that come after the others
+	Together bool              // these are started and restarted at the same time, since none works without the others
+	Apart    func(string) bool // hosts that get programs and certificates one by one; nil: none
+	Drain    func(string) bool // workers that are drained first; nil: none
 }
 
 // Batches orders steps so that the cluster keeps serving: hosts where nothing that runs is
@@ -90,10 +93,22 @@ func Batches(steps []Step, inv inventory.Inventory, order Order) []Batch {
 	}
 	// Nodes that an earlier run left without pods come first: they are half done.
 	workers = behind(workers, func(name string) bool { _, open := parted(byHost[name]); return open == nil })
+	hosts := make(map[string]inventory.Host, len(inv.Hosts))
+	for _, h := range inv.Hosts {
+		hosts[h.Name] = h
+	}
 	for len(workers) > 0 {
-		n := min(max(order.Unavailable, 1), len(workers))
-		out = append(out, order.restart(workers[:n], byHost, true)...)
-		workers = workers[n:]
+		var group []inventory.Host
+		var names []string
+		workers = slices.DeleteFunc(workers, func(name string) bool {
+			h := hosts[name]
+			admitted := order.Limits.Admits(group, h)
+			if admitted {
+				group, names = append(group, h), append(names, name)
+			}
+			return admitted
+		})
+		out = append(out, order.restart(names, byHost, true)...)
 	}
 	return out
 }
@@ -140,6 +155,8 @@ func behind(names []string, is func(string) bool) []string {
 // batch behind that pods may come again.
 func (o Order) restart(names []string, byHost map[string][]Step, workers bool) []Batch {
 	work, open := Batch{Hosts: names, Steps: map[string][]Step{}}, Batch{Steps: map[string][]Step{}}
+	work.Rolling = workers || !o.Together
+	open.Rolling = work.Rolling
 	for _, name := range names {
 		steps, uncordon := parted(byHost[name])
 		if workers && o.Drain != nil && o.Drain(name) {

@@ -157,7 +157,7 @@ func TestBatches(t *testing.T) {
 	} {
 		var got [][]string
 		n := 0
-		for _, b := range Batches(c.steps, inv, Order{Unavailable: c.most, Apart: func(name string) bool { return name != "" && strings.Contains(c.apart, name) }}) {
+		for _, b := range Batches(c.steps, inv, Order{Limits: Limits{Shared: c.most}, Apart: func(name string) bool { return name != "" && strings.Contains(c.apart, name) }}) {
 			got = append(got, b.Hosts)
 			n += b.Len()
 		}
@@ -240,7 +240,7 @@ func TestBatchesDrainWorkersAndOpenThemBehindTheirGates(t *testing.T) {
 	open := resource.Scheduling{Host: "w-3"}
 	steps = append(steps, Step{Key: open.Key(), Verb: Uncordon, Want: open})
 	got := ""
-	for _, b := range Batches(steps, inv, Order{Unavailable: 2, Last: []string{"cp-1"}, Drain: func(string) bool { return true }}) {
+	for _, b := range Batches(steps, inv, Order{Limits: Limits{Shared: 2}, Last: []string{"cp-1"}, Drain: func(string) bool { return true }}) {
 		for _, name := range b.Hosts {
 			got += name + ":"
 			for _, s := range b.Steps[name] {

@@ -9,66 +9,46 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/plan"
 	"clusterctl/provision/inventory"
 )
 
-// admit waits until the cluster can spare the first host of the queue, and returns how many hosts may start together.
-func (a applier) admit(ctx context.Context, queue []Target, limit int) (n int, err error) {
-	switch first := queue[0]; {
-	case first.Steps[0] == Verify:
-		return 1, nil
-	case first.Role != inventory.Worker:
-		return 1, a.wait(ctx, a.canSpare(first.Host)...)
+// admit waits until the cluster can spare a host.
+func (a applier) admit(ctx context.Context, t Target, limits plan.Limits, away *workersAway) error {
+	switch {
+	case t.Steps[0] == Verify:
+		return nil
+	case t.Role != inventory.Worker:
+		return a.wait(ctx, a.canSpare(t.Host)...)
 	}
-	err = a.wait(ctx, health.Condition{Name: "other workers Ready", Timeout: engine.UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
+	return a.wait(ctx, health.Condition{Name: "other workers Ready", Timeout: engine.UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
 		down, err := a.unavailableWorkers(ctx)
 		if err != nil {
 			return err
 		}
-		if n = batchSize(queue, down, limit); n == 0 {
-			return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limit, strings.Join(sets.List(down), ", "))
+		if !away.claim(limits, down, t.Host) {
+			return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limits.Shared, strings.Join(inventory.Inventory{Hosts: down}.Names(), ", "))
 		}
 		return nil
 	}})
-	return min(n, max(a.Parallel, 1)), err
 }
 
-// batchSize returns how many workers at the head of the queue may be down in addition to those that already are.
-func batchSize(queue []Target, down sets.Set[string], limit int) int {
-	spare := limit - down.Len()
-	for i, t := range queue {
-		if t.Role != inventory.Worker || !down.Has(t.Name) && spare <= 0 {
-			return i
-		}
-		if !down.Has(t.Name) {
-			spare--
-		}
-	}
-	return len(queue)
-}
-
-func (a applier) unavailableWorkers(ctx context.Context) (sets.Set[string], error) {
+func (a applier) unavailableWorkers(ctx context.Context) ([]inventory.Host, error) {
 	nodes, err := a.Env.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, err
 	}
-	down := sets.New[string]()
-	for _, h := range a.Env.Cluster.Inventory.Workers() {
-		down.Insert(h.Name)
-	}
+	ready := map[string]bool{}
 	for _, n := range nodes.Items {
-		if !a.networked || kube.NodeReady(&n) == nil {
-			down.Delete(n.Name)
-		}
+		ready[n.Name] = !a.networked || kube.NodeReady(&n) == nil
 	}
-	return down, nil
+	return slices.DeleteFunc(a.Env.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return ready[h.Name] }), nil
 }
 
 // hasNetwork reports whether nodes can become Ready. With cni: none, they cannot before the user installs a CNI.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/engine"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
@@ -47,7 +48,7 @@ func rolloutOn(t *testing.T, settings, command string, lost int) (*Rollout, stri
 		}
 		return host.Result{Stdout: out}, err
 	}, "sh")
-	e := &engine.Env{}
+	e := &engine.Env{Clients: &access.Clients{}}
 	e.Hosts = host.NewPool(inventory.Inventory{Hosts: []inventory.Host{{Name: "w-1"}}}, func(inventory.Host) host.Host { return fake })
 	return &Rollout{Request: Request{Command: command, Timeout: time.Minute}, Env: e}, root
 }

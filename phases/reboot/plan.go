@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
@@ -59,6 +60,8 @@ type Plan struct {
 	Targets        []Target
 	MaxUnavailable int // workers
 	Notes          []string
+
+	limits plan.Limits
 }
 
 // With returns the names of the hosts that have a step.
@@ -102,11 +105,11 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 	r.networked = hasNetwork(c, seen)
 	hosts := slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool { return len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) })
 	slices.SortStableFunc(hosts, func(a, b inventory.Host) int { return cmp.Compare(r.rank(a), r.rank(b)) })
-	limit, err := plan.Unavailable(len(c.Inventory.Workers()), c.Spec.MaxUnavailable())
+	limits, err := engine.Limits(c)
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limit}
+	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limits.Total(), limits: limits}
 	if len(r.progress.Hosts) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("resuming the rolling reboot that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
 	}

@@ -7,11 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
@@ -50,15 +49,21 @@ func TestResumedPlanRebootsNoHostTwice(t *testing.T) {
 }
 
 func TestWorkersThatAreDownCountAsUnavailable(t *testing.T) {
-	var queue []Target
-	for _, name := range []string{"a", "b", "c"} {
-		queue = append(queue, Target{Host: inventory.Host{Name: name, Role: inventory.Worker}})
+	workers := func(names ...string) (out []inventory.Host) {
+		for _, name := range names {
+			out = append(out, inventory.Host{Name: name, Role: inventory.Worker})
+		}
+		return out
 	}
 	for _, tt := range []struct {
 		down []string
 		want int
 	}{{nil, 2}, {[]string{"x"}, 1}, {[]string{"x", "y"}, 0}, {[]string{"a", "x", "y"}, 1}} {
-		if got := batchSize(queue, sets.New(tt.down...), 2); got != tt.want {
+		away := &workersAway{}
+		for _, h := range workers("a", "b", "c") {
+			away.claim(plan.Limits{Shared: 2}, workers(tt.down...), h)
+		}
+		if got := len(away.claimed); got != tt.want {
 			t.Errorf("with %v down: %d workers, want %d", tt.down, got, tt.want)
 		}
 	}

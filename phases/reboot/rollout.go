@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"clusterctl/phases/access"
+	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/lock"
+	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
-	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 )
 
@@ -56,15 +57,15 @@ func (r *Rollout) Apply(ctx context.Context, p Plan, held *lock.Held, to event.S
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: phase, Took: time.Since(began), Err: err})
 	}()
-	for len(queue) > 0 {
-		n, err := a.admit(ctx, queue, p.MaxUnavailable)
-		if err == nil {
-			err = fanout.Each(ctx, n, queue[:n], func(_ int, t Target) error { return a.host(ctx, t) })
-		}
-		if err != nil {
+	for len(queue) > 0 { // Workers share a window with each other, and other hosts go alone.
+		n := max(1, slices.IndexFunc(append(slices.Clone(queue), Target{}), func(t Target) bool { return t.Role != inventory.Worker }))
+		if err := a.roll(ctx, queue[:n], p.limits); err != nil {
 			return nil, err
 		}
 		queue = queue[n:]
+	}
+	if err := r.Env.Guard.Finish(ctx, phase); err != nil {
+		return nil, err
 	}
 	for _, t := range p.Targets {
 		if r.progress.Hosts[t.Name].Boot != "" {
@@ -72,6 +73,44 @@ func (r *Rollout) Apply(ctx context.Context, p Plan, held *lock.Held, to event.S
 		}
 	}
 	return rebooted, r.State.FinishReboot()
+}
+
+// roll reboots hosts in a sliding window.
+func (a applier) roll(ctx context.Context, targets []Target, limits plan.Limits) error {
+	away, byName := &workersAway{}, map[string]Target{}
+	var hosts []inventory.Host
+	for _, t := range targets {
+		hosts, byName[t.Name] = append(hosts, t.Host), t
+	}
+	hosts, err := a.Env.Guard.Order(ctx, phase, hosts)
+	if err != nil {
+		return err
+	}
+	if len(hosts) > 1 {
+		away.down, _ = a.unavailableWorkers(ctx) // admit repeats the query and reports its error.
+	}
+	return disruption.Roll(ctx, hosts, a.Parallel, away.window(limits), func(h inventory.Host) error {
+		defer away.release(h)
+		err := a.admit(ctx, byName[h.Name], limits, away)
+		if err == nil {
+			err = a.host(ctx, byName[h.Name])
+		}
+		if err != nil {
+			a.Env.Guard.Abort(h.Name)
+		}
+		return err
+	})
+}
+
+// begin returns when the workloads allow a host's reboot.
+func (a applier) begin(ctx context.Context, t Target) error {
+	switch {
+	case t.Role == inventory.Etcd:
+		return nil
+	case t.Steps[0] == Verify:
+		return a.Env.Guard.Resume(ctx, phase, t.Name)
+	}
+	return a.Env.Guard.Begin(ctx, phase, disruption.Node{Name: t.Name, Drained: t.Steps[0] == Drain, Reboots: true})
 }
 
 // update stores a change of a host's progress.
@@ -85,6 +124,9 @@ func (a applier) update(name string, change func(*state.HostReboot)) error {
 }
 
 func (a applier) host(ctx context.Context, t Target) error {
+	if err := a.begin(ctx, t); err != nil {
+		return err
+	}
 	if err := a.update(t.Name, func(*state.HostReboot) {}); err != nil {
 		return err
 	}
@@ -101,6 +143,12 @@ func (a applier) host(ctx context.Context, t Target) error {
 			return access.At(t.Name, fmt.Errorf("the %q step failed: %w", step, err))
 		}
 		a.record(phase, t.Name, string(step), "done")
+	}
+	a.mu.Lock()
+	rebooted := a.progress.Hosts[t.Name].Boot != ""
+	a.mu.Unlock()
+	if err := a.Env.Guard.End(ctx, phase, t.Name, rebooted); err != nil {
+		return err
 	}
 	return a.update(t.Name, func(p *state.HostReboot) { p.Done = true })
 }

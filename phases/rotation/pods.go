@@ -56,6 +56,9 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		if !r.RestartPods {
 			return distrust(o.Spec.Path, left)
 		}
+		if err := o.BeforeRestart(ctx, e, to); err != nil {
+			return err
+		}
 		if err := restartPods(ctx, e.Kube, left); err != nil {
 			return err
 		}

@@ -25,8 +25,10 @@ type Rotator struct {
 	// Up applies a key change to all hosts. It prompts unless confirmed is true.
 	Up func(ctx context.Context, change cluster.KeyChange, confirmed bool) error
 	// Inspect connects to the cluster with the stored keys.
-	Inspect  func(context.Context, func(*access.Clients) error) error
-	Progress func() (to event.Sink, stop func())
+	// BeforeRestart returns when pods may be restarted.
+	BeforeRestart func(context.Context, *access.Clients, event.Sink) error
+	Inspect       func(context.Context, func(*access.Clients) error) error
+	Progress      func() (to event.Sink, stop func())
 
 	confirmed bool // the user confirmed an earlier stage
 }

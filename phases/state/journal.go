@@ -34,9 +34,19 @@ type Entry struct {
 	Result  string    `json:"result"`
 	Error   string    `json:"error,omitempty"`
 
-	Origin     Origin      `json:"origin,omitzero"` // on the first entry of a run
+	Origin     Origin      `json:"origin,omitzero"`  // on the first entry of a run
+	Rollout    Rollout     `json:"rollout,omitzero"` // on the first entry of a run
 	Credential *Credential `json:"credential,omitempty"`
 }
+
+// Rollout describes a run that may disrupt nodes.
+type Rollout struct {
+	Resume     string `json:"resume,omitempty"` // the command that continues the run, with SpecPlaceholder
+	PauseAfter string `json:"pauseAfter,omitempty"`
+}
+
+// SpecPlaceholder stands for the path of the spec, which differs between machines.
+const SpecPlaceholder = "SPEC"
 
 // ofRun says that the entry is about the run as a whole.
 func (e Entry) ofRun() bool { return e.Phase == "" && e.Host == "" && e.Step == "" }
@@ -46,6 +56,8 @@ func (e Entry) ofRun() bool { return e.Phase == "" && e.Host == "" && e.Step == 
 type Journal struct {
 	// Origin is written with the first entry of a run.
 	Origin Origin
+	// Rollout is written by Begin.
+	Rollout Rollout
 
 	dir *Dir
 
@@ -67,7 +79,7 @@ func (d *Dir) Journal() (*Journal, error) {
 // Begin writes that a run starts; it is on disk when Begin returns, so that a run that was cut
 // off leaves a trace.
 func (j *Journal) Begin(at time.Time, run, command string) error {
-	return j.put(Entry{Time: at, Run: run, Command: command, Result: Started, Origin: j.Origin}, true)
+	return j.put(Entry{Time: at, Run: run, Command: command, Result: Started, Origin: j.Origin, Rollout: j.Rollout}, true)
 }
 
 // Step writes what a step came to.
@@ -202,6 +214,7 @@ type Run struct {
 	Ended       time.Time // zero: it never ended, it was cut off or still continues
 	Result      string    // Done, Failed, Interrupted; empty while Ended is zero
 	Error       string
+	Rollout     Rollout
 	Steps       int   // steps that were written
 	Last        Entry // the last of them
 }
@@ -219,7 +232,7 @@ func (j *Journal) LastRun() (Run, bool, error) {
 	err := read(func(e Entry) bool {
 		switch {
 		case e.Result == Started && e.ofRun():
-			run = Run{ID: e.Run, Command: e.Command, Started: e.Time}
+			run = Run{ID: e.Run, Command: e.Command, Started: e.Time, Rollout: e.Rollout}
 		case e.Run != run.ID || run.ID == "":
 		case e.ofRun():
 			run.Ended, run.Result, run.Error = e.Time, e.Result, e.Error

@@ -47,6 +47,7 @@ type Status struct {
 	Kubernetes    string // version in the spec
 	Former        string // version that the control plane emulates, and that the cluster may go back to; empty: none
 	UnfinishedRun string
+	Rollout       *Rollout  // nil unless one is paused or stopped
 	Verified      time.Time // when the last run ended, an up that saw everything answer; zero: it was another one
 	Unattended    time.Time // until then hosts renew their certificates with nobody there
 	Rotations     []string  // of keys, that were begun and not ended

@@ -210,6 +210,8 @@ type WorkerPool struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Node taints.
 	Taints []Taint `json:"taints,omitempty"`
+	// Number or percentage of this pool's workers to restart at a time. The pool then does not count against upgradePolicy.maxUnavailable.
+	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$"`
 	// KubeletConfiguration fields for this pool, merged over kubernetes.kubeletConfig.
 	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
 }
@@ -346,12 +348,18 @@ type HostSettings struct {
 
 // UpgradePolicy configures rolling upgrades and restarts.
 type UpgradePolicy struct {
-	// Number or percentage of workers to restart at a time. At least one worker is restarted; if there are several, at least one stays available. Default 10%.
+	// Number or percentage of workers to restart at a time. At least one worker is restarted; in a pool with several workers, at least one stays available. Default 10%.
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$,default=10%"`
 	// Time limit for draining a node. A terminating pod always gets its full grace period. Default 5m.
 	DrainTimeout string `json:"drainTimeout,omitempty" jsonschema:"default=5m"`
 	// Action when a drain times out: stop the run, skip the node, or delete the pods regardless of PodDisruptionBudgets. Default stop.
 	StuckBudget string `json:"stuckBudget,omitempty" jsonschema:"enum=stop,enum=skip,enum=delete,default=stop"`
+	// How long the workloads of a node may take to become ready again before the next node is disrupted. 0s turns the wait off. Default 10m. At the limit, the run stops. If this field is not set, a cluster that was created with cluster format 1 or 2 only warns.
+	WorkloadTimeout string `json:"workloadTimeout,omitempty"`
+	// Conditions that must hold before each node is disrupted.
+	Checks []RolloutCheck `json:"checks,omitempty"`
+	// Commands to run before each drain and after each uncordon.
+	Hooks Hooks `json:"hooks,omitempty"`
 	// Keep a minor upgrade reversible. The new control plane emulates the previous minor version, and etcd and the nodes are not upgraded. To finalize the upgrade, set this to false and run up. Default false.
 	Emulate bool `json:"emulate,omitempty"`
 }

@@ -52,6 +52,7 @@ func (v *validator) validate() []Problem {
 	v.checkBackupRetention()
 	v.checkPreflight()
 	v.checkUpgradePolicy()
+	v.checkRollouts()
 	v.checkState()
 	v.checkAuthorities()
 	v.checkPeers()

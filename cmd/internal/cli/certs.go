@@ -110,6 +110,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 	addFlagAlias(cmd, "rollback", "back")
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
+	o.addRolloutFlags(cmd)
 	return cmd
 }
 
@@ -151,6 +152,7 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 	_ = cmd.MarkFlagRequired("leaked") // the error is for a flag that does not exist
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
+	o.addRolloutFlags(cmd)
 	return cmd
 }
 
@@ -172,6 +174,7 @@ func newCertsRecoverCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
+	o.addRolloutFlags(cmd)
 	return cmd
 }
 

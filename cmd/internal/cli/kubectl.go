@@ -93,7 +93,7 @@ func (e *tunnelError) Unwrap() error { return e.error }
 const tunnelPatience = 3 * time.Second
 
 // dialer connects to the cluster's API.
-type dialer func(context.Context) (net.Conn, error)
+type dialer = func(context.Context) (net.Conn, error)
 
 // throughTunnel runs a program that reaches the cluster at an address on this machine's loopback. The first
 // connection that cannot be carried on ends the program, and is the error: the program itself would try again for

@@ -32,6 +32,7 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 	}
 	o.addFlags(cmd)
 	o.addYesFlag(cmd)
+	o.addRolloutFlags(cmd)
 	cmd.Flags().BoolVar(&want.Replace.Force, "force", false, "replace the host even if it is healthy")
 	return cmd
 }

@@ -35,18 +35,21 @@ import (
 
 // clusterOptions are the flags of every command that works on a cluster.
 type clusterOptions struct {
-	ctx       context.Context // the command's, set before it runs; its state lives as long
-	streams   Streams
-	log       *slog.Logger
-	bundleDir string
-	parallel  int // hosts
-	clusters  int
-	format    view.Format
-	yes       bool // nothing is asked
-	asked     *prompts
-	whose     string            // begins questions where there are several clusters: "prod: "
-	notes     event.Sink        // nil: the streams' own
-	blocking  []finding.Finding // the errors that ShowFindings printed last
+	ctx        context.Context // the command's, set before it runs; its state lives as long
+	streams    Streams
+	log        *slog.Logger
+	bundleDir  string
+	parallel   int // hosts
+	clusters   int
+	format     view.Format
+	yes        bool // nothing is asked
+	failFast   bool // start no further cluster after a failure
+	skipChecks []string
+	resume     string // see resumeCommand
+	asked      *prompts
+	whose      string            // begins questions where there are several clusters: "prod: "
+	notes      event.Sink        // nil: the streams' own
+	blocking   []finding.Finding // the errors that ShowFindings printed last
 }
 
 // addYesFlag is for commands that ask.
@@ -124,6 +127,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	s := &session{o, &operation.Operation{
 		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)).Open), Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
 		Log: o.log, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
+		SkipChecks: o.skipChecks, Resume: o.resume, Tunnel: throughTunnel,
 		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
 	return s, s.chooseProvider()

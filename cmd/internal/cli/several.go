@@ -14,12 +14,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/spec"
-
-	"github.com/spf13/cobra"
 )
 
 // specFile begins a line of every spec file, and of no other YAML in a directory.
@@ -108,8 +109,15 @@ func (o *clusterOptions) each(ctx context.Context, args []string, table view.Clu
 	results := make([]view.ClusterResult, len(paths))
 	errs := make([]error, len(paths))
 	var mu sync.Mutex // of the streams
+	var failed atomic.Bool
 	err = fanout.Each(ctx, o.clusters, loaded, func(i int, l spec.Loaded) error {
-		results[i], errs[i] = o.one(ctx, l, table, do, &mu)
+		if failed.Load() && o.failFast {
+			results[i] = view.ClusterResult{Cluster: clusterName(l), Spec: l.Path, ExitCode: exitFailed, NotStarted: true}
+			return nil
+		}
+		if results[i], errs[i] = o.one(ctx, l, table, do, &mu); results[i].Error != "" {
+			failed.Store(true)
+		}
 		return nil
 	})
 	if err := errors.Join(err, view.NewOutput(o.streams.Out, o.format).Clusters(table, results)); err != nil {
@@ -173,7 +181,12 @@ func (e *severalError) ExitCode() int { return e.code }
 
 func worst(results []view.ClusterResult, errs []error) error {
 	code, bad := exitDone, 0
+	var notStarted []string
 	for _, r := range results {
+		if r.NotStarted {
+			notStarted = append(notStarted, r.Cluster)
+			continue
+		}
 		if rank(r.ExitCode) < rank(code) {
 			code = r.ExitCode
 		}
@@ -184,7 +197,11 @@ func worst(results []view.ClusterResult, errs []error) error {
 	if code == exitDone {
 		return errors.Join(errs...) // nil
 	}
-	return &severalError{fmt.Sprintf("%d of %d clusters failed", bad, len(results)), code}
+	text := fmt.Sprintf("%d of %d clusters failed", bad, len(results))
+	if len(notStarted) > 0 {
+		text += "; not started: " + strings.Join(notStarted, ", ")
+	}
+	return &severalError{text, code}
 }
 
 // rank is the place in severity; a command's own code counts as a failure.

@@ -39,7 +39,7 @@ func (s *session) status(ctx context.Context) error {
 
 func shownStatus(s status.Status) view.Status {
 	out := view.Status{
-		At: s.At, Cluster: s.Cluster, KubernetesVersion: s.Kubernetes, UnfinishedRun: s.UnfinishedRun, Former: s.Former,
+		At: s.At, Cluster: s.Cluster, KubernetesVersion: s.Kubernetes, UnfinishedRun: s.UnfinishedRun, Former: s.Former, Rollout: s.Rollout,
 		Verified: s.Verified, UnattendedUntil: s.Unattended, Rotations: s.Rotations,
 	}
 	if !s.Proven.At.IsZero() {

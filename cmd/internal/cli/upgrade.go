@@ -56,6 +56,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	o.addFlags(cmd)
 	f.add(cmd)
 	o.addYesFlag(cmd)
+	o.addRolloutFlags(cmd)
 	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after the host or phase with this `name`; the next upgrade resumes from there")
 	cmd.AddCommand(newUpgradePlanCommand(o, f))
 	return cmd
@@ -96,7 +97,7 @@ func (f *upgradeFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.to, "to", "", "target Kubernetes `version` (default: from the spec)")
 	flags.BoolVar(&f.planeOnly, "control-plane-only", false, "upgrade the control plane but not the workers")
 	flags.StringSliceVar(&f.pools, "workers", nil, "upgrade the control plane and only this worker `pool`; can be repeated")
-	flags.StringVar(&f.unavailable, "max-unavailable", "", "`number` or percentage of workers to upgrade at a time (default: from the spec)")
+	flags.StringVar(&f.unavailable, "max-unavailable", "", "`number` or percentage of workers to upgrade at a time, in all pools together (default: from the spec)")
 	flags.DurationVar(&f.timeout, "drain-timeout", 0, "time limit for draining a node (default: from the spec)")
 	flags.StringVar(&f.stuck, "stuck-budget", "", "action when a drain times out, for example because of a PodDisruptionBudget: \"stop\" ends the upgrade, \"skip\" skips the node, \"delete\" deletes the pods (default: from the spec)")
 	flags.BoolVar(&f.chain, "chain", false, "upgrade through multiple minor versions in sequence")
@@ -153,6 +154,9 @@ func (o *clusterOptions) openUpgrade(path string, f *upgradeFlags, version strin
 	}
 	if f.unavailable != "" {
 		c.Spec.UpgradePolicy.MaxUnavailable = f.unavailable
+		for i := range c.Spec.Workers {
+			c.Spec.Workers[i].MaxUnavailable = ""
+		}
 	}
 	if f.timeout != 0 {
 		c.Spec.UpgradePolicy.DrainTimeout = f.timeout.String()

@@ -11,12 +11,13 @@ import (
 
 // ClusterResult is how a command went for one of several clusters.
 type ClusterResult struct {
-	Cluster  string          `json:"cluster"`
-	Spec     string          `json:"spec"` // path
-	ExitCode int             `json:"exitCode"`
-	Error    string          `json:"error,omitempty"`
-	Result   json.RawMessage `json:"result,omitempty"` // what the command answers for this one alone
-	Text     string          `json:"-"`                // the same as it was written, when it is no JSON
+	Cluster    string          `json:"cluster"`
+	Spec       string          `json:"spec"` // path
+	ExitCode   int             `json:"exitCode"`
+	NotStarted bool            `json:"notStarted,omitempty"` // --fail-fast stopped before this cluster
+	Error      string          `json:"error,omitempty"`
+	Result     json.RawMessage `json:"result,omitempty"` // what the command answers for this one alone
+	Text       string          `json:"-"`                // the same as it was written, when it is no JSON
 }
 
 // ClusterTable is how the answers of a command for several clusters become one table.
@@ -92,6 +93,9 @@ func (o Output) clustersText(t ClusterTable, results []ClusterResult) string {
 
 // outcomeCell is the exit code in a word.
 func outcomeCell(r ClusterResult) string {
+	if r.NotStarted {
+		return "not started"
+	}
 	switch r.ExitCode {
 	case 0:
 		return "ok"

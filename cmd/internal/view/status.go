@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/phases/status"
 	"clusterctl/provision/remedy"
 )
 
@@ -21,6 +22,8 @@ type Status struct {
 	UnfinishedRun     string    `json:"unfinishedRun,omitempty"`  // the run that did not end, for people
 	Verified          time.Time `json:"verified,omitzero"`        // when the last run ended, an up that saw everything answer
 	UnattendedUntil   time.Time `json:"unattendedUntil,omitzero"` // hosts renew their certificates until then, with nobody there
+	// Rollout is set if the last run is a rollout that was paused or stopped.
+	Rollout *status.Rollout `json:"rollout,omitempty"`
 	// Rotations are of keys that were begun and not ended: the former one is trusted, too.
 	Rotations []string `json:"rotations,omitempty"`
 	// ProvenRestore is of the last backup of etcd that a control plane has restored and read; omitted: none was.
@@ -157,6 +160,7 @@ func (o Output) statusText(s Status) string {
 	if s.UnfinishedRun != "" {
 		b.WriteString(o.message(paint.yellow("unfinished run:")+" ", oneLine(s.UnfinishedRun)))
 	}
+	b.WriteString(o.rollout(s.Rollout))
 	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
 		if part != "" {
 			b.WriteString("\n" + part)
@@ -169,6 +173,9 @@ func (o Output) statusText(s Status) string {
 		}
 		if s.UnfinishedRun != "" {
 			others = append(others, "an unfinished run")
+		}
+		if s.Rollout != nil && s.UnfinishedRun == "" {
+			others = append(others, "a paused rollout")
 		}
 		summary := paint.green("No problems.")
 		if len(others) > 0 {

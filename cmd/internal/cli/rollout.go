@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"clusterctl/phases/state"
+	"clusterctl/provision/remedy"
+)
+
+// addRolloutFlags is for commands that disrupt nodes. It also notes how to repeat the command, for "status".
+func (o *clusterOptions) addRolloutFlags(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&o.skipChecks, "skip-check", nil,
+		"do not wait for the check with this `name` in spec.upgradePolicy.checks; \"workloads\" skips the wait for workloads; can be repeated")
+	cmd.PreRun = func(cmd *cobra.Command, args []string) { o.resume = resumeCommand(cmd, args) }
+}
+
+// resumeCommand returns the command that continues an invocation, with a placeholder for the path of the spec.
+func resumeCommand(cmd *cobra.Command, args []string) string {
+	words := []string{cmd.CommandPath(), state.SpecPlaceholder}
+	if cmd.Flags().Lookup("clusters") == nil { // Otherwise, the further arguments are other specs.
+		for _, arg := range args[1:] {
+			words = append(words, remedy.Word(arg))
+		}
+	}
+	once := []string{"bundle-dir", "clusters", "fail-fast", "output", "pause-after", "skip-check", "start-over", "yes"}
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if slices.Contains(once, f.Name) || cmd.InheritedFlags().Lookup(f.Name) != nil {
+			return
+		}
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			switch {
+			case f.Name == "run": // The command may contain a secret.
+				words = append(words, "--run COMMAND")
+			case f.NoOptDefVal == value:
+				words = append(words, "--"+f.Name)
+			default:
+				words = append(words, "--"+f.Name+"="+remedy.Word(value))
+			}
+		}
+	})
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,325 @@
+// Package disruption protects workloads while their nodes are drained, restarted, rebooted or removed. Every operation
+// that disrupts nodes calls the same Guard.
+package disruption
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
+	"clusterctl/provision/event"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
+)
+
+// apiTimeout is how long the API may be unavailable, for example after its only server has restarted.
+const apiTimeout = 2 * time.Minute
+
+// errStopped refuses a node after the disruption of another node has failed.
+var errStopped = errors.New("the rollout was stopped")
+
+// Node describes the disruption of one node.
+type Node struct {
+	Name    string
+	Drained bool // its pods are evicted
+	Reboots bool // all of its containers may stop
+	Removed bool // its machine is removed or recreated
+}
+
+// Guard admits the disruptions of one run. It is safe for concurrent use. A nil Guard admits everything.
+type Guard struct {
+	API     func() *kube.Client // the run's current client
+	Spec    *spec.Cluster
+	Strict  bool     // stop the run if workloads do not recover in time, instead of warning
+	Skip    []string // names of checks to skip, and spec.WorkloadsCheck to skip the wait for workloads
+	Command Command
+	Events  event.Sink
+
+	admission sync.Mutex // held while one node is checked and admitted
+	writes    sync.Mutex // held while the ConfigMap is created or changed
+
+	mu      sync.Mutex
+	records map[string]*record      // nil until loaded; a stored record is never modified
+	active  map[string]bool         // the nodes between Begin and End or Release
+	stopped context.CancelCauseFunc // ends the current admission
+	failed  bool                    // a disruption has failed, so no further node is admitted
+	changed chan struct{}           // closed when an active node ends
+}
+
+// Order returns the hosts of a rollout, with those first that an earlier run left drained. These count as active at
+// once, so that no other host waits for their workloads before they can be uncordoned.
+func (g *Guard) Order(ctx context.Context, phase string, hosts []inventory.Host) ([]inventory.Host, error) {
+	if g == nil {
+		return hosts, nil
+	}
+	if err := g.load(ctx, phase); err != nil {
+		return nil, err
+	}
+	var first, rest []inventory.Host
+	for _, h := range hosts {
+		r := g.record(h.Name)
+		if !r.midway() {
+			rest = append(rest, h)
+			continue
+		}
+		if err := g.activate(h.Name, r); err != nil {
+			return nil, err
+		}
+		first = append(first, h)
+	}
+	return append(first, rest...), nil
+}
+
+// Begin returns when a node may be disrupted. It waits for earlier disruptions to end, for the checks of the spec, and
+// for nodes that share a workload with this one. It then runs the hook that precedes a drain. After a successful Begin,
+// the caller must call End, Abort, Release or Forget.
+func (g *Guard) Begin(ctx context.Context, phase string, n Node) error {
+	if g == nil {
+		return nil
+	}
+	if err := g.load(ctx, phase); err != nil {
+		return err
+	}
+	if earlier := g.record(n.Name); earlier.midway() && earlier.Removed == n.Removed {
+		return g.activate(n.Name, earlier)
+	}
+	for {
+		claimed, blocked, err := g.admit(ctx, phase, n)
+		if err != nil {
+			return err
+		}
+		if blocked == nil {
+			return g.start(ctx, phase, n, claimed)
+		}
+		select {
+		case <-blocked:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// admit makes a node active and returns its new record. If the node has to wait for an active one, it returns a
+// channel that says when to try again.
+func (g *Guard) admit(ctx context.Context, phase string, n Node) (claimed *record, blocked <-chan struct{}, err error) {
+	g.admission.Lock()
+	defer g.admission.Unlock()
+	ctx, cancel := g.untilFailure(ctx)
+	defer func() {
+		if err != nil {
+			err = cmp.Or(context.Cause(ctx), err)
+		}
+		cancel(nil)
+	}()
+	node, err := g.node(ctx, phase, n.Name)
+	if err != nil {
+		return nil, nil, err
+	}
+	serves := node != nil && kube.NodeReady(node) == nil // Nothing may block the repair of a node that is down.
+	if serves {
+		if err := g.hold(ctx, phase, n.Name); err != nil {
+			return nil, nil, err
+		}
+	}
+	changed := g.changes() // An active node that ends during the query makes its result stale.
+	var pods []corev1.Pod
+	var workloads []replicas
+	err = g.retry(ctx, phase, n.Name, func(ctx context.Context) (err error) {
+		pods, workloads, err = readNode(ctx, g.API(), n.Name)
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if conflict := g.conflict(n.Name, workloads); conflict != nil && serves {
+		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: phase, Host: n.Name, Text: "other replicas available", Err: conflict})
+		return nil, changed, nil
+	}
+	claimed = g.baseline(n, pods, workloads)
+	return claimed, nil, g.activate(n.Name, claimed)
+}
+
+// start runs the hook and stores the record of a node that was just admitted.
+func (g *Guard) start(ctx context.Context, phase string, n Node, claimed *record) error {
+	if n.Drained {
+		if err := g.hook(ctx, phase, n.Name, "beforeDrain", g.Spec.Spec.UpgradePolicy.Hooks.BeforeDrain); err != nil {
+			g.Abort(n.Name)
+			return err
+		}
+	}
+	g.store(ctx, phase, n.Name, claimed)
+	return nil
+}
+
+// conflict returns why a node must wait for an active one, or nil. A stateless workload keeps one ready replica. Any
+// other workload loses the replicas of only one node at a time.
+func (g *Guard) conflict(node string, workloads []replicas) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, w := range workloads {
+		spare := w.ready(func(p *corev1.Pod) bool { return p.Spec.NodeName != node && !g.active[p.Spec.NodeName] })
+		if w.is("DaemonSet") || w.stateless() && spare > 0 {
+			continue
+		}
+		for _, other := range slices.Sorted(maps.Keys(g.active)) {
+			if other != node && g.records[other] != nil && g.records[other].expects(w.Workload) > 0 {
+				return fmt.Errorf("%s also has replicas on %s, which is being updated", w.Workload, other)
+			}
+		}
+	}
+	return nil
+}
+
+// baseline returns the record of a node that is about to be disrupted. A workload that another disruption has reduced
+// must return to its count from before that one.
+func (g *Guard) baseline(n Node, pods []corev1.Pod, workloads []replicas) *record {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	out := &record{Drained: n.Drained, Removed: n.Removed}
+	for _, w := range workloads {
+		ready := w.ready(anyPod)
+		for name, other := range g.records {
+			if name == n.Name || g.active[name] && !w.is("DaemonSet") {
+				ready = max(ready, other.expects(w.Workload))
+			}
+		}
+		if ready > 0 && (!n.Removed || !w.is("DaemonSet")) {
+			out.Workloads = append(out.Workloads, expectation{w.Workload, ready})
+		}
+	}
+	if earlier := g.records[n.Name]; earlier != nil {
+		out.Drained = out.Drained || earlier.midway() // The hook after the uncordon is still due.
+		for _, e := range earlier.Workloads {
+			if out.expects(e.Workload) == 0 && (!n.Removed || !e.is("DaemonSet")) {
+				out.Workloads = append(out.Workloads, e)
+			}
+		}
+	}
+	for _, p := range pods {
+		for _, c := range p.Status.ContainerStatuses {
+			if n.Reboots && c.ContainerID != "" {
+				out.Containers = append(out.Containers, c.ContainerID)
+			}
+		}
+	}
+	return out
+}
+
+// Resume is called instead of Begin for a node that an earlier run has already disrupted.
+func (g *Guard) Resume(ctx context.Context, phase, name string) error {
+	if g == nil {
+		return nil
+	}
+	if err := g.load(ctx, phase); err != nil {
+		return err
+	}
+	return g.activate(name, cmp.Or(g.record(name), &record{}))
+}
+
+// End is called when a node is back in service. It runs the hook that follows an uncordon, and waits until the node's
+// workloads have recovered. After a reboot, only pods whose containers have restarted count as ready.
+func (g *Guard) End(ctx context.Context, phase string, name string, rebooted bool) (err error) {
+	if g == nil {
+		return nil
+	}
+	defer func() {
+		if err != nil {
+			g.Abort(name)
+		} else {
+			g.Release(name)
+		}
+	}()
+	if err := g.load(ctx, phase); err != nil {
+		return err
+	}
+	r := g.record(name)
+	if r == nil {
+		return nil
+	}
+	if !rebooted {
+		next := *r
+		next.Containers, r = nil, &next
+	}
+	return g.settle(ctx, phase, name, r, true)
+}
+
+// Abort is called when a node's disruption has failed. No further node is admitted, and the next run resumes this one.
+func (g *Guard) Abort(name string) {
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	if g.failed = true; g.stopped != nil {
+		g.stopped(errStopped)
+	}
+	g.mu.Unlock()
+	g.Release(name)
+}
+
+// Release is called instead of End for a node that is removed. The next Begin waits for its workloads.
+func (g *Guard) Release(name string) {
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.active, name)
+	if g.changed != nil {
+		close(g.changed)
+		g.changed = nil
+	}
+}
+
+// Forget drops the disruption of a node that the run has lost, so that it blocks no other node.
+func (g *Guard) Forget(ctx context.Context, phase, name string) {
+	if g != nil {
+		g.store(ctx, phase, name, nil)
+		g.Release(name)
+	}
+}
+
+// Hold waits for earlier disruptions and for the checks of the spec, before pods are restarted without their nodes.
+func (g *Guard) Hold(ctx context.Context, phase string) error {
+	if err := g.load(ctx, phase); err != nil {
+		return err
+	}
+	return g.hold(ctx, phase, "")
+}
+
+func (g *Guard) hold(ctx context.Context, phase, next string) error {
+	for name, r := range g.inactive() {
+		if name == next {
+			continue
+		}
+		if err := g.resume(ctx, phase, name, r); err != nil {
+			return err
+		}
+	}
+	return health.Wait(ctx, g.checks(next), phase, g.Events)
+}
+
+// node returns a Node, or nil if it does not exist.
+func (g *Guard) node(ctx context.Context, phase, name string) (node *corev1.Node, err error) {
+	err = g.retry(ctx, phase, name, func(ctx context.Context) (err error) {
+		if node, err = g.API().CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{}); apierrors.IsNotFound(err) {
+			node, err = nil, nil
+		}
+		return err
+	})
+	return node, err
+}
+
+func (g *Guard) retry(ctx context.Context, phase, host string, query func(context.Context) error) error {
+	return health.Wait(ctx, []health.Condition{{Name: "workloads listed", Host: host, Timeout: apiTimeout, Every: time.Second, Check: query}}, phase, g.Events)
+}

@@ -1,0 +1,50 @@
+package disruption
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"clusterctl/provision/inventory"
+)
+
+// Admits reports whether a host may start while others are in progress.
+type Admits func(inProgress []inventory.Host, next inventory.Host) bool
+
+// Roll updates hosts in a sliding window: the first host that is admitted starts as soon as another one ends. After a
+// failure, Roll starts no further host and waits for those in progress.
+func Roll(ctx context.Context, hosts []inventory.Host, parallel int, admits Admits, update func(inventory.Host) error) error {
+	type result struct {
+		name string
+		err  error
+	}
+	results, queue := make(chan result), slices.Clone(hosts)
+	var inProgress []inventory.Host
+	var errs []error
+	for {
+		next := slices.IndexFunc(queue, func(h inventory.Host) bool {
+			return len(inProgress) == 0 || len(inProgress) < parallel && admits(inProgress, h)
+		})
+		if next >= 0 && len(errs) == 0 && ctx.Err() == nil {
+			h := queue[next]
+			queue, inProgress = slices.Delete(queue, next, next+1), append(inProgress, h)
+			go func() { results <- result{h.Name, update(h)} }()
+			continue
+		}
+		if len(inProgress) == 0 {
+			break
+		}
+		r := <-results
+		inProgress = slices.DeleteFunc(inProgress, func(h inventory.Host) bool { return h.Name == r.name })
+		if r.err != nil {
+			errs = append(errs, r.err)
+		}
+	}
+	if causes := slices.DeleteFunc(slices.Clone(errs), func(err error) bool { return errors.Is(err, errStopped) }); len(causes) > 0 {
+		errs = causes
+	}
+	if len(errs) == 0 && len(queue) > 0 {
+		return context.Cause(ctx)
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,160 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/labels"
+	apischema "k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+// RolloutCheck is a condition that must hold before each node is drained, restarted or rebooted. Set objects and expression, or command.
+type RolloutCheck struct {
+	// Name of the check, for messages and for --skip-check.
+	Name string `json:"name"`
+	// The objects that the expression is evaluated for. At least one must exist.
+	Objects *ObjectSelection `json:"objects,omitempty"`
+	// CEL expression that must be true for every selected object, which is in the variable object.
+	Expression string `json:"expression,omitempty"`
+	// Command and arguments. The check holds when the command exits with 0 within 30 seconds. It runs like a hook.
+	Command []string `json:"command,omitempty"`
+	// How long to wait for the check to hold. Default 10m.
+	Timeout string `json:"timeout,omitempty" jsonschema:"default=10m"`
+}
+
+// ObjectSelection selects Kubernetes objects of one kind.
+type ObjectSelection struct {
+	// Group and version, such as apps/v1.
+	APIVersion string `json:"apiVersion"`
+	// Kind, such as StatefulSet.
+	Kind string `json:"kind"`
+	// Namespace. Default: all namespaces.
+	Namespace string `json:"namespace,omitempty"`
+	// Object name. Default: all names.
+	Name string `json:"name,omitempty"`
+	// Label selector, as for kubectl get --selector.
+	Selector string `json:"selector,omitempty"`
+}
+
+// Hooks are commands that run for each node that is drained. A failed hook stops the run.
+type Hooks struct {
+	// Runs before the node is cordoned.
+	BeforeDrain *Hook `json:"beforeDrain,omitempty"`
+	// Runs after the node is uncordoned, before the wait for its workloads.
+	AfterUncordon *Hook `json:"afterUncordon,omitempty"`
+}
+
+// Hook is a command that runs on your machine, in the directory of the spec. Its environment has CLUSTERCTL_CLUSTER, CLUSTERCTL_NODE and KUBECONFIG.
+type Hook struct {
+	// Command and arguments. No shell is used.
+	Command []string `json:"command"`
+	// Time limit. Default 10m.
+	Timeout string `json:"timeout,omitempty" jsonschema:"default=10m"`
+}
+
+// WorkloadsCheck is the name of the built-in wait for workloads, for --skip-check.
+const WorkloadsCheck = "workloads"
+
+const (
+	defaultRolloutWait = 10 * time.Minute
+	maxRolloutWait     = 7 * 24 * time.Hour
+)
+
+// rolloutWait parses a validated duration.
+func rolloutWait(text string) time.Duration {
+	d, _ := time.ParseDuration(cmp.Or(text, defaultRolloutWait.String()))
+	return d
+}
+
+// WorkloadTimeout is how long the workloads of a node may take to recover. Zero turns the wait off.
+func (c *Cluster) WorkloadTimeout() time.Duration {
+	return rolloutWait(c.Spec.UpgradePolicy.WorkloadTimeout)
+}
+
+// Limit is how long the check may take to hold.
+func (c RolloutCheck) Limit() time.Duration { return rolloutWait(c.Timeout) }
+
+// Limit is how long the hook may run.
+func (h Hook) Limit() time.Duration { return rolloutWait(h.Timeout) }
+
+// PoolLimits returns maxUnavailable of each pool that sets it.
+func (c *Cluster) PoolLimits() map[string]intstr.IntOrString {
+	out := map[string]intstr.IntOrString{}
+	for _, p := range c.Spec.Workers {
+		if p.MaxUnavailable != "" {
+			out[p.Name] = intstr.Parse(p.MaxUnavailable)
+		}
+	}
+	return out
+}
+
+func (v *validator) checkRollouts() {
+	policy, path := v.c.Spec.UpgradePolicy, at("upgradePolicy")
+	v.checkRolloutWait(path.Child("workloadTimeout"), policy.WorkloadTimeout, 0)
+	for i, p := range v.c.Spec.Workers {
+		if p.MaxUnavailable != "" && !maxUnavailable.MatchString(p.MaxUnavailable) {
+			v.add(at("workers").Index(i).Child("maxUnavailable"), fmt.Sprintf("must be a positive number or percentage, such as 2 or 10%%, got %q", p.MaxUnavailable), "")
+		}
+	}
+	taken := map[string]bool{WorkloadsCheck: true}
+	for i, c := range policy.Checks {
+		here := path.Child("checks").Index(i)
+		switch {
+		case len(validation.IsDNS1123Label(c.Name)) > 0:
+			v.add(here.Child("name"), fmt.Sprintf("must consist of lowercase letters, digits and hyphens, got %q", c.Name), "")
+		case taken[c.Name]:
+			v.add(here.Child("name"), fmt.Sprintf("another check or the built-in wait is already named %q", c.Name), "")
+		}
+		taken[c.Name] = true
+		v.checkRolloutCheck(here, c)
+	}
+	v.checkHook(path.Child("hooks", "beforeDrain"), policy.Hooks.BeforeDrain)
+	v.checkHook(path.Child("hooks", "afterUncordon"), policy.Hooks.AfterUncordon)
+}
+
+func (v *validator) checkRolloutCheck(path *field.Path, c RolloutCheck) {
+	v.checkRolloutWait(path.Child("timeout"), c.Timeout, time.Second)
+	switch {
+	case len(c.Command) > 0 && (c.Objects != nil || c.Expression != ""):
+		v.add(path.Child("command"), "cannot be used with objects or expression", "")
+	case len(c.Command) > 0:
+		v.checkCommand(path.Child("command"), c.Command)
+	case c.Objects == nil || strings.TrimSpace(c.Expression) == "":
+		v.add(path, "needs objects and expression, or command", "")
+	default:
+		path = path.Child("objects")
+		if version, err := apischema.ParseGroupVersion(c.Objects.APIVersion); err != nil || version.Version == "" {
+			v.add(path.Child("apiVersion"), fmt.Sprintf("must be an API version, such as v1 or apps/v1, got %q", c.Objects.APIVersion), "")
+		}
+		if c.Objects.Kind == "" {
+			v.add(path.Child("kind"), "is required", "")
+		}
+		if _, err := labels.Parse(c.Objects.Selector); err != nil {
+			v.add(path.Child("selector"), "invalid label selector: "+err.Error(), "")
+		}
+	}
+}
+
+func (v *validator) checkHook(path *field.Path, h *Hook) {
+	if h != nil {
+		v.checkCommand(path.Child("command"), h.Command)
+		v.checkRolloutWait(path.Child("timeout"), h.Timeout, time.Second)
+	}
+}
+
+func (v *validator) checkCommand(path *field.Path, argv []string) {
+	if len(argv) == 0 || argv[0] == "" {
+		v.add(path, "must start with the program to run", "")
+	}
+}
+
+func (v *validator) checkRolloutWait(path *field.Path, text string, least time.Duration) {
+	if d, err := time.ParseDuration(text); text != "" && (err != nil || d < least || d > maxRolloutWait) {
+		v.add(path, fmt.Sprintf("must be a duration from %s to 168h, got %q", least, text), "")
+	}
+}
