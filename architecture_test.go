@@ -121,6 +121,7 @@ var layers = []struct {
 	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
 	{"phases/status", append(below, "phases/access", "phases/disruption", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe")},
+	{"phases/phasetest", append(below, "phases*", "provision*")},
 	{"phases/operation", append(below, "phases*")},
 	{"phases*", below},
 

@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
@@ -25,15 +26,15 @@ func TestNodeOfAFormerMachineGoesBeforeTheKubeletStarts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := clusterOf(t, string(text), newSecrets(t))
+	c := phasetest.ClusterOf(t, string(text), phasetest.NewSecrets(t))
 	const name = "aws-default-1"
-	facts := installed(t, c)
+	facts := phasetest.Installed(t, c)
 	delete(facts, resource.Key{Host: name, Kind: resource.KindUnit, Name: "kubelet.service"})
 	facts[resource.NoNode{Name: name}.Key()] = resource.Present("")
 	facts[resource.Node{Host: name}.Key()] = resource.Fact{Exists: true, OtherMachine: true}
-	c = resolve(t, c, cluster.Snapshot{Facts: facts})
+	c = phasetest.Resolve(t, c, cluster.Snapshot{Facts: facts})
 	var got []string
-	for _, p := range planOf(t, c, phases.Up(), c.Facts) {
+	for _, p := range phasetest.PlanOf(t, c, phases.Up(), c.Facts) {
 		for _, w := range p.Waves {
 			for _, b := range w.Batches {
 				for _, s := range append(b.Steps[""], b.Steps[name]...) {
@@ -69,7 +70,7 @@ func TestACloudControllerOfTheUsersThatDoesNothingIsTheirs(t *testing.T) {
 		t.Fatal(err)
 	}
 	text := strings.Replace(string(example), "      cloudController: {}\n", "      cloudController: {manifest: ccm.yaml}\n", 1)
-	e := &engine.Env{Clients: &access.Clients{Cluster: clusterOf(t, text, newSecrets(t))}}
+	e := &engine.Env{Clients: &access.Clients{Cluster: phasetest.ClusterOf(t, text, phasetest.NewSecrets(t))}}
 	gates := gate.InitialisedGates(e, e.Cluster.Inventory.Hosts[0])
 	if len(gates) != 1 {
 		t.Fatalf("%d conditions", len(gates))
@@ -106,7 +107,7 @@ func TestCloudControllerOfTheUsersIsReadFromItsFile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: hostsOf(t, s), State: state.Open(s.File, "none"), Now: noon, Rand: strings.NewReader(strings.Repeat("x", 1<<20))})
+			p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: phasetest.HostsOf(t, s), State: state.Open(s.File, "none"), Now: phasetest.Noon, Rand: strings.NewReader(strings.Repeat("x", 1<<20))})
 			if c.says != "" {
 				if wrong, ok := errors.AsType[*cluster.ManifestError](err); !ok || !strings.Contains(wrong.Error(), c.says) || wrong.ExitCode() != 3 {
 					t.Errorf("error %v, want %q", err, c.says)
@@ -131,13 +132,13 @@ func TestAnAPIServerServesUntilBalancersSendNobodyThere(t *testing.T) {
 		return string(text)
 	}
 	for name, c := range map[string]struct{ text, delay, stop string }{
-		"ssh":         {sshSpec("v1.37.3", 3, 0, ""), "2s", "30s"},
+		"ssh":         {phasetest.SSHSpec("v1.37.3", 3, 0, ""), "2s", "30s"},
 		"aws":         {read("aws.yaml"), "15s", "43s"},
 		"gcp":         {read("gcp.yaml"), "15s", "43s"},
 		"nobody else": {strings.Replace(read("aws.yaml"), "replicas: 3", "replicas: 1", 1), "2s", "30s"},
 		"as told":     {strings.Replace(read("aws.yaml"), "  kubernetes:\n", "  kubernetes:\n    apiServerArgs: {shutdown-delay-duration: 130s}\n", 1), "130s", "158s"},
 	} {
-		units, err := clusterOf(t, c.text, newSecrets(t)).Resources([]string{"kube-apiserver"}, func(r resource.Resource) bool {
+		units, err := phasetest.ClusterOf(t, c.text, phasetest.NewSecrets(t)).Resources([]string{"kube-apiserver"}, func(r resource.Resource) bool {
 			return strings.HasSuffix(r.Key().Name, "/kube-apiserver.service")
 		})
 		if err != nil || len(units) == 0 {

@@ -11,6 +11,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/upgrade"
 	"clusterctl/provision/remedy"
@@ -24,13 +25,13 @@ type emulation struct {
 
 func newEmulation(t *testing.T) emulation {
 	t.Helper()
-	secrets := newSecrets(t)
+	secrets := phasetest.NewSecrets(t)
 	const emulate = "  upgradePolicy: {emulate: true}\n"
 	out := emulation{
-		old:  clusterOf(t, sshSpec(oldVersion, 3, 2, emulate), secrets),
-		soak: clusterOf(t, sshSpec(newVersion, 3, 2, emulate), secrets), raise: clusterOf(t, sshSpec(newVersion, 3, 2, ""), secrets),
+		old:  phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.OldVersion, 3, 2, emulate), secrets),
+		soak: phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 3, 2, emulate), secrets), raise: phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 3, 2, ""), secrets),
 	}
-	out.facts = installed(t, out.old)
+	out.facts = phasetest.Installed(t, out.old)
 	for _, h := range out.old.Inventory.Hosts {
 		node := resource.Scheduling{Host: h.Name}
 		out.facts[node.Key()] = resource.Fact{Exists: true, Digest: node.Digest()}
@@ -51,14 +52,16 @@ func seen(t *testing.T, c *cluster.Model, m moment) *cluster.Model {
 	return &next
 }
 
-func (e emulation) start() moment { return moment{"the start", runs(e.old), cluster.Versions{}} }
+func (e emulation) start() moment {
+	return moment{"the start", phasetest.Runs(e.old), cluster.Versions{}}
+}
 
 // moments are what runs behind each restart of a plan, with the facts there.
 func moments(c *cluster.Model, planned []engine.Planned, facts resource.Facts) (out []moment, behind []resource.Facts) {
-	steps := stepsOf(planned)
+	steps := phasetest.StepsOf(planned)
 	for i, s := range steps {
 		if s.Verb == plan.Restart {
-			behind = append(behind, done(facts, steps[:i+1]))
+			behind = append(behind, phasetest.Done(facts, steps[:i+1]))
 		}
 	}
 	return record(c, planned), behind
@@ -82,7 +85,7 @@ func (m moment) behaves() cluster.Versions {
 func walk(t *testing.T, name string, c *cluster.Model, from moment, facts resource.Facts) (moment, resource.Facts) {
 	t.Helper()
 	c = seen(t, c, from)
-	planned := planOf(t, c, phases.Up(), facts)
+	planned := phasetest.PlanOf(t, c, phases.Up(), facts)
 	end := from
 	for _, m := range record(c, planned) {
 		for _, bad := range slices.Concat(skews(m.running, true), skews(m.behaves(), true)) {
@@ -90,8 +93,8 @@ func walk(t *testing.T, name string, c *cluster.Model, from moment, facts resour
 		}
 		end = m
 	}
-	facts = done(facts, stepsOf(planned))
-	if left := stepsOf(planOf(t, seen(t, c, end), phases.Up(), facts)); len(left) > 0 {
+	facts = phasetest.Done(facts, phasetest.StepsOf(planned))
+	if left := phasetest.StepsOf(phasetest.PlanOf(t, seen(t, c, end), phases.Up(), facts)); len(left) > 0 {
 		t.Errorf("%s from %s: %d steps are left, the first %s %s", name, from.event, len(left), left[0].Verb, left[0].Key)
 	}
 	return end, facts
@@ -109,11 +112,11 @@ func TestAnEmulatedUpgradeMovesTheControlPlanesOwnProgramsAlone(t *testing.T) {
 	e := newEmulation(t)
 	c := seen(t, e.soak, e.start())
 	var events []string
-	for _, m := range record(c, planOf(t, c, phases.Up(), e.facts)) {
+	for _, m := range record(c, phasetest.PlanOf(t, c, phases.Up(), e.facts)) {
 		events = append(events, m.event)
 	}
 	want := []string{"kube-apiserver on cp-1", "kube-apiserver on cp-2", "kube-apiserver on cp-3"}
-	for _, h := range planes {
+	for _, h := range phasetest.Planes {
 		want = append(want, "kube-controller-manager on "+h, "kube-scheduler on "+h)
 	}
 	if !slices.Equal(events, want) {
@@ -126,12 +129,12 @@ func TestAnEmulatedUpgradeMovesTheControlPlanesOwnProgramsAlone(t *testing.T) {
 func TestGoingBackIsOpenAtEveryMomentUntilTheRaise(t *testing.T) {
 	e := newEmulation(t)
 	c := seen(t, e.soak, e.start())
-	ms, facts := moments(c, planOf(t, c, phases.Up(), e.facts), e.facts)
+	ms, facts := moments(c, phasetest.PlanOf(t, c, phases.Up(), e.facts), e.facts)
 	for i, m := range ms {
 		if err := way(t, e.old, m); err != nil {
 			t.Errorf("after %s the way back is closed: %v", m.event, err)
 		}
-		if end, _ := walk(t, "going back", e.old, m, facts[i]); !maps.EqualFunc(end.running, runs(e.old), maps.Equal) {
+		if end, _ := walk(t, "going back", e.old, m, facts[i]); !maps.EqualFunc(end.running, phasetest.Runs(e.old), maps.Equal) {
 			t.Errorf("back from %s: %v", m.event, end.running)
 		}
 		if end, _ := walk(t, "going on", e.soak, m, facts[i]); !maps.EqualFunc(end.running, ms[len(ms)-1].running, maps.Equal) {
@@ -145,7 +148,7 @@ func TestARaiseEndsTheWayBack(t *testing.T) {
 	e := newEmulation(t)
 	soaked, facts := walk(t, "upgrade", e.soak, e.start(), e.facts)
 	c := seen(t, e.raise, soaked)
-	ms, behind := moments(c, planOf(t, c, phases.Up(), facts), facts)
+	ms, behind := moments(c, phasetest.PlanOf(t, c, phases.Up(), facts), facts)
 	for i, m := range ms {
 		if _, ok := errors.AsType[*remedy.RefusedError](way(t, e.old, m)); !ok {
 			t.Errorf("after %s the way back is open", m.event)
@@ -153,12 +156,12 @@ func TestARaiseEndsTheWayBack(t *testing.T) {
 		if !strings.HasPrefix(m.event, "kubelet") && !strings.HasPrefix(m.event, "kube-proxy") {
 			continue // the law of all upgrades has the rest
 		}
-		if end, _ := walk(t, "raising", e.raise, m, behind[i]); !maps.EqualFunc(end.running, runs(e.raise), maps.Equal) {
+		if end, _ := walk(t, "raising", e.raise, m, behind[i]); !maps.EqualFunc(end.running, phasetest.Runs(e.raise), maps.Equal) {
 			t.Errorf("raised from %s: %v", m.event, end.running)
 		}
 	}
 	end, _ := walk(t, "raising", e.raise, soaked, facts)
-	if !maps.EqualFunc(end.running, runs(e.raise), maps.Equal) || !maps.EqualFunc(end.behaves(), end.running, maps.Equal) {
+	if !maps.EqualFunc(end.running, phasetest.Runs(e.raise), maps.Equal) || !maps.EqualFunc(end.behaves(), end.running, maps.Equal) {
 		t.Errorf("the raise ends with %v, which behaves as %v", end.running, end.behaves())
 	}
 	if !strings.HasPrefix(ms[0].event, "etcd") || !slices.ContainsFunc(ms, func(m moment) bool { return m.event == "kube-apiserver on cp-3" }) {
@@ -172,11 +175,11 @@ func TestControllersGoFirstOnTheWayBack(t *testing.T) {
 	soaked, facts := walk(t, "upgrade", e.soak, e.start(), e.facts)
 	c := seen(t, e.old, soaked)
 	var units []string
-	planned := planOf(t, c, phases.Up(), facts)
+	planned := phasetest.PlanOf(t, c, phases.Up(), facts)
 	for _, m := range record(c, planned) {
 		units = append(units, strings.Fields(m.event)[0])
 	}
-	if w := restarts(t, planned, "kube-controller-manager"); w.Entry != nil || w.Restarted != nil {
+	if w := phasetest.Restarts(t, planned, "kube-controller-manager"); w.Entry != nil || w.Restarted != nil {
 		t.Error("controllers wait for API servers, which may be why somebody goes back")
 	}
 	want := []string{"kube-controller-manager", "kube-scheduler", "kube-controller-manager", "kube-scheduler", "kube-controller-manager", "kube-scheduler",

@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/apply"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/phasetest"
 )
 
 // TestNoMemberIsLostWithTheOperatorsLink breaks the operator's link to the only voter at each change by which a second control
@@ -185,7 +186,7 @@ func TestAnAlarmDoesNotHideAMemberThatHangs(t *testing.T) {
 	}
 	broken, _ := m.whole(t).Find("cp-3", "")
 	m.alarm(t, etcdserverpb.AlarmRequest_ACTIVATE, etcdserverpb.AlarmType_NOSPACE, broken.ID)
-	for _, name := range planes {
+	for _, name := range phasetest.Planes {
 		if err := spare(name); err != nil || leads(name)(m.whole(t)) {
 			t.Errorf("%s is restarted while the database is full: %v; members %+v", name, err, m.whole(t))
 		}

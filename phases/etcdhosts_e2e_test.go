@@ -42,6 +42,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/gate"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/file"
 	"clusterctl/provision/host"
@@ -73,7 +74,7 @@ type etcdHost struct {
 func newEtcdHosts(t *testing.T, network byte) *etcdHosts {
 	t.Helper()
 	return &etcdHosts{
-		t: t, dir: t.TempDir(), program: etcdProgram(t), network: network, secrets: newSecrets(t),
+		t: t, dir: t.TempDir(), program: etcdProgram(t), network: network, secrets: phasetest.NewSecrets(t),
 		hosts: map[string]*etcdHost{},
 	}
 }
@@ -96,12 +97,12 @@ func etcdProgram(t *testing.T) string {
 // look returns a run's hands on a cluster of so many control planes, and what was seen.
 func (m *etcdHosts) look(planes int) (*engine.Env, resource.Facts) {
 	m.t.Helper()
-	s, inv := parse(m.t, sshSpec("v1.37.3", 3, 0, ""))
+	s, inv := phasetest.Parse(m.t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
 	inv.Hosts = inv.Hosts[:planes]
 	for i := range inv.Hosts {
 		inv.Hosts[i].Address = netip.AddrFrom4([4]byte{127, 0, m.network, byte(11 + i)})
 	}
-	c := valueOf(m.t, s, inv, m.secrets)
+	c := phasetest.ValueOf(m.t, s, inv, m.secrets)
 	if m.founded.EtcdClusterID == "" {
 		m.founded = c.Identity
 	}
@@ -122,7 +123,7 @@ func (m *etcdHosts) look(planes int) (*engine.Env, resource.Facts) {
 		m.t.Fatal(err)
 	}
 	members, _ := env.Etcd().List(m.t.Context(), 5*time.Second) // before the first start nobody tells
-	c = resolve(m.t, c, cluster.Snapshot{Facts: facts, Reports: reports, Members: members})
+	c = phasetest.Resolve(m.t, c, cluster.Snapshot{Facts: facts, Reports: reports, Members: members})
 	env.Use(c)
 	m.founded = c.Identity
 	return env, c.Facts
@@ -138,8 +139,8 @@ func (m *etcdHosts) up(planes int) error {
 	}
 	phase := onlyEtcd(phases.Up())
 	phase[0].Gates = nil
-	s := &stage{env: env}
-	return s.run(m.t.Context(), planOf(m.t, env.Cluster, phase, facts))
+	s := &phasetest.Stage{Env: env}
+	return s.Run(m.t.Context(), phasetest.PlanOf(m.t, env.Cluster, phase, facts))
 }
 
 // members is the list as a quorum knows it, whatever became of the operator's links.

@@ -8,13 +8,14 @@ import (
 	"clusterctl/e2e/golden"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/phasetest"
 )
 
 // TestEveryExampleHasItsPlan holds what a first up of every example does: by phase, batch and host.
 func TestEveryExampleHasItsPlan(t *testing.T) {
 	for name, c := range examples(t) {
 		t.Run(name, func(t *testing.T) {
-			golden.Check(t, "testdata/"+strings.TrimSuffix(name, ".yaml")+".plan", titles(planOf(t, c, phases.Up(), nil)))
+			golden.Check(t, "testdata/"+strings.TrimSuffix(name, ".yaml")+".plan", titles(phasetest.PlanOf(t, c, phases.Up(), nil)))
 		})
 	}
 }

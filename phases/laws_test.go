@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 	"clusterctl/pki"
 	"clusterctl/provision/spec"
@@ -32,7 +33,7 @@ func examples(t *testing.T) map[string]*cluster.Model {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out[filepath.Base(path)] = valueOf(t, s, hostsOf(t, s), newSecrets(t))
+		out[filepath.Base(path)] = phasetest.ValueOf(t, s, phasetest.HostsOf(t, s), phasetest.NewSecrets(t))
 	}
 	return out
 }
@@ -58,7 +59,7 @@ func text(planned []engine.Planned) string {
 
 func TestSameInputGivesTheSamePlan(t *testing.T) {
 	for name, c := range examples(t) {
-		one, two := text(planOf(t, c, phases.Up(), nil)), text(planOf(t, c, phases.Up(), nil))
+		one, two := text(phasetest.PlanOf(t, c, phases.Up(), nil)), text(phasetest.PlanOf(t, c, phases.Up(), nil))
 		if one != two {
 			t.Errorf("%s: two plans of the same input differ", name)
 		}
@@ -67,19 +68,19 @@ func TestSameInputGivesTheSamePlan(t *testing.T) {
 
 func TestWholePlanLeavesNothingToDo(t *testing.T) {
 	for name, c := range examples(t) {
-		if left := stepsOf(planOf(t, c, phases.Up(), installed(t, c))); len(left) != 0 {
+		if left := phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), phasetest.Installed(t, c))); len(left) != 0 {
 			t.Errorf("%s: %d steps left, the first: %s", name, len(left), left[0].Key)
 		}
 	}
 }
 
 func TestPlanDoesNotChangeTheFacts(t *testing.T) {
-	c := clusterOf(t, sshSpec("v1.37.3", 1, 1, ""), newSecrets(t))
-	facts := installed(t, c)
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+	facts := phasetest.Installed(t, c)
 	before := maps.Clone(facts)
 	delete(facts, resource.Key{Host: "cp-1", Kind: resource.KindUnit, Name: "etcd.service"})
 	delete(before, resource.Key{Host: "cp-1", Kind: resource.KindUnit, Name: "etcd.service"})
-	if len(stepsOf(planOf(t, c, phases.Up(), facts))) == 0 || !maps.Equal(facts, before) {
+	if len(phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), facts))) == 0 || !maps.Equal(facts, before) {
 		t.Error("the plan changed the facts that it was given")
 	}
 }
@@ -90,27 +91,27 @@ func TestCrashAfterAnyStepEndsInTheSamePlace(t *testing.T) {
 	for name, c := range examples(t) {
 		crashEverywhere(t, name+" from nothing", c, nil)
 	}
-	secrets := newSecrets(t)
-	old := clusterOf(t, sshSpec("v1.36.8", 3, 2, ""), secrets)
-	facts := installed(t, old)
-	crashEverywhere(t, "upgrade", clusterOf(t, sshSpec("v1.37.3", 3, 2, ""), secrets), facts)
+	secrets := phasetest.NewSecrets(t)
+	old := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.36.8", 3, 2, ""), secrets)
+	facts := phasetest.Installed(t, old)
+	crashEverywhere(t, "upgrade", phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets), facts)
 	changed := "  kubernetes: {apiServerArgs: {event-ttl: 2h}, kubeletArgs: {max-pods: '50'}}\n  network: {kubeProxy: iptables}\n"
-	crashEverywhere(t, "change", clusterOf(t, sshSpec("v1.36.8", 3, 2, changed), secrets), facts)
+	crashEverywhere(t, "change", phasetest.ClusterOf(t, phasetest.SSHSpec("v1.36.8", 3, 2, changed), secrets), facts)
 }
 
 func crashEverywhere(t *testing.T, name string, c *cluster.Model, have resource.Facts) {
 	t.Helper()
-	runbook := frozen(t, c, phases.Up())
-	all := stepsOf(planOf(t, c, runbook, have))
+	runbook := phasetest.Frozen(t, c, phases.Up())
+	all := phasetest.StepsOf(phasetest.PlanOf(t, c, runbook, have))
 	if len(all) == 0 {
 		t.Fatalf("%s: nothing to do", name)
 	}
-	final := done(have, all)
+	final := phasetest.Done(have, all)
 	for i, s := range all {
-		crashed := done(have, all[:i])
+		crashed := phasetest.Done(have, all[:i])
 		check := func(where string) {
-			again := stepsOf(planOf(t, c, runbook, crashed))
-			if got := done(crashed, again); !maps.Equal(got, final) {
+			again := phasetest.StepsOf(phasetest.PlanOf(t, c, runbook, crashed))
+			if got := phasetest.Done(crashed, again); !maps.Equal(got, final) {
 				t.Errorf("%s: a crash %s step %d of %d (%s %s) ends elsewhere", name, where, i+1, len(all), s.Verb, s.Key)
 			}
 		}
@@ -130,14 +131,14 @@ func crashEverywhere(t *testing.T, name string, c *cluster.Model, have resource.
 
 // TestCrashBetweenWriteAndRestartKeepsTheRestart is the case that hooks on change get wrong.
 func TestCrashBetweenWriteAndRestartKeepsTheRestart(t *testing.T) {
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, sshSpec("v1.37.3", 1, 0, ""), secrets))
-	c := clusterOf(t, sshSpec("v1.37.3", 1, 0, "  kubernetes: {podSecurity: restricted}\n"), secrets)
-	steps := stepsOf(planOf(t, c, phases.Up(), facts))
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, ""), secrets))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, "  kubernetes: {podSecurity: restricted}\n"), secrets)
+	steps := phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), facts))
 	if len(steps) != 2 || steps[0].Key.Kind != resource.KindFile || steps[1].Verb != plan.Restart {
 		t.Fatalf("want a file and a restart, got %v", describe(steps))
 	}
-	again := stepsOf(planOf(t, c, phases.Up(), done(facts, steps[:1])))
+	again := phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), phasetest.Done(facts, steps[:1])))
 	if len(again) != 1 || again[0].Verb != plan.Restart || again[0].Key.Name != "kube-apiserver.service" {
 		t.Errorf("after the crash the plan is %v, want the restart alone", describe(again))
 	}
@@ -153,7 +154,7 @@ func describe(steps []plan.Step) []string {
 
 func TestNoPlanShowsASecret(t *testing.T) {
 	for name, c := range examples(t) {
-		shown := text(planOf(t, c, phases.Up(), nil))
+		shown := text(phasetest.PlanOf(t, c, phases.Up(), nil))
 		var secrets [][]byte
 		for _, a := range pki.Authorities() {
 			secrets = append(secrets, c.Secrets.Signer(a).KeyPEM.Reveal())
@@ -192,7 +193,7 @@ func TestResourceKeysAreUniqueInAPlan(t *testing.T) {
 			seen[w.Key()] = true
 		}
 		done := map[resource.Key]bool{}
-		for _, s := range stepsOf(planOf(t, c, phases.Up(), nil)) {
+		for _, s := range phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), nil)) {
 			if done[s.Key] {
 				t.Errorf("%s: %s is done twice", name, s.Key)
 			}
@@ -206,7 +207,7 @@ func TestResourceKeysAreUniqueInAPlan(t *testing.T) {
 func TestUnitsStartOnlyAfterTheirInputsAreThere(t *testing.T) {
 	for name, c := range examples(t) {
 		there := map[string]map[string]bool{}
-		for _, s := range stepsOf(planOf(t, c, phases.Up(), nil)) {
+		for _, s := range phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), nil)) {
 			host := s.Key.Host
 			if there[host] == nil {
 				there[host] = map[string]bool{}
@@ -229,12 +230,12 @@ func TestUnitsStartOnlyAfterTheirInputsAreThere(t *testing.T) {
 // TestAPhaseAloneWritesWhatItsUnitsRead: a unit is stamped with what it read, so a phase that is walked by itself
 // must bring all of it. Everything differs here that a spec and a renewal can change.
 func TestAPhaseAloneWritesWhatItsUnitsRead(t *testing.T) {
-	facts := installed(t, clusterOf(t, sshSpec(oldVersion, 3, 2, "  kubernetes: {encryption: none}\n"), newSecrets(t)))
-	next := clusterOf(t, sshSpec(newVersion, 3, 2, "  kubernetes: {encryption: secretbox}\n  network: {kubeProxy: iptables}\n"), newSecrets(t))
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.OldVersion, 3, 2, "  kubernetes: {encryption: none}\n"), phasetest.NewSecrets(t)))
+	next := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 3, 2, "  kubernetes: {encryption: secretbox}\n  network: {kubeProxy: iptables}\n"), phasetest.NewSecrets(t))
 	restarts := 0
 	for _, alone := range phases.Up() {
-		steps := stepsOf(planOf(t, next, []engine.Phase{alone}, facts))
-		after := done(facts, steps)
+		steps := phasetest.StepsOf(phasetest.PlanOf(t, next, []engine.Phase{alone}, facts))
+		after := phasetest.Done(facts, steps)
 		there := map[string]map[string]bool{}
 		for k, f := range after {
 			if there[k.Host] == nil {
@@ -258,7 +259,7 @@ func TestAPhaseAloneWritesWhatItsUnitsRead(t *testing.T) {
 			}
 		}
 	}
-	if restarts < len(every) {
+	if restarts < len(phasetest.Every) {
 		t.Errorf("only %d restarts: the test sees nothing", restarts)
 	}
 }

@@ -10,9 +10,11 @@ import (
 	"clusterctl/components/linux"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 )
@@ -21,14 +23,14 @@ import (
 // gets no new ones.
 func TestPodsLeaveAHostThatTheirLikesCanTake(t *testing.T) {
 	for _, open := range []bool{true, false} {
-		s, inv := parse(t, sshSpec("v1.37.3", 3, 0, ""))
+		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
 		s.Spec.ControlPlane.Schedulable = &open
 		before := inv.Hosts
 		inv.Hosts = inv.Hosts[:1]
-		c := valueOf(t, s, inv, newSecrets(t))
+		c := phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t))
 		c.Leaving = cluster.Leavers(inv, before)
 		found := false
-		for _, step := range stepsOf(planOf(t, c, phases.Up(), nil)) {
+		for _, step := range phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), nil)) {
 			found = found || step.Key == resource.NoPods{Node: "cp-2"}.Key()
 		}
 		if found != open {
@@ -39,7 +41,7 @@ func TestPodsLeaveAHostThatTheirLikesCanTake(t *testing.T) {
 
 // TestWhoIsAtTheAddressOfAHostThatLeaves: a machine that does not say which host it is may be one that stays.
 func TestWhoIsAtTheAddressOfAHostThatLeaves(t *testing.T) {
-	c := clusterOf(t, sshSpec("v1.37.3", 3, 0, ""), newSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""), phasetest.NewSecrets(t))
 	stays := c.Inventory.Hosts[1]
 	leaves := stays
 	leaves.Name = "cp-9"
@@ -75,15 +77,15 @@ func TestAFormerControlPlaneIsEmptiedBeforeItIsAWorker(t *testing.T) {
 		{resource.Present(""), true, "delete :no-pods:worker-2", "delete worker-2:vacant:host"},
 		{resource.Present(""), false, "delete worker-2:vacant:host", "create worker-2:record:" + resource.RecordPath},
 	} {
-		value := clusterOf(t, sshSpec("v1.37.3", 1, 2, ""), newSecrets(t))
-		facts := installed(t, value)
+		value := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 2, ""), phasetest.NewSecrets(t))
+		facts := phasetest.Installed(t, value)
 		facts[key.Key()] = c.key
 		facts[resource.Node{Host: "worker-2"}.Key()] = resource.Fact{Exists: c.ready, Digest: "old"}
 		facts[resource.Scheduling{Host: "worker-2"}.Key()] = resource.Fact{Exists: c.ready, Active: c.ready}
 		ours := observe.Evidence{Identity: linux.IdentityFile{UID: value.Secrets.ClusterUID(), Host: "worker-2"}}
-		value = resolve(t, value, cluster.Snapshot{Facts: facts, Reports: map[string]observe.Report{"worker-2": {Evidence: ours}}})
+		value = phasetest.Resolve(t, value, cluster.Snapshot{Facts: facts, Reports: map[string]observe.Report{"worker-2": {Evidence: ours}}})
 		var order []string
-		for _, s := range describe(stepsOf(planOf(t, value, phases.Up(), value.Facts))) {
+		for _, s := range describe(phasetest.StepsOf(phasetest.PlanOf(t, value, phases.Up(), value.Facts))) {
 			if strings.Contains(s, "worker-2") {
 				order = append(order, s)
 			}
@@ -98,8 +100,34 @@ func TestAFormerControlPlaneIsEmptiedBeforeItIsAWorker(t *testing.T) {
 			t.Errorf("ready %v: the first steps are %q, want %q", c.ready, order[:min(len(order), 4)], c.first)
 		}
 		without, err := engine.Plan(value.Excluding("worker-2"), phases.Up(), value.Facts)
-		if err != nil || slices.ContainsFunc(describe(stepsOf(without)), func(s string) bool { return strings.Contains(s, "worker-2") }) {
-			t.Errorf("a run that skips it does %q, error %v", describe(stepsOf(without)), err)
+		if err != nil || slices.ContainsFunc(describe(phasetest.StepsOf(without)), func(s string) bool { return strings.Contains(s, "worker-2") }) {
+			t.Errorf("a run that skips it does %q, error %v", describe(phasetest.StepsOf(without)), err)
+		}
+	}
+}
+
+func TestANodeOfARemovedHostIsEvacuatedWhileThereIsAnotherWorker(t *testing.T) {
+	for name, c := range map[string]struct {
+		from, to string
+		want     []string
+	}{
+		"nobody goes":        {three, three, nil},
+		"a worker goes":      {three, phasetest.Hosts([]int{1, 2, 3}, []int{2}), []string{"worker-1"}},
+		"a control plane":    {three, phasetest.Hosts([]int{2, 3, 4}, []int{1, 2}), []string{"cp-1"}},
+		"the only one moves": {one, phasetest.Hosts([]int{1}, []int{2}), []string{"worker-1"}},
+	} {
+		w := newWorld(t)
+		w.run(c.from)
+		cluster, _ := w.look(c.to)
+		if got := check.Evacuated(phasetest.PlanOf(t, cluster, phases.Up(), w.facts)); !slices.Equal(got, c.want) {
+			t.Errorf("%s: nodes %v, want %v", name, got, c.want)
+		}
+		for _, node := range c.want {
+			w.facts[resource.NoPods{Node: node}.Key()] = resource.Gone() // or its kubelet is dead
+		}
+		planned := phasetest.PlanOf(t, cluster, phases.Up(), w.facts)
+		if nodes, emptied := check.Evacuated(planned), check.Emptied(planned); len(nodes) > 0 || !slices.Equal(emptied, c.want) {
+			t.Errorf("%s, without a kubelet: drained %v, emptied %v, want %v", name, nodes, emptied, c.want)
 		}
 	}
 }

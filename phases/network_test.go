@@ -1,106 +1,97 @@
 package phases_test
 
 import (
-	"context"
-	"errors"
-	"maps"
-	"net"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/kubernetes/fake"
-
+	"clusterctl/components/flannel"
+	"clusterctl/components/resource"
 	"clusterctl/phases"
-	"clusterctl/phases/check"
+	"clusterctl/phases/access"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/gate"
-	"clusterctl/phases/kube"
-	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
-	"clusterctl/provision/inventory"
+	"clusterctl/phases/health"
+	"clusterctl/phases/phasetest"
+	"clusterctl/phases/plan"
+	"clusterctl/phases/survey"
 )
 
-// silent returns the hands for a cluster of a control plane and a worker, from where nothing answers. Its API has these objects.
-func silent(t *testing.T, lines string, objects ...runtime.Object) *engine.Env {
-	t.Helper()
-	s, inv := parse(t, sshSpec("v1.37.3", 1, 1, lines))
-	e, err := engine.NewEnv(valueOf(t, s, inv, newSecrets(t)), host.NewPool(inv, func(h inventory.Host) host.Host { return hosttest.NewFake(h.Name) }), phases.Up())
-	if err != nil {
-		t.Fatal(err)
-	}
-	e.Kube = &kube.Client{Interface: fake.NewClientset(objects...)}
-	return e
-}
-
-// TestHostPortsWhoseRulesWereFlushedAreNamed: they are written when a pod is made, so it takes another pod.
-func TestHostPortsWhoseRulesWereFlushedAreNamed(t *testing.T) {
-	traefik := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "traefik-x", Labels: map[string]string{"app": "traefik"}},
-		Spec:   corev1.PodSpec{NodeName: "worker-1", Containers: []corev1.Container{{Ports: []corev1.ContainerPort{{ContainerPort: 80, HostPort: 80}, {ContainerPort: 8080}}}}},
-		Status: corev1.PodStatus{Phase: corev1.PodRunning}}
-	for lines, want := range map[string]int{"": 0, "  addons: {ingress: traefik}\n": 1} {
-		faults, err := gate.AskNetwork(t.Context(), silent(t, lines, traefik), 2)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := 0
-		for name, errs := range faults {
-			text := errors.Join(errs...).Error()
-			if strings.Contains(text, "traefik at ") {
-				got++
-			}
-			if want == 1 && name == "worker-1" && (!strings.Contains(text, "traefik at 198.18.0.1:80: ") || !strings.HasSuffix(text,
-				"; restart traefik to reopen the port: clusterctl kubectl spec.yaml -- rollout restart -n kube-system daemonset/traefik")) {
-				t.Errorf("%s: %s", name, text)
+// A run may be cut off after a kubelet's first start and before its stamp. The next one restarts the
+// kubelet, and must not wait for a node that cannot be Ready before the pod network has its configuration.
+func TestRestartBeforeThePodNetworkIsThereWaitsForNoReadyNode(t *testing.T) {
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
+	conflist := resource.Key{Host: "worker-1", Kind: resource.KindFile, Name: flannel.ConflistPath}
+	reports := phasetest.ReportsOf(cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}})
+	worker, _ := c.Inventory.Get("worker-1")
+	for _, there := range []bool{false, true} {
+		c = phasetest.Resolve(t, c, cluster.Snapshot{Reports: reports, Facts: resource.Facts{conflist: {Exists: there}}})
+		waves := 0
+		for _, p := range phasetest.PlanOf(t, c, phases.Up(), nil) {
+			for _, w := range p.Waves {
+				if w.Wave.Restarted == nil || p.Phase.Name != "runtime" && p.Phase.Name != "nodes" {
+					continue
+				}
+				waves++
+				got := slices.ContainsFunc(w.Wave.Restarted(&engine.Env{Clients: &access.Clients{Cluster: c}}, worker), func(gate health.Condition) bool { return gate.Name == "node Ready" })
+				if got != there {
+					t.Errorf("phase %s, configuration there %v: waits %v", p.Phase.Name, there, got)
+				}
 			}
 		}
-		if got != want {
-			t.Errorf("%q: named on %d hosts, want %d: %v", lines, got, want, faults)
+		if waves != 1 {
+			t.Errorf("%d waves restart what nodes need, want 1", waves)
 		}
 	}
 }
 
-// TestKubeletsThatAPIServersDoNotReachAreNamed, each once, and by a control plane alone.
-func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
-	s, inv := parse(t, sshSpec("v1.37.3", 3, 2, ""))
-	e, err := engine.NewEnv(valueOf(t, s, inv, newSecrets(t)), host.NewPool(inv, func(h inventory.Host) host.Host {
-		f := hosttest.NewFake(h.Name)
-		f.HandleDial(func(context.Context, string, string) (net.Conn, error) { return nil, syscall.EHOSTUNREACH })
-		return f
-	}), phases.Up())
-	if err != nil {
-		t.Fatal(err)
-	}
-	e.Kube = &kube.Client{Interface: fake.NewClientset()}
-	faults, err := gate.AskNetwork(t.Context(), e, 5)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var told []string
-	for _, name := range slices.Sorted(maps.Keys(faults)) {
-		for _, err := range faults[name] {
-			if text, ok := strings.CutPrefix(err.Error(), "cannot reach the kubelet on "); ok {
-				told = append(told, name+" to "+strings.Split(text, " ")[0])
+// A flanneld that runs is restarted behind the kubelet, since its restart waits for the node that a kubelet
+// registers. The first one is begun before, and waits beside.
+func TestFlannelIsRestartedBehindTheKubeletAndBegunBeforeIt(t *testing.T) {
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), secrets))
+	changed := phasetest.SSHSpec("v1.37.3", 1, 1, "  network: {kubeProxy: iptables}\n") // concerns both
+	for _, runs := range []bool{false, true} {
+		c := phasetest.ClusterOf(t, changed, secrets)
+		have := resource.Facts{}
+		if runs {
+			c.Running, have = cluster.Versions{"worker-1": {"flanneld": "v0.28.11"}}, facts
+		}
+		var units []string
+		for _, p := range phasetest.PlanOf(t, c, phases.Up(), have) {
+			for _, w := range p.Waves {
+				for _, b := range w.Batches {
+					for _, s := range b.Steps["worker-1"] {
+						if s.Key.Name == "flanneld.service" || s.Key.Name == "kubelet.service" {
+							units = append(units, string(s.Verb)+" "+s.Key.Name)
+						}
+					}
+				}
 			}
 		}
-	}
-	if want := []string{"cp-1 to cp-3", "cp-2 to cp-1", "cp-2 to worker-1", "cp-3 to cp-2", "cp-3 to worker-2"}; !slices.Equal(told, want) {
-		t.Errorf("%q, want %q", told, want)
+		want := map[bool]string{false: "start flanneld.service, start kubelet.service", true: "restart kubelet.service, restart flanneld.service"}[runs]
+		if got := strings.Join(units, ", "); got != want {
+			t.Errorf("running %v: %s, want %s", runs, got, want)
+		}
 	}
 }
 
-// TestPoliciesForClusterDNSSayNothingOfNamesOutside: they may let pods ask, and no host.
-func TestPoliciesForClusterDNSSayNothingOfNamesOutside(t *testing.T) {
-	for namespace, want := range map[string]int{"shop": 1, "kube-system": 0} {
-		policy := &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "dns"}}
-		if got := check.JudgeNames(t.Context(), silent(t, "", policy), time.Second); len(got) != want {
-			t.Errorf("a policy in %s: findings %+v", namespace, got)
+// TestAHostThatDoesNotAnswerIsNotTakenForAnEmptyOne: what nobody could look at is unknown.
+func TestAHostThatDoesNotAnswerIsNotTakenForAnEmptyOne(t *testing.T) {
+	s := phasetest.NewStage(t) // whose hosts do operations and have no answer to the probe
+	seen, err := survey.Collect(t.Context(), s.Env.Clients, survey.Options{Parallel: 5,
+		Wants: func(c *cluster.Model) ([]resource.Resource, error) { return engine.Wants(c, phases.Up()) }})
+	if err != nil || len(seen.Errors) < len(phasetest.Every) {
+		t.Fatalf("errors %v, %v", seen.Errors, err)
+	}
+	steps, c := 0, phasetest.Resolve(t, s.Env.Cluster, seen)
+	for _, step := range phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), c.Facts)) {
+		if step.Key.Host != "" && step.Verb != plan.Check {
+			t.Errorf("%s %s: %s", step.Verb, step.Key, step.Why)
 		}
+		steps++
+	}
+	if steps == 0 {
+		t.Error("nothing is planned")
 	}
 }

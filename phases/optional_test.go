@@ -11,6 +11,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/phasetest"
 	"clusterctl/provision/spec"
 )
 
@@ -20,7 +21,7 @@ func TestOptionalComponentsRemoveWhatTheyInstall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ssh := sshSpec("v1.37.3", 3, 1, "")
+	ssh := phasetest.SSHSpec("v1.37.3", 3, 1, "")
 	cases := map[string]struct {
 		text   string
 		toggle func(s *spec.Cluster, on bool)
@@ -46,9 +47,9 @@ func TestOptionalComponentsRemoveWhatTheyInstall(t *testing.T) {
 		keys := map[bool][]resource.Key{}
 		var host string
 		for _, on := range []bool{false, true} {
-			s, inv := parse(t, c.text)
+			s, inv := phasetest.Parse(t, c.text)
 			c.toggle(s, on)
-			model := valueOf(t, s, inv, newSecrets(t))
+			model := phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t))
 			wants, err := engine.Wants(model, phases.Up())
 			if err != nil {
 				t.Fatal(err)

@@ -14,14 +14,9 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 	"clusterctl/pki"
-)
-
-var (
-	planes  = []string{"cp-1", "cp-2", "cp-3"}
-	workers = []string{"worker-1", "worker-2"}
-	every   = slices.Concat(planes, workers)
 )
 
 // TestAChangeRestartsExactlyWhatReadsIt says for each change of the spec which units restart
@@ -34,29 +29,29 @@ func TestAChangeRestartsExactlyWhatReadsIt(t *testing.T) {
 		want        map[string][]string // hosts by unit
 	}{
 		{name: "nothing"},
-		{name: "API server argument", lines: "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n", want: map[string][]string{"kube-apiserver": planes}},
-		{name: "controller manager argument", lines: "  kubernetes: {controllerManagerArgs: {concurrent-gc-syncs: '5'}}\n", want: map[string][]string{"kube-controller-manager": planes}},
-		{name: "scheduler argument", lines: "  kubernetes: {schedulerArgs: {v: '2'}}\n", want: map[string][]string{"kube-scheduler": planes}},
-		{name: "kubelet argument", lines: "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n", want: map[string][]string{"kubelet": every}},
-		{name: "proxy argument", lines: "  kubernetes: {kubeProxyArgs: {v: '2'}}\n", want: map[string][]string{"kube-proxy": every}},
-		{name: "etcd quota", lines: "  etcd: {quota: 4Gi}\n", want: map[string][]string{"etcd": planes}},
-		{name: "pod security", lines: "  kubernetes: {podSecurity: restricted}\n", want: map[string][]string{"kube-apiserver": planes}},
-		{name: "encryption", lines: "  kubernetes: {encryption: aescbc}\n", want: map[string][]string{"kube-apiserver": planes}},
+		{name: "API server argument", lines: "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n", want: map[string][]string{"kube-apiserver": phasetest.Planes}},
+		{name: "controller manager argument", lines: "  kubernetes: {controllerManagerArgs: {concurrent-gc-syncs: '5'}}\n", want: map[string][]string{"kube-controller-manager": phasetest.Planes}},
+		{name: "scheduler argument", lines: "  kubernetes: {schedulerArgs: {v: '2'}}\n", want: map[string][]string{"kube-scheduler": phasetest.Planes}},
+		{name: "kubelet argument", lines: "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n", want: map[string][]string{"kubelet": phasetest.Every}},
+		{name: "proxy argument", lines: "  kubernetes: {kubeProxyArgs: {v: '2'}}\n", want: map[string][]string{"kube-proxy": phasetest.Every}},
+		{name: "etcd quota", lines: "  etcd: {quota: 4Gi}\n", want: map[string][]string{"etcd": phasetest.Planes}},
+		{name: "pod security", lines: "  kubernetes: {podSecurity: restricted}\n", want: map[string][]string{"kube-apiserver": phasetest.Planes}},
+		{name: "encryption", lines: "  kubernetes: {encryption: aescbc}\n", want: map[string][]string{"kube-apiserver": phasetest.Planes}},
 		{name: "proxy mode", lines: "  network: {kubeProxy: iptables}\n", want: map[string][]string{
-			"kube-proxy": every, "kubelet": every, "flanneld": every, "clusterctl-policies": every}},
-		{name: "swap", lines: "  host: {swap: allow}\n", want: map[string][]string{"kubelet": every}},
+			"kube-proxy": phasetest.Every, "kubelet": phasetest.Every, "flanneld": phasetest.Every, "clusterctl-policies": phasetest.Every}},
+		{name: "swap", lines: "  host: {swap: allow}\n", want: map[string][]string{"kubelet": phasetest.Every}},
 		{name: "upstream DNS", lines: "  network: {upstreamDNS: [192.0.2.53]}\n"},
 		{name: "Kubernetes version", version: "v1.36.8", want: map[string][]string{
-			"etcd": planes, "kube-apiserver": planes, "kube-controller-manager": planes, "kube-scheduler": planes, "kubelet": every, "kube-proxy": every}},
+			"etcd": phasetest.Planes, "kube-apiserver": phasetest.Planes, "kube-controller-manager": phasetest.Planes, "kube-scheduler": phasetest.Planes, "kubelet": phasetest.Every, "kube-proxy": phasetest.Every}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			secrets := newSecrets(t)
+			secrets := phasetest.NewSecrets(t)
 			from := version
 			if c.version != "" {
 				from = c.version
 			}
-			facts := installed(t, clusterOf(t, sshSpec(from, 3, 2, ""), secrets))
-			planned := planOf(t, clusterOf(t, sshSpec(version, 3, 2, c.lines), secrets), phases.Up(), facts)
+			facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec(from, 3, 2, ""), secrets))
+			planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec(version, 3, 2, c.lines), secrets), phases.Up(), facts)
 			checkRestarts(t, planned, c.want)
 			checkBatches(t, planned, 1)
 		})
@@ -65,18 +60,18 @@ func TestAChangeRestartsExactlyWhatReadsIt(t *testing.T) {
 
 // TestANewCertificateRestartsNothing: programs read it again. It goes to one member of etcd after the other.
 func TestANewCertificateRestartsNothing(t *testing.T) {
-	text := sshSpec("v1.37.3", 3, 2, "")
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, text, secrets))
+	text := phasetest.SSHSpec("v1.37.3", 3, 2, "")
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))
 	renewed := secrets.Clone()
 	renewed.Prune(nil) // every leaf is issued again
-	c := clusterOf(t, text, renewed)
-	c.Running = runs(c)
-	planned := planOf(t, c, phases.Up(), facts)
-	checkRestarts(t, planned, map[string][]string{"clusterctl-renewal.timer": every})
+	c := phasetest.ClusterOf(t, text, renewed)
+	c.Running = phasetest.Runs(c)
+	planned := phasetest.PlanOf(t, c, phases.Up(), facts)
+	checkRestarts(t, planned, map[string][]string{"clusterctl-renewal.timer": phasetest.Every})
 	checkBatches(t, planned, 1)
 	certificates := 0
-	for _, b := range batchesOf(planned) {
+	for _, b := range phasetest.BatchesOf(planned) {
 		var members []string
 		for _, name := range b.Hosts {
 			for _, s := range b.Steps[name] {
@@ -99,52 +94,52 @@ func TestANewCertificateRestartsNothing(t *testing.T) {
 
 // TestWhatHostsHaveRenewedByThemselvesIsAsItShouldBe, or is brought to those that have not, and nothing restarts.
 func TestWhatHostsHaveRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
-	text := sshSpec("v1.37.3", 3, 2, "")
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, text, secrets))
-	later := noon.AddDate(0, 9, 0)
-	hosts := installed(t, clusterOf(t, text, secrets.At(later)))
+	text := phasetest.SSHSpec("v1.37.3", 3, 2, "")
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))
+	later := phasetest.Noon.AddDate(0, 9, 0)
+	hosts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets.At(later)))
 	for _, c := range components.Certificates {
-		for _, name := range every {
+		for _, name := range phasetest.Every {
 			if key := (resource.Key{Host: name, Kind: resource.KindFile, Name: c.Path}); facts[key].Exists {
 				facts[key] = hosts[key]
 			}
 		}
 	}
-	for s := range engine.Each(planOf(t, clusterOf(t, text, secrets.At(later)), phases.Up(), facts)) {
+	for s := range engine.Each(phasetest.PlanOf(t, phasetest.ClusterOf(t, text, secrets.At(later)), phases.Up(), facts)) {
 		if !strings.Contains(s.Key.Name, "renewal") {
 			t.Errorf("%s %s: %s", s.Verb, s.Key, s.Why)
 		}
 	}
-	checkRestarts(t, planOf(t, clusterOf(t, text, secrets.At(later)), phases.Up(), installed(t, clusterOf(t, text, secrets))),
-		map[string][]string{"clusterctl-renewal.timer": every})
+	checkRestarts(t, phasetest.PlanOf(t, phasetest.ClusterOf(t, text, secrets.At(later)), phases.Up(), phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))),
+		map[string][]string{"clusterctl-renewal.timer": phasetest.Every})
 }
 
 // TestACertificateOfAnotherAuthorityRestartsWhoSignsWithIt alone: others read theirs again.
 func TestACertificateOfAnotherAuthorityRestartsWhoSignsWithIt(t *testing.T) {
-	text := sshSpec("v1.37.3", 3, 2, "")
-	secrets := newSecrets(t)
-	if err := secrets.Introduce(pki.Material(pki.ClusterCA), "", noon, rand.Reader); err != nil {
+	text := phasetest.SSHSpec("v1.37.3", 3, 2, "")
+	secrets := phasetest.NewSecrets(t)
+	if err := secrets.Introduce(pki.Material(pki.ClusterCA), "", phasetest.Noon, rand.Reader); err != nil {
 		t.Fatal(err)
 	}
-	facts := installed(t, clusterOf(t, text, secrets))
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))
 	switched := secrets.Clone()
 	if err := switched.Promote(pki.Material(pki.ClusterCA), time.Now()); err != nil {
 		t.Fatal(err)
 	}
-	checkRestarts(t, planOf(t, clusterOf(t, text, switched), phases.Up(), facts), map[string][]string{"kube-controller-manager": planes, "clusterctl-renewal.timer": every})
+	checkRestarts(t, phasetest.PlanOf(t, phasetest.ClusterOf(t, text, switched), phases.Up(), facts), map[string][]string{"kube-controller-manager": phasetest.Planes, "clusterctl-renewal.timer": phasetest.Every})
 }
 
 // TestWhatAUnitReadsChangesInItsOwnBatch: what a batch replaces goes back with it, so nothing that a restarted unit
 // reads may be written earlier: keys, certificates and the encryption of Secrets least of all.
 func TestWhatAUnitReadsChangesInItsOwnBatch(t *testing.T) {
-	text := sshSpec("v1.37.3", 3, 2, "  kubernetes: {encryption: none}\n")
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, text, secrets))
-	planned := planOf(t, clusterOf(t, sshSpec("v1.37.3", 3, 2, "  kubernetes: {controllerManagerArgs: {v: '2'}, schedulerArgs: {v: '2'}, kubeletArgs: {max-pods: '50'}, kubeProxyArgs: {v: '2'}}\n"), secrets), phases.Up(), facts)
+	text := phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {encryption: none}\n")
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, text, secrets))
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {controllerManagerArgs: {v: '2'}, schedulerArgs: {v: '2'}, kubeletArgs: {max-pods: '50'}, kubeProxyArgs: {v: '2'}}\n"), secrets), phases.Up(), facts)
 	written := map[resource.Key]int{} // batch
 	seen := 0
-	for i, b := range batchesOf(planned) {
+	for i, b := range phasetest.BatchesOf(planned) {
 		for _, name := range b.Hosts {
 			for _, s := range b.Steps[name] {
 				written[s.Key] = i
@@ -169,19 +164,19 @@ func TestWhatAUnitReadsChangesInItsOwnBatch(t *testing.T) {
 }
 
 func TestANewNameInTheSpecRestartsTheAPIServersOnce(t *testing.T) {
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, sshSpec("v1.37.3", 3, 2, ""), secrets))
-	text := strings.Replace(sshSpec("v1.37.3", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), "controlPlane:\n", "controlPlane:\n    certSANs: [api.example.test]\n", 1)
-	planned := planOf(t, clusterOf(t, text, secrets), phases.Up(), facts)
-	checkRestarts(t, planned, map[string][]string{"kube-apiserver": planes, "clusterctl-renewal.timer": planes})
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets))
+	text := strings.Replace(phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), "controlPlane:\n", "controlPlane:\n    certSANs: [api.example.test]\n", 1)
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, text, secrets), phases.Up(), facts)
+	checkRestarts(t, planned, map[string][]string{"kube-apiserver": phasetest.Planes, "clusterctl-renewal.timer": phasetest.Planes})
 	checkBatches(t, planned, 1)
 }
 
 func TestAnotherWorkerRestartsNobody(t *testing.T) {
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, sshSpec("v1.37.3", 3, 2, ""), secrets))
-	planned := planOf(t, clusterOf(t, sshSpec("v1.37.3", 3, 3, ""), secrets), phases.Up(), facts)
-	for _, s := range stepsOf(planned) {
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets))
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 3, ""), secrets), phases.Up(), facts)
+	for _, s := range phasetest.StepsOf(planned) {
 		if s.Key.Host != "worker-3" && s.Key != (resource.Key{Kind: resource.KindNode, Name: "worker-3"}) {
 			t.Errorf("a new worker changes %s %s", s.Verb, s.Key)
 		}
@@ -189,12 +184,12 @@ func TestAnotherWorkerRestartsNobody(t *testing.T) {
 }
 
 func TestWorkersRestartATenthAtATime(t *testing.T) {
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, sshSpec("v1.37.3", 3, 25, ""), secrets))
-	planned := planOf(t, clusterOf(t, sshSpec("v1.37.3", 3, 25, "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n"), secrets), phases.Up(), facts)
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 25, ""), secrets))
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 25, "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n"), secrets), phases.Up(), facts)
 	checkBatches(t, planned, 2)
 	var sizes []int
-	for _, b := range batchesOf(planned) {
+	for _, b := range phasetest.BatchesOf(planned) {
 		sizes = append(sizes, len(b.Hosts))
 	}
 	if want := []int{1, 1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 1}; !slices.Equal(sizes, want) {
@@ -205,15 +200,15 @@ func TestWorkersRestartATenthAtATime(t *testing.T) {
 // TestWhatIsDownStartsBeforeAnythingIsRestarted: a host that is down is brought back first, so
 // that a restart never takes the second of three.
 func TestWhatIsDownStartsBeforeAnythingIsRestarted(t *testing.T) {
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, sshSpec("v1.37.3", 3, 2, ""), secrets))
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""), secrets))
 	down := resource.Key{Host: "cp-3", Kind: resource.KindUnit, Name: "kube-apiserver.service"}
 	fact := facts[down]
 	fact.Active = false
 	facts[down] = fact
-	planned := planOf(t, clusterOf(t, sshSpec("v1.37.3", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), secrets), phases.Up(), facts)
+	planned := phasetest.PlanOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 2, "  kubernetes: {apiServerArgs: {event-ttl: 2h}}\n"), secrets), phases.Up(), facts)
 	var order []string
-	for _, s := range stepsOf(planned) {
+	for _, s := range phasetest.StepsOf(planned) {
 		if s.Key.Kind == resource.KindUnit {
 			order = append(order, string(s.Verb)+" "+s.Key.Host)
 		}
@@ -226,7 +221,7 @@ func TestWhatIsDownStartsBeforeAnythingIsRestarted(t *testing.T) {
 func checkRestarts(t *testing.T, planned []engine.Planned, want map[string][]string) {
 	t.Helper()
 	got := map[string][]string{}
-	for _, s := range stepsOf(planned) {
+	for _, s := range phasetest.StepsOf(planned) {
 		if s.Key.Kind != resource.KindUnit {
 			continue
 		}
@@ -275,15 +270,15 @@ func checkBatches(t *testing.T, planned []engine.Planned, most int) {
 
 // TestAKubeletIsRestartedWhereItsNodeWasDeleted: by hand, or with the data of an older backup. Only its start makes one.
 func TestAKubeletIsRestartedWhereItsNodeWasDeleted(t *testing.T) {
-	c := clusterOf(t, sshSpec("v1.37.3", 1, 2, ""), newSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 2, ""), phasetest.NewSecrets(t))
 	facts := resource.Facts{}
-	for s := range engine.Each(planOf(t, c, phases.Up(), nil)) {
+	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Up(), nil)) {
 		plan.Model(facts, s)
 	}
 	delete(facts, resource.Node{Host: "worker-2"}.Key())
-	c = resolve(t, c, cluster.Snapshot{Facts: facts})
+	c = phasetest.Resolve(t, c, cluster.Snapshot{Facts: facts})
 	restarted := 0
-	for s := range engine.Each(planOf(t, c, phases.Up(), c.Facts)) {
+	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Up(), c.Facts)) {
 		if s.Verb == plan.Restart {
 			restarted++
 			if s.Key.Host != "worker-2" || s.Key.Name != "kubelet.service" || s.Why != resource.Unregistered {

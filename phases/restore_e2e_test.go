@@ -28,6 +28,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
@@ -213,13 +214,13 @@ func (m *etcdHosts) backUp(t *testing.T) (*state.Dir, cluster.Backup) {
 // after so many steps; 0: not at all.
 func (m *etcdHosts) restore(dir *state.Dir, b cluster.Backup, first, cut int) error {
 	m.t.Helper()
-	s, inv := parse(m.t, sshSpec("v1.37.3", len(m.founded.EtcdMembers), 0, ""))
+	s, inv := phasetest.Parse(m.t, phasetest.SSHSpec("v1.37.3", len(m.founded.EtcdMembers), 0, ""))
 	for i := range inv.Hosts {
 		inv.Hosts[i].Name = fmt.Sprintf("cp-%d", first+i)
 		inv.Hosts[i].Address = netip.AddrFrom4([4]byte{127, 0, m.network, byte(10 + first + i)})
 	}
 	b.Begun = time.Now()
-	p, err := cluster.Prepare(m.t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Now: noon, Rand: rand.Reader, Backup: &b})
+	p, err := cluster.Prepare(m.t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Now: phasetest.Noon, Rand: rand.Reader, Backup: &b})
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -238,12 +239,12 @@ func (m *etcdHosts) restore(dir *state.Dir, b cluster.Backup, first, cut int) er
 		m.t.Fatal(err)
 	}
 	facts := m.facts(c)
-	c = resolve(m.t, c, cluster.Snapshot{Facts: facts, Reports: reports})
+	c = phasetest.Resolve(m.t, c, cluster.Snapshot{Facts: facts, Reports: reports})
 	env.Use(c)
 	ctx, cancel := context.WithCancel(m.t.Context())
 	defer cancel()
 	done := 0
-	err = engine.Apply(ctx, env, planOf(m.t, c, onlyEtcd(phases.Restore()), c.Facts), 1, event.Discard, func(_, _, _, _ string) {
+	err = engine.Apply(ctx, env, phasetest.PlanOf(m.t, c, onlyEtcd(phases.Restore()), c.Facts), 1, event.Discard, func(_, _, _, _ string) {
 		if done++; done == cut {
 			cancel()
 		}

@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
 )
@@ -25,9 +26,9 @@ import (
 // restoring is a cluster of three control planes that runs and gets the data of a backup.
 func restoring(t *testing.T) (*cluster.Model, resource.Facts) {
 	t.Helper()
-	c := clusterOf(t, sshSpec("v1.37.3", 3, 1, ""), newSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 1, ""), phasetest.NewSecrets(t))
 	facts := resource.Facts{}
-	for _, p := range planOf(t, c, phases.Up(), nil) {
+	for _, p := range phasetest.PlanOf(t, c, phases.Up(), nil) {
 		for s := range engine.Each([]engine.Planned{p}) {
 			plan.Model(facts, s)
 		}
@@ -50,7 +51,7 @@ func TestNothingStopsBeforeTheBackupIsProvenEverywhere(t *testing.T) {
 	order := []string{"restored", "stop writers", "stop etcd", "data", "start etcd", "start writers"}
 	counts := make([]int, len(order))
 	at := 0
-	for s := range engine.Each(planOf(t, c, phases.Restore(), facts)) {
+	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Restore(), facts)) {
 		what := string(s.Key.Kind)
 		if s.Key.Kind == resource.KindUnit || s.Key.Kind == resource.KindNoUnit {
 			what = string(s.Verb) + " writers"
@@ -77,7 +78,7 @@ func TestNoWorkerStepRunsWhileARestoreHasTheControlPlaneStopped(t *testing.T) {
 	c, facts := restoring(t)
 	worker, stopped := c.Inventory.Workers()[0].Name, false
 	maps.DeleteFunc(facts, func(k resource.Key, _ resource.Fact) bool { return k.Host == worker && k.Kind == resource.KindImage })
-	for s := range engine.Each(planOf(t, c, phases.Restore(), facts)) {
+	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Restore(), facts)) {
 		if stopped = stopped || s.Verb == plan.Stop; stopped && s.Key.Host == worker {
 			t.Errorf("%s %s on %s", s.Verb, s.Want.Title(), worker)
 		}
@@ -125,12 +126,12 @@ func TestARestoreThatWasBegunIsContinuedAndNotForgotten(t *testing.T) {
 func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 	for name, other := range map[string]*observe.Report{"": nil, "cp-2": {Evidence: observe.Evidence{EtcdClusterID: "5a"}}, "cp-3": {}} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-		s, inv := parse(t, sshSpec("v1.37.3", 3, 0, ""))
+		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
 		var p cluster.Prepared
 		var ids []state.Identity
 		prepare := func(b *cluster.Backup) {
 			var err error
-			if p, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader, Backup: b}); err != nil {
+			if p, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader, Backup: b}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -142,7 +143,7 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 			}
 			ids = append(ids, id)
 		}
-		for _, b := range []*cluster.Backup{nil, {SHA256: "10", Begun: noon}, {SHA256: "09", Begun: noon.Add(time.Minute)}} {
+		for _, b := range []*cluster.Backup{nil, {SHA256: "10", Begun: phasetest.Noon}, {SHA256: "09", Begun: phasetest.Noon.Add(time.Minute)}} {
 			prepare(b)
 			save()
 		}
@@ -155,7 +156,7 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 		if other != nil {
 			seen.Reports[name] = *other
 		}
-		p.Cluster = resolve(t, p.Cluster, seen)
+		p.Cluster = phasetest.Resolve(t, p.Cluster, seen)
 		refused := finding.Verdict(cluster.Refusals(p.Cluster))
 		save()
 		ids[0].EtcdRan = true
@@ -168,10 +169,10 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 // TestALaterRestoreContinuesAboveAnEarlierOne, whichever backup it takes; one that is continued keeps its own place.
 func TestALaterRestoreContinuesAboveAnEarlierOne(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	s, inv := parse(t, sshSpec("v1.37.3", 3, 0, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
 	restore := func(sha string, begun time.Time) int64 {
 		backup := &cluster.Backup{SHA256: sha, Begun: begun}
-		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader, Backup: backup})
+		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader, Backup: backup})
 		if err == nil {
 			err = p.Save(st)
 		}
@@ -181,8 +182,8 @@ func TestALaterRestoreContinuesAboveAnEarlierOne(t *testing.T) {
 		_, made, _ := p.Cluster.RestoredOn(inv.Hosts[0])
 		return made.Revision
 	}
-	first, again, second := restore("10", noon), restore("10", noon.Add(time.Second)), restore("09", noon.Add(time.Minute))
-	if first != noon.UnixMicro() || again != first || second != first+60_000_000 {
+	first, again, second := restore("10", phasetest.Noon), restore("10", phasetest.Noon.Add(time.Second)), restore("09", phasetest.Noon.Add(time.Minute))
+	if first != phasetest.Noon.UnixMicro() || again != first || second != first+60_000_000 {
 		t.Errorf("revisions %d, %d and %d", first, again, second)
 	}
 }

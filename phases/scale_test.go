@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
@@ -32,7 +33,7 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	return &world{t: t, secrets: newSecrets(t), facts: resource.Facts{}}
+	return &world{t: t, secrets: phasetest.NewSecrets(t), facts: resource.Facts{}}
 }
 
 // clone is the same world, to go another way from here.
@@ -40,20 +41,6 @@ func (w *world) clone() *world {
 	next := *w
 	next.facts, next.members, next.known = maps.Clone(w.facts), slices.Clone(w.members), slices.Clone(w.known)
 	return &next
-}
-
-// hosts is a spec of control planes and workers by number: cp-1 is at 192.0.2.11.
-func hosts(planes, workers []int) string {
-	var b strings.Builder
-	b.WriteString("apiVersion: clusterctl/v1alpha1\nkind: Cluster\nmetadata: {name: dev}\nspec:\n  provider: {ssh: {}}\n  kubernetes: {version: v1.37.3}\n  controlPlane:\n    hosts:\n")
-	for _, n := range planes {
-		fmt.Fprintf(&b, "      - {name: cp-%d, address: 192.0.2.%d}\n", n, 10+n)
-	}
-	b.WriteString("  workers:\n  - name: default\n    hosts:\n")
-	for _, n := range workers {
-		fmt.Fprintf(&b, "      - {name: worker-%d, address: 198.18.0.%d}\n", n, n)
-	}
-	return b.String()
 }
 
 // apart is a spec whose etcd is on hosts of its own, by number: etcd-1 is at 192.0.2.101.
@@ -69,7 +56,7 @@ func apart(spec string, etcd ...int) string {
 // look gives the cluster of a spec as a run sees it, and the run's steps.
 func (w *world) look(text string, edit ...func(*cluster.Model)) (*cluster.Model, []plan.Step) {
 	w.t.Helper()
-	c := clusterOf(w.t, text, w.secrets)
+	c := phasetest.ClusterOf(w.t, text, w.secrets)
 	if w.founded.EtcdClusterID == "" {
 		w.founded = c.Identity
 	}
@@ -78,7 +65,7 @@ func (w *world) look(text string, edit ...func(*cluster.Model)) (*cluster.Model,
 	for _, e := range edit {
 		e(c)
 	}
-	out := cluster.Snapshot{Facts: maps.Clone(w.facts), Away: map[string]error{}, Reports: reportsOf(c.Running)}
+	out := cluster.Snapshot{Facts: maps.Clone(w.facts), Away: map[string]error{}, Reports: phasetest.ReportsOf(c.Running)}
 	if w.up {
 		out.Members = w.members
 	}
@@ -90,8 +77,8 @@ func (w *world) look(text string, edit ...func(*cluster.Model)) (*cluster.Model,
 	for _, h := range c.Inventory.ControlPlanes() {
 		w.seeLeft(out.Facts, h.Name)
 	}
-	c = resolve(w.t, c, out)
-	steps := stepsOf(planOf(w.t, c, phases.Up(), c.Facts))
+	c = phasetest.Resolve(w.t, c, out)
+	steps := phasetest.StepsOf(phasetest.PlanOf(w.t, c, phases.Up(), c.Facts))
 	w.known = c.Known().Hosts
 	return c, steps
 }
@@ -136,7 +123,7 @@ func (w *world) run(text string, edit ...func(*cluster.Model)) {
 
 // over is the end of a run: hosts that left are forgotten.
 func (w *world) over(text string) {
-	_, inv := parse(w.t, text)
+	_, inv := phasetest.Parse(w.t, text)
 	w.known = inv.Hosts
 }
 
@@ -254,31 +241,31 @@ func (w *world) shape() string {
 }
 
 var (
-	one   = hosts([]int{1}, []int{1})
-	three = hosts([]int{1, 2, 3}, []int{1, 2})
+	one   = phasetest.Hosts([]int{1}, []int{1})
+	three = phasetest.Hosts([]int{1, 2, 3}, []int{1, 2})
 )
 
 func TestScalingKeepsTheQuorumAtEveryStep(t *testing.T) {
 	for name, way := range map[string][]string{
 		"1+1 to 3+2 and back": {one, three, one},
 		"3+2 to 1+1":          {three, one},
-		"first of three goes": {three, hosts([]int{2, 3, 4}, []int{1, 2})},
-		"1 to 5 to 3":         {one, hosts([]int{1, 2, 3, 4, 5}, []int{1}), hosts([]int{2, 4, 5}, []int{1})},
-		"all three change":    {three, hosts([]int{4, 5, 6}, []int{2, 3})},
-		"the only one goes":   {one, hosts([]int{2}, []int{1})},
+		"first of three goes": {three, phasetest.Hosts([]int{2, 3, 4}, []int{1, 2})},
+		"1 to 5 to 3":         {one, phasetest.Hosts([]int{1, 2, 3, 4, 5}, []int{1}), phasetest.Hosts([]int{2, 4, 5}, []int{1})},
+		"all three change":    {three, phasetest.Hosts([]int{4, 5, 6}, []int{2, 3})},
+		"the only one goes":   {one, phasetest.Hosts([]int{2}, []int{1})},
 
 		"etcd on hosts of its own":     {apart(one, 1), apart(three, 1, 2, 3), apart(one, 3)},
 		"etcd leaves control planes":   {three, apart(three, 1, 2, 3), apart(one, 1, 2, 3)},
 		"etcd comes to control planes": {apart(three, 1), three},
 		"etcd goes and comes back":     {one, apart(one, 1), one, apart(one, 1)},
-		"etcd and control planes move": {one, apart(hosts([]int{2}, []int{1}), 1), hosts([]int{3}, []int{1})},
+		"etcd and control planes move": {one, apart(phasetest.Hosts([]int{2}, []int{1}), 1), phasetest.Hosts([]int{3}, []int{1})},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			for _, text := range way {
 				w.run(text)
 			}
-			_, inv := parse(t, way[len(way)-1])
+			_, inv := phasetest.Parse(t, way[len(way)-1])
 			if len(w.members) != len(inv.Members()) || w.members.Alive() != len(w.members) {
 				t.Errorf("at the end: %+v", w.members)
 			}
@@ -297,7 +284,7 @@ func TestAScalingThatIsKilledAnywhereEndsInTheSamePlace(t *testing.T) {
 	before := newWorld(t)
 	before.run(one)
 	renamed := strings.Replace(three, "name: cp-1,", "name: cp-9,", 1)
-	for _, text := range []string{three, renamed, hosts([]int{2, 3, 4}, []int{2}), apart(hosts([]int{2, 3, 4}, []int{2}), 1), hosts([]int{2}, []int{2})} {
+	for _, text := range []string{three, renamed, phasetest.Hosts([]int{2, 3, 4}, []int{2}), apart(phasetest.Hosts([]int{2, 3, 4}, []int{2}), 1), phasetest.Hosts([]int{2}, []int{2})} {
 		_, steps := before.clone().look(text)
 		final := before.clone()
 		final.run(text)
@@ -324,7 +311,7 @@ func TestWhatHappensToDataIsSaidWhereThereIsAny(t *testing.T) {
 	w.run(three)
 	for _, purge := range []bool{false, true} {
 		said := map[string]string{}
-		_, steps := w.clone().look(hosts([]int{2, 3, 4}, []int{2}), func(c *cluster.Model) { c.Purge = purge })
+		_, steps := w.clone().look(phasetest.Hosts([]int{2, 3, 4}, []int{2}), func(c *cluster.Model) { c.Purge = purge })
 		for _, s := range steps {
 			if s.Key.Kind == resource.KindVacant {
 				said[s.Key.Host] = s.Want.Title()
@@ -443,13 +430,13 @@ func TestADeadMemberGoesBeforeItsSuccessorComes(t *testing.T) {
 	w := newWorld(t)
 	w.run(three)
 	w.edit("cp-2", "", func(m *etcdapi.Entry) { m.Alive = false })
-	_, steps := w.look(hosts([]int{1, 3, 4}, []int{1, 2}))
+	_, steps := w.look(phasetest.Hosts([]int{1, 3, 4}, []int{1, 2}))
 	order := describe(steps)
 	gone, added := slices.Index(order, "delete :no-member:cp-2"), slices.Index(order, "create :member:cp-4")
 	if gone < 0 || added < gone {
 		t.Errorf("the dead member goes at step %d, the next comes at %d", gone, added)
 	}
-	w.run(hosts([]int{1, 3, 4}, []int{1, 2}))
+	w.run(phasetest.Hosts([]int{1, 3, 4}, []int{1, 2}))
 	if w.members.Alive() != 3 || len(w.members) != 3 {
 		t.Errorf("members %+v", w.members)
 	}
@@ -535,11 +522,11 @@ func TestRemovalsThatWouldLoseTheQuorumAreRefusedBeforeAnythingIsChanged(t *test
 	w.run(three)
 	w.edit("cp-3", "", func(m *etcdapi.Entry) { m.Alive = false })
 	for text, refused := range map[string]int{
-		hosts([]int{1, 2, 4}, []int{1, 2}): 0, // the dead one goes, then cp-4 comes
-		hosts([]int{2, 3, 4}, []int{1, 2}): 0, // cp-4 joins before cp-1 goes
-		hosts([]int{3}, []int{1, 2}):       2,
-		hosts([]int{1}, []int{1, 2}):       0, // the dead one goes first
-		one:                                0,
+		phasetest.Hosts([]int{1, 2, 4}, []int{1, 2}): 0, // the dead one goes, then cp-4 comes
+		phasetest.Hosts([]int{2, 3, 4}, []int{1, 2}): 0, // cp-4 joins before cp-1 goes
+		phasetest.Hosts([]int{3}, []int{1, 2}):       2,
+		phasetest.Hosts([]int{1}, []int{1, 2}):       0, // the dead one goes first
+		one:                                          0,
 	} {
 		c, _ := w.clone().look(text)
 		got := cluster.Refusals(c)
@@ -597,7 +584,7 @@ func TestWhatConnectsPodsIsTakenOffNoHostThatRunsIt(t *testing.T) {
 		"  network: {cni: none}\n":       flannel + " && rm -f /etc/cni/net.d/10-flannel.conflist && reboot",
 		"  network: {cni: none, kubeProxy: none}\n": flannel + " kube-proxy && rm -f /etc/cni/net.d/10-flannel.conflist && reboot",
 	} {
-		c := clusterOf(t, sshSpec("v1.37.3", 1, 1, lines), newSecrets(t))
+		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, lines), phasetest.NewSecrets(t))
 		if refused := cluster.Refusals(c); len(refused) != 0 {
 			t.Errorf("%q is refused where nothing runs: %+v", lines, refused)
 		}
@@ -622,7 +609,7 @@ func TestWhatPodsHaveOfTheNetworkStays(t *testing.T) {
 		"revert to spec.network.clusterDomain: k8s.internal": func(c *cluster.Model) { c.Live.ClusterDomain = "k8s.internal" },
 		"revert to spec.network.nodeMask: 25":                func(c *cluster.Model) { c.Live.NodeMask = 25 },
 	} {
-		c := clusterOf(t, sshSpec("v1.37.3", 1, 1, ""), newSecrets(t))
+		c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
 		network := c.Spec.Spec.Network
 		c.Live.ServiceCIDR, c.Live.PodCIDR, c.Live.ClusterDomain, c.Live.NodeMask = network.ServiceCIDR, network.PodCIDR, network.ClusterDomain, network.NodeMask-1
 		edit(c)

@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 )
 
@@ -27,7 +28,7 @@ type moment struct {
 func record(c *cluster.Model, planned []engine.Planned) []moment {
 	var out []moment
 	now := moment{"", copied(c.Running), copied(c.Emulating)}
-	for _, b := range batchesOf(planned) {
+	for _, b := range phasetest.BatchesOf(planned) {
 		for _, name := range b.Hosts { // the hosts of a batch may end in any order: each restart is a moment of its own
 			for _, s := range b.Steps[name] {
 				if s.Verb != plan.Restart {
@@ -65,7 +66,7 @@ func skews(v cluster.Versions, shared bool) []string {
 		return release.Minor(version.Must(version.NewSemver(v[host][unit])))
 	}
 	var servers []int
-	for _, h := range planes {
+	for _, h := range phasetest.Planes {
 		servers = append(servers, minor(h, "kube-apiserver"))
 	}
 	low, high := slices.Min(servers), slices.Max(servers)
@@ -73,7 +74,7 @@ func skews(v cluster.Versions, shared bool) []string {
 	if high-low > 1 {
 		out = append(out, "API servers are more than one minor version apart")
 	}
-	for _, h := range planes {
+	for _, h := range phasetest.Planes {
 		reached := minor(h, "kube-apiserver")
 		if shared {
 			reached = low
@@ -87,7 +88,7 @@ func skews(v cluster.Versions, shared bool) []string {
 			}
 		}
 	}
-	for _, h := range every {
+	for _, h := range phasetest.Every {
 		for _, unit := range []string{"kubelet", "kube-proxy"} {
 			if m := minor(h, unit); m > low || high-m > 3 {
 				out = append(out, unit+" on "+h+" is newer than an API server, or too old")
@@ -101,20 +102,20 @@ func skews(v cluster.Versions, shared bool) []string {
 // controllers that reach their own host's API server and with an endpoint that leads to any.
 func TestSkewRulesHoldAtEveryMomentOfAnUpgrade(t *testing.T) {
 	for _, endpoint := range []string{"", "    endpoint: api.example.test\n"} {
-		c, facts := upgrading(t, 2, "")
+		c, facts := phasetest.Upgrading(t, 2, "")
 		if endpoint != "" {
-			secrets := newSecrets(t)
+			secrets := phasetest.NewSecrets(t)
 			text := func(v string) string {
-				return strings.Replace(sshSpec(v, 3, 2, ""), "  controlPlane:\n", "  controlPlane:\n"+endpoint, 1)
+				return strings.Replace(phasetest.SSHSpec(v, 3, 2, ""), "  controlPlane:\n", "  controlPlane:\n"+endpoint, 1)
 			}
-			before := clusterOf(t, text(oldVersion), secrets)
-			facts = installed(t, before)
-			c = clusterOf(t, text(newVersion), secrets)
-			c.Running = runs(before)
+			before := phasetest.ClusterOf(t, text(phasetest.OldVersion), secrets)
+			facts = phasetest.Installed(t, before)
+			c = phasetest.ClusterOf(t, text(phasetest.NewVersion), secrets)
+			c.Running = phasetest.Runs(before)
 		}
 		c.Etcd.Leader = "cp-2"
-		runbook := frozen(t, c, phases.Up())
-		planned := planOf(t, c, runbook, facts)
+		runbook := phasetest.Frozen(t, c, phases.Up())
+		planned := phasetest.PlanOf(t, c, runbook, facts)
 		check := func(start string, c *cluster.Model, planned []engine.Planned) {
 			moments := record(c, planned)
 			for _, m := range moments {
@@ -122,12 +123,12 @@ func TestSkewRulesHoldAtEveryMomentOfAnUpgrade(t *testing.T) {
 					t.Errorf("%s, after %s: %s", start, m.event, bad)
 				}
 			}
-			if n := len(moments); n > 0 && !maps.EqualFunc(moments[n-1].running, runs(c), maps.Equal) {
+			if n := len(moments); n > 0 && !maps.EqualFunc(moments[n-1].running, phasetest.Runs(c), maps.Equal) {
 				t.Errorf("%s: the end is not the new version everywhere: %v", start, moments[n-1].running)
 			}
 		}
 		check("from the start", c, planned)
-		steps := stepsOf(planned)
+		steps := phasetest.StepsOf(planned)
 		for i, s := range steps {
 			if s.Verb != plan.Restart {
 				continue
@@ -141,7 +142,7 @@ func TestSkewRulesHoldAtEveryMomentOfAnUpgrade(t *testing.T) {
 			}
 			// It was killed when the new program ran and nobody had stamped it, or when all was done.
 			for _, n := range []int{i, i + 1} {
-				check(fmt.Sprintf("killed at step %d of %d", n, len(steps)), &half, planOf(t, &half, runbook, done(facts, steps[:n])))
+				check(fmt.Sprintf("killed at step %d of %d", n, len(steps)), &half, phasetest.PlanOf(t, &half, runbook, phasetest.Done(facts, steps[:n])))
 			}
 		}
 	}
@@ -149,17 +150,17 @@ func TestSkewRulesHoldAtEveryMomentOfAnUpgrade(t *testing.T) {
 
 // TestTheOrderOfAnUpgrade is the whole order of restarts, etcd's leader last of its kind.
 func TestTheOrderOfAnUpgrade(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
+	c, facts := phasetest.Upgrading(t, 2, "")
 	c.Etcd.Leader = "cp-2"
 	var events []string
-	for _, m := range record(c, planOf(t, c, phases.Up(), facts)) {
+	for _, m := range record(c, phasetest.PlanOf(t, c, phases.Up(), facts)) {
 		events = append(events, m.event)
 	}
 	want := []string{"etcd on cp-1", "etcd on cp-3", "etcd on cp-2", "kube-apiserver on cp-1", "kube-apiserver on cp-2", "kube-apiserver on cp-3"}
-	for _, h := range planes {
+	for _, h := range phasetest.Planes {
 		want = append(want, "kube-controller-manager on "+h, "kube-scheduler on "+h)
 	}
-	for _, h := range every {
+	for _, h := range phasetest.Every {
 		want = append(want, "kubelet on "+h, "kube-proxy on "+h)
 	}
 	if !slices.Equal(events, want) {
@@ -169,10 +170,10 @@ func TestTheOrderOfAnUpgrade(t *testing.T) {
 
 // TestAllProgramsAreThereBeforeTheFirstRestart: a full disk or a lost link then costs nothing.
 func TestAllProgramsAreThereBeforeTheFirstRestart(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
+	c, facts := phasetest.Upgrading(t, 2, "")
 	restarted := false
 	programs := 0
-	for _, s := range stepsOf(planOf(t, c, phases.Up(), facts)) {
+	for _, s := range phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), facts)) {
 		if s.Key.Kind == resource.KindArtifact {
 			programs++
 			if restarted {
@@ -188,7 +189,7 @@ func TestAllProgramsAreThereBeforeTheFirstRestart(t *testing.T) {
 
 // TestAnEarlierThirdVersionIsFinishedToo: a run to a patch between was killed; some hosts run it.
 func TestAnEarlierThirdVersionIsFinishedToo(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
+	c, facts := phasetest.Upgrading(t, 2, "")
 	for _, unit := range []string{"kube-apiserver", "kubelet"} {
 		key := resource.Key{Host: "cp-1", Kind: resource.KindUnit, Name: unit + ".service"}
 		fact := facts[key]
@@ -196,18 +197,18 @@ func TestAnEarlierThirdVersionIsFinishedToo(t *testing.T) {
 		facts[key] = fact
 		c.Running["cp-1"][unit] = "v1.37.0"
 	}
-	moments := record(c, planOf(t, c, phases.Up(), facts))
-	if last := moments[len(moments)-1].running; !maps.EqualFunc(last, runs(c), maps.Equal) {
+	moments := record(c, phasetest.PlanOf(t, c, phases.Up(), facts))
+	if last := moments[len(moments)-1].running; !maps.EqualFunc(last, phasetest.Runs(c), maps.Equal) {
 		t.Errorf("the end is %v", last)
 	}
 }
 
 // TestAHostThatStaysAsItIsGetsImagesAlone: pods of the new add-ons run there, too.
 func TestAHostThatStaysAsItIsGetsImagesAlone(t *testing.T) {
-	secrets := newSecrets(t)
-	facts := installed(t, clusterOf(t, sshSpec(oldVersion, 3, 2, "  addons: {storage: none}\n"), secrets))
-	c := clusterOf(t, sshSpec(newVersion, 3, 2, "  addons: {storage: local-path}\n"), secrets)
-	c.Running = runs(c)
+	secrets := phasetest.NewSecrets(t)
+	facts := phasetest.Installed(t, phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.OldVersion, 3, 2, "  addons: {storage: none}\n"), secrets))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 3, 2, "  addons: {storage: local-path}\n"), secrets)
+	c.Running = phasetest.Runs(c)
 	delete(c.Running, "worker-2") // nothing was ever installed there
 	c.Hosts = map[string]cluster.HostStatus{"worker-1": {Scope: cluster.Untouched}, "worker-2": {Scope: cluster.Untouched}}
 	planned, err := engine.Plan(c, phases.Up(), facts)
@@ -215,7 +216,7 @@ func TestAHostThatStaysAsItIsGetsImagesAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	images := 0
-	for _, s := range stepsOf(planned) {
+	for _, s := range phasetest.StepsOf(planned) {
 		switch {
 		case strings.HasPrefix(s.Key.Name, "Deployment.apps/") && images == 0:
 			t.Errorf("%s comes before its images", s.Key.Name)

@@ -15,48 +15,14 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/drain"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 )
-
-const (
-	oldVersion = "v1.36.8"
-	newVersion = "v1.37.3"
-)
-
-// upgrading is a cluster that runs from, with the facts of its hosts, and whose spec says to.
-func upgrading(t *testing.T, workers int, lines string) (*cluster.Model, resource.Facts) {
-	t.Helper()
-	secrets := newSecrets(t)
-	before := clusterOf(t, sshSpec(oldVersion, 3, workers, lines), secrets)
-	facts := installed(t, before)
-	c := clusterOf(t, sshSpec(newVersion, 3, workers, lines), secrets)
-	c.Running = runs(before)
-	for _, h := range c.Inventory.Hosts {
-		node := resource.Scheduling{Host: h.Name}
-		facts[node.Key()] = resource.Fact{Exists: true, Digest: node.Digest()}
-	}
-	return c, facts
-}
-
-// runs is what runs on a cluster that is as its release says.
-func runs(c *cluster.Model) cluster.Versions {
-	out := cluster.Versions{}
-	for _, h := range c.Inventory.Hosts {
-		out[h.Name] = map[string]string{"kubelet": c.Release.Kubernetes, "kube-proxy": c.Release.Kubernetes}
-		if strings.HasPrefix(h.Name, "cp-") {
-			for _, unit := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
-				out[h.Name][unit] = c.Release.Kubernetes
-			}
-			out[h.Name]["etcd"] = c.Release.Version("etcd")
-		}
-	}
-	return out
-}
 
 // nodeSteps gives the steps that a node's pods feel, in order.
 func nodeSteps(planned []engine.Planned) []string {
 	var out []string
-	for _, s := range stepsOf(planned) {
+	for _, s := range phasetest.StepsOf(planned) {
 		if s.Key.Kind == resource.KindSchedule || s.Key.Name == "kubelet.service" {
 			out = append(out, string(s.Verb)+" "+s.Key.Host)
 		}
@@ -65,8 +31,8 @@ func nodeSteps(planned []engine.Planned) []string {
 }
 
 func TestWorkersAreDrainedForANewMinorVersionOneWaveAfterTheOther(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
-	got := nodeSteps(planOf(t, c, phases.Up(), facts))
+	c, facts := phasetest.Upgrading(t, 2, "")
+	got := nodeSteps(phasetest.PlanOf(t, c, phases.Up(), facts))
 	want := []string{"restart cp-1", "restart cp-2", "restart cp-3", "drain worker-1", "restart worker-1", "uncordon worker-1",
 		"drain worker-2", "restart worker-2", "uncordon worker-2"}
 	if !slices.Equal(got, want) {
@@ -75,9 +41,9 @@ func TestWorkersAreDrainedForANewMinorVersionOneWaveAfterTheOther(t *testing.T) 
 }
 
 func TestMaxUnavailableWorkersAreDrainedTogether(t *testing.T) {
-	c, facts := upgrading(t, 4, "  upgradePolicy: {maxUnavailable: '50%'}\n")
+	c, facts := phasetest.Upgrading(t, 4, "  upgradePolicy: {maxUnavailable: '50%'}\n")
 	var got [][]string
-	for _, b := range batchesOf(planOf(t, c, phases.Up(), facts)) {
+	for _, b := range phasetest.BatchesOf(phasetest.PlanOf(t, c, phases.Up(), facts)) {
 		if b.Steps[b.Hosts[0]][0].Verb == plan.Drain {
 			got = append(got, b.Hosts)
 		}
@@ -89,8 +55,8 @@ func TestMaxUnavailableWorkersAreDrainedTogether(t *testing.T) {
 
 // TestAnOnlyWorkerIsNotDrained: its pods could go nowhere, and they outlive a restarted kubelet.
 func TestAnOnlyWorkerIsNotDrained(t *testing.T) {
-	c, facts := upgrading(t, 1, "")
-	if got := nodeSteps(planOf(t, c, phases.Up(), facts)); slices.Contains(got, "drain worker-1") {
+	c, facts := phasetest.Upgrading(t, 1, "")
+	if got := nodeSteps(phasetest.PlanOf(t, c, phases.Up(), facts)); slices.Contains(got, "drain worker-1") {
 		t.Errorf("steps %v", got)
 	}
 }
@@ -106,13 +72,13 @@ func TestAWorkerIsNotDrainedWhereNoOtherTakesItsPods(t *testing.T) {
 		"closed": func(o *cluster.Snapshot) { o.Facts[node("worker-2")] = resource.Fact{Exists: true, Digest: "open"} },
 		"":       func(*cluster.Snapshot) {},
 	} {
-		c, facts := upgrading(t, 2, "")
+		c, facts := phasetest.Upgrading(t, 2, "")
 		for _, h := range c.Inventory.Hosts {
 			facts[node(h.Name)] = resource.Fact{Exists: true, Digest: "open", Active: true}
 		}
-		seen := cluster.Snapshot{Facts: facts, Errors: map[string]error{}, Reports: reportsOf(c.Running)}
+		seen := cluster.Snapshot{Facts: facts, Errors: map[string]error{}, Reports: phasetest.ReportsOf(c.Running)}
 		change(&seen)
-		c = resolve(t, c, seen)
+		c = phasetest.Resolve(t, c, seen)
 		planned, err := engine.Plan(c.Excluding(slices.Collect(maps.Keys(seen.Errors))...), phases.Up(), c.Facts)
 		if err != nil {
 			t.Fatal(err)
@@ -128,14 +94,14 @@ func TestAWorkerIsNotDrainedWhereNoOtherTakesItsPods(t *testing.T) {
 func TestAKubeletThatPinsOtherwiseIsDrained(t *testing.T) {
 	const static = "  kubernetes: {kubeletArgs: {cpu-manager-policy: static, reserved-cpus: '0'}}\n"
 	for from, to := range map[string]string{"": static, static: ""} {
-		secrets := newSecrets(t)
-		before := clusterOf(t, sshSpec(newVersion, 1, 2, from), secrets)
-		c := clusterOf(t, sshSpec(newVersion, 1, 2, to), secrets)
-		c.Running, c.Hosts = runs(before), map[string]cluster.HostStatus{}
+		secrets := phasetest.NewSecrets(t)
+		before := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 2, from), secrets)
+		c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 2, to), secrets)
+		c.Running, c.Hosts = phasetest.Runs(before), map[string]cluster.HostStatus{}
 		for _, h := range c.Inventory.Hosts {
 			c.Hosts[h.Name] = cluster.HostStatus{Pinning: kubernetes.Pinning(kubernetes.KubeletArgs(before.Node(h)))}
 		}
-		got := nodeSteps(planOf(t, c, phases.Up(), installed(t, before)))
+		got := nodeSteps(phasetest.PlanOf(t, c, phases.Up(), phasetest.Installed(t, before)))
 		want := []string{"restart cp-1", "drain worker-1", "restart worker-1", "uncordon worker-1", "drain worker-2", "restart worker-2", "uncordon worker-2"}
 		if !slices.Equal(got, want) {
 			t.Errorf("steps %v, want %v", got, want)
@@ -144,11 +110,11 @@ func TestAKubeletThatPinsOtherwiseIsDrained(t *testing.T) {
 }
 
 func TestAChangedArgumentDrainsNobody(t *testing.T) {
-	secrets := newSecrets(t)
-	before := clusterOf(t, sshSpec(newVersion, 3, 2, ""), secrets)
-	c := clusterOf(t, sshSpec(newVersion, 3, 2, "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n"), secrets)
-	c.Running = runs(before)
-	for _, s := range nodeSteps(planOf(t, c, phases.Up(), installed(t, before))) {
+	secrets := phasetest.NewSecrets(t)
+	before := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 3, 2, ""), secrets)
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 3, 2, "  kubernetes: {kubeletArgs: {max-pods: '50'}}\n"), secrets)
+	c.Running = phasetest.Runs(before)
+	for _, s := range nodeSteps(phasetest.PlanOf(t, c, phases.Up(), phasetest.Installed(t, before))) {
 		if !strings.HasPrefix(s, "restart ") {
 			t.Errorf("step %s", s)
 		}
@@ -157,12 +123,12 @@ func TestAChangedArgumentDrainsNobody(t *testing.T) {
 
 // TestANodeThatAnEarlierRunDrainedIsOpened: the run was killed behind the restart.
 func TestANodeThatAnEarlierRunDrainedIsOpened(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
-	c.Running = runs(c)
-	facts = done(facts, stepsOf(planOf(t, c, phases.Up(), facts)))
+	c, facts := phasetest.Upgrading(t, 2, "")
+	c.Running = phasetest.Runs(c)
+	facts = phasetest.Done(facts, phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), facts)))
 	cordoned := resource.Scheduling{Host: "worker-1", Drained: true}
 	facts[cordoned.Key()] = resource.Fact{Exists: true, Digest: cordoned.Digest()}
-	if got := nodeSteps(planOf(t, c, phases.Up(), facts)); !slices.Equal(got, []string{"uncordon worker-1"}) {
+	if got := nodeSteps(phasetest.PlanOf(t, c, phases.Up(), facts)); !slices.Equal(got, []string{"uncordon worker-1"}) {
 		t.Errorf("steps %v", got)
 	}
 }
@@ -170,11 +136,11 @@ func TestANodeThatAnEarlierRunDrainedIsOpened(t *testing.T) {
 // TestAnUpgradeThatIsKilledAnywhereEndsWithTheNewVersionAndOpenNodes cuts the upgrade after every
 // step and runs it again with what then runs.
 func TestAnUpgradeThatIsKilledAnywhereEndsWithTheNewVersionAndOpenNodes(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
-	runbook := frozen(t, c, phases.Up())
-	all := stepsOf(planOf(t, c, runbook, facts))
+	c, facts := phasetest.Upgrading(t, 2, "")
+	runbook := phasetest.Frozen(t, c, phases.Up())
+	all := phasetest.StepsOf(phasetest.PlanOf(t, c, runbook, facts))
 	for i := range all {
-		crashed := done(facts, all[:i])
+		crashed := phasetest.Done(facts, all[:i])
 		again := *c
 		again.Running = cluster.Versions{}
 		for host, units := range c.Running {
@@ -188,13 +154,13 @@ func TestAnUpgradeThatIsKilledAnywhereEndsWithTheNewVersionAndOpenNodes(t *testi
 				again.Running[s.Key.Host][strings.TrimSuffix(s.Key.Name, ".service")] = versionOf(c, s)
 			}
 		}
-		end := done(crashed, stepsOf(planOf(t, &again, runbook, crashed)))
+		end := phasetest.Done(crashed, phasetest.StepsOf(phasetest.PlanOf(t, &again, runbook, crashed)))
 		for _, h := range c.Inventory.Hosts {
 			if got := end[resource.Scheduling{Host: h.Name}.Key()].Digest; got != "open" {
 				t.Errorf("killed before step %d: node %s ends %q", i+1, h.Name, got)
 			}
 		}
-		if left := stepsOf(planOf(t, &again, runbook, end)); len(left) > 0 {
+		if left := phasetest.StepsOf(phasetest.PlanOf(t, &again, runbook, end)); len(left) > 0 {
 			t.Errorf("killed before step %d: %d steps left after the second run", i+1, len(left))
 		}
 	}
@@ -210,38 +176,38 @@ func versionOf(c *cluster.Model, s plan.Step) string {
 
 // TestAStuckNodeIsLeftOutWhereThePolicySaysSo and the others continue; the run ends with what it left.
 func TestAStuckNodeIsLeftOutWhereThePolicySaysSo(t *testing.T) {
-	s := newStage(t)
-	s.env.Cluster.Spec.Spec.UpgradePolicy.StuckBudget = "skip"
+	s := phasetest.NewStage(t)
+	s.Env.Cluster.Spec.Spec.UpgradePolicy.StuckBudget = "skip"
 	stuck := &drain.StuckError{Node: "worker-1", Pods: []drain.Pod{{Namespace: "default", Name: "web", Why: "budget"}}}
-	if !s.env.SkipHost("worker-1", fmt.Errorf("worker-1: %w", stuck)) {
+	if !s.Env.SkipHost("worker-1", fmt.Errorf("worker-1: %w", stuck)) {
 		t.Fatal("the host was not skipped")
 	}
-	if s.env.SkipHost("worker-2", errors.New("no route to host")) {
+	if s.Env.SkipHost("worker-2", errors.New("no route to host")) {
 		t.Fatal("a host that failed for another reason was skipped")
 	}
-	err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate("worker-1"), workers...)}, running("x", workers...)))
+	err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", s.Gate("worker-1"), phasetest.Workers...)}, phasetest.Running("x", phasetest.Workers...)))
 	if err == nil || !strings.Contains(err.Error(), "worker-1 was skipped: worker-1: pod default/web: budget") {
 		t.Errorf("error %v", err)
 	}
-	if len(s.fakes["worker-1"].Paths()) != 0 || !slices.Contains(s.log, "gate worker-2") {
-		t.Errorf("log %v", s.log)
+	if len(s.Fakes["worker-1"].Paths()) != 0 || !slices.Contains(s.Log, "gate worker-2") {
+		t.Errorf("log %v", s.Log)
 	}
 }
 
 // TestAPlanIsCutBehindAPhaseOrAHost, though all hosts get something together at its end, such as certificates in store.
 func TestAPlanIsCutBehindAPhaseOrAHost(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
+	c, facts := phasetest.Upgrading(t, 2, "")
 	for _, h := range c.Inventory.Hosts {
 		delete(facts, resource.Key{Host: h.Name, Kind: resource.KindFile, Name: renewal.StorePath})
 	}
-	planned := planOf(t, c, phases.Up(), facts)
+	planned := phasetest.PlanOf(t, c, phases.Up(), facts)
 	for name, want := range map[string]string{
 		"etcd":     "restart cp-3 etcd.service", // the phase
 		"cp-2":     "restart cp-2 kube-proxy.service",
 		"worker-1": "uncordon worker-1 worker-1",
 	} {
 		cut, ok := engine.Until(c, planned, name)
-		steps := stepsOf(cut)
+		steps := phasetest.StepsOf(cut)
 		if !ok || len(steps) == 0 {
 			t.Errorf("%s: no steps, known %v", name, ok)
 			continue
@@ -250,8 +216,8 @@ func TestAPlanIsCutBehindAPhaseOrAHost(t *testing.T) {
 		if got := string(last.Verb) + " " + last.Key.Host + " " + last.Key.Name; got != want {
 			t.Errorf("behind %s the last step is %s, want %s", name, got, want)
 		}
-		if rest := stepsOf(planOf(t, c, phases.Up(), done(facts, steps))); len(rest)+len(steps) < len(stepsOf(planned)) {
-			t.Errorf("behind %s: %d steps done and %d left of %d", name, len(steps), len(rest), len(stepsOf(planned)))
+		if rest := phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), phasetest.Done(facts, steps))); len(rest)+len(steps) < len(phasetest.StepsOf(planned)) {
+			t.Errorf("behind %s: %d steps done and %d left of %d", name, len(steps), len(rest), len(phasetest.StepsOf(planned)))
 		}
 	}
 	if _, ok := engine.Until(c, planned, "worker-9"); ok {
@@ -260,10 +226,10 @@ func TestAPlanIsCutBehindAPhaseOrAHost(t *testing.T) {
 }
 
 func TestStagesSayWhatIsInterruptedInWhichOrder(t *testing.T) {
-	c, facts := upgrading(t, 2, "")
+	c, facts := phasetest.Upgrading(t, 2, "")
 	c.Etcd.Leader = "cp-1"
 	var got []string
-	for _, s := range engine.Stages(planOf(t, c, phases.Up(), facts)) {
+	for _, s := range engine.Stages(phasetest.PlanOf(t, c, phases.Up(), facts)) {
 		got = append(got, fmt.Sprintf("%s %v %v %v", s.Phase, s.Units, s.Batches, s.Drains))
 	}
 	want := []string{

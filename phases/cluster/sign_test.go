@@ -1,4 +1,4 @@
-package phases_test
+package cluster_test
 
 import (
 	"bytes"
@@ -21,6 +21,7 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 )
@@ -49,8 +50,8 @@ func TestAnAuthorityWhoseKeyNobodySees(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, dir, c.make)
 			writeBelow(t, filepath.Join(dir, "ca.crt"), run(t, dir, c.public))
-			text := sshSpec("v1.37.3", 1, 1, fmt.Sprintf("  pki: {authorities: {cluster: {certPath: ca.crt, signCommand: [%s]}}}\n", strings.Join(strings.Fields(c.sign), ", ")))
-			s, inv := parse(t, text)
+			text := phasetest.SSHSpec("v1.37.3", 1, 1, fmt.Sprintf("  pki: {authorities: {cluster: {certPath: ca.crt, signCommand: [%s]}}}\n", strings.Join(strings.Fields(c.sign), ", ")))
+			s, inv := phasetest.Parse(t, text)
 			s.File = filepath.Join(dir, name+".yaml")
 			src := cluster.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, name), Now: time.Now(), Rand: rand.Reader}
 			p, err := cluster.Prepare(t.Context(), src)

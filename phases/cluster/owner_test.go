@@ -1,4 +1,4 @@
-package phases_test
+package cluster_test
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package phases_test
+package backup_test
 
 import (
 	"context"
@@ -15,14 +15,15 @@ import (
 	"clusterctl/components/etcd"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
 )
 
 // TestABackupOfAControlPlanesOwnIsFetched by its name or as the newest, and says which keys it may need.
 func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
-	s := newStage(t)
-	h := s.fakes["cp-1"]
+	s := phasetest.NewStage(t)
+	h := s.Fakes["cp-1"]
 	const newest = "etcd-20261201T110000Z.db"
 	there := filepath.Join(t.TempDir(), "backups")
 	h.Handle(func(ctx context.Context, c host.Cmd) (host.Result, error) {
@@ -36,7 +37,7 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 		return host.Result{}, err
 	}, "cat")
 	dir := state.Open(filepath.Join(t.TempDir(), "dev.yaml"), "dev")
-	if _, err := backup.Fetch(t.Context(), s.env.Clients, dir, h, "latest"); !errors.Is(err, backup.ErrNoBackup) {
+	if _, err := backup.Fetch(t.Context(), s.Env.Clients, dir, h, "latest"); !errors.Is(err, backup.ErrNoBackup) {
 		t.Errorf("before the first one: %v", err)
 	}
 	if err := os.Mkdir(there, 0o700); err != nil {
@@ -51,35 +52,35 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"latest", newest} {
-		path, err := backup.Fetch(t.Context(), s.env.Clients, dir, h, name)
+		path, err := backup.Fetch(t.Context(), s.Env.Clients, dir, h, name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		kept, err := backup.Read(path)
 		text, _ := os.ReadFile(path)
-		if err != nil || string(text) != "/var/lib/etcd/backups/"+newest || !kept.Record.Taken.Equal(noon.Add(-time.Hour)) || len(kept.Record.Encryption) != 1 ||
+		if err != nil || string(text) != "/var/lib/etcd/backups/"+newest || !kept.Record.Taken.Equal(phasetest.Noon.Add(-time.Hour)) || len(kept.Record.Encryption) != 1 ||
 			kept.Record.Revision != 846 || kept.Record.ClusterID != "6b90" {
 			t.Errorf("%s: %q, %+v, %v", name, text, kept.Record, err)
 		}
 	}
-	if _, err := backup.Fetch(t.Context(), s.env.Clients, dir, h, "../../etc/shadow"); err == nil {
+	if _, err := backup.Fetch(t.Context(), s.Env.Clients, dir, h, "../../etc/shadow"); err == nil {
 		t.Error("any file is fetched")
 	}
 }
 
 func TestHostWithNewerDataIsNamed(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	listings := map[string]string{"cp-1": "etcd-20261201T100000Z.db 6b90 800\netcd-20261201T110000Z.db 6b90 852\n"}
-	for name, h := range s.fakes {
+	for name, h := range s.Fakes {
 		h.Handle(func(context.Context, host.Cmd) (host.Result, error) {
 			return host.Result{Stdout: []byte(listings[name])}, nil
 		}, "sh")
 	}
 	for chosen, want := range map[etcdapi.Snapshot]string{
-		{ClusterID: "6b90", Revision: 846}: "cp-1 has a backup with newer data (revision 852 instead of 846); to restore that one: clusterctl etcd restore " + s.env.Cluster.Spec.Path + " --from cp-1:latest",
+		{ClusterID: "6b90", Revision: 846}: "cp-1 has a backup with newer data (revision 852 instead of 846); to restore that one: clusterctl etcd restore " + s.Env.Cluster.Spec.Path + " --from cp-1:latest",
 		{ClusterID: "6b90", Revision: 852}: "", {ClusterID: "ffff", Revision: 846}: "", {}: "",
 	} {
-		if got := backup.NewerElsewhere(t.Context(), s.env.Clients, "cp-3", backup.Kept{Record: &backup.Record{Snapshot: chosen}}); got != want {
+		if got := backup.NewerElsewhere(t.Context(), s.Env.Clients, "cp-3", backup.Kept{Record: &backup.Record{Snapshot: chosen}}); got != want {
 			t.Errorf("%+v: got %q, want %q", chosen, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package phases_test
+package engine_test
 
 import (
 	"errors"
@@ -23,6 +23,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/phasetest"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
 )
@@ -30,7 +31,7 @@ import (
 // TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody: the run waits a little, the next host leaves all the same,
 // and the end says what holds the object and how it is released.
 func TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	synctest.Test(t, func(t *testing.T) {
 		held := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-8", Finalizers: []string{"example.test/hold"}}}
 		api := fake.NewClientset(held, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-9"}})
@@ -42,12 +43,12 @@ func TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody(t *testing.T) {
 			next.DeletionTimestamp = new(metav1.Now())
 			return true, nil, api.Tracker().Update(corev1.SchemeGroupVersion.WithResource("nodes"), next, "")
 		})
-		s.env.Kube = &kube.Client{Interface: api}
+		s.Env.Kube = &kube.Client{Interface: api}
 		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 			return []engine.Wave{{Resources: []resource.Resource{resource.NoNode{Name: "worker-8"}}}, {Resources: []resource.Resource{resource.NoNode{Name: "worker-9"}}}}, nil
 		}}
 		began := time.Now()
-		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil))
+		err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{leave}, nil))
 		if _, ok := errors.AsType[*engine.LeftError](err); !ok || !strings.Contains(err.Error(), "blocked by finalizers: example.test/hold; if no controller will remove the node's finalizers, remove them manually: clusterctl kubectl spec.yaml -- patch node worker-8 ") {
 			t.Errorf("error %v", err)
 		}
@@ -63,8 +64,8 @@ func TestANodeObjectThatOthersHoldIsNamedAndKeepsNobody(t *testing.T) {
 
 // TestAPodThatABudgetKeepsOnANodeThatLeavesStopsTheRun, also where stuck nodes are skipped: it would stay in the cluster.
 func TestAPodThatABudgetKeepsOnANodeThatLeavesStopsTheRun(t *testing.T) {
-	s := newStage(t)
-	s.env.Cluster.Spec.Spec.UpgradePolicy.StuckBudget = "skip"
+	s := phasetest.NewStage(t)
+	s.Env.Cluster.Spec.Spec.UpgradePolicy.StuckBudget = "skip"
 	synctest.Test(t, func(t *testing.T) {
 		api := fake.NewClientset(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-1"}}, &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", OwnerReferences: []metav1.OwnerReference{{Kind: "ReplicaSet", Controller: new(true)}}},
@@ -74,8 +75,8 @@ func TestAPodThatABudgetKeepsOnANodeThatLeavesStopsTheRun(t *testing.T) {
 			err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause, Message: "the budget needs 1 healthy pod"}}
 			return true, nil, err
 		})
-		s.env.Kube = &kube.Client{Interface: api}
-		err := s.env.Evacuate(t.Context(), "worker-1", "leave", event.Discard)
+		s.Env.Kube = &kube.Client{Interface: api}
+		err := s.Env.Evacuate(t.Context(), "worker-1", "leave", event.Discard)
 		if err == nil || !strings.HasSuffix(err.Error(), "; node worker-1 stays cordoned"+
 			"; move the blocking pods or relax their PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to \"delete\"") {
 			t.Errorf("error %v", err)
@@ -86,19 +87,19 @@ func TestAPodThatABudgetKeepsOnANodeThatLeavesStopsTheRun(t *testing.T) {
 // TestNoPodMovesToAHostThatLeavesNext: all of them are cordoned before the first is drained, but for one that stays until others
 // have joined.
 func TestNoPodMovesToAHostThatLeavesNext(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	for _, name := range []string{"worker-7", "worker-8", "worker-9"} {
-		s.env.Cluster.Leaving = append(s.env.Cluster.Leaving, cluster.Leaver{Host: inventory.Host{Name: name, Role: inventory.Worker}, First: name == "worker-7"})
+		s.Env.Cluster.Leaving = append(s.Env.Cluster.Leaving, cluster.Leaver{Host: inventory.Host{Name: name, Role: inventory.Worker}, First: name == "worker-7"})
 	}
 	api := fake.NewClientset(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-7"}}, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-8"}},
 		&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-9"}})
-	s.env.Kube = &kube.Client{Interface: api}
+	s.Env.Kube = &kube.Client{Interface: api}
 	closed := map[string][]string{"worker-7": {"worker-7"}, "worker-8": {"worker-7", "worker-8", "worker-9"}}
 	for _, first := range []string{"worker-7", "worker-8"} {
 		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 			return []engine.Wave{{Resources: []resource.Resource{resource.NoPods{Node: first}}}}, nil
 		}}
-		if err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil)); err != nil {
+		if err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{leave}, nil)); err != nil {
 			t.Fatal(err)
 		}
 		if got := cordoned(t, api); !slices.Equal(got, closed[first]) {
@@ -133,11 +134,11 @@ func attached(name, node string) *storagev1.VolumeAttachment {
 
 // TestVolumesAreDetachedWhileTheKubeletRuns: a node that goes is not given up before, unless that takes too long.
 func TestVolumesAreDetachedWhileTheKubeletRuns(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct{ after, waits time.Duration }{{20 * time.Second, 20 * time.Second}, {time.Hour, 2 * time.Minute}} {
 			api := fake.NewClientset(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-1"}}, driver, attached("csi-1", "worker-1"), attached("csi-2", "worker-2"))
-			s.env.Kube = &kube.Client{Interface: api}
+			s.Env.Kube = &kube.Client{Interface: api}
 			detach := time.AfterFunc(c.after, func() {
 				if err := api.StorageV1().VolumeAttachments().Delete(t.Context(), "csi-1", metav1.DeleteOptions{}); err != nil {
 					t.Error(err)
@@ -145,7 +146,7 @@ func TestVolumesAreDetachedWhileTheKubeletRuns(t *testing.T) {
 			})
 			var warned []event.Event
 			began := time.Now()
-			err := s.env.Evacuate(t.Context(), "worker-1", "leave", event.Func(func(e event.Event) {
+			err := s.Env.Evacuate(t.Context(), "worker-1", "leave", event.Func(func(e event.Event) {
 				if e.Kind == event.Warning {
 					warned = append(warned, e)
 				}
@@ -160,15 +161,15 @@ func TestVolumesAreDetachedWhileTheKubeletRuns(t *testing.T) {
 
 // TestANodeObjectStaysWhileVolumesAreAttached: without it no driver would detach them.
 func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	synctest.Test(t, func(t *testing.T) {
 		api := fake.NewClientset(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-9"}}, driver, attached("csi-1", "worker-9"), attached("csi-2", "worker-1"))
-		s.env.Kube = &kube.Client{Interface: api}
+		s.Env.Kube = &kube.Client{Interface: api}
 		leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 			return []engine.Wave{{Resources: []resource.Resource{resource.NoNode{Name: "worker-9"}}}}, nil
 		}}
-		planned := planOf(t, s.env.Cluster, []engine.Phase{leave}, nil)
-		err := s.run(t.Context(), planned)
+		planned := phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{leave}, nil)
+		err := s.Run(t.Context(), planned)
 		if err == nil || !strings.Contains(err.Error(), "VolumeAttachment csi-1 (driver x.csi) still exists; the Node object is kept until the volumes are detached; "+
 			"if the machine is permanently shut down, taint the node: clusterctl kubectl spec.yaml -- taint node worker-9 node.kubernetes.io/out-of-service=") {
 			t.Errorf("error %v", err)
@@ -181,13 +182,13 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		env, err := engine.NewEnv(s.env.Cluster, s.env.Hosts, phases.Up())
+		env, err := engine.NewEnv(s.Env.Cluster, s.Env.Hosts, phases.Up())
 		if err != nil {
 			t.Fatal(err)
 		}
 		env.Kube = &kube.Client{Interface: api}
-		s.env = env
-		if err := s.run(t.Context(), planned); err != nil {
+		s.Env = env
+		if err := s.Run(t.Context(), planned); err != nil {
 			t.Error(err)
 		}
 		if _, err := api.CoreV1().Nodes().Get(t.Context(), "worker-9", metav1.GetOptions{}); !apierrors.IsNotFound(err) {
@@ -198,15 +199,15 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 
 // TestAVolumeWhoseDriverIsGoneIsNotWaitedFor (case 71): how it is released is said at once.
 func TestAVolumeWhoseDriverIsGoneIsNotWaitedFor(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	leave := engine.Phase{Name: "leave", Waves: func(*cluster.Model) ([]engine.Wave, error) {
 		return []engine.Wave{{Resources: []resource.Resource{resource.NoNode{Name: "worker-9"}}}}, nil
 	}}
 	synctest.Test(t, func(t *testing.T) {
 		api := fake.NewClientset(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "worker-9"}}, attached("csi-1", "worker-9"))
-		s.env.Kube = &kube.Client{Interface: api}
+		s.Env.Kube = &kube.Client{Interface: api}
 		began := time.Now()
-		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{leave}, nil))
+		err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{leave}, nil))
 		if err == nil || time.Since(began) > 10*time.Second || !strings.HasSuffix(err.Error(), "; the Node object is kept until the volumes are detached; "+
 			"if the CSI driver was permanently removed, delete the VolumeAttachment manually: clusterctl kubectl spec.yaml -- patch volumeattachment csi-1 --type=merge -p "+
 			`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl spec.yaml -- delete volumeattachment csi-1 --ignore-not-found`) {

@@ -1,4 +1,4 @@
-package phases_test
+package cluster_test
 
 import (
 	"errors"
@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/provision/inventory"
 )
 
@@ -57,8 +58,8 @@ func troubled(base *cluster.Model, facts resource.Facts) (cluster.Desired, clust
 }
 
 func TestResolveIsPure(t *testing.T) {
-	base := clusterOf(t, sshSpec("v1.37.3", 3, 5, ""), newSecrets(t))
-	facts := installed(t, base)
+	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 5, ""), phasetest.NewSecrets(t))
+	facts := phasetest.Installed(t, base)
 	desired, snapshot, request := troubled(base, facts)
 	first, err := cluster.Resolve(desired, snapshot, request)
 	if err != nil {
@@ -77,8 +78,8 @@ func TestResolveIsPure(t *testing.T) {
 }
 
 func TestResolveGivesEachHostOneStatus(t *testing.T) {
-	base := clusterOf(t, sshSpec("v1.37.3", 3, 5, ""), newSecrets(t))
-	facts := installed(t, base)
+	base := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 3, 5, ""), phasetest.NewSecrets(t))
+	facts := phasetest.Installed(t, base)
 	maps.DeleteFunc(facts, func(k resource.Key, _ resource.Fact) bool { return k.Kind == resource.KindSchedule })
 	c, err := cluster.Resolve(troubled(base, facts))
 	if err != nil {
@@ -113,8 +114,8 @@ func TestResolveGivesEachHostOneStatus(t *testing.T) {
 
 // TestAPIIsReachedThroughAnOutgoingControlPlane covers the swap of the only control-plane host in one edit.
 func TestAPIIsReachedThroughAnOutgoingControlPlane(t *testing.T) {
-	desired := clusterOf(t, hosts([]int{2}, []int{1}), newSecrets(t)).Desired
-	_, desired.Before = parse(t, hosts([]int{1}, []int{1}))
+	desired := phasetest.ClusterOf(t, phasetest.Hosts([]int{2}, []int{1}), phasetest.NewSecrets(t)).Desired
+	_, desired.Before = phasetest.Parse(t, phasetest.Hosts([]int{1}, []int{1}))
 	serves := observe.Report{Running: map[string]string{"kube-apiserver": "v1.37.3"}}
 	for name, c := range map[string]struct {
 		snapshot cluster.Snapshot

@@ -1,4 +1,4 @@
-package phases_test
+package check_test
 
 import (
 	"context"
@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
@@ -73,11 +74,11 @@ func TestLoginServicesThatDoNotServeAPIServersAreNamed(t *testing.T) {
 			if c.path != "" {
 				answers[c.path] = c.answer
 			}
-			value := clusterOf(t, sshSpec("v1.37.3", 1, 0, `  authentication:
+			value := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, `  authentication:
     jwt: [{issuer: {url: "https://example.com", audiences: [k8s], certificateAuthorityPath: ca.crt}, claimMappings: {username: {claim: email}}}]
     webhook: {configPath: hook}
   authorization: {webhooks: [{name: corp, configPath: hook}]}
-`), newSecrets(t))
+`), phasetest.NewSecrets(t))
 			value.Texts = components.Texts{{Path: "ca.crt"}: authority, {Path: "hook"}: fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Config",
 				"clusters": [{"name": "a", "cluster": {"server": "https://example.com/review", "certificate-authority-data": %q}}],
 				"contexts": [{"name": "a", "context": {"cluster": "a"}}], "current-context": "a"}`, base64.StdEncoding.EncodeToString(authority))}

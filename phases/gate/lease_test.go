@@ -1,4 +1,4 @@
-package phases_test
+package gate_test
 
 import (
 	"strings"
@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/phasetest"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
@@ -21,11 +22,11 @@ import (
 // A restore sets the Ready heartbeat back to before the kubelet's start. The Lease then decides.
 func TestRestoredNodeIsReadyIfKubeletRenewsLease(t *testing.T) {
 	started := time.Unix(1796158200, 0)
-	s, inv := parse(t, sshSpec("v1.37.3", 1, 1, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""))
 	worker := inv.Workers()[0].Name
 	h := hosttest.NewFake(worker)
 	h.Handle(hosttest.Print("Id=kubelet.service\nActiveState=active\nNRestarts=0\nBegan=100\n\nticks=6100\ninvocation:kubelet.service=1796158200\nnow=1796158260\n"), "sh")
-	e, err := engine.NewEnv(valueOf(t, s, inv, newSecrets(t)), host.NewPool(inv, func(inventory.Host) host.Host { return h }), phases.Up())
+	e, err := engine.NewEnv(phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t)), host.NewPool(inv, func(inventory.Host) host.Host { return h }), phases.Up())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package phases_test
+package defrag_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 
 	"clusterctl/phases/defrag"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/phasetest"
 	"clusterctl/pki"
 )
 
@@ -70,11 +71,11 @@ func (m *fullMember) Alarm(_ context.Context, r *etcdserverpb.AlarmRequest) (*et
 }
 
 // newFullEtcd has members on the control planes of a stage.
-func newFullEtcd(t *testing.T, s *stage) *fullEtcd {
+func newFullEtcd(t *testing.T, s *phasetest.Stage) *fullEtcd {
 	t.Helper()
 	f := &fullEtcd{alarm: true}
-	for i, name := range planes {
-		leaf, _ := s.env.Cluster.Secrets.Leaf(name, pki.EtcdServer)
+	for i, name := range phasetest.Planes {
+		leaf, _ := s.Env.Cluster.Secrets.Leaf(name, pki.EtcdServer)
 		pair, err := tls.X509KeyPair(leaf.CertPEM, leaf.KeyPEM.Reveal())
 		if err != nil {
 			t.Fatal(err)
@@ -88,7 +89,7 @@ func newFullEtcd(t *testing.T, s *stage) *fullEtcd {
 		etcdserverpb.RegisterKVServer(server, m)
 		go func() { _ = server.Serve(l) }() // ends with Stop
 		t.Cleanup(server.Stop)
-		s.fakes[name].HandleDial(func(ctx context.Context, network, _ string) (net.Conn, error) {
+		s.Fakes[name].HandleDial(func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, l.Addr().String())
 		})
 	}
@@ -109,23 +110,23 @@ func TestAFullEtcdTakesWritesAgainWithoutAMember(t *testing.T) {
 		"not full":    {"cp-3", "", "", nil, []string{"cp-3: the etcd member is unreachable", "; recover the unreachable member first: clusterctl up spec.yaml"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStage(t)
+			s := phasetest.NewStage(t)
 			etcd := newFullEtcd(t, s)
 			etcd.breaks = c.breaks
-			s.env.EtcdAPI = &fakeEtcd{}
+			s.Env.EtcdAPI = &phasetest.FakeEtcd{}
 			var members []etcdapi.Health
-			for _, p := range planes {
+			for _, p := range phasetest.Planes {
 				m := etcdapi.Health{Name: p, Role: etcdapi.Follower, Bytes: 100, Alarms: []string{c.alarm}}
 				switch p {
 				case c.dead:
-					s.fakes[p].SetDown(errors.New("no route to host"))
+					s.Fakes[p].SetDown(errors.New("no route to host"))
 					m = etcdapi.Health{Name: p, Role: etcdapi.Unreachable}
 				case "cp-1":
 					m.Role = etcdapi.Leader
 				}
 				members = append(members, m)
 			}
-			_, err := defrag.Defragment(t.Context(), s.env, members, s)
+			_, err := defrag.Defragment(t.Context(), s.Env, members, s)
 			if !slices.Equal(etcd.log, c.done) || etcd.alarm != (c.alarm == "") || (err != nil) != (c.says != nil) {
 				t.Errorf("done %q, takes no writes %v, error %v", etcd.log, etcd.alarm, err)
 			}

@@ -1,4 +1,4 @@
-package phases_test
+package teardown_test
 
 import (
 	"context"

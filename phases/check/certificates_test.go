@@ -1,4 +1,4 @@
-package phases_test
+package check_test
 
 import (
 	"slices"
@@ -8,23 +8,24 @@ import (
 
 	"clusterctl/phases/check"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
 )
 
 // TestCertificatesThatEndDuringAnUpgradeAreNamed with host, files and what renews them; those that live on are not.
 func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
-	secrets := newSecrets(t)
-	c := clusterOf(t, sshSpec(newVersion, 1, 1, ""), secrets)
-	if got, err := check.Ending(c, secrets, noon); err != nil || len(got) > 0 {
+	secrets := phasetest.NewSecrets(t)
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 1, ""), secrets)
+	if got, err := check.Ending(c, secrets, phasetest.Noon); err != nil || len(got) > 0 {
 		t.Fatalf("at the beginning %v, %v", got, err)
 	}
-	got, err := check.Ending(c.Excluding("worker-1"), secrets, noon.Add(2*pki.LeafLife))
+	got, err := check.Ending(c.Excluding("worker-1"), secrets, phasetest.Noon.Add(2*pki.LeafLife))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var lines []string
-	for _, f := range upgrade.Check(newVersion, upgrade.Seen{Spec: "dev.yaml", Ending: got}) {
+	for _, f := range upgrade.Check(phasetest.NewVersion, upgrade.Seen{Spec: "dev.yaml", Ending: got}) {
 		lines = append(lines, string(f.Severity)+" "+f.String())
 	}
 	end := func(host, name string) string { // of the one in store
@@ -48,14 +49,14 @@ func TestCertificatesThatEndDuringAnUpgradeAreNamed(t *testing.T) {
 
 // TestAnAuthorityThatEndsDuringAnUpgradeStopsIt: nothing renews it.
 func TestAnAuthorityThatEndsDuringAnUpgradeStopsIt(t *testing.T) {
-	secrets := newSecrets(t)
-	c := clusterOf(t, sshSpec(newVersion, 1, 0, ""), secrets)
+	secrets := phasetest.NewSecrets(t)
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 0, ""), secrets)
 	now := secrets.Signer(pki.EtcdCA).NotAfter().Add(-time.Hour)
 	got, err := check.Ending(c, secrets, now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	findings := upgrade.Check(newVersion, upgrade.Seen{Spec: "dev.yaml", Ending: got})
+	findings := upgrade.Check(phasetest.NewVersion, upgrade.Seen{Spec: "dev.yaml", Ending: got})
 	i := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.Severity == "error" && strings.Contains(f.Message, "/etc/kubernetes/pki/etcd/ca.crt")
 	})

@@ -1,4 +1,4 @@
-package phases_test
+package gate_test
 
 import (
 	"slices"
@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/phasetest"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
@@ -20,12 +21,12 @@ import (
 
 // TestTheLastPhaseAsksAHostOnceWhenItsUnitsWereStarted: whether its node is Ready since, and whether they stay.
 func TestTheLastPhaseAsksAHostOnceWhenItsUnitsWereStarted(t *testing.T) {
-	s, inv := parse(t, sshSpec("v1.37.3", 1, 1, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""))
 	worker := inv.Workers()[0]
 	h := hosttest.NewFake(worker.Name)
 	h.Handle(hosttest.Print("Id=kubelet.service\nActiveState=active\nNRestarts=0\n\nId=flanneld.service\nActiveState=activating\nNRestarts=9\n\n"+
 		"invocation:kubelet.service=1796158221.5\ninvocation:flanneld.service=1796158222.5\nnow=1796158223.5\n"), "sh")
-	e, err := engine.NewEnv(valueOf(t, s, inv, newSecrets(t)), host.NewPool(inv, func(inventory.Host) host.Host { return h }), phases.Up())
+	e, err := engine.NewEnv(phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t)), host.NewPool(inv, func(inventory.Host) host.Host { return h }), phases.Up())
 	if err != nil {
 		t.Fatal(err)
 	}

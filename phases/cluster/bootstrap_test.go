@@ -1,4 +1,4 @@
-package phases_test
+package cluster_test
 
 import (
 	"crypto/rand"
@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/phases/state/bucket"
 )
@@ -26,9 +27,9 @@ type machine struct {
 // plan decides by the state as it is now.
 func (m *machine) plan(t *testing.T) {
 	t.Helper()
-	s, inv := parse(t, sshSpec("v1.37.3", 1, m.workers, ""))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, m.workers, ""))
 	var err error
-	m.prepared, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: m.Dir, Now: noon, Rand: rand.Reader})
+	m.prepared, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: m.Dir, Now: phasetest.Noon, Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func (s *interrupted) Write(name string, data []byte, version string) (string, e
 func TestFoundingInABucket(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "key")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	server := buckettest.Start(t, "../e2e/standin/s3")
+	server := buckettest.Start(t, "../../e2e/standin/s3")
 	place := bucket.Place{Endpoint: server, Bucket: buckettest.Bucket, Region: "us-east-1"}
 	machineOf := func(t *testing.T, workers int) *machine {
 		p := place

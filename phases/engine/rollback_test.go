@@ -1,4 +1,4 @@
-package phases_test
+package engine_test
 
 import (
 	"context"
@@ -24,14 +24,15 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/phasetest"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )
 
 // operations records what the scripts of a host do; refuse says which operation goes wrong.
-func (s *stage) operations(name string, refuse func(op string) error) *[]string {
+func operations(name string, s *phasetest.Stage, refuse func(op string) error) *[]string {
 	var log []string
-	s.fakes[name].Handle(func(ctx context.Context, c host.Cmd) (host.Result, error) {
+	s.Fakes[name].Handle(func(ctx context.Context, c host.Cmd) (host.Result, error) {
 		in, err := io.ReadAll(c.Stdin)
 		if err != nil {
 			return host.Result{}, err
@@ -44,7 +45,7 @@ func (s *stage) operations(name string, refuse func(op string) error) *[]string 
 			}
 		}
 		c.Stdin = strings.NewReader(string(in))
-		return operate(ctx, c)
+		return phasetest.Operate(ctx, c)
 	}, "sh")
 	return &log
 }
@@ -52,9 +53,9 @@ func (s *stage) operations(name string, refuse func(op string) error) *[]string 
 // TestAUnitThatDoesNotStartIsPutBack: the host goes back to what it ran, as a whole, and is waited
 // for; the next host is not touched and the run ends with the cause.
 func TestAUnitThatDoesNotStartIsPutBack(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	tries := 0
-	ops := s.operations("cp-1", func(op string) error {
+	ops := operations("cp-1", s, func(op string) error {
 		if strings.HasPrefix(op, "restart\tx.service") {
 			if tries++; tries == 1 {
 				return &host.ExitError{Host: "cp-1", Code: 1, Stderr: "last lines: unknown flag"}
@@ -62,7 +63,7 @@ func TestAUnitThatDoesNotStartIsPutBack(t *testing.T) {
 		}
 		return nil
 	})
-	err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate(""), planes...)}, running("x", planes...)))
+	err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", s.Gate(""), phasetest.Planes...)}, phasetest.Running("x", phasetest.Planes...)))
 	if err == nil || !strings.Contains(err.Error(), "unknown flag") || !strings.Contains(err.Error(), "cp-1 was rolled back and is healthy again") {
 		t.Errorf("error %v", err)
 	}
@@ -76,19 +77,19 @@ func TestAUnitThatDoesNotStartIsPutBack(t *testing.T) {
 	if last := (*ops)[len(*ops)-1]; last != "restart\tx.service\told" {
 		t.Errorf("the last operation is %q: want the stamp of the last good start", last)
 	}
-	if !slices.Contains(s.log, "gate cp-1") {
+	if !slices.Contains(s.Log, "gate cp-1") {
 		t.Error("the host that was put back was not waited for")
 	}
-	if paths := s.fakes["cp-2"].Paths(); len(paths) != 0 {
+	if paths := s.Fakes["cp-2"].Paths(); len(paths) != 0 {
 		t.Errorf("the next host got %v", paths)
 	}
 }
 
 // TestAUnitThatStartsAndIsNotHealthyIsPutBack: its gate finds it out.
 func TestAUnitThatStartsAndIsNotHealthyIsPutBack(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	restarts := 0
-	s.operations("worker-1", func(op string) error {
+	operations("worker-1", s, func(op string) error {
 		if strings.HasPrefix(op, "restart\t") {
 			restarts++
 		}
@@ -103,7 +104,7 @@ func TestAUnitThatStartsAndIsNotHealthyIsPutBack(t *testing.T) {
 		}}}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", gates, every...)}, running("x", workers...)))
+		err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", gates, phasetest.Every...)}, phasetest.Running("x", phasetest.Workers...)))
 		if err == nil || !strings.Contains(err.Error(), "crash loop") || !strings.Contains(err.Error(), "worker-1 was rolled back") || strings.Contains(err.Error(), "worker-2") {
 			t.Errorf("error %v", err)
 		}
@@ -115,14 +116,14 @@ func TestAUnitThatStartsAndIsNotHealthyIsPutBack(t *testing.T) {
 
 // TestALostLinkPutsNothingBack: it says nothing about the unit, and the next run looks again.
 func TestALostLinkPutsNothingBack(t *testing.T) {
-	s := newStage(t)
-	ops := s.operations("cp-1", func(op string) error {
+	s := phasetest.NewStage(t)
+	ops := operations("cp-1", s, func(op string) error {
 		if strings.HasPrefix(op, "restart\t") {
 			return &host.UnreachableError{Host: "cp-1", Err: errors.New("connection lost")}
 		}
 		return nil
 	})
-	err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate(""), planes...)}, running("x", planes...)))
+	err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", s.Gate(""), phasetest.Planes...)}, phasetest.Running("x", phasetest.Planes...)))
 	if err == nil || strings.Contains(err.Error(), "rolled back") || slices.ContainsFunc(*ops, func(op string) bool { return strings.HasPrefix(op, "restore") }) {
 		t.Errorf("error %v, operations %q", err, *ops)
 	}
@@ -130,14 +131,14 @@ func TestALostLinkPutsNothingBack(t *testing.T) {
 
 // TestAFirstStartIsNotPutBack: there is nothing to go back to.
 func TestAFirstStartIsNotPutBack(t *testing.T) {
-	s := newStage(t)
-	ops := s.operations("cp-1", func(op string) error {
+	s := phasetest.NewStage(t)
+	ops := operations("cp-1", s, func(op string) error {
 		if strings.HasPrefix(op, "start\t") {
 			return &host.ExitError{Host: "cp-1", Code: 1}
 		}
 		return nil
 	})
-	err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate(""), "cp-1")}, resource.Facts{}))
+	err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", s.Gate(""), "cp-1")}, resource.Facts{}))
 	if err == nil || strings.Contains(err.Error(), "rolled back") || slices.ContainsFunc(*ops, func(op string) bool { return strings.HasPrefix(op, "former") }) {
 		t.Errorf("error %v, operations %q", err, *ops)
 	}
@@ -146,11 +147,11 @@ func TestAFirstStartIsNotPutBack(t *testing.T) {
 // TestAStopIsGuardedLikeARestart: one control plane after the other, each when its gates hold. Where the others do
 // not do without the unit, it runs again, with the file that was removed.
 func TestAStopIsGuardedLikeARestart(t *testing.T) {
-	s := newStage(t)
+	s := phasetest.NewStage(t)
 	running := map[string]bool{"cp-1": true, "cp-2": true, "cp-3": true}
 	var ops []string
-	for _, name := range planes {
-		s.operations(name, func(op string) error {
+	for _, name := range phasetest.Planes {
+		operations(name, s, func(op string) error {
 			verb, _, _ := strings.Cut(op, "\t")
 			running[name] = running[name] && verb != "stop" || verb == "restart"
 			ops = append(ops, name+" "+op)
@@ -171,7 +172,7 @@ func TestAStopIsGuardedLikeARestart(t *testing.T) {
 			}}}
 		},
 	}
-	for _, name := range planes {
+	for _, name := range phasetest.Planes {
 		u, f := resource.NoUnit{Host: name, Name: "x.service"}, resource.NoFile{Host: name, Path: "/etc/x"}
 		facts[u.Key()] = resource.Fact{Exists: true, Active: true, Digest: "good", Detail: "it runs"}
 		facts[f.Key()] = resource.Present("")
@@ -179,7 +180,7 @@ func TestAStopIsGuardedLikeARestart(t *testing.T) {
 	}
 	stop := engine.Phase{Name: "x", Waves: func(*cluster.Model) ([]engine.Wave, error) { return []engine.Wave{wave}, nil }}
 	synctest.Test(t, func(t *testing.T) {
-		err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{stop}, facts))
+		err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{stop}, facts))
 		if err == nil || !strings.Contains(err.Error(), "one of three is left") || !strings.Contains(err.Error(), "cp-2 was rolled back") {
 			t.Errorf("error %v", err)
 		}
@@ -208,11 +209,11 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 			says: "pod default/db-0: pods \"db-0\" is forbidden: not before Monday", closed: []string{"worker-1"}},
 		"the API fails": {lists: errors.New("etcdserver: request timed out"), says: "request timed out", closed: []string{"worker-1"}},
 	} {
-		s := stageOf(t, clusterOf(t, sshSpec("v1.37.3", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), newSecrets(t)))
+		s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), phasetest.NewSecrets(t)))
 		var objects []runtime.Object
-		s.env.Cluster.Running = cluster.Versions{}
-		for _, h := range s.env.Cluster.Inventory.Workers() {
-			s.env.Cluster.Running[h.Name] = map[string]string{"kubelet": "v1.36.8"}
+		s.Env.Cluster.Running = cluster.Versions{}
+		for _, h := range s.Env.Cluster.Inventory.Workers() {
+			s.Env.Cluster.Running[h.Name] = map[string]string{"kubelet": "v1.36.8"}
 			objects = append(objects, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: h.Name}})
 		}
 		if c.evicts != nil {
@@ -220,7 +221,7 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 				Namespace: "default", Name: "db-0", OwnerReferences: []metav1.OwnerReference{{Kind: "StatefulSet", Controller: new(true)}}}})
 		}
 		restarts := 0
-		s.operations("worker-1", func(op string) error {
+		operations("worker-1", s, func(op string) error {
 			if !strings.HasPrefix(op, "restart\t") {
 				return nil
 			}
@@ -236,9 +237,9 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 				of := a.(ktest.ListAction).GetListRestrictions().Fields.String()
 				return c.lists != nil && of == "spec.nodeName=worker-1", nil, c.lists
 			})
-			s.env.Kube = &kube.Client{Interface: api}
-			err := s.run(t.Context(), planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate(""), "worker-1", "worker-2", "worker-3")},
-				running("x", "worker-1", "worker-2", "worker-3")))
+			s.Env.Kube = &kube.Client{Interface: api}
+			err := s.Run(t.Context(), phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", s.Gate(""), "worker-1", "worker-2", "worker-3")},
+				phasetest.Running("x", "worker-1", "worker-2", "worker-3")))
 			if err == nil || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("%s: error %v", name, err)
 			}
@@ -246,8 +247,8 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 				t.Errorf("%s: %v stay closed, want %v; %d restarts, want %d", name, got, c.closed, restarts, c.restarts)
 			}
 		})
-		if done := slices.Contains(s.log, "done worker-2 restart x.service"); !done || len(s.fakes["worker-3"].Paths()) > 0 {
-			t.Errorf("%s: log %q", name, s.log)
+		if done := slices.Contains(s.Log, "done worker-2 restart x.service"); !done || len(s.Fakes["worker-3"].Paths()) > 0 {
+			t.Errorf("%s: log %q", name, s.Log)
 		}
 	}
 }
@@ -255,34 +256,34 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 // TestANodeThatIsDoneTakesPodsWhileAnotherOneIsDrained: a database has a pod on each, with its data there. The second may not go
 // before the first is back.
 func TestANodeThatIsDoneTakesPodsWhileAnotherOneIsDrained(t *testing.T) {
-	s := stageOf(t, clusterOf(t, sshSpec("v1.37.3", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), newSecrets(t)))
-	s.env.Cluster.Running = cluster.Versions{}
+	s := phasetest.StageOf(t, phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 3, "  upgradePolicy: {maxUnavailable: '2'}\n"), phasetest.NewSecrets(t)))
+	s.Env.Cluster.Running = cluster.Versions{}
 	objects := []runtime.Object{&corev1.Pod{Spec: corev1.PodSpec{NodeName: "worker-2"}, ObjectMeta: metav1.ObjectMeta{
 		Namespace: "default", Name: "db-1", OwnerReferences: []metav1.OwnerReference{{Kind: "StatefulSet", Controller: new(true)}}}}}
-	for _, h := range s.env.Cluster.Inventory.Workers() {
-		s.env.Cluster.Running[h.Name] = map[string]string{"kubelet": "v1.36.8"}
+	for _, h := range s.Env.Cluster.Inventory.Workers() {
+		s.Env.Cluster.Running[h.Name] = map[string]string{"kubelet": "v1.36.8"}
 		objects = append(objects, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: h.Name}})
 	}
 	synctest.Test(t, func(t *testing.T) {
 		api := fake.NewClientset(objects...)
 		api.PrependReactor("create", "pods", func(a ktest.Action) (bool, runtime.Object, error) {
-			if !slices.Contains(s.done(), "done worker-1 uncordon node worker-1") {
+			if !slices.Contains(s.Done(), "done worker-1 uncordon node worker-1") {
 				err := apierrors.NewTooManyRequests("Cannot evict pod as it would violate the pod's disruption budget.", 0)
 				err.ErrStatus.Details.Causes = []metav1.StatusCause{{Type: policyv1.DisruptionBudgetCause, Message: "db needs 1 healthy pod"}}
 				return true, nil, err
 			}
 			return true, nil, api.Tracker().Delete(corev1.SchemeGroupVersion.WithResource("pods"), "default", "db-1")
 		})
-		s.env.Kube = &kube.Client{Interface: api}
-		planned := planOf(t, s.env.Cluster, []engine.Phase{phase("x", s.gate(""), "worker-1", "worker-2", "worker-3")}, running("x", "worker-1", "worker-2", "worker-3"))
-		if err := s.run(t.Context(), planned); err != nil {
+		s.Env.Kube = &kube.Client{Interface: api}
+		planned := phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("x", s.Gate(""), "worker-1", "worker-2", "worker-3")}, phasetest.Running("x", "worker-1", "worker-2", "worker-3"))
+		if err := s.Run(t.Context(), planned); err != nil {
 			t.Error(err)
 		}
 		if closed := cordoned(t, api); len(closed) > 0 {
 			t.Errorf("%v stay closed", closed)
 		}
 	})
-	done := slices.DeleteFunc(s.done(), func(line string) bool { return !strings.HasPrefix(line, "done ") })
+	done := slices.DeleteFunc(s.Done(), func(line string) bool { return !strings.HasPrefix(line, "done ") })
 	if slices.Sort(done); len(slices.Compact(slices.Clone(done))) != len(done) {
 		t.Errorf("a step is done twice: %q", done)
 	}

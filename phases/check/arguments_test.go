@@ -1,4 +1,4 @@
-package phases_test
+package check_test
 
 import (
 	"slices"
@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"clusterctl/phases/check"
+	"clusterctl/phases/phasetest"
 )
 
 // TestEveryComponentsArgumentsAreAsked, and the feature gates of those that read them late are
 // asked of the API server, which shares their list.
 func TestEveryComponentsArgumentsAreAsked(t *testing.T) {
-	c := clusterOf(t, sshSpec(newVersion, 3, 1, "  kubernetes: {kubeletArgs: {feature-gates: 'A=true', v: '2'}}\n"), newSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 3, 1, "  kubernetes: {kubeletArgs: {feature-gates: 'A=true', v: '2'}}\n"), phasetest.NewSecrets(t))
 	vectors, err := check.Vectors(c, map[string]string{"kubernetes": "/bundle/kubernetes", "etcd": "/bundle/etcd"})
 	if err != nil {
 		t.Fatal(err)
@@ -37,13 +38,13 @@ func TestEveryComponentsArgumentsAreAsked(t *testing.T) {
 
 // TestAnAPIThatTheNewServerLacksIsRefusedBeforeEtcdMoves: the server itself would say so behind that.
 func TestAnAPIThatTheNewServerLacksIsRefusedBeforeEtcdMoves(t *testing.T) {
-	secrets := newSecrets(t)
+	secrets := phasetest.NewSecrets(t)
 	for _, c := range []struct{ version, config, says string }{
-		{newVersion, "api/beta=false,scheduling.k8s.io/v1alpha2=true", "--runtime-config=scheduling.k8s.io/v1alpha2=true: unknown API version scheduling.k8s.io/v1alpha2"},
-		{newVersion, "api/all=true,scheduling.k8s.io/v1alpha3/podgroups=true,v1=true,example.test/v9=true", ""},
-		{oldVersion, "scheduling.k8s.io/v1alpha2=true", ""},
+		{phasetest.NewVersion, "api/beta=false,scheduling.k8s.io/v1alpha2=true", "--runtime-config=scheduling.k8s.io/v1alpha2=true: unknown API version scheduling.k8s.io/v1alpha2"},
+		{phasetest.NewVersion, "api/all=true,scheduling.k8s.io/v1alpha3/podgroups=true,v1=true,example.test/v9=true", ""},
+		{phasetest.OldVersion, "scheduling.k8s.io/v1alpha2=true", ""},
 	} {
-		err := check.UnknownAPIs(clusterOf(t, sshSpec(c.version, 1, 0, "  kubernetes: {apiServerArgs: {runtime-config: '"+c.config+"'}}\n"), secrets))
+		err := check.UnknownAPIs(phasetest.ClusterOf(t, phasetest.SSHSpec(c.version, 1, 0, "  kubernetes: {apiServerArgs: {runtime-config: '"+c.config+"'}}\n"), secrets))
 		if (err != nil) != (c.says != "") || err != nil && !strings.HasSuffix(err.Error(), c.says) {
 			t.Errorf("%s with %s: error %v", c.version, c.config, err)
 		}

@@ -1,4 +1,4 @@
-package phases_test
+package check_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/phases/check"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/phasetest"
 )
 
 // TestAnAPIServerOfAHostThatLeftIsNamed while it runs: cp-9 was dead when it was removed, and power is back.
@@ -28,19 +29,19 @@ func TestAnAPIServerOfAHostThatLeftIsNamed(t *testing.T) {
 		{"192.0.2.19", "", true, says + "shut down that machine"},
 		{"192.0.2.19", "192.0.2.19", true, says + "shut down that machine, then delete its node: clusterctl kubectl spec.yaml -- delete node cp-9"},
 	} {
-		s := newStage(t)
-		s.fakes["cp-1"].HandleDial(func(_ context.Context, _, addr string) (net.Conn, error) {
+		s := phasetest.NewStage(t)
+		s.Fakes["cp-1"].HandleDial(func(_ context.Context, _, addr string) (net.Conn, error) {
 			if !c.runs || addr != c.address+":6443" {
 				return nil, errors.New("connection refused")
 			}
 			conn, _ := net.Pipe()
 			return conn, nil
 		})
-		s.env.Kube = &kube.Client{Interface: fake.NewClientset(
+		s.Env.Kube = &kube.Client{Interface: fake.NewClientset(
 			&discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kubernetes"}, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{c.address}}}},
 			&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "cp-9"}, Status: corev1.NodeStatus{Addresses: []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: c.node}}}},
 		)}
-		found, err := check.Strangers(t.Context(), s.env)
+		found, err := check.Strangers(t.Context(), s.Env)
 		got := ""
 		if all := errors.Join(found...); all != nil {
 			got = all.Error()

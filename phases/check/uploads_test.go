@@ -1,4 +1,4 @@
-package phases_test
+package check_test
 
 import (
 	"encoding/json"

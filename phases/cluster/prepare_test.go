@@ -1,4 +1,4 @@
-package phases_test
+package cluster_test
 
 import (
 	"crypto/rand"
@@ -15,14 +15,15 @@ import (
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
 
 // TestAClusterIsKnownWithoutItsBundle: a second machine looks at hosts and takes things off them.
 func TestAClusterIsKnownWithoutItsBundle(t *testing.T) {
-	s, inv := parse(t, sshSpec("v1.37.3", 1, 1, ""))
-	p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev"), Now: noon, Rand: rand.Reader})
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""))
+	p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev"), Now: phasetest.Noon, Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,12 +44,12 @@ func TestTheIdentityFollowsTheSpecsNewName(t *testing.T) {
 	st := state.Open(filepath.Join(dir, "a.yaml"), "dev")
 	var ids []state.Identity
 	for i, name := range []string{"a.yaml", "b.yaml"} {
-		s, err := spec.Parse(filepath.Join(dir, name), []byte(sshSpec("v1.37.3", 1, 1-i, "")))
+		s, err := spec.Parse(filepath.Join(dir, name), []byte(phasetest.SSHSpec("v1.37.3", 1, 1-i, "")))
 		if err != nil {
 			t.Fatal(err)
 		}
 		s.Metadata.Name = strings.TrimSuffix(name, ".yaml")
-		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: hostsOf(t, s), State: st, Now: noon, Rand: rand.Reader})
+		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: phasetest.HostsOf(t, s), State: st, Now: phasetest.Noon, Rand: rand.Reader})
 		if err == nil {
 			err = p.Save(st)
 		}
@@ -72,8 +73,8 @@ func TestTheIdentityFollowsTheSpecsNewName(t *testing.T) {
 // nextRun is what a run knows that stores its state and ends before etcd starts. All hosts answer, and hold no data.
 func nextRun(t *testing.T, st *state.Dir, text string, see func(cluster.Snapshot)) (*cluster.Model, resource.Facts) {
 	t.Helper()
-	s, inv := parse(t, text)
-	p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
+	s, inv := phasetest.Parse(t, text)
+	p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +83,7 @@ func nextRun(t *testing.T, st *state.Dir, text string, see func(cluster.Snapshot
 		out.Reports[h.Name], out.Facts[resource.Aside{Host: h.Name}.Key()] = observe.Report{}, resource.Gone()
 	}
 	see(out)
-	p.Cluster = resolve(t, p.Cluster, out)
+	p.Cluster = phasetest.Resolve(t, p.Cluster, out)
 	if err := p.Save(st); err != nil {
 		t.Fatal(err)
 	}
@@ -103,8 +104,8 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 		"one that left is unreachable": {func(out cluster.Snapshot) { delete(out.Reports, "cp-3") }, 3, "cp-3"},
 	} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-		nextRun(t, st, sshSpec("v1.37.3", 3, 1, ""), nothing)
-		last, _ := nextRun(t, st, sshSpec("v1.37.3", 1, 1, ""), c.see)
+		nextRun(t, st, phasetest.SSHSpec("v1.37.3", 3, 1, ""), nothing)
+		last, _ := nextRun(t, st, phasetest.SSHSpec("v1.37.3", 1, 1, ""), c.see)
 		id, _, err := st.Identity()
 		if err != nil || len(id.EtcdMembers) != c.founds || id.EtcdClusterID != state.EtcdClusterID(id.EtcdToken, id.EtcdMembers) {
 			t.Errorf("%s: %+v, %v", name, id, err)
@@ -120,7 +121,7 @@ func TestFoundersFollowTheSpecUntilEtcdHasStarted(t *testing.T) {
 // TestAControlPlaneBecomesAWorkerInTwoRuns: the one that it leaves in, and the one that it comes back in.
 func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := sshSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
 	nextRun(t, st, text, func(cluster.Snapshot) {})
 	const moves = "      - {name: cp-3, address: 192.0.2.13}\n"
 	text = strings.Replace(strings.Replace(text, moves, "", 1), "{name: cp-2, address: 192.0.2.12}\n", "{name: cp-4, address: 192.0.2.14}\n"+"      - {name: cp-5, address: 192.0.2.15}\n", 1) + moves
@@ -134,7 +135,7 @@ func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 // TestKeysOfAnotherClusterAreNotUsed: somebody put a part of another state here.
 func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := sshSpec("v1.37.3", 1, 0, "")
+	text := phasetest.SSHSpec("v1.37.3", 1, 0, "")
 	nextRun(t, st, text, func(cluster.Snapshot) {})
 	id, _, err := st.Identity()
 	if err != nil {
@@ -144,8 +145,8 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 	if err := st.SaveIdentity(id); err != nil {
 		t.Fatal(err)
 	}
-	s, inv := parse(t, text)
-	_, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
+	s, inv := phasetest.Parse(t, text)
+	_, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader})
 	if err == nil || !strings.Contains(err.Error(), "is missing the cluster's keys (cluster UID of-another-one); restore the keys from a backup of the cluster state") {
 		t.Errorf("error %v", err)
 	}
@@ -154,7 +155,7 @@ func TestKeysOfAnotherClusterAreNotUsed(t *testing.T) {
 // TestAHostMayBeRenamedBeforeEtcdHasStarted: it leaves under its old name, and there is no member list to ask.
 func TestAHostMayBeRenamedBeforeEtcdHasStarted(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := sshSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
 	nextRun(t, st, text, func(cluster.Snapshot) {})
 	for _, see := range []func(cluster.Snapshot){func(cluster.Snapshot) {}, func(out cluster.Snapshot) { // that run was cut off when cp-9 was there
 		delete(out.Reports, "cp-1")
@@ -164,7 +165,7 @@ func TestAHostMayBeRenamedBeforeEtcdHasStarted(t *testing.T) {
 		if c.Identity.EtcdMembers[0].Name != "cp-9" {
 			t.Errorf("the cluster is founded by %+v", c.Identity.EtcdMembers)
 		}
-		for _, s := range stepsOf(planOf(t, c, phases.Up(), facts)) {
+		for _, s := range phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), facts)) {
 			if s.Key.Kind == resource.KindNoMember || s.Key.Kind == resource.KindMember {
 				t.Errorf("%s %s", s.Verb, s.Key)
 			}
@@ -175,7 +176,7 @@ func TestAHostMayBeRenamedBeforeEtcdHasStarted(t *testing.T) {
 // TestAHostThatLeavesIsReachedAsTheOthersAreNow: another person runs this, or the login was changed with the hosts.
 func TestAHostThatLeavesIsReachedAsTheOthersAreNow(t *testing.T) {
 	spec := func(user, lines string) string {
-		return strings.Replace(sshSpec("v1.37.3", 1, 2, ""), "ssh: {}", "ssh: {user: "+user+"}", 1) + lines
+		return strings.Replace(phasetest.SSHSpec("v1.37.3", 1, 2, ""), "ssh: {}", "ssh: {user: "+user+"}", 1) + lines
 	}
 	const own = "      - {name: worker-3, address: 198.18.0.3, user: carl}\n"
 	for name, c := range map[string]struct{ before, now, leaves, user string }{
@@ -202,12 +203,12 @@ func TestAHostThatLeavesIsReachedAsTheOthersAreNow(t *testing.T) {
 // TestAnEmptyClusterIsNotFoundedOverOneThatRuns: all control planes came back with new disks, and a worker runs pods.
 func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-	text := sshSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
 	if first, _ := nextRun(t, st, text, func(cluster.Snapshot) {}); len(cluster.Refusals(first)) > 0 {
 		t.Errorf("a first up is refused: %+v", cluster.Refusals(first))
 	}
-	s, inv := parse(t, text)
-	c := valueOf(t, s, inv, newSecrets(t))
+	s, inv := phasetest.Parse(t, text)
+	c := phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t))
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	blank := cluster.HostStatus{EtcdData: cluster.NoData}
 	c.Hosts = map[string]cluster.HostStatus{"cp-1": blank, "cp-2": blank, "cp-3": blank}
@@ -227,18 +228,18 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 // TestAnEmptyClusterIsNotFoundedWhereOneHasRun: its control planes came back with new disks, or others are in their places
 // (case 68), and no worker answers. Where etcd never had a quorum, the next run continues.
 func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
-	text := sshSpec("v1.37.3", 3, 1, "")
+	text := phasetest.SSHSpec("v1.37.3", 3, 1, "")
 	for name, c := range map[string]struct {
 		text, says string
 		away       []string
 	}{
 		"new disks":  {text, "etcd data is missing on every control-plane host", []string{"worker-1"}},
-		"new places": {hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec; the data might still be on cp-1, cp-2, cp-3 (unreachable, and no longer in the spec)", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
+		"new places": {phasetest.Hosts([]int{4, 5, 6}, []int{1}), "missing on every control-plane host in the spec; the data might still be on cp-1, cp-2, cp-3 (unreachable, and no longer in the spec)", []string{"worker-1", "cp-1", "cp-2", "cp-3"}},
 	} {
 		for _, ran := range []bool{false, true} {
 			st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
-			s, inv := parse(t, text)
-			p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: noon, Rand: rand.Reader})
+			s, inv := phasetest.Parse(t, text)
+			p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader})
 			if err == nil {
 				err = p.Save(st)
 			}
@@ -267,7 +268,7 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 
 // TestMembersThatHaveAllMovedAreNotStarted: none would find another. One that is where it was is found by the others.
 func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
-	text := sshSpec("v1.37.3", 3, 0, "")
+	text := phasetest.SSHSpec("v1.37.3", 3, 0, "")
 	hold := func(out cluster.Snapshot) {
 		for name := range out.Reports {
 			out.Facts[resource.Aside{Host: name}.Key()] = resource.Present("data of an earlier life")

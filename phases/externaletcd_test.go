@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/phasetest"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
@@ -29,13 +30,13 @@ const externalSpec = "  etcd: {external: {endpoints: ['https://etcd.example.com:
 
 // external is a cluster whose etcd others run.
 func external(t *testing.T) *cluster.Model {
-	c := clusterOf(t, sshSpec("v1.37.3", 1, 1, externalSpec), newSecrets(t))
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, externalSpec), phasetest.NewSecrets(t))
 	c.Texts = components.Texts{{Path: "ca.pem"}: []byte("the authority"), {Path: "c.pem"}: []byte("the certificate"), {Path: "k.pem"}: []byte("a key that nobody sees")}
 	return c
 }
 
 func TestNoHostRunsAnExternalEtcd(t *testing.T) {
-	planned := planOf(t, external(t), phases.Up(), nil)
+	planned := phasetest.PlanOf(t, external(t), phases.Up(), nil)
 	golden.Check(t, "testdata/external-etcd.plan", titles(planned))
 	if strings.Contains(text(planned), "nobody sees") {
 		t.Error("the plan shows the key")
@@ -66,7 +67,7 @@ func TestNoHostRunsAnExternalEtcd(t *testing.T) {
 // TestNothingIsCopiedToAnExternalEtcd, nor from there.
 func TestNothingIsCopiedToAnExternalEtcd(t *testing.T) {
 	theirs := external(t)
-	ours := clusterOf(t, sshSpec("v1.37.3", 1, 1, ""), newSecrets(t))
+	ours := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 1, ""), phasetest.NewSecrets(t))
 	for _, c := range []*cluster.Model{theirs, ours} {
 		if refused := cluster.Refusals(c); len(refused) > 0 {
 			t.Errorf("it stays where it is: refused %+v", refused)
@@ -82,11 +83,11 @@ func TestNothingIsCopiedToAnExternalEtcd(t *testing.T) {
 
 // TestMembersMoveOnlyWhileOneAnswers: the new ones get their data from it.
 func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
-	secrets := newSecrets(t)
-	founded := clusterOf(t, one, secrets).Identity
-	c := clusterOf(t, apart(one, 1), secrets)
+	secrets := phasetest.NewSecrets(t)
+	founded := phasetest.ClusterOf(t, one, secrets).Identity
+	c := phasetest.ClusterOf(t, apart(one, 1), secrets)
 	c.Identity = founded
-	c = resolve(t, c, cluster.Snapshot{
+	c = phasetest.Resolve(t, c, cluster.Snapshot{
 		Facts: resource.Facts{
 			resource.Aside{Host: "cp-1"}.Key():   resource.Present("data of an earlier life"),
 			resource.Aside{Host: "etcd-1"}.Key(): resource.Gone(),
@@ -102,7 +103,7 @@ func TestMembersMoveOnlyWhileOneAnswers(t *testing.T) {
 // TestHostsForEtcdAreNoNodes: they have a member, its backups and the renewal of certificates.
 func TestHostsForEtcdAreNoNodes(t *testing.T) {
 	var units []string
-	for s := range engine.Each(planOf(t, clusterOf(t, apart(one, 1), newSecrets(t)), phases.Up(), nil)) {
+	for s := range engine.Each(phasetest.PlanOf(t, phasetest.ClusterOf(t, apart(one, 1), phasetest.NewSecrets(t)), phases.Up(), nil)) {
 		if s.Key.Host == "etcd-1" && s.Key.Kind == resource.KindUnit {
 			units = append(units, s.Key.Name)
 		}
@@ -166,9 +167,9 @@ func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
 	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "revert spec.etcd.external.prefix" {
 		t.Errorf("below another prefix: refused %+v", refused)
 	}
-	own := clusterOf(t, one, c.Secrets)
+	own := phasetest.ClusterOf(t, one, c.Secrets)
 	own.Identity = components.Identity{EtcdToken: own.Identity.EtcdToken, EtcdPrefix: prefix}
-	own = resolve(t, own, off)
+	own = phasetest.Resolve(t, own, off)
 	if refused := cluster.Refusals(own); len(refused) != 1 || !strings.HasPrefix(string(refused[0].Remedy), "add spec.etcd.external back, or create a new cluster") {
 		t.Errorf("with etcd of its own: refused %+v", refused)
 	}
@@ -178,7 +179,7 @@ func TestAClusterKeepsItsExternalEtcdWhileItIsOff(t *testing.T) {
 func TestAnExternalEtcdIsLeftAlone(t *testing.T) {
 	c := external(t)
 	c.Leaving = []cluster.Leaver{{Host: inventory.Host{Name: "etcd-a", Role: inventory.ControlPlane, Address: netip.MustParseAddr("192.0.2.99")}}}
-	for s := range engine.Each(planOf(t, c, phases.Up(), nil)) {
+	for s := range engine.Each(phasetest.PlanOf(t, c, phases.Up(), nil)) {
 		if s.Key.Kind == resource.KindNoMember {
 			t.Errorf("%s %s", s.Verb, s.Want.Title())
 		}
@@ -191,9 +192,9 @@ func TestAnExternalEtcdIsLeftAlone(t *testing.T) {
 
 // TestFoundersDoNotBeginAgainWhileOthersHoldTheData: all is switched off, and etcd is to move back.
 func TestFoundersDoNotBeginAgainWhileOthersHoldTheData(t *testing.T) {
-	c := clusterOf(t, one, newSecrets(t))
+	c := phasetest.ClusterOf(t, one, phasetest.NewSecrets(t))
 	c.Before.Hosts = []inventory.Host{{Name: "etcd-1", Role: inventory.Etcd, Address: netip.MustParseAddr("192.0.2.99")}}
-	c = resolve(t, c, cluster.Snapshot{
+	c = phasetest.Resolve(t, c, cluster.Snapshot{
 		Facts: resource.Facts{
 			resource.Aside{Host: "cp-1"}.Key():   resource.Gone(),
 			resource.Aside{Host: "etcd-1"}.Key(): resource.Present("data"),
@@ -231,12 +232,12 @@ func TestAnExternalEtcdThatNobodyReachesIsNamedBeforeAnythingIsChanged(t *testin
 
 // TestHostsForEtcdAreUpgradedOneByOne before any API server, the leader last.
 func TestHostsForEtcdAreUpgradedOneByOne(t *testing.T) {
-	secrets := newSecrets(t)
-	before := clusterOf(t, apart(sshSpec(oldVersion, 1, 1, ""), 1, 2, 3), secrets)
-	c := clusterOf(t, apart(sshSpec(newVersion, 1, 1, ""), 1, 2, 3), secrets)
-	c.Running, c.Etcd.Leader = runs(before), "etcd-1"
+	secrets := phasetest.NewSecrets(t)
+	before := phasetest.ClusterOf(t, apart(phasetest.SSHSpec(phasetest.OldVersion, 1, 1, ""), 1, 2, 3), secrets)
+	c := phasetest.ClusterOf(t, apart(phasetest.SSHSpec(phasetest.NewVersion, 1, 1, ""), 1, 2, 3), secrets)
+	c.Running, c.Etcd.Leader = phasetest.Runs(before), "etcd-1"
 	var got []string
-	for _, s := range engine.Stages(planOf(t, c, phases.Up(), installed(t, before)))[:2] {
+	for _, s := range engine.Stages(phasetest.PlanOf(t, c, phases.Up(), phasetest.Installed(t, before)))[:2] {
 		got = append(got, fmt.Sprintf("%s %v", s.Phase, s.Batches))
 	}
 	if want := []string{"etcd [[etcd-2] [etcd-3] [etcd-1]]", "apiserver [[cp-1]]"}; !slices.Equal(got, want) {

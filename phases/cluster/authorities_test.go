@@ -1,4 +1,4 @@
-package phases_test
+package cluster_test
 
 import (
 	"crypto/rand"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 )
@@ -17,7 +18,7 @@ import (
 func TestAnAuthorityOfOnesOwnFoundsTheClusterAndIsReplacedByARotationAlone(t *testing.T) {
 	dir := t.TempDir()
 	write := func() pki.CA { // an authority that somebody has made
-		made := newSecrets(t).Signer(pki.ClusterCA)
+		made := phasetest.NewSecrets(t).Signer(pki.ClusterCA)
 		for name, data := range map[string][]byte{"ca.crt": made.CertPEM, "ca.key": made.KeyPEM.Reveal()} {
 			if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 				t.Fatal(err)
@@ -25,9 +26,9 @@ func TestAnAuthorityOfOnesOwnFoundsTheClusterAndIsReplacedByARotationAlone(t *te
 		}
 		return made
 	}
-	s, inv := parse(t, sshSpec("v1.37.3", 1, 1, "  pki: {authorities: {cluster: {certPath: ca.crt, keyPath: ca.key}}}\n"))
+	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, "  pki: {authorities: {cluster: {certPath: ca.crt, keyPath: ca.key}}}\n"))
 	s.File = filepath.Join(dir, "dev.yaml")
-	src := cluster.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "dev"), Now: noon, Rand: rand.Reader}
+	src := cluster.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "dev"), Now: phasetest.Noon, Rand: rand.Reader}
 	if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.Contains(err.Error(), "spec.pki.authorities.cluster: open ") {
 		t.Errorf("without its files: %v", err)
 	}
@@ -49,7 +50,7 @@ func TestAnAuthorityOfOnesOwnFoundsTheClusterAndIsReplacedByARotationAlone(t *te
 	if _, err := cluster.Prepare(t.Context(), src); err == nil || !strings.HasSuffix(err.Error(), "to switch to the CA in the spec: clusterctl certs rotate "+s.Path+" --ca cluster") {
 		t.Errorf("with another authority in the files: %v", err)
 	}
-	if read, err := cluster.Own(s, pki.ClusterCA, noon); err != nil || string(read.CertPEM) != string(next.CertPEM) {
+	if read, err := cluster.Own(s, pki.ClusterCA, phasetest.Noon); err != nil || string(read.CertPEM) != string(next.CertPEM) {
 		t.Errorf("a rotation would introduce another: %v", err)
 	}
 }
@@ -58,9 +59,9 @@ func TestAnAuthorityOfOnesOwnFoundsTheClusterAndIsReplacedByARotationAlone(t *te
 func TestAKeyServiceTakesOverByARotationAlone(t *testing.T) {
 	dir := t.TempDir()
 	prepare := func(kms string, turn cluster.Turn) error {
-		s, inv := parse(t, sshSpec("v1.37.3", 1, 1, "  kubernetes: {"+kms+"}\n"))
+		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 1, 1, "  kubernetes: {"+kms+"}\n"))
 		s.File = filepath.Join(dir, "dev.yaml")
-		src := cluster.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "dev"), Now: noon, Rand: rand.Reader, Turn: turn}
+		src := cluster.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "dev"), Now: phasetest.Noon, Rand: rand.Reader, Turn: turn}
 		p, err := cluster.Prepare(t.Context(), src)
 		if err == nil {
 			err = p.Save(src.State)
