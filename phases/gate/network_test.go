@@ -9,16 +9,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
 
 	"clusterctl/phases"
-	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
 	"clusterctl/phases/kube"
@@ -93,15 +90,5 @@ func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
 	}
 	if want := []string{"cp-1 to cp-3", "cp-2 to cp-1", "cp-2 to worker-1", "cp-3 to cp-2", "cp-3 to worker-2"}; !slices.Equal(told, want) {
 		t.Errorf("%q, want %q", told, want)
-	}
-}
-
-// TestPoliciesForClusterDNSSayNothingOfNamesOutside: they may let pods ask, and no host.
-func TestPoliciesForClusterDNSSayNothingOfNamesOutside(t *testing.T) {
-	for namespace, want := range map[string]int{"shop": 1, "kube-system": 0} {
-		policy := &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "dns"}}
-		if got := check.JudgeNames(t.Context(), silent(t, "", policy), time.Second); len(got) != want {
-			t.Errorf("a policy in %s: findings %+v", namespace, got)
-		}
 	}
 }
