@@ -202,28 +202,6 @@ func (n Node) IsControlPlane() bool { return n.Host.Role == inventory.ControlPla
 // Address is the node's cluster address as text, without brackets.
 func (n Node) Address() string { return n.Host.Address.String() }
 
-// WebEnvironment is what a service that keeps the host's web proxy must not ask it for: the cluster itself, beside
-// what the host names. It is empty where the host has no proxy.
-func (n Node) WebEnvironment() []string {
-	if !n.Facts.WebProxy {
-		return nil
-	}
-	return []string{"NO_PROXY=" + strings.Join(n.Direct(), ",")}
-}
-
-// Direct is what is reached without a web proxy: what the host names, and the cluster.
-func (n Node) Direct() []string {
-	network := n.Spec.Spec.Network
-	direct := []string{
-		"localhost", "127.0.0.1", "169.254.169.254", // the last is a cloud's metadata service
-		n.Address(), network.PodCIDR, network.ServiceCIDR, ".svc", "." + network.ClusterDomain,
-	}
-	if n.Facts.NoProxy != "" {
-		direct = append([]string{n.Facts.NoProxy}, direct...)
-	}
-	return direct
-}
-
 // HostPort joins an address and a port, with brackets where IPv6 needs them.
 func HostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 

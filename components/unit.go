@@ -178,7 +178,8 @@ type Timer struct {
 	Wants       string // units that start with the timer; empty: none
 	When        string // lines of systemd.timer(5)
 
-	mode fs.FileMode // of the unit files; set by On
+	mode        fs.FileMode // of the unit files; set by On
+	environment []string    // NAME=value; set by On
 }
 
 // Resources gives service, timer and the unit that runs it; it begins anew when something of reads has changed.
@@ -191,7 +192,11 @@ func (t Timer) Resources(host string, reads ...resource.Resource) []resource.Res
 	file := func(suffix, text string) resource.File {
 		return resource.File{Host: host, Path: UnitDir + "/" + t.Name + suffix, Mode: cmp.Or(t.mode, 0o600), Content: []byte(about + text)}
 	}
-	service := file(".service", after+"\n[Service]\nType=oneshot\nLimitCORE=0\nExecStart="+t.Command+"\n")
+	environment := ""
+	for _, e := range t.environment {
+		environment += "Environment=" + quote(e, false) + "\n"
+	}
+	service := file(".service", after+"\n[Service]\nType=oneshot\nLimitCORE=0\n"+environment+"ExecStart="+t.Command+"\n")
 	wants := ""
 	if t.Wants != "" {
 		wants = "Wants=" + t.Wants + "\n"

@@ -29,9 +29,12 @@ func (s Service) On(n Node) Service {
 	return s
 }
 
-// On returns the timer with the file mode of a node's cluster.
+// On returns the timer with the file mode and the proxy exceptions of a node's cluster. Its service keeps the host's proxy.
 func (t Timer) On(n Node) Timer {
 	t.mode = n.unitMode(t.Name)
+	if len(n.Spec.Spec.Host.NoProxy) > 0 {
+		t.environment = n.WebEnvironment()
+	}
 	return t
 }
 

@@ -23,6 +23,7 @@ func (AWS) Name() string { return AWSName }
 const (
 	awsKubeconfig = components.KubernetesDir + "/cloud-controller.conf"
 	awsConfigPath = components.KubernetesDir + "/cloud-controller-aws.conf"
+	awsCAPath     = components.KubernetesDir + "/cloud-controller-aws-ca.crt"
 )
 
 // Resources gives program, kubeconfig, certificate, configuration and the unit.
@@ -49,10 +50,16 @@ func (c AWS) Resources(n components.Node) ([]resource.Resource, error) {
 		components.Public(host, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA)),
 		n.FrontProxyCA(),
 	)
+	var caPaths []string
+	for _, e := range n.Spec.Spec.Provider.AWS.CloudController.Endpoints {
+		caPaths = append(caPaths, e.CAPath)
+	}
+	endpointCAs, trust := n.ExtraCAs(awsCAPath, caPaths...)
+	reads = append(reads, endpointCAs...)
 	unit, err := components.Service{
 		Name: AWSName, Description: "Kubernetes cloud controller for AWS", Type: "exec",
 		After: []string{"network-online.target", "kube-apiserver.service"}, Wants: []string{"network-online.target"},
-		Web: true, Environment: n.WebEnvironment(),
+		Web: true, Environment: append(n.WebEnvironment(), trust...),
 		Args: append([]string{program.Path}, AWSArgs(n)...), Limits: n.Facts.SysResource, OOMScore: -900, Confined: true,
 	}.On(n).Resources(host, reads...)
 	return append(reads, unit...), err

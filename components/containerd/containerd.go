@@ -72,14 +72,15 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
-	out = append(out, images...)
+	proxyCA, trust := n.ExtraCAs(proxyCAPath, n.Spec.Spec.Host.ImageProxyCAPath)
+	out = slices.Concat(out, images, proxyCA)
 	unit, err := components.Service{
 		Name: "containerd", Description: "containerd", Type: "notify",
 		After: []string{"network-online.target", "local-fs.target"}, Wants: []string{"network-online.target"},
 		Args: []string{daemon.Path, "--config=" + configPath}, StartTimeout: 2 * time.Minute,
-		Web: true, Environment: webEnvironment(n), // for images
+		Web: true, Environment: append(webEnvironment(n), trust...), // for images
 		KillMode: "process", Delegate: true, Dumps: true, Limits: n.Facts.SysResource, OOMScore: -999,
-	}.On(n).Resources(host, daemon, config)
+	}.On(n).Resources(host, append([]resource.Resource{daemon, config}, proxyCA...)...)
 	return append(out, unit...), err
 }
 

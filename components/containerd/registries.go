@@ -99,19 +99,30 @@ func registry(n components.Node, r spec.Registry, dir string) ([]resource.Resour
 // dockerHub is the server of docker.io (containerd, core/remotes/docker/config).
 const dockerHub = "registry-1.docker.io"
 
-// webEnvironment has images pulled through the spec's web proxy, or through the host's own, and what is near without it.
+// proxyCAPath holds spec.host.imageProxyCAPath.
+const proxyCAPath = "/etc/containerd/proxy-ca.crt"
+
+// webEnvironment sends pulls through the spec's proxy, or else through the host's own, except for the exempt destinations.
 func webEnvironment(n components.Node) []string {
 	proxy := n.Spec.Spec.Host.ImageProxy
-	if proxy == "" {
-		return n.WebEnvironment()
-	}
-	direct := n.Direct()
+	var exempt []string
 	for _, r := range n.Spec.Spec.Registries {
 		for _, s := range r.Servers {
-			if u, err := url.Parse(s.URL); err == nil && u.Host != r.Name && u.Host != dockerHub { // those are as far away as ever
-				direct = append(direct, u.Hostname())
+			u, err := url.Parse(s.URL)
+			switch {
+			case err != nil:
+			case s.UseProxy != nil && !*s.UseProxy:
+				if u.Port() == "" { // Without a port, the entry would cover the host's other servers.
+					u.Host += map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+				}
+				exempt = append(exempt, u.Host)
+			case s.UseProxy == nil && proxy != "" && u.Host != r.Name && u.Host != dockerHub: // A mirror is assumed to be internal.
+				exempt = append(exempt, u.Hostname())
 			}
 		}
 	}
-	return []string{"HTTP_PROXY=" + proxy, "HTTPS_PROXY=" + proxy, "NO_PROXY=" + strings.Join(direct, ",")}
+	if proxy == "" {
+		return n.WebEnvironment(exempt...)
+	}
+	return []string{"HTTP_PROXY=" + proxy, "HTTPS_PROXY=" + proxy, "NO_PROXY=" + strings.Join(append(n.Direct(), exempt...), ",")}
 }

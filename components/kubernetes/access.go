@@ -54,14 +54,20 @@ func loginFiles(n components.Node) ([]resource.Resource, error) {
 	authn, err := n.YAML(authnPath, issuers)
 	out := []resource.Resource{authn}
 	if w := n.Spec.Spec.Authentication.Webhook; err == nil && w != nil {
-		out = append(out, components.Secret(n.Host.Name, tokenWebhookPath, n.Texts.File(w.ConfigPath)))
+		var config []byte
+		config, err = n.Texts.WebhookConfig(w.ConfigPath, w.CAPath)
+		out = append(out, components.Secret(n.Host.Name, tokenWebhookPath, config))
 	}
 	webhooks := n.Spec.Spec.Authorization.Webhooks
 	if err != nil || len(webhooks) == 0 {
 		return out, err
 	}
 	for _, w := range webhooks {
-		out = append(out, components.Secret(n.Host.Name, accessWebhookPath(w.Name), n.Texts.File(w.ConfigPath)))
+		config, err := n.Texts.WebhookConfig(w.ConfigPath, w.CAPath)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, components.Secret(n.Host.Name, accessWebhookPath(w.Name), config))
 	}
 	authz, err := n.YAML(authzPath, authorization(webhooks))
 	return append(out, authz), err
@@ -85,7 +91,7 @@ func Authentication(n components.Node) (apiserverv1.AuthenticationConfiguration,
 		if err := json.Unmarshal(text, &issuer); err != nil {
 			return out, fmt.Errorf("issuer %s: %w", j.Issuer.URL, err)
 		}
-		if path := j.Issuer.CertificateAuthorityPath; path != "" {
+		if path := j.Issuer.CAFile(); path != "" {
 			issuer.Issuer.CertificateAuthority = string(n.Texts.File(path))
 		}
 		if len(j.Issuer.Audiences) > 1 {

@@ -103,8 +103,8 @@ func loginServices(c *cluster.Model) []loginService {
 	var out []loginService
 	for i, j := range c.Spec.Spec.Authentication.JWT {
 		authority := []byte(j.Issuer.CertificateAuthority)
-		if j.Issuer.CertificateAuthorityPath != "" {
-			authority = c.Texts.File(j.Issuer.CertificateAuthorityPath)
+		if path := j.Issuer.CAFile(); path != "" {
+			authority = c.Texts.File(path)
 		}
 		out = append(out, loginService{"the OIDC issuer " + j.Issuer.URL, fmt.Sprintf("spec.authentication.jwt[%d].issuer", i),
 			func(ctx context.Context, h host.Host) error { return askIssuer(ctx, h, j.Issuer, authority) }})
@@ -116,7 +116,11 @@ func loginServices(c *cluster.Model) []loginService {
 		}
 		out = append(out, loginService{"the authentication webhook", w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
-				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review.Kind, review)
+				config, err := c.Texts.WebhookConfig(w.ConfigPath, w.CAPath)
+				if err != nil {
+					return err
+				}
+				return askWebhook(ctx, h, config, review.Kind, review)
 			}})
 	}
 	for _, w := range c.Spec.Spec.Authorization.Webhooks {
@@ -127,7 +131,11 @@ func loginServices(c *cluster.Model) []loginService {
 		}
 		out = append(out, loginService{"the authorization webhook " + w.Name, w.ConfigPath,
 			func(ctx context.Context, h host.Host) error {
-				return askWebhook(ctx, h, c.Texts.File(w.ConfigPath), review.Kind, review)
+				config, err := c.Texts.WebhookConfig(w.ConfigPath, w.CAPath)
+				if err != nil {
+					return err
+				}
+				return askWebhook(ctx, h, config, review.Kind, review)
 			}})
 	}
 	return out

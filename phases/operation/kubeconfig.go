@@ -95,7 +95,7 @@ func (o *Operation) LoginKubeconfig(ctx context.Context, issuer string, scopes [
 		command = append(command, "--oidc-extra-scope="+scope)
 	}
 	authority := []byte(chosen.CertificateAuthority)
-	if path := chosen.CertificateAuthorityPath; path != "" {
+	if path := chosen.CAFile(); path != "" {
 		if authority, err = cluster.TextOf(o.Spec, spec.Elsewhere{Path: path}, o.Getenv); err != nil {
 			return nil, err
 		}

@@ -10,7 +10,11 @@ import (
 
 // Locks gives who holds the engine's state.
 func (p *Provider) Locks(ctx context.Context, s *spec.Cluster) ([]provision.Lock, error) {
-	owners, err := p.engine(s).Owners(ctx)
+	e, err := p.trustingEngine(s)
+	if err != nil {
+		return nil, err
+	}
+	owners, err := e.Owners(ctx)
 	var out []provision.Lock
 	for _, o := range owners {
 		out = append(out, provision.Lock{Where: "state of the cloud", User: o.Username, Machine: o.Hostname, PID: o.PID, Since: o.Timestamp})
@@ -24,5 +28,19 @@ func (p *Provider) Unlock(ctx context.Context, s *spec.Cluster, locks []provisio
 	for _, l := range locks {
 		owners = append(owners, engine.Owner{PID: l.PID, Username: l.User, Hostname: l.Machine, Timestamp: l.Since})
 	}
-	return p.engine(s).Unlock(ctx, owners)
+	e, err := p.trustingEngine(s)
+	if err != nil {
+		return err
+	}
+	return e.Unlock(ctx, owners)
+}
+
+// trustingEngine returns an engine that trusts the spec's CAs.
+func (p *Provider) trustingEngine(s *spec.Cluster) (*engine.Engine, error) {
+	kd, err := kindOf(s)
+	if err != nil {
+		return nil, err
+	}
+	env, err := p.trustEnv(kd, s)
+	return p.engine(s, env...), err
 }

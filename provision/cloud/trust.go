@@ -4,23 +4,27 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"clusterctl/provision/file"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
 // systemCertDirs are the directories that Go reads on Linux unless SSL_CERT_DIR is set.
 const systemCertDirs = "/etc/ssl/certs:/etc/pki/tls/certs"
 
-// trustEnv returns the environment that adds the spec's CA to the roots of the plugin, which has no setting for a CA.
+// trustEnv returns the environment that adds the spec's CAs to the roots of Pulumi and its plugin, which have no setting for a CA.
 func (p *Provider) trustEnv(kd kind, s *spec.Cluster) ([]string, error) {
-	if kd.roots == nil {
-		return nil, nil
+	pem, err := backendRoots(s)
+	if err == nil && kd.roots != nil {
+		var own []byte
+		own, err = kd.roots(s)
+		pem = append(pem, own...)
 	}
-	pem, err := kd.roots(s)
 	if err != nil || len(pem) == 0 {
 		return nil, err
 	}
@@ -35,6 +39,22 @@ func (p *Provider) trustEnv(kd kind, s *spec.Cluster) ([]string, error) {
 		return nil, fmt.Errorf("cannot pass the %s CA to Pulumi: %w", kd.name, err)
 	}
 	return []string{"SSL_CERT_DIR=" + dir + ":" + cmp.Or(p.getenv("SSL_CERT_DIR"), systemCertDirs)}, nil
+}
+
+// backendRoots returns the certificates in backendCAPath, or nil if the spec has none.
+func backendRoots(s *spec.Cluster) ([]byte, error) {
+	path := s.Spec.Provider.Cloud().BackendCAPath
+	if path == "" {
+		return nil, nil
+	}
+	pem, err := os.ReadFile(s.Beside(path))
+	if err != nil {
+		return nil, remedy.Refuse("%s: backendCAPath: %v", s.Path, err)
+	}
+	if !x509.NewCertPool().AppendCertsFromPEM(pem) {
+		return nil, remedy.Refuse("%s: backendCAPath: %s contains no PEM certificate", s.Path, path)
+	}
+	return append(pem, '\n'), nil
 }
 
 // verifyPlugin compares the plugin with its recorded digest before this process first runs it.

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,8 +46,13 @@ type Issuer struct {
 	// PEM CA certificates that verify the issuer. Default: the trust store of the control-plane hosts.
 	CertificateAuthority string `json:"certificateAuthority,omitempty" jsonschema:"format=multiline"`
 	// File to read certificateAuthority from. Relative to the spec file.
+	CAPath string `json:"caPath,omitempty"`
+	// Same as caPath.
 	CertificateAuthorityPath string `json:"certificateAuthorityPath,omitempty"`
 }
+
+// CAFile returns the path of the issuer's CA certificates, or "".
+func (i Issuer) CAFile() string { return cmp.Or(i.CAPath, i.CertificateAuthorityPath) }
 
 // ClaimRule requires a claim value or a CEL expression.
 type ClaimRule struct {
@@ -110,6 +116,8 @@ type UserRule struct {
 type TokenWebhook struct {
 	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
 	ConfigPath string `json:"configPath"`
+	// PEM file with the CA certificate that verifies the webhook. It replaces the CA in the kubeconfig. Relative to the spec file.
+	CAPath string `json:"caPath,omitempty"`
 	// How long responses are cached. Default 2m.
 	CacheTTL string `json:"cacheTTL,omitempty" jsonschema:"default=2m"`
 }
@@ -126,6 +134,8 @@ type AccessWebhook struct {
 	Name string `json:"name" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=63"`
 	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
 	ConfigPath string `json:"configPath"`
+	// PEM file with the CA certificate that verifies the webhook. It replaces the CA in the kubeconfig. Relative to the spec file.
+	CAPath string `json:"caPath,omitempty"`
 	// Request timeout. Default 3s.
 	Timeout string `json:"timeout,omitempty" jsonschema:"default=3s"`
 	// Result if the webhook fails: NoOpinion continues with the next authorizer, and Deny rejects the request. Default NoOpinion.
@@ -206,6 +216,9 @@ func (v *validator) checkIssuer(path *field.Path, i Issuer) {
 	audiences := v.distinct()
 	for n, a := range i.Audiences {
 		audiences.add(a, path.Child("audiences").Index(n), "the audience %s")
+	}
+	if i.CAPath != "" && i.CertificateAuthority+i.CertificateAuthorityPath != "" {
+		v.add(path.Child("caPath"), "cannot be used with certificateAuthority or certificateAuthorityPath", "remove one of them")
 	}
 	if i.CertificateAuthority != "" && i.CertificateAuthorityPath != "" {
 		v.add(path.Child("certificateAuthorityPath"), "cannot be used with certificateAuthority", "remove one of them")

@@ -21,6 +21,8 @@ type CloudSettings struct {
 	KeyPath string `json:"keyPath,omitempty"`
 	// Pulumi state backend: a file://, s3://, gs:// or https:// URL. Default: the state directory.
 	Backend string `json:"backend,omitempty"`
+	// PEM file with a CA certificate that verifies the backend, in addition to the system's CAs. Relative to the spec file. Not supported on macOS.
+	BackendCAPath string `json:"backendCAPath,omitempty"`
 	// Additional tags (labels on GCP) for created resources. Not supported on vSphere.
 	Tags map[string]string `json:"tags,omitempty"`
 	// OS packages to install on each host at first boot, with apt-get or dnf. Changing them requires replacing the hosts.
@@ -220,6 +222,8 @@ type AWSEndpoint struct {
 	Service string `json:"service" jsonschema:"enum=ec2,enum=elasticloadbalancing,enum=kms"`
 	// URL of the endpoint.
 	URL string `json:"url"`
+	// PEM file with a CA certificate that verifies the endpoint, in addition to the host's CAs. Relative to the spec file.
+	CAPath string `json:"caPath,omitempty"`
 	// Region that requests are signed for. Default: the cluster's region.
 	SigningRegion string `json:"signingRegion,omitempty"`
 }

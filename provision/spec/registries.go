@@ -31,6 +31,8 @@ type RegistryServer struct {
 	CAPath string `json:"caPath,omitempty"`
 	// Credentials for the server.
 	Credentials *Credentials `json:"credentials,omitempty"`
+	// Whether pulls from this server use the proxy. Default: mirrors bypass host.imageProxy, and the registry itself does not. host.noProxy takes precedence.
+	UseProxy *bool `json:"useProxy,omitempty"`
 }
 
 // Credentials are a user name and the source of a password.
@@ -86,12 +88,21 @@ func (c *Cluster) texts() []namedText {
 	}
 	for i, j := range c.Spec.Authentication.JWT {
 		file(j.Issuer.CertificateAuthorityPath, at("authentication", "jwt").Index(i).Child("issuer", "certificateAuthorityPath"))
+		file(j.Issuer.CAPath, at("authentication", "jwt").Index(i).Child("issuer", "caPath"))
 	}
 	if w := c.Spec.Authentication.Webhook; w != nil {
 		file(w.ConfigPath, at("authentication", "webhook", "configPath"))
+		file(w.CAPath, at("authentication", "webhook", "caPath"))
 	}
 	for i, w := range c.Spec.Authorization.Webhooks {
 		file(w.ConfigPath, at("authorization", "webhooks").Index(i).Child("configPath"))
+		file(w.CAPath, at("authorization", "webhooks").Index(i).Child("caPath"))
+	}
+	file(c.Spec.Host.ImageProxyCAPath, at("host", "imageProxyCAPath"))
+	if a := c.Spec.Provider.AWS; a != nil {
+		for i, e := range a.CloudController.Endpoints {
+			file(e.CAPath, at("provider", "aws", "cloudController", "endpoints").Index(i).Child("caPath"))
+		}
 	}
 	if e := c.Spec.Etcd.External; e != nil {
 		file(e.CAFile, at("etcd", "external", "caFile"))
@@ -136,6 +147,7 @@ func (v *validator) checkRegistries() {
 	if proxy := v.c.Spec.Host.ImageProxy; proxy != "" {
 		v.checkURL(at("host", "imageProxy"), proxy, "http", "https")
 	}
+	v.checkNoProxy()
 	names := v.distinct()
 	for i, r := range v.c.Spec.Registries {
 		entry := at("registries").Index(i)

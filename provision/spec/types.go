@@ -109,6 +109,8 @@ type Kubernetes struct {
 type BundleSource struct {
 	// Repository as oci://registry/name. The version of Kubernetes is the tag.
 	Registry string `json:"registry" jsonschema:"pattern=^oci://[^ ]+$"`
+	// PEM file with a CA certificate that verifies the registry, for clusterctl and the hosts. Relative to the spec file. Default: the caPath of the same server in spec.registries.
+	CAPath string `json:"caPath,omitempty"`
 	// PEM public key that verifies the bundle signature. Relative to the spec file.
 	KeyPath string `json:"keyPath,omitempty"`
 	// Expected digest (sha256:...) as printed by "bundle push". An alternative to keyPath.
@@ -336,8 +338,12 @@ type Authority struct {
 type HostSettings struct {
 	// disable turns swap off now and at boot, allow lets the kubelet run with it. Default disable (local provider: allow).
 	Swap string `json:"swap,omitempty" jsonschema:"enum=disable,enum=allow,default=disable"`
-	// HTTP proxy for image pulls, such as http://proxy.corp.example:3128. Cluster addresses and the servers in spec.registries bypass it. Default: the proxy configured for the host's services.
+	// HTTP proxy for image pulls, such as http://proxy.corp.example:3128. Cluster addresses, noProxy and the mirrors in spec.registries bypass it. A server that is the registry itself does not, unless its useProxy is false. Default: the proxy configured for the host's services.
 	ImageProxy string `json:"imageProxy,omitempty" jsonschema:"pattern=^https?://[^ /?#@]+/?$"`
+	// PEM file with a CA certificate that verifies the proxy for image pulls, or the certificates that it presents for registries. It is trusted in addition to the host's CAs. Relative to the spec file.
+	ImageProxyCAPath string `json:"imageProxyCAPath,omitempty"`
+	// Further destinations that hosts reach without a proxy: host names (which include their subdomains), IP addresses, either with a port, CIDRs, or "*" for all. They apply to image pulls, bundle downloads, backup uploads and the cloud controller.
+	NoProxy []string `json:"noProxy,omitempty"`
 	// Factor for the time limits of clusterctl, of the systemd units and of leader election, for slow hosts. Default 1.
 	TimeoutScale int `json:"timeoutScale,omitempty" jsonschema:"minimum=1,maximum=100"`
 	// manage opens the cluster's ports on hosts that run firewalld; ignore leaves firewalld unchanged. Default manage (clusters created with format 1: ignore).

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
+	"golang.org/x/net/http/httpproxy"
 	"oras.land/oras-go/v2"
 	"oras.land/oras-go/v2/errdef"
 
@@ -158,11 +160,31 @@ func wayTo(ctx context.Context, c *spec.Cluster) (fetch.Way, error) {
 	if at.PlainHTTP {
 		return fetch.Way{}, errors.New("the registry has a loopback address, which hosts cannot reach")
 	}
-	out := fetch.Way{Proxy: c.Spec.Host.ImageProxy, CA: string(authority)}
-	if _, ok := serverOf(c, at.Repository.Reference.Host()); ok {
-		out.Proxy = "" // as for images
+	out, err := routeTo(c, at.Repository.Reference.Host(), authority)
+	if err != nil {
+		return out, err
 	}
 	out.Served, err = transport.Locate(ctx, at, cmp.Or(c.Spec.Bundle.Digest, at.Reference))
+	return out, err
+}
+
+// routeTo returns the proxy and the CAs with which hosts reach the bundle's registry. A server of spec.registries bypasses
+// the proxy unless its useProxy is true.
+func routeTo(c *spec.Cluster, registry string, authority []byte) (fetch.Way, error) {
+	settings, out := c.Spec.Host, fetch.Way{CA: string(authority)}
+	if server, listed := serverOf(c, registry); listed && (server.UseProxy == nil || !*server.UseProxy) {
+		return out, nil
+	}
+	config := httpproxy.Config{HTTPSProxy: settings.ImageProxy, NoProxy: strings.Join(settings.NoProxy, ",")}
+	if proxy, err := config.ProxyFunc()(&url.URL{Scheme: "https", Host: registry}); err != nil || proxy == nil {
+		return out, err
+	}
+	out.Proxy = settings.ImageProxy
+	if settings.ImageProxyCAPath == "" {
+		return out, nil
+	}
+	proxyCA, err := cluster.TextOf(c, spec.Elsewhere{Path: settings.ImageProxyCAPath}, os.Getenv)
+	out.CA += "\n" + string(proxyCA)
 	return out, err
 }
 
@@ -172,15 +194,20 @@ func bundleAt(c *spec.Cluster, kubernetes string) (at transport.Place, authority
 		return at, nil, err
 	}
 	near, _ := serverOf(c, at.Repository.Reference.Host())
-	if near.CAPath == "" {
+	path, field := near.CAPath, "caPath in spec.registries"
+	if c.Spec.Bundle.CAPath != "" {
+		path, field = c.Spec.Bundle.CAPath, "spec.bundle.caPath"
+	}
+	if path == "" {
 		return at, nil, nil
 	}
-	if authority, err = cluster.TextOf(c, spec.Elsewhere{Path: near.CAPath}, os.Getenv); err == nil {
-		if err = at.TrustAuthority(authority); err != nil {
-			err = fmt.Errorf("cannot use %s (caPath in spec.registries): %w", near.CAPath, err)
-		}
+	if authority, err = cluster.TextOf(c, spec.Elsewhere{Path: path}, os.Getenv); err == nil {
+		err = at.TrustAuthority(authority)
 	}
-	return at, authority, err
+	if err != nil {
+		return at, nil, fmt.Errorf("cannot use %s (%s): %w", path, field, err)
+	}
+	return at, authority, nil
 }
 
 // serverOf finds a server of images in the spec.
