@@ -8,11 +8,11 @@ import (
 )
 
 // BucketURLSyntax is the form of a bucket's URL, for help texts.
-const BucketURLSyntax = "s3://BUCKET[/PREFIX][?endpoint=URL&region=REGION]"
+const BucketURLSyntax = "s3://BUCKET[/PREFIX][?endpoint=URL&region=REGION&caPath=FILE]"
 
 // urlParameters maps the query parameters of a bucket's URL to its fields.
 func (b *Bucket) urlParameters() map[string]*string {
-	return map[string]*string{"endpoint": &b.Endpoint, "region": &b.Region}
+	return map[string]*string{"endpoint": &b.Endpoint, "region": &b.Region, "caPath": &b.CAPath}
 }
 
 // URL returns the bucket in the form that ParseStateURL reads.

@@ -3,7 +3,7 @@ package spec
 import "testing"
 
 func TestStateURLRoundTrip(t *testing.T) {
-	want := Bucket{Bucket: "states", Prefix: "team a/dev?", Endpoint: "http://[::1]:9000", Region: "eu-west-1"}
+	want := Bucket{Bucket: "states", Prefix: "team a/dev?", Endpoint: "http://[::1]:9000", Region: "eu-west-1", CAPath: "pki/s3 ca.crt"}
 	if got, err := ParseStateURL(want.URL(), "dev"); err != nil || *got != want {
 		t.Errorf("%s is read as %+v, error %v", want.URL(), got, err)
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -223,7 +224,8 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 					return s.prove(cmd.Context(), from)
 				}
 				s.Request = operation.Request{Command: "etcd restore"}
-				return s.told(s.Restore(cmd.Context(), from, options))
+				result, err := s.Restore(cmd.Context(), from, options)
+				return s.toldAs(fmt.Sprintf("Restored the etcd data of cluster %s from %q, and applied the spec.", s.Spec.Metadata.Name, from), result, err)
 			})
 		},
 	}

@@ -26,7 +26,7 @@ func newStateMigrateCommand(o *clusterOptions) *cobra.Command {
 			"history to the new location, verifies the copy, and deletes the original. If the spec names a Pulumi\n" +
 			"backend, it also moves a local Pulumi state there. No host is changed.\n\n" +
 			"The source is the local state directory, or the bucket that this machine last moved the state to.\n" +
-			"To read another bucket, pass --from " + spec.BucketURLSyntax + ".\n\n" +
+			"To read another bucket, pass its URL to --from:\n  " + spec.BucketURLSyntax + "\n\n" +
 			"The command never overwrites a state. To resume after an interruption, run it again.",
 		Example: "  clusterctl state migrate cluster.yaml\n  clusterctl state migrate cluster.yaml --from s3://old-states/clusterctl/prod",
 		Args:    cobra.ExactArgs(1),
