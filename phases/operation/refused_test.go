@@ -78,7 +78,14 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err == nil {
 		t.Fatal("it may leave")
 	}
-	saysAt(t, o, err.Error(), "dev-cp-3; to confirm the removal: clusterctl up SPEC --allow-remove dev-cp-3")
+	saysAt(t, o, err.Error(), "dev-cp-3; to confirm the removal: clusterctl up SPEC --allow-remove dev-cp-3; or set spec.allowRemove: [dev-cp-3]")
+	for name, confirmed := range map[string]bool{"dev-cp-2": false, "dev-cp-3": true} {
+		o.Spec.Spec.AllowRemove = []string{name}
+		if err := (View{Prepared: cluster.Prepared{Cluster: c}}).Unconfirmed(); (err == nil) != confirmed {
+			t.Errorf("allowRemove: [%s]: error %v", name, err)
+		}
+	}
+	o.Spec.Spec.AllowRemove = nil
 	if err := (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err != nil {
 		t.Error(err)
 	}

@@ -31,11 +31,15 @@ func (v View) permitted() error {
 	return errors.Join(v.Verdict(), v.run.Remove.allowed(v.Prepared.Cluster))
 }
 
+// Unconfirmed returns the error with which up would refuse the plan's removals if it had no flags.
+func (v View) Unconfirmed() error { return Removal{}.allowed(v.Prepared.Cluster) }
+
 // allowed is nil when every control plane and host of etcd that leaves was named: --yes is not enough for these.
 func (r Removal) allowed(c *cluster.Model) error {
 	if c.Restore != nil {
 		return nil // they leave after that
 	}
+	r.Allow = slices.Concat(r.Allow, c.Spec.Spec.AllowRemove)
 	var missing []string
 	what := "control-plane hosts"
 	for _, l := range c.Leaving {
@@ -52,7 +56,7 @@ func (r Removal) allowed(c *cluster.Model) error {
 	}
 	if len(missing) > 0 {
 		return remedy.Refuse("this run would remove %s: %s; %s", what, strings.Join(missing, ", "),
-			remedy.Textf("to confirm the removal: clusterctl up %s --allow-remove %s", c.Spec.Path, strings.Join(missing, " --allow-remove ")))
+			remedy.Textf("to confirm the removal: clusterctl up %s --allow-remove %s; or set spec.allowRemove: [%s]", c.Spec.Path, strings.Join(missing, " --allow-remove "), strings.Join(missing, ", ")))
 	}
 	unnamed := func(l cluster.Leaver) bool { return !slices.Contains(r.Allow, l.Host.Name) }
 	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Leaving, unnamed) {

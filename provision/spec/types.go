@@ -47,6 +47,8 @@ type Spec struct {
 	ControlPlane ControlPlane `json:"controlPlane"`
 	// Worker pools.
 	Workers []WorkerPool `json:"workers,omitempty"`
+	// Names of control-plane and etcd hosts that up may remove now that they are no longer in the spec. A reviewable alternative to up --allow-remove.
+	AllowRemove []string `json:"allowRemove,omitempty"`
 	// Address ranges, CNI and kube-proxy settings.
 	Network Network `json:"network,omitempty"`
 	// Built-in add-ons, manifests and Helm charts.
@@ -97,7 +99,7 @@ type Kubernetes struct {
 	PodSecurityExemptions PodSecurityExemptions `json:"podSecurityExemptions,omitempty"`
 	// File with an audit.k8s.io/v1 Policy that replaces the default audit policy. Relative to the spec file.
 	AuditPolicyPath string `json:"auditPolicyPath,omitempty"`
-	// Provider for encrypting Secrets at rest. After a change, existing Secrets stay readable and are re-encrypted on their next write. To rewrite all of them, run: kubectl get secrets -A -o json | kubectl replace -f -. Default secretbox.
+	// Provider for encrypting Secrets at rest. After a change, existing Secrets stay readable and are re-encrypted on their next write. To re-encrypt all of them, run certs rotate --encryption-key. Default secretbox.
 	Encryption string `json:"encryption,omitempty" jsonschema:"enum=secretbox,enum=aescbc,enum=none,default=secretbox"`
 	// KMS v2 plugin that encrypts Secrets at rest instead of the cluster's encryption key.
 	KMS *KMS `json:"kms,omitempty"`
@@ -308,7 +310,7 @@ type PKI struct {
 	Algorithm string `json:"algorithm,omitempty" jsonschema:"enum=ecdsa,enum=rsa,default=ecdsa"`
 	// Validity period of newly issued certificates. Default 8760h (one year).
 	CertificateValidityPeriod string `json:"certificateValidityPeriod,omitempty" jsonschema:"default=8760h"`
-	// Number of pre-issued renewals for each certificate on a host. With one-year certificates, one renewal lets a cluster run unattended for 18 to 20 months. Each additional renewal adds 6 to 8 months, until the CAs expire. Default 1.
+	// Number of pre-issued renewals for each certificate on a host. Each one extends the time that a cluster can run unattended by one half to two thirds of the validity period, until the CAs expire. Default 1.
 	Successors int `json:"successors,omitempty" jsonschema:"minimum=1,maximum=20"`
 	// Custom CAs. clusterctl generates any CA that is not set here.
 	Authorities Authorities `json:"authorities,omitempty"`

@@ -56,6 +56,7 @@ func (v *validator) validate() []Problem {
 	v.checkState()
 	v.checkAuthorities()
 	v.checkPeers()
+	v.checkAllowRemove()
 	return v.problems
 }
 

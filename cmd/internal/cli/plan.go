@@ -45,6 +45,9 @@ func (s *session) plan(ctx context.Context, full, detailed bool) error {
 		return s.notPlanned(s.Spec.Metadata.Name, withSpecPath(err, s.Spec.Path))
 	}
 	planned := v.Plan()
+	if err := v.Unconfirmed(); err != nil {
+		planned.Notes = append([]string{`"up" will refuse this plan: ` + err.Error()}, planned.Notes...)
+	}
 	show := []func() error{
 		func() error { return out.Plan(shownPlan(planned), full) },
 		func() error { return s.ShowFindings(v.Findings) },
