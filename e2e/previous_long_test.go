@@ -13,10 +13,10 @@ import (
 	"clusterctl/e2e/harness"
 )
 
-// previousRelease is the commit of the last release.
+// previousRelease is the last release with cluster format 1, so the test covers every migration since.
 const previousRelease = "4abefdbfcfde97a90c797635ef8e4cba3e02bd58"
 
-// previousBinary returns $CLUSTERCTL_PREVIOUS_BIN, or builds the last release from the Git history.
+// previousBinary returns $CLUSTERCTL_PREVIOUS_BIN, or builds that release from the Git history.
 func previousBinary(t *testing.T) string {
 	t.Helper()
 	if path := os.Getenv("CLUSTERCTL_PREVIOUS_BIN"); path != "" {
