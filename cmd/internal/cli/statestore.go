@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/backup"
 	"clusterctl/phases/state"
 	"clusterctl/phases/state/bucket"
+	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -50,7 +51,8 @@ func stateAt(ctx context.Context, c *spec.Cluster, d *state.Dir, b *spec.Bucket)
 	if err != nil {
 		return nil, err
 	}
-	d.Shared, d.URL, store.Events = store, b.URL(), d.Events
+	store.Warn = func(text string) { d.Events.Emit(event.Event{Kind: event.Warning, Text: text}) }
+	d.Shared, d.URL = store, b.URL()
 	return d, nil
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"clusterctl/phases/state"
-	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 )
 
@@ -37,8 +36,8 @@ type Place struct {
 
 // Store is a state.Store for one command, whose context ends its requests. It is safe for concurrent use.
 type Store struct {
-	// Events receives warnings. Open sets event.Discard.
-	Events event.Sink
+	// Warn prints a warning. Open sets one that discards it.
+	Warn func(text string)
 
 	conditional func() error // runs checkConditions once
 	ctx         context.Context
@@ -69,7 +68,7 @@ func Open(ctx context.Context, p Place) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bucket: %w", err)
 	}
-	s := &Store{Events: event.Discard, ctx: ctx, client: client, place: p}
+	s := &Store{Warn: func(string) {}, ctx: ctx, client: client, place: p}
 	s.conditional = sync.OnceValue(s.checkConditions)
 	return s, nil
 }

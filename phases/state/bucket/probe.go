@@ -8,7 +8,6 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 )
 
@@ -28,7 +27,7 @@ func (s *Store) checkConditions() error {
 	if len(keys) == 0 {
 		return problem
 	}
-	s.Events.Emit(event.Event{Kind: event.Warning, Text: problem.Error()})
+	s.Warn(problem.Error())
 	return nil
 }
 

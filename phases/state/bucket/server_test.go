@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"clusterctl/e2e/standin/buckettest"
-	"clusterctl/provision/event"
 )
 
 func TestServerVariants(t *testing.T) {
@@ -82,7 +81,7 @@ func TestServerVariants(t *testing.T) {
 			must(t, s.Upload("secrets.age", p.CAPath))
 			var warnings []string
 			s = open(t, p)
-			s.Events = event.Func(func(e event.Event) { warnings = append(warnings, e.Text) })
+			s.Warn = func(text string) { warnings = append(warnings, text) }
 			must(t, second(s.Write("one", []byte("1"), "")))
 			must(t, second(s.Write("two", []byte("2"), "")))
 			if len(warnings) != 1 || !strings.Contains(warnings[0], want) {
