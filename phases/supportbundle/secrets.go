@@ -25,7 +25,7 @@ var (
 	// inlineSecret matches the spec fields whose name suggests a secret value.
 	inlineSecret = regexp.MustCompile(`(?i)` + sensitiveWord + `$`)
 	// freeForm matches the spec fields that can hold a secret under any name.
-	freeForm = regexp.MustCompile(`\.(charts\.values|signCommand)(\.|$)`)
+	freeForm = regexp.MustCompile(`\.(charts\.values|signCommand|command)(\.|$)`)
 	// storedKey matches the fields of the state that hold keys.
 	storedKey = regexp.MustCompile(`\.(key|serviceAccountKey|etcdToken)$`)
 )
@@ -66,7 +66,7 @@ func Secrets(c *spec.Cluster, keys *pki.Secrets, getenv func(string) string) ([]
 	return slices.Compact(slices.Sorted(slices.Values(secrets))), err
 }
 
-// Spec returns the spec with its defaults, and without comments, chart values and signing commands.
+// Spec returns the spec with its defaults, and without comments, chart values and commands.
 func Spec(c *spec.Cluster) ([]byte, error) {
 	tree, err := rewrite(c, func(path, value string) string {
 		if freeForm.MatchString(path) || inlineSecret.MatchString(path) {

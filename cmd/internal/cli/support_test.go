@@ -73,6 +73,7 @@ func TestSupportBundleHasNoSecretAndSurvivesMissingHosts(t *testing.T) {
 		return 0
 	}})
 	c.edit(fmt.Sprintf(`workers: [{name: web, hosts: [{name: web-1, address: 127.0.0.1, port: %d, privateAddress: 198.18.0.2}]}] # canary-comment
+  upgradePolicy: {hooks: {beforeDrain: {command: [notify, canary-hook]}}}
   registries:
     - {name: a.example, servers: [{url: "https://a.example", credentials: {username: jo, passwordVariable: MIRROR}}]}
     - {name: b.example, servers: [{url: "https://b.example", credentials: {username: jo, passwordPath: password.txt}}]}
