@@ -34,6 +34,9 @@ spec:
         - {name: worker-2, address: 192.0.2.22}
         - {name: worker-3, address: 192.0.2.23}
 
+  # To remove a control-plane host, delete it above and name it here in the same change:
+  # allowRemove: [cp-0]
+
   # Choose ranges that are unused in your network.
   network:
     podCIDR: 10.244.0.0/16
