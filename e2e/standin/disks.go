@@ -55,10 +55,10 @@ func (w *World) updateDisks(t Thing, recorded, wanted []map[string]any) error {
 	return nil
 }
 
-// deleteDisks destroys the volumes of a deleted VM that are not marked to be kept. A volume has a deviceName.
+// deleteDisks destroys the volumes of a deleted VM that are not marked to be kept. A volume has a path.
 func (w *World) deleteDisks(t Thing, recorded []map[string]any) error {
 	for i, disk := range disksOf(t.Inputs) {
-		if disk["deviceName"] != nil && (i >= len(recorded) || recorded[i]["keepOnRemove"] != true) {
+		if disk["path"] != nil && (i >= len(recorded) || recorded[i]["keepOnRemove"] != true) {
 			if err := w.Log(DestroyDisk, t.Type, t.Name); err != nil {
 				return err
 			}

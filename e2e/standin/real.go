@@ -56,7 +56,7 @@ func VSphereFields() Fields {
 			"clone":             object(map[string]Field{"templateUuid": text, "linkedClone": yes, "timeout": number}),
 			"networkInterfaces": list(object(map[string]Field{"networkId": text, "adapterType": text, "macAddress": text, "useStaticMac": yes})),
 			"disks": list(object(map[string]Field{
-				"label": text, "size": number, "unitNumber": number, "thinProvisioned": yes, "datastoreId": text,
+				"label": text, "size": number, "unitNumber": number, "thinProvisioned": yes, "datastoreId": text, "keepOnRemove": yes, "path": text,
 			})),
 		},
 		"vsphere:index/getDatacenter:getDatacenter":             named(),
