@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -157,7 +158,7 @@ func (k *hostKeys) forgetOthers(c known) {
 	}
 	var keep []string
 	for _, line := range k.lines {
-		if there[idOf(line)] {
+		if there[idOf(line)] || slices.Contains(c.adopting, idOf(line)) {
 			keep = append(keep, line)
 		}
 	}

@@ -87,15 +87,16 @@ func (p *Provider) engine(s *spec.Cluster, env ...string) *engine.Engine {
 
 // known is a cluster with what its state says.
 type known struct {
-	kind    kind
-	engine  *engine.Engine
-	state   engine.State
-	cluster layout.Cluster
-	preview pulumi.RunFunc // the program as it is judged
-	program pulumi.RunFunc // the program as it is carried out
-	cause   *error         // what it returned: the engine passes its text on, not the error
-	notes   *[]string      // what the preview has to say besides changes; nil: nobody asks
-	held    []string       // URNs that the last preview excluded because of a read-back difference
+	kind     kind
+	engine   *engine.Engine
+	state    engine.State
+	cluster  layout.Cluster
+	preview  pulumi.RunFunc // the program as it is judged
+	program  pulumi.RunFunc // the program as it is carried out
+	cause    *error         // what it returned: the engine passes its text on, not the error
+	notes    *[]string      // what the preview has to say besides changes; nil: nobody asks
+	held     []string       // URNs that the last preview excluded because of a read-back difference
+	adopting []string       // IDs of the resources that the last preview would import
 }
 
 // read finds out what the state has of the cluster, and plans its machines.

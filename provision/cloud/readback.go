@@ -16,8 +16,11 @@ func (k *known) review(ctx context.Context, leave, ask []string) ([]engine.Step,
 	if err != nil {
 		return nil, k.told(err)
 	}
-	k.held = nil
+	k.held, k.adopting = nil, nil
 	for _, s := range steps {
+		if s.Adopted {
+			k.adopting = append(k.adopting, s.ID)
+		}
 		if fields, postponed := k.readBack(s); len(fields) > 0 {
 			k.held = append(k.held, s.URN)
 			k.noteReadBack(s, fields, postponed)

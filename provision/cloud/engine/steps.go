@@ -173,10 +173,10 @@ func (w *watcher) add(m apitype.StepEventMetadata) *Step {
 	return s
 }
 
-// imported records the inputs that the provider read during an import.
+// imported records the ID and the inputs that the provider read during an import.
 func (w *watcher) imported(m apitype.StepEventMetadata) {
 	if s := w.steps[m.URN]; s != nil && m.Op == apitype.OpImport && m.New != nil {
-		s.Old = m.New.Inputs
+		s.ID, s.Old = m.New.ID, m.New.Inputs
 	}
 }
 
