@@ -27,7 +27,7 @@ var completions = map[string]map[string]candidates{
 	"up":             {"--phase": phaseCandidates, "--allow-remove": removedHosts},
 	"upgrade":        {"--workers": poolCandidates, "--pause-after": either(hostCandidates, phaseCandidates), "--stuck-budget": stuckActions},
 	"upgrade plan":   {"--workers": poolCandidates, "--stuck-budget": stuckActions},
-	"replace":        {"HOST": hostCandidates},
+	"replace":        {"[HOST]": hostCandidates},
 	"reboot":         {"[HOST...]": hostCandidates},
 	"ssh":            {"HOST": hostCandidates},
 	"down":           {"--forget": either(hostCandidates, removedHosts)},
