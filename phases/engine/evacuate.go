@@ -26,6 +26,11 @@ import (
 // Evacuate drains a node for good, and gives its volumes time to be detached while its kubelet runs: only that says which
 // are in use no more. Without it Kubernetes waits for six minutes, and pods that need the volumes start nowhere meanwhile.
 func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) error {
+	if e.Cluster.Spec.Spec.Provider.CloudControlled() {
+		if err := kube.ExcludeFromLoadBalancers(ctx, e.Kube, node); err != nil {
+			return err
+		}
+	}
 	policy := e.EvacuationPolicy()
 	err := drain.Node(ctx, e.Kube, node, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: policy, Phase: phase}, to)
 	if err != nil {

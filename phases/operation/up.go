@@ -309,7 +309,7 @@ func (v View) skipped() int {
 // loadBalancer is the one that the provider made, where the spec's endpoint is another name: that must be
 // made to lead there by somebody else. Empty for none.
 func (o *Operation) loadBalancer() string {
-	if o.Endpoint == nil {
+	if o.Endpoint == nil || o.Spec.Spec.Provider.DNSZone() != "" {
 		return ""
 	}
 	if name, _, _ := o.Spec.ControlPlaneEndpoint(); name == o.Endpoint() {
