@@ -96,3 +96,7 @@ spec:
   network:
     podCIDR: 10.244.0.0/16
     serviceCIDR: 10.96.0.0/16
+
+  addons:
+    # The cloud's CSI driver and a default StorageClass. Hosts pull its images from a registry.
+    storage: cloud

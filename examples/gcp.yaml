@@ -71,9 +71,6 @@ spec:
       # Cloud DNS zone for a record of spec.controlPlane.endpoint:
       # dnsZone: example-com
 
-      # Grant the permissions of the Persistent Disk CSI driver:
-      # diskDriver: true
-
       # Labels for created resources.
       tags:
         environment: test
@@ -96,3 +93,7 @@ spec:
   network:
     podCIDR: 10.244.0.0/16
     serviceCIDR: 10.96.0.0/16
+
+  addons:
+    # The cloud's CSI driver and a default StorageClass. Hosts pull its images from a registry.
+    storage: cloud

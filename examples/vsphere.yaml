@@ -1,6 +1,6 @@
 # Three control-plane nodes and two workers, cloned from a template. See docs/providers/vsphere.md.
 #
-#   export VSPHERE_USER=... VSPHERE_PASSWORD=...
+#   export VSPHERE_USER=... VSPHERE_PASSWORD=... VSPHERE_CSI_PASSWORD=...
 #   clusterctl plan examples/vsphere.yaml     # previews the changes
 #   clusterctl up examples/vsphere.yaml
 apiVersion: clusterctl/v1alpha1
@@ -63,3 +63,10 @@ spec:
   workers:
     - name: default
       replicas: 2
+
+  addons:
+    # The cloud's CSI driver and a default StorageClass. Hosts pull its images from a registry.
+    storage: cloud
+    cloudStorage:
+      # A separate vCenter user for the driver.
+      credentials: {username: csi@vsphere.local, passwordVariable: VSPHERE_CSI_PASSWORD}

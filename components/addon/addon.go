@@ -7,6 +7,7 @@ import (
 	"embed"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"clusterctl/components/addon/source"
@@ -66,7 +67,11 @@ func Of(c *spec.Cluster, hosts int) ([]Addon, error) {
 	if err != nil {
 		return nil, err
 	}
-	out = append(out, loadBalancer...)
+	storage, err := cloudStorage(c)
+	if err != nil {
+		return nil, err
+	}
+	out = slices.Concat(out, loadBalancer, storage)
 	return out, balanced(c, out)
 }
 

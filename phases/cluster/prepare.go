@@ -146,6 +146,9 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		if texts, err = textsOf(src.Spec, src.Getenv, src.Keep); err != nil {
 			return Prepared{}, err
 		}
+		if err := addon.SetCredentials(addons, src.Spec, texts); err != nil {
+			return Prepared{}, err
+		}
 	}
 	if texts == nil {
 		texts = etcdTexts(src.Spec)

@@ -23,7 +23,7 @@ func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components
 		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
 	}
 	out := components.Texts{}
-	for e, field := range s.Elsewhere() {
+	for e, field := range s.NeededTexts() {
 		if keep && e.Variable != "" && getenv(e.Variable) == "" {
 			continue
 		}

@@ -17,8 +17,10 @@ import (
 type Addons struct {
 	// Source of resource metrics for "kubectl top" and autoscalers: metrics-server or none. Default metrics-server.
 	Metrics string `json:"metrics,omitempty" jsonschema:"enum=metrics-server,enum=none,default=metrics-server"`
-	// Volume provisioner for the default StorageClass: local-path (directories on the pod's node) or none. Default none.
-	Storage string `json:"storage,omitempty" jsonschema:"enum=local-path,enum=none,default=none"`
+	// Volume provisioner for the default StorageClass: local-path (directories on the pod's node), cloud (the cloud's CSI driver, pulled from a registry) or none. Default none.
+	Storage string `json:"storage,omitempty" jsonschema:"enum=local-path,enum=cloud,enum=none,default=none"`
+	// Settings for storage: cloud.
+	CloudStorage CloudStorage `json:"cloudStorage,omitempty"`
 	// Ingress and Gateway API controller on ports 80 and 443 of the workers: traefik or none. Default none.
 	Ingress string `json:"ingress,omitempty" jsonschema:"enum=traefik,enum=none,default=none"`
 	// Addresses for Services of type LoadBalancer, announced by MetalLB. Not available on AWS and GCP.
@@ -141,6 +143,7 @@ func (v *validator) checkAddons() {
 	}
 	v.checkDNSZones(at("addons", "dns", "zones"), a.DNS.Zones)
 	v.checkLoadBalancerAddon()
+	v.checkCloudStorage()
 }
 
 func (v *validator) checkAddonLevel(path *field.Path, namespace, level string) {

@@ -9,7 +9,7 @@ import (
 func TestAddons(t *testing.T) {
 	addons := func(text string) string { return local("  addons:\n" + text) }
 	check(t, cases{
-		"unknown storage": {addons("    storage: ceph\n"), []string{"10: spec.addons.storage: must be \"local-path\" or \"none\", got \"ceph\""}},
+		"unknown storage": {addons("    storage: ceph\n"), []string{"10: spec.addons.storage: must be \"local-path\", \"cloud\" or \"none\", got \"ceph\""}},
 		"registry without version": {addons("    charts: [{name: a, chart: 'oci://registry.example.com:5000/a'}]\n"),
 			[]string{`10: spec.addons.charts[0].chart: a remote chart needs a version`}},
 		"repository without version": {addons("    charts: [{name: a, chart: a, repo: 'https://example.com'}]\n"),

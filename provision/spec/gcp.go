@@ -44,7 +44,7 @@ type GCP struct {
 	ArtifactRegistry bool `json:"artifactRegistry,omitempty"`
 	// Google's cloud controller manager, which provisions load balancers for Services. Set {} to run the pinned image. Default: none.
 	CloudController *CloudController `json:"cloudController,omitempty"`
-	// Grant the control plane the permissions of the Persistent Disk CSI driver. Default false.
+	// Grant the control plane the permissions of a Persistent Disk CSI driver that you install yourself. spec.addons.storage: cloud implies it. Default false.
 	DiskDriver bool `json:"diskDriver,omitempty"`
 
 	CloudSettings `json:",inline"`

@@ -27,7 +27,7 @@ func TestLoadBalancerAddresses(t *testing.T) {
 func TestLoadBalancerNeedsARP(t *testing.T) {
 	const addon = "  addons: {loadBalancer: {addresses: [192.0.2.9]}}\n"
 	for _, cloud := range []string{"aws", "gcp"} {
-		expectProblem(t, editOf(t, cloud, "\n  controlPlane:\n", "\n"+addon+"  controlPlane:\n"), "spec.addons.loadBalancer: requires a layer-2 network")
+		expectProblem(t, editOf(t, cloud, "    storage: cloud\n", "    loadBalancer: {addresses: [192.0.2.9]}\n"), "spec.addons.loadBalancer: requires a layer-2 network")
 	}
 	expectProblem(t, withKubernetes("kubeProxyArgs: {ipvs-strict-arp: 'false'}", addon+"  network: {kubeProxy: ipvs}\n"), "must be true when spec.addons.loadBalancer is set")
 }

@@ -137,7 +137,7 @@ func (b *builder) serviceAccounts() error {
 			return err
 		}
 	}
-	if !b.g.DiskDriver {
+	if !b.g.DiskDriver && !b.c.Spec.UsesCloudStorage() {
 		return nil
 	}
 	if err := b.grant("disks", diskPermissions()); err != nil {

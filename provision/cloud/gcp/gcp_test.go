@@ -88,12 +88,10 @@ func minimal(t *testing.T) layout.Cluster {
 	return c
 }
 
-// controllers has the example let control planes manage disks.
+// controllers is the example, which has a cloud controller and the CSI driver.
 func controllers(t *testing.T) layout.Cluster {
 	t.Helper()
-	c := load(t, "", "")
-	c.Spec.Spec.Provider.GCP.DiskDriver = true
-	return c
+	return load(t, "", "")
 }
 
 // TestControlPlanesMayDoWhatTheirControllersDo: and no more, such as making machines or giving rights away.

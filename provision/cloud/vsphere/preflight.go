@@ -214,6 +214,9 @@ func (p *preflight) checkTemplate(ctx context.Context) int64 {
 		p.c.Note(fmt.Sprintf("template %s has a virtual TPM, which new VMs do not keep", p.v.Template))
 	}
 	p.checkDisks(devices)
+	if version, _ := types.ParseHardwareVersion(vm.Config.Version); version < types.VMX15 && p.c.Spec.UsesCloudStorage() {
+		p.add("template", fmt.Sprintf("%s has the hardware version %s, but the CSI driver requires vmx-15 or later", p.v.Template, vm.Config.Version))
+	}
 	if vm.Summary.Storage == nil {
 		return 0
 	}

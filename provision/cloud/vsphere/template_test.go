@@ -31,13 +31,14 @@ func TestPreflightReportsTemplateDevices(t *testing.T) {
 		t.Errorf("with the role of earlier releases:\n%s", got)
 	}
 	config := templateOf(model, c).Config
+	config.Version = "vmx-13"
 	nvme := &types.VirtualNVMEController{}
 	nvme.Key = 31000
 	config.Hardware.Device = append(config.Hardware.Device, nvme, &types.VirtualTPM{})
 	object.VirtualDeviceList(config.Hardware.Device).SelectByType((*types.VirtualDisk)(nil))[0].GetVirtualDevice().ControllerKey = nvme.Key
 	config.VAppConfig = &types.VmConfigInfo{OvfEnvironmentTransport: []string{"iso"}}
 	got := findings(t, c)
-	for _, want := range []string{"; attach the disk to a VMware Paravirtual controller", "has a virtual TPM", "VirtualMachine.Interact.SetCDMedia"} {
+	for _, want := range []string{"; attach the disk to a VMware Paravirtual controller", "has a virtual TPM", "requires vmx-15", "VirtualMachine.Interact.SetCDMedia"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing from:\n%s", want, got)
 		}

@@ -42,3 +42,7 @@ spec:
   workers:
     - name: default
       replicas: 3
+
+  addons:
+    # The cloud's CSI driver and a default StorageClass. Hosts pull its images from a registry.
+    storage: cloud

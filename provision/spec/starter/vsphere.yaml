@@ -40,3 +40,10 @@ spec:
   workers:
     - name: default
       replicas: 3
+
+  addons:
+    # The cloud's CSI driver and a default StorageClass. Hosts pull its images from a registry.
+    storage: cloud
+    cloudStorage:
+      # A separate vCenter user for the driver.
+      credentials: {username: csi@vsphere.local, passwordVariable: VSPHERE_CSI_PASSWORD}
