@@ -20,7 +20,7 @@ import (
 
 // upAfterFault has the cloud refuse one control plane in the middle of the first up.
 func upAfterFault(t *testing.T, d *harness.Datacenter, c *harness.Cluster) {
-	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 2).Says(t, "create host "+c.Name+"-cp-1")
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode", "--full").Exits(t, 2).Says(t, "create host "+c.Name+"-cp-1")
 	d.RequireInstances(t)
 	d.SetFaults(t, map[string]standin.Fault{"create " + c.Name + "-cp-3": standin.Fail})
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, c.Name+"-cp-3: ", "InsufficientInstanceCapacity")

@@ -36,6 +36,9 @@ type Release struct {
 	// chart looks up something that an earlier step creates.
 	Provisional []string
 
+	// Changes lists the values that differ from those of the installed revision.
+	Changes []Change
+
 	// Sensitive is set if the rendered objects may contain values from the cluster, such as a kept password.
 	Sensitive bool
 

@@ -86,7 +86,7 @@ func TestAWSCluster(t *testing.T) {
 		t.Helper()
 		cli(0, "condition met", "kubectl", append([]string{"--", "wait", "--for=condition=Ready", "node"}, nodes...)...)
 	}
-	cli(2, "create host dev-cp-1", "plan", "--detailed-exitcode")
+	cli(2, "create host dev-cp-1", "plan", "--detailed-exitcode", "--full")
 	s.wantResources(t, before)
 	cli(0, "", "up", "--yes")
 	ready("dev-cp-1", "dev-web-1")

@@ -18,10 +18,11 @@ var scripts = map[string]func(*Cluster, int, hosttest.Session) int{
 	"clusterctl-owner": (*Cluster).owner,
 	"apply":            (*Cluster).apply,
 	"remove":           (*Cluster).remove,
+	"contents":         (*Cluster).contents,
 }
 
 // script finds the name with which a script is called, as sshhost quotes arguments.
-var script = regexp.MustCompile(`\\0047 \\0047(clusterctl-lock|clusterctl-owner|apply|remove)\\0047`)
+var script = regexp.MustCompile(`\\0047 \\0047(clusterctl-lock|clusterctl-owner|apply|remove|contents)\\0047`)
 
 // lines are those of a command's own input: the first one only shows that nobody read it before.
 func lines(s hosttest.Session) *bufio.Scanner {

@@ -35,6 +35,8 @@ type Cluster struct {
 	done    []string       // operations
 	fault   func()         // see Break
 	busy    map[int]string // what stays on a host, by its number, when the cluster is taken off it
+	files   map[hostFile][]byte
+	reads   int // see Reads
 }
 
 // Listen starts a server for each of n hosts, which let everybody in. They have one key, made once:
@@ -44,7 +46,7 @@ func Listen(ctx context.Context, n int) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{answers: make([]string, n), locked: make([]bool, n)}
+	c := &Cluster{answers: make([]string, n), locked: make([]bool, n), files: map[hostFile][]byte{}}
 	for i := range n {
 		s, err := hosttest.Serve(ctx, hosttest.ServerOptions{
 			HostKeys: []ssh.Signer{key},
@@ -120,6 +122,7 @@ func (c *Cluster) Become(ctx context.Context, desired *cluster.Model, machine st
 	c.mu.Lock()
 	for i, h := range desired.Inventory.Hosts {
 		c.answers[i] = answer(machine, h, byHost[h.Name])
+		c.keepFiles(i, byHost[h.Name])
 	}
 	c.mu.Unlock()
 	c.back, err = newBackend(model, objects)

@@ -118,7 +118,7 @@ func sameValues(last *release.Release, r resource.Release) bool {
 func ours(r *release.Release) bool { return r.Labels[revisionLabel] == strconv.Itoa(r.Version) }
 
 func revisionLabels(r resource.Release, revision int) map[string]string {
-	return map[string]string{revisionLabel: strconv.Itoa(revision), chartLabel: r.Digest()[:40]}
+	return map[string]string{revisionLabel: strconv.Itoa(revision), chartLabel: r.Digest()[:40], secretPathsLabel: secretPathsDigest(revision, secretPaths(r))}
 }
 
 // closeInterrupted marks an interrupted revision as failed, so that Helm accepts a new one. The cluster lock proves

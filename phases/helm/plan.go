@@ -107,7 +107,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 			return &ChartError{r.Source, err}
 		}
 	}
-	r.Sensitive = charts.release.Sensitive
+	r.Sensitive, r.Changes = charts.release.Sensitive, valueChanges(c.history.installed(), r)
 	if lookupsPending := p.awaitsLookups(charts); c.why != "" {
 		r.Provisional = names(slices.DeleteFunc(slices.Clone(c.target.objects), func(m resource.Manifest) bool { return !lookupsPending && !c.replaceable(m) }))
 	}

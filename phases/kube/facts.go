@@ -208,6 +208,14 @@ func schedulingFact(n corev1.Node) *resource.Fact {
 }
 
 func nodeFact(n corev1.Node, want resource.Node) *resource.Fact {
+	if id := n.Spec.ProviderID; id != "" && want.ProviderID != "" && id != want.ProviderID {
+		return &resource.Fact{Exists: true, OtherMachine: true, Detail: "they must be reapplied because the node's machine was replaced"}
+	}
+	return &resource.Fact{Exists: true, Digest: ManagedPart(n, want).Digest(), Detail: "labels or taints differ"}
+}
+
+// ManagedPart returns the labels and taints of a live Node that clusterctl manages or is about to manage.
+func ManagedPart(n corev1.Node, want resource.Node) resource.Node {
 	have := resource.Node{Host: n.Name, Labels: map[string]string{}, Initial: map[string]string{}}
 	mine := recorded(n)
 	for k, v := range n.Labels {
@@ -222,9 +230,6 @@ func nodeFact(n corev1.Node, want resource.Node) *resource.Fact {
 			have.Taints = append(have.Taints, t)
 		}
 	}
-	if id := n.Spec.ProviderID; id != "" && want.ProviderID != "" && id != want.ProviderID {
-		return &resource.Fact{Exists: true, OtherMachine: true, Detail: "they must be reapplied because the node's machine was replaced"}
-	}
 	for k, v := range want.Initial {
 		if _, ok := n.Labels[k]; ok {
 			have.Initial[k] = v
@@ -233,7 +238,7 @@ func nodeFact(n corev1.Node, want resource.Node) *resource.Fact {
 	if n.Spec.ProviderID != "" {
 		have.ProviderID = want.ProviderID
 	}
-	return &resource.Fact{Exists: true, Digest: have.Digest(), Detail: "labels or taints differ"}
+	return have
 }
 
 // SetNode sets a node's labels, taints and provider id, takes those away that we set once and the spec no

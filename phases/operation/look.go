@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/preflight"
+	"clusterctl/phases/survey"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -35,6 +36,7 @@ type View struct {
 
 	run       Run
 	observed  cluster.Snapshot
+	contents  survey.Contents // of the files that the plan updates
 	absent    map[string]bool // hosts that do not run yet
 	exists    bool            // all hosts run: the plan is of what they said
 	fresh     bool            // the run creates the cluster
@@ -131,7 +133,10 @@ func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
 	if err != nil {
 		return err
 	}
-	return o.evaluate(ctx, v, e, seen, with)
+	if err := o.evaluate(ctx, v, e, seen, with); err != nil {
+		return err
+	}
+	return o.readContents(ctx, v, e)
 }
 
 // evaluate plans from an observation and runs the host checks and the cluster checks.

@@ -17,6 +17,7 @@ import (
 // Plan is what a person is shown: what the provider changes, and the steps of each phase on each host.
 type Plan struct {
 	Cluster  string
+	Impact   *Impact            // nil for a plan that deletes the cluster
 	Provider []provision.Change // without what stays
 	Phases   []PhaseSteps       // those that have steps
 	Notes    []string           // what a reader must know, such as what cannot be planned yet
@@ -24,6 +25,8 @@ type Plan struct {
 	Whole    bool               // all of it is shown, also where many hosts have the same steps
 	// FullCommand lists every step. It is empty for runs that plan does not preview, such as a restore.
 	FullCommand remedy.Text
+	// Changes says what the steps change, by the key of their resource.
+	Changes map[resource.Key][]resource.Change
 }
 
 // PhaseSteps is the steps of one phase.
@@ -40,7 +43,7 @@ type HostSteps struct {
 
 // Plan is the view's plan, hosts in the order of the inventory.
 func (v View) Plan() Plan {
-	out := Plan{Cluster: v.Prepared.Cluster.Spec.Metadata.Name, Notes: v.Notes}
+	out := Plan{Cluster: v.Prepared.Cluster.Spec.Metadata.Name, Notes: v.Notes, Impact: v.impact(), Changes: v.changes()}
 	if v.previewed {
 		out.FullCommand = remedy.Textf("clusterctl plan %s --full", v.Prepared.Cluster.Spec.Path)
 	}

@@ -134,7 +134,21 @@ func difference(r resource.Resource, fact resource.Fact) string {
 	if fact.Detail != "" {
 		return fact.Detail
 	}
-	return "content, mode or owner differs"
+	liveSum, liveMode, liveOwner, known := resource.SplitDigest(fact.Digest)
+	sum, mode, owner, ok := resource.SplitDigest(r.Digest())
+	if !known || !ok {
+		return "content, mode or owner differs"
+	}
+	var parts []string
+	for _, part := range [][3]string{{"content", liveSum, sum}, {"mode", liveMode, mode}, {"owner", liveOwner, owner}} {
+		if part[1] != part[2] {
+			parts = append(parts, part[0])
+		}
+	}
+	if last := len(parts) - 1; last > 0 {
+		return strings.Join(parts[:last], ", ") + " and " + parts[last] + " differ"
+	}
+	return strings.Join(parts, "") + " differs"
 }
 
 // After is the model of what a successful step leaves behind.

@@ -89,6 +89,8 @@ func TestDiffOfOtherResources(t *testing.T) {
 		"file absent":    {file, resource.Fact{}, Create, "absent"},
 		"file as wanted": {file, resource.Fact{Exists: true, Digest: file.Digest()}, "", ""},
 		"file differs":   {file, resource.Fact{Exists: true, Digest: "other"}, Update, "content, mode or owner differs"},
+		"mode differs":   {file, resource.Fact{Exists: true, Digest: resource.FileDigest(resource.Sum(file.Content), 0o644, "")}, Update, "mode differs"},
+		"all differ":     {file, resource.Fact{Exists: true, Digest: resource.FileDigest("other", 0o644, "jo:jo")}, Update, "content, mode and owner differ"},
 		"file must go":   {resource.NoFile{Host: "a", Path: "/f"}, resource.Present(""), Delete, "not in the spec"},
 		"file is gone":   {resource.NoFile{Host: "a", Path: "/f"}, resource.Gone(), "", ""},
 		"file detail":    {file, resource.Fact{Exists: true, Digest: "other", Detail: "is a directory"}, Update, "is a directory"},

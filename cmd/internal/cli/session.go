@@ -254,24 +254,24 @@ func shownFindings(findings []finding.Finding) []view.Finding {
 
 // shownPlan is a plan as it is printed.
 func shownPlan(p operation.Plan) view.Plan {
-	out := view.Plan{Cluster: p.Cluster, Notes: p.Notes, Errors: p.Errors, FullCommand: p.FullCommand}
+	out := view.Plan{Cluster: p.Cluster, Impact: shownImpact(p.Impact), Notes: p.Notes, Errors: p.Errors, FullCommand: p.FullCommand}
 	for _, c := range p.Provider {
 		out.Provider = append(out.Provider, view.Change{Verb: view.Verb(c.Verb), Kind: c.Kind, Name: c.Name, Detail: c.Detail})
 	}
 	for _, phase := range p.Phases {
 		shown := view.PhasePlan{Name: phase.Name, Doc: phase.Doc}
 		for _, h := range phase.Hosts {
-			shown.Hosts = append(shown.Hosts, view.HostPlan{Host: h.Host, Steps: shownSteps(h)})
+			shown.Hosts = append(shown.Hosts, view.HostPlan{Host: h.Host, Steps: shownSteps(h, p.Changes)})
 		}
 		out.Phases = append(out.Phases, shown)
 	}
 	return out
 }
 
-func shownSteps(h operation.HostSteps) []view.Step {
+func shownSteps(h operation.HostSteps, changes map[resource.Key][]resource.Change) []view.Step {
 	out := make([]view.Step, len(h.Steps))
 	for i, s := range h.Steps {
-		out[i] = view.Step{Verb: view.Verb(s.Verb), Kind: string(s.Key.Kind), Title: s.Want.Title(), Why: s.Why}
+		out[i] = view.Step{Verb: view.Verb(s.Verb), Kind: string(s.Key.Kind), Title: s.Want.Title(), Why: s.Why, Changes: shownDifferences(changes[s.Key])}
 		if s.Key.Kind == resource.KindSchedule {
 			out[i].Kind, out[i].Title = string(resource.KindNode), s.Key.Host // drain node worker-1
 		}

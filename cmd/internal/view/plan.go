@@ -26,6 +26,7 @@ const (
 // Plan is what a run would change.
 type Plan struct {
 	Cluster  string      `json:"cluster"`
+	Impact   *Impact     `json:"impact,omitempty"`
 	Provider []Change    `json:"provider"` // machines and what belongs to them
 	Phases   []PhasePlan `json:"phases"`   // in the order of the run; those without steps may be omitted
 	Notes    []string    `json:"notes"`    // what a reader must know, such as what cannot be planned yet
@@ -61,6 +62,8 @@ type Step struct {
 	Kind  string `json:"kind"`          // of the resource: file, unit, ...
 	Title string `json:"title"`         // one line, no secrets
 	Why   string `json:"why,omitempty"` // the reason
+	// Changes is what an update changes, or the content of a new configuration file.
+	Changes []Difference `json:"changes,omitempty"`
 }
 
 // Summary counts a plan's changes, the provider's and the steps on hosts.
@@ -121,6 +124,9 @@ func (p Plan) changes() []Change {
 // phases without steps, and what the provider keeps.
 func (p Plan) complete() Plan {
 	p.Provider, p.Notes, p.Errors = orEmpty(p.changes()), orEmpty(p.Notes), orEmpty(p.Errors)
+	if p.Impact != nil {
+		p.Impact = p.Impact.complete()
+	}
 	phases := []PhasePlan{}
 	for _, phase := range p.Phases {
 		phase.Hosts = slices.DeleteFunc(slices.Clone(phase.Hosts), func(h HostPlan) bool { return len(h.Steps) == 0 })
@@ -145,7 +151,9 @@ func (o Output) planText(p Plan, much detail) string {
 	paint := palette(o.Color)
 	p = p.complete()
 	var b strings.Builder
-	if len(p.Provider) > 0 {
+	b.WriteString(o.impactText(p, much))
+	first := much == counted && p.Impact != nil && p.Impact.NewCluster
+	if len(p.Provider) > 0 && !first {
 		b.WriteString(paint.bold("provider") + "\n")
 		for _, c := range p.Provider {
 			b.WriteString("    " + stepLine(paint, c.Verb, c.Kind, c.Name, c.Detail) + "\n")
@@ -160,7 +168,12 @@ func (o Output) planText(p Plan, much detail) string {
 	if much == counted {
 		phases, unchecked = withoutUnchecked(paint, p.Phases)
 	}
+	if first {
+		b.WriteString(o.firstPlanText(p.Provider, phases))
+		phases, added, hidden = nil, true, true
+	}
 	for _, phase := range phases {
+		hidden = hidden || much == counted && clipsChanges(phase)
 		if line, ok := addedText(paint, phase, few); ok && much == counted {
 			b.WriteString(line)
 			added, hidden = true, true
@@ -201,7 +214,8 @@ func phaseText(paint palette, phase PhasePlan, much detail) string {
 		b.WriteString(paint.faint(": " + oneLine(phase.Doc)))
 	}
 	b.WriteString("\n")
-	groups := fold(phase.Hosts, func(a, b HostPlan) bool { return much != whole && slices.Equal(a.Steps, b.Steps) })
+	groups := fold(phase.Hosts, func(a, b HostPlan) bool { return much != whole && slices.EqualFunc(a.Steps, b.Steps, sameStep) })
+	differences := differenceLines{paint, much, map[string]string{}}
 	for _, group := range groups {
 		var names []string
 		for _, h := range group {
@@ -217,8 +231,11 @@ func phaseText(paint palette, phase PhasePlan, much detail) string {
 			b.WriteString("    " + paint.green("+") + " " + text + "\n")
 			steps = rest
 		}
+		if much != whole {
+			steps = foldNodes(steps)
+		}
 		for _, s := range steps {
-			b.WriteString("    " + stepLine(paint, s.Verb, s.Kind, s.Title, s.Why) + "\n")
+			b.WriteString("    " + stepLine(paint, s.Verb, s.Kind, s.Title, s.Why) + "\n" + differences.of(s, hostNames(names)))
 		}
 	}
 	return b.String()

@@ -21,6 +21,7 @@ func (o Output) planMarkdown(p Plan) string {
 	var b strings.Builder
 	s := p.Summary()
 	fmt.Fprintf(&b, "### Cluster %s: %s\n\n", markdownText(p.Cluster), markdownVerdict(s))
+	b.WriteString(impactMarkdown(p))
 	for i, text := range p.Errors {
 		if i == markdownErrors {
 			fmt.Fprintf(&b, "> and %d more\n\n", len(p.Errors)-i)
@@ -48,7 +49,7 @@ func markdownVerdict(s Summary) string {
 
 // detailsText is the plan as text without the colours and the summary.
 func (o Output) detailsText(p Plan) string {
-	p.Notes = nil
+	p.Notes, p.Impact = nil, nil
 	text := Output{}.planText(p, grouped)
 	text = text[:strings.LastIndex(strings.TrimRight(text, "\n"), "\n")+1]
 	return strings.TrimRight(text, "\n") + "\n"
@@ -105,6 +106,9 @@ func diffLines(text string) string {
 	for line := range strings.Lines(text) {
 		for _, mark := range []string{"+ ", "- ", "~ "} {
 			if rest, ok := strings.CutPrefix(strings.TrimLeft(line, " "), mark); ok {
+				if strings.HasPrefix(line, changeIndent) {
+					rest = "    " + rest
+				}
 				line = strings.Replace(mark, "~", "!", 1) + "  " + rest
 				break
 			}

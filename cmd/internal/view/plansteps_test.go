@@ -36,10 +36,10 @@ func TestStepLinesNameTheActionAndTheKindOnce(t *testing.T) {
 }
 
 func TestUnitsAreCountedAsStarted(t *testing.T) {
-	unit := Step{Start, "unit", "etcd.service", plan.NeverStarted}
+	unit := Step{Start, "unit", "etcd.service", plan.NeverStarted, nil}
 	for want, steps := range map[string][]Step{
 		"start 2 units":                  {unit, unit},
-		"add 1 symlink and start 1 unit": {unit, {Create, "link", "/a", plan.Absent}},
+		"add 1 symlink and start 1 unit": {unit, {Create, "link", "/a", plan.Absent, nil}},
 	} {
 		if got, rest := addedSteps(steps); got != want || len(rest) > 0 {
 			t.Errorf("got %q and %v, want %q", got, rest, want)

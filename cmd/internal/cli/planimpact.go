@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"clusterctl/cmd/internal/view"
+	"clusterctl/components/resource"
+	"clusterctl/phases/operation"
+	"clusterctl/provision/inventory"
+)
+
+func shownImpact(i *operation.Impact) *view.Impact {
+	if i == nil {
+		return nil
+	}
+	return &view.Impact{
+		NewCluster: i.NewCluster, Version: i.Version, PreviousVersions: i.PreviousVersions,
+		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
+		Drains: i.Drains, Restarts: shownInterruptions(i.Restarts), Stops: shownInterruptions(i.Stops),
+		APIDowntime: i.APIDowntime, DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
+	}
+}
+
+func plannedHosts(hosts []inventory.Host) []view.PlannedHost {
+	out := make([]view.PlannedHost, len(hosts))
+	for i, h := range hosts {
+		out[i] = view.PlannedHost{Name: h.Name, Role: string(h.Role)}
+		if h.Address.IsValid() {
+			out[i].Address = h.Address.String()
+		}
+	}
+	return out
+}
+
+func shownInterruptions(all []operation.Interruption) []view.Interruption {
+	out := make([]view.Interruption, len(all))
+	for i, in := range all {
+		out[i] = view.Interruption(in)
+	}
+	return out
+}
+
+func shownDifferences(changes []resource.Change) []view.Difference {
+	var out []view.Difference
+	for _, c := range changes {
+		out = append(out, view.Difference(c))
+	}
+	return out
+}

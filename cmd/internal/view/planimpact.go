@@ -1,0 +1,167 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Impact is what a run means for the operators and users of a cluster.
+type Impact struct {
+	NewCluster       bool           `json:"newCluster"`
+	Version          string         `json:"kubernetesVersion"` // after the run
+	PreviousVersions []string       `json:"previousVersions"`  // empty if the version does not change
+	Added            []PlannedHost  `json:"addedHosts"`
+	Removed          []PlannedHost  `json:"removedHosts"`
+	Replaced         []PlannedHost  `json:"replacedHosts"`
+	Drains           []string       `json:"drains"`
+	Restarts         []Interruption `json:"restarts"`
+	Stops            []Interruption `json:"stops"`
+	APIDowntime      []string       `json:"apiDowntime"` // the reasons; empty if the API stays available
+	DeletedData      []string       `json:"deletedData"`
+	RequiredFlags    []string       `json:"requiredFlags"`
+	Incomplete       bool           `json:"incomplete"` // some resources could not be inspected
+}
+
+// PlannedHost is a host that a run adds, removes or replaces.
+type PlannedHost struct {
+	Name    string `json:"name"`
+	Role    string `json:"role"`
+	Address string `json:"address,omitempty"` // empty if it is not known yet
+}
+
+// Interruption is a component that a run restarts or stops.
+type Interruption struct {
+	Component string   `json:"component"`
+	Hosts     []string `json:"hosts"`
+}
+
+// complete replaces nil lists, for JSON.
+func (i Impact) complete() *Impact {
+	i.Added, i.Removed, i.Replaced = orEmpty(i.Added), orEmpty(i.Removed), orEmpty(i.Replaced)
+	i.Restarts, i.Stops = orEmpty(i.Restarts), orEmpty(i.Stops)
+	i.PreviousVersions, i.Drains, i.APIDowntime = orEmpty(i.PreviousVersions), orEmpty(i.Drains), orEmpty(i.APIDowntime)
+	i.DeletedData, i.RequiredFlags = orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
+	return &i
+}
+
+// impactRow is one topic of the impact, with a line for each item.
+type impactRow struct {
+	label string
+	items []string
+}
+
+// mostImpactItems is how many items of a topic are listed, unless the plan is shown whole.
+const mostImpactItems = 8
+
+// rows returns the topics that apply. An incomplete plan does not claim that there is no restart or downtime.
+func (i Impact) rows(much detail) []impactRow {
+	var version, drains, flags []string
+	switch {
+	case i.NewCluster:
+		version = []string{i.Version + " (new cluster)"}
+	case len(i.PreviousVersions) > 0:
+		version = []string{strings.Join(i.PreviousVersions, ", ") + " -> " + i.Version}
+	}
+	names := hostNames
+	if much == whole {
+		names = func(hosts []string) string { return strings.Join(hosts, ", ") }
+	}
+	if len(i.Drains) > 0 {
+		drains = []string{names(i.Drains)}
+	}
+	if len(i.RequiredFlags) > 0 {
+		flags = []string{strings.Join(i.RequiredFlags, " ")}
+	}
+	restarts, downtime := interruptions(i.Restarts, names), i.APIDowntime
+	if certain := !i.NewCluster && !i.Incomplete; certain {
+		restarts, downtime = orWord(restarts, "none"), orWord(downtime, "none expected")
+	}
+	rows := slices.DeleteFunc([]impactRow{
+		{"Kubernetes", version},
+		{"Hosts added", hostItems(i.Added)},
+		{"Hosts removed", hostItems(i.Removed)},
+		{"Hosts replaced", hostItems(i.Replaced)},
+		{"Drains", drains},
+		{"Restarts", restarts},
+		{"Stops", interruptions(i.Stops, names)},
+		{"API downtime", downtime},
+		{"Data deleted", i.DeletedData},
+		{"Required flags", flags},
+	}, func(r impactRow) bool { return len(r.items) == 0 })
+	for n, r := range rows {
+		if more := len(r.items) - mostImpactItems + 1; much != whole && more > 1 {
+			rows[n].items = append(slices.Clone(r.items[:mostImpactItems-1]), fmt.Sprintf("and %d more", more))
+		}
+	}
+	if i.Incomplete && len(rows) > 0 {
+		rows = append(rows, impactRow{"Incomplete", []string{"some resources could not be inspected, so the impact may be larger"}})
+	}
+	return rows
+}
+
+func orWord(items []string, word string) []string {
+	if len(items) == 0 {
+		return []string{word}
+	}
+	return items
+}
+
+func hostItems(hosts []PlannedHost) []string {
+	var out []string
+	for _, h := range hosts {
+		out = append(out, fmt.Sprintf("%s (%s)", h.Name, strings.TrimSuffix(h.Role+", "+h.Address, ", ")))
+	}
+	return out
+}
+
+// interruptions has one item for the components that are interrupted on the same hosts.
+func interruptions(all []Interruption, names func([]string) string) []string {
+	var out []string
+	for _, group := range fold(all, func(a, b Interruption) bool {
+		return slices.Equal(slices.Sorted(slices.Values(a.Hosts)), slices.Sorted(slices.Values(b.Hosts)))
+	}) {
+		var components []string
+		for _, in := range group {
+			components = append(components, in.Component)
+		}
+		out = append(out, strings.Join(components, ", ")+" on "+names(group[0].Hosts))
+	}
+	return out
+}
+
+// impactRows returns no rows for a plan without changes.
+func (p Plan) impactRows(much detail) []impactRow {
+	if p.Impact == nil || p.Summary().Total == 0 {
+		return nil
+	}
+	return p.Impact.rows(much)
+}
+
+func (o Output) impactText(p Plan, much detail) string {
+	rows := p.impactRows(much)
+	if len(rows) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString(palette(o.Color).bold("Impact") + "\n")
+	for _, r := range rows {
+		label := r.label + ":"
+		for _, item := range r.items {
+			b.WriteString(o.paragraph(fmt.Sprintf("  %-16s", label), oneLine(item)))
+			label = ""
+		}
+	}
+	return b.String() + "\n"
+}
+
+func impactMarkdown(p Plan) string {
+	var b strings.Builder
+	for _, r := range p.impactRows(grouped) {
+		fmt.Fprintf(&b, "- **%s:** %s\n", r.label, markdownText(strings.Join(r.items, "; ")))
+	}
+	if b.Len() == 0 {
+		return ""
+	}
+	return b.String() + "\n"
+}
