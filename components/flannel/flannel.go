@@ -3,6 +3,7 @@
 package flannel
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -60,14 +61,14 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY only with a pod range, which the node gets from the controllers
 	}.On(n).Resources(host, reads...)
-	return slices.Concat(reads, []resource.Resource{lock, bootCleanup(host)}, unit), err
+	return slices.Concat(reads, []resource.Resource{lock, bootCleanup(host)}, offloadRule(n), unit), err
 }
 
 // Overhead is what flannel subtracts from the backend's MTU for VXLAN.
 const Overhead = 50
 
 func netConf(n components.Node) map[string]any {
-	backend := map[string]any{"Type": "vxlan", "Port": components.VXLANPort}
+	backend := map[string]any{"Type": "vxlan", "Port": cmp.Or(n.Spec.Spec.Network.VXLANPort, components.VXLANPort)}
 	if mtu := n.Spec.Spec.Network.MTU; mtu > 0 {
 		backend["MTU"] = mtu + Overhead
 	}

@@ -52,6 +52,9 @@ type Leftovers struct {
 func Of(n spec.Network) Network {
 	for _, known := range all(n.EnforcesPolicies()) {
 		if known.Name == n.CNI {
+			if n.VXLANPort != 0 {
+				known.HostPorts = []spec.Ports{{Protocol: "udp", First: n.VXLANPort, Last: n.VXLANPort}}
+			}
 			return known
 		}
 	}

@@ -3,6 +3,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -32,7 +33,8 @@ type Target struct {
 	Domain  string     // the cluster's, such as cluster.local
 	Pods    []Pod
 	// Kubelets at their hosts' own addresses, as API servers reach them for logs, kubectl exec and metrics.
-	Kubelets []Pod
+	Kubelets  []Pod
+	VXLANPort int // 0 for the default
 }
 
 // Pod is something in the pod network that accepts connections, and the host where it runs.
@@ -58,7 +60,7 @@ func Ask(ctx context.Context, h host.Host, t Target) []error {
 	}
 	for _, p := range t.Pods {
 		if p.Host != h.Name() {
-			questions = append(questions, func(ctx context.Context) error { return askPod(ctx, h, p) })
+			questions = append(questions, func(ctx context.Context) error { return askPod(ctx, h, p, cmp.Or(t.VXLANPort, components.VXLANPort)) })
 		}
 	}
 	for _, k := range t.Kubelets {
@@ -136,9 +138,9 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 	return about(ctx, "lookup of "+name+" through cluster DNS at "+addr, err)
 }
 
-func askPod(ctx context.Context, h host.Host, p Pod) error {
+func askPod(ctx context.Context, h host.Host, p Pod, vxlanPort int) error {
 	if p.TLS {
-		return fill(ctx, h, p)
+		return fill(ctx, h, p, vxlanPort)
 	}
 	return about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", p.Name, p.Host, p.Address), connect(ctx, h, p.Address))
 }
@@ -156,11 +158,11 @@ func askKubelet(ctx context.Context, h host.Host, k Pod) error {
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less
 // than the hosts' devices say. Who answers does not matter.
-func fill(ctx context.Context, h host.Host, p Pod) error {
+func fill(ctx context.Context, h host.Host, p Pod, vxlanPort int) error {
 	unreachable := fmt.Sprintf("cannot reach %s (%s) over the pod network", p.Host, p.Address)
 	conn, err := h.Dial(ctx, "tcp", p.Address.String())
 	if errors.Is(err, context.DeadlineExceeded) { // a refusal has come from there
-		return remedy.With(tunnelTimeout{about(ctx, unreachable, err)}, "check that UDP port %d (VXLAN) is open between the hosts", components.VXLANPort)
+		return remedy.With(tunnelTimeout{about(ctx, unreachable, err)}, "check that UDP port %d (VXLAN) is open between the hosts; on VMware with NSX, change spec.network.vxlanPort", vxlanPort)
 	}
 	if err != nil {
 		return about(ctx, unreachable, err)

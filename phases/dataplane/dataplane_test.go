@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/components"
 	"clusterctl/provision/host/hosttest"
 )
 
@@ -39,7 +40,7 @@ func TestEverythingThatDoesNotAnswerIsNamed(t *testing.T) {
 		return Pod{Name: "pod dns", Host: host, Address: netip.MustParseAddrPort(addr)}
 	}
 	got := Ask(t.Context(), silent{hosttest.NewFake("worker-1")}, Target{
-		Service: netip.MustParseAddr("10.96.0.1"), DNS: netip.MustParseAddr("10.96.0.10"), Domain: "cluster.local",
+		Service: netip.MustParseAddr("10.96.0.1"), DNS: netip.MustParseAddr("10.96.0.10"), Domain: "cluster.local", VXLANPort: 8473,
 		Pods: []Pod{pod("worker-1", "10.244.3.1:53"), pod("worker-2", "10.244.2.1:53"), pod("worker-3", "10.244.3.9:53"),
 			{Name: "the pod network", Host: "worker-2", Address: netip.MustParseAddrPort("10.244.2.0:10250"), TLS: true},
 			{Name: "the pod network", Host: "worker-4", Address: netip.MustParseAddrPort("10.244.4.0:10250"), TLS: true}},
@@ -51,7 +52,7 @@ func TestEverythingThatDoesNotAnswerIsNamed(t *testing.T) {
 		"cannot reach pod dns on worker-3 (10.244.3.9:53): connection refused",
 		"full-size packets to worker-2 (10.244.2.0:10250) are lost on the pod network, but small ones arrive; the path MTU may be lower than " +
 			"the hosts' interface MTU; lower spec.network.mtu or the MTU of all hosts, then reboot the hosts",
-		"cannot reach worker-4 (10.244.4.0:10250) over the pod network: no response within 3s; check that UDP port 8472 (VXLAN) is open between the hosts",
+		"cannot reach worker-4 (10.244.4.0:10250) over the pod network: no response within 3s; check that UDP port 8473 (VXLAN) is open between the hosts; on VMware with NSX, change spec.network.vxlanPort",
 		"cannot reach the kubelet on worker-4 (10.244.4.1:10250): no response within 3s; check that TCP port 10250 is reachable from the control-plane hosts",
 		"cannot reach the kubelet on worker-5 (192.0.2.5:10250): ssh: rejected: connect failed (No route to host); check that TCP port 10250 is reachable from the control-plane hosts"}
 	if len(got) != len(want) {
@@ -72,7 +73,7 @@ func TestAKubeletTakesFullPackets(t *testing.T) {
 	defer kubelet.Close()
 	h := hosttest.NewFake("worker-1")
 	h.HandleDial((&net.Dialer{}).DialContext)
-	if err := askPod(t.Context(), h, Pod{Address: netip.MustParseAddrPort(kubelet.Listener.Addr().String()), TLS: true}); err != nil {
+	if err := askPod(t.Context(), h, Pod{Address: netip.MustParseAddrPort(kubelet.Listener.Addr().String()), TLS: true}, components.VXLANPort); err != nil {
 		t.Error(err)
 	}
 }

@@ -152,7 +152,7 @@ func DNSGuarded(ctx context.Context, e *engine.Env) (bool, error) {
 // networkTarget is what must answer. A network that the user brings is the user's to look after.
 func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (dataplane.Target, error) {
 	c := e.Cluster.Spec
-	t := dataplane.Target{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Domain: c.Spec.Network.ClusterDomain}
+	t := dataplane.Target{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Domain: c.Spec.Network.ClusterDomain, VXLANPort: c.Spec.Network.VXLANPort}
 	if !ManagesNetwork(e) {
 		return t, nil
 	}

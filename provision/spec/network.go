@@ -53,6 +53,12 @@ func (v *validator) checkNetwork() {
 	if n.MTU > 0 && n.CNI == "none" {
 		v.add(at("network", "mtu"), "applies only to flannel", "configure the MTU in your CNI")
 	}
+	if n.VXLANPort > 0 && n.CNI == "none" {
+		v.add(at("network", "vxlanPort"), "applies only to flannel", "")
+	}
+	if n.VXLANPort == 7946 {
+		v.add(at("network", "vxlanPort"), "must not be 7946, which MetalLB uses", "")
+	}
 	if n.MTU > 0 && n.MTU < 1280 && v.c.IsIPv6() {
 		v.add(at("network", "mtu"), "must be at least 1280 with IPv6", "")
 	}

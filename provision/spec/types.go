@@ -266,6 +266,8 @@ type Network struct {
 	UpstreamDNS []string `json:"upstreamDNS,omitempty"`
 	// MTU of pod interfaces with flannel. After a change, reboot the nodes. Default: the MTU of the host's interface minus 50.
 	MTU int `json:"mtu,omitempty" jsonschema:"minimum=576,maximum=65000"`
+	// UDP port of flannel's VXLAN tunnels. Change it where the network drops 8472, as VMware NSX does. A change interrupts pod traffic between nodes until "up" has restarted flannel on all of them. Default 8472.
+	VXLANPort int `json:"vxlanPort,omitempty" jsonschema:"minimum=1024,maximum=29999"`
 }
 
 // Etcd configures the topology, settings and backups of etcd.
