@@ -15,6 +15,7 @@ import (
 	credentialproviderv1 "k8s.io/kubelet/pkg/apis/credentialprovider/v1"
 
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/inventory"
 )
@@ -35,6 +36,16 @@ func TestGCPControlPlanesAreNoLoadBalancerBackends(t *testing.T) {
 			if _, excluded := kubernetes.NodeLabels(n)["node.kubernetes.io/exclude-from-external-load-balancers"]; excluded != want[i] {
 				t.Errorf("%s: %s is excluded: %v", provider, n.Host.Name, excluded)
 			}
+		}
+	}
+}
+
+func TestAWSControlPlanesLeaveLoadBalancersOnlyInNewClusters(t *testing.T) {
+	n := inCloud(t, awsProvider+"}", awsPlace())[0]
+	for created, want := range map[int]bool{release.Format2: false, release.Format3: true} {
+		n.Format.Created = created
+		if _, excluded := kubernetes.NodeLabels(n)["node.kubernetes.io/exclude-from-external-load-balancers"]; excluded != want {
+			t.Errorf("created with format %d: excluded: %v", created, excluded)
 		}
 	}
 }

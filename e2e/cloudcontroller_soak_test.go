@@ -79,7 +79,7 @@ func serviceHasALoadBalancer(t *testing.T, d *harness.Datacenter, c *harness.Clu
 		}
 		return err
 	})
-	d.AwaitBalancerTargets(t, "cp-1", "cp-2", "cp-3", "default-1")
+	d.AwaitBalancerTargets(t, "default-1")
 	for _, id := range d.Balancers(t)[0].Inputs["subnets"].([]any) {
 		if subnet, err := d.World.Get(fmt.Sprint(id)); err != nil || subnet.Inputs["tags"].(map[string]any)["kubernetes.io/role/elb"] != "1" {
 			t.Errorf("the load balancer is in the subnet %v: %v", subnet, err)

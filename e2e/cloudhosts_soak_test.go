@@ -245,5 +245,5 @@ func leaveTheCloud(t *testing.T, d *harness.Datacenter, c *harness.Cluster) {
 		t.Errorf("nodes: %v", got)
 	}
 	c.AwaitNoProblems(t)
-	d.AwaitBalancerTargets(t, "cp-1", "default-1")
+	d.AwaitBalancerTargets(t, "default-1")
 }

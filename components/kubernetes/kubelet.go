@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/containerd"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/pki"
 )
@@ -186,8 +187,11 @@ func NodeLabels(n components.Node) map[string]string {
 	}
 	if n.IsControlPlane() {
 		labels["node-role.kubernetes.io/control-plane"] = ""
-		// A GCP instance can be in only one load-balanced instance group, and control planes are in that of the API.
-		if s := n.Spec.Spec; s.Provider.GCP != nil && s.Provider.CloudControlled() && !*s.ControlPlane.Schedulable {
+		// A GCP instance can be in only one load-balanced instance group, and control planes are in that of the API. On AWS,
+		// backends get node ports opened in their security group.
+		s := n.Spec.Spec
+		cloud := s.Provider.GCP != nil || s.Provider.AWS != nil && n.Format.CreatedSince(release.Format3)
+		if cloud && s.Provider.CloudControlled() && !*s.ControlPlane.Schedulable {
 			labels[corev1.LabelNodeExcludeBalancers] = ""
 		}
 		return labels
