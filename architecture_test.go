@@ -91,7 +91,7 @@ var layers = []struct {
 
 	{"phases/finding", nil},
 	{"phases/plan", []string{"components/resource", "provision/inventory"}},
-	{"phases/state/bucket", []string{"phases/state", "provision/event"}},
+	{"phases/state/bucket", []string{"phases/state"}},
 	{"phases/state", []string{"components/release", "pki", "provision/event", "provision/file", "provision/inventory"}},
 	{"phases/health", []string{"provision/event", "provision/fanout"}},
 	{"phases/etcdapi", []string{"provision/fanout"}},

@@ -82,7 +82,7 @@ func Checks() []Check {
 			Doc: "Pod Security admits the pods of the spec's add-ons.",
 			Run: addonPods},
 		{Code: "manifests", Blocks: Up,
-			Doc: "The API server accepts the spec's manifests in a dry run. A rejection is only a warning if other planned changes might resolve it.",
+			Doc: "The API server accepts the objects of the spec's manifests and charts in a dry run. A rejection is only a warning if other planned changes might resolve it.",
 			Run: plain(rejectedManifests)},
 		{Code: "budgets", Blocks: reconcile | Reboot, Needs: func(in Input) bool { return apiResponds(in) || len(in.Drained) > 0 },
 			Doc: "PodDisruptionBudgets allow draining each host that is being removed or rebooted.",

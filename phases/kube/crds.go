@@ -41,7 +41,7 @@ func yields(m resource.Manifest, live *unstructured.Unstructured) string {
 	case !made(live) && release != "":
 		return "it belongs to Helm release " + release
 	case !made(live) && appliedBy(live, FieldManager) < 0:
-		return fmt.Sprintf("clusterctl did not create it; %s", remedy.Textf("to let clusterctl update it: clusterctl kubectl SPEC -- label %s %s %s=true",
+		return fmt.Sprintf("clusterctl did not create it; %s", remedy.Textf("to allow updates from the chart: clusterctl kubectl SPEC -- label %s %s %s=true",
 			strings.ToLower(live.GetKind()), live.GetName(), MadeLabel))
 	case m.Prunes:
 		return ""

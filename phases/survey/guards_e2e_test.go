@@ -269,7 +269,7 @@ func newerCRDsStay(c *chartTest) {
 	c.write("crds/a.yaml", older)
 	stays("it belongs to Helm release other/gateway")
 	c.create(newer)
-	stays("; to let clusterctl update it: clusterctl kubectl SPEC -- label customresourcedefinition sites.shared.example.com clusterctl/owned=true")
+	stays("; to allow updates from the chart: clusterctl kubectl SPEC -- label customresourcedefinition sites.shared.example.com clusterctl/owned=true")
 	c.create(strings.Replace(newer, "metadata: {", "metadata: {labels: {clusterctl/owned: 'true'}, ", 1))
 	stays("the chart's copy lacks v1.auth")
 	c.write("Chart.yaml", "{apiVersion: v2, name: app, version: 2.0.0}")
