@@ -249,6 +249,9 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *scree
 	if len(more) == 0 {
 		return nil
 	}
+	if err := r.readContents(ctx, v, e); err != nil {
+		return err
+	}
 	var texts []string
 	for _, s := range more {
 		texts = append(texts, s.Describe())
