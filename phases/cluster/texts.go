@@ -42,7 +42,7 @@ func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components
 // serves holds a text to what its field is for: a program on a host would find out at its start, and end.
 func serves(field string, text []byte) error {
 	switch field[strings.LastIndex(field, ".")+1:] {
-	case "caPath", "certificateAuthorityPath", "caFile":
+	case "caPath", "imageProxyCAPath", "certificateAuthorityPath", "caFile":
 		if _, err := cert.ParseCertsPEM(text); err != nil {
 			return remedy.With(errors.New("there is no certificate in the file"), "specify a PEM file with the CA certificate")
 		}
