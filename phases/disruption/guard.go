@@ -68,8 +68,11 @@ func (g *Guard) Order(ctx context.Context, phase string, hosts []inventory.Host)
 	}
 	var first, rest []inventory.Host
 	for _, h := range hosts {
-		r := g.record(h.Name)
-		if !r.midway() {
+		r, err := g.stillDrained(ctx, phase, h.Name)
+		if err != nil {
+			return nil, err
+		}
+		if r == nil {
 			rest = append(rest, h)
 			continue
 		}
@@ -81,17 +84,39 @@ func (g *Guard) Order(ctx context.Context, phase string, hosts []inventory.Host)
 	return append(first, rest...), nil
 }
 
+// stillDrained returns the record of a node that an earlier run drained and that has taken no pods since, or nil.
+func (g *Guard) stillDrained(ctx context.Context, phase, name string) (*record, error) {
+	r := g.record(name)
+	if !r.midway() {
+		return nil, nil
+	}
+	node, err := g.node(ctx, phase, name)
+	if err != nil || node == nil || inService(node) {
+		return nil, err
+	}
+	return r, nil
+}
+
 // Begin returns when a node may be disrupted. It waits for earlier disruptions to end, for the checks of the spec, and
 // for nodes that share a workload with this one. It then runs the hook that precedes a drain. After a successful Begin,
 // the caller must call End, Abort, Release or Forget.
-func (g *Guard) Begin(ctx context.Context, phase string, n Node) error {
+func (g *Guard) Begin(ctx context.Context, phase string, n Node) (err error) {
 	if g == nil {
 		return nil
 	}
+	defer func() {
+		if err != nil {
+			g.Abort(n.Name)
+		}
+	}()
 	if err := g.load(ctx, phase); err != nil {
 		return err
 	}
-	if earlier := g.record(n.Name); earlier.midway() && earlier.Removed == n.Removed {
+	earlier, err := g.stillDrained(ctx, phase, n.Name)
+	if err != nil {
+		return err
+	}
+	if earlier != nil && earlier.Removed == n.Removed {
 		return g.activate(n.Name, earlier)
 	}
 	for {
@@ -142,6 +167,9 @@ func (g *Guard) admit(ctx context.Context, phase string, n Node) (claimed *recor
 	if err != nil {
 		return nil, nil, err
 	}
+	if ctx.Err() != nil { // Another node has failed, so no active node may end any more.
+		return nil, nil, ctx.Err()
+	}
 	if conflict := g.conflict(n.Name, workloads); conflict != nil && serves {
 		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: phase, Host: n.Name, Text: "other replicas available", Err: conflict})
 		return nil, changed, nil
@@ -154,7 +182,6 @@ func (g *Guard) admit(ctx context.Context, phase string, n Node) (claimed *recor
 func (g *Guard) start(ctx context.Context, phase string, n Node, claimed *record) error {
 	if n.Drained {
 		if err := g.hook(ctx, phase, n.Name, "beforeDrain", g.Spec.Spec.UpgradePolicy.Hooks.BeforeDrain); err != nil {
-			g.Abort(n.Name)
 			return err
 		}
 	}

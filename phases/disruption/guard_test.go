@@ -111,10 +111,16 @@ func (c *tenants) guard(skip ...string) *Guard {
 }
 
 func (c *tenants) drain(g *Guard, node string) error {
-	return g.Begin(c.Context(), "nodes", Node{Name: node, Drained: true})
+	if err := g.Begin(c.Context(), "nodes", Node{Name: node, Drained: true}); err != nil {
+		return err
+	}
+	return kube.Cordon(c.Context(), c.api, node)
 }
 
-func (c *tenants) end(g *Guard, node string) error { return g.End(c.Context(), "nodes", node, false) }
+func (c *tenants) end(g *Guard, node string) error {
+	c.must(kube.Uncordon(c.Context(), c.api, node))
+	return g.End(c.Context(), "nodes", node, false)
+}
 
 func (c *tenants) fails(err error, want ...string) {
 	c.Helper()
@@ -295,10 +301,35 @@ func TestHooksRunOnceAroundEachDrain(t *testing.T) {
 		c.must(g.Begin(c.Context(), "nodes", Node{Name: "w2"}))
 		c.must(c.end(g, "w2"))
 		c.must(c.drain(g, "w3")) // This run is killed after the uncordon.
+		c.must(kube.Uncordon(c.Context(), c.api, "w3"))
 		c.must(c.guard().Finish(c.Context(), "verify"))
 		c.must(c.guard().Finish(c.Context(), "verify"))
 		if want := []string{"before w1", "after w1", "before w3", "after w3"}; !slices.Equal(c.commands, want) {
 			c.Errorf("commands %q, want %q", c.commands, want)
+		}
+	})
+}
+
+func TestRetriedDrainOfAnUncordonedNodeRunsChecksAndHooks(t *testing.T) {
+	inBubble(t, func(c *tenants) {
+		c.policy.Checks = []spec.RolloutCheck{{Name: "replication", Command: []string{"check"}}}
+		c.policy.Hooks.BeforeDrain = &spec.Hook{Command: []string{"before"}}
+		c.must(c.drain(c.guard(), "w1")) // The update fails, and the node is rolled back.
+		c.must(kube.Uncordon(c.Context(), c.api, "w1"))
+		c.must(c.drain(c.guard(), "w1"))
+		if want := []string{"check w1", "before w1", "check w1", "before w1"}; !slices.Equal(c.commands, want) {
+			c.Errorf("commands %q, want %q", c.commands, want)
+		}
+	})
+}
+
+func TestCheckTimeoutStopsTheNodesThatWait(t *testing.T) {
+	inBubble(t, func(c *tenants) {
+		c.policy.Checks = []spec.RolloutCheck{{Name: "replication", Command: []string{"false"}, Timeout: "1m"}}
+		g := c.guard()
+		c.fails(c.drain(g, "w1"), "check replication")
+		if err := c.drain(g, "w2"); !errors.Is(err, errStopped) {
+			c.Errorf("the failed run checks another node: %v", err)
 		}
 	})
 }
