@@ -11,8 +11,8 @@ import (
 // Admits reports whether a host may start while others are in progress.
 type Admits func(inProgress []inventory.Host, next inventory.Host) bool
 
-// Roll updates hosts in a sliding window: the first host that is admitted starts as soon as another one ends. After a
-// failure, Roll starts no further host and waits for those in progress.
+// Roll updates hosts in a sliding window: the first worker that is admitted starts as soon as another one ends. Other
+// hosts go alone, and no worker overtakes them. After a failure, Roll starts no further host and waits for those in progress.
 func Roll(ctx context.Context, hosts []inventory.Host, parallel int, admits Admits, update func(inventory.Host) error) error {
 	type result struct {
 		name string
@@ -22,10 +22,11 @@ func Roll(ctx context.Context, hosts []inventory.Host, parallel int, admits Admi
 	var inProgress []inventory.Host
 	var errs []error
 	for {
-		next := slices.IndexFunc(queue, func(h inventory.Host) bool {
-			return len(inProgress) == 0 || len(inProgress) < parallel && admits(inProgress, h)
-		})
-		if next >= 0 && len(errs) == 0 && ctx.Err() == nil {
+		next := 0
+		if len(inProgress) > 0 {
+			next = nextWorker(queue, func(h inventory.Host) bool { return len(inProgress) < parallel && admits(inProgress, h) })
+		}
+		if next >= 0 && next < len(queue) && len(errs) == 0 && ctx.Err() == nil {
 			h := queue[next]
 			queue, inProgress = slices.Delete(queue, next, next+1), append(inProgress, h)
 			go func() { results <- result{h.Name, update(h)} }()
@@ -47,4 +48,17 @@ func Roll(ctx context.Context, hosts []inventory.Host, parallel int, admits Admi
 		return context.Cause(ctx)
 	}
 	return errors.Join(errs...)
+}
+
+// nextWorker returns the index of the first admitted host among the workers at the head of a queue, or -1.
+func nextWorker(queue []inventory.Host, admitted func(inventory.Host) bool) int {
+	for i, h := range queue {
+		if h.Role != inventory.Worker {
+			break
+		}
+		if admitted(h) {
+			return i
+		}
+	}
+	return -1
 }

@@ -69,3 +69,21 @@ func TestWindowDoesNotWaitForASlowHostAndStopsAfterAFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestWindowLetsNoWorkerOvertakeAControlPlane(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hosts, began := slices.Insert(pool("w", 3), 1, inventory.Host{Name: "cp", Role: inventory.ControlPlane}), time.Now()
+		var mu sync.Mutex
+		starts := map[string]time.Duration{}
+		err := Roll(t.Context(), hosts, 100, plan.Limits{Shared: 3}.Admits, func(h inventory.Host) error {
+			mu.Lock()
+			starts[h.Name] = time.Since(began)
+			mu.Unlock()
+			<-time.After(time.Minute)
+			return nil
+		})
+		if got := fmt.Sprint(starts); err != nil || got != "map[cp:1m0s w-0:0s w-1:2m0s w-2:2m0s]" {
+			t.Errorf("starts %s, error %v", got, err)
+		}
+	})
+}

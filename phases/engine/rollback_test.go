@@ -247,7 +247,7 @@ func TestHealthyNodesAreOpenedWhenTheirBatchWentWrong(t *testing.T) {
 				t.Errorf("%s: %v stay closed, want %v; %d restarts, want %d", name, got, c.closed, restarts, c.restarts)
 			}
 		})
-		if done := slices.Contains(s.Log, "done worker-2 restart x.service"); !done || len(s.Fakes["worker-3"].Paths()) > 0 {
+		if !slices.Contains(s.Log, "done worker-2 restart x.service") {
 			t.Errorf("%s: log %q", name, s.Log)
 		}
 	}

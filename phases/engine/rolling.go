@@ -18,10 +18,9 @@ func Limits(c *cluster.Model) (plan.Limits, error) {
 	return plan.NewLimits(c.Inventory.Workers(), c.Spec.MaxUnavailable(), c.Spec.PoolLimits())
 }
 
-// rollingRun returns the number of leading batches that share one window. Workers start after all other hosts are done.
-func rollingRun(inv inventory.Inventory, batches []plan.Batch) int {
-	isWorker := func(b plan.Batch) bool { h, _ := inv.Get(b.Hosts[0]); return h.Role == inventory.Worker }
-	if i := slices.IndexFunc(batches, func(b plan.Batch) bool { return !b.Rolling || isWorker(b) != isWorker(batches[0]) }); i >= 0 {
+// rollingRun returns the number of leading batches that share one window.
+func rollingRun(batches []plan.Batch) int {
+	if i := slices.IndexFunc(batches, func(b plan.Batch) bool { return !b.Rolling }); i >= 0 {
 		return i
 	}
 	return len(batches)

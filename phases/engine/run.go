@@ -62,7 +62,7 @@ func applyWave(ctx context.Context, e *Env, phase string, w PlannedWave, paralle
 	}
 	for batches := w.Batches; len(batches) > 0; {
 		var err error
-		n := rollingRun(e.Cluster.Inventory, batches)
+		n := rollingRun(batches)
 		if n > 0 {
 			err = applyRolling(ctx, e, phase, w, batches[:n], parallel, to, record)
 		} else {

@@ -46,7 +46,7 @@ func (w *workersAway) window(limits plan.Limits) disruption.Admits {
 	return func(inProgress []inventory.Host, next inventory.Host) bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return w.admits(limits, inProgress, next)
+		return inProgress[0].Role == inventory.Worker && w.admits(limits, inProgress, next)
 	}
 }
 

@@ -57,12 +57,8 @@ func (r *Rollout) Apply(ctx context.Context, p Plan, held *lock.Held, to event.S
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: phase, Took: time.Since(began), Err: err})
 	}()
-	for len(queue) > 0 { // Workers share a window with each other, and other hosts go alone.
-		n := max(1, slices.IndexFunc(append(slices.Clone(queue), Target{}), func(t Target) bool { return t.Role != inventory.Worker }))
-		if err := a.roll(ctx, queue[:n], p.limits); err != nil {
-			return nil, err
-		}
-		queue = queue[n:]
+	if err := a.roll(ctx, queue, p.limits); err != nil {
+		return nil, err
 	}
 	if err := r.Env.Guard.Finish(ctx, phase); err != nil {
 		return nil, err
@@ -86,7 +82,7 @@ func (a applier) roll(ctx context.Context, targets []Target, limits plan.Limits)
 	if err != nil {
 		return err
 	}
-	if len(hosts) > 1 {
+	if len(hosts) > 1 && len(a.Env.Cluster.Inventory.Workers()) > 1 {
 		away.down, _ = a.unavailableWorkers(ctx) // admit repeats the query and reports its error.
 	}
 	return disruption.Roll(ctx, hosts, a.Parallel, away.window(limits), func(h inventory.Host) error {
