@@ -130,18 +130,28 @@ func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
 	}
 	if !v.absent[name] {
 		// The host is deleted before the regular re-check, and the prompt may have waited for a long time.
-		if err := o.ask(ctx, v, check.Blocking); err != nil {
-			return err
-		}
-		if err := v.permitted(); err != nil {
+		if err := o.recheck(ctx, v); err != nil {
 			return err
 		}
 		if err := o.evacuate(ctx, v, name, to); err != nil {
 			return err
 		}
+		if v.Prepared.Cluster.Etcd.Replacing != "" { // Another member may have failed during the rollout checks and the drain.
+			if err := o.recheck(ctx, v); err != nil {
+				return err
+			}
+		}
 	}
 	v.exists, v.run.Replace.CanDeleteMachine = false, false // it has to be made again
 	return o.Provider.(provision.Discarder).Discard(ctx, o.Spec, name, to)
+}
+
+// recheck surveys the cluster again and repeats the blocking checks.
+func (o *Operation) recheck(ctx context.Context, v *View) error {
+	if err := o.ask(ctx, v, check.Blocking); err != nil {
+		return err
+	}
+	return v.permitted()
 }
 
 // evacuate drains a node whose host is deleted in this run.
