@@ -4,6 +4,7 @@ import (
 	"clusterctl/components/optional"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 )
 
 // afterNodesWaves starts the optional components that need a ready API, each after its API objects.
@@ -24,7 +25,7 @@ func afterNodesWaves(c *cluster.Model) ([]engine.Wave, error) {
 		if err != nil {
 			return nil, err
 		}
-		waves = append(waves, engine.Wave{Resources: units})
+		waves = append(waves, engine.Wave{Resources: units, Gates: gate.Optional(o)})
 	}
 	return waves, nil
 }

@@ -86,8 +86,8 @@ func Controllers(e *engine.Env, h inventory.Host) []health.Condition {
 		e.HTTPS(h.Name, "kube-scheduler", "ready", components.SchedulerPort, "/readyz"),
 	}
 	for _, o := range optional.Enabled(e.Cluster.Spec) {
-		if o.Stage == optional.WithControllers && o.HealthPort != 0 {
-			out = append(out, e.HTTPS(h.Name, o.Name, "healthy", o.HealthPort, "/healthz"))
+		if o.Stage == optional.WithControllers {
+			out = append(out, Optional(o)(e, h)...)
 		}
 	}
 	return out
