@@ -47,11 +47,11 @@ func (o *Operation) refuseOlderBackup(v View, from string, backup *version.Versi
 		ways = append(ways, string(remedy.Textf("to return the cluster to v%[1]s, set spec.kubernetes.version to v%[1]s and run the same command again", backup)))
 	}
 	if len(v.Path.Stops) == 0 || len(ways) == 0 {
-		flags := "--keep-version"
+		keep := string(remedy.Textf("to restore only the data and stay on %s: clusterctl etcd restore %s --from %s --keep-version", wanted, o.Spec.Path, remedy.Word(from)))
 		if options.Database {
-			flags += " --database"
+			keep += " --database"
 		}
-		ways = append(ways, string(remedy.Textf("to restore only the data and stay on %s: clusterctl etcd restore %s --from %s %s", wanted, o.Spec.Path, remedy.Word(from), flags)))
+		ways = append(ways, keep)
 	}
 	return remedy.Refuse("the backup is from Kubernetes v%s, but the spec sets %s; %s", backup, wanted, strings.Join(ways, "; "))
 }
