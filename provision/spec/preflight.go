@@ -65,6 +65,8 @@ func PreflightChecks() []PreflightCheck {
 		{"arguments", "the components accept the arguments in the spec"},
 		{"budgets", "PodDisruptionBudgets allow nodes to be drained"},
 		{"certificates", "no certificate or CA expires within 30 days"},
+		{"cloud-volumes", "the cloud's CSI driver is not removed while it has PersistentVolumes"},
+		{"cordons", "no node is left cordoned"},
 		{"deprecated-apis", "no client uses an API that the target version removes"},
 		{"etcd-members", "etcd has quorum"},
 		{"etcd-space", "etcd is within its quota and accepts writes"},
@@ -81,9 +83,11 @@ func PreflightChecks() []PreflightCheck {
 		{"offsite-backup", "the backup bucket has a recent backup"},
 		{"registered-apis", "aggregated APIs are available"},
 		{"reserved", "the kubelets reserve CPU and memory for the system"},
+		{"rollout-checks", "the checks and hooks of spec.upgradePolicy are valid"},
 		{"stored-versions", "custom resource definitions serve the versions that their objects are stored in"},
 		{"volumes", "no volume is attached to a node that does not exist"},
 		{"webhooks", "required admission webhooks are available"},
+		{"workload-downtime", "each workload on a node that will be drained has a ready replica on another node"},
 		{"workloads", "clusterctl can list workloads through the Kubernetes API"},
 	}
 }
