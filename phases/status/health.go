@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
@@ -25,6 +26,18 @@ const (
 // warning returns a finding that does not affect the verdict.
 func warning(host, message string) finding.Finding {
 	return finding.Finding{Host: host, Check: finding.Status, Severity: finding.SeverityWarning, Message: message}
+}
+
+// memberNames includes the members on unreachable hosts, because any of them can be the leader.
+func memberNames(e *engine.Env) []string {
+	if e.Cluster.Inventory.ExternalEtcd {
+		return e.EtcdNames()
+	}
+	var names []string
+	for _, h := range e.Cluster.Inventory.Members() {
+		names = append(names, h.Name)
+	}
+	return names
 }
 
 // withUnit marks a member that did not respond as unhealthy if its host reports that the unit is not running.

@@ -60,6 +60,15 @@ func TestEtcdLeaderIsMissingOnlyOnEvidence(t *testing.T) {
 	}
 }
 
+func TestEtcdMembersIncludeUnreachableHosts(t *testing.T) {
+	e := env(t, hosttest.NewFake("cp-1"))
+	plane := e.Cluster.Inventory.ControlPlanes()[0].Name
+	e.Use(e.Cluster.Excluding(plane))
+	if got := memberNames(e); !slices.Contains(got, plane) {
+		t.Errorf("members %q lack %s", got, plane)
+	}
+}
+
 func TestSlowHostIsUnknownAfterTheScaledLimit(t *testing.T) {
 	h := hosttest.NewFake("cp-1")
 	e := env(t, h)

@@ -147,7 +147,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		s.Rotations = append(s.Rotations, string(m))
 	}
 	s.Hosts = make([]Host, len(c.Inventory.Hosts))
-	planes, members := c.Inventory.ControlPlanes(), e.EtcdNames()
+	planes, members := c.Inventory.ControlPlanes(), memberNames(e)
 	s.Etcd, s.API = make([]Member, len(members)), make([]Server, len(planes))
 	var mu sync.Mutex
 	note := func(f finding.Finding) {
