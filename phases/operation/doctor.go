@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/status"
 	"clusterctl/provision"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -142,6 +143,8 @@ func (v View) drift(spec string) []finding.Finding {
 	for s := range engine.Each(v.Planned) {
 		title := s.Want.Title()
 		switch {
+		case v.assumed(s.Key.Host):
+			continue
 		case s.Verb == plan.Check:
 			if s.Key.Host != "" {
 				title += " on " + s.Key.Host
@@ -176,6 +179,15 @@ func (v View) drift(spec string) []finding.Finding {
 		}
 	}
 	return out
+}
+
+// assumed reports whether the steps for a host were planned without inspecting it, because it is not running.
+// The empty name stands for the API objects.
+func (v View) assumed(host string) bool {
+	if host != "" {
+		return v.absent[host]
+	}
+	return !slices.ContainsFunc(v.Prepared.Cluster.Inventory.ControlPlanes(), func(h inventory.Host) bool { return !v.absent[h.Name] })
 }
 
 // firstOf lists the first few of many.

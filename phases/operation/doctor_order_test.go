@@ -2,9 +2,14 @@ package operation
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
+	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/plan"
+	"clusterctl/provision"
 )
 
 func TestDoctorListsCausesBeforeEffects(t *testing.T) {
@@ -17,5 +22,17 @@ func TestDoctorListsCausesBeforeEffects(t *testing.T) {
 	}
 	if want := []string{"drift", "addons", "cordons", "workloads"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestDoctorReportsNoDriftForStoppedHosts(t *testing.T) {
+	var steps []plan.Step
+	for _, r := range []resource.Resource{resource.NoFile{Host: "cp-1", Path: "/etc/x"}, resource.NoObject{Name: "ConfigMap/shop/a"}} {
+		steps = append(steps, plan.Step{Key: r.Key(), Verb: plan.Delete, Want: r})
+	}
+	changes := []provision.Change{{Verb: provision.Start, Kind: "host", Name: "cp-1"}}
+	v := View{Prepared: cluster.Prepared{Cluster: controlPlanes(1, 0)}, Planned: inBatches(steps), Provider: changes, absent: absent(changes)}
+	if got := v.drift("dev.yaml"); len(got) != 1 || !strings.HasSuffix(got[0].Message, "would start host cp-1") {
+		t.Errorf("findings: %v", got)
 	}
 }
