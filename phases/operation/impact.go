@@ -36,7 +36,7 @@ type Interruption struct {
 
 func (v View) impact() *Impact {
 	c := v.Prepared.Cluster
-	out := &Impact{NewCluster: v.fresh && c.Restore == nil, Version: c.Release.Kubernetes, Incomplete: v.Unsure() != nil, APIDowntime: apiDowntime(c, v.Planned)}
+	out := &Impact{NewCluster: v.fresh && c.Restore == nil, Version: c.Release.Kubernetes, Incomplete: v.unreached || v.Unsure() != nil, APIDowntime: apiDowntime(c, v.Planned)}
 	v.addVersions(out)
 	v.addHosts(out)
 	purges := false

@@ -10,6 +10,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
@@ -69,6 +70,20 @@ func TestAPIDowntimeFollowsTheOrderOfThePlan(t *testing.T) {
 		if got := strings.Join(apiDowntime(controlPlanes(tt.total, tt.running), tt.planned), "; "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
+	}
+}
+
+func TestImpactIsIncompleteIfNoHostIsReachable(t *testing.T) {
+	c := controlPlanes(1, 1)
+	v := View{Prepared: cluster.Prepared{Cluster: c}, exists: true, Provider: []provision.Change{{Verb: provision.Create, Kind: "machine", Name: "bastion"}}}
+	if v.impact().Incomplete {
+		t.Error("the impact is incomplete although all hosts responded")
+	}
+	for _, name := range c.Inventory.Names() {
+		v.Findings = append(v.Findings, finding.Finding{Host: name, Check: "reachable"})
+	}
+	if !v.cutOff() || !v.impact().Incomplete {
+		t.Errorf("impact: %+v", v.impact())
 	}
 }
 

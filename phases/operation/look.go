@@ -39,6 +39,7 @@ type View struct {
 	contents  survey.Contents // of the files that the plan updates
 	absent    map[string]bool // hosts that do not run yet
 	exists    bool            // all hosts run: the plan is of what they said
+	unreached bool            // no host is reachable, so only the infrastructure is planned
 	fresh     bool            // the run creates the cluster
 	left      []error         // why workers were skipped
 	previewed bool            // the plan command shows the same steps
@@ -117,7 +118,7 @@ func (v *View) cutOff() bool {
 			v.Findings[i].Severity = finding.SeverityWarning
 		}
 	}
-	v.exists, v.Planned, v.left = false, nil, nil
+	v.exists, v.Planned, v.left, v.unreached = false, nil, nil, true
 	v.Notes = []string{"no host is reachable, so this plan covers only the infrastructure; host changes will be planned after the infrastructure is repaired"}
 	return true
 }
