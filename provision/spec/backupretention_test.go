@@ -1,6 +1,7 @@
 package spec_test
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -32,4 +33,14 @@ func TestBackupRetentionPeriods(t *testing.T) {
 
 func TestBucketCAPathNeedsHTTPS(t *testing.T) {
 	expectProblem(t, local("  etcd: {backupBucket: {bucket: abc, endpoint: \"http://s3.example.com\", caPath: ca.crt}}\n"), "requires an https endpoint")
+}
+
+func TestBucketCAPathIsReadWithoutUploads(t *testing.T) {
+	c, err := spec.Parse("dev.yaml", []byte(local("  etcd: {backupBucket: {bucket: abc, endpoint: \"https://s3.example.com\", caPath: ca.crt}}\n")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if field := maps.Collect(c.NeededTexts())[spec.Elsewhere{Path: "ca.crt"}]; field.String() != "spec.etcd.backupBucket.caPath" {
+		t.Errorf("the file belongs to the field %s", field)
+	}
 }

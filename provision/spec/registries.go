@@ -82,9 +82,9 @@ func (c *Cluster) texts() []namedText {
 	file(c.Spec.Kubernetes.AuditPolicyPath, at("kubernetes", "auditPolicyPath"))
 	if u := c.Spec.Etcd.BackupUpload; u != nil {
 		file(u.SecretAccessKeyPath, at("etcd", "backupUpload", "secretAccessKeyPath"))
-		if b := c.Spec.Etcd.BackupBucket; b != nil {
-			file(b.CAPath, at("etcd", "backupBucket", "caPath"))
-		}
+	}
+	if b := c.Spec.Etcd.BackupBucket; b != nil {
+		file(b.CAPath, at("etcd", "backupBucket", "caPath"))
 	}
 	for i, j := range c.Spec.Authentication.JWT {
 		file(j.Issuer.CertificateAuthorityPath, at("authentication", "jwt").Index(i).Child("issuer", "certificateAuthorityPath"))
