@@ -78,10 +78,11 @@ func TestOnlyOneOfManyGetsTheLock(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {
-			_, err := d.LockLocal(t.Context(), Holder{PID: 1})
+			unlock, err := d.LockLocal(t.Context(), Holder{PID: 1})
 			var locked *LockedError
 			switch {
 			case err == nil:
+				t.Cleanup(unlock) // The garbage collector would close an unreferenced lock file.
 				got.Add(1)
 			case !errors.As(err, &locked):
 				t.Error(err)
