@@ -193,20 +193,17 @@ func (c *Cluster) APIServiceAddress() netip.Addr { return c.serviceAddress(1) }
 // DNSAddress is the tenth address of the service range, which cluster DNS has.
 func (c *Cluster) DNSAddress() netip.Addr { return c.serviceAddress(dnsIndex) }
 
-// IsIPv6 says whether the cluster's pods, services and hosts have IPv6 addresses.
-func (c *Cluster) IsIPv6() bool {
-	p, err := netip.ParsePrefix(c.Spec.Network.ServiceCIDR)
-	return err == nil && p.Addr().Is6()
-}
+// IsIPv6 reports whether the primary family is IPv6: that of the hosts' cluster addresses, the API and cluster DNS.
+func (c *Cluster) IsIPv6() bool { return c.APIServiceAddress().Is6() }
 
 // serviceAddress counts from the network address, whatever host bits the text has. It is invalid
 // when the service range is.
 func (c *Cluster) serviceAddress(n int) netip.Addr {
-	p, err := netip.ParsePrefix(c.Spec.Network.ServiceCIDR)
-	if err != nil {
+	ranges := c.Spec.Network.ServiceCIDRs()
+	if len(ranges) == 0 {
 		return netip.Addr{}
 	}
-	a := p.Masked().Addr()
+	a := ranges[0].Masked().Addr()
 	for range n {
 		a = a.Next()
 	}

@@ -143,7 +143,7 @@ type Provider struct {
 
 // Local creates hosts as containers on this machine.
 type Local struct {
-	// IPv4 range for host addresses. Default: a /24 in 10.89.0.0/16 derived from the cluster name.
+	// Range for host addresses. For dual stack, two ranges in the same family order as podCIDR. Default: a /24 in 10.89.0.0/16 and, for IPv6, a /64 in fd89::/32, both derived from the cluster name.
 	Subnet string `json:"subnet,omitempty"`
 }
 
@@ -236,7 +236,7 @@ type Host struct {
 	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?$,maxLength=63"`
 	// Host name or IP address for SSH.
 	Address string `json:"address"`
-	// IP address for cluster traffic, if it differs from the SSH address.
+	// IP address for cluster traffic, if it differs from the SSH address. For dual stack, two addresses of one interface separated by a comma, in the same family order as podCIDR.
 	PrivateAddress string `json:"privateAddress,omitempty"`
 	// Labels for this node. They override the pool's labels.
 	Labels map[string]string `json:"labels,omitempty"`
@@ -246,12 +246,14 @@ type Host struct {
 
 // Network configures address ranges, the CNI and kube-proxy.
 type Network struct {
-	// Range of pod addresses. Default 10.244.0.0/16.
+	// Range of pod addresses. For dual stack, an IPv4 and an IPv6 range separated by a comma, the primary family first. Default 10.244.0.0/16.
 	PodCIDR string `json:"podCIDR,omitempty" jsonschema:"default=10.244.0.0/16"`
-	// Range of service addresses. Default 10.96.0.0/16.
+	// Range of service addresses. For dual stack, two ranges in the same family order as podCIDR. Default 10.96.0.0/16.
 	ServiceCIDR string `json:"serviceCIDR,omitempty" jsonschema:"default=10.96.0.0/16"`
-	// Prefix length of each node's pod CIDR. Default 24 (IPv6: 64).
+	// Prefix length of each node's pod CIDR. With dual stack, it applies to the IPv4 range. Default 24 (IPv6: 64).
 	NodeMask int `json:"nodeMask,omitempty" jsonschema:"minimum=1,maximum=128"`
+	// Prefix length of each node's IPv6 pod CIDR in a dual-stack cluster. Default 64.
+	NodeMaskIPv6 int `json:"nodeMaskIPv6,omitempty" jsonschema:"minimum=1,maximum=128"`
 	// Pod network plugin. Set none to install your own. Default flannel.
 	CNI string `json:"cni,omitempty" jsonschema:"enum=flannel,enum=none,default=flannel"`
 	// With cni: none, your CNI's DaemonSet as namespace/name, such as kube-system/cilium. If set, up waits until the DaemonSet and the nodes are ready. You can install the CNI through spec.addons.
@@ -264,7 +266,7 @@ type Network struct {
 	ClusterDomain string `json:"clusterDomain,omitempty" jsonschema:"default=cluster.local"`
 	// Upstream name servers for CoreDNS. Default: the host's name servers.
 	UpstreamDNS []string `json:"upstreamDNS,omitempty"`
-	// MTU of pod interfaces with flannel. After a change, reboot the nodes. Default: the MTU of the host's interface minus 50.
+	// MTU of pod interfaces with flannel. After a change, reboot the nodes. Default: the MTU of the host's interface minus 50 (with IPv6: 70).
 	MTU int `json:"mtu,omitempty" jsonschema:"minimum=576,maximum=65000"`
 	// UDP port of flannel's VXLAN tunnels. Change it where the network drops 8472, as VMware NSX does. A change interrupts pod traffic between nodes until "up" has restarted flannel on all of them. Default 8472.
 	VXLANPort int `json:"vxlanPort,omitempty" jsonschema:"minimum=1024,maximum=29999"`
