@@ -12,6 +12,10 @@ func TestWhatSomebodyChangedByHandIsNamed(t *testing.T) {
 	object := func(kind string, fields map[string]any) *unstructured.Unstructured {
 		return &unstructured.Unstructured{Object: map[string]any{"kind": kind, "data": fields}}
 	}
+	containers := func(image, password string) map[string]any {
+		env := []any{map[string]any{"name": "DB_PASSWORD", "value": password}}
+		return map[string]any{"containers": []any{map[string]any{"name": "web", "image": image, "env": env}}}
+	}
 	for _, c := range []struct {
 		kind       string
 		live, want map[string]any
@@ -19,7 +23,11 @@ func TestWhatSomebodyChangedByHandIsNamed(t *testing.T) {
 	}{
 		{"ConfigMap", map[string]any{"Corefile": ".:53 {\n}\ncorp.example.test:53 {\n  forward . 192.0.2.53\n}\n"}, map[string]any{"Corefile": ".:53 {\n}\n"},
 			`data.Corefile has the line "corp.example.test:53 {", which is not in the manifest`},
-		{"ConfigMap", map[string]any{"a": "1", "n": int64(4)}, map[string]any{"a": "2", "b": "3", "n": int64(2)}, "data.a is 1; data.b is missing; data.n is 4"},
+		{"ConfigMap", map[string]any{"a": "1", "n": int64(4)}, map[string]any{"a": "2", "b": "3", "n": int64(2)}, "data.a is 1 and will be 2; data.b is missing and will be 3; data.n is 4 and will be 2"},
+		{"ConfigMap", map[string]any{"a": "x\n", "gone": "1"}, map[string]any{"a": "x\ncache 30\n"}, `data.a lacks the line "cache 30"; data.gone is 1 and will be removed`},
+		{"ConfigMap", map[string]any{"password": "hunter2", "url": "https://jo:hunter2@a.example", "z": "x\ntoken: hunter2\n"}, map[string]any{"password": "hunter3", "url": "https://jo:hunter3@b.example", "z": "x\n"},
+			`data.password differs; data.url is https://(hidden)@a.example and will be https://(hidden)@b.example; data.z has the line "token: (hidden)", which is not in the manifest`},
+		{"Pod", containers("web:1", "hunter2"), containers("web:2", "hunter3"), "data.containers[web].env[DB_PASSWORD].value differs; data.containers[web].image is web:1 and will be web:2"},
 		{"Secret", map[string]any{"password": "hunter2"}, map[string]any{"password": "x"}, "data.password differs"},
 	} {
 		if got := differences(object(c.kind, c.live), object(c.kind, c.want), false); got != c.text {

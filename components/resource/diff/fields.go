@@ -177,3 +177,9 @@ func walkLists(from, to node, found func(from, to node)) {
 		}
 	}
 }
+
+// Field returns the live and the desired value of a field, with secrets hidden. The path has dots between its names.
+func Field(path, live, want string) (shownLive, shownWant string) {
+	context := strings.ReplaceAll(path, ".", "\n")
+	return liveFilter(filter{}.value(context, want)).value(context, live), filter{}.value(context, want)
+}
