@@ -19,10 +19,11 @@ func cordons(ctx context.Context, in Input) []finding.Finding {
 	if err != nil {
 		return []finding.Finding{{Check: "cordons", Severity: finding.SeverityWarning, Message: "cannot check for cordoned nodes: " + err.Error()}}
 	}
-	return judgeCordons(nodes.Items, in.Cluster.Spec.Path)
+	return JudgeCordons(nodes.Items, in.Cluster.Spec.Path)
 }
 
-func judgeCordons(nodes []corev1.Node, spec string) []finding.Finding {
+// JudgeCordons returns a finding if an operator has cordoned any of the nodes.
+func JudgeCordons(nodes []corev1.Node, spec string) []finding.Finding {
 	var cordoned []string
 	for _, n := range nodes {
 		if n.Spec.Unschedulable && !kube.CordonedByUs(&n) {

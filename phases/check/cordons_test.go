@@ -15,11 +15,11 @@ func TestCordonsOfOperatorsAreReported(t *testing.T) {
 	cordoned := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}, Spec: corev1.NodeSpec{Unschedulable: true}}
 	drained := *cordoned.DeepCopy()
 	drained.Annotations = map[string]string{"clusterctl/cordoned": "true"}
-	if found := judgeCordons([]corev1.Node{plane, drained, {}}, "dev.yaml"); len(found) > 0 {
+	if found := JudgeCordons([]corev1.Node{plane, drained, {}}, "dev.yaml"); len(found) > 0 {
 		t.Errorf("a cordon of clusterctl is reported: %v", found)
 	}
 	for want, nodes := range map[finding.Severity][]corev1.Node{finding.SeverityError: {plane, cordoned}, finding.SeverityWarning: {plane, cordoned, {}}} {
-		found := judgeCordons(nodes, "dev.yaml")
+		found := JudgeCordons(nodes, "dev.yaml")
 		if len(found) != 1 || found[0].Severity != want || !strings.HasSuffix(found[0].Text(), "; when their maintenance is over: clusterctl kubectl dev.yaml -- uncordon w-1") {
 			t.Errorf("got %v, want one %s", found, want)
 		}

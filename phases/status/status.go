@@ -484,6 +484,10 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 			note(f)
 		}
 	}
+	for _, f := range check.JudgeCordons(nodes.Items, e.Cluster.Spec.Path) {
+		f.Severity = finding.SeverityWarning // Scripts run status during planned maintenance.
+		s.Warnings = append(s.Warnings, f)
+	}
 	leases, err := e.Kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		note(faultf("", "cannot list node leases: %v", err))
