@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
 )
 
@@ -71,6 +72,8 @@ type Summary struct {
 	Total int          `json:"total"`
 	Verbs map[Verb]int `json:"verbs"`
 	Hosts int          `json:"hosts"` // that have steps
+
+	reloads int // start steps for units that already run, which text counts as updates
 }
 
 // Summary counts the changes.
@@ -86,6 +89,9 @@ func (p Plan) Summary() Summary {
 			for _, step := range h.Steps {
 				s.Total++
 				s.Verbs[step.Verb]++
+				if step.Verb == Start && step.Why == resource.NotReloaded {
+					s.reloads++
+				}
 			}
 			if len(h.Steps) > 0 && h.Host != "" {
 				hosts[h.Host] = true
@@ -275,8 +281,9 @@ func (s Summary) text() string {
 		}
 	}
 	var parts []string
+	moved := map[Verb]int{Start: -s.reloads, Update: s.reloads}
 	for _, verb := range order {
-		if n := s.Verbs[verb]; n > 0 {
+		if n := s.Verbs[verb] + moved[verb]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d to %s", n, verb))
 		}
 	}

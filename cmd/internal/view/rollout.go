@@ -1,19 +1,24 @@
 package view
 
 import (
-	"fmt"
+	"strings"
 
 	"clusterctl/phases/status"
 )
 
-// rollout describes a paused or stopped rollout, which may be nil.
-func (o Output) rollout(r *status.Rollout) string {
-	if r == nil {
+// lastRun describes an unfinished run and a paused or stopped rollout, which may be nil. A stopped rollout is the
+// unfinished run, so both share one message.
+func (o Output) lastRun(unfinished string, r *status.Rollout) string {
+	label := "unfinished run:"
+	switch {
+	case r == nil && unfinished == "":
 		return ""
+	case r == nil:
+	case r.State == status.Paused:
+		label, unfinished = "paused rollout:", "the hosts and phases after "+r.After+" are not updated yet; to resume it: "+r.Resume
+	default:
+		outcome, _, _ := strings.Cut(unfinished, "; ")
+		unfinished = outcome + "; to resume the stopped rollout: " + r.Resume
 	}
-	text := "the last run did not reach its end"
-	if r.State == status.Paused {
-		text = "the hosts and phases after " + r.After + " are not updated yet"
-	}
-	return o.message(palette(o.Color).yellow(string(r.State)+" rollout:")+" ", oneLine(fmt.Sprintf("%s; to resume it: %s", text, r.Resume)))
+	return o.message(palette(o.Color).yellow(label)+" ", oneLine(unfinished))
 }

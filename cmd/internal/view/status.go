@@ -157,10 +157,7 @@ func (o Output) statusText(s Status) string {
 	if p := s.ProvenRestore; p != nil {
 		fmt.Fprintf(&b, "Last successful etcd restore test: %s on %s (%d keys restored in %d s).\n", humanDate(p.At, s.At), oneLine(p.Host), p.Keys, p.Seconds)
 	}
-	if s.UnfinishedRun != "" {
-		b.WriteString(o.message(paint.yellow("unfinished run:")+" ", oneLine(s.UnfinishedRun)))
-	}
-	b.WriteString(o.rollout(s.Rollout))
+	b.WriteString(o.lastRun(s.UnfinishedRun, s.Rollout))
 	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
 		if part != "" {
 			b.WriteString("\n" + part)

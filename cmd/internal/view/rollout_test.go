@@ -1,0 +1,23 @@
+package view
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/status"
+)
+
+func TestStatusReportsAStoppedRolloutOnce(t *testing.T) {
+	got := Output{}.lastRun(`"clusterctl reboot" failed (run 7); run that command again to continue`, &status.Rollout{State: status.Stopped, Resume: "clusterctl reboot a.yaml w-1"})
+	if want := `unfinished run: "clusterctl reboot" failed (run 7) to resume the stopped rollout: clusterctl reboot a.yaml w-1`; strings.Join(strings.Fields(strings.ReplaceAll(got, ";", "")), " ") != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestPlanSummaryCountsAReloadAsAnUpdate(t *testing.T) {
+	s := Plan{Phases: []PhasePlan{{Hosts: []HostPlan{{Host: "w-1", Steps: []Step{{Verb: Start, Why: resource.NotReloaded}}}}}}}.Summary()
+	if got := s.text(); got != "1 to update on 1 host" || s.Verbs[Start] != 1 {
+		t.Errorf("text %q, JSON verbs %v", got, s.Verbs)
+	}
+}
