@@ -143,14 +143,16 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 	return cause
 }
 
-// repeats reports whether err is a failed health condition that cause already has, apart from log lines.
+// repeats reports whether err is a failed health condition that cause already has.
 func repeats(cause, err error) bool {
 	failed, ok := errors.AsType[*health.Error](err)
 	if !ok {
 		return false
 	}
-	summary, _, _ := strings.Cut(failed.Error(), "\n")
-	return strings.Contains(cause.Error(), summary)
+	return len(blamed(cause, func(err error) (string, bool) {
+		first, ok := err.(*health.Error)
+		return failed.Condition.Name, ok && first.Condition.Name == failed.Condition.Name && first.Condition.Host == failed.Condition.Host
+	})) > 0
 }
 
 // joined adds what became of a host to the cause, on lines of its own.
