@@ -18,15 +18,20 @@ import (
 )
 
 // BundleFromRegistry has a spec name a registry with the bundle. The environment that it returns is that of a machine which
-// has none.
-func BundleFromRegistry(t *testing.T, text string) (spec, env string) {
+// has none. The default version is KubernetesVersion.
+func BundleFromRegistry(t *testing.T, text string, versions ...string) (spec, env string) {
 	t.Helper()
 	blobs := registry.WithBlobHandler(registry.NewDiskBlobHandler(t.TempDir()))
 	server := httptest.NewServer(registry.New(blobs, registry.WithReferrersSupport(true), registry.Logger(log.New(io.Discard, "", 0))))
 	t.Cleanup(server.Close)
 	place := "oci://" + strings.TrimPrefix(server.URL, "http://") + "/clusterctl/bundle"
 	private, public := signingKeys(t)
-	Command{Args: []string{"bundle", "push", place, "--key", private}}.Run(t).Exits(t, 0).Says(t, "sha256:")
+	if len(versions) == 0 {
+		versions = []string{KubernetesVersion}
+	}
+	for _, version := range versions {
+		Command{Args: []string{"bundle", "push", place, "--kubernetes", version, "--key", private}}.Run(t).Exits(t, 0).Says(t, "sha256:")
+	}
 	cache := t.TempDir()
 	if err := os.Symlink(filepath.Join(Paths.Cache, "base"), filepath.Join(cache, "base")); err != nil {
 		t.Fatal(err)
