@@ -23,6 +23,7 @@ import (
 // Programs are what the images hold.
 type Programs struct {
 	Agnhost, Tools, Etcd, SampleAPIServer []byte
+	ConntrackServer                       []byte   // nil in older bundles
 	Names                                 []string // of the tools
 	Arch                                  string   // as Go names it
 }
@@ -34,6 +35,9 @@ const Registry = "clusterctl.local"
 // Registries has the suite look there for what would be in upstream's registries of test images, of pause and of etcd; it is
 // the text of the file that KUBE_TEST_REPO_LIST names (k8s.io/kubernetes/test/utils/image/manifest.go: RegistryList).
 const Registries = "promoterE2eRegistry: " + repository + "\ngcRegistry: " + repository + "\ngcEtcdRegistry: " + repository + "\n"
+
+// ConntrackServer is the name of the artifact and the image of a conntrack test's server.
+const ConntrackServer = "regression-issue-74839"
 
 const repository = Registry + "/e2e"
 
@@ -65,6 +69,7 @@ func standIns() map[string]standIn {
 		"nonewprivs":        {entrypoint: []string{"/nonewprivs"}, add: func(a *archive, p Programs) { a.file("nonewprivs", 0o4755, p.Tools) }},
 		"nonroot":           {entrypoint: agnhost, command: []string{"pause"}, user: "1234"},
 		"pause":             {entrypoint: []string{"/agnhost", "pause"}, user: "65535:65535"},
+		ConntrackServer:     {command: []string{"/" + ConntrackServer}, add: func(a *archive, p Programs) { a.program(ConntrackServer, p.ConntrackServer) }},
 		"sample-apiserver": {entrypoint: []string{"/sample-apiserver"}, add: func(a *archive, p Programs) {
 			a.program("sample-apiserver", p.SampleAPIServer)
 		}},
@@ -86,7 +91,7 @@ func WriteImages(dir string, wanted []string, p Programs) (written []string, err
 	for _, name := range wanted {
 		ours, _, _ := strings.Cut(strings.TrimPrefix(name, repository+"/"), ":")
 		s, ok := standIns()[ours]
-		if !ok {
+		if !ok || ours == ConntrackServer && p.ConntrackServer == nil {
 			continue
 		}
 		image, err := s.image(base, p)

@@ -86,7 +86,7 @@ func each(t *testing.T, f func(t *testing.T, c Component, a Artifact)) {
 
 func TestEveryProgramMustAnswerItsVersion(t *testing.T) {
 	each(t, func(t *testing.T, c Component, a Artifact) {
-		if a.Name == "sample-apiserver" {
+		if a.Name == "sample-apiserver" || a.Name == "regression-issue-74839" {
 			return // it knows none, and runs in tests alone
 		}
 		asked := map[string]bool{}

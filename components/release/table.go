@@ -224,6 +224,8 @@ func conformance(version string) Component {
 			Checks: []Check{{Args: []string{"agnhost", "--version"}, Pattern: ` version (\S+)\n$`, Want: version}}},
 		{Name: "sample-apiserver", Kind: Binary, Package: "k8s.io/sample-apiserver", Links: []string{"sample-apiserver"},
 			Checks: []Check{{Args: []string{"sample-apiserver", "--help"}, Pattern: `(?m)^Launch a (\S+) API server$`, Want: "wardle"}}},
+		// The server of a conntrack test. It has no flags, so there is nothing to check.
+		{Name: "regression-issue-74839", Kind: Binary, Package: "k8s.io/kubernetes/test/images/regression-issue-74839", Links: []string{"regression-issue-74839"}},
 	}}
 }
 
@@ -236,7 +238,7 @@ func ginkgo(version, suite string) Component {
 }
 
 func conformanceTools() Component {
-	const version = "v1.0.0"
+	const version = "v1.1.0"
 	return Component{Name: "conformance-tools", Version: version, Part: Conformance, Dir: "components/conformance/build/tools", Artifacts: []Artifact{
 		{Name: "conformance-tools", Kind: Binary, Package: ".", Links: []string{"conformance-tools"},
 			Stamps: []Stamp{{"main.version", version}},

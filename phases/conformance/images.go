@@ -22,9 +22,10 @@ import (
 
 // Images are those of the suite, on this machine.
 type Images struct {
-	Parallel int    // hosts worked on at the same time
-	dir      string // an OCI layout
-	server   string // path of the program that serves them on a host
+	Parallel int      // hosts worked on at the same time
+	Missing  []string // images of the suite that the bundle does not have
+	dir      string   // an OCI layout
+	server   string   // path of the program that serves them on a host
 	names    []string
 }
 

@@ -3,6 +3,7 @@ package conformance
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"regexp"
 	"strconv"
@@ -19,14 +20,16 @@ type Log struct {
 	Phase    string
 	Begun    func() // called once, by the first Write
 
-	line  []byte       // without its end
-	ended *event.Event // a spec whose name is in the next line
+	line    []byte       // without its end
+	ended   *event.Event // a spec whose name, and the cause of its failure, are in the next lines
+	skipped bool         // ended was skipped
 }
 
 // Ginkgo's lines (reporters/default_reporter.go: SuiteWillBegin, DidRun).
 var (
 	willRun = regexp.MustCompile(`^Will run (\d+) of \d+ specs$`)
-	didRun  = regexp.MustCompile(`^• (?:\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
+	didRun  = regexp.MustCompile(`^[•S] (?:\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
+	cause   = regexp.MustCompile(`^  \[(?:FAILED|PANICKED|TIMEDOUT|INTERRUPTED)\] (.+)`)
 )
 
 // Write takes a part of the output.
@@ -49,9 +52,7 @@ func (l *Log) Write(text []byte) (int, error) {
 
 func (l *Log) read(line string) {
 	if l.ended != nil {
-		l.ended.Text, _, _ = strings.Cut(line, " [sig-") // its labels, behind a name that begins so
-		l.Progress.Emit(*l.ended)
-		l.ended = nil
+		l.readReport(line)
 		return
 	}
 	if m := willRun.FindStringSubmatch(line); m != nil {
@@ -61,8 +62,29 @@ func (l *Log) read(line string) {
 	if m := didRun.FindStringSubmatch(line); m != nil {
 		took, _ := time.ParseDuration(m[2] + "s")
 		l.ended = &event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: l.Phase, Took: took}
-		if m[1] != "" {
+		if l.skipped = m[1] == "SKIPPED"; m[1] != "" && !l.skipped {
 			l.ended.Err = errors.New(strings.ToLower(m[1]))
 		}
 	}
+}
+
+// readReport reads a line of a finished spec's report. It emits the event once it has the name and any cause of failure.
+func (l *Log) readReport(line string) {
+	m := cause.FindStringSubmatch(line)
+	switch {
+	case l.ended.Text == "":
+		l.ended.Text, _, _ = strings.Cut(line, " [sig-") // its labels, behind a name that begins so
+		if l.skipped {
+			l.ended.Text += " (skipped)"
+		}
+		if l.ended.Err != nil {
+			return
+		}
+	case m != nil && !strings.HasPrefix(m[1], "in ["): // not an entry of the timeline
+		l.ended.Err = fmt.Errorf("%w: %s", l.ended.Err, complain{m[1]}.reason())
+	case !strings.HasPrefix(line, "------------------------------"):
+		return
+	}
+	l.Progress.Emit(*l.ended)
+	l.ended = nil
 }

@@ -2,10 +2,13 @@ package conformance
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"clusterctl/components/bundle"
@@ -21,8 +24,11 @@ func (p Programs) path(name string) string { return filepath.Join(string(p), nam
 
 // Link fills the directory. Not every bundle has the suite.
 func (p Programs) Link(b *bundle.Bundle) error {
-	for _, name := range []string{"agnhost", "conformance-tools", "e2e.test", "etcd", "ginkgo", "kubectl", "sample-apiserver"} {
+	for _, name := range []string{"agnhost", "conformance-tools", "e2e.test", "etcd", "ginkgo", "kubectl", "sample-apiserver", conformance.ConntrackServer} {
 		a, ok := b.Artifact(name)
+		if !ok && name == conformance.ConntrackServer { // older bundles lack it
+			continue
+		}
 		if !ok {
 			return remedy.With(fmt.Errorf("the bundle for %s does not include %s", b.Kubernetes, name), "rebuild the bundle with the conformance tests: %s --with %s", b.BuildCommand(), release.Conformance)
 		}
@@ -73,7 +79,13 @@ func (p Programs) Images(ctx context.Context, arch string) (Images, error) {
 			return Images{}, err
 		}
 	}
+	if c.ConntrackServer, err = os.ReadFile(p.path(conformance.ConntrackServer)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return Images{}, err
+	}
 	out := Images{dir: p.path("images"), server: p.path("conformance-tools")}
 	out.names, err = conformance.WriteImages(out.dir, wanted, c)
+	out.Missing = slices.DeleteFunc(wanted, func(name string) bool {
+		return slices.Contains(out.names, name) || strings.HasPrefix(name, "invalid.") // tests expect this pull to fail
+	})
 	return out, err
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"clusterctl/provision/remedy"
@@ -13,6 +14,8 @@ import (
 type Results struct {
 	Passed int       `json:"passed"`
 	Failed []Failure `json:"failed"`
+	// NotRun lists the selected tests that skipped themselves, or that need an image which the bundle lacks.
+	NotRun []Failure `json:"notRun,omitempty"`
 }
 
 // Failure is a spec that did not pass, or a part of the suite around them.
@@ -45,6 +48,10 @@ func (r Run) ReadResults() (Results, error) {
 				Status  string    `xml:"status,attr"`
 				Failure *complain `xml:"failure"`
 				Error   *complain `xml:"error"`
+				Skipped struct {
+					Message string `xml:"message,attr"`
+				} `xml:"skipped"`
+				Timeline string `xml:"system-err"`
 			} `xml:"testcase"`
 		} `xml:"testsuite"`
 	}
@@ -59,7 +66,13 @@ func (r Run) ReadResults() (Results, error) {
 			if why == nil {
 				why = c.Error
 			}
+			missing := slices.IndexFunc(r.MissingImages, func(image string) bool { return strings.Contains(c.Timeline, `Failed to pull image "`+image+`"`) })
+			skipReason, skippedItself := strings.CutPrefix(c.Skipped.Message, "skipped - ")
 			switch {
+			case why != nil && missing >= 0 && !strings.Contains(name, "[Conformance]"): // conformance needs all of its tests
+				out.NotRun = append(out.NotRun, Failure{name, "the bundle has no image " + r.MissingImages[missing]})
+			case spec && skippedItself:
+				out.NotRun = append(out.NotRun, Failure{name, complain{skipReason}.reason()})
 			case why != nil:
 				out.Failed = append(out.Failed, Failure{name, why.reason()})
 			case spec && c.Status == "passed":

@@ -55,6 +55,9 @@ type Run struct {
 	Kubeconfig string // path; its server is not used
 	Results    string // directory, with an absolute path: e2e.log and junit_01.xml, as cncf/k8s-conformance wants them
 	Processes  int    // specs that run at the same time, but for those that must run alone
+	Nodes      int    // schedulable nodes
+
+	MissingImages []string // see Images.Missing
 }
 
 // Begin makes the directory of results, without a report of a former run, and returns the file of the log.
@@ -79,7 +82,8 @@ func (r Run) Command(ctx context.Context, address string) *exec.Cmd {
 		args = append(args, "--skip="+r.Skip)
 	}
 	args = append(args, r.Programs.path("e2e.test"), "--", "--provider=skeleton", "--disable-log-dump", "--host=https://"+address,
-		"--kubeconfig="+r.Kubeconfig, "--kubectl-path="+r.Programs.path("kubectl"), "--report-dir="+r.Results)
+		"--kubeconfig="+r.Kubeconfig, "--kubectl-path="+r.Programs.path("kubectl"), "--report-dir="+r.Results,
+		fmt.Sprintf("--num-nodes=%d", r.Nodes)) // only the first of the suite's processes would count them itself
 	c := r.Programs.command(ctx, "ginkgo", args...)
 	c.Dir = string(r.Programs)
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // for Interrupt; one from the terminal would come twice

@@ -23,10 +23,11 @@ import (
 
 // conformanceOptions say what of the suite runs, and where its results go.
 type conformanceOptions struct {
-	focus     string
-	quick     bool
-	results   string
-	processes int
+	focus       string
+	quick       bool
+	results     string
+	processes   int
+	testTimeout time.Duration
 }
 
 func newConformanceCommand(o *clusterOptions) *cobra.Command {
@@ -52,6 +53,7 @@ func newConformanceCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&c.quick, "quick", false, "run a sample of 60 tests that covers each part of the cluster")
 	cmd.Flags().StringVar(&c.results, "results", "conformance", "`directory` for e2e.log and junit_01.xml")
 	cmd.Flags().IntVar(&c.processes, "processes", 4, "`number` of tests to run in parallel; serial tests always run alone")
+	cmd.Flags().DurationVar(&c.testTimeout, "test-timeout", 30*time.Minute, "interrupt the run if no test finishes within this `duration`; 0 disables the limit")
 	cmd.MarkFlagsMutuallyExclusive("focus", "quick")
 	return cmd
 }
@@ -62,6 +64,9 @@ func (c conformanceOptions) check() error {
 	}
 	if c.processes < 1 {
 		return usagef("invalid --processes %d: must be at least 1", c.processes)
+	}
+	if c.testTimeout < 0 {
+		return usagef("invalid --test-timeout %s: must not be negative", c.testTimeout)
 	}
 	return nil
 }
@@ -91,13 +96,20 @@ func (s *session) conformance(ctx context.Context, o conformanceOptions) error {
 		return err
 	}
 	defer pool.Close()
+	if run.Nodes, err = conformance.SchedulableNodes(ctx, e.Kube); err != nil {
+		return err
+	}
 	hosts := e.Cluster.Inventory.Names()
 	sink, stop := s.Progress()
 	defer stop()
 	ended := false // else there is nothing to show
 	err = images.Serve(ctx, pool, hosts, func() error {
-		err := s.runSuite(ctx, run, e.DialAPI, sink)
+		watchdog := &conformance.Watchdog{Limit: o.testTimeout}
+		err := s.runSuite(ctx, run, e.DialAPI, watchdog, sink)
 		ended = err == nil
+		if watchdog.Stop() {
+			return errors.Join(err, fmt.Errorf("the run was interrupted, because no test finished within --test-timeout (%s)", o.testTimeout))
+		}
 		return err
 	})
 	stop()
@@ -129,7 +141,7 @@ func (s *session) suite(ctx context.Context, o conformanceOptions, programs conf
 	}
 	if err = programs.Link(b); err == nil {
 		images, err = programs.Images(ctx, b.Arch)
-		images.Parallel = s.parallel
+		images.Parallel, run.MissingImages = s.parallel, images.Missing
 	}
 	return run, images, err
 }
@@ -138,7 +150,7 @@ func (s *session) suite(ctx context.Context, o conformanceOptions, programs conf
 const conformancePhase = "conformance"
 
 // runSuite runs the suite to its end. That specs have failed is in its results, and no error here.
-func (s *session) runSuite(ctx context.Context, run conformance.Run, dial dialer, sink event.Sink) error {
+func (s *session) runSuite(ctx context.Context, run conformance.Run, dial dialer, watchdog *conformance.Watchdog, sink event.Sink) error {
 	f, err := run.Begin()
 	if err != nil {
 		return err
@@ -147,8 +159,9 @@ func (s *session) runSuite(ctx context.Context, run conformance.Run, dial dialer
 	// An interrupted suite removes what it has made in the cluster, so the way there stays open until it has ended.
 	err = throughTunnel(context.WithoutCancel(ctx), dial, func(lost context.Context, address string) *exec.Cmd {
 		c := run.Command(lost, address)
-		c.Stdout = &conformance.Log{File: f, Progress: sink, Phase: conformancePhase, Begun: func() {
+		c.Stdout = &conformance.Log{File: f, Progress: watchdog.Watch(sink), Phase: conformancePhase, Begun: func() {
 			context.AfterFunc(ctx, func() { conformance.Interrupt(c) })
+			watchdog.Start(func() { conformance.Interrupt(c) })
 		}}
 		c.Stderr = c.Stdout
 		return c
@@ -173,7 +186,12 @@ func (s *session) showResults(run conformance.Run) error {
 	for _, f := range results.Failed {
 		fmt.Fprintf(&text, "FAILED %s\n  %s\n", f.Name, f.Reason)
 	}
-	fmt.Fprintf(&text, "%d tests passed, %d failed. The logs and the JUnit report are in %s/\n", results.Passed, len(results.Failed), shorten(run.Results))
+	notRun := ""
+	for _, f := range results.NotRun {
+		fmt.Fprintf(&text, "NOT RUN %s\n  %s\n", f.Name, f.Reason)
+		notRun = fmt.Sprintf(", %d not run", len(results.NotRun))
+	}
+	fmt.Fprintf(&text, "%d tests passed, %d failed%s. The logs and the JUnit report are in %s/\n", results.Passed, len(results.Failed), notRun, shorten(run.Results))
 	_, err = io.WriteString(s.streams.Out, text.String())
 	return errors.Join(err, results.Verdict())
 }

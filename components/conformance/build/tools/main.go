@@ -63,6 +63,7 @@ func tools() map[string]tool {
 		"awk": awk, "cut": cut, "expr": expr, "grep": grep, "seq": seq, "sort": sortLines, "wc": wc,
 		"date": date, "env": env, "hostname": hostname, "id": id, "nonewprivs": nonewprivs, "sleep": sleep, "sysctl": sysctl, "whoami": whoami,
 		"curl": curl, "dig": dig, "getent": getent, "ip": ip, "nc": nc, "nslookup": nslookup, "serve-images": serveImages, "wget": wget,
+		"netstat": listSockets, "nsenter": nsenter, "printenv": printenv, "tar": archive, "tr": tr,
 	}
 	for _, name := range []string{"[", "echo", "false", "printf", "pwd", "test", "true"} {
 		out[name] = builtin(name)

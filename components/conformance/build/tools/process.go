@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// date is date [-u] [+%s|+%N].
+// date is date [-u] [+%s|+%N|+%H:%M:%S].
 func date(args []string) error {
 	now := time.Now()
 	if len(args) > 0 && args[0] == "-u" {
@@ -22,6 +22,8 @@ func date(args []string) error {
 		fmt.Println(now.Format(time.UnixDate))
 	case args[0] == "+%s":
 		fmt.Println(now.Unix())
+	case args[0] == "+%H:%M:%S":
+		fmt.Println(now.Format(time.TimeOnly))
 	case args[0] == "+%N":
 		fmt.Println(now.Nanosecond())
 	default:

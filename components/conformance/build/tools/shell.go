@@ -37,7 +37,31 @@ func shell(args []string) error {
 		defer f.Close()
 		return script(f, options, args[1:])
 	}
-	return script(os.Stdin, options, nil)
+	return interactive(options)
+}
+
+// interactive runs each line of the input as it arrives, because kubectl exec -i may keep the input open.
+func interactive(options []string) error {
+	runner, err := newRunner(options, nil)
+	if err != nil {
+		return err
+	}
+	parser := syntax.NewParser()
+	var last error
+	for statements, err := range parser.InteractiveSeq(os.Stdin) {
+		if err != nil {
+			return err
+		}
+		if parser.Incomplete() {
+			continue
+		}
+		for _, s := range statements {
+			if last = exitStatus(runner.Run(context.Background(), s)); runner.Exited() {
+				return last
+			}
+		}
+	}
+	return last
 }
 
 // builtin is a command that the shell has itself.
@@ -52,12 +76,19 @@ func script(text io.Reader, options, args []string) error {
 	if err != nil {
 		return err
 	}
-	runner, err := interp.New(interp.StdIO(os.Stdin, os.Stdout, os.Stderr), interp.OpenHandler(open),
-		interp.Params(slices.Concat(options, []string{"--"}, args)...))
+	runner, err := newRunner(options, args)
 	if err != nil {
 		return err
 	}
-	err = runner.Run(context.Background(), parsed)
+	return exitStatus(runner.Run(context.Background(), parsed))
+}
+
+func newRunner(options, args []string) (*interp.Runner, error) {
+	return interp.New(interp.StdIO(os.Stdin, os.Stdout, os.Stderr), interp.OpenHandler(open),
+		interp.Params(slices.Concat(options, []string{"--"}, args)...))
+}
+
+func exitStatus(err error) error {
 	if code, ok := errors.AsType[interp.ExitStatus](err); ok {
 		return status(code)
 	}
