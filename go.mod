@@ -62,6 +62,7 @@ require (
 	k8s.io/component-base v0.37.3
 	k8s.io/klog/v2 v2.140.0
 	k8s.io/kube-proxy v0.37.3
+	k8s.io/kube-scheduler v0.37.3
 	k8s.io/kubelet v0.37.3
 	k8s.io/pod-security-admission v0.37.3
 	k8s.io/utils v0.0.0-20260626114624-be93311217bd

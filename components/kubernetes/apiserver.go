@@ -88,7 +88,11 @@ func apiServerFiles(n components.Node) ([]resource.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
-	out = append(append(out, audit, admission), login...)
+	auditWebhook, err := auditWebhookFiles(n)
+	if err != nil {
+		return nil, err
+	}
+	out = slices.Concat(out, []resource.Resource{audit, admission}, login, auditWebhook)
 	text, err := yaml.Marshal(encryption(n))
 	if err != nil {
 		return nil, err
@@ -119,7 +123,7 @@ func APIServerArgs(n components.Node) []string {
 		"service-cluster-ip-range":                net.ServiceCIDR,
 		"authorization-mode":                      "Node,RBAC",
 		"authentication-config":                   authnPath,
-		"enable-admission-plugins":                admissionPlugins(k.APIServerArgs),
+		"enable-admission-plugins":                admissionPlugins(k.APIServerArgs, configuredPluginNames(n)...),
 		"admission-control-config-file":           AdmissionPath,
 		"audit-policy-file":                       auditPath,
 		"audit-log-path":                          auditLogDir + "/audit.log",
@@ -150,6 +154,12 @@ func APIServerArgs(n components.Node) []string {
 	if e := n.Spec.Spec.Etcd.External; e != nil {
 		own["etcd-prefix"] = e.Prefix
 	}
+	if k.AuditWebhook != nil {
+		own["audit-webhook-config-file"] = auditWebhookPath
+	}
+	if n.Spec.Spec.Provider.CloudControllerAddon() != "" { // Without a private network, controllers report only an ExternalIP.
+		own["kubelet-preferred-address-types"] = "InternalIP,ExternalIP,Hostname"
+	}
 	askOthers(n.Spec, own)
 	extra := maps.Clone(k.APIServerArgs)
 	delete(extra, "enable-admission-plugins") // they are among ours
@@ -171,10 +181,10 @@ func shutdownDelay(n components.Node) time.Duration {
 
 // admissionPlugins are those that are on beside Kubernetes' own: ours, unless the spec disables them, and the spec's. A
 // Service with external IPs takes traffic that is for others (CVE-2020-8554).
-func admissionPlugins(args map[string]string) string {
+func admissionPlugins(args map[string]string, configured ...string) string {
 	off := strings.Split(args["disable-admission-plugins"], ",")
 	out := slices.DeleteFunc([]string{"NodeRestriction", "DenyServiceExternalIPs", "EventRateLimit"}, func(p string) bool { return slices.Contains(off, p) })
-	for p := range strings.SplitSeq(args["enable-admission-plugins"], ",") {
+	for _, p := range append(strings.Split(args["enable-admission-plugins"], ","), configured...) {
 		if p != "" && !slices.Contains(out, p) {
 			out = append(out, p)
 		}
@@ -254,14 +264,19 @@ func admissionFile(n components.Node) (resource.File, error) {
 	if err != nil {
 		return resource.File{}, err
 	}
-	return n.YAML(AdmissionPath, map[string]any{
-		"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfiguration",
-		"plugins": []any{
-			map[string]any{"name": "PodSecurity", "configuration": fields},
-			map[string]any{"name": "EventRateLimit", "configuration": map[string]any{
-				"apiVersion": "eventratelimit.admission.k8s.io/v1alpha1", "kind": "Configuration",
-				"limits": []any{map[string]any{"type": "Namespace", "qps": 100, "burst": 1000, "cacheSize": 2000}},
-			}},
-		},
-	})
+	configured, err := configuredPlugins(n)
+	if err != nil {
+		return resource.File{}, err
+	}
+	plugins := []any{map[string]any{"name": "PodSecurity", "configuration": fields}}
+	if !slices.Contains(configuredPluginNames(n), "EventRateLimit") {
+		plugins = append(plugins, map[string]any{"name": "EventRateLimit", "configuration": map[string]any{
+			"apiVersion": "eventratelimit.admission.k8s.io/v1alpha1", "kind": "Configuration",
+			"limits": []any{map[string]any{"type": "Namespace", "qps": 100, "burst": 1000, "cacheSize": 2000}},
+		}})
+	}
+	for _, p := range configured {
+		plugins = append(plugins, map[string]any{"name": p.Name, "configuration": p.Configuration})
+	}
+	return n.YAML(AdmissionPath, map[string]any{"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfiguration", "plugins": plugins})
 }

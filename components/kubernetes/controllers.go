@@ -129,6 +129,11 @@ func (c Scheduler) Resources(n components.Node) ([]resource.Resource, error) {
 		components.Public(host, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA)),
 		n.FrontProxyCA(),
 	)
+	config, err := schedulerFiles(n)
+	if err != nil {
+		return nil, err
+	}
+	reads = append(reads, config...)
 	unit, err := service(n, c.Name(), "exec", SchedulerArgs(n), []string{"kube-apiserver.service"}, reads)
 	return append(reads, unit...), err
 }
@@ -149,6 +154,7 @@ func SchedulerArgs(n components.Node) []string {
 		"leader-elect-lease-duration":  leaderElectionDuration,
 		"profiling":                    "false",
 	}
+	schedulerConfigArgs(n, own)
 	scaleLeases(n, own, n.Spec.Spec.Kubernetes.SchedulerArgs)
 	return components.Flags(emulate(n, own), n.Spec.Spec.Kubernetes.SchedulerArgs)
 }

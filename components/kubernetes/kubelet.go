@@ -94,7 +94,7 @@ func KubeletArgs(n components.Node) []string {
 		own["provider-id"] = id
 	}
 	maps.Copy(own, pinningArgs(n))
-	return components.Flags(own, n.Spec.Spec.Kubernetes.KubeletArgs)
+	return components.Flags(own, extraKubeletArgs(n))
 }
 
 func kubeletConfiguration(n components.Node) kubeletv1.KubeletConfiguration {

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -56,9 +57,11 @@ func metricsService(s *spec.Cluster, component, portName string, port int32, hos
 		slice.AddressType = discoveryv1.AddressTypeIPv6
 	}
 	for _, h := range hosts {
-		slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{
-			Addresses: []string{h.Address.String()}, Hostname: &h.Name, Conditions: discoveryv1.EndpointConditions{Ready: new(true)},
-		})
+		endpoint := discoveryv1.Endpoint{Addresses: []string{h.Address.String()}, Conditions: discoveryv1.EndpointConditions{Ready: new(true)}}
+		if len(content.IsDNS1123Label(h.Name)) == 0 { // The API accepts no other hostname.
+			endpoint.Hostname = &h.Name
+		}
+		slice.Endpoints = append(slice.Endpoints, endpoint)
 	}
 	return []runtime.Object{service, slice}
 }

@@ -8,6 +8,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/offsite/retention"
 	"clusterctl/components/resource"
+	"clusterctl/provision/spec"
 )
 
 const (
@@ -58,7 +59,7 @@ func Upload(n components.Node, dir string) (files []resource.Resource, command s
 	file, err := components.JSON(n.Host.Name, configPath, config{
 		Endpoint: bucket.Endpoint, Region: bucket.Region, Bucket: bucket.Bucket, Prefix: bucket.Prefix,
 		AccessKeyID: upload.AccessKeyID, SecretAccessKey: strings.TrimSpace(string(n.Texts.File(upload.SecretAccessKeyPath))),
-		Recipients: n.Spec.Spec.State.AgeRecipients, Host: n.Host.Name, Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
+		Recipients: n.Spec.Spec.State.AgeRecipients, Host: spec.ShortHostName(n.Host.Name), Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
 		Record: record{n.Spec.Metadata.Name, n.Secrets.ClusterUID(), n.Secrets.EncryptionNames(), n.Secrets.Turns()}, Retention: policy,
 	})
 	file.Mode, file.Secret = 0o600, true

@@ -27,6 +27,7 @@ type Vector struct {
 	Args      []string // all
 	Own       []string // those of the spec, which are named when they are wrong
 	Field     string   // of the spec where Own stands
+	Config    []byte   // kube-scheduler's configuration file, if the spec has one
 }
 
 // UnknownError says which arguments a program does not take. Nothing was changed.
@@ -60,6 +61,9 @@ func check(ctx context.Context, v Vector) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if whole == "" && v.Config != nil {
+		return checkSchedulerConfig(ctx, v)
+	}
 	if whole == "" {
 		return unknownPlugins(ctx, v)
 	}
@@ -81,11 +85,16 @@ func check(ctx context.Context, v Vector) ([]string, error) {
 
 // ask starts the program once and gives why it does not take the arguments; empty when it does.
 func ask(ctx context.Context, v Vector, args []string) (string, error) {
+	return run(ctx, v, append(slices.Clone(args), "--version"))
+}
+
+// run returns the reason why the program failed, or "" if it succeeded.
+func run(ctx context.Context, v Vector, args []string) (string, error) {
 	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
 	var out bytes.Buffer
 	cmd := exec.CommandContext(ctx, v.Program)
-	cmd.Args = append(append([]string{v.Component}, args...), "--version")
+	cmd.Args = append([]string{v.Component}, args...)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.Env = []string{"PATH=/usr/bin:/bin"}
 	err := cmd.Run()

@@ -22,6 +22,7 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
+	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
 
@@ -206,7 +207,7 @@ func Fetch(ctx context.Context, e *access.Clients, dir *state.Dir, h host.Host, 
 	if i < 0 {
 		return "", fmt.Errorf("%s has no backup %q", h.Name(), name)
 	}
-	b, err := dir.NewBackup(strings.TrimSuffix(name, ".db") + "-" + h.Name() + ".db")
+	b, err := dir.NewBackup(strings.TrimSuffix(name, ".db") + "-" + spec.ShortHostName(h.Name()) + ".db")
 	if err != nil {
 		return "", err
 	}

@@ -15,6 +15,7 @@ import (
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // Members names the most recent data that any etcd member has on disk.
@@ -36,7 +37,7 @@ func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, empty f
 	record := Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: keys.ClusterUID(), Taken: time.Now().UTC(), Encryption: keys.EncryptionNames(), Turns: keys.Turns()}
 	var newest *state.Backup
 	for _, member := range e.Cluster.Inventory.Members() {
-		b, err := dir.NewBackup(record.Taken.Format("etcd-20060102T150405Z-") + member.Name + ".db")
+		b, err := dir.NewBackup(record.Taken.Format("etcd-20060102T150405Z-") + spec.ShortHostName(member.Name) + ".db")
 		if err != nil {
 			return "", err
 		}

@@ -72,6 +72,10 @@ func componentVectors(c *cluster.Model, paths map[string]string) ([]arguments.Ve
 	if err != nil {
 		return nil, err
 	}
+	schedulerConfig, err := kubernetes.PortableSchedulerConfig(n)
+	if err != nil {
+		return nil, err
+	}
 	k, version := c.Spec.Spec.Kubernetes, c.Release.Kubernetes
 	program := paths["kubernetes"]
 	const field = "spec.kubernetes."
@@ -79,7 +83,7 @@ func componentVectors(c *cluster.Model, paths map[string]string) ([]arguments.Ve
 		{Component: "etcd", Program: paths["etcd"], Version: c.Release.Version("etcd"), Args: member, Own: own(c.Spec.Spec.Etcd.Args), Field: "spec.etcd.args"},
 		{Component: "kube-apiserver", Program: program, Version: version, Args: kubernetes.APIServerArgs(n), Own: own(k.APIServerArgs), Field: field + "apiServerArgs"},
 		{Component: "kube-controller-manager", Program: program, Version: version, Args: kubernetes.ControllerManagerArgs(n), Own: own(k.ControllerManagerArgs), Field: field + "controllerManagerArgs"},
-		{Component: "kube-scheduler", Program: program, Version: version, Args: kubernetes.SchedulerArgs(n), Own: own(k.SchedulerArgs), Field: field + "schedulerArgs"},
+		{Component: "kube-scheduler", Program: program, Version: version, Args: kubernetes.SchedulerArgs(n), Own: own(k.SchedulerArgs), Field: field + "schedulerArgs", Config: schedulerConfig},
 		{Component: "kubelet", Program: program, Version: version, Args: kubernetes.KubeletArgs(n), Own: own(k.KubeletArgs), Field: field + "kubeletArgs"},
 		{Component: "kube-proxy", Program: program, Version: version, Args: own(k.KubeProxyArgs), Own: own(k.KubeProxyArgs), Field: field + "kubeProxyArgs"},
 	}

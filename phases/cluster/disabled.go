@@ -3,11 +3,12 @@ package cluster
 import (
 	"slices"
 
+	"clusterctl/components/kubernetes"
 	"clusterctl/components/optional"
 	"clusterctl/components/resource"
 )
 
-// Disabled returns the absence of the optional components that the spec does not ask for.
+// Disabled returns the absence of the optional components and configuration files that the spec does not ask for.
 func Disabled(c *Model) []resource.Resource {
 	var out []resource.Resource
 	for _, h := range c.Inventory.MayHoldEtcd() {
@@ -15,6 +16,9 @@ func Disabled(c *Model) []resource.Resource {
 		for _, o := range off {
 			out = append(out, o.Absent(h.Name)...)
 		}
+	}
+	for _, h := range c.Inventory.ControlPlanes() {
+		out = append(out, kubernetes.UnusedConfigFiles(c.Spec, h.Name)...)
 	}
 	return out
 }

@@ -48,6 +48,10 @@ func serves(field string, text []byte) error {
 		}
 	case "auditPolicyPath":
 		return kubernetes.CheckAuditPolicy(text)
+	case "admissionConfigPath":
+		return kubernetes.CheckAdmissionConfig(text)
+	case "schedulerConfigPath":
+		return kubernetes.CheckSchedulerConfig(text)
 	case "configPath":
 		config, err := clientcmd.Load(text)
 		if err != nil {

@@ -10,6 +10,9 @@ import (
 	"clusterctl/provision/remedy"
 )
 
+// maxHostname is the length limit of a Linux hostname (HOST_NAME_MAX). A node name may be longer.
+const maxHostname = 64
+
 // hostname: names are what people and logs tell hosts apart by. Nodes take theirs from the
 // inventory, so a host that has another name only gets a warning, and only before it is ours.
 func hostname(in Input) []Finding {
@@ -17,7 +20,7 @@ func hostname(in Input) []Finding {
 	out := shared(in, name, "host name", "give each host a unique hostname: hostnamectl set-hostname NAME")
 	for m := range in.machines() {
 		short, _, _ := strings.Cut(name(m), ".")
-		if m.ours() || slices.Contains([]string{name(m), short}, m.host.Name) {
+		if m.ours() || len(m.host.Name) > maxHostname || slices.Contains([]string{name(m), short}, m.host.Name) {
 			continue
 		}
 		out = append(out, Finding{Host: m.host.Name, Severity: SeverityWarning,

@@ -284,7 +284,7 @@ func OwnedArgs(component string) []OwnedArg {
 	case ControllerManager:
 		return append(clientOwned(), controllerManagerOwned()...)
 	case Scheduler:
-		return append(clientOwned(), owned("config", "secure-port", "leader-elect")...)
+		return append(clientOwned(), append(owned("secure-port", "leader-elect"), OwnedArg{Name: "config", Instead: "set spec.kubernetes.schedulerConfigPath"})...)
 	case Kubelet:
 		return kubeletOwned()
 	case KubeProxy:
@@ -330,7 +330,7 @@ func apiServerOwned() []OwnedArg {
 	),
 		OwnedArg{Name: "oidc-*", Instead: "set spec.authentication.jwt",
 			Why: "this kube-apiserver flag conflicts with the authentication configuration that clusterctl writes"},
-		OwnedArg{Name: "admission-control-config-file", Instead: "set spec.kubernetes.podSecurity"},
+		OwnedArg{Name: "admission-control-config-file", Instead: "set spec.kubernetes.podSecurity or spec.kubernetes.admissionConfigPath"},
 		OwnedArg{Name: "audit-policy-file", Instead: "set spec.kubernetes.auditPolicyPath"},
 		OwnedArg{Name: "encryption-provider-config", Instead: "set spec.kubernetes.encryption"},
 		OwnedArg{Name: "encryption-provider-config-automatic-reload", Instead: "set spec.kubernetes.encryption"},

@@ -80,6 +80,12 @@ func (c *Cluster) texts() []namedText {
 	var out []namedText
 	file := func(path string, field *field.Path) { out = append(out, namedText{Elsewhere{Path: path}, field}) }
 	file(c.Spec.Kubernetes.AuditPolicyPath, at("kubernetes", "auditPolicyPath"))
+	file(c.Spec.Kubernetes.AdmissionConfigPath, at("kubernetes", "admissionConfigPath"))
+	file(c.Spec.Kubernetes.SchedulerConfigPath, at("kubernetes", "schedulerConfigPath"))
+	if w := c.Spec.Kubernetes.AuditWebhook; w != nil {
+		file(w.ConfigPath, at("kubernetes", "auditWebhook", "configPath"))
+		file(w.CAPath, at("kubernetes", "auditWebhook", "caPath"))
+	}
 	if u := c.Spec.Etcd.BackupUpload; u != nil {
 		file(u.SecretAccessKeyPath, at("etcd", "backupUpload", "secretAccessKeyPath"))
 	}

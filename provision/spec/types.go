@@ -99,6 +99,12 @@ type Kubernetes struct {
 	PodSecurityExemptions PodSecurityExemptions `json:"podSecurityExemptions,omitempty"`
 	// File with an audit.k8s.io/v1 Policy that replaces the default audit policy. Relative to the spec file.
 	AuditPolicyPath string `json:"auditPolicyPath,omitempty"`
+	// Service that receives audit events, in addition to the log on each control-plane host.
+	AuditWebhook *AuditWebhook `json:"auditWebhook,omitempty"`
+	// File with an apiserver.config.k8s.io/v1 AdmissionConfiguration. Its plugins are enabled, and are configured in addition to PodSecurity and EventRateLimit. Relative to the spec file.
+	AdmissionConfigPath string `json:"admissionConfigPath,omitempty"`
+	// File with a kubescheduler.config.k8s.io/v1 KubeSchedulerConfiguration. Relative to the spec file.
+	SchedulerConfigPath string `json:"schedulerConfigPath,omitempty"`
 	// Provider for encrypting Secrets at rest. After a change, existing Secrets stay readable and are re-encrypted on their next write. To re-encrypt all of them, run certs rotate --encryption-key. Default secretbox.
 	Encryption string `json:"encryption,omitempty" jsonschema:"enum=secretbox,enum=aescbc,enum=none,default=secretbox"`
 	// KMS v2 plugin that encrypts Secrets at rest instead of the cluster's encryption key.
@@ -149,6 +155,9 @@ type Local struct {
 
 // SSHProvider holds the default SSH settings. Each host can override them.
 type SSHProvider struct {
+	// Run kubelets with --cloud-provider=external, for a cloud controller manager such as Hetzner's, OpenStack's or Proxmox's.
+	CloudController *SSHCloudController `json:"cloudController,omitempty"`
+
 	SSHSettings `json:",inline"`
 }
 
@@ -232,8 +241,8 @@ type Taint struct {
 
 // Host is an existing machine.
 type Host struct {
-	// Name of the host and of its node; lower-cased.
-	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?$,maxLength=63"`
+	// Name of the host and of its node, such as node1 or node1.internal; lower-cased.
+	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?([.][a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?)*$,maxLength=253"`
 	// Host name or IP address for SSH.
 	Address string `json:"address"`
 	// IP address for cluster traffic, if it differs from the SSH address. For dual stack, two addresses of one interface separated by a comma, in the same family order as podCIDR.

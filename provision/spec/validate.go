@@ -26,11 +26,13 @@ type validator struct {
 func (v *validator) validate() []Problem {
 	v.checkKubernetes()
 	v.checkArguments()
+	v.checkControlPlaneFiles()
 	v.checkKubeletConfigs()
 	v.checkPodSecurityExemptions()
 	v.checkNames()
 	v.checkProvider()
 	v.checkSSH()
+	v.checkSSHCloudController()
 	v.checkServiceAccountIssuer()
 	v.checkAWS()
 	v.checkGCP()
@@ -114,8 +116,8 @@ func at(names ...string) *field.Path {
 	return field.NewPath("spec", names...)
 }
 
-// checkNames checks the names of the cluster, its pools and its hosts. All are DNS labels:
-// they become host names, node names and the common names of certificates.
+// checkNames checks the names of the cluster, its pools and its hosts. The first two are DNS labels,
+// because providers build host names from them.
 func (v *validator) checkNames() {
 	v.checkLabel(field.NewPath("metadata", "name"), v.c.Metadata.Name)
 	pools, hosts := v.distinct(), v.distinct()
@@ -125,7 +127,7 @@ func (v *validator) checkNames() {
 		pools.add(pool.Name, path, "the pool name %s")
 	}
 	for h, path := range v.c.hosts() {
-		v.checkLabel(path.Child("name"), h.Name)
+		v.checkNodeName(path.Child("name"), h.Name)
 		hosts.add(h.Name, path.Child("name"), "the host name %s")
 	}
 	v.checkMadeNames()

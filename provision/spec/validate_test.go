@@ -258,7 +258,7 @@ func TestWhichHostsAreTheSameHost(t *testing.T) {
 		"same name but for case": {ssh("name: Node-A, address: 192.0.2.1", "name: node-a, address: 192.0.2.2", cp3),
 			[]string{"10: spec.controlPlane.hosts[1].name: the host name node-a is already used by spec.controlPlane.hosts[0].name on line 9"}},
 		"underscore": {ssh("name: node_a, address: 192.0.2.1"),
-			[]string{`9: spec.controlPlane.hosts[0].name: must be a DNS label (letters, digits and hyphens), got "node_a"; write node-a`}},
+			[]string{`9: spec.controlPlane.hosts[0].name: must be a DNS name (letters, digits, hyphens and dots), got "node_a"; write node-a`}},
 		"pool twice": {local("")[:0] + strings.Replace(local(""), "replicas: 1}]", "replicas: 1}, {name: Default, replicas: 1}]", 1),
 			[]string{"8: spec.workers[1].name: the pool name default is already used by spec.workers[0].name on line 8"}},
 		"local host name too long": {strings.Replace(local(""), "name: dev", "name: "+strings.Repeat("c", 53), 1),
