@@ -51,7 +51,7 @@ func measureHA(ctx context.Context, b *bench) ([]row, error) {
 
 // coldUp creates and deletes a cluster repeatedly. The median discards a first run that has to build the hosts' base tree.
 func (b *bench) coldUp(ctx context.Context, path string) (comparison, error) {
-	return b.paired(ctx, b.runs, func(b *bench, into samples) (err error) {
+	return b.paired(ctx, b.baseline, b.runs, func(b *bench, into samples) (err error) {
 		defer b.down(ctx, path, &err)
 		if err := b.timed(ctx, into, "cold", "up", path, "--yes"); err != nil {
 			return err

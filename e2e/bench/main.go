@@ -44,6 +44,8 @@ var measurements = []measurement{
 	{"local", "up of examples/local.yaml, cold and again", measureLocal},
 	{"ha", "up of examples/local-ha.yaml, cold and again", measureHA},
 	{"upgrade", "upgrade of examples/local-ha.yaml by one minor version, under writes", measureUpgrade},
+	{"rollout", "the same upgrade, compared with the last release that did not wait for workloads", measureRollout},
+	{"tenant", "upgrade, rolling reboot and CA rotation of 3+3 hosts, while a client writes to an etcd StatefulSet", measureTenant},
 	{"slow-link", "first up of 2 SSH hosts over 100 Mbit/s", measureSlowLink},
 	{"fast-link", "first up of 2 SSH hosts over an unlimited link", measureFastLink},
 	{"bastion", "first up of 5 SSH hosts through a bastion, and no-op up with an 80 ms round trip", measureBastion},
@@ -56,6 +58,7 @@ var measurements = []measurement{
 	{"scaling", "plan for 100 and 1,000 simulated SSH hosts", measureScaling},
 	{"plan", "plan for 1,000 SSH hosts, as a model", measurePlan},
 	{"hosts", "plan and up without changes with 1,000 simulated SSH hosts", measureHosts},
+	{"window", "rollout of 50 simulated workers in a sliding window and in fixed batches", measureWindow},
 	{"cloud", "Pulumi's engine with 50 mock machines", measureCloud},
 }
 
@@ -71,8 +74,8 @@ type bench struct {
 	maxRun  string        // the run that took so much
 	cpu     time.Duration // of the last run of the program, on all processors
 
-	baseline string // see the flag
-	runs     int    // repetitions for a median
+	baseline, batches *baseline // see the flags
+	runs              int       // repetitions for a median
 }
 
 func main() {
@@ -89,11 +92,12 @@ func main() {
 func run(ctx context.Context) error {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError) // Pulumi's SDK has put its own into flag's
 	only := flags.String("only", "", "comma-separated `names` of the benchmarks to run: "+names())
-	limit := flags.Duration("timeout", 90*time.Minute, "give up after this `time`")
+	limit := flags.Duration("timeout", 2*time.Hour, "give up after this `time`")
 	verbose := flags.Bool("v", false, "show clusterctl's output")
 	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()), "random `seed` for the timing of faults")
 	cuts := flags.Int("cuts", 30, "`number` of link failures in the links benchmark")
-	baseline := flags.String("baseline", os.Getenv("CLUSTERCTL_PREVIOUS_BIN"), "`path` of the "+baselineCommit+" binary to compare with, or none (default: built from the Git history)")
+	previous := flags.String("baseline", os.Getenv("CLUSTERCTL_PREVIOUS_BIN"), "`path` of the "+baselineCommit+" binary to compare with, or none (default: built from the Git history)")
+	batches := flags.String("rollout-baseline", "", "`path` of the "+batchesCommit+" binary that rollout compares with, or none (default: built from the Git history)")
 	runs := flags.Int("runs", 3, "`number` of repetitions for each median")
 	if err := flags.Parse(os.Args[1:]); err != nil {
 		return err
@@ -112,7 +116,7 @@ func run(ctx context.Context) error {
 		return err
 	}
 	b.verbose, b.seed, b.cuts = *verbose, *seed, *cuts
-	b.baseline, b.runs = *baseline, *runs
+	b.baseline, b.batches, b.runs = &baseline{baselineCommit, *previous}, &baseline{batchesCommit, *batches}, *runs
 	defer os.RemoveAll(b.work)
 	var rows []row
 	var errs []error

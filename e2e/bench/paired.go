@@ -10,30 +10,37 @@ import (
 	"slices"
 )
 
-// baselineCommit is the release that relative targets refer to. It installs the same bundles as the current binary.
-const baselineCommit = "4abefdb"
+// The releases that relative targets refer to. They install the same bundles as the current binary.
+const (
+	baselineCommit = "4abefdb"
+	batchesCommit  = "427cb431" // the last release that did not wait for workloads
+)
+
+// baseline is an earlier release and the path of its binary. An empty path is built from the Git history, and "none"
+// turns the comparison off.
+type baseline struct{ commit, program string }
 
 // contenders returns the current binary, followed by the baseline unless that is disabled.
-func (b *bench) contenders(ctx context.Context) ([]*bench, error) {
-	if b.baseline == "none" {
+func (b *bench) contenders(ctx context.Context, base *baseline) ([]*bench, error) {
+	if base.program == "none" {
 		return []*bench{b}, nil
 	}
-	if b.baseline == "" {
-		path, err := buildBaseline(ctx, filepath.Join(b.work, "baseline"))
+	if base.program == "" {
+		path, err := buildBaseline(ctx, base.commit, filepath.Join(b.work, base.commit))
 		if err != nil {
-			return nil, fmt.Errorf("build %s (or pass -baseline): %w", baselineCommit, err)
+			return nil, fmt.Errorf("build %s (or pass its binary; see -help): %w", base.commit, err)
 		}
-		b.baseline = path
+		base.program = path
 	}
 	old := *b
-	old.program = b.baseline
+	old.program = base.program
 	return []*bench{b, &old}, nil
 }
 
-func buildBaseline(ctx context.Context, dir string) (string, error) {
-	fmt.Fprintln(os.Stderr, "building", baselineCommit, "from the Git history")
+func buildBaseline(ctx context.Context, commit, dir string) (string, error) {
+	fmt.Fprintln(os.Stderr, "building", commit, "from the Git history")
 	for _, args := range [][]string{
-		{"git", "archive", "--prefix", filepath.Base(dir) + "/", "-o", dir + ".tar", baselineCommit},
+		{"git", "archive", "--prefix", filepath.Base(dir) + "/", "-o", dir + ".tar", commit},
 		{"tar", "-xf", dir + ".tar", "-C", filepath.Dir(dir)},
 		{"go", "build", "-C", dir, "-buildvcs=false", "-ldflags", "-s -w", "./cmd/clusterctl"},
 	} {
@@ -65,12 +72,15 @@ func (s samples) sum(quantity string) (total float64) {
 }
 
 // comparison is the result of a paired experiment.
-type comparison struct{ current, baseline samples }
+type comparison struct {
+	current, baseline samples
+	commit            string // of the baseline
+}
 
 // paired repeats an experiment. It alternates between the binaries, so that a change in the machine's load affects both.
-func (b *bench) paired(ctx context.Context, runs int, experiment func(*bench, samples) error) (comparison, error) {
-	c := comparison{samples{}, samples{}}
-	contenders, err := b.contenders(ctx)
+func (b *bench) paired(ctx context.Context, base *baseline, runs int, experiment func(*bench, samples) error) (comparison, error) {
+	c := comparison{samples{}, samples{}, base.commit}
+	contenders, err := b.contenders(ctx, base)
 	if err != nil {
 		return c, err
 	}
@@ -93,7 +103,7 @@ func (b *bench) paired(ctx context.Context, runs int, experiment func(*bench, sa
 func (c comparison) absolute(name, quantity, unit string, most float64) row {
 	r := figure(name, c.current.median(quantity), unit, most)
 	if old := c.baseline.median(quantity); old > 0 {
-		r.measured += fmt.Sprintf(" (%.2f of %s's %.2f %s)", c.current.median(quantity)/old, baselineCommit, old, unit)
+		r.measured += fmt.Sprintf(" (%.2f of %s's %.2f %s)", c.current.median(quantity)/old, c.commit, old, unit)
 	}
 	return r
 }
@@ -101,7 +111,7 @@ func (c comparison) absolute(name, quantity, unit string, most float64) row {
 // relative is a row of medians, in seconds, whose target is a fraction of the baseline's.
 func (c comparison) relative(name, quantity string, fraction float64) row {
 	r := c.absolute(name, quantity, "s", fraction*c.baseline.median(quantity))
-	r.target = fmt.Sprintf("<= %g of %s", fraction, baselineCommit)
+	r.target = fmt.Sprintf("<= %g of %s", fraction, c.commit)
 	return r
 }
 

@@ -30,7 +30,7 @@ func measureFastLink(ctx context.Context, b *bench) ([]row, error) {
 }
 
 func (b *bench) firstUp(ctx context.Context, bitsPerSecond float64) (comparison, error) {
-	return b.paired(ctx, b.runs, func(b *bench, into samples) error {
+	return b.paired(ctx, b.baseline, b.runs, func(b *bench, into samples) error {
 		s := &site{example: "local", link: wan{bitsPerSecond: bitsPerSecond}}
 		return b.onSite(ctx, s, func(path string) error { return b.meteredUp(ctx, s, path, into) })
 	})
@@ -39,7 +39,7 @@ func (b *bench) firstUp(ctx context.Context, bitsPerSecond float64) (comparison,
 // measureBastion creates one cluster for each binary, and repeats only the up that has nothing to do.
 func measureBastion(ctx context.Context, current *bench) ([]row, error) {
 	const near, far = 80 * time.Millisecond, 400 * time.Millisecond
-	c, err := current.paired(ctx, 1, func(b *bench, into samples) error {
+	c, err := current.paired(ctx, current.baseline, 1, func(b *bench, into samples) error {
 		s := &site{example: "local-ha", bastion: true}
 		if b == current { // the baseline sends the same bytes at any speed, and would take minutes
 			s.link.bitsPerSecond = 100e6

@@ -21,7 +21,7 @@ const formerVersion = "v1.36.8"
 // measureUpgrade moves local-ha from the former minor version to the examples', while a client writes and reads through a
 // worker's balancer.
 func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
-	c, err := b.paired(ctx, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
+	c, err := b.paired(ctx, b.baseline, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
 	if len(c.current) == 0 {
 		return nil, err
 	}
