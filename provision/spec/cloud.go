@@ -267,7 +267,7 @@ func (p Provider) ForeignCloudController() *CloudController {
 // CloudControlled says whether a cloud controller initialises the nodes: each is kept free of pods
 // until it has.
 func (p Provider) CloudControlled() bool {
-	return p.OwnCloudController() || p.ForeignCloudController() != nil || p.CloudControllerAddon() != ""
+	return p.OwnCloudController() || p.ForeignCloudController() != nil
 }
 
 // checkAWSCloudController checks the endpoints.

@@ -32,7 +32,6 @@ func (v *validator) validate() []Problem {
 	v.checkNames()
 	v.checkProvider()
 	v.checkSSH()
-	v.checkSSHCloudController()
 	v.checkServiceAccountIssuer()
 	v.checkAWS()
 	v.checkGCP()
