@@ -26,6 +26,8 @@ func TestSwapOfTheOnlyControlPlane(t *testing.T) {
 	if plan := c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 2); strings.Contains(plan.Stdout+plan.Stderr, "cannot check") {
 		t.Errorf("the plan is incomplete:\n%s%s", plan.Stdout, plan.Stderr)
 	}
+	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0).Says(t, ".db")
+	c.CLI(t, "status", c.Spec).Exits(t, 0)
 	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove", "old").Exits(t, 0)
 	c.Kubectl(t, "get", "configmap", "kept")
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)

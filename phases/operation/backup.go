@@ -32,7 +32,11 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
-	err = o.withCluster(ctx, func(e *engine.Env) error {
+	inv, err := o.backupHosts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	err = o.withHosts(ctx, Inspection(), inv, func(e *engine.Env) error {
 		to, stop := o.Person.Progress()
 		defer stop()
 		path, err := backup.Take(ctx, e.Clients, o.State, to)
@@ -45,6 +49,24 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 		return nil
 	})
 	return out, err
+}
+
+// backupHosts returns the hosts of the spec. If the spec replaces every etcd member and is not applied yet, it returns
+// the hosts of the last run, which have the data.
+func (o *Operation) backupHosts(ctx context.Context) (inventory.Inventory, error) {
+	inv, err := o.Provider.Inventory(ctx, o.Spec)
+	if err != nil {
+		return inv, err
+	}
+	last, found, err := o.lastHosts(ctx)
+	remains := func(h inventory.Host) bool {
+		now, listed := inv.Get(h.Name)
+		return listed && inv.RunsEtcd(now)
+	}
+	if err != nil || !found || last.ExternalEtcd || slices.ContainsFunc(last.Members(), remains) {
+		return inv, err
+	}
+	return last, nil
 }
 
 func (o *Operation) backups() backup.Store {

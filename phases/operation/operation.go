@@ -255,6 +255,11 @@ func (o *Operation) withRun(ctx context.Context, run Run, do func(*engine.Env) e
 	if err != nil {
 		return err
 	}
+	return o.withHosts(ctx, run, inv, do)
+}
+
+// withHosts is withRun for the given hosts.
+func (o *Operation) withHosts(ctx context.Context, run Run, inv inventory.Inventory, do func(*engine.Env) error) error {
 	p, err := o.Prepare(ctx, run, inv)
 	if err != nil || p.Fresh {
 		return err
