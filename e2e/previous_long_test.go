@@ -3,28 +3,20 @@
 package e2e
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 )
 
-// previousRelease is the last release with cluster format 1, so the test covers every migration since.
-const previousRelease = "4abefdbfcfde97a90c797635ef8e4cba3e02bd58"
-
-// previousBinary returns $CLUSTERCTL_PREVIOUS_BIN, or builds that release from the Git history.
-func previousBinary(t *testing.T) string {
+// previousBinary builds a release from the Git history.
+func previousBinary(t *testing.T, commit string) string {
 	t.Helper()
-	if path := os.Getenv("CLUSTERCTL_PREVIOUS_BIN"); path != "" {
-		return path
-	}
 	dir := t.TempDir()
-	if out, err := exec.CommandContext(t.Context(), "git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), previousRelease).CombinedOutput(); err != nil {
-		t.Skipf("the Git history is unavailable and CLUSTERCTL_PREVIOUS_BIN is not set: %v\n%s", err, out)
+	if out, err := exec.CommandContext(t.Context(), "git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
+		t.Skipf("the Git history is unavailable: %v\n%s", err, out)
 	}
 	for _, args := range [][]string{{"tar", "-xf", "source.tar"}, {"go", "build", "-buildvcs=false", "-ldflags", "-s -w", "./cmd/clusterctl"}} {
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
@@ -36,8 +28,17 @@ func previousBinary(t *testing.T) string {
 	return filepath.Join(dir, "clusterctl")
 }
 
+// TestAClusterOfThePreviousReleaseContinues starts from the last release of each earlier cluster format.
 func TestAClusterOfThePreviousReleaseContinues(t *testing.T) {
-	previous := previousBinary(t)
+	for _, r := range []struct {
+		commit string
+		format int
+	}{{"4abefdbfcfde97a90c797635ef8e4cba3e02bd58", release.Format1}, {"427cb431939505c52fafd6676a6021da096b161f", release.Format2}} {
+		t.Run(r.commit[:8], func(t *testing.T) { continuesFrom(t, previousBinary(t, r.commit), r.format) })
+	}
+}
+
+func continuesFrom(t *testing.T, previous string, format int) {
 	c := harness.NewCluster(t, "e2e-previous", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: e2e-previous}
@@ -56,7 +57,10 @@ spec:
 	container := func() string {
 		return c.Kubectl(t, "get", "pod/workload", "--output=jsonpath={.status.containerStatuses[0].containerID}")
 	}
-	before := container()
+	dnsImage := func() string {
+		return c.Kubectl(t, "get", "deployment/coredns", "--namespace=kube-system", "--output=jsonpath={.spec.template.spec.containers[0].image}")
+	}
+	before, imageBefore := container(), dnsImage()
 	withoutBundle := func(args ...string) {
 		t.Helper()
 		c.CLI(t, append(args, c.Spec, "--bundle-dir", t.TempDir())...).Exits(t, 0)
@@ -70,10 +74,10 @@ spec:
 	if after := container(); after != before {
 		t.Errorf("the workload was restarted: %s, then %s", before, after)
 	}
-	if got := c.Kubectl(t, "get", "deployment/coredns", "--namespace=kube-system", "--output=wide"); !strings.Contains(got, release.CoreDNSImage) {
-		t.Errorf("CoreDNS has another image name:\n%s", got)
+	if after := dnsImage(); after != imageBefore {
+		t.Errorf("CoreDNS has another image name: %s, then %s", imageBefore, after)
 	}
-	if id, _, err := c.State().Identity(); err != nil || id.Format.Version != release.CurrentFormat || id.Format.Created != release.Format1 {
+	if id, _, err := c.State().Identity(); err != nil || id.Format.Version != release.CurrentFormat || id.Format.Created != format {
 		t.Errorf("format %+v, error %v", id.Format, err)
 	}
 
