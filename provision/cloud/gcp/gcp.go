@@ -140,7 +140,12 @@ func (b *builder) serviceAccounts() error {
 	if !b.g.DiskDriver && !b.c.Spec.UsesCloudStorage() {
 		return nil
 	}
-	if err := b.grant("disks", diskPermissions()); err != nil {
+	permissions := diskPermissions()
+	if b.c.Spec.UsesCloudStorage() { // the role of diskDriver stays as it was released
+		// The driver expands a small Hyperdisk with an update, which also raises its IOPS.
+		permissions = append(permissions, "compute.disks.update")
+	}
+	if err := b.grant("disks", permissions); err != nil {
 		return err
 	}
 	// Whoever attaches a disk to a machine acts as the machine's account.

@@ -2,6 +2,7 @@ package gcp
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -95,6 +96,17 @@ func TestDNSRecordNeverOverwritesAnother(t *testing.T) {
 		got := r.Find(t, recordType, "gcp-api").Inputs
 		if got["name"] != "api.example.com." || got["rrdatas"].([]any)[0] != "address of gcp-api" || len(fields.Problems(recordType, got)) > 0 {
 			t.Errorf("record %v, problems %v", got, fields.Problems(recordType, got))
+		}
+	}
+}
+
+func TestCloudStorageCanExpandHyperdisks(t *testing.T) {
+	for storage, want := range map[string]bool{"cloud": true, "": false} {
+		c := controllers(t)
+		c.Spec.Spec.Provider.GCP.DiskDriver, c.Spec.Spec.Addons.Storage = true, storage
+		permissions := fmt.Sprint(run(t, c).Find(t, roleType, "gcp-disks").Inputs["permissions"])
+		if strings.Contains(permissions, "compute.disks.update") != want {
+			t.Errorf("storage %q: the role has %s", storage, permissions)
 		}
 	}
 }
