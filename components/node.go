@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -106,6 +107,8 @@ type HostFacts struct {
 	NetworkManager bool     `json:"networkManager,omitempty"` // NetworkManager is running
 
 	FirewalldZones []FirewalldZone `json:"firewalldZones,omitempty"` // of a running firewalld
+
+	IPv6MTUs map[netip.Addr]int `json:"ipv6MTUs,omitempty"` // for each IPv6 address, the MTU of its interface
 }
 
 // FirewalldZone is a zone of the host's firewalld.
@@ -224,13 +227,15 @@ func (n Node) Binary(name string) (Binary, error) {
 	return b, nil
 }
 
-// RuleTables returns the nftables table that a unit's program keeps in the kernel while it runs, of the two that it has
-// for IPv4 and IPv6. The programs write them when something changes, and not when somebody flushes them; with iptables
+// RuleTables returns the nftables tables that a unit's program keeps in the kernel while it runs: one for each family of
+// the cluster. The programs write them when something changes, and not when somebody flushes them; with iptables
 // they look every minute.
 func (n Node) RuleTables(ipv4, ipv6 string) []string {
 	switch {
 	case !ServicesOf(n.Spec.Spec.Network).NFTables:
 		return nil
+	case n.Spec.Spec.Network.IsDualStack():
+		return []string{ipv4, ipv6}
 	case n.Spec.IsIPv6():
 		return []string{ipv6}
 	}

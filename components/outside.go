@@ -25,7 +25,7 @@ func (n Node) Direct() []string {
 	network := n.Spec.Spec.Network
 	direct := []string{
 		"localhost", "127.0.0.1", "169.254.169.254", // the last is a cloud's metadata service
-		n.Address(), network.PodCIDR, network.ServiceCIDR, ".svc", "." + network.ClusterDomain,
+		n.Host.AddressList(), network.PodCIDR, network.ServiceCIDR, ".svc", "." + network.ClusterDomain,
 	}
 	if n.Facts.NoProxy != "" {
 		direct = append([]string{n.Facts.NoProxy}, direct...)

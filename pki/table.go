@@ -108,7 +108,7 @@ func loopback(n *names) *names {
 // hostNames are a host's name and its cluster address, which is what URLs are made of: an URL
 // with an address needs an IP SAN of it.
 func hostNames(h inventory.Host) *names {
-	return new(names).add(h.Name).addIP(h.Address)
+	return new(names).add(h.Name).addIP(h.Address).addIP(h.Secondary)
 }
 
 // etcdTable: both listeners verify clients with the same CA, and a member is a client of its
@@ -153,7 +153,7 @@ func apiServerNames(s *spec.Cluster, h inventory.Host) *names {
 	if domain := s.Spec.Network.ClusterDomain; domain != "" {
 		n.add("kubernetes.default.svc." + domain)
 	}
-	n.add(h.Name).addIP(h.Address).add(h.SSH.Address)
+	n.add(h.Name).addIP(h.Address).addIP(h.Secondary).add(h.SSH.Address)
 	loopback(n.addIP(s.APIServiceAddress()))
 	if host, _, ok := s.ControlPlaneEndpoint(); ok {
 		n.add(host)

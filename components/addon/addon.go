@@ -90,6 +90,9 @@ func balanced(c *spec.Cluster, addons []Addon) error {
 			if c.Spec.Addons.LoadBalancer != nil { // keeps client IPs, and sends no request to the pod of a failed node
 				fields["spec"].(map[string]any)["externalTrafficPolicy"] = "Local"
 			}
+			if c.Spec.Network.IsDualStack() { // MetalLB assigns an address of each family that its pool has
+				fields["spec"].(map[string]any)["ipFamilyPolicy"] = "PreferDualStack"
+			}
 			m, err := resource.ManifestOf(fields)
 			if err != nil {
 				return err

@@ -1,6 +1,8 @@
 package coredns
 
 import (
+	"strings"
+
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,7 +25,7 @@ func Cache(c *spec.Cluster) ([]resource.Resource, error) {
 	corefile, err := templates.Render("corefile-cache.tmpl", struct {
 		Pods, Cluster         string
 		HealthPort, ReadyPort int
-	}{c.Spec.Network.PodCIDR, c.DNSAddress().String(), components.DNSCacheHealthPort, components.DNSCacheReadyPort})
+	}{strings.ReplaceAll(c.Spec.Network.PodCIDR, ",", " "), c.DNSAddress().String(), components.DNSCacheHealthPort, components.DNSCacheReadyPort})
 	if err != nil {
 		return nil, err
 	}

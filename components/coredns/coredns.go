@@ -145,7 +145,7 @@ func container() corev1.Container {
 }
 
 func dnsService(c *spec.Cluster) *corev1.Service {
-	return &corev1.Service{
+	out := &corev1.Service{
 		TypeMeta: typeMeta("v1", "Service"), ObjectMeta: meta(service),
 		Spec: corev1.ServiceSpec{
 			Selector: selector, ClusterIP: c.DNSAddress().String(),
@@ -156,6 +156,13 @@ func dnsService(c *spec.Cluster) *corev1.Service {
 			},
 		},
 	}
+	if c.Spec.Network.IsDualStack() {
+		out.Spec.IPFamilyPolicy = ptr.To(corev1.IPFamilyPolicyRequireDualStack)
+		for _, a := range c.DNSAddresses() {
+			out.Spec.ClusterIPs = append(out.Spec.ClusterIPs, a.String())
+		}
+	}
+	return out
 }
 
 func budget() *policyv1.PodDisruptionBudget {

@@ -1,6 +1,7 @@
 package flannel
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -26,12 +27,19 @@ type lease struct {
 	unavailable bool
 }
 
-func leaseOf(n corev1.Node) lease {
-	annotation := func(name string) string { return n.Annotations["flannel.alpha.coreos.com/"+name] }
+const annotationPrefix = "flannel.alpha.coreos.com/"
+
+// leaseOf returns a Node's lease in the family of an address.
+func leaseOf(n corev1.Node, family netip.Addr) lease {
+	annotation := func(name string) string { return n.Annotations[annotationPrefix+name] }
 	var l lease
-	l.subnet, _ = netip.ParsePrefix(n.Spec.PodCIDR) // invalid until one is assigned
+	for _, text := range slices.Concat(n.Spec.PodCIDRs, []string{n.Spec.PodCIDR}) { // empty until they are assigned
+		if p, err := netip.ParsePrefix(text); err == nil && p.Addr().Is6() == family.Is6() {
+			l.subnet = p
+		}
+	}
 	data, address := "backend-data", "public-ip"
-	if l.subnet.Addr().Is6() {
+	if family.Is6() {
 		data, address = "backend-v6-data", "public-ipv6"
 	}
 	var backend struct{ VtepMAC string }
@@ -48,9 +56,9 @@ func leaseOf(n corev1.Node) lease {
 
 // Compare returns the drift of each host that has some. A host without a state is unknown and has none.
 func Compare(hosts []inventory.Host, states map[string]*State, nodes []corev1.Node) map[string]Drift {
-	leases := make(map[string]lease, len(nodes))
+	leases := make(map[string]map[bool]lease, len(nodes)) // by node, and by whether the family is IPv6
 	for _, n := range nodes {
-		leases[n.Name] = leaseOf(n)
+		leases[n.Name] = map[bool]lease{false: leaseOf(n, netip.IPv4Unspecified()), true: leaseOf(n, netip.IPv6Unspecified())}
 	}
 	out := map[string]Drift{}
 	for _, h := range hosts {
@@ -58,10 +66,19 @@ func Compare(hosts []inventory.Host, states map[string]*State, nodes []corev1.No
 		if s == nil {
 			continue
 		}
-		d := Drift{Daemon: s.ownDrift(h, leases[h.Name]), Bridge: s.bridgeDrift(leases[h.Name].subnet)}
-		for _, peer := range hosts {
-			if d.Daemon == "" && peer.Name != h.Name {
-				d.Daemon = s.peerDrift(peer.Name, leases[peer.Name], states[peer.Name])
+		var d Drift
+		for _, address := range h.Addresses() {
+			own, l := familyState{s, s.overlay(address)}, leases[h.Name][address.Is6()]
+			d.Daemon, d.Bridge = cmp.Or(d.Daemon, own.ownDrift(address, l)), cmp.Or(d.Bridge, own.bridgeDrift(l.subnet))
+			for _, peer := range hosts {
+				if d.Daemon != "" || peer.Name == h.Name {
+					continue
+				}
+				var theirs *Overlay
+				if state := states[peer.Name]; state != nil {
+					theirs = state.overlay(address)
+				}
+				d.Daemon = own.peerDrift(peer.Name, leases[peer.Name][address.Is6()], theirs)
 			}
 		}
 		if d != (Drift{}) {
@@ -71,12 +88,18 @@ func Compare(hosts []inventory.Host, states map[string]*State, nodes []corev1.No
 	return out
 }
 
-func (s *State) ownDrift(h inventory.Host, l lease) string {
+// familyState is a host's State in one IP family.
+type familyState struct {
+	*State
+	*Overlay
+}
+
+func (s familyState) ownDrift(address netip.Addr, l lease) string {
 	switch {
 	case !l.published:
 		return "the Node has no flannel annotations"
-	case !l.overridden && l.tunnel.Address != h.Address:
-		return fmt.Sprintf("the Node advertises tunnel address %s instead of %s", l.tunnel.Address, h.Address)
+	case !l.overridden && l.tunnel.Address != address:
+		return fmt.Sprintf("the Node advertises tunnel address %s instead of %s", l.tunnel.Address, address)
 	case l.unavailable:
 		return "the Node has the NetworkUnavailable condition"
 	case s.Subnet != l.subnet:
@@ -91,7 +114,7 @@ func (s *State) ownDrift(h inventory.Host, l lease) string {
 	return ""
 }
 
-func (s *State) peerDrift(name string, l lease, peer *State) string {
+func (s familyState) peerDrift(name string, l lease, peer *Overlay) string {
 	switch {
 	case s.Partial:
 	case l.published && s.Tunnels[l.subnet] != l.tunnel:
@@ -104,7 +127,7 @@ func (s *State) peerDrift(name string, l lease, peer *State) string {
 	return ""
 }
 
-func (s *State) bridgeDrift(subnet netip.Prefix) string {
+func (s familyState) bridgeDrift(subnet netip.Prefix) string {
 	_, routedAway := s.Tunnels[subnet]
 	switch {
 	case !subnet.IsValid() && (len(s.Bridge) > 0 || len(s.Tunnels) > 0):

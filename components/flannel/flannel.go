@@ -52,12 +52,13 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 	// The plugin that gives pods their addresses would make it for everybody to run.
 	lock := resource.File{Host: host, Path: "/var/lib/cni/networks/cbr0/lock", Mode: 0o600}
 	reads := append([]resource.Resource{program, config}, login...)
+	iface, before := tunnelEndpoints(n)
 	unit, err := components.Service{
 		Name: c.Name(), Description: "flannel pod network", Type: "notify", Tables: n.RuleTables(Table, Table6),
 		After: []string{"network-online.target", "clusterctl-balancer.service"}, Wants: []string{"network-online.target"},
-		Environment: []string{"NODE_NAME=" + host},
+		Environment: []string{"NODE_NAME=" + host}, Before: before,
 		Args: []string{program.Path, "--kube-subnet-mgr", "--kubeconfig-file=" + kubeconfigPath, "--net-config-path=" + configPath,
-			"--iface=" + n.Address(), "--ip-masq", "--healthz-ip=127.0.0.1", "--healthz-port=" + strconv.Itoa(components.FlannelHealthPort)},
+			"--iface=" + iface, "--ip-masq", "--healthz-ip=127.0.0.1", "--healthz-port=" + strconv.Itoa(components.FlannelHealthPort)},
 		StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY only with a pod range, which the node gets from the controllers
 	}.On(n).Resources(host, reads...)
@@ -69,17 +70,19 @@ const Overhead = 50
 
 func netConf(n components.Node) map[string]any {
 	backend := map[string]any{"Type": "vxlan", "Port": cmp.Or(n.Spec.Spec.Network.VXLANPort, components.VXLANPort)}
-	if mtu := n.Spec.Spec.Network.MTU; mtu > 0 {
+	if mtu := podMTU(n); mtu > 0 {
 		backend["MTU"] = mtu + Overhead
 	}
 	conf := map[string]any{
 		"EnableNFTables": components.ServicesOf(n.Spec.Spec.Network).NFTables,
 		"Backend":        backend,
 	}
-	if n.Spec.IsIPv6() {
-		conf["EnableIPv4"], conf["EnableIPv6"], conf["IPv6Network"] = false, true, n.Spec.Spec.Network.PodCIDR
-	} else {
-		conf["Network"] = n.Spec.Spec.Network.PodCIDR
+	for _, pods := range n.Spec.Spec.Network.PodCIDRs() {
+		if pods.Addr().Is6() {
+			conf["EnableIPv4"], conf["EnableIPv6"], conf["IPv6Network"] = n.Spec.Spec.Network.HasIPv4(), true, pods.String()
+		} else {
+			conf["Network"] = pods.String()
+		}
 	}
 	return conf
 }

@@ -35,10 +35,10 @@ flannel_state() {
   [ ! -r /run/flannel/subnet.env ] || while IFS= read -r l; do printf '%s\n' "$l"; done </run/flannel/subnet.env
   for dev in flannel.1 flannel-v6.1; do
     [ -e /sys/class/net/$dev ] || continue
-    family=-6
-    [ $dev != flannel.1 ] || family=-4
+    family=-6 heading=mac6
+    [ $dev != flannel.1 ] || family=-4 heading=mac
     read -r mac </sys/class/net/$dev/address
-    printf '[mac]\n%s\n' "$mac"
+    printf '[%s]\n%s\n' $heading "$mac"
     echo '[address]'; ip $family -o addr show dev $dev scope global up || echo unknown
     echo '[route]'; ip $family route show dev $dev || echo unknown
     echo '[neighbor]'; ip $family neigh show dev $dev nud permanent || echo unknown
@@ -56,20 +56,21 @@ flannel_state() {
   [ ! -d /var/lib/cni/results ] || [ -z "$(unmapped_pods)" ] || printf '[unmapped]\nyes\n'
 } 2>/dev/null
 
-# repair_bridge makes cni0 match the subnet that flanneld holds, then stops each pod that is not attached to cni0 or has
+# repair_bridge makes cni0 match the subnets that flanneld holds, then stops each pod that is not attached to cni0 or has
 # lost its host ports. The kubelet recreates those pods with new addresses. An interrupted repair can be repeated.
 repair_bridge() (
-  gateway=$(sed -n 's/^FLANNEL_\(IPV6_\)\{0,1\}SUBNET=//p' /run/flannel/subnet.env) && [ "$gateway" ] || exit 1
-  case $gateway in *:*) family=-6 dev=flannel-v6.1 ;; *) family=-4 dev=flannel.1 ;; esac
-  # A route that remains from the node that had this subnet before.
-  ip $family route flush root "$gateway" dev $dev proto boot || exit 1
-  if [ -e /sys/class/net/cni0 ]; then
-    addresses=$(ip -o addr show dev cni0 scope global) || exit 1
+  gateways=$(sed -n 's/^FLANNEL_\(IPV6_\)\{0,1\}SUBNET=//p' /run/flannel/subnet.env) && [ "$gateways" ] || exit 1
+  printf '%s\n' "$gateways" | while read -r gateway; do
+    case $gateway in *:*) family=-6 dev=flannel-v6.1 ;; *) family=-4 dev=flannel.1 ;; esac
+    # A route that remains from the node that had this subnet before.
+    ip $family route flush root "$gateway" dev $dev proto boot || exit 1
+    [ -e /sys/class/net/cni0 ] || continue
+    addresses=$(ip $family -o addr show dev cni0 scope global) || exit 1
     case $addresses in
       '' | *" $gateway "*) ip link set cni0 up && ip addr replace "$gateway" dev cni0 ;;
       *) ip link delete cni0 ;;
     esac || exit 1
-  fi
+  done || exit 1
   unmapped=$(unmapped_pods)
   pod_links | while IFS=' ' read -r sandbox veth; do
     case $unmapped in *"$sandbox"*) ;; *) [ ! -e "/sys/class/net/$veth/master" ] || continue ;; esac

@@ -91,7 +91,6 @@ func ControllerManagerArgs(n components.Node) []string {
 		"cluster-name":                     n.Spec.Metadata.Name,
 		"allocate-node-cidrs":              "true",
 		"cluster-cidr":                     net.PodCIDR,
-		"node-cidr-mask-size":              strconv.Itoa(net.NodeMask),
 		"service-cluster-ip-range":         net.ServiceCIDR,
 		"profiling":                        "false",
 		// The default of 20 a second is spent for seconds when some forty controllers make their
@@ -99,6 +98,11 @@ func ControllerManagerArgs(n components.Node) []string {
 		// priority and fairness is what bounds clients.
 		"kube-api-qps":   "100",
 		"kube-api-burst": "200",
+	}
+	if net.IsDualStack() { // The flag without a family is refused with two ranges.
+		own["node-cidr-mask-size-ipv4"], own["node-cidr-mask-size-ipv6"] = strconv.Itoa(net.NodeMask), strconv.Itoa(net.NodeMaskIPv6)
+	} else {
+		own["node-cidr-mask-size"] = strconv.Itoa(net.NodeMask)
 	}
 	if !n.Secrets.Signer(pki.ClusterCA).Remote() {
 		own["cluster-signing-cert-file"], own["cluster-signing-key-file"] = signingCertPath(n), components.ClusterCAKeyPath

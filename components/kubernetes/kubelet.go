@@ -82,7 +82,7 @@ func KubeletArgs(n components.Node) []string {
 		"config":            kubeletConfig,
 		"kubeconfig":        kubeletConf,
 		"hostname-override": n.Host.Name,
-		"node-ip":           n.Address(),
+		"node-ip":           n.Host.AddressList(),
 		"root-dir":          "/var/lib/kubelet",
 	}
 	if n.Spec.Spec.Provider.CloudControlled() {

@@ -100,8 +100,15 @@ func inputPolicy(n components.Node) []string {
 	if n.Host.Address.Is6() {
 		family = "ipv6"
 	}
-	return []string{ingress("ANY"), toHost,
-		`<rule family="` + family + `"><source ipset="clusterctl"/><service name="clusterctl"/><accept/></rule>`}
+	const accept = `<service name="clusterctl"/><accept/></rule>`
+	var secondary []string // The ipset can hold only one family.
+	for _, h := range slices.Concat(n.Inventory.Hosts, n.Leaving) {
+		if h.Secondary.IsValid() {
+			secondary = append(secondary, ruleFrom(h.Secondary.String())+accept)
+		}
+	}
+	slices.Sort(secondary)
+	return append([]string{ingress("ANY"), toHost, `<rule family="` + family + `"><source ipset="clusterctl"/>` + accept}, slices.Compact(secondary)...)
 }
 
 // clientPorts lists the ports for clients outside the cluster. firewalld accepts NodePort and hostPort traffic by itself
@@ -118,19 +125,22 @@ func clientPorts(n components.Node) []string {
 	return out
 }
 
-// podSources lists the pod range as its two halves. firewalld rejects a source that two zones name, and many hosts
+// podSources lists each pod range as its two halves. firewalld rejects a source that two zones name, and many hosts
 // already have the whole range in the zone "trusted".
 func podSources(n components.Node) []string {
-	pods, err := netip.ParsePrefix(n.Spec.Spec.Network.PodCIDR)
-	if err != nil || pods.IsSingleIP() || n.Host.Role == inventory.Etcd {
-		return nil
+	var out []string
+	for _, pods := range n.Spec.Spec.Network.PodCIDRs() {
+		if pods.IsSingleIP() || n.Host.Role == inventory.Etcd {
+			continue
+		}
+		lower := pods.Masked().Addr()
+		bytes := lower.AsSlice()
+		bytes[pods.Bits()/8] |= 0x80 >> (pods.Bits() % 8)
+		upper, _ := netip.AddrFromSlice(bytes)
+		const source = `<source address="%s/%d"/>`
+		out = append(out, fmt.Sprintf(source, lower, pods.Bits()+1), fmt.Sprintf(source, upper, pods.Bits()+1))
 	}
-	lower := pods.Masked().Addr()
-	bytes := lower.AsSlice()
-	bytes[pods.Bits()/8] |= 0x80 >> (pods.Bits() % 8)
-	upper, _ := netip.AddrFromSlice(bytes)
-	const source = `<source address="%s/%d"/>`
-	return []string{fmt.Sprintf(source, lower, pods.Bits()+1), fmt.Sprintf(source, upper, pods.Bits()+1)}
+	return out
 }
 
 func tcpPort(number int) string { return port("tcp", strconv.Itoa(number)) }

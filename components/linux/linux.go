@@ -107,7 +107,7 @@ func Sysctls(n components.Node) []resource.Sysctl {
 		{Host: host, Name: "net.bridge.bridge-nf-call-iptables", Value: "1"},
 		{Host: host, Name: "net.ipv4.ip_forward", Value: "1"},
 	}
-	if n.Spec.IsIPv6() {
+	if n.Spec.Spec.Network.HasIPv6() {
 		out = append(out,
 			resource.Sysctl{Host: host, Name: "net.bridge.bridge-nf-call-ip6tables", Value: "1"},
 			resource.Sysctl{Host: host, Name: "net.ipv6.conf.all.forwarding", Value: "1"})

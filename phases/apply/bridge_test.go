@@ -46,7 +46,7 @@ func TestBridgeRepairStopsOnlyDisconnectedPods(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := flannel.ParseState(strings.Split(m.sh(t, flannel.StateScript+"flannel_state"), "\n"))
-		if got := fmt.Sprint(s.Bridge, s.Attached, s.Tunnels); got != want || s.BridgeDown || s.Detached > 0 || s.Partial || len(s.Addresses) != 1 {
+		if got := fmt.Sprint(s.IPv4.Bridge, s.Attached, s.IPv4.Tunnels); got != want || s.BridgeDown || s.Detached > 0 || s.Partial || len(s.IPv4.Addresses) != 1 {
 			t.Errorf("after %q and the repair: %+v, want %s", damage, s, want)
 		}
 	}

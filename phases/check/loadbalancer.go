@@ -47,7 +47,9 @@ func loadBalancer(ctx context.Context, in Input) ([]finding.Finding, error) {
 func hostAddresses(in Input) (reserved map[netip.Addr]string, subnets []netip.Prefix) {
 	reserved = map[netip.Addr]string{}
 	for _, h := range in.Cluster.Known().Hosts {
-		reserved[h.Address] = "an address of " + h.Name
+		for _, a := range h.Addresses() {
+			reserved[a] = "an address of " + h.Name
+		}
 		for _, n := range in.Observed.Reports[h.Name].Nets {
 			if n.Interface == "kube-ipvs0" { // It has the addresses of all Services.
 				continue
@@ -66,9 +68,12 @@ var nextHop = regexp.MustCompile(`\bvia (\S+)`)
 
 // gateways returns the next hops in the routing table of one observed node per subnet.
 func gateways(ctx context.Context, in Input) ([]netip.Addr, error) {
-	family := "-4"
-	if in.Cluster.Spec.IsIPv6() {
-		family = "-6"
+	var families []string
+	if in.Cluster.Spec.Spec.Network.HasIPv4() {
+		families = append(families, "-4")
+	}
+	if in.Cluster.Spec.Spec.Network.HasIPv6() {
+		families = append(families, "-6")
 	}
 	var out []netip.Addr
 	queried := map[netip.Prefix]bool{}
@@ -82,7 +87,7 @@ func gateways(ctx context.Context, in Input) ([]netip.Addr, error) {
 		if err != nil {
 			return nil, err
 		}
-		routes, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", `PATH=$PATH:/usr/sbin:/sbin ip "$1" route show`, "routes", family}})
+		routes, err := handle.Run(ctx, host.Cmd{Args: append([]string{"sh", "-c", `for family; do PATH=$PATH:/usr/sbin:/sbin ip "$family" route show || exit; done`, "routes"}, families...)})
 		if err != nil {
 			return nil, err
 		}

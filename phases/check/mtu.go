@@ -3,19 +3,19 @@ package check
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strconv"
-	"strings"
 
 	"clusterctl/components/flannel"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
-	"clusterctl/provision/fanout"
-	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
-func setsMTU(in Input) bool { return in.Cluster.Spec.Spec.Network.MTU > 0 }
+// setsMTU reports whether pods need another MTU than flannel's default.
+func setsMTU(in Input) bool {
+	n := in.Cluster.Spec.Spec.Network
+	return n.CNI == "flannel" && (n.MTU > 0 || n.HasIPv6())
+}
 
 // clusterInterface returns the interface that has a host's cluster address, if the host was observed.
 func clusterInterface(in Input, h inventory.Host) (observe.Net, bool) {
@@ -27,29 +27,32 @@ func clusterInterface(in Input, h inventory.Host) (observe.Net, bool) {
 	return observe.Net{}, false
 }
 
-// podMTU refuses a pod MTU whose encapsulated packets do not fit a node's interface.
-func podMTU(ctx context.Context, in Input) ([]finding.Finding, error) {
-	nodes, want, overhead := in.Cluster.Inventory.Nodes(), in.Cluster.Spec.Spec.Network.MTU, flannel.Overhead
-	if in.Cluster.Spec.IsIPv6() {
-		overhead += 20 // the larger outer header
+// minIPv6MTU is the smallest MTU of a link that carries IPv6 (RFC 8200, section 5).
+const minIPv6MTU = 1280
+
+// podMTU checks that the encapsulated packets of pods fit each node's interface.
+func podMTU(_ context.Context, in Input) ([]finding.Finding, error) {
+	network := in.Cluster.Spec.Spec.Network
+	overhead := flannel.OverheadOf(network)
+	var out []finding.Finding
+	for _, h := range in.Cluster.Inventory.Nodes() {
+		device, _ := clusterInterface(in, h)
+		most := device.MTU - overhead
+		cause := fmt.Sprintf("interface %s has MTU %d, and VXLAN needs %d bytes of each packet", device.Interface, device.MTU, overhead)
+		switch {
+		case device.MTU == 0:
+		case network.MTU > most:
+			out = append(out, finding.Refusal(h.Name, fmt.Sprintf("spec.network.mtu must be at most %d, but is %d; %s", most, network.MTU, cause), ""))
+		case network.MTU > 0:
+		case flannel.FitsIPv6Tunnel(in.Cluster.Format):
+			if most < minIPv6MTU {
+				out = append(out, finding.Refusal(h.Name, fmt.Sprintf("pods would get MTU %d, but IPv6 needs at least %d; %s", most, minIPv6MTU, cause), ""))
+			}
+		default:
+			out = append(out, finding.Finding{Check: "pod-network", Severity: finding.SeverityWarning, Host: h.Name,
+				Message: fmt.Sprintf("pods have MTU %d, so their largest packets do not fit the tunnel; %s", device.MTU-flannel.Overhead, cause),
+				Remedy:  remedy.Textf("set spec.network.mtu: %d, run up, and then reboot the nodes", most)})
+		}
 	}
-	found := make([][]finding.Finding, len(nodes))
-	err := fanout.Each(ctx, in.Parallel, nodes, func(i int, h inventory.Host) error {
-		device, seen := clusterInterface(in, h)
-		handle, err := in.Hosts.Get(h.Name)
-		if !seen || err != nil {
-			return err
-		}
-		out, err := handle.Run(ctx, host.Cmd{Args: []string{"cat", "/sys/class/net/" + device.Interface + "/mtu"}})
-		if err != nil {
-			return err
-		}
-		have, err := strconv.Atoi(strings.TrimSpace(string(out.Stdout)))
-		if err == nil && want > have-overhead {
-			found[i] = append(found[i], finding.Refusal(h.Name,
-				fmt.Sprintf("spec.network.mtu must be at most %d, but is %d; interface %s has MTU %d, and VXLAN needs %d bytes of each packet", have-overhead, want, device.Interface, have, overhead), ""))
-		}
-		return err
-	})
-	return slices.Concat(found...), err
+	return out, nil
 }

@@ -100,6 +100,7 @@ type EtcdStatus struct {
 type LiveSettings struct {
 	ServiceCIDR, PodCIDR string
 	NodeMask             int      // the longest mask that a controller manager uses
+	NodeMaskIPv6         int      // NodeMask for the IPv6 range of a dual-stack cluster
 	ClusterDomain        string   // as in the tokens of the API servers
 	Issuers              []string // of service account tokens
 	EnforcesPolicies     bool     // a host's NetworkPolicy unit is configured to enforce

@@ -199,9 +199,15 @@ func (c *Model) movedRanges() []finding.Finding {
 				remedy.Textf("revert to spec.network.%s: %s", r.field, r.runs)))
 		}
 	}
-	if mask := c.Spec.Spec.Network.NodeMask; mask < c.Live.NodeMask {
-		out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.nodeMask is %d, but the cluster uses %d; lowering it could give two nodes the same pod addresses", mask, c.Live.NodeMask),
-			remedy.Textf("revert to spec.network.nodeMask: %d", c.Live.NodeMask)))
+	for _, m := range []struct {
+		field        string
+		runs, wanted int
+	}{{"nodeMask", c.Live.NodeMask, c.Spec.Spec.Network.NodeMask}, {"nodeMaskIPv6", c.Live.NodeMaskIPv6, c.Spec.Spec.Network.NodeMaskIPv6}} {
+		sameRanges := c.Live.PodCIDR == "" || c.Live.PodCIDR == c.Spec.Spec.Network.PodCIDR // otherwise the masks may be of different families
+		if sameRanges && m.wanted < m.runs {
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s is %d, but the cluster uses %d; lowering it could give two nodes the same pod addresses", m.field, m.wanted, m.runs),
+				remedy.Textf("revert to spec.network.%s: %d", m.field, m.runs)))
+		}
 	}
 	return out
 }

@@ -56,7 +56,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 		c.Live = LiveSettings{
 			ServiceCIDR: cmp.Or(r.Services, c.Live.ServiceCIDR), PodCIDR: cmp.Or(r.Pods, c.Live.PodCIDR), NodeMask: max(r.NodeMask, c.Live.NodeMask),
 			ClusterDomain: cmp.Or(r.Domain, c.Live.ClusterDomain), Issuers: append(c.Live.Issuers, r.Issuer),
-			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces,
+			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces, NodeMaskIPv6: max(r.NodeMaskIPv6, c.Live.NodeMaskIPv6),
 		}
 	}
 	return c

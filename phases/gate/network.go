@@ -185,8 +185,10 @@ func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (
 		return slices.ContainsFunc(hosts, func(h inventory.Host) bool { return h.Name == name })
 	}
 	for _, n := range nodes.Items {
-		if r, err := netip.ParsePrefix(n.Spec.PodCIDR); err == nil && asked(n.Name) {
-			t.Pods = append(t.Pods, dataplane.Pod{Name: podNetwork, Host: n.Name, Address: netip.AddrPortFrom(r.Addr(), components.KubeletPort), TLS: true})
+		for _, text := range slices.Compact(append([]string{n.Spec.PodCIDR}, n.Spec.PodCIDRs...)) { // one for each IP family
+			if r, err := netip.ParsePrefix(text); err == nil && asked(n.Name) {
+				t.Pods = append(t.Pods, dataplane.Pod{Name: podNetwork, Host: n.Name, Address: netip.AddrPortFrom(r.Addr(), components.KubeletPort), TLS: true})
+			}
 		}
 	}
 	for _, p := range pods.Items {

@@ -41,7 +41,7 @@ func TestRecordedAnswerIsReadAsReport(t *testing.T) {
 		{"disk", []any{got.DiskKiB["/opt"] >= got.DiskFreeKiB["/opt"], got.DiskFreeKiB["/opt"] > 1<<20, got.DiskMount["/opt"], got.Mounts["/var/lib"]}, []any{true, true, "/", "rw,relatime"}},
 		{"ports", got.Listening, []netip.AddrPort{netip.MustParseAddrPort("0.0.0.0:22"), netip.MustParseAddrPort("[::]:22")}},
 		{"listeners", got.Listeners[netip.MustParseAddrPort("0.0.0.0:22")], "sshd"},
-		{"addresses", got.Nets, []Net{{"eth0", netip.MustParsePrefix("10.89.119.11/24"), false}}},
+		{"addresses", got.Nets, []Net{{"eth0", netip.MustParsePrefix("10.89.119.11/24"), false, 0}}},
 		{"addresses as text", got.Addresses, "eth0 10.89.119.11/24"},
 		{"inotify", []int{got.Inotify, got.InotifyWatches}, []int{128, 192530}},
 		{"resolver", Servers(got.ResolvConf["/etc/resolv.conf"]), []string{"10.255.255.53"}},

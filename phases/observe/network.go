@@ -11,11 +11,17 @@ import (
 // network reads addresses and the TCP ports that are listened on.
 func (r raw) network(rep *Report) {
 	var shown []string
+	mtus := map[string]int{}
+	for _, line := range r.sections["mtu"] {
+		device, mtu, _ := strings.Cut(line, " ")
+		mtus[device] = int(number(mtu))
+	}
 	for _, line := range r.sections["address"] {
 		n, ok := address(line)
 		if !ok {
 			continue
 		}
+		n.MTU = mtus[n.Interface]
 		rep.Nets = append(rep.Nets, n)
 		rep.DHCP = rep.DHCP || n.Dynamic
 		shown = append(shown, n.Interface+" "+n.Prefix.String())
@@ -30,6 +36,20 @@ func (r raw) network(rep *Report) {
 	}
 	slices.SortFunc(rep.Listening, netip.AddrPort.Compare)
 	rep.Listeners = listeners(r.sections["listener"])
+}
+
+// ipv6MTUs returns the MTU of the interface of each IPv6 address.
+func (r Report) ipv6MTUs() map[netip.Addr]int {
+	var out map[netip.Addr]int
+	for _, n := range r.Nets {
+		if n.Prefix.Addr().Is6() && n.MTU > 0 {
+			if out == nil {
+				out = map[netip.Addr]int{}
+			}
+			out[n.Prefix.Addr()] = n.MTU
+		}
+	}
+	return out
 }
 
 // address reads "2: eth0    inet 192.0.2.2/24 brd ... scope global dynamic eth0\ ...", a line of

@@ -8,9 +8,9 @@ import (
 
 func TestAddressLines(t *testing.T) {
 	for line, want := range map[string]Net{
-		`2: eth0    inet 192.0.2.2/24 brd 192.0.2.255 scope global dynamic eth0\       valid_lft 3500sec preferred_lft 3500sec`: {"eth0", netip.MustParsePrefix("192.0.2.2/24"), true},
-		`2: eth0    inet6 2001:db8::2/64 scope global \       valid_lft forever preferred_lft forever`:                          {"eth0", netip.MustParsePrefix("2001:db8::2/64"), false},
-		`5: tun0    inet 10.8.0.2 peer 10.8.0.1/32 scope global dynamo\       valid_lft forever`:                                {"tun0", netip.MustParsePrefix("10.8.0.2/32"), false},
+		`2: eth0    inet 192.0.2.2/24 brd 192.0.2.255 scope global dynamic eth0\       valid_lft 3500sec preferred_lft 3500sec`: {"eth0", netip.MustParsePrefix("192.0.2.2/24"), true, 0},
+		`2: eth0    inet6 2001:db8::2/64 scope global \       valid_lft forever preferred_lft forever`:                          {"eth0", netip.MustParsePrefix("2001:db8::2/64"), false, 0},
+		`5: tun0    inet 10.8.0.2 peer 10.8.0.1/32 scope global dynamo\       valid_lft forever`:                                {"tun0", netip.MustParsePrefix("10.8.0.2/32"), false, 0},
 	} {
 		if got, ok := address(line); !ok || got != want {
 			t.Errorf("address(%q) = %v, %v; want %v", line, got, ok, want)

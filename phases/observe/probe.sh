@@ -185,6 +185,11 @@ machine() {
     { read -r flags <$f/flags; } 2>/dev/null && [ $((flags & 1)) = 0 ] && printf '%s\n' "${f##*/}"
   done
   section address; ip -o addr show scope global 2>/dev/null
+  section mtu
+  for f in /sys/class/net/*; do
+    case ${f##*/} in veth????????* | cali* | lxc*) continue ;; esac # of pods
+    { read -r mtu <"$f/mtu"; } 2>/dev/null && printf '%s %s\n' "${f##*/}" "$mtu"
+  done
   section flannel; flannel_state
   section advertised; advertised
   set --

@@ -83,26 +83,27 @@ type Report struct {
 	FirewalldPolicies bool                       // the installed firewalld supports policies: 0.9 or newer
 	Flannel           *flannel.State             // nil if unknown
 
-	DropIns    []DropIn          // what is merged into units of ours
-	Mirrors    []string          // files of others that containerd reads, with mirrors in the way that it takes no more
-	Proxies    []string          // variables of that kind that systemd gives to all services; their values may be secret
-	ProxyFiles []string          // values of EnvironmentFile= in drop-ins whose files set a web proxy
-	NoProxy    string            // and what they are not asked for
-	Registries []string          // that containerd has settings of from the spec, or from an earlier one
-	Sysctls    []SysctlFile      // in the order in which the next boot applies them
-	SysctlConf []Setting         // of /etc/sysctl.conf, which sysctl --system reads after all others
-	CNIConfigs []CNIConfig       // in the order of their names: the first one counts
-	Devices    []string          // network devices; only of hosts without an identity
-	Policies   map[string]string // of a kubelet for processors and memory, by the file that keeps it
-	Services   string            // address range that the running API server gives services; empty where none runs
-	Pods       string            // range that the running controller manager gives pods
-	NodeMask   int               // length of the part of it that a node gets; 0 where none runs
-	Issuer     string            // of the tokens that the running API server issues
-	Domain     string            // DNS domain in the tokens that the running API server issues and takes
-	Off        []string          // network devices of pods that are switched off
-	Advertised []string          // network devices whose default route is from router advertisements, until the host forwards
-	Dropping   []Dropping        // chains that drop what the host passes on
-	NFTFlush   string            // what has a reload of nftables.service empty all tables: its file, or NFTUnit; empty: nothing
+	DropIns      []DropIn          // what is merged into units of ours
+	Mirrors      []string          // files of others that containerd reads, with mirrors in the way that it takes no more
+	Proxies      []string          // variables of that kind that systemd gives to all services; their values may be secret
+	ProxyFiles   []string          // values of EnvironmentFile= in drop-ins whose files set a web proxy
+	NoProxy      string            // and what they are not asked for
+	Registries   []string          // that containerd has settings of from the spec, or from an earlier one
+	Sysctls      []SysctlFile      // in the order in which the next boot applies them
+	SysctlConf   []Setting         // of /etc/sysctl.conf, which sysctl --system reads after all others
+	CNIConfigs   []CNIConfig       // in the order of their names: the first one counts
+	Devices      []string          // network devices; only of hosts without an identity
+	Policies     map[string]string // of a kubelet for processors and memory, by the file that keeps it
+	Services     string            // address range that the running API server gives services; empty where none runs
+	Pods         string            // range that the running controller manager gives pods
+	NodeMask     int               // length of the part of it that a node gets; 0 where none runs
+	NodeMaskIPv6 int               // NodeMask for the IPv6 range of a dual-stack cluster
+	Issuer       string            // of the tokens that the running API server issues
+	Domain       string            // DNS domain in the tokens that the running API server issues and takes
+	Off          []string          // network devices of pods that are switched off
+	Advertised   []string          // network devices whose default route is from router advertisements, until the host forwards
+	Dropping     []Dropping        // chains that drop what the host passes on
+	NFTFlush     string            // what has a reload of nftables.service empty all tables: its file, or NFTUnit; empty: nothing
 }
 
 // Net is an address of one of the host's interfaces.
@@ -110,6 +111,7 @@ type Net struct {
 	Interface string
 	Prefix    netip.Prefix // the address, not its network, with the network's length
 	Dynamic   bool         // leased: by DHCP or router advertisement
+	MTU       int          // of the interface; 0 if unknown
 }
 
 // report is the machine's description; before and after are our clock around the probe.
@@ -144,7 +146,8 @@ func (r raw) report(name string, before, after time.Time) Report {
 	apiServer, controllers := r.startedArguments("kube-apiserver.service"), r.startedArguments("kube-controller-manager.service")
 	rep.Services = argument(apiServer, "--service-cluster-ip-range=")
 	rep.Pods = argument(controllers, "--cluster-cidr=")
-	rep.NodeMask = int(number(argument(controllers, "--node-cidr-mask-size=")))
+	rep.NodeMask = int(number(cmp.Or(argument(controllers, "--node-cidr-mask-size="), argument(controllers, "--node-cidr-mask-size-ipv4="))))
+	rep.NodeMaskIPv6 = int(number(argument(controllers, "--node-cidr-mask-size-ipv6=")))
 	rep.Issuer = argument(r.commandLine(r.units["kube-apiserver.service"]), "--service-account-issuer=")
 	rep.Domain = argument(apiServer, "--service-account-issuer="+spec.IssuerPrefix)
 	rep.Pinning = kubernetes.Pinning(r.commandLine(r.units["kubelet.service"]))
@@ -341,6 +344,7 @@ func (r Report) Facts() components.HostFacts {
 		WebProxy: len(r.Proxies) > 0, NoProxy: r.NoProxy, Registries: r.Registries,
 		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools,
 		Firewalld: r.Firewall == "firewalld" && r.FirewalldPolicies, FirewalldZones: r.FirewalldZones, NetworkManager: r.NetworkManager,
+		IPv6MTUs: r.ipv6MTUs(),
 	}
 }
 

@@ -155,10 +155,24 @@ func forbidden(f observe.Forwarding) []Finding {
 // address: certificates, member URLs and node addresses all hold the one cluster address, so the
 // host must have it, and keep it.
 func address(m machine) []Finding {
-	want := m.host.Address.Unmap().WithZone("")
 	if len(m.report.Nets) == 0 {
 		return warning("check with: ip -o addr show scope global", "the host's addresses could not be read")
 	}
+	var out []Finding
+	for _, a := range m.host.Addresses() {
+		out = append(out, assigned(m, a.Unmap().WithZone(""))...)
+	}
+	first, hasFirst := netOf(m.report.Nets, m.host.Address)
+	second, hasSecond := netOf(m.report.Nets, m.host.Secondary)
+	if hasFirst && hasSecond && first.Interface != second.Interface && m.node() && m.spec().Network.CNI == "flannel" {
+		out = append(out, failure("set the host's privateAddress to two addresses of the same interface",
+			"flannel needs both addresses on one interface, but %s is on %s and %s is on %s", m.host.Address, first.Interface, m.host.Secondary, second.Interface)...)
+	}
+	return out
+}
+
+// assigned checks that the host has one of its cluster addresses.
+func assigned(m machine, want netip.Addr) []Finding {
 	have, ok := netOf(m.report.Nets, want)
 	switch {
 	case !ok && m.ours():

@@ -51,7 +51,7 @@ func sysctls(m machine) []Finding {
 // accept_ra is 2 (Linux, Documentation/networking/ip-sysctl.rst), and drops the default route that it has from them. What
 // writes accept_ra at boot is up to the host: ifupdown has its own.
 func defaultRoute(m machine) []Finding {
-	if !m.in.Spec.IsIPv6() {
+	if !m.spec().Network.HasIPv6() {
 		return nil
 	}
 	var out []Finding

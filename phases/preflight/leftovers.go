@@ -2,7 +2,6 @@ package preflight
 
 import (
 	"cmp"
-	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"clusterctl/components/network"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // podFiles are pods for a kubelet to start by itself, on a host that has nothing else of kubeadm.
@@ -89,8 +89,7 @@ func overlapping(m machine) []Finding {
 	ranges := m.spec().Network
 	for _, n := range m.report.Nets {
 		for _, r := range [][2]string{{"podCIDR", ranges.PodCIDR}, {"serviceCIDR", ranges.ServiceCIDR}} {
-			cluster, err := netip.ParsePrefix(r[1])
-			if err != nil || n.Interface == "cni0" || n.Prefix.IsSingleIP() || !cluster.Overlaps(n.Prefix) {
+			if n.Interface == "cni0" || n.Prefix.IsSingleIP() || !slices.ContainsFunc(spec.ParseCIDRs(r[1]), n.Prefix.Overlaps) {
 				continue
 			}
 			do := remedy.Textf("run on the host: ip link delete %s; or, if the interface is needed, choose another spec.network.%s",
@@ -109,6 +108,6 @@ func overlapping(m machine) []Finding {
 func (m machine) reachedBy(device string) bool {
 	return slices.ContainsFunc(m.report.Nets, func(n observe.Net) bool {
 		a := n.Prefix.Addr().Unmap().WithZone("")
-		return n.Interface == device && (a == m.host.Address.Unmap().WithZone("") || a.String() == m.host.SSH.Address)
+		return n.Interface == device && (a == m.host.Address.Unmap().WithZone("") || a == m.host.Secondary || a.String() == m.host.SSH.Address)
 	})
 }

@@ -15,9 +15,9 @@ func unreachableServers(m machine, file string, servers []string) []Finding {
 		case err != nil:
 		case a.Is6() && a.IsLinkLocalUnicast():
 			reasons = append(reasons, server+" is link-local")
-		case a.Is6() && !m.in.Spec.IsIPv6():
+		case a.Is6() && !m.spec().Network.HasIPv6():
 			reasons = append(reasons, server+" is IPv6, and pods have only IPv4")
-		case a.Is4() && m.in.Spec.IsIPv6():
+		case a.Is4() && !m.spec().Network.HasIPv4():
 			reasons = append(reasons, server+" is IPv4, and pods have only IPv6")
 		}
 	}

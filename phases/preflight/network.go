@@ -167,10 +167,18 @@ func closedPorts(m machine) []Finding {
 // chain: rules of the cluster in tables of its own do not help. On a host of the cluster a rule that is not understood here
 // may let pods through, and the gate of pods' connections asks only those of cluster DNS.
 func forwarded(m machine) []Finding {
-	pods, err := netip.ParsePrefix(m.spec().Network.PodCIDR)
-	if err != nil || !network.Of(m.spec().Network).Brought() {
+	if !network.Of(m.spec().Network).Brought() {
 		return nil
 	}
+	var out []Finding
+	for _, pods := range m.spec().Network.PodCIDRs() {
+		out = append(out, droppingChains(m, pods)...)
+	}
+	return out
+}
+
+// droppingChains reports the forward chains that drop the packets of one pod range.
+func droppingChains(m machine, pods netip.Prefix) []Finding {
 	family := map[bool]string{true: "ip", false: "ip6"}[pods.Addr().Is4()]
 	var out []Finding
 	for _, c := range m.report.Dropping {

@@ -33,6 +33,25 @@ type Host struct {
 	Labels  map[string]string `json:"labels,omitempty"`
 	Taints  []Taint           `json:"taints,omitempty"`
 	Place   Place             `json:"place,omitzero"`
+
+	// Secondary is the host's address in the second family of a dual-stack cluster.
+	Secondary netip.Addr `json:"secondaryAddress,omitzero"`
+}
+
+// Addresses returns the cluster address, followed by the secondary address if the host has one.
+func (h Host) Addresses() []netip.Addr {
+	if h.Secondary.IsValid() {
+		return []netip.Addr{h.Address, h.Secondary}
+	}
+	return []netip.Addr{h.Address}
+}
+
+// AddressList returns Addresses separated by a comma.
+func (h Host) AddressList() string {
+	if h.Secondary.IsValid() {
+		return h.Address.String() + "," + h.Secondary.String()
+	}
+	return h.Address.String()
 }
 
 // Place is what a cloud says of a machine of its own; empty for other machines, and before it is made.

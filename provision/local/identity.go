@@ -36,7 +36,7 @@ func writeIdentity(rootfs string, l layout, h inventory.Host, k keys) error {
 	err = errors.Join(
 		putOnce(root, "/etc/hostname", []byte(h.Name+"\n"), 0o644),
 		putOnce(root, "/etc/machine-id", machineID(pair.public), 0o444),
-		putOnce(root, "/etc/resolv.conf", resolvConf(machineNameservers(), l.gateway), 0o644),
+		putOnce(root, "/etc/resolv.conf", resolvConf(machineNameservers(), l.gateways()[0]), 0o644),
 		putLines(root, "/etc/hosts", hostsLines(l.hosts), 0o644),
 		putFile(root, "/etc/ssh/ssh_host_ed25519_key", pair.private, 0o600),
 		putFile(root, "/etc/ssh/ssh_host_ed25519_key.pub", ssh.MarshalAuthorizedKey(pair.public), 0o644),

@@ -128,14 +128,14 @@ func (p *Provider) Removals(ctx context.Context, s *spec.Cluster) ([]provision.C
 	}
 	changes := []provision.Change{
 		{Verb: presence(isDir(base)), Kind: "base tree", Name: filepath.Base(base), Detail: "Debian root file system shared by all local hosts, cached in " + p.opts.CacheDir},
-		{Verb: presence(isNamespace(l.net)), Kind: "network", Name: l.net, Detail: l.subnet.String()},
+		{Verb: presence(isNamespace(l.net)), Kind: "network", Name: l.net, Detail: l.subnetList()},
 	}
 	for _, h := range l.hosts.Hosts {
 		verb, err := p.verb(ctx, l, h.Name)
 		if err != nil {
 			return nil, err
 		}
-		changes = append(changes, provision.Change{Verb: verb, Kind: "host", Name: h.Name, Detail: h.Address.String()})
+		changes = append(changes, provision.Change{Verb: verb, Kind: "host", Name: h.Name, Detail: h.AddressList()})
 	}
 	extra, err := p.unnamed(l)
 	for _, name := range extra {

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-
-	"clusterctl/provision/inventory"
-	"clusterctl/provision/remedy"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // The network of a cluster. The bridge is in a network namespace of its own, and this machine is
@@ -57,7 +58,7 @@ func ensureSwitch(l layout) error {
 		return err
 	}
 	defer own.close()
-	if err := plug(sw, own, cable{machinePort, l.net, netip.PrefixFrom(l.gateway, l.subnet.Bits())}); err != nil {
+	if err := plug(sw, own, cable{machinePort, l.net, l.onLink(l.gateways())}); err != nil {
 		return fmt.Errorf("cannot set up the cluster's local network %s: %w", l.net, err)
 	}
 	return nil
@@ -75,17 +76,17 @@ func ensurePort(l layout, h inventory.Host) error {
 		return err
 	}
 	defer host.close()
-	if err := plug(sw, host, cable{portName(h.Name), hostDevice, netip.PrefixFrom(h.Address, l.subnet.Bits())}); err != nil {
+	if err := plug(sw, host, cable{portName(h.Name), hostDevice, l.onLink(h.Addresses())}); err != nil {
 		return fmt.Errorf("cannot connect host %s to local network %s: %w", h.Name, l.net, err)
 	}
-	if err := route(host.link, l.gateway); err != nil {
+	if err := route(host.link, l.gateways()); err != nil {
 		return fmt.Errorf("cannot configure routing for host %s: %w", h.Name, err)
 	}
 	return nil
 }
 
 // route gives a host its loopback interface and its way out.
-func route(host *netlink.Handle, gateway netip.Addr) error {
+func route(host *netlink.Handle, gateways []netip.Addr) error {
 	lo, err := host.LinkByName("lo")
 	if err != nil {
 		return err
@@ -97,13 +98,16 @@ func route(host *netlink.Handle, gateway netip.Addr) error {
 	if err != nil {
 		return err
 	}
-	return host.RouteReplace(&netlink.Route{LinkIndex: dev.Attrs().Index, Gw: gateway.AsSlice()})
+	for _, gateway := range gateways {
+		err = errors.Join(err, host.RouteReplace(&netlink.Route{LinkIndex: dev.Attrs().Index, Gw: gateway.AsSlice()}))
+	}
+	return err
 }
 
 // cable is a pair of virtual interfaces: a port of the bridge and the device at the other end.
 type cable struct {
 	port, device string
-	address      netip.Prefix // of the device
+	addresses    []netip.Prefix // of the device
 }
 
 // plug makes a cable, unless both of its ends are there, and brings it up. A cable with one end
@@ -127,15 +131,33 @@ func plug(sw, end namespace, c cable) error {
 	return errors.Join(
 		sw.link.LinkSetMaster(port, bridge),
 		sw.link.LinkSetUp(port),
-		end.link.AddrReplace(device, &netlink.Addr{IPNet: ipNet(c.address)}),
+		assign(end.link, device, c.addresses),
 		end.link.LinkSetUp(device),
 	)
+}
+
+// assign gives a device its addresses. IPv6 addresses skip duplicate address detection, so that they are usable at once.
+func assign(h *netlink.Handle, device netlink.Link, addresses []netip.Prefix) error {
+	for _, p := range addresses {
+		address := &netlink.Addr{IPNet: ipNet(p)}
+		if p.Addr().Is6() {
+			address.Flags = unix.IFA_F_NODAD
+		}
+		err := h.AddrReplace(device, address)
+		if p.Addr().Is6() && (errors.Is(err, unix.EACCES) || errors.Is(err, unix.EOPNOTSUPP)) {
+			return fmt.Errorf("cannot assign the address %s, because IPv6 is disabled on this machine: %w", p, err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // makeCable makes both ends, each where it belongs.
 func makeCable(sw, end namespace, c cable) (port, device netlink.Link, err error) {
 	veth := &netlink.Veth{
-		LinkAttrs: attrs(c.port), PeerName: c.device, PeerHardwareAddr: macOf(c.address.Addr()), PeerNamespace: netlink.NsFd(end.fd),
+		LinkAttrs: attrs(c.port), PeerName: c.device, PeerHardwareAddr: macOf(c.addresses[0].Addr()), PeerNamespace: netlink.NsFd(end.fd),
 	}
 	if err := sw.link.LinkAdd(veth); err != nil {
 		if errors.Is(err, unix.EEXIST) {
@@ -206,7 +228,7 @@ func (p *Provider) checkOverlap(l layout) error {
 	if err != nil {
 		return err
 	}
-	routes, err := netlink.RouteList(nil, unix.AF_INET)
+	routes, err := netlink.RouteList(nil, netlink.FAMILY_ALL)
 	if errors.Is(err, netlink.ErrDumpInterrupted) {
 		return remedy.With(errors.New("this machine's routing table changed while clusterctl was reading it"), "run the same command again")
 	}
@@ -218,7 +240,8 @@ func (p *Provider) checkOverlap(l layout) error {
 			continue
 		}
 		dst, err := netip.ParsePrefix(r.Dst.String())
-		if err != nil || !dst.Overlaps(l.subnet) {
+		i := slices.IndexFunc(l.subnets, dst.Overlaps)
+		if err != nil || i < 0 {
 			continue
 		}
 		device := fmt.Sprintf("interface %d", r.LinkIndex)
@@ -228,7 +251,7 @@ func (p *Provider) checkOverlap(l layout) error {
 		if device == l.net {
 			continue
 		}
-		if err := checkRoute(l.subnet, dst, device, have != owner{}); err != nil {
+		if err := checkRoute(l.subnets[i], dst, device, have != owner{}); err != nil {
 			return err
 		}
 	}

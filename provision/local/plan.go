@@ -2,7 +2,6 @@ package local
 
 import (
 	"crypto/sha256"
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -31,10 +31,36 @@ const (
 // layout is everything about a cluster's hosts that follows from the spec alone.
 type layout struct {
 	cluster string
-	net     string // name of the switch's namespace and of this machine's interface on it
-	subnet  netip.Prefix
-	gateway netip.Addr // this machine's address on the subnet
+	net     string         // name of the switch's namespace and of this machine's interface on it
+	subnets []netip.Prefix // one for each family, the primary first
 	hosts   inventory.Inventory
+}
+
+// gateways returns this machine's address on each subnet.
+func (l layout) gateways() []netip.Addr {
+	var out []netip.Addr
+	for _, subnet := range l.subnets {
+		out = append(out, spec.NthAddress(subnet, gatewayOffset))
+	}
+	return out
+}
+
+// onLink adds the prefix length of each subnet to its address.
+func (l layout) onLink(addresses []netip.Addr) []netip.Prefix {
+	out := make([]netip.Prefix, len(addresses))
+	for i, a := range addresses {
+		out[i] = netip.PrefixFrom(a, l.subnets[i].Bits())
+	}
+	return out
+}
+
+// subnetList returns the subnets as the spec writes them.
+func (l layout) subnetList() string {
+	var out []string
+	for _, subnet := range l.subnets {
+		out = append(out, subnet.String())
+	}
+	return strings.Join(out, ",")
 }
 
 // Plan gives the hosts of a cluster: names, addresses and SSH settings, control planes first,
@@ -51,21 +77,26 @@ func newLayout(s *spec.Cluster) (layout, error) {
 	if s.Spec.Provider.Local == nil {
 		return layout{}, errors.New("cannot create local hosts: spec.provider.local is not set")
 	}
-	subnet, err := netip.ParsePrefix(s.Spec.Provider.Local.Subnet)
-	if err != nil {
-		return layout{}, remedy.With(fmt.Errorf("spec.provider.local.subnet: %w", err), ipv4Range)
+	l := layout{cluster: s.Metadata.Name, net: networkName(s.Metadata.Name)}
+	for text := range strings.SplitSeq(s.Spec.Provider.Local.Subnet, ",") {
+		subnet, err := netip.ParsePrefix(text)
+		if err != nil {
+			return layout{}, remedy.With(fmt.Errorf("spec.provider.local.subnet: %w", err), ipv4Range)
+		}
+		l.subnets = append(l.subnets, subnet.Masked())
 	}
-	if !subnet.Addr().Is4() {
-		return layout{}, remedy.With(fmt.Errorf("spec.provider.local.subnet: %s is not IPv4", subnet), ipv4Range)
-	}
-	l := layout{
-		cluster: s.Metadata.Name,
-		net:     networkName(s.Metadata.Name),
-		subnet:  subnet.Masked(),
-		gateway: addressAt(subnet, gatewayOffset),
-	}
-	if l.hosts.Hosts, err = planHosts(s, l.subnet); err != nil {
+	var err error
+	if l.hosts.Hosts, err = planHosts(s, l.subnets[0]); err != nil {
 		return layout{}, err
+	}
+	for _, subnet := range l.subnets[1:] {
+		second, err := planHosts(s, subnet)
+		if err != nil {
+			return layout{}, err
+		}
+		for i, h := range second {
+			l.hosts.Hosts[i].Secondary = h.Address
+		}
 	}
 	l.hosts.ExternalEtcd = s.Spec.Etcd.External != nil
 	return l, nil
@@ -84,14 +115,14 @@ func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 		hosts = append(hosts, inventory.Host{
 			Name:    fmt.Sprintf("%s-cp-%d", s.Metadata.Name, i+1),
 			Role:    inventory.ControlPlane,
-			Address: addressAt(subnet, controlPlaneOffset+i),
+			Address: spec.NthAddress(subnet, controlPlaneOffset+i),
 		})
 	}
 	if n := s.Spec.Etcd.Replicas; n > maxEtcdHosts {
 		return nil, fmt.Errorf("spec.etcd.replicas: %d local etcd hosts exceed the maximum of %d", n, maxEtcdHosts)
 	}
 	for i := range s.Spec.Etcd.Replicas {
-		hosts = append(hosts, inventory.Host{Name: s.HostName(spec.EtcdPool, i+1), Role: inventory.Etcd, Address: addressAt(subnet, etcdOffset+i)})
+		hosts = append(hosts, inventory.Host{Name: s.HostName(spec.EtcdPool, i+1), Role: inventory.Etcd, Address: spec.NthAddress(subnet, etcdOffset+i)})
 	}
 	for p, pool := range s.Spec.Workers {
 		if pool.Replicas > poolSize {
@@ -103,7 +134,7 @@ func planHosts(s *spec.Cluster, subnet netip.Prefix) ([]inventory.Host, error) {
 				Name:    fmt.Sprintf("%s-%s-%d", s.Metadata.Name, pool.Name, i+1),
 				Role:    inventory.Worker,
 				Pool:    pool.Name,
-				Address: addressAt(subnet, poolOffset+p*poolSize+i),
+				Address: spec.NthAddress(subnet, poolOffset+p*poolSize+i),
 				Labels:  maps.Clone(pool.Labels),
 				Taints:  taints(pool.Taints),
 			})
@@ -137,7 +168,7 @@ func checkHosts(hosts []inventory.Host, subnet netip.Prefix) error {
 			return remedy.With(fmt.Errorf("worker pool %q would create host %s, but a control-plane host has the same name", h.Pool, h.Name), "rename the worker pool")
 		}
 		seen[h.Name] = true
-		if !subnet.Contains(h.Address) || h.Address == lastAddress(subnet) {
+		if !subnet.Contains(h.Address) || h.Address == spec.PoolOf(subnet).Last {
 			return remedy.With(fmt.Errorf("spec.provider.local.subnet: %s is too small to provide an address for host %s", subnet, h.Name), "use a larger range")
 		}
 	}
@@ -152,19 +183,6 @@ func taints(in []spec.Taint) []inventory.Taint {
 	return out
 }
 
-// addressAt gives the n-th address of an IPv4 subnet; past the end of IPv4 it wraps around,
-// which checkHosts finds.
-func addressAt(subnet netip.Prefix, n int) netip.Addr {
-	a := subnet.Masked().Addr().As4()
-	binary.BigEndian.PutUint32(a[:], binary.BigEndian.Uint32(a[:])+uint32(n))
-	return netip.AddrFrom4(a)
-}
-
-// lastAddress is the broadcast address of an IPv4 subnet.
-func lastAddress(subnet netip.Prefix) netip.Addr {
-	return addressAt(subnet, 1<<(32-subnet.Bits())-1)
-}
-
 // networkName names a cluster's network; interface names have at most 15 bytes.
 func networkName(cluster string) string {
 	sum := sha256.Sum256([]byte(cluster))
@@ -175,9 +193,10 @@ func networkName(cluster string) string {
 // a-b-c-1 can be of cluster a (pool b-c) and of cluster a-b (pool c).
 func (l layout) namespace(host string) string { return l.net + "-" + host }
 
-// macOf derives a host's hardware address from its IPv4 address, so that a host that was switched
+// macOf derives a host's hardware address from the last four bytes of its IP address, so that a host that was switched
 // off and on again is found by the others without waiting for their ARP caches. The first byte
 // marks the address as locally administered (IEEE 802, clause 8.2.2).
 func macOf(a netip.Addr) net.HardwareAddr {
-	return slices.Concat(net.HardwareAddr{0x02, 0xcc}, a.AsSlice())
+	bytes := a.As16()
+	return slices.Concat(net.HardwareAddr{0x02, 0xcc}, bytes[12:])
 }

@@ -110,7 +110,6 @@ func TestPlanRefuses(t *testing.T) {
 	}{
 		"another provider":       {func(s *spec.Cluster) { s.Spec.Provider.Local = nil }, "spec.provider.local"},
 		"no subnet":              {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "" }, "; use an IPv4 range such as 10.89.7.0/24"},
-		"IPv6":                   {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "fd00::/64" }, "not IPv4"},
 		"small subnet":           {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "10.0.0.0/28" }, "is too small to provide an address for host dev-default-1; use a larger range"},
 		"broadcast address":      {func(s *spec.Cluster) { s.Spec.Workers[0].Replicas = 11; s.Spec.Provider.Local.Subnet = "10.0.0.0/27" }, "larger range"},
 		"end of IPv4":            {func(s *spec.Cluster) { s.Spec.Provider.Local.Subnet = "255.255.255.240/28" }, "larger range"},

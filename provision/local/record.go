@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 
 	"clusterctl/provision/file"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // owner is the record, beside a cluster's disks, of whose they are. Two specs may use one cluster
@@ -88,7 +90,7 @@ func lockDir(ctx context.Context, dir string) (claim, error) {
 
 // recordOwner writes whose the cluster is and where its hosts are, before the first of them is made.
 func (p *Provider) recordOwner(l layout) error {
-	data, err := json.Marshal(owner{p.opts.StateDir, l.subnet.String()})
+	data, err := json.Marshal(owner{p.opts.StateDir, l.subnetList()})
 	if err != nil {
 		return fmt.Errorf("internal error: cannot encode the metadata of local cluster %s: %w", l.cluster, err)
 	}
@@ -112,11 +114,32 @@ func (p *Provider) checkOwner(l layout) error {
 // checkSubnet refuses to move a cluster to another subnet: its hosts keep their addresses.
 func (p *Provider) checkSubnet(l layout) error {
 	have, err := p.readOwner(l)
-	if err != nil || have == (owner{}) || have.Subnet == l.subnet.String() {
+	if err != nil || have == (owner{}) || have.Subnet == l.subnetList() {
 		return err
 	}
-	return remedy.With(fmt.Errorf("the hosts of cluster %s were created on subnet %s, but spec.provider.local.subnet is %s", l.cluster, have.Subnet, l.subnet),
+	if err := l.checkFamilies(have.Subnet); err != nil {
+		return err
+	}
+	return remedy.With(fmt.Errorf("the hosts of cluster %s were created on subnet %s, but spec.provider.local.subnet is %s", l.cluster, have.Subnet, l.subnetList()),
 		"revert to %s; to change the subnet, delete the cluster first: clusterctl down SPEC", have.Subnet)
+}
+
+// checkFamilies refuses other IP families than those of the recorded subnets. The subnets follow podCIDR.
+func (l layout) checkFamilies(recorded string) error {
+	was, now := families(spec.ParseCIDRs(recorded)), families(l.subnets)
+	if was == now {
+		return nil
+	}
+	return remedy.With(fmt.Errorf("spec.network.podCIDR: the IP families cannot be changed: the spec has %s, but cluster %s was created with %s", now, l.cluster, was),
+		"revert the ranges; to change the families, delete the cluster first: clusterctl down SPEC")
+}
+
+func families(subnets []netip.Prefix) string {
+	var out []string
+	for _, p := range subnets {
+		out = append(out, spec.Family(p.Addr()))
+	}
+	return strings.Join(out, ",")
 }
 
 // readOwner reads the record; without one it is empty.

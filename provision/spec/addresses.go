@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
@@ -49,9 +50,14 @@ func (v *validator) checkAddresses() {
 // ranges lists those that can be read.
 func (v *validator) ranges() []addressRange {
 	var out []addressRange
-	add := func(path *field.Path, text string, forHosts bool) {
-		if p, err := netip.ParsePrefix(text); err == nil && !p.Addr().Is4In6() {
-			out = append(out, addressRange{p.Masked(), path, forHosts})
+	add := func(path *field.Path, list string, forHosts bool) {
+		if strings.Contains(list, ",") && !isPair(list) {
+			return
+		}
+		for _, p := range ParseCIDRs(list) {
+			if !p.Addr().Is4In6() {
+				out = append(out, addressRange{p.Masked(), path, forHosts})
+			}
 		}
 	}
 	add(at("network", "podCIDR"), v.c.Spec.Network.PodCIDR, false)
@@ -92,14 +98,20 @@ func (v *validator) nameRange(r addressRange) string {
 	return fmt.Sprintf("%s (%s)", v.where(r.path), text)
 }
 
-// checkFamilies refuses a mix of IPv4 and IPv6 in ranges and cluster addresses.
+// checkFamilies requires the families of podCIDR in all ranges and cluster addresses.
 func (v *validator) checkFamilies(ranges []addressRange) {
 	if len(ranges) == 0 || ranges[0].path.String() != at("network", "podCIDR").String() {
 		return
 	}
+	if v.c.Spec.Network.IsDualStack() {
+		v.checkDualStack()
+		return
+	}
+	v.checkSingleStack()
 	pods := ranges[0]
 	for _, r := range ranges[1:] {
-		if r.Addr().Is4() != pods.Addr().Is4() {
+		paired := slices.ContainsFunc(ranges, func(o addressRange) bool { return o.path == r.path && o.Prefix != r.Prefix })
+		if !paired && r.Addr().Is4() != pods.Addr().Is4() {
 			v.addFamily(r.path, r.Prefix, pods)
 		}
 	}
@@ -145,7 +157,9 @@ func (v *validator) usedAddresses() []usedAddress {
 	}
 	for h, path := range v.c.hosts() {
 		add(path.Child("address"), h.Address)
-		add(path.Child("privateAddress"), h.PrivateAddress)
+		for text := range strings.SplitSeq(h.PrivateAddress, ",") {
+			add(path.Child("privateAddress"), text)
+		}
 		bastion(path, h.SSHSettings)
 	}
 	if host, _, ok := v.c.ControlPlaneEndpoint(); ok {
@@ -161,24 +175,35 @@ func (v *validator) checkClusterAddresses() {
 		if h.PrivateAddress != "" {
 			v.checkPrivateAddress(path.Child("privateAddress"), h.PrivateAddress)
 		}
-		a := h.ClusterAddress()
-		if !a.IsValid() {
-			continue
+		for _, a := range []netip.Addr{h.ClusterAddress(), h.SecondaryAddress()} {
+			if !a.IsValid() {
+				continue
+			}
+			p := clusterAddressPath(h, path)
+			if a.IsLoopback() || a.IsLinkLocalUnicast() && a.Zone() == "" {
+				v.add(p, fmt.Sprintf("%s is not reachable from other hosts", a), "to use another address for cluster traffic, set this host's privateAddress field")
+			}
+			seen.add(a.String(), p, "the cluster address %s")
 		}
-		p := clusterAddressPath(h, path)
-		if a.IsLoopback() || a.IsLinkLocalUnicast() && a.Zone() == "" {
-			v.add(p, fmt.Sprintf("%s is not reachable from other hosts", a), "to use another address for cluster traffic, set this host's privateAddress field")
-		}
-		seen.add(a.String(), p, "the cluster address %s")
 	}
 }
 
-func (v *validator) checkPrivateAddress(path *field.Path, text string) {
-	a, err := netip.ParseAddr(text)
-	if err != nil {
-		v.add(path, fmt.Sprintf("must be an IP address, got %q", text), "")
-	} else if err := checkAddress(a); err != nil {
-		v.add(path, err.Error(), "")
+func (v *validator) checkPrivateAddress(path *field.Path, list string) {
+	var families []string
+	for text := range strings.SplitSeq(list, ",") {
+		a, err := netip.ParseAddr(text)
+		if err != nil {
+			v.add(path, fmt.Sprintf("must be an IP address, got %q", text), "")
+			return
+		}
+		if err := checkAddress(a); err != nil {
+			v.add(path, err.Error(), "")
+		}
+		if slices.Contains(families, Family(a)) {
+			v.add(path, fmt.Sprintf("has two %s addresses, but only one of each family is allowed", Family(a)), "")
+			return
+		}
+		families = append(families, Family(a))
 	}
 }
 
@@ -193,6 +218,15 @@ func (c *Cluster) APIServiceAddress() netip.Addr { return c.serviceAddress(1) }
 // DNSAddress is the tenth address of the service range, which cluster DNS has.
 func (c *Cluster) DNSAddress() netip.Addr { return c.serviceAddress(dnsIndex) }
 
+// DNSAddresses returns the address of cluster DNS in each Service range.
+func (c *Cluster) DNSAddresses() []netip.Addr {
+	var out []netip.Addr
+	for _, p := range c.Spec.Network.ServiceCIDRs() {
+		out = append(out, NthAddress(p, dnsIndex))
+	}
+	return out
+}
+
 // IsIPv6 reports whether the primary family is IPv6: that of the hosts' cluster addresses, the API and cluster DNS.
 func (c *Cluster) IsIPv6() bool { return c.APIServiceAddress().Is6() }
 
@@ -203,7 +237,12 @@ func (c *Cluster) serviceAddress(n int) netip.Addr {
 	if len(ranges) == 0 {
 		return netip.Addr{}
 	}
-	a := ranges[0].Masked().Addr()
+	return NthAddress(ranges[0], n)
+}
+
+// NthAddress returns the address n places after a range's network address. It is invalid past the end of the family.
+func NthAddress(p netip.Prefix, n int) netip.Addr {
+	a := p.Masked().Addr()
 	for range n {
 		a = a.Next()
 	}

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Defaults that are not plain values of one field.
@@ -33,11 +34,14 @@ func (c *Cluster) setDefaults() {
 			n.NodeMask = 64
 		}
 	}
+	if n.IsDualStack() {
+		n.NodeMaskIPv6 = cmp.Or(n.NodeMaskIPv6, 64)
+	}
 	if c.Spec.PKI.Successors == 0 {
 		c.Spec.PKI.Successors = 1
 	}
-	if l := c.Spec.Provider.Local; l != nil && l.Subnet == "" {
-		l.Subnet = defaultSubnet(c.Metadata.Name, n.PodCIDR, n.ServiceCIDR)
+	if l := c.Spec.Provider.Local; l != nil {
+		l.Subnet = c.localSubnets()
 	}
 	if s := c.Spec.Provider.SSH; s != nil {
 		c.setSSHDefaults(s)
@@ -117,12 +121,7 @@ func setTagDefaults(v reflect.Value) {
 // defaultSubnet is the /24 of 10.89.0.0/16 that the cluster's name picks, or the next one that
 // does not overlap the given ranges. When all overlap it is the first; validation reports it.
 func defaultSubnet(name string, ranges ...string) string {
-	var taken []netip.Prefix
-	for _, text := range ranges {
-		if p, err := netip.ParsePrefix(text); err == nil {
-			taken = append(taken, p.Masked())
-		}
-	}
+	taken := ParseCIDRs(strings.Join(ranges, ","))
 	h := fnv.New32a()
 	h.Write([]byte(name))
 	first := byte(h.Sum32() % 256)

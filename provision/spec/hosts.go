@@ -35,8 +35,8 @@ func (c *Cluster) HostName(pool string, n int) string {
 // ClusterAddress is THE address that the host's cluster traffic uses: its private address, else
 // its SSH address. It is invalid when that is a name, which only the provider can look up.
 func (h Host) ClusterAddress() netip.Addr {
-	text := h.PrivateAddress
-	if text == "" {
+	text, _, _ := strings.Cut(h.PrivateAddress, ",")
+	if h.PrivateAddress == "" {
 		text = h.Address
 	}
 	a, err := netip.ParseAddr(text)

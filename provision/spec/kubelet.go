@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"net/netip"
 	"reflect"
 	"regexp"
 	"slices"
@@ -71,12 +70,13 @@ func (l KubeletLayers) Over(config kubeletv1.KubeletConfiguration) (kubeletv1.Ku
 // addresses in its own way.
 func (c *Cluster) PodAddresses() int {
 	const reserved = 3 // network, gateway and broadcast
-	pods, err := netip.ParsePrefix(c.Spec.Network.PodCIDR)
-	bits := pods.Addr().BitLen() - c.Spec.Network.NodeMask
-	if err != nil || c.Spec.Network.CNI == "none" || bits < 2 || bits > 30 {
-		return math.MaxInt32
+	n, most := c.Spec.Network, math.MaxInt32
+	for _, pods := range n.PodCIDRs() {
+		if bits := pods.Addr().BitLen() - n.NodeMaskOf(pods); n.CNI != "none" && bits >= 2 && bits <= 30 {
+			most = min(most, 1<<bits-reserved)
+		}
 	}
-	return 1<<bits - reserved
+	return most
 }
 
 func (v *validator) checkKubeletConfigs() {

@@ -357,7 +357,7 @@ func controllerManagerOwned() []OwnedArg {
 		OwnedArg{Name: "cluster-cidr", Instead: "set spec.network.podCIDR"},
 		OwnedArg{Name: "node-cidr-mask-size", Instead: "set spec.network.nodeMask"},
 		OwnedArg{Name: "node-cidr-mask-size-ipv4", Instead: "set spec.network.nodeMask"},
-		OwnedArg{Name: "node-cidr-mask-size-ipv6", Instead: "set spec.network.nodeMask"},
+		OwnedArg{Name: "node-cidr-mask-size-ipv6", Instead: "set spec.network.nodeMask, or nodeMaskIPv6 with dual stack"},
 		OwnedArg{Name: "service-cluster-ip-range", Instead: "set spec.network.serviceCIDR"},
 	)
 }

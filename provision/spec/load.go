@@ -183,7 +183,7 @@ func (c *Cluster) normalize() {
 	}
 
 	if l := c.Spec.Provider.Local; l != nil {
-		l.Subnet = normalPrefix(l.Subnet)
+		l.Subnet = normalList(l.Subnet, normalPrefix)
 	}
 	if a := c.Spec.Provider.AWS; a != nil {
 		a.Network.CIDR = normalPrefix(a.Network.CIDR)
@@ -197,7 +197,7 @@ func (c *Cluster) normalize() {
 	normalizeZones(c.Spec.Addons.DNS.Zones)
 	n := &c.Spec.Network
 	n.ClusterDomain = normalDNSName(n.ClusterDomain)
-	n.PodCIDR, n.ServiceCIDR = normalPrefix(n.PodCIDR), normalPrefix(n.ServiceCIDR)
+	n.PodCIDR, n.ServiceCIDR = normalList(n.PodCIDR, normalPrefix), normalList(n.ServiceCIDR, normalPrefix)
 	for i, s := range n.UpstreamDNS {
 		n.UpstreamDNS[i] = normalAddress(s)
 	}
@@ -219,7 +219,7 @@ func normalizeHosts(hosts []Host) {
 		h := &hosts[i]
 		h.Name = strings.ToLower(h.Name)
 		h.Address = normalAddress(h.Address)
-		h.PrivateAddress = normalAddress(h.PrivateAddress)
+		h.PrivateAddress = normalList(h.PrivateAddress, normalAddress)
 		if h.Bastion != nil {
 			h.Bastion.Address = normalAddress(h.Bastion.Address)
 		}

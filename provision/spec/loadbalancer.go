@@ -113,7 +113,7 @@ func (v *validator) checkAddressPools(list *field.Path, entries []string) {
 			v.add(path, err.Error(), "")
 			continue
 		}
-		if pool.First.Is6() != v.c.IsIPv6() {
+		if !v.c.Spec.Network.IsDualStack() && pool.First.Is6() != v.c.IsIPv6() {
 			v.add(path, "must have the same IP family as spec.network.serviceCIDR", "")
 		}
 		for _, r := range taken {

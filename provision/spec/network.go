@@ -28,19 +28,14 @@ const maxNodeBits = 16
 // checkNetwork checks each range for itself, the node mask, and the DNS settings.
 func (v *validator) checkNetwork() {
 	n := v.c.Spec.Network
-	if pods, ok := v.checkRange(at("network", "podCIDR"), n.PodCIDR); ok {
+	for _, pods := range v.checkRanges(at("network", "podCIDR"), n.PodCIDR) {
 		v.checkNodeMask(pods)
 	}
-	if services, ok := v.checkRange(at("network", "serviceCIDR"), n.ServiceCIDR); ok {
+	for _, services := range v.checkRanges(at("network", "serviceCIDR"), n.ServiceCIDR) {
 		v.checkServiceSize(services)
 	}
 	if l := v.c.Spec.Provider.Local; l != nil {
-		path := at("provider", "local", "subnet")
-		subnet, ok := v.checkRange(path, l.Subnet)
-		switch {
-		case ok && subnet.Addr().Is6():
-			v.add(path, "the local provider supports only IPv4", "use a range such as 10.89.7.0/24")
-		case ok:
+		for _, subnet := range v.checkRanges(at("provider", "local", "subnet"), l.Subnet) {
 			v.checkSubnetSize(subnet)
 		}
 	}
@@ -59,7 +54,7 @@ func (v *validator) checkNetwork() {
 	if n.VXLANPort == 7946 {
 		v.add(at("network", "vxlanPort"), "must not be 7946, which MetalLB uses", "")
 	}
-	if n.MTU > 0 && n.MTU < 1280 && v.c.IsIPv6() {
+	if n.MTU > 0 && n.MTU < 1280 && n.HasIPv6() {
 		v.add(at("network", "mtu"), "must be at least 1280 with IPv6", "")
 	}
 	v.checkDomain()
@@ -70,7 +65,7 @@ func (v *validator) checkNetwork() {
 // whoever wrote them meant something else than what they get.
 func (v *validator) checkRange(path *field.Path, text string) (p netip.Prefix, ok bool) {
 	if strings.Contains(text, ",") {
-		v.add(path, fmt.Sprintf("must be a single CIDR, got %q: dual-stack is not supported", text), "keep only one CIDR")
+		v.add(path, fmt.Sprintf("must be a single CIDR, got %q", text), "keep only one CIDR")
 		return p, false
 	}
 	p, err := netip.ParsePrefix(text)
@@ -105,24 +100,28 @@ func (v *validator) checkServiceSize(p netip.Prefix) {
 
 // checkNodeMask checks that every node gets its part of the pod range.
 func (v *validator) checkNodeMask(pods netip.Prefix) {
-	path, mask := at("network", "nodeMask"), v.c.Spec.Network.NodeMask
+	name, mask := "nodeMask", v.c.Spec.Network.NodeMaskOf(pods)
+	if v.c.Spec.Network.IsDualStack() && pods.Addr().Is6() {
+		name = "nodeMaskIPv6"
+	}
+	path := at("network", name)
 	total := pods.Addr().BitLen()
 	switch {
 	case mask < pods.Bits():
 		v.add(path, fmt.Sprintf("each node's /%d range would be larger than the whole podCIDR %s", mask, pods), "")
 		return
 	case mask > total-2:
-		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: nodeMask must be at most %d", mask, total-2), "")
+		v.add(path, fmt.Sprintf("a /%d range per node has no room for pods: %s must be at most %d", mask, name, total-2), "")
 		return
 	case mask-pods.Bits() > maxNodeBits:
 		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges; kube-controller-manager allows at most %d", mask, pods, 1<<maxNodeBits),
-			remedy.Textf("set nodeMask to %d or lower", pods.Bits()+maxNodeBits))
+			remedy.Textf("set %s to %d or lower", name, pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()
 	if hosts > blocks {
-		v.add(at("network", "podCIDR"), fmt.Sprintf("%s with nodeMask %d has room for only %s, but the spec has %s",
-			pods, mask, count(blocks, "node"), count(hosts, "node")), "use a larger podCIDR, or increase nodeMask")
+		v.add(at("network", "podCIDR"), fmt.Sprintf("%s with %s %d has room for only %s, but the spec has %s",
+			pods, name, mask, count(blocks, "node"), count(hosts, "node")), remedy.Textf("use a larger podCIDR, or increase %s", name))
 	}
 }
 
@@ -178,7 +177,7 @@ func (v *validator) checkServers(list *field.Path, servers []string) {
 			v.add(path, fmt.Sprintf("must be an IP address, with or without port, got %q", text), "")
 		case a.IsLoopback():
 			v.add(path, fmt.Sprintf("%s is a loopback address, so CoreDNS would forward queries to itself", a), "list the upstream servers of the host's local resolver instead")
-		case a == v.c.DNSAddress():
+		case slices.Contains(v.c.DNSAddresses(), a):
 			v.add(path, fmt.Sprintf("%s is the address of cluster DNS itself: queries would loop", a), "")
 		default:
 			if err := checkAddress(a); err != nil {

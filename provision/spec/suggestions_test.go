@@ -20,7 +20,6 @@ func TestSuggestionsHelp(t *testing.T) {
 		{"vsphere", "datastore: datastore-1\n", "datastore: datastore-1\n      datastoreCluster: all\n", "specify where the disks are stored", "datastoreCluster: all\n"},
 		{"vsphere", "template: debian-12\n", "template: debian-12\n      tags: {team: blue}\n", "remove this field", "template: debian-12\n"},
 		{"local", "provider:\n", "kubeProxyx: 1\n  provider:\n", "did you mean kubeProxy under spec.network?", "network: {kubeProxy: iptables}\n  provider:\n"},
-		{"local", "local: {}\n", "local: {subnet: \"fd00::/64\"}\n", "use a range such as 10.89.7.0/24", "local: {subnet: 10.89.7.0/24}\n"},
 		{"local", "provider:\n", "network: {podCIDR: \"fd00::/48\", nodeMask: 64}\n  provider:\n", "set both fields to IPv4 ranges or both to IPv6 ranges",
 			"network: {podCIDR: 10.64.0.0/16, serviceCIDR: 10.65.0.0/16}\n  provider:\n"},
 		{"local", "provider:\n", "kubernetes2: {}\n  provider:\n", "did you mean kubernetes?", "provider:\n"},

@@ -185,8 +185,6 @@ func TestAddressRanges(t *testing.T) {
 		"IPv6 service range too large": {ssh("name: a, address: '2001:db8:2::1'") + "  network: {podCIDR: '2001:db8:1::/56', serviceCIDR: '2001:db8:3::/107'}\n",
 			[]string{"10: spec.network.serviceCIDR: 2001:db8:3::/107 is larger than kube-apiserver allows: the prefix must be /108 or longer"}},
 		"IPv6": {ssh("name: a, address: '2001:db8:2::1'") + "  network: {podCIDR: '2001:db8:1::/56', serviceCIDR: '2001:db8:3::/108'}\n", nil},
-		"two families in one field": {local("  network: {podCIDR: '10.1.0.0/16,2001:db8::/56'}\n"),
-			[]string{`9: spec.network.podCIDR: must be a single CIDR, got "10.1.0.0/16,2001:db8::/56": dual-stack is not supported; keep only one CIDR`}},
 		"two families in two fields": {ssh("name: a, address: 192.0.2.1") + "  network: {podCIDR: 10.1.0.0/16, serviceCIDR: '2001:db8::/112'}\n",
 			[]string{"10: spec.network.serviceCIDR: 2001:db8::/112 is not in the same IP family as spec.network.podCIDR on line 10 (10.1.0.0/16); use only IPv4 or only IPv6 for pods, services and hosts"}},
 		"not a range": {local("  network: {podCIDR: 10.1.0.0}\n"),

@@ -29,12 +29,15 @@ func (v *validator) checkVirtualIP() {
 	case !ip.Is4() || !ip.IsGlobalUnicast():
 		v.add(path, fmt.Sprintf("must be a unicast IPv4 address without port or prefix length, got %q", text), "")
 		return
+	case v.c.IsIPv6() && v.c.Spec.Network.IsDualStack():
+		v.add(path, "requires IPv4 as the primary family, but spec.network.serviceCIDR lists IPv6 first", "")
+		return
 	case v.c.IsIPv6():
 		v.add(path, "is not supported in an IPv6 cluster", "")
 		return
 	}
 	for _, r := range v.ranges() {
-		if r.forHosts && !IsHostAddress(r.Prefix, ip) {
+		if r.forHosts && r.Addr().Is4() && !IsHostAddress(r.Prefix, ip) {
 			problem := "is outside"
 			if r.Contains(ip) {
 				problem = "is the network or broadcast address of"

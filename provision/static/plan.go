@@ -53,6 +53,8 @@ func hostOf(s *spec.Cluster, h spec.Host, role inventory.Role, pool spec.WorkerP
 		Pool:    pool.Name,
 		Address: h.ClusterAddress(),
 		SSH:     sshOf(s, h),
+
+		Secondary: h.SecondaryAddress(),
 	}
 	if len(pool.Labels)+len(h.Labels) > 0 {
 		out.Labels = make(map[string]string, len(pool.Labels)+len(h.Labels))

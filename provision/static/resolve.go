@@ -10,6 +10,7 @@ import (
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // lookups is how many names are looked up at the same moment.
@@ -20,17 +21,24 @@ type resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// resolveAll fills the addresses that are missing, of the cluster's IP family.
-func resolveAll(ctx context.Context, r resolver, hosts []inventory.Host, ipv6 bool) error {
+// resolveAll fills the addresses that are missing, of the cluster's IP families.
+func resolveAll(ctx context.Context, r resolver, hosts []inventory.Host, s *spec.Cluster) error {
 	return fanout.Each(ctx, lookups, hosts, func(i int, h inventory.Host) error {
 		if h.Address.IsValid() {
 			return nil
 		}
-		a, err := resolve(ctx, r, h.SSH.Address, ipv6)
+		a, err := resolve(ctx, r, h.SSH.Address, s.IsIPv6())
 		if err != nil {
 			return remedy.With(fmt.Errorf("cannot determine the private IP address of %s: %w", h.Name, err), "set the host's privateAddress in the spec")
 		}
 		hosts[i].Address = a
+		if !s.Spec.Network.IsDualStack() || h.Role == inventory.Etcd {
+			return nil
+		}
+		if hosts[i].Secondary, err = resolve(ctx, r, h.SSH.Address, !s.IsIPv6()); err != nil {
+			return remedy.With(fmt.Errorf("spec.network.podCIDR is dual-stack, but host %s resolves only to an %s address: %w", h.Name, spec.Family(a), err),
+				"set the host's privateAddress to both addresses, separated by a comma, with %s first", spec.Family(a))
+		}
 		return nil
 	})
 }

@@ -66,8 +66,8 @@ func detail(h inventory.Host) string {
 	if b := h.SSH.Bastion; b != nil {
 		text += " through " + net.JoinHostPort(b.Address, strconv.Itoa(b.Port))
 	}
-	if h.Address.IsValid() && h.Address.String() != h.SSH.Address {
-		text += ", cluster address " + h.Address.String()
+	if h.Address.IsValid() && h.AddressList() != h.SSH.Address {
+		text += ", cluster address " + h.AddressList()
 	}
 	return text
 }
@@ -80,7 +80,7 @@ func (p *Provider) Inventory(ctx context.Context, s *spec.Cluster) (inventory.In
 	if err != nil {
 		return inventory.Inventory{}, err
 	}
-	if err := resolveAll(ctx, p.resolver, inv.Hosts, s.IsIPv6()); err != nil {
+	if err := resolveAll(ctx, p.resolver, inv.Hosts, s); err != nil {
 		return inventory.Inventory{}, err
 	}
 	if err := checkDistinct(inv.Hosts); err != nil {
@@ -99,11 +99,13 @@ func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, _ event.Sink) (i
 func checkDistinct(hosts []inventory.Host) error {
 	seen := make(map[netip.Addr]string, len(hosts))
 	for _, h := range hosts {
-		if other, ok := seen[h.Address]; ok {
-			return remedy.With(fmt.Errorf("hosts %s and %s have the same private IP address %s", other, h.Name, h.Address),
-				"set a different privateAddress for one host, or remove that host")
+		for _, a := range h.Addresses() {
+			if other, ok := seen[a]; ok {
+				return remedy.With(fmt.Errorf("hosts %s and %s have the same private IP address %s", other, h.Name, a),
+					"set a different privateAddress for one host, or remove that host")
+			}
+			seen[a] = h.Name
 		}
-		seen[h.Address] = h.Name
 	}
 	return nil
 }
