@@ -63,7 +63,7 @@ func TestDualStackDrift(t *testing.T) {
 func TestPodMTUFitsTheIPv6Tunnel(t *testing.T) {
 	ipv4, ipv6 := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")
 	for name, c := range map[string]struct {
-		host             inventory.Host
+		host               inventory.Host
 		created, set, want int
 	}{
 		"IPv4":          {inventory.Host{Address: ipv4}, release.Format3, 0, 0},

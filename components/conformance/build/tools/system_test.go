@@ -12,11 +12,11 @@ import (
 
 func TestCommandsOfTheNetworkAndKubectlTests(t *testing.T) {
 	for script, want := range map[string]string{
-		`printf 'pod-1\r\n' | tr -d '\r\n'`:          `^pod-1$`,
-		`date '+%H:%M:%S'`:                           `^\d\d:\d\d:\d\d\n$`,
-		`A=1 printenv A; printenv B || echo missing`: `^1\nmissing\n$`,
+		`printf 'pod-1\r\n' | tr -d '\r\n'`:                               `^pod-1$`,
+		`date '+%H:%M:%S'`:                                                `^\d\d:\d\d:\d\d\n$`,
+		`A=1 printenv A; printenv B || echo missing`:                      `^1\nmissing\n$`,
 		`mkdir a b; echo x >a/f; tar cf - a | tar -xmf - -C b; cat b/a/f`: `^x\n$`,
-`echo x >f; tar cf - $PWD/f | dd bs=1 count=1`: `^[^/]`,
+		`echo x >f; tar cf - $PWD/f | dd bs=1 count=1`:                    `^[^/]`,
 	} {
 		if out, code := run(t, script); !regexp.MustCompile(want).MatchString(out) || code != 0 {
 			t.Errorf("%s: %q with exit code %d, want %s", script, out, code, want)
