@@ -34,10 +34,10 @@ func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 			continue
 		}
 		waves = append(waves, engine.Wave{Resources: a.Objects, Entry: func(e *engine.Env) []health.Condition {
-			if !networkBefore(e.Cluster, i) {
-				return nil
+			if a.Overtaken || !networkBefore(e.Cluster, i) {
+				return gate.AddonEntry(e, i, nil)
 			}
-			return gate.AddonsAvailable(e, i, 0)
+			return gate.AddonEntry(e, i, gate.AddonsAvailable(e, i, 0))
 		}})
 	}
 	return append([]engine.Wave{{Resources: images}}, waves...), nil

@@ -25,6 +25,10 @@ type Addon struct {
 	Own     bool                // the spec's own: it may need those before it
 	Last    bool                // it is applied behind all others, whose namespaces it may need
 	Yields  bool                // where others have installed the same, that stays as it is
+	// After names the spec's add-ons whose workloads must be ready before this one is applied.
+	After []string
+	// Overtaken marks an add-on that the network's add-on has moved ahead of. The network may need it, so it waits only for After.
+	Overtaken bool
 }
 
 // Of returns the add-ons that come with the bundle and that a spec asks for, for a cluster of so many hosts.

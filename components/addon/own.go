@@ -9,32 +9,25 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// Own returns the add-ons that a spec brings, in its order: manifests, then charts. Objects that those in before have are not
-// returned again.
+// Own returns the add-ons of a spec in installation order. Objects that those in before have are not returned again.
 func Own(ctx context.Context, c *spec.Cluster, files source.Reader, before []Addon) ([]Addon, error) {
 	for _, a := range before {
 		files.Before = append(files.Before, a.Objects...)
 	}
 	files.PodSecurity = c.Spec.Addons.PodSecurityLevels()
+	entries, err := installOrder(ctx, c, files)
+	if err != nil {
+		return nil, err
+	}
 	var out []Addon
-	add := func(title string, objects []resource.Resource) {
+	for _, e := range entries {
+		objects, err := e.read(ctx, files)
+		if err != nil {
+			return nil, err
+		}
 		files.Before = append(files.Before, objects...)
 		objects = slices.DeleteFunc(slices.Clone(objects), func(o resource.Resource) bool { return Replace(out, o) })
-		out = append(out, Addon{Title: title, Objects: objects, Own: true})
-	}
-	for _, m := range c.Spec.Addons.Manifests {
-		objects, err := files.Manifests(m)
-		if err != nil {
-			return nil, err
-		}
-		add(m.Name, objects)
-	}
-	for _, chart := range c.Spec.Addons.Charts {
-		objects, err := files.Chart(ctx, chart)
-		if err != nil {
-			return nil, err
-		}
-		add(chart.Name, objects)
+		out = append(out, Addon{Title: e.Name, Objects: objects, Own: true, After: e.After, Overtaken: e.overtaken})
 	}
 	return out, nil
 }

@@ -27,7 +27,8 @@ const Refuses = "rejected by the API server: "
 func (c *Client) refusal(ctx context.Context, m resource.Manifest, missing error, defined map[string]bool) *resource.Fact {
 	if meta.IsNoMatchError(missing) {
 		if kind := m.Object.GroupVersionKind().GroupKind().String(); !defined[kind] {
-			return &resource.Fact{Rejected: true, Detail: "unknown kind " + kind + ", so this will fail unless its CRD is installed first"}
+			return &resource.Fact{Rejected: true, Detail: "unknown kind " + kind + ", so this will fail unless its CRD is installed first",
+				Remedy: "if another add-on creates the kind, name that add-on in the after field of this one"}
 		}
 		return nil
 	}

@@ -51,6 +51,8 @@ type Manifests struct {
 	Namespace string `json:"namespace,omitempty" jsonschema:"default=default"`
 	// Pod Security level to enforce in the namespace: privileged, baseline or restricted. If unset, no label is added.
 	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted"`
+	// Names of manifests or charts that must be applied and ready before this add-on.
+	After []string `json:"after,omitempty"`
 }
 
 // Chart is a Helm chart with its values.
@@ -81,6 +83,8 @@ type Chart struct {
 	Values map[string]any `json:"values,omitempty"`
 	// Secret values: maps a value path, such as auth.password, to the environment variable that holds the value.
 	SecretValues map[string]string `json:"secretValues,omitempty"`
+	// Names of manifests or charts that must be applied and ready before this add-on.
+	After []string `json:"after,omitempty"`
 }
 
 // IsRemote reports whether the chart must be downloaded.
@@ -141,6 +145,7 @@ func (v *validator) checkAddons() {
 			}
 		}
 	}
+	v.checkAddonOrder()
 	v.checkDNSZones(at("addons", "dns", "zones"), a.DNS.Zones)
 	v.checkLoadBalancerAddon()
 	v.checkCloudStorage()
