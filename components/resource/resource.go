@@ -48,6 +48,8 @@ type Fact struct {
 	Rehashed bool
 	// OtherMachine is set for a Node whose provider ID belongs to another machine than its host.
 	OtherMachine bool
+	// HasProviderID is set for a Node that describes one machine of a cloud.
+	HasProviderID bool
 	// Terminating is set for a Node that must go and is already being deleted.
 	Terminating bool
 	// Drift is set for a running unit if something that it writes only at startup is lost or stale. It says what.

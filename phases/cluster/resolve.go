@@ -5,7 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/pki"
 )
 
 // Resolve returns the model of an observed cluster. It is pure and does not change its inputs.
@@ -131,7 +133,17 @@ func (c *Model) resolveNodes(snapshot Snapshot) {
 		c.update(h.Name, func(s *HostStatus) {
 			s.NetworkPending = s.Reach == Reachable && !c.Facts[resource.Key{Host: h.Name, Kind: resource.KindFile, Name: config}].Exists
 			s.Unschedulable = s.Reach == Unreachable || scheduling.Exists && !scheduling.Active
-			s.StaleNode = snapshot.Facts[resource.Node{Host: h.Name}.Key()].OtherMachine // A Node's provider ID is immutable.
+			s.StaleNode = c.staleNode(snapshot.Facts, h.Name)
 		})
 	}
+}
+
+// staleNode reports whether a host's Node describes a previous machine. Its provider ID is immutable, and cloud controllers
+// label a Node only when it registers. A new machine may have the same provider ID, as on GCP, but has no trace of a kubelet.
+func (c *Model) staleNode(facts resource.Facts, host string) bool {
+	node, status := facts[resource.Node{Host: host}.Key()], c.Hosts[host]
+	unit := resource.Key{Host: host, Kind: resource.KindUnit, Name: "kubelet.service"}
+	certificate := resource.Key{Host: host, Kind: resource.KindFile, Name: components.Certificates[pki.KubeletServing].Path}
+	hasKubelet := c.IsNode(host) || facts[unit].Exists || facts[certificate].Exists
+	return node.OtherMachine || node.HasProviderID && status.Reach == Reachable && status.InScope() && !hasKubelet
 }

@@ -430,6 +430,17 @@ func TestNodeOfAMachineThatIsGoneIsSeen(t *testing.T) {
 	}
 }
 
+func TestNodeFactReportsAProviderID(t *testing.T) {
+	for id, want := range map[string]bool{"": false, "x://1": true} {
+		live := node(nil)
+		live.Spec.ProviderID = id
+		api, _ := nodeClient(live)
+		if f := factOf(t, api, resource.Node{Host: "worker-1", ProviderID: "x://1"}); f.HasProviderID != want {
+			t.Errorf("provider ID %q: fact %+v", id, f)
+		}
+	}
+}
+
 func TestSetNodeKeepsWhatOthersSetAndLeavesNothingToDo(t *testing.T) {
 	want := resource.Node{Host: "worker-1", Labels: map[string]string{"pool": "default"}, Taints: []corev1.Taint{taint("batch", "yes")}}
 	foreign := taint("node.kubernetes.io/unschedulable", "")

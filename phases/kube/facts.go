@@ -211,7 +211,7 @@ func nodeFact(n corev1.Node, want resource.Node) *resource.Fact {
 	if id := n.Spec.ProviderID; id != "" && want.ProviderID != "" && id != want.ProviderID {
 		return &resource.Fact{Exists: true, OtherMachine: true, Detail: "they must be reapplied because the node's machine was replaced"}
 	}
-	return &resource.Fact{Exists: true, Digest: ManagedPart(n, want).Digest(), Detail: "labels or taints differ"}
+	return &resource.Fact{Exists: true, HasProviderID: n.Spec.ProviderID != "", Digest: ManagedPart(n, want).Digest(), Detail: "labels or taints differ"}
 }
 
 // ManagedPart returns the labels and taints of a live Node that clusterctl manages or is about to manage.

@@ -94,7 +94,11 @@ func (v View) beyond(before View) []plan.Step {
 	}
 	var out []plan.Step
 	for s := range engine.Each(v.Planned) {
-		if !known[change{s.Key, s.Verb}] && !known[change{s.Key, plan.Check}] && !before.absent[s.Key.Host] {
+		host := s.Key.Host
+		if s.Key.Kind == resource.KindNoNode || s.Key.Kind == resource.KindNode { // A new machine gets a new Node.
+			host = s.Key.Name
+		}
+		if !known[change{s.Key, s.Verb}] && !known[change{s.Key, plan.Check}] && !before.absent[host] {
 			out = append(out, s)
 		}
 	}
