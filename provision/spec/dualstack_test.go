@@ -34,7 +34,7 @@ func TestDualStackBadInput(t *testing.T) {
 		{local(ranges("10.244.0.0/16", dualServices, "")), "spec.network.serviceCIDR: has two ranges, but spec.network.podCIDR on line 9 has only one range; for dual stack, list a range of each family in podCIDR"},
 		{local(ranges(dualPods, "10.96.0.0/16,fd00:10:244::/112", "")), "spec.network.serviceCIDR: fd00:10:244::/112 overlaps spec.network.podCIDR"},
 		{local(ranges(dualPods, "10.96.0.0/16,fd00:10:96::/64", "")), "spec.network.serviceCIDR: fd00:10:96::/64 is larger than kube-apiserver allows"},
-		{local(ranges("10.244.0.0/16,fd00::/32", "10.96.0.0/16,fd01::/112", "")), "spec.network.nodeMaskIPv6: /64 splits podCIDR fd00::/32 into too many node ranges; kube-controller-manager allows at most 65536; set nodeMaskIPv6 to 48 or lower"},
+		{local(ranges("10.244.0.0/16,fd00::/32", "10.96.0.0/16,fd01::/112", "")), "spec.network.nodeMaskIPv6: /64 splits podCIDR fd00::/32 into too many node ranges; kube-controller-manager allows at most 65536; set nodeMaskIPv6 to 48 or a shorter prefix length"},
 		{local(ranges("10.244.0.0/16,fd00::/64", dualServices, "")), "has room for only 1 node, but the spec has 2 nodes; use a larger podCIDR, or increase nodeMaskIPv6"},
 		{local("  network: {nodeMaskIPv6: 64}\n"), "spec.network.nodeMaskIPv6: applies only to dual stack, but spec.network.podCIDR has only one range; set spec.network.nodeMask instead"},
 		{local(ranges(dualPods, dualServices, "mtu: 1200")), "spec.network.mtu: must be at least 1280 with IPv6"},
@@ -98,4 +98,9 @@ func TestLocalSubnetsFollowThePodFamilies(t *testing.T) {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
+}
+
+func TestDualStackAdviceForOtherFields(t *testing.T) {
+	expectProblem(t, withKubernetes("controllerManagerArgs: {node-cidr-mask-size-ipv6: 64}", ""), "; set spec.network.nodeMask, or nodeMaskIPv6 with dual stack")
+	expectProblem(t, strings.Replace(aws(""), "access:", `network: {cidr: "10.0.0.0/16,fd00::/56"}, access:`, 1), "; keep only one CIDR")
 }

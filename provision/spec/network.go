@@ -115,7 +115,7 @@ func (v *validator) checkNodeMask(pods netip.Prefix) {
 		return
 	case mask-pods.Bits() > maxNodeBits:
 		v.add(path, fmt.Sprintf("/%d splits podCIDR %s into too many node ranges; kube-controller-manager allows at most %d", mask, pods, 1<<maxNodeBits),
-			remedy.Textf("set %s to %d or lower", name, pods.Bits()+maxNodeBits))
+			remedy.Textf("set %s to %d or a shorter prefix length", name, pods.Bits()+maxNodeBits))
 		return
 	}
 	blocks, hosts := 1<<(mask-pods.Bits()), v.c.nodeCount()

@@ -194,7 +194,7 @@ func TestAddressRanges(t *testing.T) {
 		"node mask larger than the pod range": {local("  network: {nodeMask: 15}\n"),
 			[]string{"9: spec.network.nodeMask: each node's /15 range would be larger than the whole podCIDR 10.244.0.0/16"}},
 		"node mask far from the pod range": {local("  network: {podCIDR: 10.0.0.0/10, nodeMask: 27}\n"),
-			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into too many node ranges; kube-controller-manager allows at most 65536; set nodeMask to 26 or lower"}},
+			[]string{"9: spec.network.nodeMask: /27 splits podCIDR 10.0.0.0/10 into too many node ranges; kube-controller-manager allows at most 65536; set nodeMask to 26 or a shorter prefix length"}},
 		"subnet too small": {strings.Replace(local(""), "local: {}", "local: {subnet: 10.90.0.0/30}", 1),
 			[]string{"6: spec.provider.local.subnet: 10.90.0.0/30 is too small: it has 4 addresses, but 5 are needed (2 hosts and 3 reserved addresses); use a larger subnet, such as a /29"}},
 	})
