@@ -112,6 +112,7 @@ func (c *Client) Apply(ctx context.Context, m resource.Manifest) error {
 // Prepare makes way for an object that is about to be applied, and returns what to send. live is nil if it is new.
 func (c *Client) Prepare(ctx context.Context, m resource.Manifest, live *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	o := marked(m.Object, live)
+	markApplied(o, m)
 	if live == nil {
 		return o, nil
 	}

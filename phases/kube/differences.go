@@ -17,6 +17,10 @@ import (
 func differences(live, again *unstructured.Unstructured, private bool) string {
 	var out []string
 	walk(essence(live), essence(again), "", func(path string, have, want any) {
+		if items := itemDifferences(path, have, want); len(items) > 0 && !IsBuiltIn(live) {
+			out = append(out, items...)
+			return
+		}
 		text := path + " differs"
 		if live.GetKind() != "Secret" && !private {
 			text = path + shown(path, have, want)
@@ -24,6 +28,24 @@ func differences(live, again *unstructured.Unstructured, private bool) string {
 		out = append(out, text)
 	})
 	return strings.Join(firstOf(out), "; ")
+}
+
+// itemDifferences names the fields that differ between the items of two lists of the same length. It shows no values.
+func itemDifferences(path string, have, want any) (out []string) {
+	haves, _ := have.([]any)
+	wants, _ := want.([]any)
+	if len(haves) != len(wants) {
+		return nil
+	}
+	for i := range haves {
+		a, isMap := haves[i].(map[string]any)
+		b, areMaps := wants[i].(map[string]any)
+		if !isMap || !areMaps {
+			return nil
+		}
+		walk(a, b, fmt.Sprintf("%s[%d].", path, i), func(path string, _, _ any) { out = append(out, path+" differs") })
+	}
+	return out
 }
 
 // firstOf returns the first few of many texts, and how many more there are.

@@ -136,6 +136,7 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 		return &resource.Fact{Exists: true, Detail: "the Job failed and will be recreated"}
 	}
 	wanted := marked(m.Object, live)
+	setApplied(wanted, live.GetAnnotations()[appliedAnnotation]) // The annotation alone is not a difference.
 	again, err := c.apply(ctx, wanted, managerOf(m, live), []string{metav1.DryRunAll})
 	if _, refused := errors.AsType[*apierrors.StatusError](err); refused {
 		fact := ownedFact(live, wanted, managerOf(m, live), m.Digest())
@@ -151,6 +152,7 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 	if err != nil {
 		return new(resource.Unknown(err.Error()))
 	}
+	keepDefaults(m, live, again)
 	if reflect.DeepEqual(essence(live), essence(again)) {
 		return &resource.Fact{Exists: true, Digest: m.Digest()}
 	}
