@@ -22,7 +22,9 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, b.At(n.Host.Name, components.CNIBinDir+"/"+name, true))
+		plugin := b.At(n.Host.Name, components.CNIBinDir+"/"+name, true)
+		plugin.Shared = !network.Of(n.Spec.Spec.Network).Brought() // Calico installs its own copies at each start.
+		out = append(out, plugin)
 	}
 	return out, nil
 }

@@ -157,6 +157,7 @@ type Artifact struct {
 	Size       int64
 	Version    string
 	Open       func() (io.ReadCloser, error)
+	Shared     bool // another installer may replace the file, and its copy is then kept
 }
 
 func (a Artifact) Key() Key       { return Key{a.Host, KindArtifact, a.Path} }

@@ -33,7 +33,7 @@ func (c *Model) FirewallsWithoutLeavers() []resource.Resource {
 func (c *Model) Installs(h inventory.Host, facts resource.Facts) bool {
 	missing, err := c.onHost(h, nil, func(r resource.Resource) bool {
 		a, ok := r.(resource.Artifact)
-		return ok && a.Size > 0 && facts[a.Key()].Digest != a.Digest()
+		return ok && a.Size > 0 && facts[a.Key()].Digest != a.Digest() && facts[a.Key()].Digest != resource.SeedOver
 	})
 	return err != nil || len(missing) > 0
 }

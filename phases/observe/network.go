@@ -36,6 +36,23 @@ func (r raw) network(rep *Report) {
 	}
 	slices.SortFunc(rep.Listening, netip.AddrPort.Compare)
 	rep.Listeners = listeners(r.sections["listener"])
+	rep.Routes = routes(r.sections["route"])
+}
+
+// routes reads the destinations from lines of ip -o route, such as "blackhole 10.244.1.0/26 proto 80".
+func routes(lines []string) (out []netip.Prefix) {
+	for _, line := range lines {
+		if strings.Contains(line, " proto kernel") || strings.Contains(line, " dev flannel") {
+			continue
+		}
+		words := strings.Fields(line)
+		for _, word := range words[:min(2, len(words))] { // A type may precede the destination.
+			if p, err := netip.ParsePrefix(word); err == nil {
+				out = append(out, p)
+			}
+		}
+	}
+	return out
 }
 
 // ipv6MTUs returns the MTU of the interface of each IPv6 address.

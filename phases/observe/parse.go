@@ -31,6 +31,7 @@ type pathFact struct {
 	size         int64
 	mtime, ctime string
 	target       string
+	linked       bool // it has several hard links
 }
 
 // bootID is another at each boot (random(4)).
@@ -105,13 +106,13 @@ func (r *raw) clockLine(line string) {
 const maxClock = 253402300799
 
 func (r *raw) pathLine(f []string) {
-	if len(f) != 8 {
+	if len(f) != 8 && len(f) != 9 {
 		return
 	}
 	mode, err := strconv.ParseUint(f[2], 8, 32)
 	size, sizeErr := strconv.ParseInt(f[4], 10, 64)
 	if err == nil && sizeErr == nil {
-		r.paths[f[0]] = pathFact{kind: f[1], mode: fs.FileMode(mode), owner: f[3], size: size, mtime: f[5], ctime: f[6], target: kept(f[7])}
+		r.paths[f[0]] = pathFact{kind: f[1], mode: fs.FileMode(mode), owner: f[3], size: size, mtime: f[5], ctime: f[6], target: kept(f[7]), linked: len(f) == 9 && f[8] != "1"}
 	}
 }
 
@@ -297,6 +298,8 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 			return true
 		case !later(p.ctime, stamp.mtime):
 			return false // as it was at the last good start
+		case p.linked && file.SHA256 == "" && !later(p.mtime, stamp.mtime):
+			return false // Local clusters share their binaries, and each new hard link changes ctime.
 		}
 		// It was changed since. Where that was before the unit's own start, that read what is there now.
 		return !later(start.mtime, p.ctime) || file.SHA256 == "" || r.sums[file.Path] != file.SHA256

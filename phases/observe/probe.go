@@ -160,6 +160,16 @@ func rehash(ctx context.Context, h host.Host, unsure []resource.Resource, raw ra
 		}
 		key := resource.Key{Host: h.Name(), Kind: resource.KindArtifact, Name: path}
 		facts[key] = resource.Fact{Exists: true, Digest: resource.FileDigest(sum, p.mode, p.owner), Rehashed: true, Detail: "checksum, mode or owner differs"}
+		if slices.ContainsFunc(unsure, func(r resource.Resource) bool { return r.Key() == key && raw.replaced(r, sum) }) {
+			facts[key] = resource.Fact{Exists: true, Digest: resource.SeedOver}
+		}
 	}
 	return nil
+}
+
+// replaced reports whether a shared artifact, whose file has this checksum, is now the executable of another installer.
+func (r raw) replaced(want resource.Resource, sum string) bool {
+	a, _ := want.(resource.Artifact)
+	p, stamp := r.paths[a.Path], strings.Fields(r.stamp("artifacts", StampName(a.Path)))
+	return a.Shared && sum != a.SHA256 && !slices.Contains(stamp, sum) && p.size > 0 && p.mode&0o100 != 0
 }

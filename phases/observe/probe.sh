@@ -237,12 +237,13 @@ syncs() {
 # stranger looks for what else tells whose a host is that does not say it.
 stranger() {
   section device; for f in /sys/class/net/*; do printf '%s\n' "${f##*/}"; done
+  section route; { ip -o route show | sed 1000q; ip -6 -o route show | sed 1000q; } 2>/dev/null # a router has far more
   section trace; traces
 }
 
 facts() {
   IFS=$nl; set -f
-  if [ "$paths" ]; then section path; find $paths -maxdepth 0 -printf '%p\t%y\t%m\t%u:%g\t%s\t%T@\t%C@\t%l\n' 2>/dev/null; fi
+  if [ "$paths" ]; then section path; find $paths -maxdepth 0 -printf '%p\t%y\t%m\t%u:%g\t%s\t%T@\t%C@\t%l\t%n\n' 2>/dev/null; fi
   if [ "$trees" ]; then section tree; find $trees -mindepth 1 -maxdepth 1 -printf '%H\n' 2>/dev/null; fi
   if [ "$files" ]; then section sum; sha256sum -- $files 2>/dev/null; fi
   if [ "$units" ]; then

@@ -73,6 +73,7 @@ type Report struct {
 	Blocked        map[string]Setting        // by kernel module: the line of modprobe.d(5) with what is run instead of loading it
 	Listeners      map[netip.AddrPort]string // programs that listen; only of hosts without an identity
 	Nets           []Net                     // addresses by interface
+	Routes         []netip.Prefix            // destinations, except those of flannel and of interfaces; only of hosts without an identity
 	InotifyWatches int
 	Wildcards      []string // search domains under which a made-up name resolves
 
