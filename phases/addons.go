@@ -2,8 +2,10 @@ package phases
 
 import (
 	"slices"
+	"strings"
 
 	"clusterctl/components/addon"
+	"clusterctl/components/network"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -46,9 +48,12 @@ func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 // networkBefore reports whether pods can be connected before the add-on with this index: by the cluster's network, or one that
 // an add-on before it brings.
 func networkBefore(c *cluster.Model, index int) bool {
+	agent := c.Spec.Spec.Network.Agent()
+	installer := network.ForeignNamed(agent).Installer
 	return c.Network().Brought() || slices.ContainsFunc(c.OurAddons()[:index], func(a addon.Addon) bool {
 		return slices.ContainsFunc(a.Objects, func(r resource.Resource) bool {
-			return r.Key().Name == "DaemonSet.apps/"+c.Spec.Spec.Network.DaemonSet
+			name := r.Key().Name
+			return name == "DaemonSet.apps/"+agent || installer != "" && strings.HasPrefix(name, installer+"/")
 		})
 	})
 }

@@ -29,9 +29,16 @@ func (e entry) read(ctx context.Context, files source.Reader) ([]resource.Resour
 func installOrder(ctx context.Context, c *spec.Cluster, files source.Reader) ([]entry, error) {
 	var entries []entry
 	for _, e := range c.AddonOrder() {
+		if n := c.Spec.Network; n.IsPreset() && e.Name == n.CNI {
+			chart, err := PresetChart(c, files)
+			if err != nil {
+				return nil, err
+			}
+			e.Chart = &chart
+		}
 		entries = append(entries, entry{AddonEntry: e})
 	}
-	agent := c.Spec.Network.DaemonSet
+	agent := c.Spec.Network.Agent()
 	if agent == "" {
 		return entries, nil
 	}

@@ -14,7 +14,7 @@ func Own(ctx context.Context, c *spec.Cluster, files source.Reader, before []Add
 	for _, a := range before {
 		files.Before = append(files.Before, a.Objects...)
 	}
-	files.PodSecurity = c.Spec.Addons.PodSecurityLevels()
+	files.PodSecurity = c.AllAddons().PodSecurityLevels()
 	entries, err := installOrder(ctx, c, files)
 	if err != nil {
 		return nil, err

@@ -41,7 +41,7 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	if n.Host.Role != inventory.Etcd { // no packet of a pod passes a host that is no node
 		out = slices.Concat(out, kernel(n), netfilter.Resources(n))
 		if n.Facts.NetworkManager {
-			out = append(out, networkManager(host)...)
+			out = append(out, networkManager(host, cniDevices(n)...)...)
 		}
 	}
 	out = append(out, Firewalld(n)...)

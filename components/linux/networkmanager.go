@@ -1,19 +1,29 @@
 package linux
 
 import (
+	"slices"
 	"strings"
 
 	"clusterctl/components"
 	"clusterctl/components/network"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 )
 
 // networkManager marks the cluster's network devices as unmanaged. "+=" keeps the host's own list (NetworkManager.conf(5)).
-func networkManager(host string) []resource.Resource {
+func networkManager(host string, more ...string) []resource.Resource {
 	// The bridge plugin names a pod's device "veth" and eight hex digits. NetworkManager would detach it from the bridge.
-	devices := append(network.Left().Devices, "veth????????")
+	devices := slices.Concat(network.Left().Devices, []string{"veth????????"}, more)
 	text := "# Written by clusterctl.\n[keyfile]\nunmanaged-devices+=interface-name:" + strings.Join(devices, ";interface-name:") + "\n"
 	return reloaded(host, "NetworkManager", components.Public(host, "/etc/NetworkManager/conf.d/zz-clusterctl.conf", []byte(text)))
+}
+
+// cniDevices returns the devices of a known CNI. An older cluster with cni: none keeps its configuration file.
+func cniDevices(n components.Node) []string {
+	if pods := n.Spec.Spec.Network; pods.IsPreset() || n.Format.CreatedSince(release.Format3) {
+		return network.ForeignOf(pods).Unmanaged
+	}
+	return nil
 }
 
 // reloaded returns a daemon's configuration files, followed by its reload.

@@ -16,7 +16,7 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// Network is how pods of all hosts reach each other. The zero value is a network that people bring themselves.
+// Network is how pods of all hosts reach each other. A custom CNI has no name.
 type Network struct {
 	Name      string
 	Programs  []Program    // on every host; the first connects pods
@@ -46,6 +46,9 @@ type Leftovers struct {
 	Tables  []string // of nftables, with their family
 	Chains  []string // what names of iptables chains begin with
 	Paths   []string // files, and directories with all that is in them; may have wildcards
+	Mounts  []string // mount points below Paths
+	// RouteProtocols are the protocol numbers of the network's routes within the pod ranges.
+	RouteProtocols []string
 }
 
 // Of returns the network of a spec.
@@ -58,7 +61,7 @@ func Of(n spec.Network) Network {
 			return known
 		}
 	}
-	return Network{}
+	return overDaemonSet(n)
 }
 
 // NodePeerPorts returns the ports on which nodes reach each other for the pod network and MetalLB.
@@ -101,7 +104,7 @@ func overFlannel(enforce bool) Network {
 	}
 }
 
-// Brought reports whether the cluster brings the network, and so answers for it. Else people do.
+// Brought reports whether the network runs as systemd units of the cluster. Any other runs as pods.
 func (n Network) Brought() bool { return len(n.Programs) > 0 }
 
 // Overruled reports whether the container runtime takes the file at path instead of the network's own configuration:
@@ -152,6 +155,30 @@ func Dropped(n spec.Network) (units, configs []string) {
 		units = append(units, kubernetes.Proxy{}.Name())
 	}
 	return units, configs
+}
+
+// DroppedCertificates returns the client certificates of the units that Dropped names.
+func DroppedCertificates(n spec.Network) (names []string) {
+	if !Of(n).Brought() {
+		names = []string{pki.Flannel, pki.Policies}
+	}
+	if !components.ServicesOf(n).Proxied {
+		names = append(names, pki.KubeProxy)
+	}
+	return names
+}
+
+// DroppedFiles returns the unit files and credentials of the units that Dropped names.
+func DroppedFiles(n spec.Network) (paths []string) {
+	units, _ := Dropped(n)
+	for _, unit := range units {
+		paths = append(paths, components.UnitDir+"/"+unit+".service")
+	}
+	kubeconfigs := map[string]string{pki.Flannel: "flannel.conf", pki.Policies: "policies.conf", pki.KubeProxy: "kube-proxy.conf"}
+	for _, name := range DroppedCertificates(n) {
+		paths = append(paths, components.KubernetesDir+"/"+kubeconfigs[name], components.Certificates[name].Path)
+	}
+	return paths
 }
 
 // Left is what any network and any mode of the service proxy may have left on a host, whatever the spec says now.

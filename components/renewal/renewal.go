@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/network"
 	"clusterctl/components/optional"
 	"clusterctl/components/resource"
 	"clusterctl/pki"
@@ -101,7 +102,7 @@ func used(n components.Node) iter.Seq2[string, pki.Leaf] {
 			if (name == pki.EtcdServer || name == pki.EtcdPeer) && !n.Inventory.RunsEtcd(n.Host) {
 				continue // of a member that moves, which is dropped when it has
 			}
-			if slices.ContainsFunc(unused, func(r pki.Request) bool { return r.Name == name }) {
+			if slices.ContainsFunc(unused, func(r pki.Request) bool { return r.Name == name }) || slices.Contains(network.DroppedCertificates(n.Spec.Spec.Network), name) {
 				continue // The state keeps it until the run ends.
 			}
 			if leaf, ok := n.Secrets.Leaf(n.Host.Name, name); ok && !yield(name, leaf) {

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"clusterctl/components/release"
@@ -120,6 +121,9 @@ type Vacant struct {
 	Owned   []Resource // what the cluster may have put there
 	Purge   bool       // etcd's data is deleted; else it is renamed
 	Any     bool       // also where the machine is another host of the cluster: all of them end
+	// Agent is the DaemonSet of a CNI other than flannel, whose leftovers are removed too. It may be empty.
+	Agent    string
+	PodCIDRs []netip.Prefix
 }
 
 func (v Vacant) Key() Key       { return Key{v.Host, KindVacant, "host"} }

@@ -56,7 +56,7 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 		data = "purge"
 	}
 	args := []string{"sh", "-c", removeFunctions + removeScript, "remove", string(identity.Content), data}
-	out, err := h.Run(ctx, host.Cmd{Args: args, Stdin: owned(v.Owned), Root: true})
+	out, err := h.Run(ctx, host.Cmd{Args: args, Stdin: owned(v), Root: true})
 	if err != nil {
 		return nil, fmt.Errorf("cannot remove: %w", trim(err))
 	}
@@ -65,18 +65,23 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 
 // owned lists what the script stops and deletes, and what networks may have left. What goes as a whole directory need not
 // be named.
-func owned(rs []resource.Resource) *bytes.Buffer {
+func owned(v resource.Vacant) *bytes.Buffer {
 	var out bytes.Buffer
-	left := network.Left()
+	left := network.LeftBy(v.Agent)
 	for _, l := range []struct {
 		kind  string
 		names []string
-	}{{"device", left.Devices}, {"table", left.Tables}, {"chain", left.Chains}, {"tree", left.Paths}} {
+	}{{"device", left.Devices}, {"table", left.Tables}, {"chain", left.Chains}, {"tree", left.Paths}, {"mount", left.Mounts}} {
 		for _, name := range l.names {
 			fmt.Fprintf(&out, "%s\t%s\n", l.kind, name)
 		}
 	}
-	for _, r := range rs {
+	for _, protocol := range left.RouteProtocols {
+		for _, pods := range v.PodCIDRs {
+			fmt.Fprintf(&out, "routes\t%s %s\n", pods, protocol)
+		}
+	}
+	for _, r := range v.Owned {
 		switch r.Key().Kind {
 		case resource.KindUnit:
 			fmt.Fprintf(&out, "unit\t%s\n", r.Key().Name)

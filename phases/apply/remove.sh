@@ -1,6 +1,7 @@
 # Takes our things off this host, which was judged to be the cluster's: reads "unit<TAB>name" and
 # "path<TAB>path" lines, stops and removes what they name, then pods, rules and data; and what networks leave:
-# "device", "table" of nftables, "chain" as the begin of iptables chains' names, "tree" as a path with all in it. May be
+# "device", "table" of nftables, "chain" as the begin of iptables chains' names, "tree" as a path with all in it,
+# "mount" as a mount point in such a tree, "routes" as an address range and the protocol of the routes in it. May be
 # run again. Arguments: the text of the identity file; "keep" where etcd's data is renamed instead of deleted.
 # Then looks at the host: prints "left<TAB>what" for all that is still there and "foreign<TAB>path" for files of
 # others beside ours, which stay; "clean" where nothing of ours is. If a volume cannot be unmounted, it prints
@@ -13,11 +14,12 @@ state=/var/lib/clusterctl
 mkdir -p $state && printf '%s' "$1" >$state/identity.new && sync $state/identity.new && mv $state/identity.new $state/identity.json || exit 1
 tab=$(printf '\t'); nl='
 '
-units= paths= devices= tables= chains= trees=
+units= paths= devices= tables= chains= trees= points= routes=
 while IFS=$tab read -r kind name; do
   case $kind in
     unit) units="$units $name" ;; path) paths=$paths$name$nl ;;
     device) devices="$devices $name" ;; table) tables=$tables$name$nl ;; chain) chains=$chains${chains:+|}$name ;; tree) trees=$trees$name$nl ;;
+    mount) points=$points$name$nl ;; routes) routes=$routes$name$nl ;;
   esac
 done
 # What an earlier spec had here and this one does not name: the record, units that start our
@@ -78,6 +80,11 @@ done
 [ -z "$mounted" ] || { printf '%s\n' "$mounted" | sed "s/^/mounted$tab/"; exit 0; }
 for p in /opt/clusterctl/kubernetes/*/kube-proxy; do [ -x "$p" ] && timeout 30 "$p" --cleanup >/dev/null 2>&1; done
 for d in $devices; do ip link show "$d" >/dev/null 2>&1 && ip link delete "$d"; done
+printf %s "$points" | while IFS= read -r m; do umount "$m" || umount -l "$m"; done 2>/dev/null
+printf %s "$routes" | while read -r range protocol; do
+  case $range in *:*) family=-6 ;; *) family=-4 ;; esac
+  ip "$family" route flush root "$range" proto "$protocol" 2>/dev/null
+done
 stuck=
 for ipt in iptables ip6tables; do # all other chains stay as they are
   command -v $ipt-save >/dev/null || continue

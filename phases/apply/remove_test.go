@@ -253,7 +253,7 @@ func TestARemovalThatIsCutOffIsContinued(t *testing.T) {
 			m := newMachine(t)
 			m.join(t, ours)
 			m.sh(t, "rm "+components.IdentityPath)
-			cut := host.Cmd{Args: []string{"sh", "-c", removeFunctions + begun + "\nexit 0", "remove", `{"uid": "uid-1"}`, "purge"}, Stdin: owned(vacant(ours).Owned)}
+			cut := host.Cmd{Args: []string{"sh", "-c", removeFunctions + begun + "\nexit 0", "remove", `{"uid": "uid-1"}`, "purge"}, Stdin: owned(vacant(ours))}
 			if _, err := m.Run(t.Context(), cut); err != nil {
 				t.Fatal(err)
 			}

@@ -145,7 +145,8 @@ func (c *Model) alive(l Leaver) int {
 
 // Vacant is a host that the cluster has left.
 func (c *Model) Vacant(h inventory.Host, purge bool) resource.Vacant {
-	return resource.Vacant{Host: h.Name, Cluster: c.Node(h).Claim(), Owned: c.owned(h), Purge: purge, Any: c.Teardown}
+	return resource.Vacant{Host: h.Name, Cluster: c.Node(h).Claim(), Owned: c.owned(h), Purge: purge, Any: c.Teardown,
+		Agent: c.Spec.Spec.Network.Agent(), PodCIDRs: c.Spec.Spec.Network.PodCIDRs()}
 }
 
 // Emptied is a worker that was a control plane, without what it had as one.

@@ -131,6 +131,9 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	}
 	if src.OwnAddons != nil {
 		own, err := src.OwnAddons(ctx, src.Spec, addons)
+		if _, ok := errors.AsType[*network.ValueError](err); ok {
+			return Prepared{}, remedy.Refuse("%s: %v", src.Spec.Path, err)
+		}
 		if err != nil {
 			return Prepared{}, remedy.Refuse("%s: spec.addons: %v", src.Spec.Path, err)
 		}

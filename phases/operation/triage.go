@@ -38,7 +38,7 @@ func (o *Operation) Triage(ctx context.Context, t triage.Target) (out triage.Rep
 func (o *Operation) hidden(namespace string) (func(string) string, bool) {
 	var known []string
 	blind := false
-	for _, c := range o.Spec.Spec.Addons.Charts {
+	for _, c := range o.Spec.AllAddons().Charts {
 		for _, name := range c.SecretValues {
 			value := o.Getenv(name)
 			if value != "" {

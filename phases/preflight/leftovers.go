@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"cmp"
+	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -57,6 +58,7 @@ func leftovers(m machine) []Finding {
 	if m.ours() {
 		return out
 	}
+	out = append(out, podRoutes(m)...)
 	args := m.spec().Kubernetes.KubeletArgs
 	for _, s := range [][2]string{
 		{observe.CPUManagerState, "cpu-manager-policy"}, {observe.MemoryManagerState, "memory-manager-policy"},
@@ -69,6 +71,21 @@ func leftovers(m machine) []Finding {
 		}
 	}
 	return out
+}
+
+// podRoutes warns about routes into the pod range. They may be more specific than the CNI's own, and then take precedence.
+func podRoutes(m machine) []Finding {
+	n := m.spec().Network
+	if n.CNI == "none" || !m.node() { // A custom CNI may rely on static routes.
+		return nil
+	}
+	for _, route := range m.report.Routes {
+		if slices.ContainsFunc(n.PodCIDRs(), func(pods netip.Prefix) bool { return route.Bits() >= pods.Bits() && pods.Overlaps(route) }) {
+			return warning("if a previous CNI left the route, reboot the host; otherwise choose another spec.network.podCIDR",
+				"the host has a route to %s, which is within spec.network.podCIDR %s and can make pods unreachable", route, n.PodCIDR)
+		}
+	}
+	return nil
 }
 
 // bridge: the CNI plugin refuses each pod while its bridge has an address of another range. On a host of the cluster,

@@ -128,10 +128,10 @@ func firewall(m machine) []Finding {
 		out = append(out, firewalldZones(m)...)
 	}
 	switch {
-	case m.report.Firewall == "", managed && (!m.node() || network.Of(m.spec().Network).Brought()):
+	case m.report.Firewall == "", managed && (!m.node() || len(network.Of(m.spec().Network).HostPorts) > 0):
 		return out
 	case managed:
-		return append(out, warning("open the ports of your CNI plugin between the nodes", "firewalld is active, and clusterctl opens only the Kubernetes and etcd ports")...)
+		return append(out, warning("open the ports of your CNI plugin between the nodes, or list them in spec.network.ports", "firewalld is active, and clusterctl opens only the Kubernetes and etcd ports")...)
 	}
 	found := closedPorts(m)
 	if manageable {
@@ -167,12 +167,18 @@ func closedPorts(m machine) []Finding {
 // chain: rules of the cluster in tables of its own do not help. On a host of the cluster a rule that is not understood here
 // may let pods through, and the gate of pods' connections asks only those of cluster DNS.
 func forwarded(m machine) []Finding {
-	if !network.Of(m.spec().Network).Brought() {
+	flannel := network.Of(m.spec().Network).Brought()
+	if !flannel && (m.spec().Network.Agent() == "" || m.ours()) { // An installed CNI may accept its traffic by packet mark.
 		return nil
 	}
 	var out []Finding
 	for _, pods := range m.spec().Network.PodCIDRs() {
 		out = append(out, droppingChains(m, pods)...)
+	}
+	for i := range out {
+		if !flannel { // The CNI may insert its own rules into the chain.
+			out[i].Severity = SeverityWarning
+		}
 	}
 	return out
 }

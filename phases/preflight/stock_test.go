@@ -60,7 +60,7 @@ func TestStockHosts(t *testing.T) {
 			onW1(func(r *observe.Report) { r.FirewalldZones = nil })(in)
 		}, w1Error("firewall", "zones cannot be read", "make sure that this command works on the host: firewall-cmd --list-all-zones")},
 		{"another CNI plugin", func(in *Input) { firewalld("manage", release.Format{})(in); in.Spec.Spec.Network.CNI = "none" },
-			w1Warning("firewall", "open the ports of your CNI plugin between the nodes")},
+			w1Warning("firewall", "open the ports of your CNI plugin between the nodes, or list them in spec.network.ports")},
 		{"AppArmor without its parser", onW1(func(r *observe.Report) { r.AppArmor = true }), w1Warning("programs", "unconfined", "apt-get install apparmor")},
 	})
 }

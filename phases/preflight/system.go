@@ -117,11 +117,12 @@ type kernelNeed struct {
 
 func kernelNeeds(m machine) []kernelNeed {
 	foreign := network.ForeignOf(m.spec().Network)
+	backported := foreign.Backport != "" && strings.Contains(m.report.Kernel, foreign.Backport)
 	return []kernelNeed{
 		// kube-proxy, pkg/proxy/nftables: refuses older kernels.
 		{"kube-proxy's nftables mode", components.ServicesOf(m.spec().Network).NFTables, "5.13",
 			"upgrade the kernel, or set spec.network.kubeProxy: iptables, which disables NetworkPolicy enforcement by default"},
-		{"the pod network " + foreign.Name, foreign.Name != "", cmp.Or(foreign.Kernel, "0"), "upgrade the operating system"},
+		{"the pod network " + foreign.Name, foreign.Name != "" && !backported && (!m.ours() || m.spec().Network.IsPreset()), cmp.Or(foreign.Kernel, "0"), "upgrade the operating system"},
 		// kubeadm's system validator accepts 4.19 and later, and RHEL 8's 4.18.
 		{"Kubernetes", true, "4.18", "upgrade the operating system"},
 	}

@@ -18,9 +18,12 @@ type AddonEntry struct {
 	path *field.Path
 }
 
-// addonEntries returns the manifests and then the charts, as the spec lists them.
+// addonEntries returns the charts of the CNI preset, then the manifests and the charts as the spec lists them.
 func (c *Cluster) addonEntries() []AddonEntry {
 	var out []AddonEntry
+	for _, chart := range c.Spec.Network.Charts() {
+		out = append(out, AddonEntry{Name: chart.Name, After: chart.After, Chart: &chart, path: at("network", "chart")})
+	}
 	for i, m := range c.Spec.Addons.Manifests {
 		out = append(out, AddonEntry{Name: m.Name, After: m.After, Manifests: &m, path: at("addons", "manifests").Index(i)})
 	}

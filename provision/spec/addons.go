@@ -124,6 +124,9 @@ func (a *Addons) setDefaults() {
 func (v *validator) checkAddons() {
 	a := v.c.Spec.Addons
 	names := v.distinct()
+	for _, c := range v.c.Spec.Network.Charts() {
+		names.add(c.Name, at("network", "cni"), "add-on name %s")
+	}
 	for i, m := range a.Manifests {
 		path := at("addons", "manifests").Index(i)
 		names.add(m.Name, path.Child("name"), "add-on name %s")
@@ -140,19 +143,24 @@ func (v *validator) checkAddons() {
 			v.checkDuration(path.Child("timeout"), c.Timeout, 6*time.Hour)
 		}
 		for value, variable := range c.SecretValues {
-			if !variableName.MatchString(variable) {
-				v.add(path.Child("secretValues").Key(value), "must be set to the name of an environment variable", "specify the variable's name, not its value")
-			}
+			v.checkSecretValue(path, value, variable)
 		}
 	}
+	v.checkCNI()
 	v.checkAddonOrder()
 	v.checkDNSZones(at("addons", "dns", "zones"), a.DNS.Zones)
 	v.checkLoadBalancerAddon()
 	v.checkCloudStorage()
 }
 
+func (v *validator) checkSecretValue(chart *field.Path, value, variable string) {
+	if !variableName.MatchString(variable) {
+		v.add(chart.Child("secretValues").Key(value), "must be set to the name of an environment variable", "specify the variable's name, not its value")
+	}
+}
+
 func (v *validator) checkAddonLevel(path *field.Path, namespace, level string) {
-	if first := v.c.Spec.Addons.PodSecurityLevels()[namespace]; level != "" && level != first {
+	if first := v.c.AllAddons().PodSecurityLevels()[namespace]; level != "" && level != first {
 		v.add(path.Child("podSecurity"), fmt.Sprintf("conflicts with an earlier add-on, which sets level %q for namespace %s", first, namespace),
 			"use the same level for all add-ons in that namespace")
 	}

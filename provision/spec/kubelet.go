@@ -72,7 +72,7 @@ func (c *Cluster) PodAddresses() int {
 	const reserved = 3 // network, gateway and broadcast
 	n, most := c.Spec.Network, math.MaxInt32
 	for _, pods := range n.PodCIDRs() {
-		if bits := pods.Addr().BitLen() - n.NodeMaskOf(pods); n.CNI != "none" && bits >= 2 && bits <= 30 {
+		if bits := pods.Addr().BitLen() - n.NodeMaskOf(pods); n.CNI != "none" && n.CNI != "calico" && bits >= 2 && bits <= 30 {
 			most = min(most, 1<<bits-reserved)
 		}
 	}

@@ -77,6 +77,7 @@ func PreflightChecks() []PreflightCheck {
 		{"manifests", "the API server accepts the spec's manifests in a dry run"},
 		{"network-policies", "existing NetworkPolicies are enforced"},
 		{"outside-names", "cluster DNS resolves external names"},
+		{"pod-range", "the CNI assigns pod addresses within spec.network.podCIDR"},
 		{"pod-security", "Pod Security admission allows evicted pods to be recreated"},
 		{"kubelet-args", "the kubelet's --max-pods fits in the node's pod CIDR, and its --eviction-hard sets memory and disk thresholds"},
 		{"load-balancer", "the load balancer addresses are in a subnet of the hosts"},

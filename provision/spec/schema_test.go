@@ -149,7 +149,7 @@ func TestSchemaRefuses(t *testing.T) {
 		{"unknown field", "controlPlane:", "network: {serviceCIRD: 10.90.0.0/16}\n  controlPlane:", "serviceCIRD"},
 		{"missing field", "  name: dev\n", "  {}\n", "name"},
 		{"short version", "version: v1.37.3", "version: \"1.30\"", "/spec/kubernetes/version"},
-		{"enumeration", "controlPlane:", "network: {cni: calico}\n  controlPlane:", "/spec/network/cni"},
+		{"enumeration", "controlPlane:", "network: {cni: weave}\n  controlPlane:", "/spec/network/cni"},
 		{"no provider", "local: {}", "{}", "/spec/provider"},
 		{"two providers", "local: {}", "{local: {}, ssh: {}}", "/spec/provider"},
 		{"two control planes", "replicas: 1\n\n  # Hosts", "replicas: 2\n\n  # Hosts", "/spec/controlPlane/replicas"},

@@ -260,8 +260,12 @@ type Network struct {
 	NodeMask int `json:"nodeMask,omitempty" jsonschema:"minimum=1,maximum=128"`
 	// Prefix length of each node's IPv6 pod CIDR in a dual-stack cluster. Default 64.
 	NodeMaskIPv6 int `json:"nodeMaskIPv6,omitempty" jsonschema:"minimum=1,maximum=128"`
-	// Pod network plugin. Set none to install your own. Default flannel.
-	CNI string `json:"cni,omitempty" jsonschema:"enum=flannel,enum=none,default=flannel"`
+	// Pod network plugin. cilium and calico are installed from their Helm charts, and their images need a registry. Set none to install your own. Default flannel.
+	CNI string `json:"cni,omitempty" jsonschema:"enum=flannel,enum=cilium,enum=calico,enum=none,default=flannel"`
+	// With cni: cilium or calico, the chart's version, mirror and values.
+	Chart *NetworkChart `json:"chart,omitempty"`
+	// Additional ports that the CNI uses between nodes, such as udp/4789 or tcp/4240-4245. They are opened in firewalld and in cloud firewalls. Not valid with flannel.
+	Ports []string `json:"ports,omitempty"`
 	// With cni: none, your CNI's DaemonSet as namespace/name, such as kube-system/cilium. If set, up waits until the DaemonSet and the nodes are ready. You can install the CNI through spec.addons.
 	DaemonSet string `json:"daemonSet,omitempty" jsonschema:"pattern=^[a-z0-9-]+/[a-z0-9.-]+$"`
 	// Whether clusterctl enforces NetworkPolicies with flannel. Set ignore if you run another policy controller. Default: enforce with kubeProxy: nftables, otherwise ignore.
@@ -272,9 +276,9 @@ type Network struct {
 	ClusterDomain string `json:"clusterDomain,omitempty" jsonschema:"default=cluster.local"`
 	// Upstream name servers for CoreDNS. Default: the host's name servers.
 	UpstreamDNS []string `json:"upstreamDNS,omitempty"`
-	// MTU of pod interfaces with flannel. After a change, reboot the nodes. Default: the MTU of the host's interface minus 50 (with IPv6: 70).
+	// MTU of pod interfaces. Not valid with cni: none. After a change, reboot the nodes. Default: the MTU of the host's interface minus 50 (with IPv6: 70).
 	MTU int `json:"mtu,omitempty" jsonschema:"minimum=576,maximum=65000"`
-	// UDP port of flannel's VXLAN tunnels. Change it where the network drops 8472, as VMware NSX does. A change interrupts pod traffic between nodes until "up" has restarted flannel on all of them. Default 8472.
+	// UDP port of the VXLAN tunnels. Not valid with cni: none. Change it where the network drops 8472, as VMware NSX does. A change interrupts pod traffic between nodes until "up" has restarted the CNI on all of them. Default 8472 (Calico: 4789).
 	VXLANPort int `json:"vxlanPort,omitempty" jsonschema:"minimum=1024,maximum=29999"`
 }
 

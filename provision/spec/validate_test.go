@@ -120,7 +120,7 @@ func TestUnknownFieldsAreRefusedWithSuggestion(t *testing.T) {
 		"misspelled and misplaced": {local("  podCIRD: 10.90.0.0/16\n"),
 			[]string{"9: spec.podCIRD: unknown field; did you mean podCIDR under spec.network?"}},
 		"nothing near": {local("  network: {zzzzzzzz: 1}\n"),
-			[]string{"9: spec.network.zzzzzzzz: unknown field; valid fields: podCIDR, serviceCIDR, nodeMask, nodeMaskIPv6, cni, daemonSet, networkPolicies, kubeProxy, clusterDomain, upstreamDNS, mtu, vxlanPort"}},
+			[]string{"9: spec.network.zzzzzzzz: unknown field; valid fields: podCIDR, serviceCIDR, nodeMask, nodeMaskIPv6, cni, chart, ports, daemonSet, networkPolicies, kubeProxy, clusterDomain, upstreamDNS, mtu, vxlanPort"}},
 		"second document": {local("---\nkind: Cluster\n"),
 			[]string{"10: a spec file must contain only one YAML document; put each cluster in its own file"}},
 		"separator at the end": {local("---\n"), nil},
@@ -389,7 +389,7 @@ func TestEnumerationsLabelsAndTaints(t *testing.T) {
 		return strings.Replace(local(""), "replicas: 1}]", "replicas: 1, "+more+"}]", 1)
 	}
 	check(t, cases{
-		"cni":        {local("  network: {cni: flanel}\n"), []string{`9: spec.network.cni: must be "flannel" or "none", got "flanel"; did you mean flannel?`}},
+		"cni":        {local("  network: {cni: flanel}\n"), []string{`9: spec.network.cni: must be "flannel", "cilium", "calico" or "none", got "flanel"; did you mean flannel?`}},
 		"kube-proxy": {local("  network: {kubeProxy: iptable}\n"), []string{`9: spec.network.kubeProxy: must be "nftables", "iptables", "ipvs" or "none", got "iptable"; did you mean iptables?`}},
 		"swap":       {local("  host: {swap: keep}\n"), []string{`9: spec.host.swap: must be "disable" or "allow", got "keep"`}},
 		"algorithm":  {local("  pki: {algorithm: ed25519}\n"), []string{`9: spec.pki.algorithm: must be "ecdsa" or "rsa", got "ed25519"`}},

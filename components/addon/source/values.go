@@ -74,6 +74,15 @@ func (r Reader) values(c spec.Chart, secret func(variable string) string) ([]byt
 	return json.Marshal(out)
 }
 
+// RedactedValues returns the merged values of a chart, with placeholders for the secret ones.
+func (r Reader) RedactedValues(c spec.Chart) (out map[string]any, err error) {
+	text, err := r.values(c, placeholder)
+	if err == nil {
+		err = json.Unmarshal(text, &out)
+	}
+	return out, err
+}
+
 // secret returns a secret value; where it is missing and is not needed, the name of its variable.
 func (r Reader) secret(name string) string { return cmp.Or(r.Getenv(name), placeholder(name)) }
 

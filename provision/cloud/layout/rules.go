@@ -138,7 +138,7 @@ func (r Rule) PortText() string {
 func podNetwork(s *spec.Cluster, access spec.CloudAccess, have []Rule) []Rule {
 	pods := network.Of(s.Spec.Network)
 	ports, why := pods.HostPorts, "pods on different hosts ("+pods.Carrier+")"
-	if !pods.Brought() {
+	if pods.Name == "" {
 		why = "pod network, where the spec opens its ports"
 		for _, text := range access.PodNetworkPorts {
 			if p, err := spec.ParsePorts(text); err == nil { // else the spec was refused
