@@ -11,13 +11,33 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Dropped asks every node for the units by which an earlier spec connected pods and served services.
+// Dropped asks every node for the units by which an earlier spec connected pods and served services, and for their files.
 func Dropped(c *Model) []resource.Resource {
 	units, _ := network.Dropped(c.Spec.Spec.Network)
 	var out []resource.Resource
 	for _, h := range c.Inventory.Nodes() {
 		for _, unit := range units {
 			out = append(out, resource.NoUnit{Host: h.Name, Name: unit + ".service"})
+		}
+		for _, path := range network.DroppedFiles(c.Spec.Spec.Network) {
+			out = append(out, resource.NoFile{Host: h.Name, Path: path})
+		}
+	}
+	return out
+}
+
+// droppedFiles removes the files of units that the spec no longer has. It removes only files that clusterctl installed,
+// and none while a unit with one of those names is running or enabled.
+func (c *Model) droppedFiles(seen Snapshot) (out []resource.Resource) {
+	inUse := map[string]bool{}
+	for _, r := range Dropped(c) { // A host's units precede its files.
+		key, fact := r.Key(), seen.Facts[r.Key()]
+		switch {
+		case !fact.Exists || fact == resource.Gone():
+		case key.Kind == resource.KindNoUnit:
+			inUse[key.Host] = true
+		case !inUse[key.Host] && slices.Contains(seen.Reports[key.Host].Recorded, key.Name):
+			out = append(out, r)
 		}
 	}
 	return out

@@ -21,6 +21,7 @@ func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error
 	}
 	c.deriveFacts(snapshot)
 	c.resolveNodes(snapshot)
+	c.resolveAgent(snapshot)
 	return c, nil
 }
 
@@ -100,7 +101,7 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 func (c *Model) resolveObjects(snapshot Snapshot) {
 	c.Rendered = snapshot.Rendered
 	c.Obsolete = obsolete(snapshot.Facts)
-	c.Remnants = c.remnants(snapshot.Facts)
+	c.Remnants = append(c.remnants(snapshot.Facts), c.droppedFiles(snapshot)...)
 	for _, a := range c.Addons {
 		if a.Yields && slices.ContainsFunc(a.Objects, func(r resource.Resource) bool { return snapshot.Facts[r.Key()].Foreign }) {
 			c.Foreign = append(c.Foreign, a.Title)

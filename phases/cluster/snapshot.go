@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/components"
@@ -26,10 +27,11 @@ type Snapshot struct {
 	EtcdDown            bool            // etcd has no quorum
 	CertificatesExpired bool            // the etcd members reject each other's certificates
 
-	Nodes    *corev1.NodeList // nil if the API was not queried, or no kubelet runs
-	Dead     []kube.Webhook   // unavailable admission webhooks that can block a run
-	Rendered []addon.Addon    // see Model
-	APIError error            // why API objects are unknown
+	Nodes    *corev1.NodeList        // nil if the API was not queried, or no kubelet runs
+	Agent    *appsv1.DaemonSetStatus // of the CNI's DaemonSet; nil if it is unknown or does not exist
+	Dead     []kube.Webhook          // unavailable admission webhooks that can block a run
+	Rendered []addon.Addon           // see Model
+	APIError error                   // why API objects are unknown
 }
 
 // Bundles are the binaries for the architectures and versions that were found on the hosts.

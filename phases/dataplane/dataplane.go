@@ -35,6 +35,8 @@ type Target struct {
 	// Kubelets at their hosts' own addresses, as API servers reach them for logs, kubectl exec and metrics.
 	Kubelets  []Pod
 	VXLANPort int // 0 for the default
+	// Advice is the remedy for a pod that cannot be reached. It may be empty.
+	Advice remedy.Text
 }
 
 // Pod is something in the pod network that accepts connections, and the host where it runs.
@@ -60,7 +62,7 @@ func Ask(ctx context.Context, h host.Host, t Target) []error {
 	}
 	for _, p := range t.Pods {
 		if p.Host != h.Name() {
-			questions = append(questions, func(ctx context.Context) error { return askPod(ctx, h, p, cmp.Or(t.VXLANPort, components.VXLANPort)) })
+			questions = append(questions, func(ctx context.Context) error { return askPod(ctx, h, p, t) })
 		}
 	}
 	for _, k := range t.Kubelets {
@@ -138,11 +140,15 @@ func askDNS(ctx context.Context, h host.Host, t Target) error {
 	return about(ctx, "lookup of "+name+" through cluster DNS at "+addr, err)
 }
 
-func askPod(ctx context.Context, h host.Host, p Pod, vxlanPort int) error {
+func askPod(ctx context.Context, h host.Host, p Pod, t Target) error {
 	if p.TLS {
-		return fill(ctx, h, p, vxlanPort)
+		return fill(ctx, h, p, cmp.Or(t.VXLANPort, components.VXLANPort))
 	}
-	return about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", p.Name, p.Host, p.Address), connect(ctx, h, p.Address))
+	err := about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", p.Name, p.Host, p.Address), connect(ctx, h, p.Address))
+	if err != nil && t.Advice != "" {
+		return &remedy.Error{Err: err, Remedy: t.Advice}
+	}
+	return err
 }
 
 // askKubelet connects. Where one is just being restarted its host refuses: the way there is open. A firewall is silent, or has

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/components"
 	"clusterctl/provision/host/hosttest"
 )
 
@@ -73,7 +72,7 @@ func TestAKubeletTakesFullPackets(t *testing.T) {
 	defer kubelet.Close()
 	h := hosttest.NewFake("worker-1")
 	h.HandleDial((&net.Dialer{}).DialContext)
-	if err := askPod(t.Context(), h, Pod{Address: netip.MustParseAddrPort(kubelet.Listener.Addr().String()), TLS: true}, components.VXLANPort); err != nil {
+	if err := askPod(t.Context(), h, Pod{Address: netip.MustParseAddrPort(kubelet.Listener.Addr().String()), TLS: true}, Target{}); err != nil {
 		t.Error(err)
 	}
 }

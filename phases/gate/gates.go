@@ -151,7 +151,7 @@ func proxyGates(e *engine.Env, h inventory.Host) []health.Condition {
 	return []health.Condition{e.HTTP(h.Name, "kube-proxy", "healthy", components.KubeProxyHealthPort, "/livez")}
 }
 
-// nodeReadyGates: the node is Ready. Without a network of ours that is the user's to bring about.
+// nodeReadyGates holds when the node is Ready. A CNI other than flannel is installed or repaired in a later phase.
 func nodeReadyGates(e *engine.Env, h inventory.Host) []health.Condition {
 	if !e.Cluster.Network().Brought() {
 		return nil
@@ -177,7 +177,11 @@ func steadyGates(e *engine.Env, h inventory.Host) []health.Condition {
 	return []health.Condition{{
 		Name: "node Ready and systemd services stable", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, units),
 		Check: func(ctx context.Context) error {
-			starts, err := askNode(ctx, e, h, units...)
+			ask := askNode
+			if !e.Cluster.Network().Brought() { // The add-ons' gates wait for the node, if the spec names the CNI.
+				ask = askUnits
+			}
+			starts, err := ask(ctx, e, h, units...)
 			return errors.Join(err, engine.Restless(starts))
 		},
 	}}
@@ -185,15 +189,20 @@ func steadyGates(e *engine.Env, h inventory.Host) []health.Condition {
 
 const kubelet = "kubelet.service"
 
-// askNode asks a host how units run, the kubelet among them. Its error says why the node is not Ready, where we bring
-// that about.
-func askNode(ctx context.Context, e *engine.Env, h inventory.Host, units ...string) (map[string]observe.Start, error) {
+// askUnits returns when a host's units started.
+func askUnits(ctx context.Context, e *engine.Env, h inventory.Host, units ...string) (map[string]observe.Start, error) {
 	handle, err := e.Hosts.Get(h.Name)
 	if err != nil {
 		return nil, err
 	}
-	if !e.Cluster.Network().Brought() {
-		return observe.Starts(ctx, handle, units...)
+	return observe.Starts(ctx, handle, units...)
+}
+
+// askNode asks a host how units run, the kubelet among them. Its error says why the node is not Ready.
+func askNode(ctx context.Context, e *engine.Env, h inventory.Host, units ...string) (map[string]observe.Start, error) {
+	handle, err := e.Hosts.Get(h.Name)
+	if err != nil {
+		return nil, err
 	}
 	n, err := e.Node(ctx, h.Name)
 	if err == nil {
@@ -253,10 +262,14 @@ func readySince(n *corev1.Node, kubelet observe.Start, previous string) error {
 // NodeRestarted: a node on which something was restarted is Ready again, and its service proxy works. Where a run was
 // cut off before the pod network had its configuration the node never was Ready, and what makes it so comes later.
 func NodeRestarted(e *engine.Env, h inventory.Host) []health.Condition {
-	if e.Cluster.Hosts[h.Name].NetworkPending {
-		return proxyGates(e, h)
+	out, status := proxyGates(e, h), e.Cluster.Hosts[h.Name]
+	if !status.NetworkPending {
+		out = append(out, nodeReadyGate(e, h))
 	}
-	return append(proxyGates(e, h), nodeReadyGates(e, h)...)
+	if status.RunsAgent {
+		out = append(out, agentGate(e, h))
+	}
+	return out
 }
 
 // Verify asks everything once more at the end.

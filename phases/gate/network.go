@@ -92,6 +92,9 @@ func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]
 	if err == nil {
 		err = dataplane.Diagnosis{API: e.Kube, Pool: e.Hosts, Hosts: hosts, Parallel: parallel, SpecPath: e.Cluster.Spec.Path}.Explain(ctx, out)
 	}
+	if err == nil {
+		err = agentFaults(ctx, e, out)
+	}
 	return out, err
 }
 
@@ -135,25 +138,30 @@ func serves(p corev1.Pod) bool {
 // podNetwork is a host's own address in the pod network, where its kubelet listens like everywhere.
 const podNetwork = "the pod network"
 
-// ManagesNetwork reports whether the cluster brings both its pod network and what serves service addresses.
-func ManagesNetwork(e *engine.Env) bool {
-	return e.Cluster.Network().Brought() && components.ServicesOf(e.Cluster.Spec.Spec.Network).Proxied
+// ChecksNetwork reports whether pods and Services must work: with flannel and kube-proxy, or with a CNI that the spec names.
+func ChecksNetwork(e *engine.Env) bool {
+	n := e.Cluster.Spec.Spec.Network
+	return n.Agent() != "" || e.Cluster.Network().Brought() && components.ServicesOf(n).Proxied
 }
 
 // DNSGuarded reports whether NetworkPolicies may keep hosts away from cluster DNS, and let pods in.
 func DNSGuarded(ctx context.Context, e *engine.Env) (bool, error) {
-	if !e.Cluster.Network().Enforces {
+	pods := e.Cluster.Network()
+	if pods.Brought() && !pods.Enforces {
 		return false, nil
 	}
 	policies, err := e.Kube.NetworkingV1().NetworkPolicies(coredns.Namespace).List(ctx, metav1.ListOptions{})
-	return err == nil && len(policies.Items) > 0, err
+	if err != nil || len(policies.Items) > 0 || pods.Brought() {
+		return err == nil && len(policies.Items) > 0, err
+	}
+	return hasCNIPolicies(ctx, e)
 }
 
-// networkTarget is what must answer. A network that the user brings is the user's to look after.
+// networkTarget returns what each host must reach.
 func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (dataplane.Target, error) {
 	c := e.Cluster.Spec
 	t := dataplane.Target{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Domain: c.Spec.Network.ClusterDomain, VXLANPort: c.Spec.Network.VXLANPort}
-	if !ManagesNetwork(e) {
+	if !ChecksNetwork(e) {
 		return t, nil
 	}
 	t.Service, t.DNS = c.APIServiceAddress(), c.DNSAddress()
@@ -177,6 +185,9 @@ func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (
 	})
 	if err := queries.Wait(); err != nil {
 		return t, err
+	}
+	if !e.Cluster.Network().Brought() { // Only flannel gives each host a predictable address in the pod network.
+		nodes.Items, t.Advice = nil, "check that the CNI's pods are ready, and that its ports are open between the hosts; see docs/guides/cni.md"
 	}
 	if guarded {
 		t.DNS, pods.Items = netip.Addr{}, nil

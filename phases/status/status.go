@@ -535,6 +535,13 @@ func (s *Status) readLeases(leases []coordinationv1.Lease) {
 // readNetwork asks from every host for what its pods need; what does not answer there is a problem each.
 func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
 	faults, err := gate.AskNetwork(ctx, e, parallel)
+	passed, checked := "not checked", false
+	if err == nil {
+		checked, err = gate.ChecksPodTraffic(ctx, e)
+	}
+	if checked {
+		passed = "ok"
+	}
 	if err != nil {
 		note(faultf("", "cannot check the cluster network: %v", err))
 		return
@@ -549,7 +556,7 @@ func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, n
 			note(advised(faultf(h.Name, "%s: %v", h.Name, err), err))
 		}
 		if asked {
-			s.Hosts[i].Network = "ok"
+			s.Hosts[i].Network = passed
 		}
 		if len(found) > 0 {
 			s.Hosts[i].Network = fmt.Sprintf("%d faults", len(found))

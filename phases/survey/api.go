@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -93,6 +94,15 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 		dead, err = kube.DeadWebhooks(brief, s.Kube, kube.AffectedResources(want))
 		return err
 	})
+	if namespace, name, ok := strings.Cut(s.Cluster.Spec.Spec.Network.Agent(), "/"); ok {
+		others.Go(func() error {
+			d, err := s.Kube.AppsV1().DaemonSets(namespace).Get(brief, name, metav1.GetOptions{})
+			if err == nil {
+				s.snapshot.Agent = &d.Status
+			}
+			return kube.Deleted(err)
+		})
+	}
 	facts, err := s.Kube.Facts(brief, want)
 	if err == nil {
 		err = helm.PlanRemovals(brief, s.Kube, facts, s.Cluster.Purge)
