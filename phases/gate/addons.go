@@ -17,7 +17,7 @@ func connected(e *engine.Env) (gates []health.Condition, pods bool) {
 	if e.Cluster.Network().Brought() {
 		return nil, true
 	}
-	namespace, name, named := strings.Cut(e.Cluster.Spec.Spec.Network.DaemonSet, "/")
+	namespace, name, named := strings.Cut(e.Cluster.Spec.Spec.Network.Agent(), "/")
 	if !named {
 		return nil, false
 	}

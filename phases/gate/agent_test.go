@@ -123,3 +123,12 @@ func TestCNITrafficThatIsNotSentIsNotChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestCNIPresetsAreWaitedFor(t *testing.T) {
+	for cni, want := range map[string]string{"cilium": "pod network cilium available", "calico": "pod network calico-node available"} {
+		gates := gate.Addons(silent(t, "  network: {cni: "+cni+"}\n"))
+		if !slices.ContainsFunc(gates, func(g health.Condition) bool { return g.Name == want }) {
+			t.Errorf("%s: no gate is named %q", cni, want)
+		}
+	}
+}
