@@ -1,0 +1,35 @@
+# A web server with a volume and a load balancer, to try a new cloud cluster. The cloud bills both until you delete them.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: demo}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 10Gi}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: demo}
+spec:
+  strategy: {type: Recreate} # the volume attaches to one node at a time
+  selector:
+    matchLabels: {app: demo}
+  template:
+    metadata:
+      labels: {app: demo}
+    spec:
+      containers:
+        - name: web
+          image: docker.io/library/nginx:stable
+          volumeMounts: [{name: data, mountPath: /data}]
+      volumes:
+        - name: data
+          persistentVolumeClaim: {claimName: demo}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: demo}
+spec:
+  type: LoadBalancer
+  selector: {app: demo}
+  ports: [{port: 80}]
