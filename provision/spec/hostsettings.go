@@ -34,6 +34,9 @@ func isProxyException(entry string) bool {
 		}
 		entry = name
 	}
+	if strings.Trim(entry, "0123456789.") == "" { // No top-level domain is a number, so this can only be an address.
+		return net.ParseIP(entry) != nil
+	}
 	domain := strings.TrimPrefix(strings.TrimPrefix(entry, "*."), ".")
 	return net.ParseIP(entry) != nil || len(validation.IsDNS1123Subdomain(strings.ToLower(domain))) == 0
 }

@@ -112,7 +112,7 @@ func TestNoProxyEntries(t *testing.T) {
 	for _, entry := range []string{"*", "Corp.example", ".corp.example", "*.corp.example", "registry:5000", "192.0.2.9:5000", "10.0.0.0/8", "2001:db8::9", "[2001:db8::9]:443"} {
 		expectProblem(t, local("  host: {noProxy: ['"+entry+"']}\n"), "")
 	}
-	for _, entry := range []string{"a,b", "a b", "https://corp.example", "corp.example/path", "10.*", "10.0.0.0/33", "registry:port", ":443"} {
+	for _, entry := range []string{"a,b", "a b", "https://corp.example", "corp.example/path", "10.*", "10.0.0.300", "10.0.0", "10.0.0.0/33", "registry:port", ":443"} {
 		expectProblem(t, local("  host: {noProxy: ['"+entry+"']}\n"), "spec.host.noProxy[0]: must be one host name, IP address or CIDR")
 	}
 }

@@ -53,8 +53,8 @@ func TestServerVariants(t *testing.T) {
 		ca := p.CAPath
 		for path, want := range map[string]string{
 			"":               "if the server has a private CA, set the bucket's caPath in the spec to a PEM file with the CA certificate",
-			"missing.crt":    "cannot read the CA certificate: open missing.crt",
-			"server_test.go": "there is no certificate in server_test.go; specify a PEM file with the CA certificate",
+			"missing.crt":    "cannot read the CA certificate: open missing.crt: no such file or directory; set the bucket's caPath to a PEM file",
+			"server_test.go": "there is no certificate in server_test.go; set the bucket's caPath to a PEM file with the CA certificate",
 		} {
 			p.CAPath = path
 			if _, err := open(t, p).List(""); err == nil || !strings.Contains(err.Error(), want) {

@@ -19,9 +19,16 @@ func transport(p Place, secure bool) (http.RoundTripper, error) {
 	if err != nil || !secure || path == "" {
 		return t, err
 	}
+	setting := "the bucket's caPath"
+	if p.CAPath == "" {
+		setting = "AWS_CA_BUNDLE"
+	}
+	refuse := func(err error) error {
+		return remedy.With(err, "set %s to a PEM file with the CA certificate", setting)
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the CA certificate: %w", err)
+		return nil, refuse(fmt.Errorf("cannot read the CA certificate: %w", err))
 	}
 	roots := t.TLSClientConfig.RootCAs // set if $SSL_CERT_FILE is
 	if roots == nil {
@@ -30,7 +37,7 @@ func transport(p Place, secure bool) (http.RoundTripper, error) {
 		}
 	}
 	if !roots.AppendCertsFromPEM(text) {
-		return nil, remedy.With(fmt.Errorf("there is no certificate in %s", path), "specify a PEM file with the CA certificate")
+		return nil, refuse(fmt.Errorf("there is no certificate in %s", path))
 	}
 	t.TLSClientConfig.RootCAs = roots
 	return t, nil
