@@ -109,6 +109,9 @@ type HostFacts struct {
 	FirewalldZones []FirewalldZone `json:"firewalldZones,omitempty"` // of a running firewalld
 
 	IPv6MTUs map[netip.Addr]int `json:"ipv6MTUs,omitempty"` // for each IPv6 address, the MTU of its interface
+
+	Originals     []resource.Original `json:"-"` // of what the host settings have changed, under this spec or an earlier one
+	RebootPending bool                `json:"-"` // a change of the host settings waits for a reboot
 }
 
 // FirewalldZone is a zone of the host's firewalld.

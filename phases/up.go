@@ -23,7 +23,7 @@ import (
 func Up() []engine.Phase {
 	return []engine.Phase{
 		{Name: "vacate", Doc: "remove failed or replaced hosts that are no longer in the spec", Waves: leaveWaves(cluster.Early)},
-		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: osWaves},
+		{Name: "os", Doc: "configure kernel modules, sysctls and swap, apply the host settings, and mark hosts as part of this cluster", Waves: osWaves},
 		{Name: "bundle", Doc: "install binaries", Waves: programWaves},
 		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},
 		{Name: "apiserver", Doc: "start or update API servers", Waves: apiServerWaves},
@@ -210,7 +210,7 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted, DisruptsNodes: true},
 		{Resources: append(nodes, network...)},
 		{Resources: conflists, Entry: gate.PodNetwork},
-	}, last...), err
+	}, slices.Concat(last, rebootWaves(c))...), err
 }
 
 // obsoleteWaves takes away what this program made in the cluster and the spec does not ask for any more. Where data
@@ -240,5 +240,5 @@ func osWaves(c *cluster.Model) ([]engine.Wave, error) {
 		records = append(records, r)
 	}
 	waves[0].Resources = append(records, waves[0].Resources...)
-	return waves, nil
+	return append(waves, hostSettingWaves(c)...), nil
 }

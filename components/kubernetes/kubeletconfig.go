@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"clusterctl/components"
+	"clusterctl/components/hostconfig"
 )
 
 // mergedKubeletConfiguration applies the spec's kubeletConfig to the defaults. A default never contradicts a field that the spec sets.
@@ -25,6 +26,9 @@ func mergedKubeletConfiguration(n components.Node) (kubeletv1.KubeletConfigurati
 	}
 	if ptr.Deref(config.SerializeImagePulls, true) && !layers.Sets("maxParallelImagePulls") {
 		config.MaxParallelImagePulls = nil
+	}
+	if len(hostconfig.Layers(n.Spec, n.Host).StaticPods()) > 0 {
+		config.StaticPodPath = hostconfig.StaticPodDir
 	}
 	defaultShutdown(n, layers, &config)
 	return config, nil

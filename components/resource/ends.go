@@ -20,6 +20,10 @@ type NoUnit struct {
 	Host, Name string // Name with suffix
 	// Until is a path; once it is there, the unit may run again. Empty: it never may.
 	Until string
+
+	// Setting is set for a unit that has left the host settings. Only what they did to it is undone.
+	Setting *Setting
+	Running bool // the host settings started it
 }
 
 func (n NoUnit) Key() Key       { return Key{n.Host, KindNoUnit, n.Name} }

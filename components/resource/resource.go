@@ -53,7 +53,10 @@ type Fact struct {
 	// Terminating is set for a Node that must go and is already being deleted.
 	Terminating bool
 	// Drift is set for a running unit if something that it writes only at startup is lost or stale. It says what.
+	// For a file of the host settings, it says why the entry of its original is missing or stale.
 	Drift string
+	// Secret is set for a file whose live content is secret although the desired content may not be.
+	Secret bool
 	// NeedsReload is set for a unit whose file changed after systemd loaded it.
 	NeedsReload bool
 	// Rejected is set for an object that the API server rejects in its desired form. Detail says why.
@@ -142,6 +145,8 @@ type File struct {
 	// Needs is set where programs take a changed content without being restarted: what of it needs a restart
 	// nevertheless. Of a certificate that is who signed it.
 	Needs string
+
+	Setting *Setting // nil unless it comes from the host settings
 }
 
 func (f File) Key() Key       { return Key{f.Host, KindFile, f.Path} }
@@ -184,6 +189,8 @@ type Unit struct {
 	Tables     []string // nftables tables that the running program keeps, with their family: "ip kube-proxy"
 	// Wait is how long a run waits for the start, which continues afterwards. Zero: until systemd gives up.
 	Wait time.Duration
+
+	Setting *Setting // nil unless it comes from the host settings
 }
 
 // Read is a file that a process reads at its start.
@@ -213,6 +220,7 @@ func (Image) resource()        {}
 // Sysctl is a kernel setting, now; a File in /etc/sysctl.d carries it over a reboot.
 type Sysctl struct {
 	Host, Name, Value string
+	Setting           *Setting // nil unless it comes from the host settings
 }
 
 func (s Sysctl) Key() Key       { return Key{s.Host, KindSysctl, s.Name} }
@@ -224,6 +232,7 @@ func (Sysctl) resource()        {}
 // a container; a File in /etc/modules-load.d carries it over a reboot.
 type Module struct {
 	Host, Name string
+	Setting    *Setting // nil unless it comes from the host settings
 }
 
 func (m Module) Key() Key       { return Key{m.Host, KindModule, m.Name} }

@@ -141,8 +141,8 @@ while IFS=$tab read -r op a b c d; do
       f=$state/former/$a
       if [ -r "$f/paths" ]; then
         while IFS=$tab read -r name path; do
-          if [ -e "$f/$name.absent" ]; then rm -f -- "$path"
-          elif [ -e "$f/$name" ] || [ -h "$f/$name" ]; then cp -a --remove-destination -- "$f/$name" "$path.former" && mv -fT -- "$path.former" "$path"
+          if [ -e "$f/$name.absent" ]; then rm -f -- "$path" && { [ ! -d "${path%/*}/" ] || sync -- "${path%/*}/"; }
+          elif [ -e "$f/$name" ] || [ -h "$f/$name" ]; then copy_durably "$f/$name" "$path"
           fi || die "roll $path back" # without a copy it was never replaced
         done <"$f/paths"
       fi ;;
@@ -181,6 +181,16 @@ while IFS=$tab read -r op a b c d; do
     image-as) # with another base name, ctr ignores the name in the archive and uses the digest
       ctr --namespace k8s.io images import --label io.cri-containerd.pinned=pinned --base-name "${b%:*}" --digests "$a" >/dev/null &&
         ctr --namespace k8s.io images tag --local --force "${b%:*}@$c" "$b" >/dev/null || die "import image $b from $a" ;;
+    install) install_packages "$a" || die "install $a" ;;
+    package) [ "$(installed_packages "$a")" ] || die "$a is not installed; if it is a virtual package, the spec must name a package that provides it" ;;
+    save) save_file "$a" "$b" "$c" "$d" || die "save the original of $a" ;;
+    set) set_sysctl "$a" "$b" "$c" || die "set $a to $c" ;;
+    unit) as_planned "$c"; apply_unit "$a" $b </dev/null ;;
+    release) release_unit "$b" || die "stop $a" ;;
+    revert) revert_entry "$b" || die "revert $a" ;;
+    hold) hold_state "$state/former/$a" "$b" "$c" || die "save the state of $c for rollback" ;;
+    undo-starts) undo_starts "$state/former/$a" || die "stop the new units" ;;
+    undo-rest) systemctl daemon-reload && undo_rest "$state/former/$a" || die "restart the units" ;;
     *) die "unknown operation $op" ;;
   esac
   printf 'ok\t%s\n' "$line"

@@ -30,7 +30,7 @@ var (
 	applyScript string
 	//go:embed settings.sh
 	settingsScript string
-	script         = components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + settingsScript + applyScript
+	script         = components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + applyScript
 )
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step
@@ -102,6 +102,9 @@ func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 			files = append(files, host.File{Path: r.Path, Mode: 0o600, Size: r.Size, SHA256: r.SHA256, Open: r.Open})
 		}
 	}
+	if err := saveOriginals(ctx, h, steps); err != nil {
+		return err
+	}
 	if err := h.Put(ctx, files...); err != nil {
 		if _, lost := errors.AsType[*host.UnreachableError](err); lost || ctx.Err() != nil {
 			return fmt.Errorf("cannot upload %s: %w", describe(steps), err)
@@ -143,6 +146,10 @@ func operate(ctx context.Context, h host.Host, steps []plan.Step, done func(plan
 			ops.WriteString(fields("reload", unitNames(steps[i:])) + "\n")
 			order = append(order, plan.Step{})
 		}
+		if isPackage(s) && (i == 0 || !isPackage(steps[i-1])) {
+			ops.WriteString(fields("install", packageNames(steps[i:])) + "\n")
+			order = append(order, plan.Step{})
+		}
 		line, err := operation(s)
 		if err != nil {
 			return err
@@ -180,16 +187,17 @@ func operate(ctx context.Context, h host.Host, steps []plan.Step, done func(plan
 
 // removesUnit reports whether a step removes a unit's file, which systemd still has in memory then.
 func removesUnit(s plan.Step) bool {
-	return s.Key.Kind == resource.KindNoFile && isUnitFile(s)
+	return (s.Key.Kind == resource.KindNoFile || s.Key.Kind == resource.KindOriginal) && isUnitFile(s)
 }
 
 // unitNames are the units that follow each other, separated by spaces: no unit of ours has one in
 // its name.
 func unitNames(steps []plan.Step) string {
-	n := run(steps, isUnit)
-	names := make([]string, n)
-	for i, s := range steps[:n] {
-		names[i] = s.Key.Name
+	var names []string
+	for _, s := range steps[:run(steps, isUnit)] {
+		if resource.SettingOf(s.Want) == nil { // The others are enabled after their state is saved.
+			names = append(names, s.Key.Name)
+		}
 	}
 	return strings.Join(names, " ")
 }
@@ -241,6 +249,9 @@ func (e changedError) Error() string {
 func (e changedError) Unwrap() error { return e.exit }
 
 func operation(s plan.Step) (string, error) {
+	if line := settingOperation(s); line != "" {
+		return line, nil
+	}
 	switch r := s.Want.(type) {
 	case resource.Dir:
 		return fields("dir", r.Path, fmt.Sprintf("%04o", r.Mode.Perm()), r.Owner), nil
@@ -293,10 +304,11 @@ func operation(s plan.Step) (string, error) {
 }
 
 // sums is what the script holds a unit's files to: "SUM PATH SUM PATH ..."; none of ours has a space.
+// It omits the files of the host settings that the shell would split or expand.
 func sums(reads []resource.Read) string {
 	var out []string
 	for _, r := range reads {
-		if r.SHA256 != "" {
+		if r.SHA256 != "" && !strings.ContainsAny(r.Path, " *?[") {
 			out = append(out, r.SHA256, r.Path)
 		}
 	}

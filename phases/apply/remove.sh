@@ -95,6 +95,8 @@ done
 if command -v nft >/dev/null; then
   printf %s "$tables" | while read -r t; do nft delete table $t 2>/dev/null; done
 fi
+unreverted=$(revert_all)
+[ -z "$unreverted" ] || printf '%s\n' "$unreverted"
 swap_on
 IFS=$nl; set -f
 [ -z "$paths" ] || rm -f -- $paths # files and links alone: a record that was cut off may name a directory
@@ -134,6 +136,7 @@ left=$(
 [ -z "$left" ] || printf '%s\n' "$left" | sed "s/^/left$tab/"
 find /etc/kubernetes/ /etc/cni/net.d/ ! -type d -printf 'foreign\t%p\n' 2>/dev/null
 [ -z "$left" ] || exit 0
+case $nl$unreverted in *"${nl}left$tab"*) exit 0 ;; esac
 find /var/lib/kubelet/ /var/lib/containerd/ /opt/clusterctl/ -mindepth 1 -maxdepth 1 ! -name lost+found -printf 'foreign\t%p\n' 2>/dev/null
 # The host's other files decide about kernel settings again.
 PATH=$PATH:/usr/lib/systemd:/lib/systemd systemd-sysctl --prefix=net.bridge --prefix=net.ipv4.ip_forward \
@@ -145,7 +148,7 @@ umask 022
   mkdir -p "${f%/*}" && cp -a --remove-destination -- "$state/foreign$f" "$f" || printf 'left\t%s, which must be restored from %s\n' "$f" "$state/foreign$f"
 done)
 [ -z "$left" ] || { printf '%s\n' "$left"; exit 0; }
-rm -f $state/installed $state/*.new $state/*.prom
+rm -f $state/installed $state/packages.log $state/*.new $state/*.prom
 discard $state/identity.json $state/foreign # in this order: a removal that is cut off before needs both
 rmdir $state 2>/dev/null
 echo clean

@@ -18,11 +18,14 @@ import (
 // start since: a run that was killed between write and restart does not lose the way back. The
 // content never leaves the host.
 func Keep(ctx context.Context, h host.Host, steps []plan.Step) error {
+	if onlySettings(steps) {
+		return keepSettings(ctx, h, steps)
+	}
 	var ops bytes.Buffer
 	for _, u := range interrupted(steps) {
 		ops.WriteString(fields("former", u.unit.Key.Name, u.unit.Have.Digest) + "\n")
-		for _, path := range u.paths {
-			ops.WriteString(fields("keep", u.unit.Key.Name, path, observe.StampName(path)) + "\n")
+		for _, f := range u.paths {
+			ops.WriteString(fields("keep", u.unit.Key.Name, f.path, f.name) + "\n")
 		}
 		ops.WriteString(fields("kept", u.unit.Key.Name) + "\n")
 	}
@@ -31,6 +34,9 @@ func Keep(ctx context.Context, h host.Host, steps []plan.Step) error {
 
 // Forget drops what Keep set aside: the units had a good start.
 func Forget(ctx context.Context, h host.Host, steps []plan.Step) error {
+	if onlySettings(steps) {
+		return forgetSettings(ctx, h)
+	}
 	var ops bytes.Buffer
 	for _, u := range interrupted(steps) {
 		ops.WriteString(fields("forget", u.unit.Key.Name) + "\n")
@@ -42,6 +48,9 @@ func Forget(ctx context.Context, h host.Host, steps []plan.Step) error {
 // program's version, so program, arguments and configuration go back together. The units are
 // stamped with the inputs of their last good start, which a later plan compares.
 func Revert(ctx context.Context, h host.Host, steps []plan.Step) error {
+	if onlySettings(steps) {
+		return revertSettings(ctx, h)
+	}
 	var ops bytes.Buffer
 	var names []string
 	units := interrupted(steps)
@@ -64,16 +73,18 @@ func Revert(ctx context.Context, h host.Host, steps []plan.Step) error {
 // unit before. Programs stay: each version has its own path.
 type reader struct {
 	unit  plan.Step
-	paths []string
+	paths []keptFile
 }
 
 func interrupted(steps []plan.Step) []reader {
 	var out []reader
-	var paths []string
+	var paths []keptFile
 	for _, s := range steps {
 		switch {
+		case resource.SettingOf(s.Want) != nil:
+			paths = append(paths, settingFiles(s)...)
 		case s.Key.Kind == resource.KindFile, s.Key.Kind == resource.KindLink, s.Key.Kind == resource.KindNoFile:
-			paths = append(paths, s.Key.Name)
+			paths = append(paths, keptFile{s.Key.Name, observe.StampName(s.Key.Name)})
 		case s.Interrupts():
 			out, paths = append(out, reader{s, paths}), nil
 		case s.Key.Kind == resource.KindUnit:

@@ -12,6 +12,7 @@ import (
 	"clusterctl/components/cni"
 	"clusterctl/components/containerd"
 	"clusterctl/components/etcd"
+	"clusterctl/components/hostconfig"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/linux"
 	"clusterctl/components/network"
@@ -21,6 +22,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
 )
 
 // made keeps the resources of components: several phases look at the same ones.
@@ -194,6 +196,9 @@ func (c *Model) of(comp components.Component, n components.Node) ([]resource.Res
 			return nil, fmt.Errorf("images on %s: %w", n.Host.Name, err)
 		}
 		rs = append(rs, imgs...)
+	}
+	if slices.ContainsFunc(rs, func(r resource.Resource) bool { return spec.IsClusterUnit(r.Key().Name) }) {
+		rs = hostconfig.Of(n).Attach(rs)
 	}
 	c.made.put(key, rs)
 	return rs, nil

@@ -163,5 +163,5 @@ func (c *Model) owned(h inventory.Host) []resource.Resource {
 	if err != nil {
 		return nil // its own record, and what is fixed, says the same
 	}
-	return rs
+	return withoutSettings(rs)
 }

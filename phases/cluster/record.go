@@ -21,7 +21,7 @@ func (c *Model) Record(h inventory.Host) (resource.Record, error) {
 		rs = append(slices.Clone(rs), f)
 	}
 	var paths []string
-	for _, r := range rs {
+	for _, r := range withoutSettings(rs) {
 		switch r.Key().Kind {
 		case resource.KindFile, resource.KindArtifact, resource.KindLink, resource.KindSeed:
 			if !resource.Own(r.Key().Name) {

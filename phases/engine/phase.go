@@ -43,6 +43,10 @@ type Wave struct {
 	Entry func(e *Env) []health.Condition
 	// DisruptsNodes marks a wave whose restarts can affect pods. The run's Guard admits each of its hosts.
 	DisruptsNodes bool
+	// Guarded marks a wave in which any change may break a host. On a host that is in use, each step counts as a restart.
+	Guarded bool
+	// Reboots marks a wave of resource.Reboot, which the run's Rebooter applies.
+	Reboots bool
 	// Rollback is what is brought about when the wave goes wrong, so that it leaves nothing half done.
 	Rollback []resource.Resource
 }
@@ -126,8 +130,9 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 		planned := Planned{Phase: phase}
 		for _, w := range waves {
 			steps := plan.Diff(resource.Unique(w.Resources), model)
-			for _, s := range steps {
+			for i, s := range steps {
 				plan.Model(model, s)
+				steps[i].Guarded = w.Guarded && len(c.Running[s.Key.Host]) > 0
 			}
 			planned.Waves = append(planned.Waves, PlannedWave{Wave: w, Batches: plan.Batches(steps, known, order(c, steps, limits))})
 		}

@@ -30,7 +30,7 @@ func (e *unitError) Unwrap() error { return e.err }
 // unitFailed marks an error of a step that restarted or stopped a unit: the host said so itself. A lost link
 // says nothing about the unit.
 func unitFailed(name string, s plan.Step, err error) error {
-	if _, said := errors.AsType[*host.ExitError](err); said && s.Interrupts() {
+	if _, said := errors.AsType[*host.ExitError](err); said && (s.Interrupts() || s.Guarded) {
 		return &unitError{name, err}
 	}
 	return err

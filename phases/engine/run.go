@@ -55,6 +55,9 @@ func applyPhase(ctx context.Context, e *Env, p Planned, parallel int, to event.S
 }
 
 func applyWave(ctx context.Context, e *Env, phase string, w PlannedWave, parallel int, to event.Sink, record Record) error {
+	if w.Wave.Reboots {
+		return applyReboots(ctx, e, w, to)
+	}
 	if len(w.Batches) > 0 && w.Wave.Entry != nil {
 		if err := e.hold(ctx, w.Wave.Entry(e), phase, to); err != nil {
 			return err

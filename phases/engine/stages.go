@@ -55,6 +55,9 @@ func into(plain, drained *Stage, b plan.Batch) {
 			}
 		}
 	}
+	if len(s.Units) == 0 && slices.ContainsFunc(b.Steps[b.Hosts[0]], func(step plan.Step) bool { return step.Guarded }) {
+		s.Units = []string{"host settings"}
+	}
 	s.Batches = append(s.Batches, b.Hosts)
 }
 

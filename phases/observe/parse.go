@@ -183,6 +183,9 @@ func (r raw) has(path string) bool { _, there := r.paths[path]; return there }
 func inside(dir string) string { return dir + "/." }
 
 func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
+	if fact, ok := r.settingFact(w); ok {
+		return fact, true
+	}
 	name := w.Key().Name
 	p, there := r.paths[name]
 	switch w.Key().Kind {

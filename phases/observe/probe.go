@@ -23,7 +23,7 @@ var (
 	// TracesScript has the function traces, which names what of a cluster is at work on a host.
 	//go:embed traces.sh
 	TracesScript string
-	script       = TracesScript + flannel.StateScript + probeScript
+	script       = TracesScript + flannel.StateScript + PackagesScript + settingsScript + probeScript
 )
 
 // Host asks a host for the facts of the resources in want and, with report, for a description of
@@ -81,6 +81,10 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 	images, tables, owner := false, false, false
 	for _, r := range want {
 		name := r.Key().Name
+		if lines := settingRequest(r); lines != "" {
+			b.WriteString(lines)
+			continue
+		}
 		switch r.Key().Kind {
 		case resource.KindFile:
 			fmt.Fprintf(&b, "file\t%s\n", name)

@@ -74,6 +74,8 @@ func (a availability) apply(batch plan.Batch) string {
 				a.voters.Delete(s.Key.Name)
 			case s.Key.Kind == resource.KindVacant:
 				a.servers.Delete(host)
+			case s.Key.Kind == resource.KindReboot && a.servers.Len() == 1: // Hosts reboot one at a time.
+				restarting[apiServerUnit].Insert(host)
 			case hosts == nil:
 			case s.Verb == plan.Start:
 				hosts.Insert(host)

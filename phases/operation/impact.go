@@ -127,6 +127,8 @@ func (i *Impact) addInterruption(s plan.Step) {
 		if !slices.Contains(i.Drains, s.Key.Name) {
 			i.Drains = append(i.Drains, s.Key.Name)
 		}
+	case s.Key.Kind == resource.KindReboot:
+		i.Restarts = add(i.Restarts, "operating system")
 	case s.Key.Kind == resource.KindBridge:
 		i.Restarts = add(i.Restarts, "pods")
 	case s.Interrupts() && s.Verb == plan.Restart:

@@ -38,6 +38,7 @@ func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, pla
 		return err
 	}
 	defer stop()
+	e.Reboot = r.rebooter(e)
 	err = engine.Apply(ctx, e, planned, r.Parallel, to, r.record)
 	if left, only := err.(*engine.LeftError); only {
 		v.left = append(v.left, left)

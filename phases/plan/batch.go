@@ -203,7 +203,9 @@ func setsApart(s Step) bool {
 	return s.Key.Kind == resource.KindArtifact || ok && f.Needs != "" && s.Verb == Update
 }
 
-func interrupts(steps []Step) bool { return slices.ContainsFunc(steps, Step.Interrupts) }
+func interrupts(steps []Step) bool {
+	return slices.ContainsFunc(steps, func(s Step) bool { return s.Interrupts() || s.Guarded })
+}
 
 func hostNames(inv inventory.Inventory) []string {
 	var out []string

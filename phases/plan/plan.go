@@ -37,6 +37,8 @@ type Step struct {
 	Why  string
 	Want resource.Resource
 	Have resource.Fact
+	// Guarded is set for a change that rolls out like a restart: host by host, between gates and with a rollback.
+	Guarded bool
 }
 
 // Absent is why a resource is created.
@@ -68,6 +70,10 @@ func Diff(want []resource.Resource, have resource.Facts) []Step {
 			verb, why = unitVerb(r, fact)
 		case r.Key().Kind == resource.KindSchedule:
 			verb, why = schedulingVerb(r, fact)
+		case r.Key().Kind == resource.KindFile && fact.Exists && fact.Digest == r.Digest() && fact.Drift != "":
+			verb, why = Update, fact.Drift
+		case r.Key().Kind == resource.KindReboot && !fact.Exists:
+			why = "a changed file of the host settings requires it"
 		case fact.Exists && (fact.Digest == r.Digest() || fact.Digest == resource.SeedOver):
 			verb = ""
 		case fact.Exists:
@@ -83,10 +89,14 @@ func Diff(want []resource.Resource, have resource.Facts) []Step {
 }
 
 func endingVerb(r resource.Resource, fact resource.Fact) Verb {
+	original, _ := r.(resource.Original)
+	unit, _ := r.(resource.NoUnit)
 	switch {
+	case original.Restarts():
+		return Restart
 	case r.Key().Kind != resource.KindNoUnit:
 		return Delete
-	case fact.Active:
+	case fact.Active, unit.Running:
 		return Stop
 	}
 	return Disable

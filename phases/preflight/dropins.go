@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/components"
+	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/remedy"
 )
@@ -32,6 +33,9 @@ var limiting = []string{"CPUQuota", "MemoryHigh", "MemoryLimit", "MemoryMax", "T
 func dropIns(m machine) []Finding {
 	var out []Finding
 	for _, d := range m.report.DropIns {
+		if slices.ContainsFunc(m.report.Originals, func(o resource.Original) bool { return o.Name == d.Path }) {
+			continue // The spec's own drop-in must not block its change or removal.
+		}
 		file, units := d.Path, strings.Join(d.Units, ", ")
 		if d.Package != "" {
 			file += " (of the package " + d.Package + ")"

@@ -25,7 +25,7 @@ var (
 	// inlineSecret matches the spec fields whose name suggests a secret value.
 	inlineSecret = regexp.MustCompile(`(?i)` + sensitiveWord + `$`)
 	// freeForm matches the spec fields that can hold a secret under any name.
-	freeForm = regexp.MustCompile(`\.(charts\.values|signCommand|command)(\.|$)`)
+	freeForm = regexp.MustCompile(`\.(charts\.values|signCommand|command|host\.(files|units|staticPods|containerdDropIns)(\.dropIns)?\.content)(\.|$)`)
 	// storedKey matches the fields of the state that hold keys.
 	storedKey = regexp.MustCompile(`\.(key|serviceAccountKey|etcdToken)$`)
 )
@@ -36,6 +36,7 @@ func Secrets(c *spec.Cluster, keys *pki.Secrets, getenv func(string) string) ([]
 	for _, name := range secretVariables {
 		secrets = append(secrets, getenv(name))
 	}
+	secrets = append(secrets, secretFiles(c)...)
 	_, err := rewrite(c, func(path, value string) string {
 		switch {
 		case secretReference.MatchString(path) && !strings.Contains(path, ".charts.values."):
@@ -66,7 +67,29 @@ func Secrets(c *spec.Cluster, keys *pki.Secrets, getenv func(string) string) ([]
 	return slices.Compact(slices.Sorted(slices.Values(secrets))), err
 }
 
-// Spec returns the spec with its defaults, and without comments, chart values and commands.
+// secretFiles returns the contents of the secret host files. A log may quote one line, or the value of an assignment.
+func secretFiles(c *spec.Cluster) []string {
+	var out []string
+	for _, layer := range c.AllHostLayers() {
+		for _, f := range layer.Files {
+			if !f.Secret {
+				continue
+			}
+			source, _ := os.ReadFile(c.Beside(f.Source)) // Inline content has no source.
+			text := f.Content + string(source)
+			out = append(out, text)
+			for line := range strings.Lines(text) {
+				out = append(out, line)
+				if i := strings.IndexAny(line, "=: \t"); i >= 0 {
+					out = append(out, strings.Trim(line[i:], "=: \t\r\n\"',"))
+				}
+			}
+		}
+	}
+	return out
+}
+
+// Spec returns the spec with its defaults, and without comments, chart values, commands and the contents of host files.
 func Spec(c *spec.Cluster) ([]byte, error) {
 	tree, err := rewrite(c, func(path, value string) string {
 		if freeForm.MatchString(path) || inlineSecret.MatchString(path) {

@@ -72,6 +72,7 @@ func PreflightChecks() []PreflightCheck {
 		{"etcd-space", "etcd is within its quota and accepts writes"},
 		{"default-accounts", "no pod relies on an automounted token of the default ServiceAccount"},
 		{"external-ips", "no Service uses externalIPs (the cluster rejects new external IPs)"},
+		{"host-settings", "the hosts accept the files, sysctls, modules, units and containerd drop-ins of the spec"},
 		{"local-volumes", "hosts that will be removed or recreated do not hold the only copy of a PVC's data"},
 		{"logins", "the API servers can reach OIDC issuers and authentication webhooks"},
 		{"manifests", "the API server accepts the spec's manifests in a dry run"},

@@ -22,8 +22,11 @@ func Opaque(field, placeholder string) resource.Change {
 	return resource.Change{Op: resource.Changed, Field: field, Old: placeholder, New: placeholder}
 }
 
-// NeedsContent reports whether File uses the live content of a file. Only the certificates of a secret file are described.
-func NeedsContent(want resource.File) bool { return !want.Secret || isPEM(want.Content) }
+// NeedsContent reports whether File uses the live content of a file. Only the certificates of a secret file are described,
+// and nothing of one that the user has marked as secret.
+func NeedsContent(want resource.File) bool {
+	return !want.Secret || want.Setting == nil && isPEM(want.Content)
+}
 
 // File describes how the live content of a file differs from the desired one. A new file has no live content.
 func File(live []byte, want resource.File) []resource.Change {
@@ -31,6 +34,7 @@ func File(live []byte, want resource.File) []resource.Change {
 	switch {
 	case bytes.Equal(live, want.Content):
 		return nil
+	case !NeedsContent(want):
 	case isPEM(want.Content):
 		out = certificates(live, want.Content)
 	case !want.Secret && utf8.Valid(live) && utf8.Valid(want.Content):

@@ -1,0 +1,110 @@
+package resource
+
+// Kinds that only the spec's host settings use.
+const (
+	KindPackage  Kind = "package"
+	KindOriginal Kind = "original"
+	KindReboot   Kind = "reboot"
+)
+
+// OriginalsDir has one entry on a host for each file, sysctl and unit that the host settings have changed. An entry
+// records the original state. It is on disk before the first change, and is deleted after that state is back.
+const OriginalsDir = "/var/lib/clusterctl/originals"
+
+// RebootMarker exists on a host from a change that needs a reboot until the next boot.
+const RebootMarker = "/run/clusterctl-reboot-required"
+
+// Setting marks a resource that comes from the spec's host settings. The host saves the original of such a resource.
+type Setting struct {
+	Field string // path in the spec
+	// Reader is the unit of the cluster in whose rollout a file is written and removed. It is empty for other files.
+	Reader string
+	// Reboot is set for a file whose changes take effect at the next boot.
+	Reboot bool
+	// Passive is set for a unit that is restarted when its files change, but never started or enabled.
+	Passive bool
+	// HideLog is set for a unit whose log may quote a secret file.
+	HideLog bool
+}
+
+// SettingOf returns the Setting of a resource, or nil if clusterctl itself needs the resource.
+func SettingOf(r Resource) *Setting {
+	switch r := r.(type) {
+	case File:
+		return r.Setting
+	case Unit:
+		return r.Setting
+	case NoUnit:
+		return r.Setting
+	case Sysctl:
+		return r.Setting
+	case Module:
+		return r.Setting
+	case Package:
+		return r.Setting
+	case Original:
+		return &r.Setting
+	}
+	return nil
+}
+
+// Package is an installed package of the host's distribution.
+type Package struct {
+	Host, Name string
+	Setting    *Setting
+}
+
+func (p Package) Key() Key      { return Key{p.Host, KindPackage, p.Name} }
+func (Package) Digest() string  { return "installed" }
+func (p Package) Title() string { return "package " + p.Name }
+func (Package) resource()       {}
+
+// Original is a file, sysctl or unit in the state from before the host settings changed it. It is read from an entry in
+// OriginalsDir, and holds when that entry is gone.
+type Original struct {
+	Host string
+	Of   Kind // KindFile, KindSysctl or KindUnit
+	Name string
+	Setting
+
+	Existed bool   // a file existed, or a unit was running
+	Enabled bool   // a unit was enabled, or could not be enabled
+	Value   string // of a sysctl
+	Reads   bool   // a unit has been restarted for files of the host settings
+}
+
+func (o Original) Key() Key     { return Key{o.Host, KindOriginal, o.Name} }
+func (Original) Digest() string { return gone }
+func (o Original) Ends() []Key  { return []Key{{o.Host, o.Of, o.Name}} }
+func (Original) resource()      {}
+
+func (o Original) Title() string {
+	switch {
+	case o.Of == KindSysctl:
+		return o.Name + " to " + o.Value
+	case o.Of == KindFile && o.Existed:
+		return o.Name + " to the original file"
+	case o.Of == KindFile:
+		return o.Name + " by deleting it"
+	}
+	return o.Name + " to its original state"
+}
+
+// Restarts reports whether a unit must restart to read its original files again.
+func (o Original) Restarts() bool { return o.Of == KindUnit && o.Reads && (o.Existed || o.Passive) }
+
+// EntryName returns the name of an entry in OriginalsDir. The entry of a file that existed has a copy with the suffix ".copy".
+func EntryName(of Kind, name string) string { return SumStrings(string(of), name)[:32] }
+
+// EntryPath returns the path of an entry.
+func EntryPath(of Kind, name string) string {
+	return OriginalsDir + "/" + EntryName(of, name) + ".entry"
+}
+
+// Reboot is a host that has booted since the last change that needs a reboot.
+type Reboot struct{ Host string }
+
+func (r Reboot) Key() Key     { return Key{r.Host, KindReboot, "host"} }
+func (Reboot) Digest() string { return "rebooted" }
+func (Reboot) Title() string  { return "the host" }
+func (Reboot) resource()      {}

@@ -1,0 +1,154 @@
+package apply
+
+import (
+	"bytes"
+	"context"
+	_ "embed"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/components"
+	"clusterctl/components/resource"
+	"clusterctl/phases/observe"
+	"clusterctl/phases/plan"
+	"clusterctl/provision/host"
+)
+
+var (
+	//go:embed originals.sh
+	originalsScript string
+	//go:embed hostsettings.sh
+	hostSettingsScript string
+)
+
+// settingsRollback names the rollback directory of the host settings. It lasts until a change passes its gates or is
+// rolled back, so it also covers what an interrupted run changed.
+const settingsRollback = "host-settings"
+
+// saveOriginals must precede the upload of the files.
+func saveOriginals(ctx context.Context, h host.Host, steps []plan.Step) error {
+	var ops bytes.Buffer
+	for _, s := range steps {
+		if f, ok := s.Want.(resource.File); ok && f.Setting != nil {
+			ops.WriteString(fields("save", f.Path, resource.EntryName(resource.KindFile, f.Path), observe.FileFlags(f), resource.Sum(f.Content)) + "\n")
+		}
+	}
+	if ops.Len() == 0 {
+		return nil
+	}
+	return perform(ctx, h, &ops, "cannot save the original files")
+}
+
+// settingOperation returns the script's line for a step of the host settings, or "" if the usual one fits.
+func settingOperation(s plan.Step) string {
+	if resource.SettingOf(s.Want) == nil {
+		return ""
+	}
+	switch r := s.Want.(type) {
+	case resource.Package:
+		return fields("package", r.Name)
+	case resource.Sysctl:
+		return fields("set", r.Name, resource.EntryName(resource.KindSysctl, r.Name), r.Value)
+	case resource.NoUnit:
+		return fields("release", r.Name, resource.EntryName(resource.KindUnit, r.Name))
+	case resource.Original:
+		return fields("revert", r.Name, resource.EntryName(r.Of, r.Name))
+	case resource.Unit:
+		verb := "start"
+		if s.Verb == plan.Restart {
+			verb = "restart"
+		}
+		words := []string{resource.EntryName(resource.KindUnit, r.Name), r.Digest(), observe.UnitFlags(r), strconv.Itoa(int(r.Wait.Seconds())), verb}
+		return fields("unit", r.Name, strings.Join(words, " "), sums(r.Reads))
+	}
+	return ""
+}
+
+func isPackage(s plan.Step) bool { return s.Key.Kind == resource.KindPackage }
+
+// packageNames returns the leading packages, which one transaction installs.
+func packageNames(steps []plan.Step) string {
+	var names []string
+	for _, s := range steps[:run(steps, isPackage)] {
+		names = append(names, s.Key.Name)
+	}
+	return strings.Join(names, " ")
+}
+
+// onlySettings reports whether steps are those of a wave of host settings.
+func onlySettings(steps []plan.Step) bool {
+	return !slices.ContainsFunc(steps, func(s plan.Step) bool {
+		return s.Key.Kind != resource.KindSchedule && resource.SettingOf(s.Want) == nil
+	})
+}
+
+// keptFile is a file that a rollback restores, and the name of its copy.
+type keptFile struct{ path, name string }
+
+// settingFiles returns the files that a step of the host settings changes, in the order of their rollback. At any point
+// of that order, a changed file has its entry and an entry has its copy.
+func settingFiles(s plan.Step) []keptFile {
+	of, name := s.Key.Kind, s.Key.Name
+	original, reverts := s.Want.(resource.Original)
+	switch {
+	case reverts:
+		of = original.Of
+	case of == resource.KindNoUnit:
+		of = resource.KindUnit
+	}
+	entry := resource.EntryPath(of, name)
+	var paths []string
+	switch of {
+	case resource.KindFile:
+		paths = []string{name, entry, strings.TrimSuffix(entry, ".entry") + ".copy"}
+		if reverts {
+			slices.Reverse(paths)
+		}
+		paths = append(paths, resource.RebootMarker)
+	case resource.KindUnit:
+		paths = []string{components.StampDir + "/units/" + name, entry}
+	case resource.KindSysctl:
+		paths = []string{entry}
+	}
+	var out []keptFile
+	for _, path := range paths {
+		out = append(out, keptFile{path, resource.EntryName(resource.KindFile, path)})
+	}
+	return out
+}
+
+// keepSettings saves the files, sysctls and unit states that the steps change.
+func keepSettings(ctx context.Context, h host.Host, steps []plan.Step) error {
+	var ops bytes.Buffer
+	ops.WriteString(fields("former", settingsRollback, "-") + "\n")
+	for _, s := range steps {
+		for _, f := range settingFiles(s) {
+			ops.WriteString(fields("keep", settingsRollback, f.path, f.name) + "\n")
+		}
+		kind := s.Key.Kind
+		if original, ok := s.Want.(resource.Original); ok {
+			kind = original.Of
+		}
+		switch kind {
+		case resource.KindUnit, resource.KindNoUnit:
+			ops.WriteString(fields("hold", settingsRollback, "unit", s.Key.Name) + "\n")
+		case resource.KindSysctl:
+			ops.WriteString(fields("hold", settingsRollback, "sysctl", s.Key.Name) + "\n")
+		}
+	}
+	ops.WriteString(fields("kept", settingsRollback) + "\n")
+	return perform(ctx, h, &ops, "save the previous host settings")
+}
+
+func forgetSettings(ctx context.Context, h host.Host) error {
+	return perform(ctx, h, bytes.NewBufferString(fields("forget", settingsRollback)+"\n"), "delete the previous host settings")
+}
+
+func revertSettings(ctx context.Context, h host.Host) error {
+	var ops bytes.Buffer
+	for _, op := range []string{"undo-starts", "restore", "undo-rest", "forget"} {
+		ops.WriteString(fields(op, settingsRollback) + "\n")
+	}
+	return perform(ctx, h, &ops, "restore the previous host settings")
+}
