@@ -72,6 +72,7 @@ revert_file() {
     copy_durably "$entry.copy" "$name"
     return
   fi
+  rm -f -- "${name%/*}/.${name##*/}.former" "${name%/*}/.${name##*/}".clusterctl-[0-9]* # of an interrupted rollback or upload
   [ -z "$current" ] || rm -f -- "$name" || return 1
   [ ! -d "${name%/*}/" ] || sync -- "${name%/*}/" || return 1
   while [ "${#name}" -gt "${#was}" ]; do
