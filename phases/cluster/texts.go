@@ -31,6 +31,9 @@ func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components
 		if err == nil {
 			err = serves(field.String(), text)
 		}
+		if err == nil {
+			err = s.CheckHostSource(field, text)
+		}
 		if err != nil {
 			return nil, remedy.Refuse("%s: %s: %v", s.Path, field, err)
 		}

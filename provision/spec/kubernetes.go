@@ -362,8 +362,8 @@ func controllerManagerOwned() []OwnedArg {
 	)
 }
 
-// noStaticPods: the cluster knows pods that a kubelet starts from files by name only, and cannot move or change them.
-const noStaticPods = "use a DaemonSet or a systemd unit instead of a static pod"
+// noStaticPods replaces the kubelet's own settings for static pods.
+const noStaticPods = "list the manifests in spec.host.staticPods"
 
 func kubeletOwned() []OwnedArg {
 	return append(owned(

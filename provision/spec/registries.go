@@ -104,6 +104,7 @@ func (c *Cluster) texts() []namedText {
 		file(w.ConfigPath, at("authorization", "webhooks").Index(i).Child("configPath"))
 		file(w.CAPath, at("authorization", "webhooks").Index(i).Child("caPath"))
 	}
+	out = append(out, c.hostSources()...)
 	file(c.Spec.Host.ImageProxyCAPath, at("host", "imageProxyCAPath"))
 	if a := c.Spec.Provider.AWS; a != nil {
 		for i, e := range a.CloudController.Endpoints {

@@ -47,7 +47,7 @@ func TestSuggestionsHelp(t *testing.T) {
 			version + "  network: {kubeProxy: iptables}\n"},
 		{"local", version, version + "    kubeProxyArgs: {metrics-port: 10249}\n", "set metrics-bind-address",
 			version + "    kubeProxyArgs: {metrics-bind-address: \"127.0.0.1:10249\"}\n"},
-		{"local", version, version + "    kubeletArgs: {pod-manifest-path: /x}\n", "use a DaemonSet or a systemd unit instead of a static pod", version},
+		{"local", version, version + "    kubeletArgs: {pod-manifest-path: /x}\n", "list the manifests in spec.host.staticPods", version},
 		{"local", version, version + "    kubeletArgs: {register-with-taints: team=blue:NoSchedule}\n", "set taints on a worker pool in spec.workers", version},
 		{"local", version, version + "  etcd: {args: {quota-backend-bytes: 4294967296}}\n", "set spec.etcd.quota",
 			version + "  etcd: {quota: 4Gi}\n"},

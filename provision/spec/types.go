@@ -67,7 +67,7 @@ type Spec struct {
 	Etcd Etcd `json:"etcd,omitempty"`
 	// Keys and certificates.
 	PKI PKI `json:"pki,omitempty"`
-	// Host preparation and preflight settings.
+	// Host preparation, preflight settings, and the files, packages and units of all hosts.
 	Host HostSettings `json:"host,omitempty"`
 	// Settings for rolling upgrades and restarts.
 	UpgradePolicy UpgradePolicy `json:"upgradePolicy,omitempty"`
@@ -206,6 +206,8 @@ type ControlPlane struct {
 	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
 	// Serve the metrics of etcd, the scheduler and the controller manager on the hosts' network, and create Services for discovery. Default false.
 	ExposeMetrics bool `json:"exposeMetrics,omitempty"`
+	// Files, packages and other settings of the control-plane hosts, merged over spec.host.
+	Host HostConfig `json:"host,omitempty"`
 }
 
 // WorkerPool is a group of workers with the same configuration.
@@ -224,6 +226,8 @@ type WorkerPool struct {
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$"`
 	// KubeletConfiguration fields for this pool, merged over kubernetes.kubeletConfig.
 	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
+	// Files, packages and other settings of this pool's hosts, merged over spec.host.
+	Host HostConfig `json:"host,omitempty"`
 }
 
 // Taint is a Kubernetes node taint.
@@ -366,6 +370,8 @@ type HostSettings struct {
 	Firewalld string `json:"firewalld,omitempty" jsonschema:"enum=manage,enum=ignore"`
 	// Names of preflight checks whose findings are warnings instead of errors.
 	IgnorePreflight []string `json:"ignorePreflight,omitempty"`
+
+	HostConfig `json:",inline"`
 }
 
 // UpgradePolicy configures rolling upgrades and restarts.

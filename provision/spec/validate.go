@@ -28,6 +28,7 @@ func (v *validator) validate() []Problem {
 	v.checkArguments()
 	v.checkControlPlaneFiles()
 	v.checkKubeletConfigs()
+	v.checkHostConfigs()
 	v.checkPodSecurityExemptions()
 	v.checkNames()
 	v.checkProvider()
