@@ -81,9 +81,27 @@ func (c settingsCluster) expect(script, want string) {
 	}
 }
 
+// servePackages gives the worker a repository on its own disk, with packages from this machine's apt sources.
+func (c settingsCluster) servePackages(names ...string) {
+	c.t.Helper()
+	download := exec.CommandContext(c.t.Context(), "sh", "-c", `{ apt-get -qq download "$@" || { apt-get -qq update && apt-get -qq download "$@"; }; } >&2 && tar -c .`, "download")
+	download.Args, download.Dir, download.Stderr = append(download.Args, names...), c.t.TempDir(), c.t.Output()
+	archive, err := download.Output()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.ShellInput(c.t, c.worker, `set -e; umask 022; mkdir -p /srv/debs; cd /srv/debs; tar -x; chmod 755 .
+for f in *.deb; do
+  deb=${f%%_*}.deb; mv "$f" "$deb"; dpkg-deb --field "$deb"
+  printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "$deb" "$(stat -c %s "$deb")" "$(sha256sum <"$deb" | cut -c -64)"
+done >Packages
+echo 'deb [trusted=yes] file:/srv/debs ./' >/etc/apt/sources.list`, string(archive))
+}
+
 func TestHostSettings(t *testing.T) {
 	shared := newSettingsCluster(t)
 	shared.up()
+	shared.servePackages("chrony") // The host image has its dependencies.
 	for _, s := range []struct {
 		name string
 		run  func(settingsCluster)
