@@ -14,7 +14,7 @@ named=
 [ -r $identity ] && while IFS= read -r l; do [ "$l" = '}' ] && named=1; done <$identity
 section() { printf '@\t%s\n' "$1"; }
 section clock; date +%s.%N
-programs= paths= trees= files= units= sysctls= modules= images= tables= report= owner= domains= reads=
+programs= paths= trees= files= units= sysctls= modules= images= tables= report= owner= domains= reads= settings=
 while IFS=$tab read -r kind name; do
   case $kind in
     path) paths=$paths$name$nl ;;
@@ -28,6 +28,7 @@ while IFS=$tab read -r kind name; do
     program) programs=$programs$name$nl ;;
     report) report=1 owner=1 ;;
     owner) owner=1 ;;
+    package | owner-id | other-unit) settings=$settings$kind$tab$name$nl ;;
   esac
 done
 
@@ -260,6 +261,7 @@ facts() {
   set +f
   section file
   grep -as '' /dev/null /proc/sys/kernel/random/boot_id /proc/swaps /etc/fstab /proc/filesystems /var/lib/clusterctl/units/* /var/lib/clusterctl/reloads/* /var/lib/clusterctl/artifacts/* /var/lib/clusterctl/installed $reads
+  setting_facts "$settings"
   boot_swap
   if [ "$images" ] && [ -S /run/containerd/containerd.sock ]; then section image; ctr --namespace k8s.io images list 2>/dev/null; fi
   if [ "$tables" ]; then section table; filled_tables; fi

@@ -13,6 +13,7 @@ import (
 	"clusterctl/components/flannel"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/policies"
+	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
 )
 
@@ -22,6 +23,9 @@ const capSysResource = 24
 // Report describes a machine as it was at the moment of the probe.
 type Report struct {
 	Recorded []string `json:"-"` // paths in the record of installed files
+
+	Originals     []resource.Original `json:"-"` // of what the host settings have changed
+	RebootPending bool                `json:"-"`
 
 	Evidence
 	Host        string
@@ -134,6 +138,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.FirewalldZones = firewalldZones(r.sections["firewalld-zones"])
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
 	rep.Flannel = flannel.ParseState(r.sections["flannel"])
+	rep.Originals, rep.RebootPending = r.originals(name), r.section("reboot") != ""
 	r.manager(&rep)
 	if words := strings.Fields(r.section("nft")); len(words) > 1 {
 		rep.NFT = strings.TrimPrefix(words[1], "v")
@@ -343,7 +348,7 @@ func (r Report) Facts() components.HostFacts {
 	return components.HostFacts{
 		Arch: goArch(r.Arch), CgroupV2: r.CgroupV2, SysResource: r.SysResource, Container: r.Container != "", ResolvConf: file,
 		WebProxy: len(r.Proxies) > 0, NoProxy: r.NoProxy, Registries: r.Registries,
-		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools,
+		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools, Originals: r.Originals, RebootPending: r.RebootPending,
 		Firewalld: r.Firewall == "firewalld" && r.FirewalldPolicies, FirewalldZones: r.FirewalldZones, NetworkManager: r.NetworkManager,
 		IPv6MTUs: r.ipv6MTUs(),
 	}

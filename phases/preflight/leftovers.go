@@ -36,8 +36,8 @@ func staticPods(m machine) []Finding {
 	if len(files) == 0 {
 		return nil
 	}
-	found := failure(remedy.Textf("replace each static pod with a DaemonSet or a systemd unit (such as keepalived for a virtual IP), and move the manifests out of %s", path.Dir(files[0])),
-		"static pods are not supported, so these manifests would be ignored: %s", strings.Join(files, ", "))
+	found := failure(remedy.Textf("list each static pod in spec.host.staticPods, and move the manifests out of %s", path.Dir(files[0])),
+		"static pods come only from the spec, so these manifests would be ignored: %s", strings.Join(files, ", "))
 	if m.ours() {
 		found[0].Severity = SeverityWarning
 	}

@@ -12,7 +12,7 @@ func TestStaticPods(t *testing.T) {
 	const vip = "/etc/kubernetes/manifests/vip.yaml"
 	runCases(t, []checkCase{
 		{"a virtual address", holds(vip),
-			w1Error("static-pods", "static pods are not supported", vip, "replace each static pod with a DaemonSet or a systemd unit (such as keepalived for a virtual IP), and move the manifests out of /etc/kubernetes/manifests")},
+			w1Error("static-pods", "static pods come only from the spec", vip, "list each static pod in spec.host.staticPods, and move the manifests out of /etc/kubernetes/manifests")},
 		{"on a host of the cluster", member(holds(vip)), w1Warning("static-pods", vip)},
 		{"beside kubeadm's own", holds("/etc/kubernetes/manifests/kube-apiserver.yaml", vip), w1Error("foreign", "kubeadm reset", vip)},
 		{"beside kubeadm's kubeconfig", holds(vip, "/etc/kubernetes/admin.conf"), w1Error("foreign", "kubeadm reset")},

@@ -205,6 +205,7 @@ func (c *Cluster) normalize() {
 	for i, s := range cp.CertSANs {
 		cp.CertSANs[i] = normalAddress(s)
 	}
+	c.normalizeHostConfigs()
 	normalizeHosts(cp.Hosts)
 	normalizeHosts(c.Spec.Etcd.Hosts)
 	for i := range c.Spec.Workers {
