@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/harness"
+	"clusterctl/provision/local"
 )
 
 // settingsCluster is one control plane and one worker on existing hosts, so that the hosts outlive down.
@@ -22,6 +23,7 @@ type settingsCluster struct {
 	t             *testing.T
 	base          string // the spec, with a place for the worker pool's host settings
 	plane, worker string
+	rack          *harness.Rack
 }
 
 const hostFileCanary = "yellowcanary"
@@ -46,7 +48,7 @@ spec:
       hosts: [{name: %s, address: %s}]
       host:
 `, harness.KubernetesVersion, plane.SSH.KeyPath, plane.SSH.KnownHostsPath, plane.Name, plane.Address, worker.Name, worker.Address)
-	return settingsCluster{harness.NewCluster(t, "hs", base), t, base, plane.Name, worker.Name}
+	return settingsCluster{harness.NewCluster(t, "hs", base), t, base, plane.Name, worker.Name, rack}
 }
 
 func (c settingsCluster) set(settings ...string) {
@@ -199,11 +201,18 @@ containerdDropIns: [{name: demo, content: "version = 3\n[plugins.'io.containerd.
 	c.run(0, "plan", "--full").Says(t, "reboot the host")
 	const firstProcess = "cut -d ' ' -f 22 /proc/1/stat"
 	booted := c.Shell(t, c.worker, firstProcess)
-	c.up()
-	harness.Eventually(t, time.Minute, "the static pod runs after the reboot", func(ctx context.Context) error {
+	up := harness.Command{Args: []string{"up", c.Spec, "--yes"}}.Start(t)
+	harness.Eventually(t, 3*time.Minute, "the static pod runs after the reboot", func(ctx context.Context) error {
+		// A container stays off after a reboot, and the ssh provider cannot start it.
+		if err := local.New(c.rack.Options).PowerOn(ctx, &c.rack.Layout, c.worker); err != nil {
+			return err
+		}
+		_ = c.Host(c.worker).Close() // The next command reconnects.
 		_, err := c.TryShell(ctx, c.worker, `[ "$(`+firstProcess+`)" != `+booted+` ] && crictl ps --quiet --label io.kubernetes.pod.name=demo-`+c.worker+` | grep .`)
 		return err
 	})
+	up.Wait(t).Exits(t, 0)
+	c.run(0, "plan", "--detailed-exitcode")
 	c.expect(`cat /proc/sys/net/core/somaxconn; stat -c '%a %u:%g' /etc/demo/*; cat /etc/demo/a*; echo; systemctl is-active demo`, "1234\n640 0:65534\n600 0:0\n%h $HOME\nactive")
 	c.expect("systemctl show --property=Environment kubelet | grep -o DEMO=1; containerd=$(readlink /usr/local/bin/ctr); $containerd config dump | grep -o 'max_concurrent_downloads = 7'",
 		"DEMO=1\nmax_concurrent_downloads = 7")
