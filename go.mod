@@ -3,8 +3,8 @@ module clusterctl
 go 1.26.6
 
 require (
-	github.com/BurntSushi/toml v1.6.0
 	filippo.io/age v1.3.2
+	github.com/BurntSushi/toml v1.6.0
 	github.com/CycloneDX/cyclonedx-go v0.12.0
 	github.com/Masterminds/sprig/v3 v3.3.0
 	github.com/aws/aws-sdk-go-v2 v1.51.1
