@@ -61,7 +61,7 @@ func TestWhatOthersLeftOnAHostIsFoundThere(t *testing.T) {
 		{"proxy", "/etc/systemd/system/service.d/proxy.conf", "[Service]\nEnvironmentFile = -" + dir + "/we*",
 			"mkdir -p /etc/systemd/system/kubelet.service.d && ln -s /dev/null /etc/systemd/system/kubelet.service.d/proxy.conf && systemctl daemon-reload",
 			[]string{"/etc/systemd/system/service.d/proxy.conf sets an HTTP proxy for all services", "to disable that file for kubelet.service only, run on the host: "}},
-		{"static-pods", "/etc/kubernetes/manifests/vip.yaml", "kind: Pod\n", "", []string{"keepalived"}},
+		{"static-pods", "/etc/kubernetes/manifests/vip.yaml", "kind: Pod\n", "", []string{"spec.host.staticPods"}},
 	} {
 		files := maps.Clone(harmless)
 		files[c.file], files["/bin/systemctl"] = c.text, "#!/bin/sh\n"
