@@ -35,7 +35,7 @@ func keepDefaults(m resource.Manifest, live, again *unstructured.Unstructured) {
 	}
 	for _, entry := range live.GetManagedFields() {
 		var owned map[string]any
-		if entry.FieldsV1 != nil && !isUser(entry.Manager) && json.Unmarshal(entry.FieldsV1.Raw, &owned) == nil {
+		if entry.FieldsV1 != nil && !isUser(entry.Manager) && json.Unmarshal(entry.FieldsV1.GetRawBytes(), &owned) == nil {
 			keepOwnedDefaults(live.Object, again.Object, owned)
 		}
 	}

@@ -35,7 +35,7 @@ func TestOperatorDefaultsAreNotDrift(t *testing.T) {
 		}
 		m.Helm, m.Source = c.helm, "installation.yaml:1"
 		live, again := installation(c.live...), installation(wanted)
-		live.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: c.manager, FieldsV1: &metav1.FieldsV1{Raw: []byte(`{"f:spec": {"f:pools": {}}}`)}}})
+		live.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: c.manager, FieldsV1: metav1.NewFieldsV1(`{"f:spec": {"f:pools": {}}}`)}})
 		if c.applied {
 			markApplied(live, m)
 			markApplied(again, m)
