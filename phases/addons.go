@@ -25,8 +25,15 @@ func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 	if err != nil {
 		return nil, err
 	}
-	waves := []engine.Wave{{Resources: accounts}}
+	first, waves := []engine.Wave{{Resources: images}}, []engine.Wave{{Resources: accounts}}
+	if c.Network().Brought() { // Otherwise the cloud controller may need a network that comes later.
+		waves[0].Entry = gate.InitializedByAddon
+	}
 	for i, a := range c.OurAddons() {
+		if a.First {
+			first = append(first, engine.Wave{Resources: a.Objects})
+			continue
+		}
 		if a.Last {
 			waves = append(waves, engine.Wave{Resources: a.Objects})
 			continue
@@ -42,7 +49,7 @@ func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 			return gate.AddonEntry(e, i, gate.AddonsAvailable(e, i, 0))
 		}})
 	}
-	return append([]engine.Wave{{Resources: images}}, waves...), nil
+	return append(first, waves...), nil
 }
 
 // networkBefore reports whether pods can be connected before the add-on with this index: by the cluster's network, or one that

@@ -5,6 +5,7 @@ package addon
 import (
 	"compress/gzip"
 	"embed"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -29,6 +30,8 @@ type Addon struct {
 	After []string
 	// Overtaken marks an add-on that the network's add-on has moved ahead of. The network may need it, so it waits only for After.
 	Overtaken bool
+	// First marks the cloud controller's add-on and what it needs. They precede the bundled add-ons, and wait for no pod.
+	First bool
 }
 
 // Of returns the add-ons that come with the bundle and that a spec asks for, for a cluster of so many hosts.
@@ -76,7 +79,7 @@ func Of(c *spec.Cluster, hosts int) ([]Addon, error) {
 		return nil, err
 	}
 	out = slices.Concat(out, loadBalancer, storage)
-	return out, balanced(c, out)
+	return out, errors.Join(balanced(c, out), scrapeExternalIPs(c, out))
 }
 
 // balanced gives the ingress Service the type LoadBalancer if MetalLB or a cloud controller implements it.

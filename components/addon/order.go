@@ -12,10 +12,10 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// entry is an add-on of the spec. See Addon for overtaken.
+// entry is an add-on of the spec. See Addon for overtaken and first.
 type entry struct {
 	spec.AddonEntry
-	overtaken bool
+	overtaken, first bool
 }
 
 func (e entry) read(ctx context.Context, files source.Reader) ([]resource.Resource, error) {
@@ -25,7 +25,7 @@ func (e entry) read(ctx context.Context, files source.Reader) ([]resource.Resour
 	return files.Chart(ctx, *e.Chart)
 }
 
-// installOrder returns the spec's add-ons, with the one that provides the pod network as early as possible.
+// installOrder returns the spec's add-ons, with those of the cloud controller and the pod network as early as possible.
 func installOrder(ctx context.Context, c *spec.Cluster, files source.Reader) ([]entry, error) {
 	var entries []entry
 	for _, e := range c.AddonOrder() {
@@ -38,9 +38,10 @@ func installOrder(ctx context.Context, c *spec.Cluster, files source.Reader) ([]
 		}
 		entries = append(entries, entry{AddonEntry: e})
 	}
+	entries, err := controllerFirst(ctx, c.Spec.Provider.CloudControllerAddon(), entries, files)
 	agent := c.Spec.Network.Agent()
-	if agent == "" {
-		return entries, nil
+	if err != nil || agent == "" {
+		return entries, err
 	}
 	ahead := map[string]bool{}
 	for i, e := range entries {
@@ -52,7 +53,7 @@ func installOrder(ctx context.Context, c *spec.Cluster, files source.Reader) ([]
 			ahead[e.Name] = true
 			return append(moveAhead(entries[:i+1], ahead), entries[i+1:]...), nil
 		}
-		ahead[e.Name] = isPrerequisite(objects)
+		ahead[e.Name] = e.first || isPrerequisite(objects)
 	}
 	return entries, nil
 }

@@ -27,7 +27,7 @@ func Own(ctx context.Context, c *spec.Cluster, files source.Reader, before []Add
 		}
 		files.Before = append(files.Before, objects...)
 		objects = slices.DeleteFunc(slices.Clone(objects), func(o resource.Resource) bool { return Replace(out, o) })
-		out = append(out, Addon{Title: e.Name, Objects: objects, Own: true, After: e.After, Overtaken: e.overtaken})
+		out = append(out, Addon{Title: e.Name, Objects: objects, Own: true, After: e.After, Overtaken: e.overtaken, First: e.first})
 	}
 	return out, nil
 }

@@ -157,6 +157,9 @@ func APIServerArgs(n components.Node) []string {
 	if k.AuditWebhook != nil {
 		own["audit-webhook-config-file"] = auditWebhookPath
 	}
+	if n.Spec.Spec.Provider.CloudControllerAddon() != "" { // Without a private network, controllers report only an ExternalIP.
+		own["kubelet-preferred-address-types"] = "InternalIP,ExternalIP,Hostname"
+	}
 	askOthers(n.Spec, own)
 	extra := maps.Clone(k.APIServerArgs)
 	delete(extra, "enable-admission-plugins") // they are among ours

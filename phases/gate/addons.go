@@ -34,7 +34,7 @@ func Addons(e *engine.Env) []health.Condition {
 	if !pods {
 		return nil
 	}
-	return append(out, AddonsAvailable(e, len(e.Addons()), lasting)...)
+	return slices.Concat(out, InitializedByAddon(e), AddonsAvailable(e, len(e.Addons()), lasting))
 }
 
 // bundledGates are those of the add-ons that come with the cluster.

@@ -21,7 +21,7 @@ import (
 // InitialisedGates: the cloud controller has told the node where its machine is, and taken off the taint
 // that keeps pods away until then. Without it nothing that follows would run.
 func InitialisedGates(e *engine.Env, h inventory.Host) []health.Condition {
-	if !e.Cluster.Spec.Spec.Provider.CloudControlled() {
+	if p := e.Cluster.Spec.Spec.Provider; !p.CloudControlled() || p.CloudControllerAddon() != "" { // See InitializedByAddon.
 		return nil
 	}
 	return []health.Condition{{

@@ -102,7 +102,7 @@ func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
 		switch {
 		case err != nil:
 			return err
-		case !isAt(n, h.Address):
+		case !isAt(n, corev1.NodeInternalIP, h.Address) && e.Cluster.Spec.Spec.Provider.CloudControllerAddon() == "":
 			return fmt.Errorf("the node is registered, but its InternalIP is not the host's address %s", h.Address)
 		case n.Spec.PodCIDR == "":
 			return errors.New("kube-controller-manager has not assigned a pod CIDR to the node yet")
@@ -114,10 +114,10 @@ func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
 	return []health.Condition{e.HTTP(h.Name, "kubelet", "healthy", components.KubeletHealthPort, "/healthz"), registered}
 }
 
-func isAt(n *corev1.Node, address netip.Addr) bool {
+func isAt(n *corev1.Node, kind corev1.NodeAddressType, address netip.Addr) bool {
 	return slices.ContainsFunc(n.Status.Addresses, func(a corev1.NodeAddress) bool {
 		got, err := netip.ParseAddr(a.Address)
-		return a.Type == corev1.NodeInternalIP && err == nil && got == address
+		return a.Type == kind && err == nil && got == address
 	})
 }
 
@@ -277,7 +277,7 @@ func Verify(e *engine.Env) []health.Condition {
 	out := append(append(Quorum(e), ControlPlane(e)...), hostGates(e, steadyGates)...)
 	out = append(append(out, writeGates(e)...), pathGate(e)...)
 	out = append(out, EachControlPlane(e, VirtualIP)...)
-	return append(out, bundledGates(e)...)
+	return slices.Concat(out, InitializedByAddon(e), bundledGates(e))
 }
 
 func EachControlPlane(e *engine.Env, gates func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {

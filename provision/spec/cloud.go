@@ -267,7 +267,7 @@ func (p Provider) ForeignCloudController() *CloudController {
 // CloudControlled says whether a cloud controller initialises the nodes: each is kept free of pods
 // until it has.
 func (p Provider) CloudControlled() bool {
-	return p.OwnCloudController() || p.ForeignCloudController() != nil
+	return p.OwnCloudController() || p.ForeignCloudController() != nil || p.CloudControllerAddon() != ""
 }
 
 // checkAWSCloudController checks the endpoints.

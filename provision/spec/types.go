@@ -155,6 +155,9 @@ type Local struct {
 
 // SSHProvider holds the default SSH settings. Each host can override them.
 type SSHProvider struct {
+	// Run kubelets with --cloud-provider=external, for a cloud controller manager such as Hetzner's, OpenStack's or Proxmox's.
+	CloudController *SSHCloudController `json:"cloudController,omitempty"`
+
 	SSHSettings `json:",inline"`
 }
 

@@ -33,6 +33,7 @@ func (v *validator) validate() []Problem {
 	v.checkNames()
 	v.checkProvider()
 	v.checkSSH()
+	v.checkSSHCloudController()
 	v.checkServiceAccountIssuer()
 	v.checkAWS()
 	v.checkGCP()
