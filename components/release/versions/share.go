@@ -55,6 +55,10 @@ func share() error {
 
 const cloudController = "components/cloudcontroller/build/"
 
+// schedulerTypes is not shared. The CLI compiles only one small package of it, and a change to the go.mod file of Kubernetes
+// changes its binaries, which restarts them on every cluster.
+const schedulerTypes = "k8s.io/kube-scheduler"
+
 // follow gives each cloud controller the versions that Kubernetes of its minor version is built with, of all that both are
 // made of.
 func follow() error {
@@ -117,7 +121,7 @@ func disagreements(root string) (map[string]map[string]string, error) {
 			continue
 		}
 		for library, v := range libraries {
-			if pins[library] == "" && ours[library] != "" && theirs[library] != "" && (newest[library] == "" || older(newest[library], v)) {
+			if pins[library] == "" && library != schedulerTypes && ours[library] != "" && theirs[library] != "" && (newest[library] == "" || older(newest[library], v)) {
 				newest[library] = v
 			}
 		}
