@@ -27,8 +27,9 @@ eventually() {
 
 # host_state prints what down must restore.
 host_state() {
-  guest 'sysctl net.ipv4.ip_forward kernel.panic kernel.panic_on_oops vm.overcommit_memory
-    cat /etc/fstab; swapon --show=NAME --noheadings; ls /sys/class/net; find /opt /usr/local/bin /etc/systemd/system | sort
+  guest 'sysctl net.ipv4.ip_forward kernel.panic kernel.panic_on_oops vm.overcommit_memory vm.max_map_count
+    cat /etc/fstab; swapon --show=NAME --noheadings; ls /sys/class/net; find /opt /usr/local/bin /etc/sysctl.d /etc/modules-load.d | sort
+    find /etc/systemd/system | grep -vE "iscsi|\.wants$" | sort # packages stay, and keep their units enabled
     find /var/lib /sys/fs/cgroup -maxdepth 1 -name "kube*" -o -name clusterctl'
 }
 
@@ -37,12 +38,18 @@ service_answers() {
   eventually expect 'web-*' in_pod get http://web.default.svc.cluster.local/hostname
 }
 
+host_settings_hold() {
+  expect '262144 active enabled' guest 'test -d /sys/module/iscsi_tcp -a -d /sys/module/nfs
+    echo $(sysctl -n vm.max_map_count; systemctl is-active iscsid; systemctl is-enabled iscsid)'
+}
+
 step_boot() {
   ./vm.sh create
   ./vm.sh start
   expect cgroup2fs guest 'stat -fc %T /sys/fs/cgroup'
   expect '' guest 'command -v nft || true'
   expect '*/dev/vdb*' guest 'cat /proc/swaps'
+  guest 'test ! -e /sbin/iscsid -a ! -d /sys/module/iscsi_tcp -a ! -d /sys/module/nfs'
   host_state >"$work/before"
 }
 
@@ -58,7 +65,12 @@ spec:
     controllerManagerArgs: {leader-elect-renew-deadline: 10s}
     schedulerArgs: {leader-elect-renew-deadline: 10s}
   addons: {metrics: none}
-  host: {timeoutScale: 10}
+  host:
+    timeoutScale: 10
+    packages: [open-iscsi]
+    modules: [iscsi_tcp, nfs]
+    sysctls: {vm.max_map_count: 262144}
+    units: [{name: iscsid}]
   provider:
     ssh: {user: admin, port: $VM_PORT, keyPath: ../key, knownHostsPath: ../known_hosts}
   controlPlane:
@@ -66,6 +78,7 @@ spec:
       - {name: vm-1, address: 127.0.0.1, privateAddress: 10.0.2.15}
 END
   "$cli" up "$spec" --yes
+  host_settings_hold
 }
 
 step_workload() {
@@ -93,6 +106,8 @@ step_reboot() {
   eventually guest "! grep -q $boot /proc/sys/kernel/random/boot_id"
   service_answers
   expect '' guest 'swapon --show'
+  host_settings_hold
+  step_plan
 }
 
 step_power_cut() {

@@ -17,6 +17,8 @@ tree=$dir/tree
 # A subset of Debian's cloud image, which has iptables but no nft. dnsmasq stands in for the network's name server.
 packages=apparmor,ca-certificates,dbus,dnsmasq-base,e2fsprogs,iproute2,iptables,libpam-systemd,linux-image-cloud-amd64,netbase
 packages+=,openssh-server,procps,sudo,systemd-resolved,systemd-sysv,udev
+# Not installed: apt finds these and their dependencies in a repository on the VM's disk.
+available=open-iscsi
 
 put() { mkdir -p "$tree${1%/*}" && cat >"$tree$1"; }
 running() { [ -s "$dir/pid" ] && grep -qsF "$dir/disk" "/proc/$(cat "$dir/pid")/cmdline"; }
@@ -25,15 +27,30 @@ login() {
     -o ServerAliveInterval=60 -o UserKnownHostsFile="$dir/known_hosts" admin@127.0.0.1 "sudo sh -ec $(printf %q "$1")"
 }
 
+index_packages() (
+  cd "$tree/srv/debs"
+  for downloaded in *.deb; do
+    deb=${downloaded%%_*}.deb # apt would decode the escaped epoch in the name
+    mv "$downloaded" "$deb"
+    dpkg-deb --field "$deb"
+    printf 'Filename: ./%s\nSize: %s\nSHA256: %.64s\n\n' "$deb" "$(stat -c %s "$deb")" "$(sha256sum <"$deb")"
+  done >Packages
+  echo 'deb [trusted=yes] file:/srv/debs ./' | put /etc/apt/sources.list
+  echo update_initramfs=no | put /etc/initramfs-tools/update-initramfs.conf # QEMU boots the initrd of the tree, not of the disk
+)
+
 bootstrap() {
   rm -rf --one-file-system "$tree" "$dir/packages"
   unshare --mount mmdebstrap --quiet --variant=minbase --include="$packages" --dpkgopt=force-unsafe-io \
     --essential-hook='mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"' \
     --essential-hook='printf "MODULES=list\nRESUME=none\nFSTYPE=ext4\n" >"$1/etc/initramfs-tools/conf.d/vm"' \
     --essential-hook='printf "virtio_pci\nvirtio_blk\next4\n" >"$1/usr/share/initramfs-tools/modules.d/vm"' \
+    --customize-hook='mkdir -p "$1/srv/debs/partial"' \
+    --customize-hook="APT_CONFIG=\$MMDEBSTRAP_APT_CONFIG apt-get -qq install --download-only -o Dir::Cache::Archives=\"\$1/srv/debs\" $available" \
     bookworm "$tree"
+  index_packages
   chroot "$tree" useradd --create-home --shell /bin/bash admin
-  echo "$packages" >"$dir/packages"
+  echo "$packages $available" >"$dir/packages"
 }
 
 configure() {
@@ -75,7 +92,7 @@ create() {
   ! running || { echo "the VM in $dir is running" >&2; exit 1; }
   umask 022
   mkdir -p "$dir"
-  grep -qsxF "$packages" "$dir/packages" || bootstrap
+  grep -qsxF "$packages $available" "$dir/packages" || bootstrap
   configure
   rm -f "$dir/disk" "$dir/swap"
   (umask 077 && truncate -s 12G "$dir/disk" && truncate -s 512M "$dir/swap")
