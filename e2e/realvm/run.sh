@@ -1,15 +1,25 @@
 #!/usr/bin/env bash
-# Runs the lifecycle of a one-node cluster on a full VM: "make real-vm". Logs stay in $VM_DIR/run.
+# Runs the lifecycle of a cluster on a full VM, with a container host as its worker: "make real-vm".
+# Logs stay in $VM_DIR/run.
 # To continue a failed run on its disk, pass the remaining steps as arguments.
 set -euo pipefail
 cd "$(dirname "$0")"
 export VM_DIR=${VM_DIR:-${CLUSTERCTL_CACHE:-$HOME/.cache/clusterctl}/real-vm} VM_PORT=${VM_PORT:-2222}
 cli=${CLUSTERCTL_BIN:-../../bin/clusterctl} work=$VM_DIR/run
-spec=$work/cluster.yaml
+spec=$work/cluster.yaml peer_spec=$VM_DIR/peer/cluster.yaml
 
 guest() { ./vm.sh ssh "$1"; }
 kubectl() { "$cli" kubectl "$spec" -- "$@"; }
 in_pod() { kubectl exec deployment/web -- /testpod "$@"; }
+
+echo_pod() { kubectl get pods --selector app=echo --field-selector "spec.nodeName=$1" --output "jsonpath={.items[0].$2}"; }
+image() { tar -C "$work" -c manifest.json config.json layer.tar; }
+
+# stop ends the VM and deletes the container host.
+stop() {
+  ./vm.sh kill
+  [ ! -e "$peer_spec" ] || { go run ./peer destroy "$peer_spec" && rm -r "${peer_spec%/*}"; }
+}
 
 # expect PATTERN COMMAND... fails unless the command succeeds with output that matches the shell pattern.
 expect() {
@@ -67,27 +77,30 @@ spec:
   addons: {metrics: none}
   host:
     timeoutScale: 10
-    packages: [open-iscsi]
-    modules: [iscsi_tcp, nfs]
-    sysctls: {vm.max_map_count: 262144}
-    units: [{name: iscsid}]
+    ignorePreflight: [clock] # The guest's clock runs slow.
   provider:
     ssh: {user: admin, port: $VM_PORT, keyPath: ../key, knownHostsPath: ../known_hosts}
   controlPlane:
+    schedulable: true
+    host:
+      packages: [open-iscsi]
+      modules: [iscsi_tcp, nfs]
+      sysctls: {vm.max_map_count: 262144}
+      units: [{name: iscsid}]
     hosts:
-      - {name: vm-1, address: 127.0.0.1, privateAddress: 10.0.2.15}
+      - {name: vm-1, address: 127.0.0.1, privateAddress: 10.89.20.50}
 END
   "$cli" up "$spec" --yes
   host_settings_hold
 }
 
 step_workload() {
-  go build -ldflags '-s -w' -o "$work/testpod" ../testpod
-  tar -C "$work" -cf "$work/layer.tar" testpod
+  go build -ldflags '-s -w' -o "$work" ../testpod ./fullpacket
+  tar -C "$work" -cf "$work/layer.tar" testpod fullpacket
   printf '{"os":"linux","architecture":"amd64","config":{"Entrypoint":["/testpod"]},"rootfs":{"type":"layers","diff_ids":["sha256:%.64s"]}}' \
     "$(sha256sum <"$work/layer.tar")" >"$work/config.json"
   echo '[{"Config":"config.json","RepoTags":["localhost/clusterctl-testpod:1"],"Layers":["layer.tar"]}]' >"$work/manifest.json"
-  tar -C "$work" -c manifest.json config.json layer.tar | guest 'ctr --namespace k8s.io images import -'
+  image | guest 'ctr --namespace k8s.io images import -'
   guest 'tar -C /srv -xm' <"$work/layer.tar"
   kubectl apply --validate=false --filename - <workload.yaml
   kubectl rollout status deployment/web --timeout=20m
@@ -119,6 +132,34 @@ step_power_cut() {
   expect '' guest 'find /var/lib/cni/networks -name "10.*" -empty'
 }
 
+step_two_kernels() {
+  local peer switch from to
+  mkdir -p "${peer_spec%/*}"
+  cat >"$peer_spec" <<END
+apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: vm-peer}
+spec:
+  kubernetes: {version: ${KUBERNETES:?}}
+  provider: {local: {subnet: 10.89.20.0/24}}
+  controlPlane: {replicas: 1}
+END
+  peer=$(go run ./peer create "$peer_spec")
+  # The namespace of the local network's bridge has the name of this machine's interface on that network.
+  switch=$(ip -brief address show to 10.89.20.1 | grep -o '^[^@]*')
+  ip link set "vm$VM_PORT" netns "$switch"
+  ip -netns "$switch" link set "vm$VM_PORT" master br0 up
+  grep -q workers: "$spec" || echo "  workers: [{name: peer, hosts: [$peer]}]" >>"$spec"
+  "$cli" up "$spec" --yes
+  image | "$cli" ssh "$spec" peer-1 -- ctr --namespace k8s.io images import -
+  kubectl apply --validate=false --filename - <echo.yaml
+  kubectl rollout status daemonset/echo --timeout=20m
+  for from in vm-1 peer-1; do
+    [ $from = vm-1 ] && to=peer-1 || to=vm-1
+    eventually expect 1450 kubectl exec "$(echo_pod $from metadata.name)" -- /fullpacket "$(echo_pod $to status.podIP)"
+  done
+}
+
 step_down() {
   "$cli" down "$spec" --yes
   host_state | diff "$work/before" -
@@ -127,15 +168,15 @@ step_down() {
 # Only the reboot can have run the hook: down stops the kubelet before the pods.
 step_pre_stop() { guest 'ls /srv/pre-stop'; }
 
-./vm.sh kill # the VM of an interrupted run
+stop # what an interrupted run left
 if [ $# = 0 ]; then
   rm -rf "$work"
-  set -- boot up workload plan reboot power_cut down pre_stop
+  set -- boot up workload plan reboot power_cut two_kernels down pre_stop
 else
   ./vm.sh start
 fi
 mkdir -p "$work"
-trap './vm.sh kill' EXIT
+trap stop EXIT
 set +e # up is expensive, so the steps after it all run, even if one fails
 result=PASS
 for step; do

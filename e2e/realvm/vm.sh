@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Manages a Debian 12 VM under QEMU's software emulation. The VM has its own kernel, cgroup v2, AppArmor, swap in fstab,
-# systemd-resolved and a sudo user. It has no route to the outside.
+# systemd-resolved and a sudo user. It has no route to the outside. Its second interface, 10.89.20.50, is the tap device vm$VM_PORT.
 #
 #   vm.sh create    create a new disk and SSH keys (the packages are downloaded once)
 #   vm.sh start     power on and wait for sshd
@@ -63,7 +63,7 @@ configure() {
   printf '[Resolve]\nFallbackDNS=\nLLMNR=no\nMulticastDNS=no\n' | put /etc/systemd/resolved.conf.d/vm.conf
   put /etc/systemd/network/50-vm.network <<END
 [Match]
-Name=en*
+MACAddress=52:54:00:00:00:01
 [Network]
 Address=10.0.2.15/24
 Address=10.0.2.53/24
@@ -71,6 +71,7 @@ Gateway=10.0.2.2
 DNS=10.0.2.53
 IPv6AcceptRA=no
 END
+  printf '[Match]\nMACAddress=52:54:00:00:00:02\n[Network]\nAddress=10.89.20.50/24\nIPv6AcceptRA=no\n' | put /etc/systemd/network/50-tap.network
   put /etc/systemd/system/names.service <<END
 [Unit]
 Description=Name server that knows only outside.test
@@ -109,7 +110,8 @@ start() {
     -kernel "$tree"/boot/vmlinuz-* -initrd "$tree"/boot/initrd.img-* \
     -append "root=/dev/vda ro console=ttyS0 quiet no_timer_check tsc=reliable tsc_early_khz=$khz $fast" \
     -drive "file=$dir/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$dir/swap,format=raw,if=virtio,cache=unsafe" \
-    -device virtio-rng-pci -device virtio-net-pci,netdev=net,romfile= \
+    -device virtio-rng-pci -device virtio-net-pci,netdev=net,mac=52:54:00:00:00:01,romfile= \
+    -device virtio-net-pci,netdev=tap,mac=52:54:00:00:00:02,romfile= -netdev "tap,id=tap,ifname=vm$port,script=no,downscript=no" \
     -netdev "user,id=net,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:$port-10.0.2.15:22" </dev/null >"$dir/qemu.log" 2>&1 &
   until login true 2>/dev/null; do
     [ -d /proc/$! ] && [ $SECONDS -lt 900 ] || { echo "sshd did not start: see $dir/console.log and qemu.log" >&2; exit 1; }
