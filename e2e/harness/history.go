@@ -14,19 +14,29 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"clusterctl/e2e/tenant"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
 )
 
-// History is a cluster on three SSH hosts: a control-plane node, then two workers that can leave and rejoin.
+// History is a cluster on SSH hosts: a control-plane node, then workers that can leave and rejoin.
 type History struct {
 	*Cluster
 	Machines []*HistoryHost
-	Backups  []string
+	Backups  []HistoryBackup
+	Version  string     // of Kubernetes, in the spec
 	free     netip.Addr // the next unused node address
 	Edited   bool       // the spec has changed since the last up
+
+	rack    *Rack
+	maxPods int            // of the kubelets
+	chart   *tenant.Values // nil without a tenant
+	writer  *tenant.Client // nil without a tenant
 }
+
+// HistoryBackup is an etcd snapshot and the Kubernetes version that it was taken at.
+type HistoryBackup struct{ Path, Version string }
 
 type HistoryHost struct {
 	inventory.Host
@@ -41,34 +51,73 @@ const linkKubeletDir = `mkdir /data && mount --make-private /var/lib/kubelet && 
 umount /var/lib/kubelet && rmdir /var/lib/kubelet && ln -s /data/kubelet /var/lib/kubelet &&
 umask 022 && mkdir -p /data/kubelet /data/volumes/volume && echo intact >/data/volumes/volume/canary`
 
-// NewHistory starts a cluster with one worker and takes the first backup.
+// bootScript restores the mounts of linkKubeletDir after a reboot. The local provider follows the
+// symlink, so it has mounted the disk on /data/kubelet.
+const bootScript = `set -e
+mount --make-private /data/kubelet
+mount --bind /data/kubelet /mnt
+umount /data/kubelet
+mount --bind /mnt /data
+umount /mnt
+mount --make-shared /data`
+
+const installBootScript = `cat >/etc/history.sh <<'END'
+` + bootScript + `
+END
+cat >/etc/systemd/system/history.service <<'END'
+[Unit]
+DefaultDependencies=no
+Before=sysinit.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh /etc/history.sh
+[Install]
+WantedBy=sysinit.target
+END
+systemctl enable --no-reload history.service`
+
+// NewHistory starts a cluster with one of two workers and takes the first backup.
 func NewHistory(t *testing.T) *History {
+	t.Helper()
+	h := newHistory(t, KubernetesVersion, 2)
+	h.begin(t)
+	return h
+}
+
+// newHistory creates the machines and the spec. The last worker is not in the spec.
+func newHistory(t *testing.T, version string, workers int) *History {
 	t.Helper()
 	const name = "e2e-history"
 	r := NewRack(t, "e2e-past")
-	r.Layout.Spec.Workers[0].Replicas = 2
+	r.Layout.Spec.Workers[0].Replicas = workers
 	inv := r.Machines(t, "e2e-past-cp-1")
 	pool := host.NewPool(inv, sshhost.NewFleet(sshhost.Options{}).Open)
 	t.Cleanup(func() { _ = pool.Close() })
 	if err := os.RemoveAll(filepath.Join(Paths.Work, name)); err != nil { // state of machines that no longer exist
 		t.Fatal(err)
 	}
-	h := &History{Cluster: NewCluster(t, name, ""), free: inv.Hosts[0].Address.Next()}
+	h := &History{Cluster: NewCluster(t, name, ""), free: inv.Hosts[0].Address.Next(), Version: version, rack: r, maxPods: 100}
 	for i, machine := range inv.Hosts {
 		shell, err := pool.Get(machine.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := &HistoryHost{Host: machine, shell: shell, Member: i < 2}
+		m := &HistoryHost{Host: machine, shell: shell, Member: i < workers}
 		h.Machines = append(h.Machines, m)
 		m.Run(t, linkKubeletDir)
+		m.Run(t, installBootScript)
 		h.ChangeAddress(t, m)
 	}
+	return h
+}
+
+func (h *History) begin(t *testing.T) {
+	t.Helper()
 	h.Up(t)
 	h.Kubectl(t, "apply", "--filename", Manifest(t, "canary.yaml"))
 	h.Verify(t)
 	h.BackUp(t)
-	return h
 }
 
 func (m *HistoryHost) try(ctx context.Context, script string) (string, error) {
@@ -92,20 +141,29 @@ func (h *History) Members() []*HistoryHost {
 func (h *History) writeSpec(t *testing.T) {
 	t.Helper()
 	var hosts []string
+	var addresses []netip.Addr
 	for _, m := range h.Members() {
 		hosts = append(hosts, fmt.Sprintf("{name: %s, address: %s, privateAddress: %s}", m.Name, m.Address, m.private))
+		addresses = append(addresses, m.private)
+	}
+	if h.writer != nil {
+		h.writer.SetNodes(addresses)
+	}
+	charts := ""
+	if h.chart != nil {
+		charts = ", charts: [" + h.chart.Release() + "]"
 	}
 	login := h.Machines[0].SSH
 	h.Write(t, fmt.Sprintf(`apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: %s}
 spec:
-  kubernetes: {version: %s}
+  kubernetes: {version: %s, kubeletConfig: {maxPods: %d}}
   provider: {ssh: {user: root, keyPath: %s, knownHostsPath: %s}}
-  addons: {metrics: none}
+  addons: {metrics: none%s}
   controlPlane: {hosts: [%s]}
   workers: [{name: default, hosts: [%s]}]
-`, h.Name, KubernetesVersion, login.KeyPath, login.KnownHostsPath, hosts[0], strings.Join(hosts[1:], ", ")))
+`, h.Name, h.Version, h.maxPods, login.KeyPath, login.KnownHostsPath, charts, hosts[0], strings.Join(hosts[1:], ", ")))
 	h.Edited = true
 }
 
@@ -146,15 +204,21 @@ func (h *History) Restart(t *testing.T, m *HistoryHost, unit string) {
 func (h *History) BackUp(t *testing.T) {
 	t.Logf("event: take backup %d", len(h.Backups))
 	answer := Decode[BackupsOutput](t, h.CLI(t, "etcd", "backup", h.Spec, "-o", "json").Exits(t, 0))
-	h.Backups = append(h.Backups, answer.Backups[0].Path)
+	h.Backups = append(h.Backups, HistoryBackup{answer.Backups[0].Path, h.Version})
 }
 
+// Restore also returns the cluster to the Kubernetes version of the backup.
 func (h *History) Restore(t *testing.T, backup int) {
-	t.Logf("event: restore backup %d", backup)
-	h.CLI(t, "etcd", "restore", h.Spec, "--from", h.Backups[backup], "--yes").Exits(t, 0)
+	t.Logf("event: restore backup %d of %s", backup, h.Backups[backup].Version)
+	if version := h.Backups[backup].Version; version != h.Version {
+		h.Version = version
+		h.writeSpec(t)
+		h.Edited = false // The restore applies the spec.
+	}
+	h.CLI(t, "etcd", "restore", h.Spec, "--from", h.Backups[backup].Path, "--yes").Exits(t, 0)
 }
 
-// Verify requires pod-to-pod traffic, an empty plan and intact volumes.
+// Verify requires pod-to-pod traffic, an empty plan, intact volumes and all acknowledged writes of the tenant.
 func (h *History) Verify(t *testing.T) {
 	t.Helper()
 	api := h.Client(t)
@@ -165,6 +229,9 @@ func (h *History) Verify(t *testing.T) {
 		}
 		return h.podsConnect(ctx, pods.Items)
 	})
+	if h.writer != nil {
+		h.verifyTenant(t)
+	}
 	h.CLI(t, "plan", h.Spec, "--detailed-exitcode").Exits(t, 0)
 	h.verifyVolumes(t)
 }

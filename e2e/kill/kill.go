@@ -4,6 +4,7 @@ package kill
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,6 +22,7 @@ import (
 // Up is the command under test.
 type Up struct {
 	Program string
+	Command string // default: up
 	Spec    string
 	Env     []string // beside this process's own
 	Args    []string // beside those that every run has
@@ -51,7 +53,7 @@ type Outcome struct {
 
 // Run runs up to its end. When the moment has come before that, it calls disturb.
 func (u Up) Run(ctx context.Context, m Moment, disturb func(*os.Process) error) (Outcome, error) {
-	cmd := exec.CommandContext(ctx, u.Program, append([]string{"up", u.Spec, "--yes", "-o", "json"}, u.Args...)...)
+	cmd := exec.CommandContext(ctx, u.Program, append([]string{cmp.Or(u.Command, "up"), u.Spec, "--yes", "-o", "json"}, u.Args...)...)
 	cmd.Env = append(os.Environ(), u.Env...)
 	w := newWatcher(m)
 	cmd.Stderr, cmd.Stdout = w, io.Discard
