@@ -62,7 +62,7 @@ func (c collection) Find(httpMethod, path string) (Method, bool) {
 		return verb == wantVerb && (template == part || strings.HasPrefix(template, "{"))
 	}
 	for _, m := range c.Methods {
-		if m.HTTPMethod == httpMethod && slices.EqualFunc(strings.Split(strings.TrimPrefix(m.FlatPath, "v1/"), "/"), strings.Split(path, "/"), matches) {
+		if m.HTTPMethod == httpMethod && slices.EqualFunc(strings.Split(m.FlatPath[max(strings.Index(m.FlatPath, "projects/"), 0):], "/"), strings.Split(path, "/"), matches) {
 			return m, true
 		}
 	}
@@ -78,7 +78,7 @@ func (c collection) Find(httpMethod, path string) (Method, bool) {
 func (m Method) Permission() string {
 	id := strings.NewReplacer("iam.projects.", "iam.", "cloudresourcemanager.", "resourcemanager.").Replace(m.ID)
 	i := strings.LastIndex(id, ".") + 1
-	verbs := map[string]string{"insert": "create", "patch": "update", "addInstances": "update", "removeInstances": "update", "listInstances": "list"}
+	verbs := map[string]string{"insert": "create", "patch": "update", "addInstances": "update", "removeInstances": "update", "listInstances": "list", "wait": "get"}
 	return id[:i] + cmp.Or(verbs[id[i:]], id[i:])
 }
 

@@ -25,12 +25,15 @@ func requiredPermissions(t *testing.T, method apicheck.Method, r request) []stri
 		"compute.disks.insert":                 {"labels": "compute.disks.setLabels"},
 		"compute.firewalls.insert":             {"network": "compute.networks.updatePolicy"},
 		"compute.instanceGroups.addInstances":  {"instance": "compute.instances.use"},
+		"compute.instances.attachDisk":         {"source": "compute.disks.use"},
+		"compute.targetPools.addInstance":      {"instance": "compute.instances.use"},
+		"compute.targetPools.insert":           {"instances": "compute.instances.use", "healthChecks": "compute.httpHealthChecks.useReadOnly"},
 		"compute.regionBackendServices.insert": {"group": "compute.instanceGroups.use", "healthChecks": "compute.regionHealthChecks.useReadOnly"},
 		"compute.routers.insert":               {"network": "compute.networks.updatePolicy"},
 		"compute.subnetworks.insert":           {"network": "compute.networks.updatePolicy"},
 		"compute.forwardingRules.insert": {
 			"EXTERNAL": "compute.addresses.use", "INTERNAL": "compute.addresses.useInternal", "backendService": "compute.regionBackendServices.use",
-			"network": "compute.networks.use", "subnetwork": "compute.subnetworks.use",
+			"network": "compute.networks.use", "subnetwork": "compute.subnetworks.use", "target": "compute.targetPools.use",
 		},
 		"compute.instances.insert": {
 			"accessConfigs": "compute.subnetworks.useExternalIp", "email": "iam.serviceAccounts.actAs", "initializeParams": "compute.disks.create",
@@ -38,6 +41,9 @@ func requiredPermissions(t *testing.T, method apicheck.Method, r request) []stri
 			"serviceAccounts": "compute.instances.setServiceAccount", "source": "compute.disks.use", "sourceImage": "compute.images.useReadOnly",
 			"subnetwork": "compute.subnetworks.use", "tags": "compute.instances.setTags",
 		},
+	}
+	if strings.Contains(string(body), "/global/healthChecks/") {
+		byField["compute.regionBackendServices.insert"]["healthChecks"] = "compute.healthChecks.useReadOnly"
 	}
 	out := []string{method.Permission()}
 	for field, permission := range byField[method.ID] {
@@ -48,19 +54,51 @@ func requiredPermissions(t *testing.T, method apicheck.Method, r request) []stri
 	return out
 }
 
+// controlPlaneRoles returns the permissions of the custom roles that were granted to the control plane's service account,
+// by the part of their ID that names their purpose.
+func controlPlaneRoles(t *testing.T, requests []request) map[string][]string {
+	t.Helper()
+	created, granted := map[string][]string{}, map[string][]string{}
+	for _, r := range requests {
+		var body struct {
+			RoleID string
+			Role   struct{ IncludedPermissions []string }
+			Policy struct {
+				Bindings []struct {
+					Role    string
+					Members []string
+				}
+			}
+		}
+		text, err := json.Marshal(r.Body)
+		must(t, err)
+		must(t, json.Unmarshal(text, &body))
+		created[r.Path+"/"+body.RoleID] = body.Role.IncludedPermissions
+		for _, b := range body.Policy.Bindings {
+			if slices.ContainsFunc(b.Members, func(m string) bool { return strings.Contains(m, "-cp@") }) {
+				purpose, _, _ := strings.Cut(b.Role[strings.LastIndex(b.Role, ".")+1:], "_")
+				granted[purpose] = created[b.Role]
+			}
+		}
+	}
+	return granted
+}
+
+func readRole(t *testing.T, path string) []string {
+	t.Helper()
+	var role struct{ IncludedPermissions []string }
+	text, err := os.ReadFile(path)
+	must(t, err)
+	must(t, yaml.Unmarshal(text, &role))
+	return role.IncludedPermissions
+}
+
 // checkGCPRole requires that the documented role consists of the recorded permissions and those in gcp-unrecorded.yaml.
 func checkGCPRole(t *testing.T, recorded []string) {
 	t.Helper()
-	read := func(path string) []string {
-		var role struct{ IncludedPermissions []string }
-		text, err := os.ReadFile(path)
-		must(t, err)
-		must(t, yaml.Unmarshal(text, &role))
-		return role.IncludedPermissions
-	}
-	derived := slices.Concat(recorded, read("testdata/gcp-unrecorded.yaml"))
+	derived := slices.Concat(recorded, readRole(t, "testdata/gcp-unrecorded.yaml"))
 	slices.Sort(derived)
-	if diff := cmp.Diff(slices.Compact(derived), read("../../docs/gcp-role.yaml")); diff != "" {
+	if diff := cmp.Diff(slices.Compact(derived), readRole(t, "../../docs/gcp-role.yaml")); diff != "" {
 		t.Errorf("gcp-role.yaml (-derived +documented):\n%s", diff)
 	}
 }

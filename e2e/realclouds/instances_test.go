@@ -6,13 +6,13 @@ import (
 	"bytes"
 	"context"
 	_ "embed"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +21,7 @@ import (
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/local"
 	"clusterctl/provision/local/localtest"
 	"clusterctl/provision/spec"
@@ -29,20 +30,27 @@ import (
 //go:embed testdata/boot.sh
 var bootScript string
 
-// hypervisor runs a local host for each of moto's instances.
+// bootFunc returns a cloud's part of the boot script, with its variables and standard input.
+type bootFunc func(i instance) (script string, env []string, stdin []byte, err error)
+
+// hypervisor runs a local host for each instance of a simulator.
 type hypervisor struct {
 	provider  *local.Provider
 	spec      *spec.Cluster
+	hosts     inventory.Inventory
+	relay     string
+	firstBoot bootFunc
 	running   map[string]instance     // by ID
 	listeners map[string]net.Listener // by public address
 }
 
-func newHypervisor(t *testing.T) *hypervisor {
+func newHypervisor(t *testing.T, subnet string) *hypervisor {
 	t.Helper()
 	cache, runc := localtest.Tools(t)
-	dir := filepath.Join(cache, "real-clouds", "hosts") // fixed, so that a run can remove what a killed run left
-	s, err := spec.Parse(filepath.Join(dir, "hosts.yaml"), []byte(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: real-clouds},
-  spec: {kubernetes: {version: v1.37.3}, provider: {local: {subnet: 10.92.0.0/16}}, controlPlane: {replicas: 1}}}`))
+	name := "clouds-" + strings.NewReplacer(".", "-", "/", "-").Replace(subnet)
+	dir := filepath.Join(cache, "real-clouds", "hosts", name) // fixed, so that a run can remove what a killed run left
+	s, err := spec.Parse(filepath.Join(dir, "hosts.yaml"), fmt.Appendf(nil, `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: %s},
+  spec: {kubernetes: {version: v1.37.3}, provider: {local: {subnet: %s}}, controlPlane: {replicas: 1}}}`, name, subnet))
 	must(t, err)
 	h := &hypervisor{
 		// debootstrap does not resolve the virtual package that python3-cffi-backend provides.
@@ -61,15 +69,16 @@ func newHypervisor(t *testing.T) *hypervisor {
 
 // TestImageBoots builds and caches the hosts' image. It is the only test that needs a Debian mirror.
 func TestImageBoots(t *testing.T) {
-	h := newHypervisor(t)
+	h := newHypervisor(t, awsSubnet)
 	_, err := h.provider.Ensure(t.Context(), h.spec, event.Discard)
 	must(t, err)
 }
 
-// runInstances keeps local hosts in step with moto until the test ends. The context is canceled if that fails.
-func runInstances(t *testing.T, s *simulator) context.Context {
+// runInstances keeps local hosts in step with a simulator until the test ends. The context is canceled if that fails.
+func runInstances(t *testing.T, s *simulator, subnet, relay string, boot bootFunc) context.Context {
 	t.Helper()
-	h := newHypervisor(t)
+	h := newHypervisor(t, subnet)
+	h.relay, h.firstBoot = relay, boot
 	healthy, cancel := context.WithCancel(t.Context())
 	stop := load.Every(context.WithoutCancel(t.Context()), time.Second, func(ctx context.Context) {
 		if err := h.sync(ctx, s); err != nil && healthy.Err() == nil {
@@ -77,7 +86,13 @@ func runInstances(t *testing.T, s *simulator) context.Context {
 			cancel()
 		}
 	})
-	t.Cleanup(func() { cancel(); stop() })
+	t.Cleanup(func() {
+		cancel()
+		stop()
+		if t.Failed() {
+			h.printLogs(t)
+		}
+	})
 	return healthy
 }
 
@@ -99,46 +114,55 @@ func (h *hypervisor) sync(ctx context.Context, s *simulator) error {
 		if _, ok := h.running[i.ID]; !ok {
 			h.running[i.ID], fresh = i, append(fresh, i)
 		}
-		if i.PublicIP != "" { // moto allocates loopback addresses
+		if i.PublicIP != "" { // the simulators allocate loopback addresses
 			err = errors.Join(err, h.forward(i.PublicIP+":22", i.PrivateIP+":22"))
 		}
-		if i.Tags["Name"] == "dev-cp-1" {
-			err = errors.Join(err, h.forward("127.90.0.1:6443", i.PrivateIP+":6443"))
+		if strings.HasSuffix(i.Tags["Name"], "-cp-1") && a.Endpoint != "" {
+			err = errors.Join(err, h.forward(a.Endpoint+":6443", i.PrivateIP+":6443"))
 		}
 	}
 	if err != nil || len(fresh) == 0 {
 		return err
 	}
-	return h.boot(ctx, s, fresh)
+	return h.boot(ctx, fresh)
 }
 
-// boot starts hosts and runs cloud-init with the user data and the key pair that moto received.
-func (h *hypervisor) boot(ctx context.Context, s *simulator, instances []instance) error {
-	requests, err := s.requests()
-	imported := slices.IndexFunc(requests, func(r request) bool { return r.Action == "ImportKeyPair" })
-	if imported < 0 {
-		return errors.Join(err, errors.New("an instance was created before its key pair"))
-	}
-	key, err := base64.StdEncoding.DecodeString(requests[imported].Params["PublicKeyMaterial"])
-	if err != nil {
+// boot starts hosts and runs their boot scripts.
+func (h *hypervisor) boot(ctx context.Context, instances []instance) (err error) {
+	if h.hosts, err = h.provider.Ensure(ctx, h.spec, event.Discard); err != nil {
 		return err
 	}
-	hosts, err := h.provider.Ensure(ctx, h.spec, event.Discard)
-	if err != nil {
-		return err
-	}
-	fleet := sshhost.NewFleet(sshhost.Options{})
-	defer func() { _ = fleet.Close() }()
 	return fanout.Each(ctx, len(instances), instances, func(_ int, i instance) error {
-		target, _ := hosts.Get(i.Tags["Name"])
-		handle := fleet.Open(target)
-		defer func() { _ = handle.Close() }()
-		result, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", bootScript, "boot.sh", i.ID, string(key)}, Stdin: bytes.NewReader(i.UserData)})
+		script, env, stdin, err := h.firstBoot(i)
 		if err != nil {
-			return fmt.Errorf("%w\n%s", err, result.Stdout)
+			return err
+		}
+		args := slices.Concat([]string{"env", "RELAY=" + h.relay}, env, []string{"sh", "-c", bootScript + script})
+		out, err := h.run(ctx, i.Tags["Name"], host.Cmd{Args: args, Stdin: bytes.NewReader(stdin)})
+		if err != nil {
+			return fmt.Errorf("%w\n%s", err, out)
 		}
 		return nil
 	})
+}
+
+func (h *hypervisor) run(ctx context.Context, name string, cmd host.Cmd) ([]byte, error) {
+	fleet := sshhost.NewFleet(sshhost.Options{})
+	defer func() { _ = fleet.Close() }()
+	target, _ := h.hosts.Get(name)
+	handle := fleet.Open(target)
+	defer func() { _ = handle.Close() }()
+	result, err := handle.Run(ctx, cmd)
+	return result.Stdout, err
+}
+
+// printLogs prints the last messages of the cloud controllers and kubelets.
+func (h *hypervisor) printLogs(t *testing.T) {
+	const script = `for unit in aws-cloud-controller-manager kubelet; do journalctl -q -n 40 -u $unit; done; tail -n 60 /var/log/pods/*_cloud-controller-*/*/*`
+	for _, i := range h.running {
+		out, _ := h.run(context.Background(), i.Tags["Name"], host.Cmd{Args: []string{"sh", "-c", script}})
+		t.Logf("logs of %s:\n%s", i.Tags["Name"], out)
+	}
 }
 
 // forward relays connections from a public address to a host.

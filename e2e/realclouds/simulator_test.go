@@ -35,17 +35,29 @@ type simulator struct {
 type instance struct {
 	ID, State, PrivateIP, PublicIP string
 	UserData                       []byte
-	Tags                           map[string]string
+	Tags, Metadata                 map[string]string
+	Network                        struct{ VPC, Subnet string }
 	Disks                          map[string]int // GiB by device
+}
+
+type volume struct {
+	SizeGiB    int
+	Type, Host string
+	Encrypted  bool
 }
 
 type account struct {
 	Instances []instance
+	Volumes   map[string]volume   // by CSI volume ID
+	Backends  map[string][]string // the hosts of each load balancer
+	Records   map[string]string   // the target of each DNS record
+	Endpoint  string              // the address of the API's load balancer
 	Resources []string
 }
 
 // request is a line of a simulator's log.
 type request struct {
+	Caller                   string
 	Service, Action, Version string // AWS
 	Params                   map[string]string
 	Method, Path             string // GCP
@@ -69,6 +81,18 @@ func tool(t *testing.T, pattern string) string {
 	return paths[0]
 }
 
+// start runs a process until the test ends.
+func start(t *testing.T, cmd *exec.Cmd, log string) {
+	t.Helper()
+	output, err := os.Create(log)
+	must(t, err)
+	// Pdeathsig fires when the parent thread exits, and the local provider discards the threads that it has used.
+	runtime.LockOSThread()
+	cmd.Stderr, cmd.SysProcAttr = output, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, cmd.Start())
+	t.Cleanup(func() { _, _, _ = cmd.Process.Kill(), cmd.Wait(), output.Close() })
+}
+
 func startSimulator(t *testing.T, cloud string) *simulator {
 	t.Helper()
 	if _, err := netlink.RouteGet(net.ParseIP("192.0.2.1")); err == nil {
@@ -84,15 +108,9 @@ func startSimulator(t *testing.T, cloud string) *simulator {
 		"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "CLUSTERCTL_CACHE=" + apicheck.CacheDir(t), "PULUMI_PARALLEL=32",
 		"PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION=true", "CHECKPOINT_DISABLE=1", "GOGC=400", "PULUMI_HOME=" + filepath.Join(s.dir, "pulumi"),
 	}
-	output, err := os.Create(filepath.Join(s.dir, "simulator.log"))
-	must(t, err)
 	cmd := exec.Command(tool(t, "env/bin/python"), "testdata/"+cloud+".py", strconv.Itoa(free.Addr().(*net.TCPAddr).Port), filepath.Join(s.dir, "requests.json"))
-	cmd.Env, cmd.Stderr = []string{"MOTO_AMIS_PATH=testdata/amis.json", "AWS_EC2_METADATA_DISABLED=true"}, output
-	// Pdeathsig fires when the parent thread exits, and the local provider discards the threads that it has used.
-	runtime.LockOSThread()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, cmd.Start())
-	t.Cleanup(func() { _, _, _ = cmd.Process.Kill(), cmd.Wait(), output.Close() })
+	cmd.Env = []string{"MOTO_AMIS_PATH=testdata/amis.json", "AWS_EC2_METADATA_DISABLED=true"}
+	start(t, cmd, filepath.Join(s.dir, "simulator.log"))
 	deadline := time.Now().Add(3 * time.Minute)
 	for range time.Tick(200 * time.Millisecond) {
 		if _, err = s.read(); err == nil || time.Now().After(deadline) {
@@ -117,6 +135,9 @@ func (s *simulator) installPlugin(t *testing.T, pkg, version, provider string, t
 			m := mapping{Tok: token}
 			if strings.HasSuffix(token, ":RegionBackendService") {
 				m.Fields = map[string]field{"health_checks": {true}}
+			}
+			if strings.HasSuffix(token, ":Record") {
+				m.Fields = map[string]field{"alias": {false}}
 			}
 			out[terraformName(provider, token)] = m
 		}
@@ -157,7 +178,7 @@ func (s *simulator) call(method, path, body string, header http.Header) ([]byte,
 	}
 	defer func() { _ = response.Body.Close() }()
 	data, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
+	if response.StatusCode >= http.StatusMultipleChoices {
 		err = fmt.Errorf("%s %s: %s: %s", method, path, response.Status, data)
 	}
 	return data, err
@@ -194,6 +215,14 @@ func (s *simulator) wantResources(t *testing.T, want []string) {
 	t.Helper()
 	if diff := cmp.Diff(want, s.account(t).Resources); diff != "" {
 		t.Errorf("resources (-want +got):\n%s", diff)
+	}
+}
+
+// wantRecord requires that the only DNS record points a name at the API's load balancer.
+func (s *simulator) wantRecord(t *testing.T, name string) {
+	t.Helper()
+	if a := s.account(t); len(a.Records) != 1 || a.Records[name] != a.Endpoint || a.Endpoint == "" {
+		t.Errorf("DNS records are %v, want %s for %q", a.Records, name, a.Endpoint)
 	}
 }
 

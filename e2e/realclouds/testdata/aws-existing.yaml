@@ -3,7 +3,8 @@ kind: Cluster
 metadata: {name: dev}
 spec:
   kubernetes: {version: v1.37.3}
-  controlPlane: {replicas: 1}
+  controlPlane: {replicas: 1, endpoint: api.example.test}
+  addons: {storage: cloud}
   workers: [{name: web, replicas: 1}]
   provider:
     aws:
@@ -13,6 +14,7 @@ spec:
         vpcID: VPC
         subnets: [{id: SUBNET, zone: eu-central-1a, hostCIDR: 10.20.4.0/24}]
         edgeSubnetIDs: [SUBNET]
+      dnsZone: ZONE
       user: root
       tags: {environment: test}
       access:

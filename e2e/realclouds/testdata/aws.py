@@ -12,11 +12,15 @@ from moto.ec2.models import EC2Backend, ec2_backends
 from moto.ec2.models.elastic_network_interfaces import NetworkInterface
 from moto.ec2.models.instances import Instance
 from moto.ec2.models.security_groups import SecurityGroupRule
+from moto.ec2.responses.instances import InstanceResponse
 from moto.ec2.responses.spot_instances import SpotInstances
 from moto.ec2.responses.subnets import Subnets
+from moto.elb.models import FakeHealthCheck, LoadBalancer, elb_backends
 from moto.elbv2.models import FakeLoadBalancer, elbv2_backends
 from moto.iam.models import iam_backends
 from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_backend_app
+from moto.route53.models import route53_backends
+from moto.route53.responses import Route53
 from werkzeug.serving import run_simple
 
 REGION = "eu-central-1"
@@ -34,7 +38,7 @@ def reserve(request, create=Subnets.create_subnet_cidr_reservation):
 
 def create_volume(backend, create=EC2Backend.create_volume, **args):
     """moto drops the IOPS of an instance's volumes, and then rejects io2."""
-    return create(backend, **args, iops=3000 if args.get("volume_type") == "io2" else None)
+    return create(backend, **({"iops": 3000 if args.get("volume_type") == "io2" else None} | args))
 
 
 def spot_requests(request):
@@ -51,6 +55,14 @@ def terminate(instance, terminate=Instance.terminate):
     return terminate(instance)
 
 
+def create_classic(balancer, *args, create=LoadBalancer.__init__, **named):
+    """moto creates a Classic Load Balancer without the default health check."""
+    create(balancer, *args, **named)
+    balancer.health_check = FakeHealthCheck("5", "10", "2", "30", "TCP:80")
+
+
+LoadBalancer.__init__ = create_classic
+InstanceResponse.describe_instance_topology = lambda _: ActionResult({"Instances": []})
 Instance.terminate = terminate
 Subnets.create_subnet_cidr_reservation = reserve
 EC2Backend.create_volume = create_volume
@@ -58,12 +70,14 @@ Instance.spot_instance_request_id = property(lambda i: i.lifecycle and "sir-" + 
 SpotInstances.describe_spot_instance_requests = SpotInstances.cancel_spot_instance_requests = spot_requests
 
 # The test forwards this address to the API server.
-FakeLoadBalancer.dns_name = property(lambda _: "127.90.0.1", lambda *_: None)
+FakeLoadBalancer.dns_name = property(lambda b: "127.90.0.1" if b.name.endswith("-api") else b.name + ".elb.example.test", lambda *_: None)
+
+ec2, iam, route53 = ec2_backends[ACCOUNT][REGION], iam_backends[ACCOUNT]["global"], route53_backends[ACCOUNT]["global"]
+classic, elb = elb_backends[ACCOUNT][REGION], elbv2_backends[ACCOUNT][REGION]
 
 
 def inventory():
     """Returns the instances, and the IDs of the resources that a cluster could leave behind."""
-    ec2, elb, iam = ec2_backends[ACCOUNT][REGION], elbv2_backends[ACCOUNT][REGION], iam_backends[ACCOUNT]["global"]
     instances = [
         {
             "ID": i.id,
@@ -71,12 +85,21 @@ def inventory():
             "Tags": {tag["key"]: tag["value"] for tag in i.get_tags()},
             "PrivateIP": i.private_ip,
             "PublicIP": next((a.public_ip for a in ec2.addresses if a.instance is i), ""),
+            "Network": {"VPC": i.vpc_id, "Subnet": i.subnet_id},
             "UserData": str(i.user_data or ""),
             "Disks": {name: ec2.volumes[d.volume_id].size for name, d in i.block_device_mapping.items()},
         }
         for i in ec2.all_instances()
         if i._state.name != "terminated"
     ]
+    names = {i["ID"]: i["Tags"]["Name"] for i in instances}
+    volumes = {
+        v.id: {"SizeGiB": v.size, "Type": v.volume_type, "Encrypted": v.encrypted, "Host": names.get(v.attachment and v.attachment.instance.id, "")}
+        for v in ec2.volumes.values()
+    }
+    targets = {b.name: b.instance_ids for b in classic.load_balancers.values()}
+    targets |= {g.name: [t["Id"] for t in g.targets.values()] for g in elb.target_groups.values()}
+    records = {r.name: r.alias_target["DNSName"] for zone in route53.zones.values() for r in zone.rrsets if r.alias_target}
     resources = [
         *(i["ID"] for i in instances),
         *ec2.vpcs,
@@ -88,12 +111,41 @@ def inventory():
         *ec2.route_tables,
         *ec2.key_pairs,
         *ec2.volumes,
+        *classic.load_balancers,
         *elb.load_balancers,
         *elb.target_groups,
         *iam.roles,
         *iam.instance_profiles,
+        *records,
     ]
-    return {"Instances": instances, "Resources": sorted(resources)}
+    return {
+        "Instances": instances,
+        "Volumes": volumes,
+        "Backends": {name: sorted(names.get(i, i) for i in ids) for name, ids in targets.items()},
+        "Records": records,
+        "Endpoint": "127.90.0.1",
+        "Resources": sorted(resources),
+    }
+
+
+def tags_of_resources(params):
+    """Returns the tags of the existing resources that a request names, by parameter."""
+    out = {}
+    for name, value in params.items():
+        if re.fullmatch(r"VolumeId|InstanceId|GroupId|ResourceId\.\d+", name):
+            out[name] = dict(ec2.tags.get(value, {}))
+        elif re.fullmatch(r"LoadBalancerName(s\.member\.\d+)?", name) and value in classic.load_balancers:
+            out[name] = dict(classic.load_balancers[value].tags)
+        elif re.fullmatch(r"(LoadBalancer|TargetGroup|Listener)Arn|ResourceArns\.member\.\d+", name):
+            out[name] = elb.tagging_service.get_tag_dict_for_resource(value)
+    return out
+
+
+def route53_action(environ):
+    """Route 53 is a REST API, whose requests do not name their action."""
+    request = Route53()
+    request.region = "us-east-1"
+    return request._get_action_from_method_and_request_uri(environ["REQUEST_METHOD"], environ["PATH_INFO"])
 
 
 moto = DomainDispatcherApplication(create_backend_app)
@@ -115,7 +167,10 @@ def serve(environ, start_response):
         "Action": params.pop("Action", environ.get("HTTP_X_AMZ_TARGET", "").split(".")[-1]),
         "Version": params.pop("Version", ""),
         "Params": params,
+        "ResourceTags": tags_of_resources(params),
     }
+    if service == "route53":
+        request["Action"] = route53_action(environ)
     print(json.dumps(request), file=log)
     return moto(environ, start_response)
 

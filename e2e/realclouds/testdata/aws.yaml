@@ -6,7 +6,7 @@ spec:
   controlPlane: {replicas: 1}
   workers: [{name: web, replicas: 1}]
   registries:
-    - {name: 123456789012.dkr.ecr.eu-central-1.amazonaws.com, serversOnly: true, servers: [{url: "http://10.92.0.1:5000"}]}
+    - {name: 123456789012.dkr.ecr.eu-central-1.amazonaws.com, serversOnly: true, servers: [{url: "http://RELAY"}]}
   provider:
     aws:
       region: eu-central-1
@@ -15,7 +15,8 @@ spec:
       access: {sshFrom: [10.92.0.0/24]}
       controlPlane: {etcdDisk: {sizeGiB: 20}}
       workers: {spot: true}
-      cloudController: {enabled: false}
+      cloudController:
+        endpoints: [{service: ec2, url: "http://127.0.0.1:5000"}, {service: elasticloadbalancing, url: "http://127.0.0.1:5000"}]
       ecr: true
       tags: {environment: test}
       userData: |

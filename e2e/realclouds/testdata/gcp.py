@@ -3,26 +3,52 @@
 It validates nothing: the test checks the log against Google's discovery documents.
 """
 
+import ipaddress
 import itertools
 import json
 import re
 import sys
 from http.server import BaseHTTPRequestHandler, HTTPServer
-from urllib.parse import unquote
+from urllib.parse import parse_qsl, unquote
 
 BASE = "https://www.googleapis.com/compute/v1/"
-DONE = {"name": "op", "status": "DONE", "kind": "compute#operation"}
+REGION = "projects/my-project/regions/europe-west3"
 resources, members, policies, ids = {}, {}, {}, itertools.count(1)
 log = open(sys.argv[2], "a", buffering=1)
 
 
+def relative(reference):
+    return reference[max(reference.find("projects/"), 0) :]
+
+
 def url(reference):
-    return BASE + reference if reference.startswith("projects/") else reference
+    return BASE + relative(reference) if "projects/" in reference else reference
 
 
-def get(path):
+def done(path):
+    """Returns a completed operation in the scope of a resource."""
+    scope = re.match(r"projects/[^/]+(/global|/(zones|regions)/[^/]+)?", path)[0]
+    return {"name": "op", "status": "DONE", "kind": "compute#operation", "selfLink": f"{BASE}{scope}/operations/op"}
+
+
+def children(path):
+    return [r for name, r in resources.items() if name.rpartition("/")[0] == path]
+
+
+def get(path, query):
     if "/operations/" in path:
-        return DONE
+        return done(path)
+    if path.endswith("/zones"):
+        return {"items": [{"name": "europe-west3-" + zone, "region": BASE + REGION} for zone in "abc"]}
+    if path.endswith(("/instances", "/addresses")):
+        field, _, pattern = query.get("filter", "name eq .*").split(" ", 2)
+        return {"items": [r for r in children(path) if re.fullmatch(pattern, r[field])]}
+    if path.endswith("/rrsets"):
+        return {"rrsets": [r for r in children(path) if all(query.get(field, r[field]) == r[field] for field in ("name", "type"))]}
+    if "/changes/" in path:
+        return {"id": "1", "status": "done"}
+    if "/managedZones/" in path:
+        return {"name": path.rpartition("/")[2], "dnsName": "example.test."}
     if "/images/" in path:
         return {"name": "debian-12-bookworm-v1", "selfLink": BASE + "projects/debian-cloud/global/images/debian-12-bookworm-v1"}
     if re.search(r"(zones|regions|machineTypes|diskTypes|projects)/[^/]+$", path):
@@ -43,6 +69,8 @@ def boot(zone, instance):
         disk.update(type="PERSISTENT", mode="READ_WRITE", source=url(disk["source"]))
     for interface in instance["networkInterfaces"]:
         interface["subnetwork"] = url(interface["subnetwork"])
+        if subnetwork := resources.get(relative(interface["subnetwork"])):
+            interface.setdefault("networkIP", str(ipaddress.ip_network(subnetwork["ipCidrRange"])[2]))
 
 
 def insert(parent, kind, body):
@@ -52,13 +80,21 @@ def insert(parent, kind, body):
     if "/zones/" in path:
         body["zone"] = BASE + parent
     if kind == "addresses":
-        body["address"] = "127.0.9." + body["id"]
+        body.setdefault("address", "127.0.9." + body["id"])
+    if kind == "forwardingRules":
+        body.setdefault("IPAddress", "127.0.9." + body["id"])
+    if kind == "targetPools":
+        body["instances"] = list(map(url, body.get("instances", [])))
+    if kind == "disks":
+        body["status"] = "READY"
+        if "hyperdisk" in body["type"]:  # the baseline performance
+            body.setdefault("provisionedIops", str(min(3000, 500 * int(body["sizeGb"]))))
     if kind == "instances":
         boot(parent, body)
     resources[path] = body
 
 
-def post(path, body):
+def post(path, query, body):
     parent, verb = re.fullmatch(r"(.*)[/:](.*)", path).groups()
     match verb:
         case "getIamPolicy" | "setIamPolicy":
@@ -72,45 +108,103 @@ def post(path, body):
             role = dict(body["role"], name=f"{path}/{body['roleId']}")
             return resources.setdefault(role["name"], role)
         case "listInstances":
-            return {"items": [i for i in members.get(parent, []) if i["instance"].removeprefix(BASE) in resources]}
+            return {"items": [i for i in members.get(parent, []) if relative(i["instance"]) in resources]}
         case "addInstances":
             members.setdefault(parent, []).extend(body["instances"])
         case "removeInstances":
             members[parent] = [i for i in members[parent] if i not in body["instances"]]
+        case "addInstance":
+            resources[parent]["instances"] += [url(i["instance"]) for i in body["instances"]]
+        case "removeInstance":
+            resources[parent]["instances"] = [i for i in resources[parent]["instances"] if i not in [url(j["instance"]) for j in body["instances"]]]
+        case "attachDisk":
+            resources[parent]["disks"].append(dict(body, source=url(body["source"])))
+            resources[relative(body["source"])]["users"] = [BASE + parent]
+        case "detachDisk":
+            [disk] = [d for d in resources[parent]["disks"] if d.get("deviceName") == query["deviceName"]]
+            resources[parent]["disks"].remove(disk)
+            resources[relative(disk["source"])]["users"] = []
+        case "changes":
+            for record in body.get("deletions", []):
+                del resources[f"{parent}/rrsets/{record['name']}"]
+            for record in body.get("additions", []):
+                resources[f"{parent}/rrsets/{record['name']}"] = record
+            return dict(body, id="1", status="done")
+        case "wait":
+            pass
         case "setLabels" | "resize":
             resources[parent].update(body)
         case "start" | "stop":
             resources[parent]["status"] = "RUNNING" if verb == "start" else "TERMINATED"
         case _:
             insert(parent, verb, body)
-    return DONE
+    return done(path)
 
 
-def answer(method, path, body):
+def inventory():
+    def name(reference):
+        return reference.rpartition("/")[2]
+
+    def instance(r):
+        interface, metadata = r["networkInterfaces"][0], {item["key"]: item["value"] for item in r["metadata"]["items"]}
+        return {
+            "ID": r["id"],
+            "State": r["status"],
+            "Tags": dict(r["labels"], Name=r["name"]),
+            "PrivateIP": interface.get("networkIP", ""),
+            "PublicIP": next((config["natIP"] for config in interface.get("accessConfigs") or []), ""),
+            "Metadata": metadata,
+        }
+
+    def volume(r):  # Compute Engine encrypts every disk
+        return {"SizeGiB": int(r["sizeGb"]), "Type": name(r["type"]), "Encrypted": True, "Host": name("".join(r.get("users", [])))}
+
+    def having(kind):
+        return {path: r for path, r in resources.items() if f"/{kind}/" in path}
+
+    backends = {path: r["instances"] for path, r in having("targetPools").items()}
+    for path, service in having("backendServices").items():
+        backends[path] = [i["instance"] for backend in service.get("backends", []) for i in members.get(relative(backend["group"]), [])]
+    return {
+        "Instances": list(map(instance, having("instances").values())),
+        "Volumes": {path: volume(r) for path, r in having("disks").items()},
+        "Backends": {name(path): sorted(map(name, instances)) for path, instances in backends.items()},
+        "Records": {r["name"]: r["rrdatas"][0] for r in having("rrsets").values()},
+        "Endpoint": next((r["address"] for r in having("addresses").values() if r["name"].endswith("-api")), ""),
+        "Resources": sorted(resources),
+    }
+
+
+def answer(caller, method, path, query, body):
     if path == "/inventory":
-        instances = [{"ID": r["id"], "State": r["status"], "Tags": dict(r["labels"], Name=r["name"])} for r in resources.values() if "disks" in r]
-        return {"Instances": instances, "Resources": sorted(resources)}
+        return inventory()
     if "projects/" not in path:
         raise KeyError(path)
-    path = path[path.find("projects/") :]
-    print(json.dumps({"Method": method, "Path": path, "Body": body}), file=log)
+    path = relative(path)
+    print(json.dumps({"Caller": caller, "Method": method, "Path": path, "Body": body}), file=log)
     if method == "GET":
-        return get(path)
+        return get(path, query)
     if method == "POST":
-        return post(path, body)
+        return post(path, query, body)
     if method == "DELETE":
         del resources[path]
         resources.pop(path.replace("/instances/", "/disks/"), None)  # the boot disk
     else:
         resources[path].update(body)
-    return DONE
+    return done(path)
 
 
 class Handler(BaseHTTPRequestHandler):
     def serve(self):
-        body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}") or {}
+        body, (path, _, query) = self.rfile.read(int(self.headers.get("Content-Length", 0))), self.path.partition("?")
+        # The names are those of the roles that clusterctl creates for these programs.
+        agent = self.headers.get("User-Agent", "")
+        caller = "disks" if "GCE CSI Driver" in agent else "controller" if "Kubernetes/" in agent else "operator"
         try:
-            status, out = 200, answer(self.command, unquote(self.path.partition("?")[0]), body)
+            if path == "/token":
+                status, out = 200, {"access_token": "test", "token_type": "Bearer", "expires_in": 3600}
+            else:
+                status, out = 200, answer(caller, self.command, unquote(path), dict(parse_qsl(query)), json.loads(body or "{}") or {})
         except KeyError as missing:
             message = f"The resource {missing} was not found"
             status, out = 404, {"error": {"code": 404, "message": message, "errors": [{"reason": "notFound", "message": message}]}}

@@ -3,7 +3,8 @@ kind: Cluster
 metadata: {name: dev}
 spec:
   kubernetes: {version: v1.37.3}
-  controlPlane: {replicas: 1}
+  controlPlane: {replicas: 1, endpoint: api.example.test}
+  addons: {storage: cloud}
   workers: [{name: web, replicas: 1}]
   provider:
     gcp:
@@ -11,6 +12,7 @@ spec:
       region: europe-west3
       zones: [europe-west3-a]
       network: {nat: auto}
+      dnsZone: example
       user: root
       tags: {environment: test}
       access:
@@ -22,7 +24,6 @@ spec:
       controlPlane:
         machineType: n4-standard-2
         etcdDisk: {sizeGiB: 20, iops: 4000, kmsKey: projects/my-project/locations/europe-west3/keyRings/r/cryptoKeys/k}
-      workers: {spot: true}
-      diskDriver: true
+      workers: {spot: true, machineType: n4-standard-2}
       iam:
         workers: {roles: [roles/artifactregistry.reader]}

@@ -8,11 +8,13 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"io/fs"
 	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"net/netip"
 	"net/url"
 	"os"
 	"os/exec"
@@ -27,17 +29,16 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// ecrImage is in the registry that testdata/aws.yaml maps to startECR's port.
-const ecrImage = "123456789012.dkr.ecr.eu-central-1.amazonaws.com/testpod:1"
-
-// startECR serves moto's API to the hosts, and a registry that accepts only the password that moto issues.
-func startECR(t *testing.T, s *simulator) {
+// startRelay serves a registry and the simulator's API to the hosts of a subnet. The repository testpod accepts only the
+// password that moto's ECR issues.
+func startRelay(t *testing.T, s *simulator, subnet string) (address string, images http.Handler) {
 	t.Helper()
-	moto, err := url.Parse(s.url)
+	api, err := url.Parse(s.url)
 	must(t, err)
 	mux, images := http.NewServeMux(), registry.New(registry.Logger(log.New(io.Discard, "", 0)))
-	mux.Handle("/", httputil.NewSingleHostReverseProxy(moto))
-	mux.HandleFunc("/v2/", func(w http.ResponseWriter, r *http.Request) {
+	mux.Handle("/", httputil.NewSingleHostReverseProxy(api))
+	mux.Handle("/v2/", images)
+	mux.HandleFunc("/v2/testpod/", func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "AWS" || password != "123456789012-auth-token" {
 			w.Header().Set("WWW-Authenticate", `Basic realm="ecr"`)
 			w.WriteHeader(http.StatusUnauthorized)
@@ -45,12 +46,13 @@ func startECR(t *testing.T, s *simulator) {
 		}
 		images.ServeHTTP(w, r)
 	})
-	listener, err := net.Listen("tcp", ":5000") // in the test's own network namespace
+	listener, err := net.Listen("tcp", ":0") // in the test's own network namespace
 	must(t, err)
 	server := &http.Server{Handler: mux}
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })
-	pushTestpod(t, images)
+	gateway := netip.MustParsePrefix(subnet).Addr().Next()
+	return netip.AddrPortFrom(gateway, listener.Addr().(*net.TCPAddr).AddrPort().Port()).String(), images
 }
 
 func pushTestpod(t *testing.T, images http.Handler) {
@@ -59,12 +61,17 @@ func pushTestpod(t *testing.T, images http.Handler) {
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "../testpod")
 	build.Stderr = t.Output()
 	must(t, build.Run())
+	pushImage(t, images, "testpod", "1", os.DirFS(dir), v1.Config{Entrypoint: []string{"/testpod"}})
+}
+
+func pushImage(t *testing.T, images http.Handler, repository, tag string, root fs.FS, process v1.Config) {
+	t.Helper()
 	var layer bytes.Buffer
 	files := tar.NewWriter(&layer)
-	must(t, files.AddFS(os.DirFS(dir)))
+	must(t, files.AddFS(root))
 	must(t, files.Close())
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
-		OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: v1.Config{Entrypoint: []string{"/testpod"}},
+		OS: "linux", Architecture: runtime.GOARCH, RootFS: v1.RootFS{Type: "layers"}, Config: process,
 	})
 	must(t, err)
 	image, err = mutate.AppendLayers(image, static.NewLayer(layer.Bytes(), types.DockerUncompressedLayer))
@@ -74,7 +81,7 @@ func pushTestpod(t *testing.T, images http.Handler) {
 	manifest, err := image.RawManifest()
 	must(t, err)
 	upload := func(method, path string, body []byte) {
-		w, r := httptest.NewRecorder(), httptest.NewRequest(method, fmt.Sprintf("/v2/testpod/%s?digest=sha256:%x", path, sha256.Sum256(body)), bytes.NewReader(body))
+		w, r := httptest.NewRecorder(), httptest.NewRequest(method, fmt.Sprintf("/v2/%s/%s?digest=sha256:%x", repository, path, sha256.Sum256(body)), bytes.NewReader(body))
 		r.Header.Set("Content-Type", string(types.DockerManifestSchema2))
 		if images.ServeHTTP(w, r); w.Code != http.StatusCreated {
 			t.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
@@ -82,5 +89,5 @@ func pushTestpod(t *testing.T, images http.Handler) {
 	}
 	upload(http.MethodPost, "blobs/uploads/", layer.Bytes())
 	upload(http.MethodPost, "blobs/uploads/", config)
-	upload(http.MethodPut, "manifests/1", manifest)
+	upload(http.MethodPut, "manifests/"+tag, manifest)
 }
