@@ -265,6 +265,8 @@ func (w workload) rolledOut(pods []corev1.Pod, readyNodes map[string]bool, witho
 			trouble = fmt.Sprintf("; %s: %s", podTitle(p), why)
 		case why == "" && readyNodes[p.Spec.NodeName] && p.Status.Phase == corev1.PodRunning:
 			good++
+		case why == "" && trouble == "" && !readyNodes[p.Spec.NodeName]:
+			trouble = fmt.Sprintf("; %s: its node is not ready", podTitle(p))
 		}
 	}
 	steps := int(max(w.want-w.newest, 0) + w.former + max(w.want-good, 0))

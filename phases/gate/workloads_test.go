@@ -47,6 +47,10 @@ func TestClusterDNSIsThereWhenItsPodsAre(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	err := workload{seen: true, want: 1, newest: 1}.rolledOut([]corev1.Pod{good("sick")}, nil, func(string) bool { return false })
+	if err == nil || !strings.Contains(err.Error(), "its node is not ready") {
+		t.Errorf("a ready pod on a node that is not ready: %v", err)
+	}
 }
 
 // TestPodsCountOnHostsThatStayAsTheyAre, and not on those that cannot be reached: an upgrade may be of control planes alone.
