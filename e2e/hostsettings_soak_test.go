@@ -194,7 +194,10 @@ units:
 staticPods:
   - name: demo
     content: |
-      {apiVersion: v1, kind: Pod, metadata: {name: demo, namespace: kube-system}, spec: {containers: [{name: a, image: "` + harness.TestImage + `"}]}}
+      apiVersion: v1
+      kind: Pod
+      metadata: {name: demo, namespace: kube-system}
+      spec: {containers: [{name: a, image: "` + harness.TestImage + `"}]}
 containerdDropIns: [{name: demo, content: "version = 3\n[plugins.'io.containerd.cri.v1.images']\nmax_concurrent_downloads = 7"}]`
 	}
 	c.set(settings(hostFileCanary, ", reboot: true"))

@@ -97,7 +97,7 @@ func TestHostSettingsPlans(t *testing.T) {
 			want:      []string{"revert /etc/containerd/conf.d/clusterctl-a.toml by deleting it", "restart containerd.service"},
 		},
 		"the first static pod reconfigures the kubelet": {
-			after: `staticPods: [{name: a, content: "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}"}]`,
+			after: `staticPods: [{name: a, content: "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: a}]}"}]`,
 			want:  []string{"create /etc/kubernetes/static-pods/a.yaml", "update /etc/kubernetes/kubelet-config.yaml", "restart kubelet.service"},
 		},
 		"a file asks for a reboot": {after: `files: [{path: /etc/a, content: a, reboot: true}]`, want: []string{"create /etc/a", "reboot the host"}},

@@ -1,6 +1,8 @@
 package spec
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	strictjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
@@ -273,6 +276,12 @@ func checkStaticPod(text []byte) error {
 	if err != nil {
 		return fmt.Errorf("invalid YAML: %w", err)
 	}
+	if utilyaml.IsJSONBuffer(text) && !json.Valid(text) {
+		return errors.New(`the kubelet reads a manifest that starts with "{" as JSON; use JSON or block-style YAML`)
+	}
+	if hasSeveralDocuments(text) {
+		return errors.New("must contain only one YAML document, because the kubelet ignores the others")
+	}
 	var pod corev1.Pod
 	unknown, err := strictjson.UnmarshalStrict(document, &pod)
 	switch {
@@ -290,6 +299,19 @@ func checkStaticPod(text []byte) error {
 		return errors.New("a static pod cannot use a ServiceAccount, ConfigMap, Secret or PersistentVolumeClaim")
 	}
 	return nil
+}
+
+func hasSeveralDocuments(text []byte) bool {
+	decoder, documents := utilyaml.NewYAMLToJSONDecoder(bytes.NewReader(text)), 0
+	for {
+		var document json.RawMessage
+		if err := decoder.Decode(&document); err != nil {
+			return documents > 1
+		}
+		if len(document) > 0 && string(document) != "null" {
+			documents++
+		}
+	}
 }
 
 func usesAPIObject(v corev1.Volume) bool {
