@@ -90,7 +90,7 @@ reset_sysctl() { { printf '%s\n' "$2" >"$(sysctl_path "$1")"; } 2>/dev/null || :
 set_sysctl() ( # name id value
   [ -f "$(sysctl_path "$1")" ] || refuse "the kernel has no sysctl $1"
   read_entry "$2" || write_entry sysctl "$1" - "=$(sysctl_value "$1")" - || exit 1
-  printf '%s\n' "$3" >"$(sysctl_path "$1")" || refuse "the kernel rejected the value"
+  printf '%s\n' "$3" 2>/dev/null >"$(sysctl_path "$1")" || refuse "the kernel rejected the value"
   [ "$(sysctl_value "$1")" = "$3" ] || refuse "the kernel reports the value as \"$(sysctl_value "$1")\", so the spec must use that form"
 )
 

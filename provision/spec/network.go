@@ -46,10 +46,10 @@ func (v *validator) checkNetwork() {
 		v.add(at("network", "daemonSet"), fmt.Sprintf("must be a namespace and a name, such as kube-system/cilium, got %q", n.DaemonSet), "")
 	}
 	if n.MTU > 0 && n.CNI == "none" {
-		v.add(at("network", "mtu"), "applies only to flannel", "configure the MTU in your CNI")
+		v.add(at("network", "mtu"), "is not valid with cni: none", "configure the MTU in your CNI")
 	}
 	if n.VXLANPort > 0 && n.CNI == "none" {
-		v.add(at("network", "vxlanPort"), "applies only to flannel", "")
+		v.add(at("network", "vxlanPort"), "is not valid with cni: none", "configure the port in your CNI")
 	}
 	if n.VXLANPort == 7946 {
 		v.add(at("network", "vxlanPort"), "must not be 7946, which MetalLB uses", "")
