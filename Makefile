@@ -139,7 +139,7 @@ long: bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, exp
 	@$(call TAGGED,long,80m)
 
 .PHONY: soak
-soak: bundle pulumi ## Run the release tests (scaling, minor version rollback, all clouds, interruptions), then "make bench"
+soak: bundle pulumi ## Run the release tests (scaling, minor version rollback, recovery on new hosts, all clouds, interruptions), then "make bench"
 	@$(call TAGGED,soak,4h)
 	$(if $(value RUN),,go run ./e2e/bench)
 
