@@ -18,9 +18,17 @@ spec:
     metadata:
       labels: {app: demo}
     spec:
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 101
+        fsGroup: 101
+        seccompProfile: {type: RuntimeDefault}
       containers:
         - name: web
-          image: docker.io/library/nginx:stable
+          image: docker.io/nginxinc/nginx-unprivileged:stable
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
           volumeMounts: [{name: data, mountPath: /data}]
       volumes:
         - name: data
@@ -32,4 +40,4 @@ metadata: {name: demo}
 spec:
   type: LoadBalancer
   selector: {app: demo}
-  ports: [{port: 80}]
+  ports: [{port: 80, targetPort: 8080}]

@@ -19,7 +19,7 @@ from moto.elb.models import FakeHealthCheck, LoadBalancer, elb_backends
 from moto.elbv2.models import FakeLoadBalancer, elbv2_backends
 from moto.iam.models import iam_backends
 from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_backend_app
-from moto.route53.models import route53_backends
+from moto.route53 import models as route53_models
 from moto.route53.responses import Route53
 from werkzeug.serving import run_simple
 
@@ -61,6 +61,8 @@ def create_classic(balancer, *args, create=LoadBalancer.__init__, **named):
     balancer.health_check = FakeHealthCheck("5", "10", "2", "30", "TCP:80")
 
 
+# The ID of a real hosted zone starts with Z.
+route53_models.create_route53_zone_id = lambda *args, create=route53_models.create_route53_zone_id, **named: "Z" + create(*args, **named)[1:]
 LoadBalancer.__init__ = create_classic
 InstanceResponse.describe_instance_topology = lambda _: ActionResult({"Instances": []})
 Instance.terminate = terminate
@@ -72,7 +74,7 @@ SpotInstances.describe_spot_instance_requests = SpotInstances.cancel_spot_instan
 # The test forwards this address to the API server.
 FakeLoadBalancer.dns_name = property(lambda b: "127.90.0.1" if b.name.endswith("-api") else b.name + ".elb.example.test", lambda *_: None)
 
-ec2, iam, route53 = ec2_backends[ACCOUNT][REGION], iam_backends[ACCOUNT]["global"], route53_backends[ACCOUNT]["global"]
+ec2, iam, route53 = ec2_backends[ACCOUNT][REGION], iam_backends[ACCOUNT]["global"], route53_models.route53_backends[ACCOUNT]["global"]
 classic, elb = elb_backends[ACCOUNT][REGION], elbv2_backends[ACCOUNT][REGION]
 
 
@@ -94,7 +96,7 @@ def inventory():
     ]
     names = {i["ID"]: i["Tags"]["Name"] for i in instances}
     volumes = {
-        v.id: {"SizeGiB": v.size, "Type": v.volume_type, "Encrypted": v.encrypted, "Host": names.get(v.attachment and v.attachment.instance.id, "")}
+        v.id: {"SizeGiB": v.size, "Type": v.volume_type, "Encrypted": bool(v.encrypted), "Host": names.get(v.attachment and v.attachment.instance.id, "")}
         for v in ec2.volumes.values()
     }
     targets = {b.name: b.instance_ids for b in classic.load_balancers.values()}

@@ -10,13 +10,14 @@ printf '{"instance-id": "%s", "public-keys": ["%s"]}\n' "$INSTANCE_ID" "$LOGIN_K
 systemctl set-environment AWS_ENDPOINT_URL=http://127.0.0.1:5000 AWS_ACCESS_KEY_ID="$ROLE" AWS_SECRET_ACCESS_KEY=test AWS_EC2_METADATA_DISABLED=true
 
 # Without instance metadata, the cloud controller needs its network in its configuration file.
+# The bind mount also applies to ExecStartPre, which therefore reads the original through /proc/1/root.
 printf '\n[Global]\nVPC = %s\nSubnetID = %s\n' "$VPC" "$SUBNET" >/run/network.conf
 touch /run/controller.conf
 unit=/run/systemd/system/aws-cloud-controller-manager.service.d
 mkdir $unit
 cat >$unit/network.conf <<END
 [Service]
-ExecStartPre=+/bin/sh -c 'cat /etc/kubernetes/cloud-controller-aws.conf /run/network.conf >/run/controller.conf'
+ExecStartPre=+/bin/sh -c 'cat /proc/1/root/etc/kubernetes/cloud-controller-aws.conf /run/network.conf >/run/controller.conf'
 BindReadOnlyPaths=/run/controller.conf:/etc/kubernetes/cloud-controller-aws.conf
 END
 
