@@ -81,7 +81,7 @@ spec:
 
   controlPlane:
     replicas: 3
-    # Custom API host name. Create it as a CNAME of the load balancer:
+    # Custom API host name. Set provider.aws.dnsZone to create its record, or point it at the load balancer yourself:
     # endpoint: k8s.example.com:6443
 
   workers:

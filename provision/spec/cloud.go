@@ -310,6 +310,9 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 	} else if c.Image != "" && c.Manifest != "" {
 		v.add(p, "must set exactly one of \"image\" and \"manifest\"", "specify the controller's image or its manifest file")
 	}
+	if c.Image == "" && c.Manifest == "" && v.c.lacksPublicRegistries() {
+		v.add(p.Child("image"), "is required with network.nat: none, because the bundle does not contain the controller's image", "")
+	}
 	if strings.ContainsAny(c.Image, " \t\n") || strings.HasPrefix(c.Image, "/") {
 		v.add(p.Child("image"), fmt.Sprintf("must be an image reference, got %q", c.Image), "use a value such as registry.example.com/cloud-controller-manager:v1.37.0")
 	}

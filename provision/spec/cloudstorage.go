@@ -70,6 +70,8 @@ func (c *Cluster) NeededTexts() iter.Seq2[Elsewhere, *field.Path] {
 
 var (
 	registryPrefix = regexp.MustCompile(`^[A-Za-z0-9][-.A-Za-z0-9]*(:\d+)?(/[a-z0-9][-._a-z0-9]*)*$`)
+	// Container runtimes read any other first component of an image name as a namespace of Docker Hub.
+	explicitRegistry = regexp.MustCompile(`^(localhost(/|$)|[^/]*[.:])`)
 	// qualifiedUser matches the user names that the vSphere CSI driver accepts.
 	qualifiedUser = regexp.MustCompile(`^([-.\w]+@[-.A-Za-z0-9]+|[-.A-Za-z0-9]+\\[-.\w]+)$`)
 )
@@ -86,10 +88,10 @@ func (v *validator) checkCloudStorage() {
 		v.add(at("addons", "storage"), "\"cloud\" requires the provider aws, gcp or vsphere", "")
 		return
 	}
-	if s.Registry != "" && !registryPrefix.MatchString(s.Registry) {
+	if s.Registry != "" && (!registryPrefix.MatchString(s.Registry) || !explicitRegistry.MatchString(s.Registry)) {
 		v.add(path.Child("registry"), fmt.Sprintf("must be a registry host with an optional path, such as registry.example.com/mirror, got %q", s.Registry), "")
 	}
-	if s.Registry == "" && len(v.c.Spec.Registries) == 0 && v.c.Spec.Host.ImageProxy == "" && p.isolated() {
+	if s.Registry == "" && v.c.lacksPublicRegistries() {
 		v.add(path.Child("registry"), "is required with network.nat: none, because the bundle does not contain the CSI driver's images", "")
 	}
 	if p.VSphere != nil {
@@ -109,10 +111,15 @@ func (v *validator) checkCloudStorage() {
 	for _, machineType := range v.c.gcpWorkloadMachines() {
 		if supported := gcpDiskTypes(machineType); !slices.Contains(supported, diskType) {
 			v.add(path.Child("type"), fmt.Sprintf("machine type %s cannot attach %q volumes, only %s", machineType, diskType, strings.Join(supported, ", ")),
-				"choose a type that all nodes without taints support")
+				"choose a type that all nodes without taints support, or taint the pools of this machine type")
 			return
 		}
 	}
+}
+
+// lacksPublicRegistries reports whether hosts have no route, mirror or proxy to pull public images through.
+func (c *Cluster) lacksPublicRegistries() bool {
+	return len(c.Spec.Registries) == 0 && c.Spec.Host.ImageProxy == "" && c.Spec.Provider.isolated()
 }
 
 // isolated reports whether the provider creates a network from which hosts cannot reach the internet.
