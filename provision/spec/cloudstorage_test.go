@@ -15,7 +15,7 @@ func TestCloudStorageValidation(t *testing.T) {
 		{provider: google + "}", diskType: "pd-balanced"},
 		{provider: google + ", workers: {machineType: c3-standard-4}" + n4, diskType: Hyperdisk},
 		{provider: google + n4, taints: "{key: batch, effect: NoSchedule}", diskType: "pd-balanced"},
-		{provider: google + n4, problem: `n2-standard-2 cannot attach "hyperdisk-balanced" volumes, only pd-balanced, pd-ssd, pd-standard; choose a type that all nodes without taints support`},
+		{provider: google + n4, problem: `n2-standard-2 cannot attach "hyperdisk-balanced" volumes, only pd-balanced, pd-ssd, pd-standard; choose a type that all nodes without taints support, or taint the pools of this machine type`},
 		{provider: amazon + "}", addons: "type: pd-ssd", problem: "must be gp3 or gp2"},
 		{provider: amazon + "}", addons: "storagePolicy: gold", problem: "is supported only on vSphere"},
 		{provider: amazon + "}", addons: "registry: 'https://mirror'", problem: "must be a registry host"},

@@ -69,7 +69,7 @@ func TestHostSettingsRejectBadInput(t *testing.T) {
 		{`units: [{name: a, content: "[Unit]\nAfter=a.target kubelet.service"}]`, "units[0].content", "ordering cycle"},
 		{`units: [{name: kubelet, dropIns: [{name: a, content: "[Service]\nExecStart="}]}]`, "units[0].dropIns[0].content", "manages the setting ExecStart"},
 		{`units: [{name: a, dropIns: [{name: ../b, content: c}]}]`, "units[0].dropIns[0].name", "must be a file name"},
-		{`staticPods: [{name: a, content: " {apiVersion: v1, kind: Pod}"}]`, "staticPods[0].content", "use JSON or block-style YAML"},
+		{`staticPods: [{name: a, content: " {apiVersion: v1, kind: Pod}"}]`, "staticPods[0].content", "must be JSON or block-style YAML"},
 		{`staticPods: [{name: a, content: "kind: Pod\n---\nkind: Pod"}]`, "staticPods[0].content", "only one YAML document"},
 		{`staticPods: [{name: a, content: "---\nkind: Service\n---\n# end"}]`, "staticPods[0].content", "kind: Pod"},
 		{`staticPods: [{name: a, content: "kind: Deployment"}]`, "staticPods[0].content", "kind: Pod"},

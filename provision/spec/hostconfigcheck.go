@@ -277,7 +277,7 @@ func checkStaticPod(text []byte) error {
 		return fmt.Errorf("invalid YAML: %w", err)
 	}
 	if utilyaml.IsJSONBuffer(text) && !json.Valid(text) {
-		return errors.New(`the kubelet reads a manifest that starts with "{" as JSON; use JSON or block-style YAML`)
+		return errors.New(`must be JSON or block-style YAML, because the kubelet reads a manifest that starts with "{" as JSON`)
 	}
 	if hasSeveralDocuments(text) {
 		return errors.New("must contain only one YAML document, because the kubelet ignores the others")

@@ -71,6 +71,7 @@ func TestSettingsReplaceManagedFlags(t *testing.T) {
 
 func TestSettingsOfPods(t *testing.T) {
 	expectProblem(t, local("  network: {mtu: 1400, cni: none}\n"), "is not valid with cni: none; configure the MTU in your CNI")
+	expectProblem(t, local("  network: {vxlanPort: 8473, cni: none}\n"), "is not valid with cni: none; configure the port in your CNI")
 	expectProblem(t, local("  network: {mtu: 100}\n"), "spec.network.mtu")
 	expectProblem(t, withKubernetes("podSecurityExemptions: {namespaces: [A_b]}", ""), "podSecurityExemptions.namespaces[0]")
 }
