@@ -1,17 +1,12 @@
 package kubernetes
 
 import (
-	"bufio"
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
-	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/components"
@@ -60,7 +55,7 @@ func decodeConfig[T runtime.Object](text []byte, kind schema.GroupVersionKind, r
 	return object.(T), nil
 }
 
-// checkKind requires a single YAML document of the given kind. Components silently ignore further documents.
+// checkKind requires a single YAML document of the given kind.
 func checkKind(text []byte, kind schema.GroupVersionKind) error {
 	var header metav1.TypeMeta
 	if err := yaml.Unmarshal(text, &header); err != nil {
@@ -69,20 +64,5 @@ func checkKind(text []byte, kind schema.GroupVersionKind) error {
 	if header.GroupVersionKind() != kind {
 		return fmt.Errorf("expected apiVersion %s and kind %s, got %q and %q", kind.GroupVersion(), kind.Kind, header.APIVersion, header.Kind)
 	}
-	reader, documents := utilyaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(text))), 0
-	for {
-		document, err := reader.Read()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("invalid %s: %w", kind.Kind, err)
-		}
-		if content, _ := yaml.YAMLToJSON(document); string(content) != "null" {
-			documents++
-		}
-		if documents > 1 {
-			return errors.New("the file must contain only one YAML document")
-		}
-	}
+	return spec.CheckSingleDocument(text)
 }

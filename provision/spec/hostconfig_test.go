@@ -72,6 +72,7 @@ func TestHostSettingsRejectBadInput(t *testing.T) {
 		{`staticPods: [{name: a, content: " {apiVersion: v1, kind: Pod}"}]`, "staticPods[0].content", "must be JSON or block-style YAML"},
 		{`staticPods: [{name: a, content: "kind: Pod\n---\nkind: Pod"}]`, "staticPods[0].content", "only one YAML document"},
 		{`staticPods: [{name: a, content: "---\nkind: Service\n---\n# end"}]`, "staticPods[0].content", "kind: Pod"},
+		{`staticPods: [{name: a, content: "kind: Pod\n---\n[broken"}]`, "staticPods[0].content", "only one YAML document"},
 		{`staticPods: [{name: a, content: "kind: Deployment"}]`, "staticPods[0].content", "kind: Pod"},
 		{`staticPods: [{name: a, content: "` + pod + `{container: []}"}]`, "staticPods[0].content", `unknown field "spec.container"`},
 		{`staticPods: [{name: a, content: "` + pod + `{serviceAccountName: a, containers: [{name: a, image: a}]}"}]`, "staticPods[0].content", "cannot use a ServiceAccount"},

@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -279,8 +278,8 @@ func checkStaticPod(text []byte) error {
 	if utilyaml.IsJSONBuffer(text) && !json.Valid(text) {
 		return errors.New(`must be JSON or block-style YAML, because the kubelet reads a manifest that starts with "{" as JSON`)
 	}
-	if hasSeveralDocuments(text) {
-		return errors.New("must contain only one YAML document, because the kubelet ignores the others")
+	if err := CheckSingleDocument(text); err != nil {
+		return err
 	}
 	var pod corev1.Pod
 	unknown, err := strictjson.UnmarshalStrict(document, &pod)
@@ -299,19 +298,6 @@ func checkStaticPod(text []byte) error {
 		return errors.New("a static pod cannot use a ServiceAccount, ConfigMap, Secret or PersistentVolumeClaim")
 	}
 	return nil
-}
-
-func hasSeveralDocuments(text []byte) bool {
-	decoder, documents := utilyaml.NewYAMLToJSONDecoder(bytes.NewReader(text)), 0
-	for {
-		var document json.RawMessage
-		if err := decoder.Decode(&document); err != nil {
-			return documents > 1
-		}
-		if len(document) > 0 && string(document) != "null" {
-			documents++
-		}
-	}
 }
 
 func usesAPIObject(v corev1.Volume) bool {
