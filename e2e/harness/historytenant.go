@@ -40,13 +40,7 @@ func NewTenantHistory(t *testing.T) *History {
 func (h *History) verifyTenant(t *testing.T) {
 	t.Helper()
 	h.Kubectl(t, "rollout", "status", tenant.StatefulSet, "--timeout=3m")
-	Eventually(t, 3*time.Minute, "every member of the tenant responds", func(ctx context.Context) error {
-		lost, err := h.writer.Lost(ctx)
-		if lost > 0 {
-			t.Fatalf("the tenant lost %d acknowledged writes", lost)
-		}
-		return err
-	})
+	VerifyTenantData(t, h.writer)
 }
 
 // TenantWrites returns what the tenant's client saw since the last call.

@@ -8,7 +8,9 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"io"
+	"maps"
 	"os"
+	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -42,8 +44,13 @@ func Pack(program, name string) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
+	return FromLayers(v1.Config{Entrypoint: []string{"/" + name}, User: "65532:65532"}, layer)
+}
+
+// FromLayers returns a linux/amd64 image.
+func FromLayers(settings v1.Config, layers ...v1.Layer) (v1.Image, error) {
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	image, err := mutate.AppendLayers(base, layer)
+	image, err := mutate.AppendLayers(base, layers...)
 	if err != nil {
 		return nil, err
 	}
@@ -53,12 +60,17 @@ func Pack(program, name string) (v1.Image, error) {
 	}
 	config = config.DeepCopy()
 	config.OS, config.Architecture = "linux", "amd64"
-	config.Config = v1.Config{Entrypoint: []string{"/" + name}, User: "65532:65532"}
+	config.Config = settings
 	return mutate.ConfigFile(image, config)
 }
 
 // Archive returns an image as a tar file in the OCI layout.
 func Archive(image v1.Image, reference string) ([]byte, error) {
+	return ArchiveAll(map[string]v1.Image{reference: image})
+}
+
+// ArchiveAll returns images, given by reference, as one archive.
+func ArchiveAll(images map[string]v1.Image) ([]byte, error) {
 	root, err := os.MkdirTemp("", "clusterctl-image-")
 	if err != nil {
 		return nil, err
@@ -68,8 +80,10 @@ func Archive(image v1.Image, reference string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := path.AppendImage(image, layout.WithAnnotations(map[string]string{"io.containerd.image.name": reference})); err != nil {
-		return nil, err
+	for _, reference := range slices.Sorted(maps.Keys(images)) {
+		if err := path.AppendImage(images[reference], layout.WithAnnotations(map[string]string{"io.containerd.image.name": reference})); err != nil {
+			return nil, err
+		}
 	}
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)

@@ -7,6 +7,7 @@ import (
 	"embed"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"clusterctl/e2e/image"
@@ -31,23 +32,31 @@ var chart embed.FS
 
 // Values configure the tenant's chart.
 type Values struct {
-	Nodes    [Replicas]string // each has one volume
-	Dir      string           // of the volume on each node
+	Nodes    [Replicas]string // a node has one volume for each time that it is listed
+	Dir      string           // of the first volume on each node; further ones append "-INDEX"
 	Revision int              // a change restarts the pods one at a time
 }
 
 // Release returns the entry for spec.addons.charts.
 func (v Values) Release() string {
-	return fmt.Sprintf("{name: tenant, chart: chart, values: {nodes: [%s], dir: %s, revision: %d, image: '%s', nodePort: %d}}",
+	return "{name: tenant, chart: chart, values: " + v.yaml() + "}"
+}
+
+func (v Values) yaml() string {
+	return fmt.Sprintf("{nodes: [%s], dir: %s, revision: %d, image: '%s', nodePort: %d}",
 		strings.Join(v.Nodes[:], ", "), v.Dir, v.Revision, reference, nodePort)
 }
 
-// Prepare copies the chart into the directory of a spec, and gives each node the volume's directory and an image of an
-// etcd binary. The nodes must be running.
+// Prepare copies the chart into the directory of a spec, and calls PrepareNodes.
 func (v Values) Prepare(ctx context.Context, specDir, etcd string, hosts *host.Pool) error {
 	if err := os.CopyFS(specDir, chart); err != nil {
 		return err
 	}
+	return v.PrepareNodes(ctx, etcd, hosts)
+}
+
+// PrepareNodes gives each node its volumes' directories and an image of an etcd binary. The nodes must be running.
+func (v Values) PrepareNodes(ctx context.Context, etcd string, hosts *host.Pool) error {
 	packed, err := image.Pack(etcd, "etcd")
 	if err != nil {
 		return err
@@ -56,12 +65,16 @@ func (v Values) Prepare(ctx context.Context, specDir, etcd string, hosts *host.P
 	if err != nil {
 		return err
 	}
-	return fanout.Each(ctx, Replicas, v.Nodes[:], func(_ int, name string) error {
+	return fanout.Each(ctx, Replicas, v.Nodes[:], func(i int, name string) error {
 		h, err := hosts.Get(name)
 		if err != nil {
 			return err
 		}
-		if _, err := h.Run(ctx, host.Cmd{Args: []string{"mkdir", "-p", v.Dir}, Root: true}); err != nil {
+		dir, repeated := v.Dir, slices.Contains(v.Nodes[:i], name)
+		if repeated {
+			dir += fmt.Sprintf("-%d", i)
+		}
+		if _, err := h.Run(ctx, host.Cmd{Args: []string{"mkdir", "-p", dir}, Root: true}); err != nil || repeated {
 			return err
 		}
 		return image.Import(ctx, h, archive)

@@ -1,18 +1,19 @@
-{{- range .Values.nodes }}
+{{- range $i, $node := .Values.nodes }}
+{{- $suffix := ternary (printf "-%d" $i) "" (has $node (slice $.Values.nodes 0 $i)) }}
 ---
 apiVersion: v1
 kind: PersistentVolume
 metadata:
-  name: tenant-{{ . }}
+  name: tenant-{{ $node }}{{ $suffix }}
 spec:
   capacity: {storage: 1Gi}
   accessModes: [ReadWriteOnce]
   storageClassName: tenant
   local:
-    path: {{ $.Values.dir }}
+    path: {{ $.Values.dir }}{{ $suffix }}
   nodeAffinity:
     required:
       nodeSelectorTerms:
       - matchExpressions:
-        - {key: kubernetes.io/hostname, operator: In, values: [{{ . }}]}
+        - {key: kubernetes.io/hostname, operator: In, values: [{{ $node }}]}
 {{- end }}
