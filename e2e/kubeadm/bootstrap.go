@@ -30,7 +30,7 @@ func (c *Cluster) initialize(ctx context.Context) error {
 	}
 	first := c.Inventory.Hosts[0].Name
 	files := []host.File{hosttest.Content(configPath, 0o600, config)}
-	if err := c.install(ctx, first, files, "kubeadm init --config "+configPath+preflightFlags+" >/root/kubeadm.log"); err != nil {
+	if err := c.install(ctx, first, files, "kubeadm init --skip-phases=addon/coredns --config "+configPath+preflightFlags+" >/root/kubeadm.log"); err != nil {
 		return err
 	}
 	admin, err := c.Shell(ctx, first, "cat /etc/kubernetes/admin.conf")
@@ -66,22 +66,6 @@ func (c *Cluster) writeControlPlaneFiles(ctx context.Context) error {
 		}
 		return h.Put(ctx, files...)
 	})
-}
-
-func (c *Cluster) installFlannel(ctx context.Context) error {
-	names, err := c.imageNames()
-	if err != nil {
-		return err
-	}
-	subnet, err := c.Shell(ctx, c.Inventory.Hosts[0].Name, "sed -n 's/^ *podSubnet: //p' "+configPath)
-	if err != nil {
-		return err
-	}
-	manifest, err := render("flannel.yaml", settings{imageNames: names, PodSubnet: subnet})
-	if err != nil {
-		return err
-	}
-	return c.Apply(ctx, manifest)
 }
 
 // join adds the workers in parallel and the control planes in turn, because etcd admits one learner at a time.

@@ -14,13 +14,13 @@ import (
 )
 
 // buildRevision is part of the cache key. Raise it when the content of the binaries or images changes.
-const buildRevision = 1
+const buildRevision = 2
 
 // Files in the build directory.
 const (
 	kubeadmBinary       = "kubeadm"
 	copyBinary          = "cp"
-	nodeArchive         = "node.tar"
+	workerArchive       = "worker.tar"
 	controlPlaneArchive = "control-plane.tar"
 )
 

@@ -22,12 +22,20 @@ import (
 const imageDir = "/opt/images/"
 
 func (c *Cluster) createHosts(ctx context.Context) error {
-	programs, err := c.programs(ctx)
+	provider, err := c.provider()
 	if err != nil {
 		return err
 	}
-	provider, err := c.provider()
-	if err != nil {
+	// With an empty cache, debootstrap runs while kubeadm is built. A spec without hosts creates only what hosts share.
+	empty := *c.layout.spec
+	empty.Spec.ControlPlane.Hosts = nil
+	shared := make(chan error, 1)
+	go func() {
+		_, err := provider.Ensure(ctx, &empty, event.Discard)
+		shared <- err
+	}()
+	programs, err := c.programs(ctx)
+	if err := errors.Join(err, <-shared); err != nil {
 		return err
 	}
 	if _, err := provider.WithPrograms(programs).Ensure(ctx, c.layout.spec, event.Discard); err != nil {
@@ -68,7 +76,7 @@ func (c *Cluster) programs(ctx context.Context) ([]provision.Program, error) {
 	}
 	for _, p := range []provision.Program{
 		{Path: "/usr/bin/" + kubeadmBinary, Mode: 0o755},
-		{Path: imageDir + nodeArchive, Mode: 0o644},
+		{Path: imageDir + workerArchive, Mode: 0o644},
 		{Path: imageDir + controlPlaneArchive, Mode: 0o644},
 	} {
 		p.Source = filepath.Join(dir, filepath.Base(p.Path))

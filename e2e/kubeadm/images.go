@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -48,18 +49,18 @@ func (c *Cluster) writeArchives(dir string) error {
 		return err
 	}
 	kubernetes := func(name string) string { return "registry.k8s.io/" + name + ":" + c.options.Version }
-	return errors.Join(
-		writeArchive(filepath.Join(dir, nodeArchive), map[string][]v1.Layer{
-			kubernetes("kube-proxy"): {layers["kubernetes"], layers["clusterctl-netfilter"]},
-			names.Flannel:            {layers["clusterctl-netfilter"], layers["flanneld"], layers["cni-flannel"], layers[copyBinary]},
-		}),
-		writeArchive(filepath.Join(dir, controlPlaneArchive), map[string][]v1.Layer{
-			kubernetes("kube-apiserver"):            {layers["kubernetes"]},
-			kubernetes("kube-controller-manager"):   {layers["kubernetes"]},
-			kubernetes("kube-scheduler"):            {layers["kubernetes"]},
-			"registry.k8s.io/etcd:" + names.EtcdTag: {layers["etcd"]},
-		}),
-	)
+	worker := map[string][]v1.Layer{
+		kubernetes("kube-proxy"): {layers["kubernetes"], layers["clusterctl-netfilter"]},
+		names.Flannel:            {layers["clusterctl-netfilter"], layers["flanneld"], layers["cni-flannel"], layers[copyBinary]},
+	}
+	controlPlane := map[string][]v1.Layer{
+		kubernetes("kube-apiserver"):            {layers["kubernetes"]},
+		kubernetes("kube-controller-manager"):   {layers["kubernetes"]},
+		kubernetes("kube-scheduler"):            {layers["kubernetes"]},
+		"registry.k8s.io/etcd:" + names.EtcdTag: {layers["etcd"]},
+	}
+	maps.Copy(controlPlane, worker)
+	return errors.Join(writeArchive(filepath.Join(dir, workerArchive), worker), writeArchive(filepath.Join(dir, controlPlaneArchive), controlPlane))
 }
 
 // layers returns a layer for each binary, by artifact name.

@@ -99,8 +99,9 @@ func (c *Cluster) Create(ctx context.Context) error {
 		{"create hosts", c.createHosts},
 		{"configure hosts", c.configureHosts},
 		{"run kubeadm init", c.initialize},
-		{"install flannel", c.installFlannel},
 		{"run kubeadm join", c.join},
+		{"install flannel", c.installFlannel},
+		{"install CoreDNS", c.installCoreDNS},
 		{"wait for the cluster", c.AwaitReady},
 	} {
 		began := time.Now()

@@ -32,7 +32,7 @@ mkdir -p /etc/kubernetes/manifests /etc/cni/net.d
 systemctl disable --now haproxy
 systemctl enable kubelet
 systemctl restart containerd
-for archive in %s; do ctr --namespace k8s.io images import %s$archive; done
+for archive in pause.tar coredns.tar %s; do ctr --namespace k8s.io images import %s$archive; done
 ctr --namespace k8s.io images tag %s %s`
 
 // configureNode leaves a host as it is just before kubeadm runs.
@@ -58,9 +58,9 @@ func (c *Cluster) configureNode(ctx context.Context, h inventory.Host) error {
 	if err != nil {
 		return err
 	}
-	archives := []string{"pause.tar", "coredns.tar", nodeArchive}
+	archive := workerArchive
 	if h.Role == inventory.ControlPlane {
-		archives = append(archives, controlPlaneArchive)
+		archive = controlPlaneArchive
 	}
-	return c.install(ctx, h.Name, files, fmt.Sprintf(startNode, strings.Join(archives, " "), imageDir, names.Pause, kubeadmPause))
+	return c.install(ctx, h.Name, files, fmt.Sprintf(startNode, archive, imageDir, names.Pause, kubeadmPause))
 }

@@ -27,8 +27,9 @@ func (c *Cluster) AwaitReady(ctx context.Context) error {
 	})
 }
 
+// await polls slowly, because on a busy machine the checks take CPU time from BestEffort pods such as kube-proxy.
 func await(ctx context.Context, name string, check func(context.Context) error) error {
-	return health.Wait(ctx, []health.Condition{{Name: name, Check: check, Timeout: 3 * time.Minute, Every: 250 * time.Millisecond}}, "kubeadm", event.Discard)
+	return health.Wait(ctx, []health.Condition{{Name: name, Check: check, Timeout: 5 * time.Minute, Every: time.Second}}, "kubeadm", event.Discard)
 }
 
 func (c *Cluster) nodesReady(ctx context.Context, api kubernetes.Interface) error {

@@ -72,6 +72,8 @@ spec:
         env:
         - name: NODE_NAME
           valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+        resources:
+          requests: {cpu: 100m, memory: 50Mi}
         securityContext:
           capabilities: {add: [NET_ADMIN, NET_RAW]}
         volumeMounts:
