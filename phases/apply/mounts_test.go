@@ -44,6 +44,7 @@ func TestRemoveUnmountsVolumesByRealPath(t *testing.T) {
 			m := newMachine(t)
 			m.sh(t, "cd /var/lib && mkdir data && "+layout)
 			m.join(t, claim)
+			m.sh(t, "touch /var/lib/kubelet/graceful_node_shutdown_state")
 			m.mountVolume(t, volumeMount)
 			m.mountVolume(t, volumeMount)
 			m.mountVolume(t, "/var/lib/kubelet/pods/1/volume-subpaths/my data/0")
@@ -54,6 +55,7 @@ func TestRemoveUnmountsVolumesByRealPath(t *testing.T) {
 			}
 			m.requireVolume(t)
 			m.sh(t, "! grep /pods/1/ /proc/self/mountinfo && test ! -e /var/lib/kubelet/pods && test ! -e /opt/clusterctl/kubernetes")
+			m.sh(t, "test ! -e /var/lib/kubelet/graceful_node_shutdown_state")
 		})
 	}
 }

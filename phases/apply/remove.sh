@@ -38,7 +38,7 @@ entries() ( # directory, patterns of known entries; prints real paths
   unset IFS
   for e in $2; do [ ! -h "$e" ] && [ ! -e "$e" ] || printf '%s\n' "${PWD%/}/$e"; done
 )
-kubelet_data() { entries /var/lib/kubelet 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state'; }
+kubelet_data() { entries /var/lib/kubelet 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state graceful_node_shutdown_state'; }
 runtime_data() { entries /var/lib/containerd 'io.containerd.* tmpmounts'; }
 installed=$({ printf %s "$paths"; cat $state/artifacts/* 2>/dev/null; } | sed -n 's|^/opt/clusterctl/\([a-z0-9][^/ ]*\)/.*|\1|p' | sort -u)
 binaries() { entries /opt/clusterctl "$installed clusterctl-fetch"; }
