@@ -45,7 +45,9 @@ func Of(c *spec.Cluster, hosts int) ([]Addon, error) {
 	if err != nil {
 		return nil, err
 	}
-	out = append(out, Addon{Title: "cluster DNS", Images: []string{"coredns-image"}, Objects: dns})
+	if a.DNS.Server != "none" {
+		out = append(out, Addon{Title: "cluster DNS", Images: []string{"coredns-image"}, Objects: dns})
+	}
 	if a.DNS.Cache == "node" {
 		cache, err := coredns.Cache(c)
 		if err != nil {

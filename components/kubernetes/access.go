@@ -82,6 +82,9 @@ func Authentication(n components.Node) (apiserverv1.AuthenticationConfiguration,
 			{Path: "/livez"}, {Path: "/readyz"}, {Path: "/healthz"},
 		}},
 	}
+	if n.Spec.Spec.Authentication.Anonymous == "all" {
+		out.Anonymous.Conditions = nil
+	}
 	for _, j := range n.Spec.Spec.Authentication.JWT {
 		text, err := json.Marshal(j)
 		if err != nil {

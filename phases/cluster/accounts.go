@@ -9,6 +9,9 @@ import (
 
 // DefaultAccounts are kubernetes.Accounts but for those of which an add-on says more.
 func DefaultAccounts(c *Model) ([]resource.Resource, error) {
+	if c.Spec.Spec.Kubernetes.DefaultServiceAccounts == "unchanged" {
+		return nil, nil
+	}
 	accounts, err := kubernetes.Accounts()
 	theirs := map[resource.Key]bool{}
 	for _, a := range c.OurAddons() {

@@ -19,6 +19,8 @@ type Authentication struct {
 	JWT []JWT `json:"jwt,omitempty"`
 	// TokenReview webhook that validates bearer tokens no other authenticator accepts.
 	Webhook *TokenWebhook `json:"webhook,omitempty"`
+	// Paths that accept requests without credentials: health (/livez, /readyz and /healthz) or all. RBAC decides what anonymous users may do. Default health.
+	Anonymous string `json:"anonymous,omitempty" jsonschema:"enum=health,enum=all,default=health"`
 }
 
 // JWT is an OIDC authenticator.

@@ -35,6 +35,8 @@ type Addons struct {
 
 // DNS configures name resolution for pods.
 type DNS struct {
+	// coredns runs CoreDNS as cluster DNS. With none, you run the Service kube-system/kube-dns yourself, on the tenth address of the Service range. Default coredns.
+	Server string `json:"server,omitempty" jsonschema:"enum=coredns,enum=none,default=coredns"`
 	// node runs a DNS cache on each node; none sends every query to cluster DNS. Default none.
 	Cache string `json:"cache,omitempty" jsonschema:"enum=node,enum=none,default=none"`
 	// DNS servers for custom zones, such as corp.example: [192.0.2.53].

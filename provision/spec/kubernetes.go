@@ -297,6 +297,15 @@ func OwnedArgs(component string) []OwnedArg {
 	return nil
 }
 
+// OwnsArg reports whether the spec cannot set a flag of a component.
+func OwnsArg(component, arg string) bool {
+	_, owned := owner(component, arg)
+	return owned
+}
+
+// OwnsKubeletField reports whether the spec cannot set a field of the KubeletConfiguration.
+func OwnsKubeletField(name string) bool { return OwnsArg(Kubelet, kubeletFlag(name)) }
+
 // owner finds the entry that says the tool owns the argument.
 func owner(component, arg string) (OwnedArg, bool) {
 	for _, o := range OwnedArgs(component) {

@@ -165,6 +165,11 @@ const maxUpstreams = 15
 // checkUpstreams keeps out servers that lead cluster DNS back to itself.
 func (v *validator) checkUpstreams() {
 	v.checkServers(at("network", "upstreamDNS"), v.c.Spec.Network.UpstreamDNS)
+	for _, path := range []*field.Path{at("network", "upstreamDNS"), at("addons", "dns", "zones")} {
+		if v.c.Spec.Addons.DNS.Server == "none" && v.isSet(path) {
+			v.add(path, "configures clusterctl's CoreDNS, but spec.addons.dns.server is none", "remove one of them")
+		}
+	}
 }
 
 // checkServers checks name servers that cluster DNS asks.
@@ -208,6 +213,16 @@ func KubeProxyField(arg, mode string) (path string, found bool) {
 		path = strings.Replace(path, "iptables", "nftables", 1) // these mean the rules of either
 	}
 	return path, found
+}
+
+// KubeProxyArg is the reverse of KubeProxyField.
+func KubeProxyArg(path, mode string) (arg string, found bool) {
+	for arg := range kubeProxyFields() {
+		if sets, _ := KubeProxyField(arg, mode); sets == path {
+			return arg, true
+		}
+	}
+	return "", false
 }
 
 func kubeProxyFields() map[string]string {

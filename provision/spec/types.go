@@ -97,6 +97,8 @@ type Kubernetes struct {
 	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted,default=baseline"`
 	// Namespaces, users and RuntimeClasses that are exempt from Pod Security admission.
 	PodSecurityExemptions PodSecurityExemptions `json:"podSecurityExemptions,omitempty"`
+	// restricted turns off token automounting for the default ServiceAccounts of the namespaces that Kubernetes creates; unchanged leaves them as they are. Default restricted.
+	DefaultServiceAccounts string `json:"defaultServiceAccounts,omitempty" jsonschema:"enum=restricted,enum=unchanged,default=restricted"`
 	// File with an audit.k8s.io/v1 Policy that replaces the default audit policy. Relative to the spec file.
 	AuditPolicyPath string `json:"auditPolicyPath,omitempty"`
 	// Service that receives audit events, in addition to the log on each control-plane host.
