@@ -159,6 +159,8 @@ type Node struct {
 	Written   *Written // texts that nodes of one plan share; may be nil
 	Emulated  string   // minor version that the control plane behaves as, such as 1.36; empty: its own
 	Texts     Texts    // where nothing will be installed those of an external etcd
+
+	Reversible bool // the cluster was adopted from kubeadm and can still return to it
 }
 
 // Texts are what the spec needs and does not hold: files beside it, and passwords in the environment.

@@ -105,8 +105,12 @@ func (n Node) Login(name, server, path string) ([]resource.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
+	endpoint := pki.APIEndpoint{URL: server}
+	if n.Reversible { // kubeadm's API servers have no certificate for the loopback address.
+		endpoint.ServerName = pki.ServerName
+	}
 	text, err := n.Written.once("kubeconfig "+name+" "+server, func() ([]byte, error) {
-		return pki.KubeconfigOf(name, cert.Path, n.Spec.Metadata.Name, server, n.Secrets.Trusted(pki.ClusterCA)), nil
+		return pki.KubeconfigOf(name, cert.Path, n.Spec.Metadata.Name, endpoint, n.Secrets.Trusted(pki.ClusterCA)), nil
 	})
 	return []resource.Resource{Secret(n.Host.Name, path, text), cert}, err
 }

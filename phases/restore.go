@@ -13,9 +13,7 @@ import (
 // control plane serves; up then makes the rest follow.
 func Restore() []engine.Phase {
 	up := Up()
-	at := func(name string) int {
-		return slices.IndexFunc(up, func(p engine.Phase) bool { return p.Name == name })
-	}
+	at := func(name string) int { return index(up, name) }
 	for i := at("bundle"); i <= at("ready"); i++ {
 		up[i].Waves = withoutWorkers(up[i].Waves)
 	}

@@ -9,6 +9,8 @@ import (
 type APIEndpoint struct {
 	Host string // control plane; empty for an address in front of all
 	URL  string // https://192.0.2.1:6443
+
+	ServerName string // that the server's certificate must have; empty: the host of URL
 }
 
 // Kubeconfig gives a kubeconfig file with everything embedded, so that it can be moved and is
@@ -23,8 +25,8 @@ func Kubeconfig(cluster string, endpoints []APIEndpoint, caPEM []byte, leaf Leaf
 
 // KubeconfigOf gives one for a program on a host, whose certificate and key are in the file at path. A program reads
 // them again when the file has changed (client-go, transport/cert_rotation.go: within 5 minutes).
-func KubeconfigOf(user, path, cluster, server string, caPEM []byte) []byte {
-	return kubeconfig(cluster, []APIEndpoint{{URL: server}}, caPEM, user, clientcmd.AuthInfo{ClientCertificate: path, ClientKey: path})
+func KubeconfigOf(user, path, cluster string, server APIEndpoint, caPEM []byte) []byte {
+	return kubeconfig(cluster, []APIEndpoint{server}, caPEM, user, clientcmd.AuthInfo{ClientCertificate: path, ClientKey: path})
 }
 
 // KubeconfigWithLogin gives one without any key: whoever uses it is asked by a command who they are, such as "kubectl
@@ -49,7 +51,7 @@ func kubeconfig(cluster string, endpoints []APIEndpoint, caPEM []byte, user stri
 		}
 		context := user + "@" + name
 		config.Clusters = append(config.Clusters, clientcmd.NamedCluster{
-			Name: name, Cluster: clientcmd.Cluster{Server: e.URL, CertificateAuthorityData: caPEM},
+			Name: name, Cluster: clientcmd.Cluster{Server: e.URL, TLSServerName: e.ServerName, CertificateAuthorityData: caPEM},
 		})
 		config.Contexts = append(config.Contexts, clientcmd.NamedContext{
 			Name: context, Context: clientcmd.Context{Cluster: name, AuthInfo: user},

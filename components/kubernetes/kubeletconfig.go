@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"clusterctl/components"
+	"clusterctl/components/adoption"
 	"clusterctl/components/hostconfig"
 )
 
@@ -29,6 +30,9 @@ func mergedKubeletConfiguration(n components.Node) (kubeletv1.KubeletConfigurati
 	}
 	if len(hostconfig.Layers(n.Spec, n.Host).StaticPods()) > 0 {
 		config.StaticPodPath = hostconfig.StaticPodDir
+	}
+	if n.Reversible { // The static pods keep running from where they are.
+		config.StaticPodPath = adoption.ManifestDir
 	}
 	defaultShutdown(n, layers, &config)
 	return config, nil

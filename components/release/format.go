@@ -13,8 +13,10 @@ const (
 	Format1 = 1 // clusters that record no format
 	Format2 = 2
 	Format3 = 3 // a rollout stops if a workload does not recover
+	Format4 = 4 // the state has an adoption record; only clusters that were adopted from kubeadm have this format
 
-	CurrentFormat = Format3
+	CurrentFormat = Format3 // of every cluster that this clusterctl creates or changes, at least
+	NewestFormat  = Format4 // that this clusterctl can change
 )
 
 // Format is a cluster's format record, stored in its state and on each host. The zero value means Format1.
@@ -43,10 +45,10 @@ func (f Format) Upgraded() Format {
 
 // Check returns an error if the cluster is too new for this clusterctl to change.
 func (f Format) Check() error {
-	if f.Version <= CurrentFormat {
+	if f.Version <= NewestFormat {
 		return nil
 	}
-	err := fmt.Errorf("the cluster was modified by a newer release of clusterctl; the cluster uses configuration format version %d, but this release supports only up to version %d", f.Version, CurrentFormat)
+	err := fmt.Errorf("the cluster was modified by a newer release of clusterctl; the cluster uses configuration format version %d, but this release supports only up to version %d", f.Version, NewestFormat)
 	if f.Tool == "" {
 		return remedy.With(err, "upgrade to a release that supports configuration format version %d", f.Version)
 	}

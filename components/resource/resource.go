@@ -190,6 +190,9 @@ type Unit struct {
 	// Wait is how long a run waits for the start, which continues afterwards. Zero: until systemd gives up.
 	Wait time.Duration
 
+	// Manifest is the path of a static pod that the unit replaces if it exists. It may be empty.
+	Manifest string
+
 	Setting *Setting // nil unless it comes from the host settings
 }
 

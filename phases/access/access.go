@@ -91,7 +91,7 @@ func (e *Clients) BreakGlass() error {
 
 // client is a client of the API servers that dial reaches.
 func (e *Clients) client(dial kube.Dial) (*kube.Client, error) {
-	return kube.NewWithTimeout(dial, kube.Credentials{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Cert: e.login.CertPEM, Key: e.login.KeyPEM.Reveal()},
+	return kube.NewWithTimeout(dial, kube.Credentials{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Cert: e.login.CertPEM, Key: e.login.KeyPEM.Reveal(), ServerName: pki.ServerName},
 		e.Cluster.Spec.Spec.Host.Scaled(kube.RequestTimeout))
 }
 

@@ -191,6 +191,12 @@ while IFS=$tab read -r op a b c d; do
     hold) hold_state "$state/former/$a" "$b" "$c" || die "save the state of $c for rollback" ;;
     undo-starts) undo_starts "$state/former/$a" || die "stop the new units" ;;
     undo-rest) systemctl daemon-reload && undo_rest "$state/former/$a" || die "restart the units" ;;
+    take-over) as_planned "$c"
+      stop_static_pod $d </dev/null || die "stop the static pod of $a"
+      systemctl restart --no-block "$a" && stamp units "$a" "$b" || die "start $a" ;;
+    hand-back-pod) hand_back_pod "$a" "$b" $c </dev/null || die "restore $b" ;;
+    hand-back-kubelet) hand_back_kubelet $a </dev/null || die "restore kubeadm's kubelet" ;;
+    uninstall) uninstall </dev/null || die "remove clusterctl's files" ;;
     *) die "unknown operation $op" ;;
   esac
   printf 'ok\t%s\n' "$line"

@@ -30,7 +30,7 @@ var (
 	applyScript string
 	//go:embed settings.sh
 	settingsScript string
-	script         = components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + applyScript
+	script         = components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + adoptionScript + applyScript
 )
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step
@@ -249,7 +249,7 @@ func (e changedError) Error() string {
 func (e changedError) Unwrap() error { return e.exit }
 
 func operation(s plan.Step) (string, error) {
-	if line := settingOperation(s); line != "" {
+	if line := settingOperation(s) + adoptionOperation(s); line != "" {
 		return line, nil
 	}
 	switch r := s.Want.(type) {

@@ -39,7 +39,8 @@ entries() ( # directory, patterns of known entries; prints real paths
   for e in $2; do [ ! -h "$e" ] && [ ! -e "$e" ] || printf '%s\n' "${PWD%/}/$e"; done
 )
 kubelet_data() { entries /var/lib/kubelet 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state graceful_node_shutdown_state'; }
-runtime_data() { entries /var/lib/containerd 'io.containerd.* tmpmounts'; }
+# The runtime of an adopted host had its data before clusterctl, and other programs may use it.
+runtime_data() { [ -e $state/adopted ] || entries /var/lib/containerd 'io.containerd.* tmpmounts'; }
 installed=$({ printf %s "$paths"; cat $state/artifacts/* 2>/dev/null; } | sed -n 's|^/opt/clusterctl/\([a-z0-9][^/ ]*\)/.*|\1|p' | sort -u)
 binaries() { entries /opt/clusterctl "$installed clusterctl-fetch"; }
 # Mounts of pods and volumes, deepest first.
@@ -149,6 +150,6 @@ umask 022
 done)
 [ -z "$left" ] || { printf '%s\n' "$left"; exit 0; }
 rm -f $state/installed $state/packages.log $state/*.new $state/*.prom
-discard $state/identity.json $state/foreign # in this order: a removal that is cut off before needs both
+discard $state/identity.json $state/foreign $state/adopted # in this order: a removal that is cut off before needs both
 rmdir $state 2>/dev/null
 echo clean

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -55,7 +56,13 @@ func Revert(ctx context.Context, h host.Host, steps []plan.Step) error {
 	var names []string
 	units := interrupted(steps)
 	for _, u := range units {
+		if replacesPod(u.unit) { // The restored manifest starts the component again.
+			ops.WriteString(fields("stop", u.unit.Key.Name) + "\n")
+		}
 		ops.WriteString(fields("restore", u.unit.Key.Name) + "\n")
+	}
+	units = slices.DeleteFunc(units, func(u reader) bool { return replacesPod(u.unit) })
+	for _, u := range units {
 		names = append(names, u.unit.Key.Name)
 	}
 	ops.WriteString(fields("reload", strings.Join(names, " ")) + "\n")
@@ -85,6 +92,10 @@ func interrupted(steps []plan.Step) []reader {
 			paths = append(paths, settingFiles(s)...)
 		case s.Key.Kind == resource.KindFile, s.Key.Kind == resource.KindLink, s.Key.Kind == resource.KindNoFile:
 			paths = append(paths, keptFile{s.Key.Name, observe.StampName(s.Key.Name)})
+		case s.Key.Kind.InAPI(), s.Key.Kind == resource.KindHandback:
+		case replacesPod(s):
+			manifest := s.Want.(resource.Unit).Manifest
+			out, paths = append(out, reader{s, append(paths, keptFile{manifest, observe.StampName(manifest)})}), nil
 		case s.Interrupts():
 			out, paths = append(out, reader{s, paths}), nil
 		case s.Key.Kind == resource.KindUnit:

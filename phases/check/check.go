@@ -26,6 +26,7 @@ const (
 	Restore                            // the replacement of etcd's data with a backup
 	AfterRestore                       // the run that reconciles the cluster with the restored data
 	Reboot                             // a rolling reboot
+	RollBack                           // the return of an adopted cluster to kubeadm
 
 	None Operation = 0 // a command that changes nothing
 
@@ -37,7 +38,8 @@ const (
 // Input is what checks may read.
 type Input struct {
 	*engine.Env
-	SpecError  error // invalid settings that do not prevent inspection
+	Operation  Operation // set by the functions that run the checks
+	SpecError  error     // invalid settings that do not prevent inspection
 	Observed   cluster.Snapshot
 	Planned    []engine.Planned
 	Provider   []provision.Change
@@ -83,11 +85,13 @@ type Func func(context.Context, Input) ([]finding.Finding, error)
 
 // Plan runs the checks that block an operation and those that warn about its plan.
 func Plan(ctx context.Context, op Operation, in Input) ([]finding.Finding, error) {
+	in.Operation = op
 	return run(ctx, in, func(c Check) bool { return c.Blocks&op != 0 || c.InPlan.holds(in) })
 }
 
 // Blocking runs the checks that block an operation.
 func Blocking(ctx context.Context, op Operation, in Input) ([]finding.Finding, error) {
+	in.Operation = op
 	return run(ctx, in, func(c Check) bool { return c.Blocks&op != 0 })
 }
 

@@ -58,7 +58,7 @@ func AskExternalEtcd(ctx context.Context, e *engine.Env) []finding.Finding {
 func JudgeShare(c *cluster.Model, s etcdapi.Share) *finding.Finding {
 	prefix, uid := c.Spec.Spec.Etcd.External.Prefix, c.Secrets.ClusterUID()
 	switch {
-	case s.Owner != uid && (s.Owner != "" || s.Keys > 0):
+	case s.Owner != uid && (s.Owner != "" || s.Keys > 0 && c.Adoption == nil):
 		return new(finding.Refusal(c.Spec.Path, fmt.Sprintf("the external etcd prefix %s is already used by another cluster or application (key count: %d)", prefix, s.Keys),
 			remedy.Textf("choose another spec.etcd.external.prefix; if the existing keys are no longer needed, delete them instead: etcdctl del --prefix %s/", prefix)))
 	case s.Around != "":

@@ -22,7 +22,7 @@ func JudgeNames(ctx context.Context, e *engine.Env, within time.Duration) []find
 	c := e.Cluster.Spec
 	hosts := e.Cluster.Nodes()
 	hosts = slices.DeleteFunc(hosts, func(h inventory.Host) bool { return e.Cluster.Hosts[h.Name].Unschedulable })
-	if !gate.ChecksNetwork(e) || len(hosts) == 0 {
+	if !gate.ChecksNetwork(e) || len(hosts) == 0 || c.Spec.Addons.DNS.Server == "none" {
 		return nil
 	}
 	h, err := e.Hosts.Get(hosts[0].Name)

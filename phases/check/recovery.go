@@ -8,6 +8,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
 )
 
 // essential lists the host checks without which no run can work on a host.
@@ -16,6 +17,9 @@ var essential = []string{finding.Reachable, finding.Privilege, "forwarding", "id
 // RelaxForRecovery turns host errors into warnings, in place, if they are unrelated to a rotation or a restore: the host is a
 // running worker, the run installs nothing on it, and the check is not essential.
 func RelaxForRecovery(op Operation, in Input, hostFindings []finding.Finding) {
+	if op == RollBack { // It installs nothing on any host.
+		finding.Ignore(hostFindings, slices.DeleteFunc(preflightNames(), func(name string) bool { return slices.Contains(essential, name) }))
+	}
 	if op&(Rotate|Restore|AfterRestore) == 0 {
 		return
 	}
@@ -31,6 +35,13 @@ func RelaxForRecovery(op Operation, in Input, hostFindings []finding.Finding) {
 			hostFindings[i].Severity = finding.SeverityWarning
 		}
 	}
+}
+
+func preflightNames() (names []string) {
+	for _, c := range spec.PreflightChecks() {
+		names = append(names, c.Name)
+	}
+	return names
 }
 
 // invalidSettings reports the spec errors that doctor tolerates.

@@ -8,6 +8,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/addon"
+	"clusterctl/components/adoption"
 	"clusterctl/components/balancer"
 	"clusterctl/components/cni"
 	"clusterctl/components/containerd"
@@ -79,7 +80,7 @@ func (c *Model) Node(h inventory.Host) components.Node {
 	n := components.Node{
 		Spec: c.Spec, Inventory: c.Inventory, Host: h, Facts: facts, Release: c.Release,
 		Secrets: c.Secrets, Identity: c.Identity, Binaries: c.Programs.For(facts.Arch), EtcdStart: c.etcdStart(h), Emulated: c.Release.Emulated(),
-		Texts: c.Texts, Format: c.Format,
+		Texts: c.Texts, Format: c.Format, Reversible: c.Reversible(),
 	}
 	n.Leaving = c.leavingHosts()
 	if c.made != nil {
@@ -190,7 +191,9 @@ func (c *Model) of(comp components.Component, n components.Node) ([]resource.Res
 	if err != nil {
 		return nil, fmt.Errorf("%s on %s: %w", comp.Name(), n.Host.Name, err)
 	}
-	if comp.Name() == "containerd" {
+	if n.Reversible {
+		rs = adoption.Open(n.Host.Name, comp.Name(), rs)
+	} else if comp.Name() == "containerd" {
 		imgs, err := containerd.Images(n, c.images(n.Host)...)
 		if err != nil {
 			return nil, fmt.Errorf("images on %s: %w", n.Host.Name, err)

@@ -42,6 +42,7 @@ type Recorded struct {
 	EtcdRan    bool                // etcd has had a quorum
 	Begun      state.Restore       // an unfinished restore; zero if there is none
 	RestoredAt time.Time           // see state.Identity
+	Adoption   *state.Adoption     // nil unless an adoption is open
 }
 
 // Request is what a run was asked to do in addition to applying the spec.
@@ -50,6 +51,8 @@ type Request struct {
 	Untouched []string // workers that the run leaves unchanged
 	Purge     bool     // delete the data of removed hosts and objects
 	Teardown  bool     // remove the whole cluster
+
+	AdoptionStep AdoptionStep
 }
 
 // Replacement is a request to replace one host. The zero value replaces nothing.

@@ -36,6 +36,7 @@ type Sources struct {
 
 	Request Request
 	Bundles *Bundles // that an earlier survey of the same run loaded; may be nil
+	Import  *Import  // the running cluster that a new state describes; nil for a new cluster
 
 	// StoredKeys uses the keys in the state even if the spec asks for other CAs or another KMS plugin.
 	StoredKeys bool
@@ -81,6 +82,9 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		if secrets, err = pki.New(opts, src.Now, src.Rand); err != nil {
 			return Prepared{}, err
 		}
+		if src.Import != nil {
+			secrets.Import(src.Import.Keys)
+		}
 	}
 	if src.Turn == nil && !src.StoredKeys {
 		if err := errors.Join(keepsAuthorities(src.Spec, secrets), keepsEncryption(src.Spec, secrets)); err != nil {
@@ -110,6 +114,9 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	var begun state.Restore
 	if src.Backup != nil {
 		id = restoring(id, src, secrets.EtcdToken())
+		if id.Adoption != nil && src.State.Unpacked() { // The hosts may be new, or finalized since the backup.
+			id.Adoption = id.Adoption.At(state.Finalizing)
+		}
 		restore = &Restore{*src.Backup, *id.Restore}
 	}
 	if id.Restore != nil {
@@ -163,7 +170,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	c, err := Provisional(Desired{
 		Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: etcdIdentity(id),
 		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
-		Recorded: Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt},
+		Recorded: Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption},
 	}, Snapshot{Bundles: src.Bundles}, src.Request)
 	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id}, err
 }
@@ -193,7 +200,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	if p.Cluster.Begun.ID == "" {
 		id.Restore = nil
 	}
-	id.Format = p.Cluster.Format
+	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.nextAdoption()
 	if records := p.Cluster.bundleRecords(); records != nil {
 		id.Bundles = records
 	}
@@ -259,10 +266,14 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 		return id, nil
 	}
 	now := founding(secrets.EtcdToken(), src.Inventory)
-	return state.Identity{
+	id = state.Identity{
 		ClusterUID: secrets.ClusterUID(), Name: src.Spec.Metadata.Name, SpecPath: src.Spec.File, EtcdToken: now.EtcdToken,
 		EtcdMembers: founders(now), EtcdClusterID: now.EtcdClusterID, Format: release.NewFormat(),
-	}, nil
+	}
+	if src.Import != nil {
+		id = src.Import.adopted(id)
+	}
+	return id, nil
 }
 
 // lastRun returns the hosts of the last run. A state that came with the backup of another cluster lists that cluster's

@@ -62,6 +62,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces, NodeMaskIPv6: max(r.NodeMaskIPv6, c.Live.NodeMaskIPv6),
 		}
 	}
+	c.countKubeadm(snapshot.Facts)
 	return c
 }
 

@@ -182,6 +182,9 @@ func (e *attachedError) Error() string {
 
 // schedule does a step about where pods may go.
 func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.Sink) error {
+	if pod, ok := s.Want.(resource.ProxyPod); ok {
+		return e.blame(ctx, apply.ProxyPod(ctx, e.Kube, pod, phase, to))
+	}
 	if s.Verb == plan.Drain {
 		policy := e.Cluster.Spec.Spec.UpgradePolicy
 		err := drain.Node(ctx, e.Kube, s.Key.Host, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), Phase: phase}, to)

@@ -45,6 +45,8 @@ type Wave struct {
 	DisruptsNodes bool
 	// Guarded marks a wave in which any change may break a host. On a host that is in use, each step counts as a restart.
 	Guarded bool
+	// NoRevert marks a wave that exchanges components, which restoring their files cannot undo.
+	NoRevert bool
 	// Reboots marks a wave of resource.Reboot, which the run's Rebooter applies.
 	Reboots bool
 	// Rollback is what is brought about when the wave goes wrong, so that it leaves nothing half done.

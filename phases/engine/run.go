@@ -94,6 +94,9 @@ func applyGated(ctx context.Context, e *Env, phase string, w PlannedWave, b plan
 	if err == nil {
 		err = wait(ctx, batchGates(e, w, b), phase, to)
 	}
+	if w.Wave.NoRevert {
+		return err
+	}
 	return e.endBatch(ctx, w, b, err, phase, to)
 }
 
@@ -262,13 +265,13 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 	}
 	for len(steps) > 0 {
 		n := 1
-		if steps[0].Key.Kind == resource.KindSchedule {
+		if steps[0].Key.Kind.InAPI() {
 			err = e.schedule(ctx, phase, steps[0], to)
 			if err == nil {
 				done(steps[0])
 			}
 		} else {
-			for n < len(steps) && steps[n].Key.Kind != resource.KindSchedule {
+			for n < len(steps) && !steps[n].Key.Kind.InAPI() {
 				n++
 			}
 			err = apply.Host(ctx, e.transfers.On(h), steps[:n], done)

@@ -77,6 +77,19 @@ func ClaimShare(ctx context.Context, dial Dial, cred Credentials, prefix, uid st
 	return nil
 }
 
+// ReleaseShare reverses ClaimShare. It deletes only the claim, and only that of the given cluster.
+func ReleaseShare(ctx context.Context, dial Dial, cred Credentials, prefix, uid string) error {
+	c, err := connect(ctx, dial, cred)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ctx, cancel := timescale.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	_, err = c.Txn(ctx).If(clientv3.Compare(clientv3.Value(claim(prefix)), "=", uid)).Then(clientv3.OpDelete(claim(prefix))).Commit()
+	return err
+}
+
 // greet asks a member for its version, which tells what becomes of a connection.
 func greet(ctx context.Context, dial Dial, cred Credentials) error {
 	config, err := cred.config()

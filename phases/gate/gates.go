@@ -104,7 +104,7 @@ func Kubelet(e *engine.Env, h inventory.Host) []health.Condition {
 			return err
 		case !isAt(n, corev1.NodeInternalIP, h.Address) && e.Cluster.Spec.Spec.Provider.CloudControllerAddon() == "":
 			return fmt.Errorf("the node is registered, but its InternalIP is not the host's address %s", h.Address)
-		case n.Spec.PodCIDR == "":
+		case n.Spec.PodCIDR == "" && !e.Cluster.Reversible(): // Without a podSubnet, kubeadm's controller manager assigns none.
 			return errors.New("kube-controller-manager has not assigned a pod CIDR to the node yet")
 		}
 		return nil

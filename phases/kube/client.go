@@ -39,6 +39,7 @@ type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 // Credentials are what a client shows and trusts, as PEM.
 type Credentials struct {
 	CA, Cert, Key []byte
+	ServerName    string // that the server's certificate must have; empty: 127.0.0.1
 }
 
 // Client is the cluster's API.
@@ -62,7 +63,7 @@ const RequestTimeout = 30 * time.Second
 func NewWithTimeout(dial Dial, cred Credentials, timeout time.Duration) (*Client, error) {
 	cfg := &rest.Config{
 		Host: "https://127.0.0.1:6443", Dial: dial, QPS: 200, Burst: 400, Timeout: timeout,
-		TLSClientConfig: rest.TLSClientConfig{CAData: cred.CA, CertData: cred.Cert, KeyData: cred.Key},
+		TLSClientConfig: rest.TLSClientConfig{CAData: cred.CA, CertData: cred.Cert, KeyData: cred.Key, ServerName: cred.ServerName},
 		UserAgent:       FieldManager,
 		WarningHandler:  rest.NoWarnings{},
 		WrapTransport:   func(next http.RoundTripper) http.RoundTripper { return operatorTransport{next} },
@@ -200,13 +201,19 @@ func (c *Client) resource(o *unstructured.Unstructured) (dynamic.ResourceInterfa
 	return c.dynamic.Resource(m.Resource), nil
 }
 
+// apiPorts lead to an API server: through its Service, directly, and through the node-local load balancer.
+var apiPorts = []int{443, 6443, 7443}
+
 // ReadyAt asks one API server for path (/readyz) through dial, without credentials.
 func ReadyAt(ctx context.Context, dial Dial, ca []byte, port int, path string) error {
-	pool := x509.NewCertPool()
+	pool, name := x509.NewCertPool(), "localhost"
 	pool.AppendCertsFromPEM(ca)
+	if slices.Contains(apiPorts, port) { // Under kubeadm, an API server has no certificate for localhost.
+		name = "kubernetes"
+	}
 	tr := &http.Transport{
 		DialContext: dial, DisableKeepAlives: true,
-		TLSClientConfig: &tls.Config{RootCAs: pool, ServerName: "localhost", MinVersion: tls.VersionTLS12},
+		TLSClientConfig: &tls.Config{RootCAs: pool, ServerName: name, MinVersion: tls.VersionTLS12},
 	}
 	defer tr.CloseIdleConnections()
 	return get(ctx, tr, fmt.Sprintf("https://127.0.0.1:%d%s", port, path))

@@ -75,6 +75,9 @@ func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.
 			}
 		}
 	}
+	if err := c.adoptionFacts(ctx, want, facts); err != nil {
+		return nil, err
+	}
 	for name, n := range nodes {
 		if _, ours := n.Annotations[ownedAnnotation]; ours {
 			facts[resource.NoNode{Name: name}.Key()] = staying(n)

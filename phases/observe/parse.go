@@ -242,6 +242,10 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 		return r.record(w.(resource.Record)), true
 	case resource.KindVacant:
 		return r.vacancy(w.(resource.Vacant)), true
+	case resource.KindHandback:
+		return r.handback(w.(resource.Handback)), true
+	case resource.KindUninstall:
+		return r.uninstall(), true
 	case resource.KindSysctl:
 		v, ok := r.sysctl(name)
 		return resource.Fact{Exists: ok, Digest: v}, true
@@ -277,6 +281,9 @@ func (r raw) artifact(path string, p pathFact, there bool) (resource.Fact, bool)
 // by a crash, a boot or by hand, the stamp still holds as long as no file that it reads was changed
 // since: what it read may have been that.
 func (r raw) unit(want resource.Unit) resource.Fact {
+	if want.Manifest != "" && r.has(want.Manifest) {
+		return resource.Fact{Exists: true, Active: true, Digest: resource.StaticPod}
+	}
 	name := want.Name
 	u, ok := r.units[name]
 	if !ok || u["UnitFileState"] == "" {

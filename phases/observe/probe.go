@@ -81,7 +81,7 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 	images, tables, owner := false, false, false
 	for _, r := range want {
 		name := r.Key().Name
-		if lines := settingRequest(r); lines != "" {
+		if lines := settingRequest(r) + adoptionRequest(r); lines != "" {
 			b.WriteString(lines)
 			continue
 		}
@@ -94,6 +94,9 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 			fmt.Fprintf(&b, "path\t%s\n", name)
 		case resource.KindUnit:
 			fmt.Fprintf(&b, "unit\t%s\npath\t%s\npath\t%s\n", name, invocationPath(name), stampPath("units", name))
+			if manifest := r.(resource.Unit).Manifest; manifest != "" {
+				fmt.Fprintf(&b, "path\t%s\n", manifest)
+			}
 			tables = tables || len(r.(resource.Unit).Tables) > 0
 		case resource.KindNoTree:
 			fmt.Fprintf(&b, "tree\t%s/\n", name)

@@ -13,6 +13,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases"
 	"clusterctl/phases/backup"
+	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/lock"
 	"clusterctl/phases/observe"
@@ -30,6 +31,9 @@ var ErrNothingLeft = errors.New("nothing is left of the cluster")
 
 // Down removes the cluster, its data and its state. It returns ErrNothingLeft where there was none.
 func (o *Operation) Down(ctx context.Context) error {
+	if id, _, _ := o.State.Identity(); id.Adoption != nil { // A damaged state must not keep a cluster from being deleted.
+		return remedy.Refuse("cannot delete cluster %s while its adoption is open; %s", o.Spec.Metadata.Name, check.CloseAdoption(*id.Adoption, o.Spec.Path))
+	}
 	changes, err := o.removals(ctx)
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ func storeFormat(t *testing.T, o *Operation, f release.Format) {
 
 func TestANewerClusterCanBeInspectedButNotChanged(t *testing.T) {
 	o, _, _ := living(t)
-	storeFormat(t, o, release.Format{Version: release.CurrentFormat + 1, Created: release.Format2, Tool: "v9.0.0"})
+	storeFormat(t, o, release.Format{Version: release.NewestFormat + 1, Created: release.Format2, Tool: "v9.0.0"})
 	_, up := o.Up(t.Context())
 	for command, err := range map[string]error{"up": up, "down": o.Down(t.Context())} {
 		if err == nil || !strings.Contains(err.Error(), "v9.0.0") {

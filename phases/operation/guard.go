@@ -68,7 +68,7 @@ func (o *Operation) runCommand(ctx context.Context, clients *access.Clients, nod
 		cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Dir(o.Spec.File), &output, &output
 		cmd.Env = append(cmd.Environ(), "CLUSTERCTL_CLUSTER="+name, "CLUSTERCTL_NODE="+node, "KUBECONFIG="+kubeconfig.Name())
-		_, err := kubeconfig.Write(pki.Kubeconfig(name, []pki.APIEndpoint{{URL: "https://" + address}}, secrets.Chains(pki.ClusterCA), admin))
+		_, err := kubeconfig.Write(pki.Kubeconfig(name, []pki.APIEndpoint{{URL: "https://" + address, ServerName: pki.ServerName}}, secrets.Chains(pki.ClusterCA), admin))
 		cmd.Err = errors.Join(cmd.Err, err)
 		return cmd
 	})

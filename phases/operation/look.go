@@ -71,12 +71,12 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 		return View{}, err
 	}
 	v := View{run: run, Provider: changes, absent: absent(changes)}
-	v.previewed = run.Operation == check.Up && o.Instead == "" && run.Replace.Host == ""
+	v.previewed = run.Operation == check.Up && o.Instead == "" && run.Replace.Host == "" && run.Adoption == 0
 	v.exists = len(v.absent) == 0
 	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
 		return View{}, err
 	}
-	v.fresh = v.Prepared.Fresh
+	v.fresh = v.Prepared.Fresh && run.Import == nil
 	if !v.exists {
 		v.Notes = append(v.Notes, "the plan assumes that nothing is installed on these hosts, which are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}
@@ -163,7 +163,7 @@ func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 	return check.Input{
 		Env: e, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
 		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
-		Fresh: v.fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow, SkipChecks: o.SkipChecks,
+		Fresh: v.fresh || v.Prepared.Fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow, SkipChecks: o.SkipChecks,
 	}
 }
 
@@ -191,11 +191,11 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 		}
 	}
 	v.Notes = append(v.Notes, addonNotes(c.OurAddons(), seen.Facts, o.Spec.Path)...)
-	v.Findings = preflight.Run(o.checked(v, seen))
+	v.Findings = append(preflight.Run(o.checked(v, seen)), v.run.Findings...)
 	if v.Path, err = upgrade.Find(o.way(c)); err != nil {
 		return err
 	}
-	v.Notes = append(v.Notes, v.run.KeyChange.Notes...)
+	v.Notes = slices.Concat(v.Notes, v.run.Notes, v.run.KeyChange.Notes)
 	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil {
 		var titles []string
 		for _, m := range under {
@@ -209,7 +209,7 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	if o.Instead != "" {
 		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s; change it to %s after the upgrade, or \"up\" will reject the spec as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
 	}
-	if v.left = nil; !v.fresh {
+	if v.left = nil; !v.fresh && v.run.Adoption != cluster.Convert {
 		c = c.Excluding(v.skipLost(seen.Errors)...)
 		v.use(e, c)
 	}
@@ -248,6 +248,7 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		Installed:     cluster.Installed(c, c.Facts),
 		Programs:      c.Programs,
 		Format:        c.Format,
+		Adopting:      c.Adoption != nil,
 		Installs:      func(h inventory.Host) bool { return c.Installs(h, c.Facts) },
 		Archs:         slices.Sorted(maps.Keys(c.Programs)),
 	}

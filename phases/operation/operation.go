@@ -166,7 +166,7 @@ func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventor
 	}
 	o.balance()
 	src := cluster.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: run.KeyChange.Apply, Backup: run.Backup, Getenv: o.Getenv,
-		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, Request: o.request(run, inv), Bundles: run.bundles}
+		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, Request: o.request(run, inv), Bundles: run.bundles, Import: run.Import}
 	if o.OwnAddons != nil && run.Addons {
 		src.OwnAddons = func(ctx context.Context, c *spec.Cluster, before []addon.Addon) ([]addon.Addon, error) {
 			return o.OwnAddons(ctx, c, before, run.KeepChartSecrets) // charts may need passwords and a registry, which nothing else should

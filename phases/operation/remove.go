@@ -99,7 +99,7 @@ func (v *View) noteLeavers(seen cluster.Snapshot) {
 
 // noteKept tells of objects that the spec does not ask for any more and that stay.
 func (v *View) noteKept() {
-	if v.run.Operation == check.Restore {
+	if v.run.Operation&(check.Restore|check.RollBack) != 0 {
 		return // Its runbook has no objects, so all of them look obsolete.
 	}
 	for _, o := range v.Prepared.Cluster.Obsolete {

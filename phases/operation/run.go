@@ -9,6 +9,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
@@ -23,6 +24,11 @@ type Run struct {
 	Remove    Removal         // the removals that the user consented to
 	Replace   cluster.Replacement
 	Teardown  bool // the run removes the whole cluster
+
+	Adoption cluster.AdoptionStep
+	Import   *cluster.Import   // the running cluster, for the first run of an adoption
+	Findings []finding.Finding // from before the run, shown with its plan
+	Notes    []string          // for the plan
 
 	Question  string // the confirmation prompt
 	Confirmed bool   // the user confirmed an earlier run of the same command
@@ -118,7 +124,7 @@ func (o *Operation) confirm(ctx context.Context, run Run, question string) error
 
 // request returns what the model of a run must know about the command.
 func (o *Operation) request(run Run, inv inventory.Inventory) cluster.Request {
-	out := cluster.Request{Replace: run.Replace, Purge: o.Remove.Purge, Teardown: run.Teardown}
+	out := cluster.Request{Replace: run.Replace, Purge: o.Remove.Purge, Teardown: run.Teardown, AdoptionStep: run.Adoption}
 	for _, h := range inv.Hosts {
 		if o.Untouched != nil && o.Untouched(h) {
 			out.Untouched = append(out.Untouched, h.Name)

@@ -107,7 +107,7 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 			return err
 		}
 		defer pool.Close()
-		if v.run.Operation&(check.Up|check.Rotate) != 0 { // After a restore, the workloads are already disrupted.
+		if v.run.Operation&(check.Up|check.Rotate|check.RollBack) != 0 { // After a restore, the workloads are already disrupted.
 			e.Guard = r.guard(e.Clients, to)
 		}
 		if err := r.apply(ctx, &v, e, to); err != nil {
@@ -158,7 +158,7 @@ func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *scree
 	if err := engine.Remember(ctx, e, e.Cluster.Facts, r.Parallel); err != nil {
 		return err
 	}
-	if len(v.Path.Stops) > 0 && engine.Steps(v.Planned) > 0 {
+	if (len(v.Path.Stops) > 0 || e.Cluster.StartsAdoption()) && engine.Steps(v.Planned) > 0 {
 		err := r.saveEtcd(ctx, e, to)
 		if err != nil && !e.Cluster.Inventory.ExternalEtcd {
 			return err

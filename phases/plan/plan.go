@@ -70,6 +70,8 @@ func Diff(want []resource.Resource, have resource.Facts) []Step {
 			verb, why = unitVerb(r, fact)
 		case r.Key().Kind == resource.KindSchedule:
 			verb, why = schedulingVerb(r, fact)
+		case r.Key().Kind == resource.KindHandback, r.Key().Kind == resource.KindProxyPod:
+			verb, why = adoptionVerb(r, fact)
 		case r.Key().Kind == resource.KindFile && fact.Exists && fact.Digest == r.Digest() && fact.Drift != "":
 			verb, why = Update, fact.Drift
 		case r.Key().Kind == resource.KindReboot && !fact.Exists:
@@ -110,6 +112,8 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 		return Start, "not running"
 	case fact.Digest == resource.Touched:
 		return Restart, "its files changed, and the running process may not have loaded the changes"
+	case fact.Digest == resource.StaticPod:
+		return Restart, "it replaces kubeadm's static pod"
 	case fact.Digest == resource.OtherProgram:
 		return Restart, "it runs " + fact.Detail + ", not the binary that its unit file specifies"
 	case fact.Digest != r.Digest():
@@ -134,6 +138,20 @@ func schedulingVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 		return Drain, "its pods must be evicted"
 	}
 	return Uncordon, fact.Detail
+}
+
+// adoptionVerb is for the kinds that exchange a component of kubeadm with clusterctl's.
+func adoptionVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
+	pod, isPod := r.(resource.ProxyPod)
+	switch {
+	case fact.Digest == r.Digest():
+		return "", ""
+	case isPod && !pod.Runs:
+		return Stop, "kube-proxy.service replaces it"
+	case fact.Active:
+		return Restart, ""
+	}
+	return Start, ""
 }
 
 func difference(r resource.Resource, fact resource.Fact) string {

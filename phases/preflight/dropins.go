@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"clusterctl/components"
+	"clusterctl/components/adoption"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/remedy"
@@ -35,6 +36,9 @@ func dropIns(m machine) []Finding {
 	for _, d := range m.report.DropIns {
 		if slices.ContainsFunc(m.report.Originals, func(o resource.Original) bool { return o.Name == d.Path }) {
 			continue // The spec's own drop-in must not block its change or removal.
+		}
+		if m.in.Adopting && path.Base(d.Path) == adoption.DropIn {
+			continue // The adoption hides it.
 		}
 		file, units := d.Path, strings.Join(d.Units, ", ")
 		if d.Package != "" {

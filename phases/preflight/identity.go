@@ -80,7 +80,9 @@ func foreignOwners() [][2]string {
 
 // foreign: data of a cluster that we do not know is never written over.
 func foreign(m machine) []Finding {
-	if owner := m.owner(); m.report.Identity.UID != "" || owner == observe.Ours || owner == observe.Unknown || len(m.report.Traces) > 0 {
+	// The CA of a kubeadm node can be in the state before the adoption is recorded there.
+	kubeadm := slices.Contains(m.report.Foreign, components.KubernetesDir+"/kubelet.conf")
+	if owner := m.owner(); m.report.Identity.UID != "" || owner == observe.Ours && (!kubeadm || m.in.Adopting) || owner == observe.Unknown || len(m.report.Traces) > 0 {
 		return nil
 	}
 	var found []string
@@ -95,8 +97,11 @@ func foreign(m machine) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	return failure("remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset, k3s-uninstall.sh, ...); the host was not changed",
-		"the host holds another cluster's data: %s", strings.Join(found, ", "))
+	do := remedy.Text("remove the host from the spec, or clean the host with the other cluster's tool (kubeadm reset, k3s-uninstall.sh, ...); the host was not changed")
+	if kubeadm {
+		do = remedy.Textf("to take over a running kubeadm cluster: clusterctl spec import FILE --host ADDRESS; then: clusterctl adopt FILE; otherwise %s", do)
+	}
+	return failure(do, "the host holds another cluster's data: %s", strings.Join(found, ", "))
 }
 
 func ownerOf(p, etcdClusterID string) string {

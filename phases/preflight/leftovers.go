@@ -33,7 +33,7 @@ func podFiles(m machine) []string {
 // staticPods: many get the address of the API from such a pod. Our kubelets start none, so it would never come.
 func staticPods(m machine) []Finding {
 	files := podFiles(m)
-	if len(files) == 0 {
+	if len(files) == 0 || m.in.Adopting {
 		return nil
 	}
 	found := failure(remedy.Textf("list each static pod in spec.host.staticPods, and move the manifests out of %s", path.Dir(files[0])),

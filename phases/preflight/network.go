@@ -98,6 +98,8 @@ func ports(m machine) []Finding {
 	wanted := addonPorts(m)
 	if !m.ours() {
 		wanted = append(wantedPorts(m), wanted...)
+	} else if m.in.Adopting && m.report.Identity.UID == "" { // kubeadm's components have all other ports.
+		wanted = append(slices.DeleteFunc(wantedPorts(m), func(p port) bool { return p.user != "clusterctl-balancer" }), wanted...)
 	}
 	var out []Finding
 	for _, p := range wanted {

@@ -47,6 +47,7 @@ type Input struct {
 	Programs      components.Programs       // the artifacts of the bundles
 	Archs         []string                  // those that there are bundles for, as Go names them; "" is for all
 
+	Adopting bool // an adoption from kubeadm is open
 	Format   release.Format
 	Installs func(inventory.Host) bool // whether the run sends a host any binary or image; nil: it may
 }

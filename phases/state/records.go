@@ -34,6 +34,8 @@ type Identity struct {
 	Bundles []BundleRecord `json:"bundles,omitempty"`
 	// RestoredAt is when the last restore started. It is cleared when up has deleted the Nodes that the backup brought back.
 	RestoredAt time.Time `json:"restoredAt,omitzero"`
+
+	Adoption *Adoption `json:"adoption,omitempty"` // nil unless an adoption is open
 }
 
 // Restore is a backup whose data was to take the place of etcd's, until it has on every control plane. The identity is

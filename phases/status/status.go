@@ -48,6 +48,7 @@ type Status struct {
 	Former        string // version that the control plane emulates, and that the cluster may go back to; empty: none
 	UnfinishedRun string
 	Rollout       *Rollout  // nil unless one is paused or stopped
+	Adoption      *Adoption // nil unless one is open
 	Verified      time.Time // when the last run ended, an up that saw everything answer; zero: it was another one
 	Unattended    time.Time // until then hosts renew their certificates with nobody there
 	Rotations     []string  // of keys, that were begun and not ended
@@ -146,6 +147,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	for _, m := range stored.Unfinished() {
 		s.Rotations = append(s.Rotations, string(m))
 	}
+	s.Adoption = adoptionOf(c)
 	s.Hosts = make([]Host, len(c.Inventory.Hosts))
 	planes, members := c.Inventory.ControlPlanes(), memberNames(e)
 	s.Etcd, s.API = make([]Member, len(members)), make([]Server, len(planes))

@@ -65,7 +65,7 @@ func (s *survey) observeAPI(ctx context.Context, want []resource.Resource) error
 	}
 	for _, w := range want {
 		switch w.(type) {
-		case resource.Manifest, resource.Node, resource.Scheduling, resource.Release, resource.Hook:
+		case resource.Manifest, resource.Node, resource.Scheduling, resource.Release, resource.Hook, resource.ProxyPod, resource.Leftover:
 			out.Facts[w.Key()] = resource.Unknown("the API is unreachable")
 		}
 	}

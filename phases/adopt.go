@@ -1,0 +1,166 @@
+package phases
+
+import (
+	"slices"
+
+	"clusterctl/components"
+	"clusterctl/components/adoption"
+	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
+)
+
+// Adopt is the runbook that takes a running cluster over from kubeadm. It has the phases of Up in another order.
+//
+// The kubelets come first, because clusterctl's API servers reject the self-signed certificates of kubeadm's kubelets.
+// etcd comes last, because each of kubeadm's API servers uses only the member on its own host.
+func Adopt() []engine.Phase {
+	up := Up()
+	return []engine.Phase{
+		named(up, "os"), named(up, "bundle"),
+		{Name: "resume", Doc: "start the components whose static pods an interrupted run has stopped", Waves: stoppedWaves, Gates: gate.Serving},
+		named(up, "objects"),
+		{Name: "nodes", Doc: "replace the kubelets, without restarting pods", Waves: kubeletWaves, Gates: gate.Nodes},
+		{Name: "proxy", Doc: "replace the pods of the kube-proxy DaemonSet with services", Waves: proxyWaves},
+		named(up, "apiserver"), named(up, "controllers"), named(up, "etcd"),
+		named(up, "ready"), named(up, "renewal"), named(up, "addons"), named(up, "verify"),
+	}
+}
+
+// RollBack is the runbook that returns an adopted cluster to kubeadm, in the reverse order of Adopt.
+func RollBack() []engine.Phase {
+	return []engine.Phase{
+		{Name: "resume", Doc: "start the components that an interrupted run has left stopped", Waves: stoppedHandbacks},
+		{Name: "etcd", Doc: "return the etcd members to static pods, with their current data", Waves: etcdHandbacks, Gates: gate.Quorum},
+		{Name: "apiserver", Doc: "return the API servers to static pods",
+			Waves: handback(engine.Wave{Before: gate.OtherAPIServers, Gates: gate.SteadyAPIServer}, "kube-apiserver"), Gates: gate.Serving},
+		{Name: "controllers", Doc: "return the controller managers and schedulers to static pods",
+			Waves: handback(engine.Wave{Gates: gate.ControllerPods}, "kube-controller-manager", "kube-scheduler"), Replan: true},
+		{Name: "nodes", Doc: "restore kubeadm's kubelets and kube-proxy pods", Waves: kubeadmNodeWaves},
+		{Name: "uninstall", Doc: "remove clusterctl's files and services", Waves: uninstallWaves},
+		{Name: "verify", Doc: "run all health checks", Waves: none, Gates: gate.Kubeadm},
+	}
+}
+
+// Finalize is the runbook that ends an adoption. It is Up, which now also replaces containerd, with two more phases.
+func Finalize() []engine.Phase {
+	up := Up()
+	up = slices.Insert(up, index(up, "nodes"), engine.Phase{Name: "kubeadm-objects", Doc: "delete the API objects that only kubeadm uses", Waves: leftoverObjects})
+	return slices.Insert(up, index(up, "verify"), engine.Phase{Name: "kubeadm-files", Doc: "delete kubeadm's files and the copies for a rollback", Waves: leftoverFiles})
+}
+
+func index(runbook []engine.Phase, name string) int {
+	return slices.IndexFunc(runbook, func(p engine.Phase) bool { return p.Name == name })
+}
+
+func named(runbook []engine.Phase, name string) engine.Phase { return runbook[index(runbook, name)] }
+
+// stoppedWaves starts the units that have no static pod and do not run. The later phases need etcd and the API.
+func stoppedWaves(c *cluster.Model) ([]engine.Wave, error) {
+	var waves []engine.Wave
+	for _, name := range adoption.StaticPods() {
+		rs, err := c.Resources([]string{name}, func(r resource.Resource) bool { return c.Running[r.Key().Host][name] == "" })
+		if err != nil {
+			return nil, err
+		}
+		waves = append(waves, engine.Wave{Resources: rs})
+	}
+	return waves, nil
+}
+
+// kubeletWaves is nodeWaves without kube-proxy, whose pod only a working kubelet can stop.
+func kubeletWaves(c *cluster.Model) ([]engine.Wave, error) {
+	waves, err := nodeWaves(c)
+	if err != nil {
+		return nil, err
+	}
+	proxies, err := proxyResources(c)
+	later := map[resource.Key]bool{}
+	for _, r := range proxies {
+		later[r.Key()] = true
+	}
+	for i := range waves {
+		waves[i].Resources = slices.DeleteFunc(waves[i].Resources, func(r resource.Resource) bool { return later[r.Key()] })
+	}
+	return waves, err
+}
+
+func proxyResources(c *cluster.Model) ([]resource.Resource, error) {
+	return c.Resources([]string{"kube-proxy"}, func(r resource.Resource) bool { return !artifacts(r) })
+}
+
+// proxyWaves replaces kube-proxy node by node. If that fails, the nodes that had a pod before the run get it back.
+func proxyWaves(c *cluster.Model) ([]engine.Wave, error) {
+	rs, err := proxyResources(c)
+	wave := engine.Wave{Resources: rs, Gates: gate.Proxy, NoRevert: true}
+	for _, r := range rs {
+		if pod, ok := r.(resource.ProxyPod); ok && c.Facts[pod.Key()].Digest != pod.Digest() {
+			wave.Rollback = append(wave.Rollback, proxyPod(pod.Host)...)
+		}
+	}
+	return []engine.Wave{wave}, err
+}
+
+// proxyPod schedules kubeadm's kube-proxy pod before it stops the unit, so that a node never lacks both.
+func proxyPod(host string) []resource.Resource {
+	return []resource.Resource{resource.ProxyPod{Host: host, Runs: true}, resource.NoUnit{Host: host, Name: "kube-proxy.service"}}
+}
+
+// stoppedHandbacks hands back the components that run in neither form. The kubelets come first, because they run the pods.
+func stoppedHandbacks(c *cluster.Model) ([]engine.Wave, error) {
+	rs, err := c.Handbacks(append([]string{"kubelet"}, adoption.StaticPods()...)...)
+	rs = slices.DeleteFunc(rs, func(r resource.Resource) bool { return c.Facts[r.Key()].Active })
+	return []engine.Wave{{Resources: rs, NoRevert: true}}, err
+}
+
+// handback is one wave with the given gates that returns the named components to kubeadm.
+func handback(wave engine.Wave, names ...string) func(*cluster.Model) ([]engine.Wave, error) {
+	return func(c *cluster.Model) ([]engine.Wave, error) {
+		rs, err := c.Handbacks(names...)
+		w := wave
+		w.Resources, w.NoRevert = rs, true
+		return []engine.Wave{w}, err
+	}
+}
+
+// etcdHandbacks takes the only API server along with the only member. While that API server runs without etcd, the
+// kubelet's requests hang, which delays the start of the etcd pod.
+func etcdHandbacks(c *cluster.Model) ([]engine.Wave, error) {
+	names := []string{"etcd"}
+	if len(c.Inventory.Members()) == 1 {
+		names = []string{"kube-apiserver", "etcd"}
+	}
+	return handback(engine.Wave{Before: gate.EtcdCanSpare, Gates: gate.EtcdMember}, names...)(c)
+}
+
+func kubeadmNodeWaves(c *cluster.Model) ([]engine.Wave, error) {
+	rs, err := c.Handbacks("kubelet")
+	for _, h := range c.InScope(c.Inventory.Nodes()) {
+		if components.ServicesOf(c.Spec.Spec.Network).Proxied {
+			rs = append(rs, proxyPod(h.Name)...)
+		}
+		rs = append(rs, resource.Scheduling{Host: h.Name})
+	}
+	return []engine.Wave{{Resources: rs, Gates: gate.Kubelet, Restarted: gate.NodeRestarted, DisruptsNodes: true, NoRevert: true}}, err
+}
+
+func uninstallWaves(c *cluster.Model) ([]engine.Wave, error) {
+	var rs []resource.Resource
+	for _, h := range c.InScope(c.Inventory.Hosts) {
+		rs = append(rs, resource.Uninstall{Host: h.Name})
+	}
+	return []engine.Wave{{Resources: rs, Entry: gate.Kubeadm}}, nil
+}
+
+func leftoverObjects(c *cluster.Model) ([]engine.Wave, error) {
+	return []engine.Wave{{Resources: adoption.LeftoverObjects(components.ServicesOf(c.Spec.Spec.Network).Proxied)}}, nil
+}
+
+func leftoverFiles(c *cluster.Model) ([]engine.Wave, error) {
+	var rs []resource.Resource
+	for _, h := range c.InScope(c.Inventory.Nodes()) {
+		rs = append(rs, adoption.LeftoverFiles(c.Node(h))...)
+	}
+	return []engine.Wave{{Resources: rs}}, nil
+}

@@ -1,0 +1,49 @@
+package apply
+
+import (
+	"context"
+	_ "embed"
+	"strings"
+	"time"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
+	"clusterctl/phases/plan"
+	"clusterctl/provision/event"
+)
+
+//go:embed adoption.sh
+var adoptionScript string
+
+// adoptionOperation returns the script's line for a step between kubeadm and clusterctl, or "" for any other step.
+func adoptionOperation(s plan.Step) string {
+	switch r := s.Want.(type) {
+	case resource.Unit:
+		if replacesPod(s) {
+			return fields("take-over", r.Name, r.Digest(), sums(r.Reads), r.Manifest+" "+r.Host)
+		}
+	case resource.Handback:
+		if r.Manifest == "" {
+			return fields("hand-back-kubelet", strings.Join(r.Paths, " "))
+		}
+		return fields("hand-back-pod", r.Unit, r.Manifest, strings.Join(r.Paths, " "))
+	case resource.Uninstall:
+		return fields("uninstall")
+	}
+	return ""
+}
+
+// replacesPod reports whether a step starts a unit in place of a static pod.
+func replacesPod(s plan.Step) bool { return isUnit(s) && s.Have.Digest == resource.StaticPod }
+
+// ProxyPod adds a node to kubeadm's kube-proxy DaemonSet, or removes it and waits for its pod to end.
+func ProxyPod(ctx context.Context, api *kube.Client, want resource.ProxyPod, phase string, to event.Sink) error {
+	if err := api.SetProxyPod(ctx, want); err != nil || want.Runs {
+		return err
+	}
+	return health.Wait(ctx, []health.Condition{{
+		Name: "kube-proxy pod has stopped", Host: want.Host, Timeout: goneTimeout, Every: 250 * time.Millisecond,
+		Check: func(ctx context.Context) error { return api.ProxyPodGone(ctx, want.Host) },
+	}}, phase, to)
+}

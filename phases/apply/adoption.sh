@@ -1,0 +1,77 @@
+# shellcheck shell=sh disable=SC2154 # The including script sets state.
+# Moves components between kubeadm and clusterctl. Every function may be repeated after an interruption.
+saved_manifests=/var/lib/clusterctl/kubeadm
+
+# pod_released reports whether a unit can start. An API server closes its port at once, but serves its watches until the
+# kubelet kills it. The other components must have exited.
+pod_released() { # component node
+  if [ "$1" = kube-apiserver ]; then
+    ! grep -qsE '^ *[0-9]+: [0-9A-F]+:192B 0+:0000 0A ' /proc/net/tcp /proc/net/tcp6
+    return
+  fi
+  running=$(crictl ps --quiet --state running --label "io.kubernetes.pod.name=$1-$2" --label io.kubernetes.pod.namespace=kube-system) && [ -z "$running" ]
+}
+
+# stop_static_pod moves a manifest out of the kubelet's directory, and waits for the pod to stop.
+stop_static_pod() { # manifest node
+  pod=${1##*/}
+  [ ! -e "$1" ] || { copy_durably "$1" "$saved_manifests/$pod" && rm -f -- "$1" && sync -- "${1%/*}/"; } || return 1
+  read -r since _ </proc/uptime
+  until pod_released "${pod%.yaml}" "$2"; do
+    read -r now _ </proc/uptime
+    [ $((${now%.*} - ${since%.*})) -lt 120 ] || { echo "the kubelet did not stop the pod within 120 s" >&2; return 1; }
+    sleep 0.1
+  done
+}
+
+# give_back puts back the files that clusterctl replaced, and deletes those that it added. It ignores other paths.
+give_back() { # paths
+  for path; do
+    grep -qsxF -- "$path" "$state/installed" || continue
+    if exists "$state/foreign$path"; then copy_durably "$state/foreign$path" "$path"; else rm -f -- "$path"; fi || return 1
+  done
+}
+
+stop_unit() { # name
+  systemctl stop "$1" 2>/dev/null || [ "$(unit_property "$1" LoadState)" = not-found ] || return 1
+  [ -z "$(unit_property "$1" UnitFileState)" ] || systemctl disable --quiet --no-reload "$1" || return 1
+  systemctl reset-failed "$1" 2>/dev/null
+  rm -f "$state/units/$1"
+}
+
+hand_back_pod() { # unit manifest paths...
+  unit=$1 manifest=$2 saved=$saved_manifests/${2##*/}
+  shift 2
+  [ -e "$manifest" ] || [ -e "$saved" ] || refuse "$saved is missing, so $unit keeps running"
+  stop_unit "$unit" && give_back "$@" && systemctl daemon-reload || return 1
+  [ "$unit" != etcd.service ] || chown -R root:root /var/lib/etcd/. || return 1
+  [ -e "$manifest" ] || copy_durably "$saved" "$manifest"
+}
+
+hand_back_kubelet() { # paths
+  give_back "$@" && rm -f "$state/units/kubelet.service" && systemctl reenable --quiet kubelet.service && systemctl daemon-reload &&
+    systemctl restart kubelet.service
+}
+
+# uninstall removes clusterctl from a host whose components are all kubeadm's again. The record goes before the copies:
+# a recorded file without a copy would be deleted.
+uninstall() {
+  if [ -f "$state/installed" ]; then
+    recorded=$(grep '^/' "$state/installed")
+    for unit in $(printf '%s\n' "$recorded" | sed -nE 's#^/etc/systemd/system/([^/]+\.(timer|service))$#\1#p' | sort -r); do
+      [ "$unit" = kubelet.service ] || stop_unit "$unit" || return 1
+    done
+    unreverted=$(revert_all | sed -n 's/^left\t//p')
+    [ -z "$unreverted" ] || refuse "cannot revert $unreverted"
+    swap_on
+    # shellcheck disable=SC2086 # No recorded path has a space.
+    give_back $recorded && systemctl reenable --quiet kubelet.service && systemctl daemon-reload || return 1
+    unrestored=$(restore_settings)
+    [ -z "$unrestored" ] || refuse "cannot restore $unrestored"
+    remove_tree /var/lib/etcd/backups && sync && rm -f "$state/installed" && sync -- "$state" || return 1
+  fi
+  rmdir /etc/systemd/system/etcd.service.d /etc/systemd/system/kubelet.service.d 2>/dev/null
+  for user in "$state"/users/*; do [ ! -e "$user" ] || userdel "${user##*/}" 2>/dev/null; done
+  for entry in /opt/clusterctl "$state"/*; do [ "$entry" = "$state/identity.json" ] || remove_tree "$entry" || return 1; done
+  remove_tree "$state"
+}

@@ -1,0 +1,169 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/components"
+	"clusterctl/components/adoption"
+	"clusterctl/components/hostconfig"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/kube"
+	"clusterctl/phases/state"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+	"clusterctl/provision/timescale"
+)
+
+// CloseAdoption returns the commands that continue an open adoption.
+func CloseAdoption(a state.Adoption, spec string) remedy.Text {
+	switch a.Stage {
+	case state.Converting:
+		return remedy.Textf("to resume it: clusterctl adopt %[1]s; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
+	case state.RollingBack:
+		return remedy.Textf("to finish its rollback: clusterctl adopt %s --rollback", spec)
+	case state.Finalizing:
+		return remedy.Textf("to finish finalizing it: clusterctl adopt %s --finalize", spec)
+	}
+	return remedy.Textf("to make it permanent: clusterctl adopt %[1]s --finalize; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
+}
+
+func adopting(in Input) bool {
+	return in.Cluster.Adoption != nil && in.Cluster.Adoption.Stage != state.Finalizing
+}
+
+func finalizes(in Input) bool { return adopting(in) && in.Cluster.AdoptionStep == cluster.Finalize }
+
+func startsAdoptionStep(in Input) bool { return finalizes(in) || in.Cluster.StartsAdoption() }
+
+// openAdoption refuses what would prevent a rollback, and any other run on a cluster that is only partly converted.
+func openAdoption(_ context.Context, in Input) []finding.Finding {
+	c := in.Cluster
+	record, step := *c.Adoption, c.AdoptionStep
+	var reasons []string
+	switch {
+	case in.Operation == None:
+		return nil
+	case step == 0 && record.Stage != state.Converted:
+		reasons = []string{"the cluster is only partly converted from kubeadm"}
+	case in.Operation == Rotate:
+		reasons = []string{"keys cannot be rotated while the adoption is open, because kubeadm's components need the present ones"}
+	case c.Replace.Host != "" || step != cluster.Finalize && step != cluster.RollBack && !sameHosts(c):
+		reasons = []string{"hosts cannot be added, removed, replaced or readdressed while the adoption is open"}
+	}
+	var out []finding.Finding
+	for _, reason := range reasons {
+		out = append(out, finding.Refusal(c.Spec.Path, reason, CloseAdoption(record, c.Spec.Path)))
+	}
+	now := cluster.AdoptionSettings(c.Spec)
+	fields := slices.AppendSeq(slices.Collect(maps.Keys(now)), maps.Keys(record.Settings))
+	for _, field := range slices.Compact(slices.Sorted(slices.Values(fields))) {
+		if was := record.Settings[field]; now[field] != was {
+			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.%s cannot change from %s to %s while the adoption is open", field, cmp.Or(was, "unset"), cmp.Or(now[field], "unset")),
+				remedy.Textf("revert the change until the adoption is closed; %s", CloseAdoption(record, c.Spec.Path))))
+		}
+	}
+	if step == cluster.RollBack && record.Stage != state.RollingBack && !record.Expires.IsZero() && time.Now().After(record.Expires) {
+		out = append(out, finding.Refusal(c.Spec.Path, "cannot roll back: the first of kubeadm's certificates expired on "+record.Expires.Format(time.DateOnly),
+			remedy.Textf("keep the cluster with clusterctl: clusterctl adopt %s --finalize", c.Spec.Path)))
+	}
+	if step == cluster.Finalize {
+		out = append(out, unlistedStaticPods(in)...)
+	}
+	return out
+}
+
+// sameHosts reports whether the spec has the hosts of the last run, or there was none.
+func sameHosts(c *cluster.Model) bool {
+	for _, h := range c.Before.Hosts {
+		if now, ok := c.Inventory.Get(h.Name); !ok || now.Role != h.Role || now.AddressList() != h.AddressList() {
+			return false
+		}
+	}
+	return len(c.Before.Hosts) == 0 || len(c.Before.Hosts) == len(c.Inventory.Hosts)
+}
+
+// unlistedStaticPods finds the manifests that stop running when the kubelets leave kubeadm's directory.
+func unlistedStaticPods(in Input) (out []finding.Finding) {
+	for _, h := range in.Cluster.Inventory.Nodes() {
+		for _, file := range in.Observed.Reports[h.Name].Foreign {
+			name := strings.TrimSuffix(path.Base(file), path.Ext(file))
+			listed := slices.ContainsFunc(hostconfig.Layers(in.Cluster.Spec, h).StaticPods(), func(p spec.Setting[spec.Fragment]) bool { return p.Name == name })
+			if path.Dir(file) == adoption.ManifestDir && !listed {
+				out = append(out, finding.Refusal(h.Name, "the static pod "+file+" would stop, because the spec does not list it",
+					remedy.Textf("add it to the host's staticPods with the name %s, or delete the file", name)))
+			}
+		}
+	}
+	return out
+}
+
+func adoptionHealth(_ context.Context, in Input) []finding.Finding {
+	var problems []string
+	if err := in.Observed.APIError; err != nil {
+		problems = append(problems, err.Error())
+	}
+	for _, h := range in.Cluster.Inventory.Members() {
+		if m, ok := in.Cluster.Etcd.Members.Find(h.Name, ""); !ok || !m.Voter || !m.Alive || m.PeerURL != cluster.PeerURL(h) {
+			problems = append(problems, fmt.Sprintf("%s has no healthy voting etcd member at %s", h.Name, cluster.PeerURL(h)))
+		}
+	}
+	for _, m := range in.Cluster.Etcd.Members {
+		if _, ok := in.Cluster.Inventory.Get(m.Name); !ok && !finalizes(in) {
+			problems = append(problems, fmt.Sprintf("etcd member %s is not a control-plane node", m.Title()))
+		}
+	}
+	for _, n := range cmp.Or(in.Observed.Nodes, &corev1.NodeList{}).Items {
+		if _, stays := in.Cluster.Inventory.Get(n.Name); stays && kube.NodeReady(&n) != nil {
+			problems = append(problems, fmt.Sprintf("node %s is not Ready", n.Name))
+		}
+	}
+	var out []finding.Finding
+	for _, problem := range problems {
+		out = append(out, finding.Refusal(in.Cluster.Spec.Path, "the cluster is unhealthy: "+problem, "repair the cluster, then run the same command again"))
+	}
+	return out
+}
+
+// kubeadmMounts warns about workloads such as etcd backup jobs, which use kubeadm's certificates from the host.
+func kubeadmMounts(ctx context.Context, in Input) []finding.Finding {
+	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
+	defer cancel()
+	pods, err := in.Kube.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return unchecked("", "the volumes of pods", err)
+	}
+	jobs, err := in.Kube.BatchV1().CronJobs(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return unchecked("", "the volumes of CronJobs", err)
+	}
+	var out []finding.Finding
+	inspect := func(kind string, meta metav1.ObjectMeta, pod corev1.PodSpec) {
+		if slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool {
+			return v.HostPath != nil && (strings.HasPrefix(v.HostPath.Path, components.PKIDir) || path.Clean(v.HostPath.Path) == components.KubernetesDir)
+		}) {
+			out = append(out, finding.Finding{Check: "workloads", Severity: finding.SeverityWarning,
+				Message: fmt.Sprintf("%s %s/%s mounts %s, from which kubeadm's certificates will be deleted", kind, meta.Namespace, meta.Name, components.PKIDir),
+				Remedy:  "point it at clusterctl's certificates, which docs/guides/kubeadm.md lists"})
+		}
+	}
+	for _, p := range pods.Items {
+		if _, mirror := p.Annotations[corev1.MirrorPodAnnotationKey]; !mirror || p.Labels["tier"] != "control-plane" {
+			inspect("pod", p.ObjectMeta, p.Spec)
+		}
+	}
+	for _, j := range jobs.Items {
+		inspect("CronJob", j.ObjectMeta, j.Spec.JobTemplate.Spec.Template.Spec)
+	}
+	return out
+}

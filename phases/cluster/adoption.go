@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"clusterctl/components/adoption"
+	"clusterctl/components/release"
+	"clusterctl/components/resource"
+	"clusterctl/phases/state"
+	"clusterctl/pki"
+	"clusterctl/provision/inventory"
+)
+
+// AdoptionStep is what a run does with a cluster that comes from kubeadm.
+type AdoptionStep uint8
+
+// Values of AdoptionStep. The zero value is any other run.
+const (
+	Convert AdoptionStep = iota + 1
+	RollBack
+	Finalize
+)
+
+// Import is what the first run of an adoption takes from the running cluster.
+type Import struct {
+	Keys          pki.Imported
+	EtcdClusterID string // empty with an external etcd
+	Record        state.Adoption
+}
+
+// adopted returns the identity of a new state for a cluster that already runs.
+func (i Import) adopted(id state.Identity) state.Identity {
+	id.EtcdClusterID, id.EtcdRan, id.Adoption = i.EtcdClusterID, true, &i.Record
+	id.Format.Version = release.Format4
+	return id
+}
+
+// Reversible reports whether the cluster must stay able to return to kubeadm during and after this run.
+func (c *Model) Reversible() bool {
+	return c.Adoption != nil && c.Adoption.Stage != state.Finalizing && c.AdoptionStep != Finalize
+}
+
+// StartsAdoption reports whether the run converts a cluster in which no host has been changed yet.
+func (c *Model) StartsAdoption() bool {
+	return c.AdoptionStep == Convert && !slices.ContainsFunc(c.Inventory.Hosts, func(h inventory.Host) bool {
+		return c.Facts[resource.Record{Host: h.Name}.Key()].Exists
+	})
+}
+
+// nextAdoption returns the record that a run stores before it changes a host.
+func (c *Model) nextAdoption() *state.Adoption {
+	switch {
+	case c.Adoption == nil:
+		return nil
+	case c.AdoptionStep == RollBack:
+		return c.Adoption.At(state.RollingBack)
+	case c.AdoptionStep == Finalize:
+		return c.Adoption.At(state.Finalizing)
+	}
+	return c.Adoption
+}
+
+// KubeadmUnits returns the units whose facts tell what kubeadm still runs. It is empty unless an adoption is open.
+func KubeadmUnits(c *Model) (out []resource.Resource) {
+	if !c.Reversible() {
+		return nil
+	}
+	for _, h := range c.Inventory.Nodes() {
+		for _, name := range c.kubeadmComponents(h) {
+			out = append(out, resource.Unit{Host: h.Name, Name: name + ".service", Manifest: adoption.Manifest(name)})
+		}
+	}
+	return out
+}
+
+func (c *Model) kubeadmComponents(h inventory.Host) []string {
+	return slices.DeleteFunc(append(adoption.StaticPods(), "kubelet"), func(name string) bool {
+		return name == "etcd" && !c.Inventory.RunsEtcd(h) || name != "kubelet" && h.Role != inventory.ControlPlane
+	})
+}
+
+// countKubeadm adds kubeadm's components to those that run. The adoption has checked that their versions fit the spec.
+func (c *Model) countKubeadm(facts resource.Facts) {
+	for _, r := range KubeadmUnits(c) {
+		key := r.Key()
+		name, fact := strings.TrimSuffix(key.Name, ".service"), facts[key]
+		if !fact.Active || fact.Digest != resource.StaticPod && fact.Digest != resource.OtherProgram {
+			continue
+		}
+		running := map[string]string{name: c.Release.Kubernetes} // The host's map belongs to the snapshot.
+		if name == "etcd" {
+			running[name] = c.Release.Version(name)
+		}
+		maps.Copy(running, c.Running[key.Host])
+		c.Running[key.Host] = running
+	}
+}
+
+// Handbacks returns the resources that give the named components back to kubeadm, on every host in the run's scope.
+func (c *Model) Handbacks(names ...string) (out []resource.Resource, err error) {
+	for _, h := range c.InScope(c.Inventory.Nodes()) {
+		for _, name := range names {
+			if !slices.Contains(c.kubeadmComponents(h), name) {
+				continue
+			}
+			rs, err := c.onHost(h, []string{name}, Everything)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, adoption.Handback(h.Name, name, rs))
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,36 @@
+package status
+
+import (
+	"time"
+
+	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/state"
+	"clusterctl/provision/remedy"
+)
+
+// Adoption is an adoption from kubeadm that was neither finalized nor rolled back.
+type Adoption struct {
+	Stage state.AdoptionStage `json:"stage"`
+	Since time.Time           `json:"since"`
+	// RollbackUntil is when the first of kubeadm's certificates expires. It is omitted once finalizing has started.
+	RollbackUntil time.Time   `json:"rollbackUntil,omitzero"`
+	Message       string      `json:"message"`
+	Remedy        remedy.Text `json:"remedy"`
+}
+
+func adoptionOf(c *cluster.Model) *Adoption {
+	a := c.Adoption
+	if a == nil {
+		return nil
+	}
+	out := &Adoption{Stage: a.Stage, Since: a.Since, Remedy: check.CloseAdoption(*a, c.Spec.Path), Message: "the adoption from kubeadm is open"}
+	if a.Stage != state.Converted {
+		out.Message += " and unfinished"
+	}
+	if c.Reversible() && !a.Expires.IsZero() {
+		out.RollbackUntil = a.Expires
+		out.Message += ", and can be rolled back until " + a.Expires.Format(time.DateOnly)
+	}
+	return out
+}
