@@ -118,9 +118,10 @@ var layers = []struct {
 	{"phases/defrag", append(below, "phases/access", "phases/engine", "phases/etcdapi", "phases/gate")},
 	{"phases/reboot", append(below, "phases/access", "phases/disruption", "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube", "phases/lock", "phases/plan", "phases/state")},
 	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/kube", "phases/state")},
+	{"phases/kubeadm", append(below, "phases/cluster", "phases/kube", "phases/observe", "phases/state")},
 	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
-	{"phases/status", append(below, "phases/access", "phases/disruption", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe")},
+	{"phases/status", append(below, "phases/access", "phases/disruption", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe", "phases/state")},
 	{"phases/phasetest", append(below, "phases*", "provision*")},
 	{"phases/operation", append(below, "phases*")},
 	{"phases*", below},
@@ -190,7 +191,7 @@ func TestEachJobIsDoneInOneWay(t *testing.T) {
 }
 
 // pure are the parts that compute and touch nothing outside of them.
-var pure = []string{"components", "components/addon", "components/balancer", "components/cni", "components/containerd", "components/coredns", "components/etcd",
+var pure = []string{"components", "components/addon", "components/adoption", "components/balancer", "components/cni", "components/containerd", "components/coredns", "components/etcd",
 	"components/flannel", "components/kubernetes", "components/linux", "components/network", "components/optional", "components/release", "components/resource", "pki", "templates", "phases/plan",
 	"provision/inventory"}
 

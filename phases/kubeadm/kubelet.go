@@ -1,0 +1,165 @@
+package kubeadm
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"clusterctl/components"
+	"clusterctl/components/adoption"
+	"clusterctl/components/containerd"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+)
+
+const kubeletConfigPath = "/var/lib/kubelet/config.yaml"
+
+// kubeletConfig returns the host's KubeletConfiguration as the spec holds it, or nil.
+func (m *Machine) kubeletConfig() map[string]any {
+	var config, instance map[string]any
+	if yaml.Unmarshal(m.Files[cmp.Or(m.kubeletFlags()["config"], kubeletConfigPath)], &config) != nil || config == nil {
+		return nil
+	}
+	if yaml.Unmarshal(m.Files["/var/lib/kubelet/instance-config.yaml"], &instance) == nil {
+		maps.Copy(config, instance)
+	}
+	return config
+}
+
+func (t *translation) clusterDomain() string {
+	domain, _ := t.cluster.Machines[0].kubeletConfig()["clusterDomain"].(string)
+	return cmp.Or(strings.TrimSuffix(domain, "."), "cluster.local")
+}
+
+// kubelet returns the fields and flags of a host's kubelet that the spec must set. The labels are those of --node-labels.
+func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, labels string) {
+	config, args = m.kubeletConfig(), m.kubeletFlags()
+	if config == nil {
+		t.block(m, "regenerate the file with \"kubeadm upgrade node phase kubelet-config\"", "cannot read the kubelet's configuration %s", cmp.Or(args["config"], kubeletConfigPath))
+		return nil, nil, ""
+	}
+	setting := func(field, flag, fallback string) string {
+		defer delete(config, field)
+		return cmp.Or(args.take(flag), scalar(config[field]), fallback)
+	}
+	if endpoint := setting("containerRuntimeEndpoint", "container-runtime-endpoint", containerd.SocketPath); !strings.HasSuffix(endpoint, containerd.SocketPath) {
+		t.block(m, "migrate the node to containerd first", "the container runtime is %s (%s), but clusterctl runs only containerd", runtimeName(endpoint), endpoint)
+	}
+	t.checkCgroupDriver(m, setting("cgroupDriver", "cgroup-driver", "cgroupfs"))
+	if setting("failSwapOn", "fail-swap-on", "true") == "false" {
+		t.out.Host.Swap = "allow"
+	}
+	if ranges := spec.ParseCIDRs(t.out.Network.ServiceCIDR); len(ranges) > 0 {
+		if have, want := setting("clusterDNS", "cluster-dns", "none"), spec.NthAddress(ranges[0], 10).String(); have != want {
+			t.block(m, remedy.Textf("serve cluster DNS on %s, and point the kubelets there; spec.addons.dns.cache can replace a node-local cache later", want),
+				"the kubelet gives pods the name server %s, but clusterctl uses the tenth address of the Service range", have)
+		}
+	}
+	if port := setting("readOnlyPort", "read-only-port", "0"); port != "0" {
+		t.warn(nil, "make its clients use the authenticated port 10250", "the kubelet's read-only port %s will be closed", port)
+	}
+	t.externalCloud = args.take("cloud-provider") == "external" || t.externalCloud
+	labels = args.take("node-labels")
+	// clusterctl issues the certificates. The Node already has its addresses, provider ID and taints.
+	for _, name := range []string{"apiVersion", "kind", "providerID", "registerWithTaints", "rotateCertificates", "serverTLSBootstrap", "tlsCertFile", "tlsPrivateKeyFile"} {
+		delete(config, name)
+	}
+	for _, name := range []string{"bootstrap-kubeconfig", "config", "hostname-override", "node-ip", "pod-infra-container-image", "provider-id",
+		"register-with-taints", "rotate-certificates", "rotate-server-certificates", "runtime-cgroups"} {
+		delete(args, name)
+	}
+	resolvers := []string{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"}
+	args.omit(map[string][]string{"kubeconfig": {components.KubernetesDir + "/kubelet.conf"}, "resolv-conf": resolvers, "root-dir": {"/var/lib/kubelet"}})
+	t.refuseOwnedKubeletSettings(m, config, args, map[string][]string{
+		"address": {"0.0.0.0", "::"}, "authentication.anonymous.enabled": {"false"}, "authentication.webhook.cacheTTL": {"0s", "2m", "2m0s"},
+		"authentication.webhook.enabled": {"true"}, "authentication.x509.clientCAFile": {components.ClusterCAPath}, "authorization.mode": {"Webhook"},
+		"authorization.webhook.cacheAuthorizedTTL": {"0s", "5m", "5m0s"}, "authorization.webhook.cacheUnauthorizedTTL": {"0s", "30s"},
+		"cgroupsPerQOS": {"true"}, "clusterDomain": {t.clusterDomain()}, "healthzBindAddress": {"127.0.0.1", "::1"}, "healthzPort": {"10248"},
+		"port": {"10250"}, "resolvConf": resolvers, "staticPodPath": {adoption.ManifestDir},
+	})
+	keepKubeletDefaults(config, args)
+	return config, args, labels
+}
+
+func runtimeName(endpoint string) string {
+	switch {
+	case strings.Contains(endpoint, "crio"):
+		return "CRI-O"
+	case strings.Contains(endpoint, "docker"):
+		return "cri-dockerd"
+	}
+	return "on another socket"
+}
+
+// checkCgroupDriver requires the driver that clusterctl will configure, because running pods cannot change theirs.
+func (t *translation) checkCgroupDriver(m *Machine, driver string) {
+	switch v2 := m.has("/sys/fs/cgroup/cgroup.controllers"); {
+	case v2 && driver != "systemd":
+		t.block(m, "migrate the kubelet and containerd to the systemd cgroup driver first", "the node uses the %s driver on cgroup v2", driver)
+	case !v2 && driver != "cgroupfs":
+		t.block(m, "boot the host with cgroup v2 first", "the node uses the %s driver on cgroup v1", driver)
+	}
+}
+
+// refuseOwnedKubeletSettings removes what the spec cannot set, and reports the values that differ from the usual ones.
+func (t *translation) refuseOwnedKubeletSettings(m *Machine, config map[string]any, args flags, usual map[string][]string) {
+	owned := map[string]any{}
+	maps.DeleteFunc(config, func(name string, value any) bool {
+		if spec.OwnsKubeletField(name) {
+			owned[name] = value
+		}
+		return spec.OwnsKubeletField(name)
+	})
+	left := flags(flatten(owned))
+	left.omit(usual)
+	for name := range args {
+		if spec.OwnsArg(spec.Kubelet, name) {
+			left["--"+name] = args.take(name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(left)) {
+		t.block(m, "restore kubeadm's default for this setting, and restart the kubelet", "the kubelet runs with %s: %s, which the spec cannot express", name, left[name])
+	}
+}
+
+// keepKubeletDefaults drops the zero values that kubeadm writes, and spells out the defaults that clusterctl would change.
+func keepKubeletDefaults(config map[string]any, args flags) {
+	maps.DeleteFunc(config, func(name string, value any) bool {
+		_, isMap := value.(map[string]any)
+		if !isMap {
+			return value == nil || value == "" || value == "0s"
+		}
+		return !slices.ContainsFunc(slices.Collect(maps.Values(flatten(value))), func(leaf string) bool {
+			return name != "logging" || leaf != "" && leaf != "0" && leaf != "0s"
+		})
+	})
+	unless := func(flag, field string, value any) {
+		if _, set := config[field]; !set && args[flag] == "" {
+			config[field] = value
+		}
+	}
+	unless("seccomp-default", "seccompDefault", false)
+	unless("pod-max-pids", "podPidsLimit", -1)
+	if config["maxParallelImagePulls"] == nil {
+		unless("serialize-image-pulls", "serializeImagePulls", true)
+	}
+	if config["shutdownGracePeriodByPodPriority"] == nil {
+		unless("", "shutdownGracePeriod", "0s")
+	}
+	if config["evictionHard"] != nil {
+		unless("", "mergeDefaultEvictionSettings", false)
+	}
+	if args["kube-reserved"]+args["system-reserved"]+args["reserved-cpus"]+args["reserved-memory"] != "" || config["reservedMemory"] != nil {
+		return // clusterctl then adds no reservation.
+	}
+	for _, field := range []string{"kubeReserved", "systemReserved"} {
+		reserved := map[string]any{"cpu": "0", "memory": "0"}
+		if own, ok := config[field].(map[string]any); ok {
+			maps.Copy(reserved, own)
+		}
+		config[field] = reserved
+	}
+}

@@ -1,0 +1,200 @@
+package kubeadm
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+
+	"clusterctl/components"
+	"clusterctl/components/adoption"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+)
+
+const (
+	apiServer         = spec.APIServer
+	controllerManager = spec.ControllerManager
+	scheduler         = spec.Scheduler
+	etcd              = spec.EtcdMember
+)
+
+// flags are a component's flags, by name. The values of a repeated flag are joined with commas.
+type flags map[string]string
+
+func parseFlags(args []string) flags {
+	out := flags{}
+	for i, arg := range args {
+		if !strings.HasPrefix(arg, "-") {
+			continue
+		}
+		name, value, assigned := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		if !assigned {
+			value = "true"
+			if i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
+				value = args[i+1]
+			}
+		}
+		name = strings.ReplaceAll(name, "_", "-")
+		if earlier := out[name]; earlier != "" && earlier != value {
+			value = earlier + "," + value
+		}
+		out[name] = value
+	}
+	return out
+}
+
+// take removes a flag and returns its value.
+func (f flags) take(name string) string {
+	defer delete(f, name)
+	return f[name]
+}
+
+// omit removes the flags that have one of the listed values. The others remain, to be carried over or refused.
+func (f flags) omit(defaults map[string][]string) {
+	maps.DeleteFunc(f, func(name, value string) bool { return slices.Contains(defaults[name], value) })
+}
+
+// pod is the static pod of a control-plane component.
+type pod struct {
+	name     string
+	machine  *Machine
+	err      error // why the manifest cannot be parsed
+	manifest corev1.Pod
+	flags    flags
+	mounts   map[string]string // host paths by mount path
+	used     map[string]bool   // the mounts through which the component reads or writes a known file
+}
+
+func (m *Machine) pod(name string) *pod {
+	p := &pod{name: name, machine: m, flags: flags{}, mounts: map[string]string{}, used: map[string]bool{}}
+	if p.err = yaml.Unmarshal(m.Files[adoption.Manifest(name)], &p.manifest); p.err != nil || len(p.manifest.Spec.Containers) == 0 {
+		return p
+	}
+	c := p.manifest.Spec.Containers[0]
+	p.flags = parseFlags(slices.Concat(c.Command, c.Args))
+	for _, mount := range c.VolumeMounts {
+		at := path.Clean(mount.MountPath)
+		p.mounts[at] = ""
+		for _, v := range p.manifest.Spec.Volumes {
+			if v.Name == mount.Name && v.HostPath != nil {
+				p.mounts[at] = path.Join(v.HostPath.Path, mount.SubPath)
+			}
+		}
+	}
+	return p
+}
+
+// version is the tag of the component's image, without a suffix such as etcd's "-0".
+func (p *pod) version() string {
+	if len(p.manifest.Spec.Containers) == 0 {
+		return ""
+	}
+	image, _, _ := strings.Cut(p.manifest.Spec.Containers[0].Image, "@")
+	return coreVersion(image[strings.LastIndex(image, ":")+1:])
+}
+
+func coreVersion(text string) string {
+	if i := strings.IndexAny(text, "-+_"); i >= 0 {
+		text = text[:i]
+	}
+	return "v" + strings.TrimPrefix(text, "v")
+}
+
+// onHost translates a path in the container, and marks its mount as used. It returns "" for a path that is not on the host.
+func (p *pod) onHost(inside string) string {
+	for dir := path.Clean(inside); strings.HasPrefix(dir, "/") && dir != "/"; dir = path.Dir(dir) {
+		if outside := p.mounts[dir]; outside != "" {
+			p.used[dir] = true
+			return outside + strings.TrimPrefix(path.Clean(inside), dir)
+		}
+	}
+	return ""
+}
+
+// file returns the content of a file in the container.
+func (p *pod) file(inside string) []byte { return p.machine.Files[p.onHost(inside)] }
+
+// referenced returns the host paths of the configuration files that the translation reads.
+func (m *Machine) referenced() []string {
+	api, sched := m.pod(apiServer), m.pod(scheduler)
+	paths := []string{m.kubeletFlags()["config"], sched.onHost(sched.flags["config"])}
+	for _, name := range []string{
+		"admission-control-config-file", "audit-policy-file", "audit-webhook-config-file", "authentication-config",
+		"authentication-token-webhook-config-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "oidc-ca-file",
+	} {
+		paths = append(paths, api.onHost(api.flags[name]))
+	}
+	admission := api.flags["admission-control-config-file"]
+	config, _ := admissionConfig(api.file(admission)) // The translation reports the error.
+	for _, plugin := range config.Plugins {
+		paths = append(paths, api.onHost(beside(admission, plugin.Path)))
+	}
+	for _, name := range []string{"audit-webhook-config-file", "authentication-token-webhook-config-file"} {
+		cluster, user := kubeconfig(api.file(api.flags[name]))
+		for _, file := range []string{cluster.CertificateAuthority, user.ClientCertificate, user.ClientKey} {
+			paths = append(paths, api.onHost(beside(api.flags[name], file)))
+		}
+	}
+	return slices.DeleteFunc(paths, func(p string) bool { return !strings.HasPrefix(p, "/") })
+}
+
+// beside resolves a path that a configuration file contains. An empty path stays empty.
+func beside(config, name string) string {
+	if name == "" || path.IsAbs(name) {
+		return name
+	}
+	return path.Join(path.Dir(config), name)
+}
+
+// stockMounts are the mounts that kubeadm creates, or that make no difference to a process on the host.
+func stockMounts() []string {
+	return []string{
+		components.PKIDir, components.PKIDir + "/etcd", components.EtcdDataDir,
+		components.KubernetesDir + "/controller-manager.conf", components.KubernetesDir + "/scheduler.conf",
+		"/etc/ssl/certs", "/etc/ca-certificates", "/etc/pki", "/etc/pki/ca-trust", "/etc/pki/tls/certs", "/usr/share/ca-certificates",
+		"/usr/local/share/ca-certificates", "/usr/libexec/kubernetes/kubelet-plugins/volume/exec", "/etc/localtime",
+	}
+}
+
+// carry returns the flags that the translation has not taken, and refuses what a systemd unit cannot have.
+func (t *translation) carry(p *pod) map[string]string {
+	manifest := adoption.Manifest(p.name)
+	for _, name := range slices.Sorted(maps.Keys(p.flags)) {
+		value := p.flags[name]
+		if spec.OwnsArg(p.name, name) {
+			t.block(p.machine, remedy.Textf("restore kubeadm's default for the flag in %s on every control-plane host", manifest),
+				"%s runs with --%s=%s, which the spec cannot express", p.name, name, p.flags.take(name))
+		} else if outside := p.onHost(value); outside != "" {
+			p.flags[name] = outside
+			t.warn(nil, "to manage the file, add it to spec.controlPlane.host.files", "--%s of %s refers to %s, which new control-plane hosts will not have", name, p.name, outside)
+		}
+	}
+	for _, at := range slices.Sorted(maps.Keys(p.mounts)) {
+		if stock := slices.Contains(stockMounts(), at); stock && p.mounts[at] != at || !stock && !p.used[at] {
+			t.block(p.machine, remedy.Textf("remove the volume from %s, because the component will run on the host", manifest),
+				"%s mounts %s at %s, and clusterctl cannot tell what depends on it", p.name, cmp.Or(p.mounts[at], "a volume"), at)
+		}
+	}
+	t.checkContainer(p)
+	return p.flags
+}
+
+func (t *translation) checkContainer(p *pod) {
+	s, manifest := p.manifest.Spec, adoption.Manifest(p.name)
+	if len(s.Containers) == 0 {
+		return
+	}
+	if len(s.Containers)+len(s.InitContainers) > 1 || p.manifest.Name != p.name || s.SecurityContext != nil && s.SecurityContext.RunAsUser != nil ||
+		s.Containers[0].SecurityContext != nil && s.Containers[0].SecurityContext.RunAsUser != nil {
+		t.block(p.machine, remedy.Textf("restore the pod that kubeadm generates in %s, and run any sidecar as a separate static pod", manifest),
+			"the pod of %s has a sidecar, another name or a non-root user", p.name)
+	}
+	for _, env := range s.Containers[0].Env {
+		t.warn(nil, remedy.Textf("to keep it, add a drop-in for %s.service to spec.controlPlane.host.units", p.name), "the environment variable %s of %s is not carried over", env.Name, p.name)
+	}
+}

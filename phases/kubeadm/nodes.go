@@ -1,0 +1,196 @@
+package kubeadm
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"clusterctl/components/adoption"
+	"clusterctl/provision/spec"
+)
+
+const (
+	controlPlaneRole = "node-role.kubernetes.io/control-plane"
+	// WorkerRole is a label that clusterctl adds to workers.
+	WorkerRole = "node-role.kubernetes.io/worker"
+)
+
+// profile is what the nodes of a pool have in common.
+type profile struct {
+	Taints     []spec.Taint
+	Kubelet    map[string]any
+	StaticPods map[string]string // by file name
+	Containerd string            // a drop-in
+}
+
+type pool struct {
+	profile
+	hosts []spec.Host
+}
+
+// nodes groups the hosts by their settings. The control-plane hosts must form one group.
+func (t *translation) nodes() {
+	var planes pool
+	var workers []*pool
+	first := t.cluster.Machines[0]
+	for _, m := range t.cluster.Machines {
+		p, h := t.node(m)
+		if !m.isControlPlane() {
+			i := slices.IndexFunc(workers, func(other *pool) bool {
+				return m.Err != nil && reflect.DeepEqual(other.Taints, p.Taints) || reflect.DeepEqual(other.profile, p)
+			})
+			if i < 0 {
+				i, workers = len(workers), append(workers, &pool{profile: p})
+			}
+			workers[i].hosts = append(workers[i].hosts, h)
+			continue
+		}
+		if p.Taints = nil; m == first {
+			planes.profile = p
+		}
+		planes.hosts = append(planes.hosts, h)
+		if m.Err != nil {
+			continue
+		}
+		for _, name := range differences(flatten(planes.profile), flatten(p)) {
+			t.block(m, "give all control-plane hosts the same kubelet settings, containerd settings and static pods", "this host and %s differ in %s", first.Node.Name, name)
+		}
+	}
+	t.out.Kubernetes.KubeletConfig = extractCommon(append([]*pool{&planes}, workers...))
+	cp := &t.out.ControlPlane
+	slices.SortFunc(planes.hosts, func(a, b spec.Host) int { return strings.Compare(a.Name, b.Name) })
+	cp.Hosts, cp.KubeletConfig, cp.Host = planes.hosts, planes.Kubelet, t.hostConfig("control-plane", planes.profile)
+	schedulable := slices.ContainsFunc(t.controlPlanes(), func(m *Machine) bool {
+		return !slices.ContainsFunc(m.Node.Spec.Taints, func(taint corev1.Taint) bool { return taint.Key == controlPlaneRole })
+	})
+	if t.cluster.APIError == nil && schedulable != (len(workers) == 0) {
+		cp.Schedulable = &schedulable
+	}
+	for i, w := range workers {
+		name := "default"
+		if i > 0 {
+			name = fmt.Sprintf("pool-%d", i+1)
+		}
+		labels := extractLabels(w.hosts)
+		t.out.Workers = append(t.out.Workers, spec.WorkerPool{Name: name, Hosts: w.hosts, Labels: labels, Taints: w.Taints, KubeletConfig: w.Kubelet, Host: t.hostConfig(name, w.profile)})
+	}
+	if t.externalCloud {
+		t.warn(nil, "add the controller to spec.addons, and name it in spec.provider.ssh.cloudController.addon", "the kubelets use an external cloud controller manager, which the spec must name")
+	}
+}
+
+// node translates one host. The settings that the spec has only once must agree with those of the first host.
+func (t *translation) node(m *Machine) (p profile, h spec.Host) {
+	h = m.specHost(t.out.Network.IsDualStack())
+	for _, taint := range m.Node.Spec.Taints {
+		if domain, _, _ := strings.Cut(taint.Key, "/"); !strings.HasPrefix(domain, "node.") && !strings.HasSuffix(taint.Key, "ClusterAutoscaler") {
+			p.Taints = append(p.Taints, spec.Taint{Key: taint.Key, Value: taint.Value, Effect: string(taint.Effect)})
+		}
+	}
+	slices.SortFunc(p.Taints, func(a, b spec.Taint) int { return strings.Compare(a.Key+a.Effect, b.Key+b.Effect) })
+	if _, ok := m.Node.Labels[WorkerRole]; ok {
+		t.Import.Record.WorkerRole = append(t.Import.Record.WorkerRole, m.Node.Name)
+	}
+	if m.Err != nil {
+		return p, h
+	}
+	config, args, labels := t.kubelet(m)
+	p.Kubelet, p.StaticPods, h.Labels = config, t.staticPods(m), ownLabels(m.Node, labels)
+	var mirrors []spec.Registry
+	p.Containerd, mirrors = t.containerd(m)
+	first := t.cluster.Machines[0]
+	if m == first {
+		t.out.Kubernetes.KubeletArgs, t.out.Registries = args, mirrors
+	}
+	for _, name := range differences(t.out.Kubernetes.KubeletArgs, args) {
+		t.block(m, "move the setting from the flag into the kubelet's configuration file, which may differ between pools", "the kubelet's --%s differs from that on %s", name, first.Node.Name)
+	}
+	if !reflect.DeepEqual(mirrors, t.out.Registries) {
+		t.warn(m, "add the missing mirrors to spec.registries", "containerd's registry mirrors differ from those on %s, which the spec has", first.Node.Name)
+	}
+	if m.runs("firewalld") {
+		t.out.Host.Firewalld = "ignore"
+	}
+	return p, h
+}
+
+// ownLabels returns the labels that were set with kubectl or --node-labels. Controllers maintain the others.
+func ownLabels(n corev1.Node, flag string) map[string]string {
+	labels := maps.Clone(n.Labels)
+	maps.DeleteFunc(labels, func(key, _ string) bool {
+		byUser := strings.Contains(","+flag, ","+key+"=") || slices.ContainsFunc(n.ManagedFields, func(f metav1.ManagedFieldsEntry) bool {
+			return strings.HasPrefix(f.Manager, "kubectl") && f.FieldsV1 != nil && bytes.Contains(f.FieldsV1.GetRawBytes(), []byte(`"f:`+key+`"`))
+		})
+		return !byUser || key == WorkerRole || key == controlPlaneRole
+	})
+	return labels
+}
+
+// extractLabels removes the labels that all hosts have in common, and returns them.
+func extractLabels(hosts []spec.Host) map[string]string {
+	common := maps.Clone(hosts[0].Labels)
+	for _, h := range hosts {
+		maps.DeleteFunc(common, func(key, value string) bool { own, ok := h.Labels[key]; return !ok || own != value })
+	}
+	for _, h := range hosts {
+		maps.DeleteFunc(h.Labels, func(key, _ string) bool { _, ok := common[key]; return ok })
+	}
+	return common
+}
+
+// extractCommon removes the kubelet fields that all pools have in common, and returns them.
+func extractCommon(pools []*pool) map[string]any {
+	common := maps.Clone(pools[0].Kubelet)
+	for _, p := range pools {
+		maps.DeleteFunc(common, func(name string, value any) bool {
+			return p.Kubelet != nil && !reflect.DeepEqual(p.Kubelet[name], value)
+		})
+	}
+	for _, p := range pools {
+		maps.DeleteFunc(p.Kubelet, func(name string, _ any) bool { _, ok := common[name]; return ok })
+	}
+	return common
+}
+
+// ownStaticPods returns the paths of the manifests that kubeadm did not generate.
+func (m *Machine) ownStaticPods() (paths []string) {
+	for _, name := range slices.Sorted(maps.Keys(m.Files)) {
+		if path.Dir(name) == adoption.ManifestDir && name != adoption.Manifest(strings.TrimSuffix(path.Base(name), ".yaml")) && len(m.Files[name]) > 0 {
+			paths = append(paths, name)
+		}
+	}
+	return paths
+}
+
+func (t *translation) staticPods(m *Machine) map[string]string {
+	out := map[string]string{}
+	for _, file := range m.ownStaticPods() {
+		copied := slices.ContainsFunc(adoption.StaticPods(), func(name string) bool { return bytes.Contains(m.Files[file], []byte("component: "+name+"\n")) })
+		if ext := path.Ext(file); copied || ext != ".yaml" && ext != ".json" {
+			t.block(m, "move the file out of that directory; if it is a static pod of your own, give it the extension .yaml",
+				"the kubelet runs %s, which looks like a backup copy", file)
+			continue
+		}
+		out[strings.TrimSuffix(path.Base(file), path.Ext(file))] = string(m.Files[file])
+	}
+	return out
+}
+
+func (t *translation) hostConfig(pool string, p profile) (out spec.HostConfig) {
+	for _, name := range slices.Sorted(maps.Keys(p.StaticPods)) {
+		source := t.save(path.Join(pool, name+".yaml"), []byte(p.StaticPods[name]))
+		out.StaticPods = append(out.StaticPods, spec.Fragment{Name: name, FileContent: spec.FileContent{Source: source}})
+	}
+	if p.Containerd != "" {
+		source := t.save(path.Join(pool, "containerd.toml"), []byte(p.Containerd))
+		out.ContainerdDropIns = []spec.Fragment{{Name: "imported", FileContent: spec.FileContent{Source: source}}}
+	}
+	return out
+}
