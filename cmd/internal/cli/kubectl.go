@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/phases/engine"
 	"clusterctl/phases/operation"
+	"clusterctl/pki"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 )
@@ -50,6 +51,9 @@ func (s *session) kubectl(ctx context.Context, args []string) error {
 		return err
 	}
 	defer pool.Close()
+	if e.Cluster.Reversible() { // kubeadm's API servers have no certificate for the loopback address.
+		args = append([]string{"--tls-server-name=" + pki.ServerName}, args...)
+	}
 	err = throughTunnel(ctx, e.DialAPI, func(ctx context.Context, address string) *exec.Cmd {
 		c := exec.CommandContext(ctx, kubectl, append([]string{"--server=https://" + address}, args...)...)
 		c.Args[0] = "kubectl"

@@ -106,8 +106,8 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 			o.ctx = cmd.Context()
 		}
 	}
-	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newHistoryCommand(o()), newSupportBundleCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
-	group("Specs and bundles:", newSpecCommand(s), newBundleCommand(s))
+	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newHistoryCommand(o()), newSupportBundleCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newAdoptCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
+	group("Specs and bundles:", newSpecCommand(s, o()), newBundleCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }
 
@@ -334,7 +334,7 @@ func newVersionCommand(s Streams, supported func() []string) *cobra.Command {
 func currentVersion(supported func() []string) view.Version {
 	info, _ := debug.ReadBuildInfo() // nil in a binary built without module support
 	v := versionOf(info)
-	v.Version, v.Format = cmp.Or(release.ToolVersion(), v.Version), release.CurrentFormat
+	v.Version, v.Format = cmp.Or(release.ToolVersion(), v.Version), release.NewestFormat
 	v.Kubernetes, v.Untested = supported(), slices.DeleteFunc(supported(), release.Tested)
 	return v
 }

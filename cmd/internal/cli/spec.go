@@ -8,19 +8,18 @@ import (
 	"strings"
 
 	"clusterctl/cmd/internal/view"
-	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 
 	"github.com/spf13/cobra"
 )
 
-// newSpecCommand makes "clusterctl spec": it works on spec files alone and reaches no host.
-func newSpecCommand(streams Streams) *cobra.Command {
+// newSpecCommand makes "clusterctl spec". Its commands change no host.
+func newSpecCommand(streams Streams, o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "spec",
-		Short: "Create and validate spec files",
+		Short: "Create, import and validate spec files",
 	}
-	cmd.AddCommand(newSpecInitCommand(streams), newSpecValidateCommand(streams), newSpecSchemaCommand(streams))
+	cmd.AddCommand(newSpecInitCommand(streams), newSpecImportCommand(o), newSpecValidateCommand(streams), newSpecSchemaCommand(streams))
 	return cmd
 }
 
@@ -69,7 +68,7 @@ func (o specInitOptions) run(streams Streams) error {
 func createFile(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if errors.Is(err, os.ErrExist) {
-		return &UsageError{remedy.With(fmt.Errorf("%s already exists", path), "choose another file name, or remove the existing file")}
+		return fileExists(path)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write spec: %w", err)

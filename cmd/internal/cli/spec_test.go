@@ -17,7 +17,7 @@ import (
 func runSpec(t *testing.T, args ...string) (code int, stdout, message string) {
 	t.Helper()
 	var out bytes.Buffer
-	cmd := newSpecCommand(Streams{In: strings.NewReader(""), Out: &out, Err: &bytes.Buffer{}})
+	cmd := newSpecCommand(Streams{In: strings.NewReader(""), Out: &out, Err: &bytes.Buffer{}}, &clusterOptions{})
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(args)
 	err := cmd.ExecuteContext(t.Context())

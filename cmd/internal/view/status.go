@@ -24,6 +24,8 @@ type Status struct {
 	UnattendedUntil   time.Time `json:"unattendedUntil,omitzero"` // hosts renew their certificates until then, with nobody there
 	// Rollout is set if the last run is a rollout that was paused or stopped.
 	Rollout *status.Rollout `json:"rollout,omitempty"`
+	// Adoption is set until an adoption from kubeadm is finalized or rolled back.
+	Adoption *status.Adoption `json:"adoption,omitempty"`
 	// Rotations are of keys that were begun and not ended: the former one is trusted, too.
 	Rotations []string `json:"rotations,omitempty"`
 	// ProvenRestore is of the last backup of etcd that a control plane has restored and read; omitted: none was.
@@ -157,6 +159,9 @@ func (o Output) statusText(s Status) string {
 	if p := s.ProvenRestore; p != nil {
 		fmt.Fprintf(&b, "Last successful etcd restore test: %s on %s (%d keys restored in %d s).\n", humanDate(p.At, s.At), oneLine(p.Host), p.Keys, p.Seconds)
 	}
+	if a := s.Adoption; a != nil {
+		b.WriteString(o.message(paint.yellow("adoption:")+" ", oneLine(a.Message+"; "+string(a.Remedy))))
+	}
 	b.WriteString(o.lastRun(s.UnfinishedRun, s.Rollout))
 	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
 		if part != "" {
@@ -167,6 +172,9 @@ func (o Output) statusText(s Status) string {
 		var others []string
 		if len(s.Warnings) > 0 {
 			others = append(others, plural(len(s.Warnings), "warning"))
+		}
+		if s.Adoption != nil {
+			others = append(others, "an open adoption")
 		}
 		if s.UnfinishedRun != "" {
 			others = append(others, "an unfinished run")

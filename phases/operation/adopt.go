@@ -1,0 +1,247 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"clusterctl/components/kubernetes"
+	"clusterctl/components/resource"
+	"clusterctl/phases"
+	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/kubeadm"
+	"clusterctl/phases/observe"
+	"clusterctl/phases/state"
+	"clusterctl/provision/event"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// Adopt converts a running kubeadm cluster, or resumes the conversion. It stays reversible until FinalizeAdoption.
+func (o *Operation) Adopt(ctx context.Context) (*Result, error) {
+	id, found, err := o.State.Identity()
+	if err != nil {
+		return nil, err
+	}
+	run := o.upRun()
+	run.Adoption, run.Runbook = cluster.Convert, phases.Adopt()
+	run.Question = fmt.Sprintf("Take over cluster %q from kubeadm?", o.Spec.Metadata.Name)
+	run.Notes = []string{
+		"the adoption starts with an etcd snapshot; pods keep running, and each host keeps its containerd until the adoption is finalized",
+		"the CAs and the service account key stay the same; their files may be written in another encoding",
+	}
+	run.complete = closingWith(func(a state.Adoption) *state.Adoption { return a.At(state.Converted) })
+	if found {
+		err = o.requireStage(id.Adoption, "resume the adoption", state.Converting, state.Converted)
+	} else {
+		err = o.readKubeadm(ctx, &run)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return o.Reconcile(ctx, run)
+}
+
+// FinalizeAdoption replaces containerd and removes kubeadm's leftovers. A rollback is impossible from its start.
+func (o *Operation) FinalizeAdoption(ctx context.Context) (*Result, error) {
+	id, _, err := o.State.Identity()
+	if err == nil {
+		err = o.requireStage(id.Adoption, "finalize the adoption", state.Converted, state.Finalizing)
+	}
+	if err != nil {
+		return nil, err
+	}
+	run := o.upRun()
+	run.Adoption, run.Runbook = cluster.Finalize, phases.Finalize()
+	run.Question = fmt.Sprintf("Finalize the adoption of cluster %q? It cannot return to kubeadm afterwards.", o.Spec.Metadata.Name)
+	run.complete = closingWith(func(state.Adoption) *state.Adoption { return nil })
+	return o.Reconcile(ctx, run)
+}
+
+// RollBackAdoption returns the cluster to kubeadm with its current data, and deletes the state. It needs no bundle.
+// It returns the directory that now holds the state's etcd backups, or "".
+func (o *Operation) RollBackAdoption(ctx context.Context) (backups string, err error) {
+	id, found, err := o.State.Identity()
+	if err != nil {
+		return "", err
+	}
+	if _, hasKeys, _ := o.State.Secrets(); hasKeys && !found && o.Spec.Spec.Provider.SSH != nil {
+		return o.removeUnusedState(ctx)
+	}
+	if err := o.requireStage(id.Adoption, "roll back the adoption", state.Converting, state.Converted, state.RollingBack); err != nil {
+		return "", err
+	}
+	v, err := o.look(ctx, Run{
+		Operation: check.RollBack, Adoption: cluster.RollBack, Runbook: phases.RollBack(),
+		Question: fmt.Sprintf("Return cluster %q to kubeadm?", o.Spec.Metadata.Name),
+		Notes:    []string{"at the end, clusterctl deletes its role bindings, its node labels and the cluster state; it keeps the state's etcd backups"},
+		complete: func(r *lockedRun, ctx context.Context, v *View, e *engine.Env, _ event.Sink) (*Result, error) {
+			if len(v.left) > 0 {
+				return nil, nil
+			}
+			if err := r.releaseAPI(ctx, e); err != nil {
+				return nil, err
+			}
+			var err error
+			backups, err = r.removeState()
+			return nil, err
+		},
+	}, check.Blocking)
+	if err == nil {
+		_, err = o.CarryOut(ctx, v)
+	}
+	return backups, err
+}
+
+// requireStage refuses a command unless the adoption is at one of the stages.
+func (o *Operation) requireStage(a *state.Adoption, action string, stages ...state.AdoptionStage) error {
+	switch {
+	case a == nil:
+		return remedy.Refuse("cannot %s: cluster %s has no open adoption; %s", action, o.Spec.Metadata.Name,
+			remedy.Textf("to see which tool manages its hosts: clusterctl plan %s", o.Spec.Path))
+	case !slices.Contains(stages, a.Stage):
+		return remedy.Refuse("cannot %s at the stage %q; %s", action, a.Stage, check.CloseAdoption(*a, o.Spec.Path))
+	}
+	return nil
+}
+
+// readKubeadm reads the running cluster into the first run of its adoption, and refuses one that has blockers.
+func (o *Operation) readKubeadm(ctx context.Context, run *Run) error {
+	if o.Spec.Spec.Provider.SSH == nil {
+		return remedy.Refuse("%s: only clusters on existing hosts can be adopted; %s", o.Spec.Path, remedy.Text("generate the spec: clusterctl spec import FILE --host ADDRESS"))
+	}
+	if o.SpecError != nil {
+		return o.SpecError
+	}
+	inv, err := o.Provider.Inventory(ctx, o.Spec)
+	if err != nil {
+		return err
+	}
+	pool := host.NewPool(inv, o.Login)
+	defer func() { _ = pool.Close() }()
+	first := inv.ControlPlanes()[0]
+	handle, err := pool.Get(first.Name)
+	if err != nil {
+		return err
+	}
+	live, err := kubeadm.Read(ctx, handle, first.SSH.Address, func(node, _ corev1.Node) (host.Host, string, error) {
+		h, ok := inv.Get(node.Name)
+		if !ok {
+			return nil, "", errors.New("the spec does not list this node")
+		}
+		handle, err := pool.Get(h.Name)
+		return handle, h.SSH.Address, err
+	}, o.Parallel)
+	if err != nil {
+		return err
+	}
+	result, err := kubeadm.Translate(live, kubeadm.Options{Name: o.Spec.Metadata.Name, Now: time.Now()})
+	if err != nil {
+		return err
+	}
+	if run.Findings = result.Findings; finding.Verdict(run.Findings) == nil {
+		run.Findings = append(run.Findings, result.Compare(o.Spec, inv)...)
+	}
+	if refusal := finding.Verdict(run.Findings); refusal != nil {
+		return errors.Join(o.Person.ShowFindings(run.Findings), refusal)
+	}
+	run.Import = &result.Import
+	run.Import.Record.Stage, run.Import.Record.Settings = state.Converting, cluster.AdoptionSettings(o.Spec)
+	return nil
+}
+
+// closingWith ends a run like up, and then stores the next adoption record unless the run skipped a host.
+func closingWith(next func(state.Adoption) *state.Adoption) func(*lockedRun, context.Context, *View, *engine.Env, event.Sink) (*Result, error) {
+	return func(r *lockedRun, ctx context.Context, v *View, e *engine.Env, to event.Sink) (*Result, error) {
+		result, err := r.completeUp(ctx, v, e, to)
+		if err != nil || len(v.left) > 0 {
+			return nil, err
+		}
+		return result, r.State.SaveAdoption(next(*e.Cluster.Adoption))
+	}
+}
+
+// releaseAPI removes what clusterctl added to the cluster's data for itself. The objects of the spec's add-ons stay.
+func (r *lockedRun) releaseAPI(ctx context.Context, e *engine.Env) error {
+	c := e.Cluster
+	if err := errors.Join(e.Guard.Finish(ctx, "verify"), e.BreakGlass()); err != nil { // The run deletes its own role binding.
+		return err
+	}
+	for _, h := range c.Inventory.Nodes() {
+		labels := []string{"clusterctl/pool"}
+		if !slices.Contains(c.Adoption.WorkerRole, h.Name) {
+			labels = append(labels, kubeadm.WorkerRole)
+		}
+		if err := e.Kube.DisownNode(ctx, h.Name, labels); err != nil {
+			return err
+		}
+	}
+	bindings, err := kubernetes.Objects()
+	if err != nil {
+		return err
+	}
+	for _, b := range bindings {
+		object := b.(resource.Manifest).Object
+		if err := e.Kube.RemoveLeftover(ctx, resource.Leftover{APIVersion: object.GetAPIVersion(), Kind: object.GetKind(), Name: object.GetName()}); err != nil {
+			return fmt.Errorf("cannot delete %s: %w", b.Title(), err)
+		}
+	}
+	if external := c.Spec.Spec.Etcd.External; external != nil {
+		dial, cred, err := e.EtcdOn(e.EtcdNames()[0])
+		if err == nil {
+			err = etcdapi.ReleaseShare(ctx, dial, cred, external.Prefix, c.Secrets.ClusterUID())
+		}
+		if err != nil {
+			return fmt.Errorf("cannot release key prefix %s in the external etcd: %w", external.Prefix, err)
+		}
+	}
+	return e.Kube.RemoveRecord(ctx)
+}
+
+// removeUnusedState ends a rollback whose state has only keys: the adoption was interrupted before it changed a host, or
+// the rollback while it deleted the state. It refuses if any host has clusterctl's identity.
+func (o *Operation) removeUnusedState(ctx context.Context) (backups string, err error) {
+	inv, err := o.Provider.Inventory(ctx, o.Spec)
+	if err != nil {
+		return "", err
+	}
+	pool := host.NewPool(inv, o.Login)
+	defer func() { _ = pool.Close() }()
+	err = fanout.Each(ctx, o.Parallel, inv.Hosts, func(_ int, h inventory.Host) error {
+		handle, err := pool.Get(h.Name)
+		if err != nil {
+			return err
+		}
+		seen, err := observe.Whose(ctx, handle)
+		if err == nil && (seen.IdentityText != "" || len(seen.Traces) > 0) {
+			return o.requireStage(nil, "roll back the adoption")
+		}
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	err = o.exclusively(ctx, inventory.Inventory{}, func(context.Context, *lockedRun) (err error) {
+		backups, err = o.removeState()
+		return err
+	})
+	return backups, err
+}
+
+// removeState deletes the state, and returns the directory to which it has moved the backups, or "".
+func (o *Operation) removeState() (backups string, err error) {
+	if backups, err = o.State.SetBackupsAside(time.Now()); err != nil {
+		return "", err
+	}
+	return backups, o.State.Remove()
+}

@@ -1,0 +1,55 @@
+package operation
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/phases/state"
+)
+
+func requireError(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("got error %v, want %q", err, text)
+	}
+}
+
+func TestAdoptionCommandsRefuseAnOrdinaryCluster(t *testing.T) {
+	o, _, _ := living(t)
+	_, adopt := o.Adopt(t.Context())
+	_, finalize := o.FinalizeAdoption(t.Context())
+	_, rollback := o.RollBackAdoption(t.Context())
+	for _, err := range []error{adopt, finalize, rollback} {
+		requireError(t, err, "cluster dev has no open adoption; to see which tool manages its hosts: clusterctl plan ")
+	}
+	if !o.State.Exists() {
+		t.Error("the state was deleted")
+	}
+}
+
+func TestAdoptionStagesAllowOnlyTheirCommands(t *testing.T) {
+	o, _, _ := living(t)
+	at := func(stage state.AdoptionStage) {
+		t.Helper()
+		if err := o.State.SaveAdoption(&state.Adoption{Stage: stage}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	at(state.Finalizing)
+	_, err := o.RollBackAdoption(t.Context())
+	requireError(t, err, `cannot roll back the adoption at the stage "finalizing"; to finish finalizing it: clusterctl adopt `)
+	at(state.Converting)
+	_, err = o.FinalizeAdoption(t.Context())
+	requireError(t, err, `cannot finalize the adoption at the stage "converting"`)
+	at(state.RollingBack)
+	_, err = o.Adopt(t.Context())
+	requireError(t, err, `cannot resume the adoption at the stage "rolling-back"`)
+	requireError(t, o.Down(t.Context()), "while its adoption is open")
+}
+
+func TestAdoptionNeedsExistingHosts(t *testing.T) {
+	o, _ := open(t, root+"/examples/local.yaml")
+	o.State = state.Open(t.TempDir()+"/local.yaml", "local")
+	_, err := o.Adopt(t.Context())
+	requireError(t, err, "only clusters on existing hosts can be adopted; generate the spec: clusterctl spec import FILE --host ADDRESS")
+}
