@@ -28,13 +28,17 @@ type Up struct {
 	Args    []string // beside those that every run has
 }
 
-// Moment is some time after the start, or after a number of steps.
+// Moment is some time after the start, after a number of steps, or after the start of a phase.
 type Moment struct {
+	Phase string // if set, Steps is ignored
 	Steps int
 	Pause time.Duration
 }
 
 func (m Moment) String() string {
+	if m.Phase != "" {
+		return fmt.Sprintf("%v into phase %s", m.Pause.Round(time.Millisecond), m.Phase)
+	}
 	if m.Steps == 0 {
 		return fmt.Sprintf("%v after the start", m.Pause.Round(time.Millisecond))
 	}
@@ -159,6 +163,7 @@ func (r Resume) moment(n, work int) Moment {
 // watcher reads the lines of a run and counts its steps.
 type watcher struct {
 	target  int
+	phase   string        // whose start is the target instead; empty once it has started
 	reached chan struct{} // closed when as many steps are over
 
 	mu      sync.Mutex
@@ -169,6 +174,9 @@ type watcher struct {
 
 func newWatcher(m Moment) *watcher {
 	w := &watcher{target: m.Steps, reached: make(chan struct{})}
+	if m.Phase != "" {
+		w.phase, w.target = m.Phase, -1
+	}
 	if w.target == 0 {
 		close(w.reached)
 	}
@@ -216,6 +224,10 @@ func (w *watcher) line(line []byte) {
 	switch e.Kind {
 	case "phase-start":
 		w.current.Phase = e.Phase
+		if w.phase != "" && e.Phase == w.phase {
+			w.phase = ""
+			close(w.reached)
+		}
 	case "step-end":
 		w.current.Steps++
 		if w.current.Steps == w.target {

@@ -1,0 +1,69 @@
+//go:build soak
+
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"clusterctl/e2e/harness"
+	"clusterctl/e2e/kubeadm"
+	"clusterctl/phases"
+	"clusterctl/phases/engine"
+)
+
+func TestAdoptThreeControlPlanes(t *testing.T) {
+	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1}))
+}
+
+func TestAdoptExternalEtcd(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-etcd", ExternalEtcd: true})
+	a.Adopt(t)
+	a.VerifyAdopted(t)
+	a.Adopt(t, "--rollback")
+	a.VerifyRolledBack(t)
+	a.Adopt(t)
+	a.Adopt(t, "--finalize")
+	a.VerifyAdopted(t)
+}
+
+// TestAdoptAfterKills uses one control plane, because an interrupted run can leave it without an API.
+func TestAdoptAfterKills(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-kills", Workers: 1})
+	const pause = 300 * time.Millisecond
+	// inEach resumes a run again and again, each time to kill it in a later phase, and then lets it finish.
+	inEach := func(t *testing.T, runbook []engine.Phase, flags ...string) {
+		for _, phase := range runbook {
+			if !a.KillIn(t, phase.Name, pause, flags...) {
+				return
+			}
+		}
+		a.Adopt(t, flags...)
+	}
+	step := func(name string, do func(t *testing.T)) {
+		if !t.Run(name, do) {
+			t.FailNow()
+		}
+	}
+	for _, phase := range phases.Adopt() {
+		step("roll back from "+phase.Name, func(t *testing.T) {
+			a.KillIn(t, phase.Name, pause)
+			a.Adopt(t, "--rollback")
+			a.VerifyRolledBack(t)
+		})
+	}
+	step("resume adopt", func(t *testing.T) {
+		inEach(t, phases.Adopt())
+		a.VerifyAdopted(t)
+	})
+	step("resume rollback", func(t *testing.T) {
+		inEach(t, phases.RollBack(), "--rollback")
+		a.VerifyRolledBack(t)
+	})
+	step("resume finalize", func(t *testing.T) {
+		a.Adopt(t)
+		inEach(t, phases.Finalize(), "--finalize")
+		a.VerifyAdopted(t)
+		a.VerifyPodsKept(t)
+	})
+}

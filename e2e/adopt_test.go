@@ -1,0 +1,76 @@
+//go:build long || soak
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/e2e/harness"
+)
+
+// adoptionLifecycle takes a kubeadm cluster through its whole life under API load, and logs the disruption of each step.
+func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
+	underLoad := func(step string, do func()) {
+		t.Helper()
+		client, began := harness.StartClient(t, a.Kubeadm.Client(t), 50*time.Millisecond, time.Second), time.Now()
+		a.Tenant.EndPeriod()
+		do()
+		took, result := time.Since(began).Round(time.Second), client.End()
+		t.Logf("result: %s took %v; API: %v; tenant: %v", step, took, result, a.Tenant.EndPeriod())
+		if result.Lost > 0 {
+			t.Errorf("%s lost %d acknowledged API writes", step, result.Lost)
+		}
+		if t.Failed() {
+			t.FailNow()
+		}
+	}
+	refused := func(says string, args ...string) { t.Helper(); a.CLI(t, args...).Exits(t, 3).Says(t, says) }
+
+	a.CLI(t, "up", a.Spec, "--yes").Exits(t, 1).Says(t, "to take over a running kubeadm cluster:", "clusterctl spec import FILE --host ADDRESS", "clusterctl adopt FILE")
+	underLoad("adopt", func() {
+		a.Adopt(t).Says(t, "saved an etcd snapshot", "the adoption is open", "When you have checked your workloads: clusterctl adopt ")
+	})
+	a.VerifyAdopted(t)
+	a.AwaitNoProblems(t, "the adoption from kubeadm is open")
+	refused("keys cannot be rotated while the adoption is open", "certs", "rotate", a.Spec, "--ca", "cluster", "--yes")
+	refused("while its adoption is open", "down", a.Spec, "--yes")
+	refused("spec.kubernetes.version cannot change", "upgrade", a.Spec, "--to", harness.KubernetesVersion, "--yes")
+	a.Kubeadm.Kubectl(t, "create", "secret", "generic", "later", "--from-literal=value=1")
+
+	underLoad("rollback", func() { a.Adopt(t, "--rollback") })
+	a.VerifyRolledBack(t)
+	a.Kubeadm.Kubectl(t, "get", "secret", "later")
+
+	underLoad("second adopt", func() { a.Adopt(t) })
+	underLoad("finalize", func() {
+		a.Adopt(t, "--finalize").Says(t, "Remove the kubeadm and kubelet packages from the hosts, as docs/guides/kubeadm.md describes.")
+	})
+	a.VerifyAdopted(t)
+	a.VerifyPodsKept(t)
+	refused("has no open adoption", "adopt", a.Spec, "--rollback", "--yes")
+	for _, h := range a.Inventory(t).Hosts {
+		left := a.Kubeadm.Shell(t, h.Name, "find /etc/kubernetes /var/lib/clusterctl /var/lib/kubelet -maxdepth 5 -name 'apiserver.key' -o -name 'kubeadm*' -o -name 'front-proxy-ca.key'")
+		if left != "" {
+			t.Errorf("%s still has %s", h.Name, left)
+		}
+	}
+
+	a.Edit(t, "version: "+harness.FormerVersion, "version: "+harness.KubernetesVersion)
+	a.Edit(t, "server: none", "server: coredns")
+	underLoad("upgrade", func() { a.CLI(t, "upgrade", a.Spec, "--yes").Exits(t, 0) })
+	underLoad("certificate rotation", func() { a.CLI(t, "certs", "rotate", a.Spec, "--yes").Exits(t, 0) })
+	a.VerifyAdopted(t)
+
+	a.CLI(t, "etcd", "backup", a.Spec).Exits(t, 0)
+	a.Kubeadm.Kubectl(t, "delete", "secret", "password")
+	a.CLI(t, "etcd", "restore", a.Spec, "--from", "latest", "--yes").Exits(t, 0)
+	a.VerifyAdopted(t)
+
+	a.CLI(t, "down", a.Spec, "--yes").Exits(t, 0)
+	kept := a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "ls /var/lib/containerd /usr/bin/containerd /etc/containerd/config.toml")
+	if !strings.Contains(kept, "io.containerd.content") {
+		t.Errorf("down deleted the images of the host's own containerd: %s", kept)
+	}
+}

@@ -1,0 +1,154 @@
+package harness
+
+import (
+	"context"
+	"encoding/base64"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"clusterctl/e2e/kill"
+	"clusterctl/e2e/kubeadm"
+	"clusterctl/e2e/tenant"
+)
+
+// Adoption is a kubeadm cluster with a tenant, and the spec that was imported from it.
+type Adoption struct {
+	*Cluster
+	Kubeadm Kubeadm
+	Tenant  *tenant.Client
+
+	token     kubernetes.Interface // logs in with a token that kubeadm's API server issued
+	pods      string               // see workloadPods
+	hostFiles map[string]string    // by host; see files
+}
+
+const adoptedSecret = "written under kubeadm"
+
+// NewAdoption creates a kubeadm cluster, fills it, and runs "spec import".
+func NewAdoption(t *testing.T, o kubeadm.Options) *Adoption {
+	t.Helper()
+	a := &Adoption{Cluster: &Cluster{Name: o.Name, Spec: filepath.Join(t.TempDir(), o.Name+".yaml")}, Kubeadm: NewKubeadm(t, o), hostFiles: map[string]string{}}
+	t.Cleanup(a.disconnect)
+	k := a.Kubeadm
+	a.Tenant = k.StartTenant(t)
+	k.Kubectl(t, "create", "secret", "generic", "password", "--from-literal=value="+adoptedSecret)
+	k.Kubectl(t, "create", "rolebinding", "reader", "--clusterrole=view", "--serviceaccount=default:default")
+	config, err := clientcmd.BuildConfigFromFlags("", k.Kubeconfig)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config = rest.AnonymousClientConfig(config)
+	config.BearerToken = k.Kubectl(t, "create", "token", "default", "--duration=4h")
+	if a.token, err = kubernetes.NewForConfig(config); err != nil {
+		t.Fatal(err)
+	}
+	a.pods = a.workloadPods(t)
+	for _, h := range k.Inventory.Hosts {
+		a.hostFiles[h.Name] = a.files(t, h.Name)
+	}
+	a.CLI(t, "spec", "import", a.Spec, "--host", "root@"+k.Inventory.Hosts[0].Address.String(), "--key", k.KeyPath, "--known-hosts", k.KnownHostsPath).
+		Exits(t, 0).Says(t, "Review the spec, then see the plan:")
+	a.verifyHostFiles(t)
+	return a
+}
+
+// workloadPods identifies the containers of the tenant, the CNI and CoreDNS. It omits the Job of "kubeadm upgrade plan".
+func (a *Adoption) workloadPods(t *testing.T) string {
+	t.Helper()
+	return a.Kubeadm.Kubectl(t, "get", "pods", "--all-namespaces", "--selector=tier!=control-plane,k8s-app!=kube-proxy,!job-name",
+		"--output=custom-columns=NAME:.metadata.name,CONTAINERS:.status.containerStatuses[*].containerID")
+}
+
+// files lists a host's configuration and binaries with their checksums. useradd keeps backups whose names end in a dash.
+func (a *Adoption) files(t *testing.T, host string) string {
+	t.Helper()
+	return a.Kubeadm.Shell(t, host, `find /etc /opt /usr/local /var/lib/clusterctl -xdev -type f ! -name '*-' ! -name .pwd.lock 2>/dev/null | sort | xargs sha256sum`)
+}
+
+func (a *Adoption) verifyHostFiles(t *testing.T) {
+	t.Helper()
+	before, after := map[string][]string{}, map[string][]string{}
+	for host, files := range a.hostFiles {
+		before[host], after[host] = strings.Split(files, "\n"), strings.Split(a.files(t, host), "\n")
+	}
+	if changed := Differences(before, after); changed != "" {
+		t.Errorf("the hosts' files differ from kubeadm's:\n%s", changed)
+	}
+}
+
+// Adopt runs "adopt" with flags to its end.
+func (a *Adoption) Adopt(t *testing.T, flags ...string) Result {
+	t.Helper()
+	return a.CLI(t, append([]string{"adopt", a.Spec, "--yes"}, flags...)...).Exits(t, 0)
+}
+
+// KillIn runs "adopt" with flags, and kills it in a phase. It reports whether the run lasted that long.
+func (a *Adoption) KillIn(t *testing.T, phase string, pause time.Duration, flags ...string) bool {
+	t.Helper()
+	at := kill.Moment{Phase: phase, Pause: pause}
+	outcome, err := kill.Up{Program: Paths.Program, Command: "adopt", Spec: a.Spec, Args: flags}.Run(t.Context(), at, (*os.Process).Kill)
+	killed := outcome.Code == -1
+	if !killed && (outcome.Code != 0 || err != nil && !outcome.Disturbed) {
+		t.Fatalf("adopt %v ended with %d before the kill %v: %v\n%s", flags, outcome.Code, at, err, outcome.Text)
+	}
+	t.Logf("adopt %v, %v: killed %t, in phase %s after %d steps", flags, at, killed, outcome.Phase, outcome.Steps)
+	return killed
+}
+
+// VerifyAccess checks the data, kubeadm's kubeconfig, an old token and the API server's path to each kubelet.
+func (a *Adoption) VerifyAccess(t *testing.T) {
+	t.Helper()
+	Eventually(t, time.Minute, "the old token is accepted", func(ctx context.Context) error {
+		_, err := a.token.CoreV1().Pods(metav1.NamespaceDefault).List(ctx, metav1.ListOptions{})
+		return err
+	})
+	if got := a.Kubeadm.Kubectl(t, "get", "secret", "password", "--output=jsonpath={.data.value}"); got != base64.StdEncoding.EncodeToString([]byte(adoptedSecret)) {
+		t.Errorf("the Secret has the value %q", got)
+	}
+	a.Kubeadm.Kubectl(t, "logs", "--namespace=kube-flannel", "--selector=!none", "--tail=1")
+	VerifyTenantData(t, a.Tenant)
+}
+
+// VerifyPodsKept fails if a container of the workloads was restarted since the import.
+func (a *Adoption) VerifyPodsKept(t *testing.T) {
+	t.Helper()
+	if now := a.workloadPods(t); now != a.pods {
+		t.Errorf("containers were restarted; before:\n%s\nnow:\n%s", a.pods, now)
+	}
+}
+
+// VerifyAdopted requires an empty plan and a healthy cluster.
+func (a *Adoption) VerifyAdopted(t *testing.T) {
+	t.Helper()
+	a.CLI(t, "plan", a.Spec, "--detailed-exitcode").Exits(t, 0).Says(t, "No changes")
+	a.AwaitNoProblems(t)
+	a.VerifyAccess(t)
+}
+
+// VerifyRolledBack requires a cluster that kubeadm can manage, and hosts that have the files from before the adoption.
+func (a *Adoption) VerifyRolledBack(t *testing.T) {
+	t.Helper()
+	if err := a.Kubeadm.AwaitReady(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	a.verifyHostFiles(t)
+	a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "kubeadm certs check-expiration && kubeadm upgrade plan "+FormerVersion+
+		" --ignore-preflight-errors=CoreDNSUnsupportedPlugins,CoreDNSMigration") // The bundle's CoreDNS is newer than kubeadm knows.
+	objects := a.Kubeadm.Kubectl(t, "get", "clusterrolebindings,configmaps,daemonsets,nodes", "--all-namespaces", "--output=yaml")
+	if strings.Contains(objects, "clusterctl:") || strings.Contains(objects, "clusterctl/") {
+		t.Error("the API still has role bindings, labels or annotations of clusterctl")
+	}
+	if a.State().Exists() {
+		t.Errorf("%s still exists", a.StateDir())
+	}
+	a.VerifyAccess(t)
+	a.VerifyPodsKept(t)
+}
