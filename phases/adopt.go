@@ -20,7 +20,7 @@ func Adopt() []engine.Phase {
 	return []engine.Phase{
 		named(up, "os"), named(up, "bundle"),
 		{Name: "resume", Doc: "start the components whose static pods an interrupted run has stopped", Waves: stoppedWaves, Gates: gate.Serving},
-		named(up, "objects"),
+		named(up, "objects"), named(up, "runtime"),
 		{Name: "nodes", Doc: "replace the kubelets, without restarting pods", Waves: kubeletWaves, Gates: gate.Nodes},
 		{Name: "proxy", Doc: "replace the pods of the kube-proxy DaemonSet with services", Waves: proxyWaves},
 		named(up, "apiserver"), named(up, "controllers"), named(up, "etcd"),
