@@ -50,6 +50,7 @@ type Cluster struct {
 	ProxyConfig     string   // kube-proxy's configuration file
 	PodIPs          []string // of pods outside the host network; read only if a Node has no pod CIDR
 	BootstrapTokens int
+	Components      []corev1.Pod // the mirror pods of the control plane and etcd
 }
 
 // Machine is one node and its host.
@@ -208,7 +209,11 @@ func (c *Cluster) readObjects(ctx context.Context, api *kube.Client) ([]corev1.N
 	if err := kube.Deleted(err); err != nil {
 		return nil, err
 	}
-	c.DaemonSets, c.BootstrapTokens, c.ProxyConfig = sets.Items, len(tokens.Items), proxy.Data["config.conf"]
+	mirrors, err := api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "tier=control-plane"})
+	if err != nil {
+		return nil, err
+	}
+	c.DaemonSets, c.BootstrapTokens, c.ProxyConfig, c.Components = sets.Items, len(tokens.Items), proxy.Data["config.conf"], mirrors.Items
 	if !slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Spec.PodCIDR == "" }) {
 		return nodes.Items, nil
 	}

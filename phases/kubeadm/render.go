@@ -20,8 +20,9 @@ func comments() map[string]string {
 	return map[string]string{
 		"anonymous=all":                    "remove to allow only anonymous health checks",
 		"cni=none":                         "your CNI stays as you installed it",
+		"daemonSet":                        "rollouts wait for this CNI on each node",
 		"defaultServiceAccounts=unchanged": "remove to stop mounting their tokens",
-		"disable-admission-plugins":        "clusterctl's defaults enable the last two",
+		"disable-admission-plugins":        "includes the plugins that only clusterctl enables by default",
 		"encryption=none":                  "remove to encrypt Secrets, then run: certs rotate --encryption-key",
 		"firewalld=ignore":                 "remove to let clusterctl open its ports",
 		"kubeReserved":                     "remove both reservations to use clusterctl's",

@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"clusterctl/components/adoption"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
@@ -124,6 +125,12 @@ func (t *translation) checkHosts() {
 	if err := t.cluster.APIError; err != nil {
 		t.block(nil, repair, "the Kubernetes API is unavailable, so only one host was read: %v", err)
 		return
+	}
+	for _, p := range t.cluster.Components {
+		ready := slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
+		if !ready && adoption.Manifest(p.Labels["component"]) != "" {
+			t.block(nil, "repair the component first; its log names any flag that it does not accept", "pod %s/%s is not ready", p.Namespace, p.Name)
+		}
 	}
 	for _, m := range t.cluster.Machines {
 		if err := kube.NodeReady(&m.Node); err != nil {

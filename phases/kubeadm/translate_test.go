@@ -182,6 +182,9 @@ func TestImportReportsBlockers(t *testing.T) {
 		{manifests("cp", etcd, func(p *corev1.Pod) { p.Spec.Containers[0].Image = "etcd:3.5.21-0" }), "etcd is v3.5.21", "run etcd 3.6, which kubeadm installs with this Kubernetes version: kubeadm upgrade apply v1.36.8"},
 		{appended("w1", "kubelet", "--container-runtime-endpoint=unix:///var/run/crio/crio.sock"), "is CRI-O", "migrate the node to containerd first"},
 		{hostFile("w1", "/var/lib/kubelet/instance-config.yaml", "containerRuntimeEndpoint: unix:///var/run/cri-dockerd.sock"), "is cri-dockerd", ""},
+		{func(c *Cluster) {
+			c.Components = []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-scheduler-cp1", Labels: map[string]string{"component": scheduler}}}}
+		}, "pod kube-system/kube-scheduler-cp1 is not ready", "repair the component first; its log names any flag that it does not accept"},
 		{withKubelet("w1", "{cgroupDriver: cgroupfs}"), "cgroupfs driver on cgroup v2", "migrate the kubelet and containerd to the systemd cgroup driver first"},
 		{hostFile("w1", "present", ""), "systemd driver on cgroup v1", "boot the host with cgroup v2 first"},
 		{withKubelet("", "{clusterDNS: [169.254.20.10]}"), "name server 169.254.20.10", "serve cluster DNS on 10.96.0.10, and point the kubelets there; spec.addons.dns.cache can replace a node-local cache later"},
