@@ -29,13 +29,13 @@ import (
 func CloseAdoption(a state.Adoption, spec string) remedy.Text {
 	switch a.Stage {
 	case state.Converting:
-		return remedy.Textf("to resume it: clusterctl adopt %[1]s; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
+		return remedy.Textf("to resume the adoption: clusterctl adopt %[1]s; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
 	case state.RollingBack:
-		return remedy.Textf("to finish its rollback: clusterctl adopt %s --rollback", spec)
+		return remedy.Textf("to finish the rollback: clusterctl adopt %s --rollback", spec)
 	case state.Finalizing:
-		return remedy.Textf("to finish finalizing it: clusterctl adopt %s --finalize", spec)
+		return remedy.Textf("to finish finalizing: clusterctl adopt %s --finalize", spec)
 	}
-	return remedy.Textf("to make it permanent: clusterctl adopt %[1]s --finalize; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
+	return remedy.Textf("to make the adoption permanent: clusterctl adopt %[1]s --finalize; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
 }
 
 func adopting(in Input) bool {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
 	"clusterctl/phases/check"
@@ -42,7 +43,7 @@ func (o *Operation) Adopt(ctx context.Context) (*Result, error) {
 	}
 	run.complete = closingWith(func(a state.Adoption) *state.Adoption { return a.At(state.Converted) })
 	if found {
-		err = o.requireStage(id.Adoption, "resume the adoption", state.Converting, state.Converted)
+		err = o.requireStage(id, "resume the adoption", state.Converting, state.Converted)
 	} else {
 		err = o.readKubeadm(ctx, &run)
 	}
@@ -56,7 +57,7 @@ func (o *Operation) Adopt(ctx context.Context) (*Result, error) {
 func (o *Operation) FinalizeAdoption(ctx context.Context) (*Result, error) {
 	id, _, err := o.State.Identity()
 	if err == nil {
-		err = o.requireStage(id.Adoption, "finalize the adoption", state.Converted, state.Finalizing)
+		err = o.requireStage(id, "finalize the adoption", state.Converted, state.Finalizing)
 	}
 	if err != nil {
 		return nil, err
@@ -78,7 +79,7 @@ func (o *Operation) RollBackAdoption(ctx context.Context) (backups string, err e
 	if _, hasKeys, _ := o.State.Secrets(); hasKeys && !found && o.Spec.Spec.Provider.SSH != nil {
 		return o.removeUnusedState(ctx)
 	}
-	if err := o.requireStage(id.Adoption, "roll back the adoption", state.Converting, state.Converted, state.RollingBack); err != nil {
+	if err := o.requireStage(id, "roll back the adoption", state.Converting, state.Converted, state.RollingBack); err != nil {
 		return "", err
 	}
 	v, err := o.look(ctx, Run{
@@ -104,8 +105,11 @@ func (o *Operation) RollBackAdoption(ctx context.Context) (backups string, err e
 }
 
 // requireStage refuses a command unless the adoption is at one of the stages.
-func (o *Operation) requireStage(a *state.Adoption, action string, stages ...state.AdoptionStage) error {
-	switch {
+func (o *Operation) requireStage(id state.Identity, action string, stages ...state.AdoptionStage) error {
+	switch a := id.Adoption; {
+	case a == nil && id.Format.Version == release.Format4:
+		return remedy.Refuse("cannot %s: the adoption of cluster %s is final; %s", action, o.Spec.Metadata.Name,
+			remedy.Textf("to apply changes to the spec: clusterctl up %s", o.Spec.Path))
 	case a == nil:
 		return remedy.Refuse("cannot %s: cluster %s has no open adoption; %s", action, o.Spec.Metadata.Name,
 			remedy.Textf("to see which tool manages its hosts: clusterctl plan %s", o.Spec.Path))
@@ -224,7 +228,7 @@ func (o *Operation) removeUnusedState(ctx context.Context) (backups string, err 
 		}
 		seen, err := observe.Whose(ctx, handle)
 		if err == nil && (seen.IdentityText != "" || len(seen.Traces) > 0) {
-			return o.requireStage(nil, "roll back the adoption")
+			return o.requireStage(state.Identity{}, "roll back the adoption")
 		}
 		return err
 	})

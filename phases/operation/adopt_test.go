@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/components/release"
 	"clusterctl/phases/state"
 )
 
@@ -25,6 +26,9 @@ func TestAdoptionCommandsRefuseAnOrdinaryCluster(t *testing.T) {
 	if !o.State.Exists() {
 		t.Error("the state was deleted")
 	}
+	storeFormat(t, o, release.Format{Version: release.Format4, Created: release.Format3})
+	_, rollback = o.RollBackAdoption(t.Context())
+	requireError(t, rollback, "the adoption of cluster dev is final; to apply changes to the spec: clusterctl up ")
 }
 
 func TestAdoptionStagesAllowOnlyTheirCommands(t *testing.T) {
@@ -37,7 +41,7 @@ func TestAdoptionStagesAllowOnlyTheirCommands(t *testing.T) {
 	}
 	at(state.Finalizing)
 	_, err := o.RollBackAdoption(t.Context())
-	requireError(t, err, `cannot roll back the adoption at the stage "finalizing"; to finish finalizing it: clusterctl adopt `)
+	requireError(t, err, `cannot roll back the adoption at the stage "finalizing"; to finish finalizing: clusterctl adopt `)
 	at(state.Converting)
 	_, err = o.FinalizeAdoption(t.Context())
 	requireError(t, err, `cannot finalize the adoption at the stage "converting"`)

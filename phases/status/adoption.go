@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
 )
@@ -17,6 +18,15 @@ type Adoption struct {
 	RollbackUntil time.Time   `json:"rollbackUntil,omitzero"`
 	Message       string      `json:"message"`
 	Remedy        remedy.Text `json:"remedy"`
+}
+
+// remedyFor returns the remedy of a problem. While an adoption is unfinished, other commands are refused, so only the
+// adoption's own remedy applies.
+func (a *Adoption) remedyFor(f finding.Finding) remedy.Text {
+	if a != nil && f.Remedy != "" && (a.Stage == state.Converting || a.Stage == state.RollingBack) {
+		return a.Remedy
+	}
+	return f.Remedy
 }
 
 func adoptionOf(c *cluster.Model) *Adoption {

@@ -155,7 +155,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	note := func(f finding.Finding) {
 		mu.Lock()
 		defer mu.Unlock()
-		f.Check, f.Severity = finding.Status, finding.SeverityError
+		f.Check, f.Severity, f.Remedy = finding.Status, finding.SeverityError, s.Adoption.remedyFor(f)
 		s.Problems = append(s.Problems, f)
 	}
 	err := fanout.Each(ctx, parallel, c.Inventory.Hosts, func(i int, h inventory.Host) error {
