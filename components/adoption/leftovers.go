@@ -58,8 +58,8 @@ func LeftoverObjects(proxied bool) []resource.Resource {
 	add("v1", "ConfigMap", system, "kubeadm-config", "kubelet-config")
 	add(rbac, "RoleBinding", system, roles...)
 	add(rbac, "Role", system, roles...)
-	add(rbac, "ClusterRoleBinding", "", "kubeadm:get-nodes", "kubeadm:kubelet-bootstrap", "kubeadm:node-autoapprove-bootstrap",
-		"kubeadm:node-autoapprove-certificate-rotation")
+	add(rbac, "ClusterRoleBinding", "", "kubeadm:apiserver-kubelet-client", "kubeadm:get-nodes", "kubeadm:kubelet-bootstrap",
+		"kubeadm:node-autoapprove-bootstrap", "kubeadm:node-autoapprove-certificate-rotation")
 	add(rbac, "ClusterRole", "", "kubeadm:get-nodes")
 	return out
 }
