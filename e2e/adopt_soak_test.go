@@ -27,6 +27,16 @@ func TestAdoptExternalEtcd(t *testing.T) {
 	a.VerifyAdopted(t)
 }
 
+func TestAdoptedHostsReboot(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-reboot"})
+	a.Adopt(t)
+	a.Reboot(t)
+	a.VerifyAdopted(t)
+	a.Adopt(t, "--finalize")
+	a.Reboot(t)
+	a.VerifyAdopted(t)
+}
+
 // TestAdoptAfterKills uses one control plane, because an interrupted run can leave it without an API.
 func TestAdoptAfterKills(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-kills", Workers: 1})
@@ -34,7 +44,7 @@ func TestAdoptAfterKills(t *testing.T) {
 	// inEach resumes a run again and again, each time to kill it in a later phase, and then lets it finish.
 	inEach := func(t *testing.T, runbook []engine.Phase, flags ...string) {
 		for _, phase := range runbook {
-			if !a.KillIn(t, phase.Name, pause, flags...) {
+			if !a.KillIn(t, phase.Name, pause, flags...) || !a.State().Exists() { // A rollback deletes the state last.
 				return
 			}
 		}

@@ -34,6 +34,7 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	})
 	a.VerifyAdopted(t)
 	a.AwaitNoProblems(t, "the adoption from kubeadm is open")
+	a.Adopt(t).Says(t, "No changes")
 	refused("keys cannot be rotated while the adoption is open", "certs", "rotate", a.Spec, "--ca", "cluster", "--yes")
 	refused("while its adoption is open", "down", a.Spec, "--yes")
 	refused("spec.kubernetes.version cannot change", "upgrade", a.Spec, "--to", harness.KubernetesVersion, "--yes")
@@ -49,7 +50,7 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	})
 	a.VerifyAdopted(t)
 	a.VerifyPodsKept(t)
-	refused("has no open adoption", "adopt", a.Spec, "--rollback", "--yes")
+	refused("is final", "adopt", a.Spec, "--rollback", "--yes")
 	for _, h := range a.Inventory(t).Hosts {
 		left := a.Kubeadm.Shell(t, h.Name, "find /etc/kubernetes /var/lib/clusterctl /var/lib/kubelet -maxdepth 5 -name 'apiserver.key' -o -name 'kubeadm*' -o -name 'front-proxy-ca.key'")
 		if left != "" {

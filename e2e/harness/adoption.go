@@ -16,6 +16,7 @@ import (
 
 	"clusterctl/e2e/kill"
 	"clusterctl/e2e/kubeadm"
+	"clusterctl/e2e/load"
 	"clusterctl/e2e/tenant"
 )
 
@@ -90,6 +91,20 @@ func (a *Adoption) Adopt(t *testing.T, flags ...string) Result {
 	return a.CLI(t, append([]string{"adopt", a.Spec, "--yes"}, flags...)...).Exits(t, 0)
 }
 
+// Reboot reboots all hosts with clusterctl.
+func (a *Adoption) Reboot(t *testing.T) {
+	t.Helper()
+	stop := load.Every(t.Context(), 500*time.Millisecond, func(context.Context) {
+		if err := a.Kubeadm.PowerOn(t.Context()); err != nil { // Stopping must not interrupt a start.
+			t.Errorf("cannot start the hosts: %v", err)
+		}
+	})
+	result := a.CLI(t, "reboot", a.Spec, "--yes")
+	stop()
+	result.Exits(t, 0)
+	a.disconnect() // The connections may lead to a previous boot.
+}
+
 // KillIn runs "adopt" with flags, and kills it in a phase. It reports whether the run lasted that long.
 func (a *Adoption) KillIn(t *testing.T, phase string, pause time.Duration, flags ...string) bool {
 	t.Helper()
@@ -113,7 +128,10 @@ func (a *Adoption) VerifyAccess(t *testing.T) {
 	if got := a.Kubeadm.Kubectl(t, "get", "secret", "password", "--output=jsonpath={.data.value}"); got != base64.StdEncoding.EncodeToString([]byte(adoptedSecret)) {
 		t.Errorf("the Secret has the value %q", got)
 	}
-	a.Kubeadm.Kubectl(t, "logs", "--namespace=kube-flannel", "--selector=!none", "--tail=1")
+	Eventually(t, time.Minute, "pod logs can be read", func(ctx context.Context) error { // A new client certificate closes connections.
+		_, err := a.Kubeadm.Cluster.Kubectl(ctx, "logs", "--namespace=kube-flannel", "--selector=!none", "--tail=1")
+		return err
+	})
 	VerifyTenantData(t, a.Tenant)
 }
 

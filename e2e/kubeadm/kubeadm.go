@@ -126,6 +126,17 @@ func (c *Cluster) Destroy(ctx context.Context) error {
 	return errors.Join(os.RemoveAll(c.Kubeconfig), os.RemoveAll(c.KubectlPath()))
 }
 
+// PowerOn starts the hosts whose containers have ended in a reboot.
+func (c *Cluster) PowerOn(ctx context.Context) error {
+	provider, err := c.provider()
+	for _, h := range c.Inventory.Hosts {
+		if err == nil {
+			err = provider.PowerOn(ctx, c.layout.spec, h.Name)
+		}
+	}
+	return err
+}
+
 func (c *Cluster) provider() (*local.Provider, error) {
 	runc, err := c.artifact("runc")
 	if err != nil {
