@@ -34,7 +34,9 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	})
 	a.VerifyAdopted(t)
 	a.AwaitNoProblems(t, "the adoption from kubeadm is open")
-	a.Adopt(t).Says(t, "No changes")
+	if again := a.Adopt(t); strings.Contains(again.Stderr, "bundle: ") {
+		t.Errorf("a second run repeats finished steps:\n%s", again.Stderr)
+	}
 	refused("keys cannot be rotated while the adoption is open", "certs", "rotate", a.Spec, "--ca", "cluster", "--yes")
 	refused("while its adoption is open", "down", a.Spec, "--yes")
 	refused("spec.kubernetes.version cannot change", "upgrade", a.Spec, "--to", harness.KubernetesVersion, "--yes")
