@@ -39,7 +39,7 @@ func podReason(p *corev1.Pod) string {
 		return "is terminating, and waits for these finalizers: " + strings.Join(p.Finalizers, ", ")
 	case p.DeletionTimestamp != nil:
 		return "is terminating"
-	case isReady(p):
+	case kube.PodReady(p):
 		return "has not restarted since the reboot"
 	}
 	for _, c := range p.Status.Conditions {

@@ -150,7 +150,7 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 				continue
 			}
 			for i := range now.pods {
-				if p := &now.pods[i]; (!isReady(p) || !counts(p)) && (short.Pod == nil || short.Pod.DeletionTimestamp != nil) {
+				if p := &now.pods[i]; (!kube.PodReady(p) || !counts(p)) && (short.Pod == nil || short.Pod.DeletionTimestamp != nil) {
 					short.Pod = p
 				}
 			}

@@ -47,12 +47,6 @@ func workloadOf(p *corev1.Pod) (Workload, bool) {
 	return w, true
 }
 
-func isReady(p *corev1.Pod) bool {
-	return p.DeletionTimestamp == nil && slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
-}
-
 // replicas are the current pods of a workload.
 type replicas struct {
 	Workload
@@ -62,7 +56,7 @@ type replicas struct {
 
 func (r replicas) ready(counts func(*corev1.Pod) bool) (n int) {
 	for i := range r.pods {
-		if isReady(&r.pods[i]) && counts(&r.pods[i]) {
+		if kube.PodReady(&r.pods[i]) && counts(&r.pods[i]) {
 			n++
 		}
 	}
@@ -184,7 +178,7 @@ func Outages(ctx context.Context, api *kube.Client, nodes []string) ([]Outage, e
 	}
 	placed := map[Workload][]string{}
 	for i := range list.Items {
-		if w, ok := workloadOf(&list.Items[i]); ok && !w.is("DaemonSet") && isReady(&list.Items[i]) {
+		if w, ok := workloadOf(&list.Items[i]); ok && !w.is("DaemonSet") && kube.PodReady(&list.Items[i]) {
 			placed[w] = append(placed[w], list.Items[i].Spec.NodeName)
 		}
 	}

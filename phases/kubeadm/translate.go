@@ -127,8 +127,7 @@ func (t *translation) checkHosts() {
 		return
 	}
 	for _, p := range t.cluster.Components {
-		ready := slices.ContainsFunc(p.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
-		if !ready && adoption.Manifest(p.Labels["component"]) != "" {
+		if !kube.PodReady(&p) && adoption.Manifest(p.Labels["component"]) != "" {
 			t.block(nil, "repair the component first; its log names any flag that it does not accept", "pod %s/%s is not ready", p.Namespace, p.Name)
 		}
 	}
