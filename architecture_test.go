@@ -95,7 +95,7 @@ var layers = []struct {
 	{"phases/state", []string{"components/release", "pki", "provision/event", "provision/file", "provision/inventory"}},
 	{"phases/health", []string{"provision/event", "provision/fanout"}},
 	{"phases/etcdapi", []string{"provision/fanout"}},
-	{"phases/kube", []string{"components/resource", "components/resource/diff", "provision/fanout"}},
+	{"phases/kube", []string{"components/resource", "components/resource/diff", "pki", "provision/fanout"}},
 	{"phases/helm", append(below, "phases/health", "phases/kube")},
 	{"phases/apply", append(below, "phases/etcdapi", "phases/health", "phases/kube", "phases/observe", "phases/plan")},
 	{"phases/cluster", append(below, "phases/etcdapi", "phases/kube", "phases/observe", "phases/state", "phases/upgrade")},

@@ -70,7 +70,7 @@ func writeGates(e *engine.Env) []health.Condition {
 }
 
 func APIServer(e *engine.Env, h inventory.Host) []health.Condition {
-	return []health.Condition{e.HTTPS(h.Name, "kube-apiserver", "ready", components.APIServerPort, "/readyz")}
+	return []health.Condition{e.APIServerReady(h.Name)}
 }
 
 // ControlPlane: every API server serves and every controller works.

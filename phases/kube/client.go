@@ -27,6 +27,7 @@ import (
 	"k8s.io/client-go/restmapper"
 
 	"clusterctl/components/resource"
+	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )
 
@@ -201,16 +202,19 @@ func (c *Client) resource(o *unstructured.Unstructured) (dynamic.ResourceInterfa
 	return c.dynamic.Resource(m.Resource), nil
 }
 
-// apiPorts lead to an API server: through its Service, directly, and through the node-local load balancer.
-var apiPorts = []int{443, 6443, 7443}
-
 // ReadyAt asks one API server for path (/readyz) through dial, without credentials.
 func ReadyAt(ctx context.Context, dial Dial, ca []byte, port int, path string) error {
-	pool, name := x509.NewCertPool(), "localhost"
+	return readyAs(ctx, dial, ca, pki.ServerName, port, path) // Under kubeadm, an API server has no certificate for localhost.
+}
+
+// ComponentReadyAt is ReadyAt for another control-plane component, whose certificate names localhost.
+func ComponentReadyAt(ctx context.Context, dial Dial, ca []byte, port int, path string) error {
+	return readyAs(ctx, dial, ca, "localhost", port, path)
+}
+
+func readyAs(ctx context.Context, dial Dial, ca []byte, name string, port int, path string) error {
+	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(ca)
-	if slices.Contains(apiPorts, port) { // Under kubeadm, an API server has no certificate for localhost.
-		name = "kubernetes"
-	}
 	tr := &http.Transport{
 		DialContext: dial, DisableKeepAlives: true,
 		TLSClientConfig: &tls.Config{RootCAs: pool, ServerName: name, MinVersion: tls.VersionTLS12},

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"net"
@@ -54,6 +55,19 @@ func TestReadyAtRefusesAServerOfAnotherAuthority(t *testing.T) {
 	ts.Config.ErrorLog = nil
 	if err := ReadyAt(t.Context(), dialTo(ts), nil, 6443, "/readyz"); err == nil || !strings.Contains(err.Error(), "certificate") {
 		t.Errorf("error %v", err)
+	}
+}
+
+func TestHealthProbesVerifyTheComponentsServerName(t *testing.T) {
+	ts := httptest.NewTLSServer(http.NotFoundHandler()) // Its certificate names example.com.
+	defer ts.Close()
+	for name, err := range map[string]error{
+		"kubernetes": ReadyAt(t.Context(), dialTo(ts), caOf(ts), 8443, "/readyz"),
+		"localhost":  ComponentReadyAt(t.Context(), dialTo(ts), caOf(ts), 443, "/healthz"),
+	} {
+		if mismatch, ok := errors.AsType[x509.HostnameError](err); !ok || mismatch.Host != name {
+			t.Errorf("error %v, want a certificate that lacks the name %s", err, name)
+		}
 	}
 }
 
