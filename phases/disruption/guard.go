@@ -6,9 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -98,8 +95,8 @@ func (g *Guard) stillDrained(ctx context.Context, phase, name string) (*record, 
 }
 
 // Begin returns when a node may be disrupted. It waits for earlier disruptions to end, for the checks of the spec, and
-// for nodes that share a workload with this one. It then runs the hook that precedes a drain. After a successful Begin,
-// the caller must call End, Abort, Release or Forget.
+// for nodes that share a workload with this one. Before a drain, it then runs the hook and cordons the node. After a
+// successful Begin, the caller must call End, Abort, Release or Forget.
 func (g *Guard) Begin(ctx context.Context, phase string, n Node) (err error) {
 	if g == nil {
 		return nil
@@ -125,7 +122,10 @@ func (g *Guard) Begin(ctx context.Context, phase string, n Node) (err error) {
 			return err
 		}
 		if blocked == nil {
-			return g.start(ctx, phase, n, claimed)
+			if started, err := g.start(ctx, phase, n, claimed); started || err != nil {
+				return err
+			}
+			continue
 		}
 		select {
 		case <-blocked:
@@ -133,114 +133,6 @@ func (g *Guard) Begin(ctx context.Context, phase string, n Node) (err error) {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// admit makes a node active and returns its new record. If the node has to wait for an active one, it returns a
-// channel that says when to try again.
-func (g *Guard) admit(ctx context.Context, phase string, n Node) (claimed *record, blocked <-chan struct{}, err error) {
-	g.admission.Lock()
-	defer g.admission.Unlock()
-	ctx, cancel := g.untilFailure(ctx)
-	defer func() {
-		if err != nil {
-			err = cmp.Or(context.Cause(ctx), err)
-		}
-		cancel(nil)
-	}()
-	node, err := g.node(ctx, phase, n.Name)
-	if err != nil {
-		return nil, nil, err
-	}
-	serves := node != nil && kube.NodeReady(node) == nil // Nothing may block the repair of a node that is down.
-	if serves {
-		if err := g.hold(ctx, phase, n.Name); err != nil {
-			return nil, nil, err
-		}
-	}
-	changed := g.changes() // An active node that ends during the query makes its result stale.
-	var pods []corev1.Pod
-	var workloads []replicas
-	err = g.retry(ctx, phase, n.Name, func(ctx context.Context) (err error) {
-		pods, workloads, err = readNode(ctx, g.API(), n.Name)
-		return err
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if ctx.Err() != nil { // Another node has failed, so no active node may end any more.
-		return nil, nil, ctx.Err()
-	}
-	if conflict := g.conflict(n.Name, workloads); conflict != nil && serves {
-		g.Events.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: phase, Host: n.Name, Text: "other replicas available", Err: conflict})
-		return nil, changed, nil
-	}
-	claimed = g.baseline(n, pods, workloads)
-	return claimed, nil, g.activate(n.Name, claimed)
-}
-
-// start runs the hook and stores the record of a node that was just admitted.
-func (g *Guard) start(ctx context.Context, phase string, n Node, claimed *record) error {
-	if n.Drained {
-		if err := g.hook(ctx, phase, n.Name, "beforeDrain", g.Spec.Spec.UpgradePolicy.Hooks.BeforeDrain); err != nil {
-			return err
-		}
-	}
-	g.store(ctx, phase, n.Name, claimed)
-	return nil
-}
-
-// conflict returns why a node must wait for an active one, or nil. A stateless workload keeps one ready replica. Any
-// other workload loses the replicas of only one node at a time.
-func (g *Guard) conflict(node string, workloads []replicas) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, w := range workloads {
-		spare := w.ready(func(p *corev1.Pod) bool { return p.Spec.NodeName != node && !g.active[p.Spec.NodeName] })
-		if w.is("DaemonSet") || w.stateless() && spare > 0 {
-			continue
-		}
-		for _, other := range slices.Sorted(maps.Keys(g.active)) {
-			if other != node && g.records[other] != nil && g.records[other].expects(w.Workload) > 0 {
-				return fmt.Errorf("%s also has replicas on %s, which is being updated", w.Workload, other)
-			}
-		}
-	}
-	return nil
-}
-
-// baseline returns the record of a node that is about to be disrupted. A workload that another disruption has reduced
-// must return to its count from before that one.
-func (g *Guard) baseline(n Node, pods []corev1.Pod, workloads []replicas) *record {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	out := &record{Drained: n.Drained, Removed: n.Removed}
-	for _, w := range workloads {
-		ready := w.ready(anyPod)
-		for name, other := range g.records {
-			if name == n.Name || g.active[name] && !w.is("DaemonSet") {
-				ready = max(ready, other.expects(w.Workload))
-			}
-		}
-		if ready > 0 && (!n.Removed || !w.is("DaemonSet")) {
-			out.Workloads = append(out.Workloads, expectation{w.Workload, ready})
-		}
-	}
-	if earlier := g.records[n.Name]; earlier != nil {
-		out.Drained = out.Drained || earlier.midway() // The hook after the uncordon is still due.
-		for _, e := range earlier.Workloads {
-			if out.expects(e.Workload) == 0 && (!n.Removed || !e.is("DaemonSet")) {
-				out.Workloads = append(out.Workloads, e)
-			}
-		}
-	}
-	for _, p := range pods {
-		for _, c := range p.Status.ContainerStatuses {
-			if n.Reboots && c.ContainerID != "" {
-				out.Containers = append(out.Containers, c.ContainerID)
-			}
-		}
-	}
-	return out
 }
 
 // Resume is called instead of Begin for a node that an earlier run has already disrupted.
