@@ -50,7 +50,7 @@ type Fact struct {
 	OtherMachine bool
 	// HasProviderID is set for a Node that describes one machine of a cloud.
 	HasProviderID bool
-	// Terminating is set for a Node that must go and is already being deleted.
+	// Terminating is set for a Node that must go and is already being deleted, or whose host was already removed.
 	Terminating bool
 	// Drift is set for a running unit if something that it writes only at startup is lost or stale. It says what.
 	// For a file of the host settings, it says why the entry of its original is missing or stale.

@@ -16,6 +16,7 @@ import (
 
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/drain"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"
@@ -60,5 +61,13 @@ func TestDrainNamesItsObstacle(t *testing.T) {
 				t.Errorf("%s: error %v", name, err)
 			}
 		})
+	}
+}
+
+func TestDrainRemedyCoversAWebhookAndABudget(t *testing.T) {
+	stuck := &drain.StuckError{Node: "w", Pods: []drain.Pod{{Name: "db", Obstacle: drain.Protected}, {Name: "web", Obstacle: drain.Admission}}}
+	const want = "; make the admission webhook or policy allow the eviction and relax the PodDisruptionBudgets, then run the same command again"
+	if err := remedied(stuck, "stop", `"delete"`); !strings.Contains(err.Error(), want) {
+		t.Errorf("error %v, want %q", err, want)
 	}
 }

@@ -93,6 +93,11 @@ func (e *Env) removeNodes(ctx context.Context, phase string, steps []plan.Step, 
 		if !stays {
 			err = e.volumesAdvice(name, e.detached(ctx, name, phase, to))
 		}
+		if err != nil && ctx.Err() == nil { // The run drops the host from the state, but keeps its Node.
+			if failed := kube.MarkRemoved(ctx, e.Kube, name); failed != nil {
+				return errors.Join(err, failed)
+			}
+		}
 		if err == nil {
 			err = e.removeNode(ctx, name, types.UID(s.Have.Digest), phase, to)
 		}
@@ -208,6 +213,8 @@ func remedied(err error, policy, others string) error {
 		return remedy.With(err, "restore the controller that owns the finalizer, or remove the finalizer from the pod; then run the same command again")
 	case stuck.Has(drain.Shutdown):
 		return remedy.With(err, "check the kubelet's log on the node for a container that does not stop or a volume that does not unmount; then run the same command again")
+	case stuck.Has(drain.Admission) && stuck.Has(drain.Protected):
+		return remedy.With(err, "make the admission webhook or policy allow the eviction and relax the PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
 	case stuck.Has(drain.Admission):
 		return remedy.With(err, "make the admission webhook or policy allow the eviction, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
 	}

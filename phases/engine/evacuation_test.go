@@ -174,8 +174,8 @@ func TestANodeObjectStaysWhileVolumesAreAttached(t *testing.T) {
 			"if the machine is permanently shut down, taint the node: clusterctl kubectl spec.yaml -- taint node worker-9 node.kubernetes.io/out-of-service=") {
 			t.Errorf("error %v", err)
 		}
-		if _, err := api.CoreV1().Nodes().Get(t.Context(), "worker-9", metav1.GetOptions{}); err != nil {
-			t.Errorf("the node object: %v", err)
+		if n, err := api.CoreV1().Nodes().Get(t.Context(), "worker-9", metav1.GetOptions{}); err != nil || n.Annotations["clusterctl/removed"] == "" {
+			t.Errorf("the node object: %v, error %v", n, err)
 		}
 		time.AfterFunc(10*time.Second, func() { // the driver takes its time
 			if err := api.StorageV1().VolumeAttachments().Delete(t.Context(), "csi-1", metav1.DeleteOptions{}); err != nil {

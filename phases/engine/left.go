@@ -17,7 +17,10 @@ import (
 )
 
 // LeftError names the hosts that a run continued without. All others are as they should be.
-type LeftError struct{ errs []error }
+type LeftError struct {
+	Skipped int // hosts of the spec among them
+	errs    []error
+}
 
 func (e *LeftError) Error() string { return errors.Join(e.errs...).Error() }
 
@@ -75,6 +78,9 @@ func (e *Env) Left() error {
 	out := &LeftError{}
 	for _, name := range slices.Sorted(maps.Keys(e.left)) {
 		out.errs = append(out.errs, e.left[name])
+		if _, inSpec := e.Cluster.Inventory.Get(name); inSpec {
+			out.Skipped++
+		}
 	}
 	return out
 }

@@ -273,6 +273,8 @@ func staying(n corev1.Node) resource.Fact {
 		if len(n.Finalizers) > 0 {
 			fact.Detail += "; waiting for finalizers: " + strings.Join(n.Finalizers, ", ")
 		}
+	} else if markedRemoved(&n) {
+		fact.Terminating, fact.Detail = true, "its host was already removed"
 	}
 	return fact
 }

@@ -302,7 +302,7 @@ func (v View) skipped() int {
 	n := 0
 	for _, err := range v.left {
 		if several, ok := err.(*engine.LeftError); ok {
-			n += len(several.Unwrap()) - 1
+			n += several.Skipped - 1
 		}
 		n++
 	}
