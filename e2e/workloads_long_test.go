@@ -75,6 +75,12 @@ func TestRolloutsProtectWorkloads(t *testing.T) {
 
 func planReportsInvalidChecks(t *testing.T, c *harness.Cluster) {
 	defer c.Write(t, tenantSpec)
+	c.Edit(t, "?readyReplicas.orValue(0)", "redyReplicas")
+	c.CLI(t, "plan", c.Spec).Says(t, "spec.upgradePolicy.checks[0].expression: the expression fails for StatefulSet default/slow: no such key: redyReplicas",
+		"correct the expression, because a rollout waits until it is true")
+	c.Edit(t, "object.status.redyReplicas > 0", "object.metadata.name")
+	c.CLI(t, "plan", c.Spec).Says(t, "must be a bool, not string")
+	c.Write(t, tenantSpec)
 	c.Edit(t, "kind: StatefulSet", "kind: StatefullSet")
 	c.CLI(t, "plan", c.Spec).Says(t, "spec.upgradePolicy.checks[0].objects: StatefullSet in apps/v1")
 	c.Edit(t, "> 0", ">")

@@ -95,6 +95,8 @@ func rolloutChecks(ctx context.Context, in Input) []finding.Finding {
 			switch err := disruption.Evaluate(ctx, in.Kube, c); {
 			case errors.Is(err, kube.ErrUnknownKind), errors.Is(err, disruption.ErrNoMatch):
 				add(disruptsNodes(in), fmt.Sprintf("%s.objects: %v", checkPath(i), err), skip)
+			case errors.As(err, new(disruption.ExpressionError)): // A field may be absent only for now.
+				add(false, fmt.Sprintf("%s.expression: %v", checkPath(i), err), "correct the expression, because a rollout waits until it is true")
 			case err != nil && disruptsNodes(in):
 				add(false, fmt.Sprintf("%s: check %s does not hold now, so the rollout will wait for it: %v", checkPath(i), c.Name, err), "")
 			}

@@ -1,6 +1,7 @@
 package disruption
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,9 @@ type Command func(ctx context.Context, node string, argv []string) ([]byte, erro
 
 // ErrNoMatch says that the selection of a check has no objects.
 var ErrNoMatch = errors.New("no object matches")
+
+// ExpressionError says that a check's expression has no boolean result for an object.
+type ExpressionError struct{ error }
 
 // Compile returns the program of a check's CEL expression.
 func Compile(expression string) (cel.Program, error) {
@@ -62,9 +66,11 @@ func Evaluate(ctx context.Context, api *kube.Client, c spec.RolloutCheck) error 
 		name := strings.TrimPrefix(object.GetNamespace()+"/"+object.GetName(), "/")
 		switch result, _, err := program.ContextEval(ctx, map[string]any{"object": object.Object}); {
 		case err != nil && o.Kind == "Secret": // The error can quote a value.
-			failed = append(failed, fmt.Errorf("the expression fails for Secret %s", name))
+			failed = append(failed, ExpressionError{fmt.Errorf("the expression fails for Secret %s", name)})
 		case err != nil:
-			failed = append(failed, fmt.Errorf("the expression fails for %s %s: %w", o.Kind, name, err))
+			failed = append(failed, ExpressionError{fmt.Errorf("the expression fails for %s %s: %w", o.Kind, name, err)})
+		case result.Type() != types.BoolType:
+			failed = append(failed, ExpressionError{fmt.Errorf("the result for %s %s must be a bool, not %s", o.Kind, name, result.Type().TypeName())})
 		case result != types.True:
 			failed = append(failed, fmt.Errorf("the expression is not true for %s %s", o.Kind, name))
 		}
@@ -82,12 +88,18 @@ func (g *Guard) checks(node string) []health.Condition {
 		if slices.Contains(g.Skip, c.Name) {
 			continue
 		}
+		var last error // of the last command that ran to its end
 		out = append(out, health.Condition{Name: "check " + c.Name, Host: node, Timeout: c.Limit(), Every: 2 * time.Second,
 			Check: func(ctx context.Context) error {
 				if c.Objects != nil {
 					return Evaluate(ctx, g.API(), c)
 				}
-				return g.run(ctx, node, c.Command)
+				err := g.run(ctx, node, c.Command)
+				if err != nil && ctx.Err() != nil {
+					return cmp.Or(last, fmt.Errorf("the command did not finish in time: %w", err))
+				}
+				last = err
+				return err
 			},
 			Explain: func(context.Context) string {
 				return string(remedy.Textf("fix the cause and run the same command again; to continue without this check, add --skip-check %s", c.Name))

@@ -256,6 +256,22 @@ func TestParallelNodesLeaveReplicasRunning(t *testing.T) {
 	}
 }
 
+func TestCheckTimeoutReportsTheLastCompleteOutput(t *testing.T) {
+	inBubble(t, func(c *tenants) {
+		c.policy.Checks = []spec.RolloutCheck{{Name: "replication", Command: []string{"lag"}, Timeout: "12s"}}
+		g := c.guard()
+		g.Command = func(ctx context.Context, _ string, _ []string) ([]byte, error) {
+			select {
+			case <-time.After(5 * time.Second):
+				return []byte("the replica is behind"), errors.New("exit status 1")
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
+		}
+		c.fails(c.drain(g, "w1"), "the replica is behind")
+	})
+}
+
 func TestResumedNodeIsNotBlockedByTheNextOne(t *testing.T) {
 	inBubble(t, func(c *tenants) {
 		c.run("StatefulSet", "db", "w1", "w2")
