@@ -1,12 +1,23 @@
 package operation
 
 import (
+	"context"
+	"errors"
 	"strings"
 
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
+
+// recordStop adds a failed run to the journal for a rollout that stopped without the lock, so that status shows it.
+func (o *Operation) recordStop(ctx context.Context, cause error) {
+	err := o.exclusively(context.WithoutCancel(ctx), inventory.Inventory{}, func(context.Context, *lockedRun) error { return cause })
+	if !errors.Is(err, cause) {
+		o.Log.Warn("write journal", "error", err)
+	}
+}
 
 // pendingRollout returns the rollout that a run left paused or stopped, or nil. The run must have ended.
 func (o *Operation) pendingRollout(last state.Run) *status.Rollout {
@@ -17,6 +28,7 @@ func (o *Operation) pendingRollout(last state.Run) *status.Rollout {
 	if last.Result == state.Done {
 		out.State, out.After = status.Paused, last.Rollout.PauseAfter
 	}
-	out.Reason, _, _ = strings.Cut(last.Error, "\n")
+	firstLine, _, _ := strings.Cut(last.Error, "\n")
+	out.Reason = strings.TrimSuffix(firstLine, "; its output was:")
 	return out
 }

@@ -66,6 +66,7 @@ func (o *Operation) rotator(last **Result) *rotation.Rotator {
 		BeforeRestart: func(ctx context.Context, clients *access.Clients, to event.Sink) error {
 			return o.guard(clients, to).Hold(ctx, "pods")
 		},
+		RestartFailed: o.recordStop,
 		Up: func(ctx context.Context, change cluster.KeyChange, confirmed bool) (err error) {
 			*last, err = o.Reconcile(ctx, o.rotationRun(change, confirmed))
 			return err

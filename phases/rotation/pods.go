@@ -37,7 +37,7 @@ func (o *Rotator) podsTrust(ctx context.Context) error {
 // of it: programs may read it only when they start. Where the former key of tokens ends at once, they have tokens of the
 // new one, too.
 func (o *Rotator) renewPods(ctx context.Context, r Request) error {
-	return o.Inspect(ctx, func(e *access.Clients) error {
+	return o.Inspect(ctx, func(e *access.Clients) (err error) {
 		to, stop := o.Progress()
 		defer stop()
 		var since time.Time
@@ -56,6 +56,11 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		if !r.RestartPods {
 			return distrust(o.Spec.Path, left)
 		}
+		defer func() {
+			if err != nil && !errors.Is(err, errOvertaken) {
+				o.RestartFailed(ctx, err)
+			}
+		}()
 		if err := o.BeforeRestart(ctx, e, to); err != nil {
 			return err
 		}

@@ -24,11 +24,13 @@ type Rotator struct {
 	State *state.Dir
 	// Up applies a key change to all hosts. It prompts unless confirmed is true.
 	Up func(ctx context.Context, change cluster.KeyChange, confirmed bool) error
-	// Inspect connects to the cluster with the stored keys.
 	// BeforeRestart returns when pods may be restarted.
 	BeforeRestart func(context.Context, *access.Clients, event.Sink) error
-	Inspect       func(context.Context, func(*access.Clients) error) error
-	Progress      func() (to event.Sink, stop func())
+	// RestartFailed records why the restart of pods stopped. That step runs between two runs of Up, without the lock.
+	RestartFailed func(context.Context, error)
+	// Inspect connects to the cluster with the stored keys.
+	Inspect  func(context.Context, func(*access.Clients) error) error
+	Progress func() (to event.Sink, stop func())
 
 	confirmed bool // the user confirmed an earlier stage
 }

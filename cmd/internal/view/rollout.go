@@ -18,6 +18,10 @@ func (o Output) lastRun(unfinished string, r *status.Rollout) string {
 		label, unfinished = "paused rollout:", "the hosts and phases after "+r.After+" are not updated yet; to resume it: "+r.Resume
 	default:
 		outcome, _, _ := strings.Cut(unfinished, "; ")
+		if r.Reason != "" {
+			cause, _, _ := strings.Cut(r.Reason, "; ") // The other clauses are details and remedies.
+			outcome += ": " + cause
+		}
 		unfinished = outcome + "; to resume the stopped rollout: " + r.Resume
 	}
 	return o.message(palette(o.Color).yellow(label)+" ", oneLine(unfinished))
