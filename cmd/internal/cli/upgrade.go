@@ -229,6 +229,15 @@ func shownUpgrade(v operation.View) view.Upgrade {
 	return out
 }
 
+// parallelism describes the sliding window of a stage.
+func parallelism(batches [][]string) string {
+	most := len(slices.MaxFunc(batches, func(a, b []string) int { return len(a) - len(b) }))
+	if most == 1 {
+		return "one at a time"
+	}
+	return fmt.Sprintf("up to %d at a time and in any order that their workloads allow", most)
+}
+
 // disruption says what users of the cluster may notice.
 func disruption(c *cluster.Model, stages []view.Stage) []string {
 	var out []string
@@ -244,7 +253,7 @@ func disruption(c *cluster.Model, stages []view.Stage) []string {
 		case s.Phase == "apiserver":
 			out = append(out, "API servers restart one at a time; clients must reconnect watches and other long-running requests")
 		case s.Drained:
-			out = append(out, fmt.Sprintf("%s will be drained (batch size: %d); evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), len(s.Batches[0])))
+			out = append(out, fmt.Sprintf("%s will be drained, %s; evictions respect PodDisruptionBudgets", strings.Join(hosts, ", "), parallelism(s.Batches)))
 		case slices.Contains(s.Units, "kubelet"):
 			out = append(out, fmt.Sprintf("pods on %s keep running", strings.Join(hosts, ", ")))
 		}
