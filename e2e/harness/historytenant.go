@@ -41,6 +41,7 @@ func (h *History) verifyTenant(t *testing.T) {
 	t.Helper()
 	h.Kubectl(t, "rollout", "status", tenant.StatefulSet, "--timeout=3m")
 	VerifyTenantData(t, h.writer)
+	Eventually(t, 5*time.Minute, "every member of the tenant reaches every other", h.writer.Connected)
 }
 
 // TenantWrites returns what the tenant's client saw since the last call.

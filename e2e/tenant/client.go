@@ -69,13 +69,22 @@ func (c *Client) Start(ctx context.Context) (stop func()) {
 
 // keyValue is a part of several messages of etcd's JSON API.
 type keyValue struct {
-	Key      []byte `json:"key"`
+	Key      []byte `json:"key,omitempty"`
 	Value    []byte `json:"value,omitempty"`
 	RangeEnd []byte `json:"range_end,omitempty"`
 }
 
+type request struct {
+	keyValue
+	TargetID string `json:"targetID,omitempty"`
+}
+
 type response struct {
-	KVs []keyValue `json:"kvs"`
+	Header struct {
+		MemberID string `json:"member_id"`
+	} `json:"header"`
+	Leader string     `json:"leader"`
+	KVs    []keyValue `json:"kvs"`
 }
 
 func (c *Client) write(ctx context.Context) {
@@ -83,7 +92,7 @@ func (c *Client) write(ctx context.Context) {
 	c.attempts++
 	key := fmt.Appendf(nil, "write/%d", c.attempts)
 	c.mu.Unlock()
-	_, err := c.call(ctx, writeTimeout, nodePort, "put", keyValue{Key: key, Value: key})
+	_, err := c.call(ctx, writeTimeout, nodePort, "kv/put", request{keyValue: keyValue{Key: key, Value: key}})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -121,8 +130,8 @@ func (c *Client) Lost(ctx context.Context) (int, error) {
 	want := slices.Clone(c.acknowledged)
 	c.mu.Unlock()
 	copies := map[string]int{}
-	for member := range uint16(Replicas) {
-		all, err := c.call(ctx, readTimeout, nodePort+1+member, "range", keyValue{Key: []byte("write/"), RangeEnd: []byte("write0")})
+	for member := range Replicas {
+		all, err := c.call(ctx, readTimeout, memberPort(member), "kv/range", request{keyValue: keyValue{Key: []byte("write/"), RangeEnd: []byte("write0")}})
 		if err != nil {
 			return 0, fmt.Errorf("cannot read from tenant-%d: %w", member, err)
 		}
@@ -135,14 +144,16 @@ func (c *Client) Lost(ctx context.Context) (int, error) {
 	return len(slices.DeleteFunc(want, func(key string) bool { return copies[key] == Replicas })), nil
 }
 
-func (c *Client) call(ctx context.Context, timeout time.Duration, port uint16, method string, request keyValue) (response, error) {
+func memberPort(member int) uint16 { return nodePort + 1 + uint16(member) }
+
+func (c *Client) call(ctx context.Context, timeout time.Duration, port uint16, method string, in request) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.mu.Lock()
 	used := c.current
 	address := netip.AddrPortFrom(c.nodes[used%len(c.nodes)], port)
 	c.mu.Unlock()
-	out, err := c.post(ctx, "http://"+address.String()+"/v3/kv/"+method, request)
+	out, err := c.post(ctx, "http://"+address.String()+"/v3/"+method, in)
 	if err != nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -151,8 +162,8 @@ func (c *Client) call(ctx context.Context, timeout time.Duration, port uint16, m
 	return out, err
 }
 
-func (c *Client) post(ctx context.Context, url string, request keyValue) (out response, err error) {
-	body, err := json.Marshal(request)
+func (c *Client) post(ctx context.Context, url string, in request) (out response, err error) {
+	body, err := json.Marshal(in)
 	if err != nil {
 		return out, err
 	}
