@@ -200,7 +200,7 @@ stage-%: recipes
 .PHONY: install
 install: stage-$(NATIVE) ## Install the binary, man pages and completions below DESTDIR and PREFIX
 	@umask 022; for file in $$(cd $(STAGE)/$(NATIVE) && find bin share -type f); do \
-	  mode=644; [ ! -x $$file ] || mode=755; \
+	  mode=644; [ ! -x $(STAGE)/$(NATIVE)/$$file ] || mode=755; \
 	  mkdir -p "$(DESTDIR)$(PREFIX)/$${file%/*}"; install -m $$mode $(STAGE)/$(NATIVE)/$$file "$(DESTDIR)$(PREFIX)/$$file"; \
 	done
 	@echo "installed clusterctl $(VERSION) as $(DESTDIR)$(PREFIX)/bin/clusterctl"
