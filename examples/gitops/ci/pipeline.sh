@@ -44,7 +44,7 @@ retry() {
       return "$code"
     fi
     sleep "${RETRY_SECONDS:-60}"
-    save_state && git pull --quiet --rebase origin "$(git branch --show-current)" || return
+    save_state && git pull --quiet --rebase --autostash origin "$(git branch --show-current)" || return
   done
 }
 
@@ -59,16 +59,17 @@ for_each_spec() {
 }
 
 # Commits and pushes a state that is kept in Git. A state in a bucket leaves nothing to commit.
+# Only the files that clusterctl lists in the state's .gitignore are added. Other files in clusters/ may hold secrets.
 save_state() {
-  local branch remote=${PUSH_URL:-origin}
+  local branch state=clusters/.clusterctl remote=${PUSH_URL:-origin}
   export GIT_{AUTHOR,COMMITTER}_NAME=clusterctl GIT_{AUTHOR,COMMITTER}_EMAIL=clusterctl@example.com
   branch=$(git branch --show-current)
-  git add --all clusters || return
-  if git diff --cached --quiet; then
-    return
+  if [ ! -f "$state/.gitignore" ] || [ -z "$(git status --porcelain --untracked-files=all -- "$state")" ]; then
+    return 0
   fi
-  git commit --quiet --message "State of the clusters [skip ci]" || return
-  if ! { git pull --quiet --rebase origin "$branch" && git push --quiet "$remote" "HEAD:$branch"; }; then
+  git add --all -- "$state" || return
+  git commit --quiet --message "State of the clusters [skip ci]" -- "$state" || return
+  if ! { git pull --quiet --rebase --autostash origin "$branch" && git push --quiet "$remote" "HEAD:$branch"; }; then
     local rescue=state-${GITHUB_RUN_ID:-$CI_JOB_ID}
     git rebase --abort 2>/dev/null || true
     git push --quiet "$remote" "$branch:refs/heads/$rescue"
