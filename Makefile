@@ -14,8 +14,9 @@ BUILD_FLAGS = -tags recipes -ldflags '-s -w -X clusterctl/components/release.too
 export HOME ?= /root
 # Tests run ip, nft and sysctl, which are not on the PATH of an ordinary Debian user.
 export PATH := $(PATH):/usr/sbin:/sbin
-# Every tool is the one that is installed: nothing fetches another Go.
-export GOTOOLCHAIN := local
+# The pinned Go toolchain, unless GOTOOLCHAIN names a version. Go's container images set it to "local", which names none.
+override GOTOOLCHAIN := $(or $(filter go%,$(GOTOOLCHAIN)),$(shell cat $(dir $(firstword $(MAKEFILE_LIST)))components/release/go-toolchain))
+export GOTOOLCHAIN
 # Every compilation is of one kind, which is that of the bundles, so each package is compiled once. Programs are stripped,
 # so nobody needs to write what debuggers read: a ninth of the time.
 export CGO_ENABLED := 0
@@ -53,10 +54,14 @@ INSTALL = missing=""; for p in $(1); do dpkg-query -W -f='$${Status}' $$p 2>/dev
 .PHONY: deps
 deps: ## Install the OS packages for builds and local clusters (Debian, Ubuntu)
 	@$(call INSTALL,$(PACKAGES))
-	@command -v go >/dev/null || { echo "Go is not installed: put Go 1.26 or newer on PATH (https://go.dev/dl)" >&2; exit 1; }
+
+.PHONY: toolchain
+toolchain:
+	@command -v go >/dev/null || { echo "Go is not installed: put Go 1.21 or newer on PATH (https://go.dev/dl)" >&2; exit 1; }
+	@go version >/dev/null || { echo "$(GOTOOLCHAIN) is not available; to use the installed Go, set GOTOOLCHAIN=$$(GOTOOLCHAIN=local go env GOVERSION)" >&2; exit 1; }
 
 .PHONY: recipes
-recipes: $(if $(filter install dist,$(MAKECMDGOALS)),,deps)
+recipes: $(if $(filter install dist,$(MAKECMDGOALS)),,deps) toolchain
 	@go run ./cmd/packaging/recipes
 
 .PHONY: build
@@ -101,8 +106,8 @@ check: vet lint unit ## Check formatting, vet, lint and run the unit tests
 test: check e2e ## Run "make check" and the end-to-end tests (as root)
 
 .PHONY: vet
-vet: deps ## Check formatting and run go vet
-	@unformatted="$$(gofmt -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
+vet: deps toolchain ## Check formatting and run go vet
+	@unformatted="$$("$$(go env GOROOT)/bin/gofmt" -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
 	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak,realclouds ./...
 	@go vet -tags soak ./... # CI does not run these tests, which must compile without the other tags
 

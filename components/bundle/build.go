@@ -134,7 +134,7 @@ func (b *builder) artifact(ctx context.Context, c release.Component, a release.A
 		t.step(StepReuse)
 		return r, nil
 	}
-	if !ok || r.describe(ctx, b.store.blob(r.Artifact.SHA256)) != nil { // an earlier release's binary lacks only its notices
+	if !ok || r.describe(ctx, b.tools, b.store.blob(r.Artifact.SHA256)) != nil { // an earlier release's binary lacks only its notices
 		if r, err = b.make(ctx, t, c, a, dir, b.store.scratch(key)); err != nil {
 			return record{}, err
 		}
@@ -188,7 +188,7 @@ func (b *builder) make(ctx context.Context, t *track, c release.Component, a rel
 		return record{}, err
 	}
 	t.step(StepPack)
-	if err := r.describe(ctx, program); err != nil {
+	if err := r.describe(ctx, b.tools, program); err != nil {
 		return record{}, fmt.Errorf("binary %s: %w", a.Name, err)
 	}
 	r.Artifact, err = b.pack(ctx, c, a, program, filepath.Join(scratch, "image.tar"))
@@ -199,7 +199,7 @@ func (b *builder) make(ctx context.Context, t *track, c release.Component, a rel
 }
 
 // describe records the modules that are linked into a binary, and their licence notices.
-func (r *record) describe(ctx context.Context, binary string) error {
+func (r *record) describe(ctx context.Context, tools toolchain, binary string) error {
 	info, err := buildinfo.ReadFile(binary)
 	if err != nil {
 		return err
@@ -208,7 +208,7 @@ func (r *record) describe(ctx context.Context, binary string) error {
 	if info.Main.Sum != "" { // the main package is upstream's
 		r.Modules = append(r.Modules, &info.Main)
 	}
-	r.Notices, err = notices.OfBinary(ctx, info)
+	r.Notices, err = notices.OfBinary(ctx, tools.name, info)
 	return err
 }
 

@@ -18,22 +18,6 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// toolchain is the go command found on this machine, and what it builds for.
-type toolchain struct {
-	goos, goarch string
-	version      string // of go
-}
-
-func findToolchain(ctx context.Context, goos, goarch string) (toolchain, error) {
-	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION")
-	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=local")
-	out, err := cmd.Output()
-	if err != nil {
-		return toolchain{goos: goos, goarch: goarch}, &remedy.Error{Err: fmt.Errorf("building requires Go: %w", err), Remedy: installGo}
-	}
-	return toolchain{goos: goos, goarch: goarch, version: strings.TrimSpace(string(out))}, nil
-}
-
 // library is C code of this machine that is linked into a program.
 type library struct {
 	Name    string `json:"name"`
@@ -114,7 +98,7 @@ func (t toolchain) environment(dir string, cgo bool) []string {
 	if cgo {
 		enabled = "1"
 	}
-	env = append(env, "GOFLAGS=-mod=readonly", "GOWORK=off", "GOTOOLCHAIN=local", "GOOS="+t.goos, "GOARCH="+t.goarch,
+	env = append(env, "GOFLAGS=-mod=readonly", "GOWORK=off", "GOTOOLCHAIN="+t.name, "GOOS="+t.goos, "GOARCH="+t.goarch,
 		"GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED="+enabled, "CGO_CFLAGS=-g -O2", "CGO_LDFLAGS=-g -O2", "CC=gcc", "PWD="+dir)
 	return append(env, t.crossEnvironment()...)
 }

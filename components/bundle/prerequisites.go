@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/components/release"
@@ -124,14 +123,4 @@ func (t toolchain) checkModules(subject string, dirs ...string) error {
 		}
 	}
 	return t.checkGo(subject, need)
-}
-
-const installGo remedy.Text = "install a current Go toolchain from https://go.dev/dl"
-
-func (t toolchain) checkGo(subject, need string) error {
-	have, _, _ := strings.Cut(t.version, " ") // distributions append their own text
-	if !version.IsValid(have) || version.Compare(have, "go"+need) >= 0 {
-		return nil
-	}
-	return &remedy.Error{Err: fmt.Errorf("%s requires Go %s or later, but the version on PATH is %s", subject, need, have), Remedy: installGo}
 }

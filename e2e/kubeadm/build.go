@@ -82,7 +82,7 @@ func (c *Cluster) buildKubeadm(ctx context.Context, out string) error {
 // runGo uses the compiler flags of the bundle builder, so that the packages of its build are reused.
 func runGo(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOTOOLCHAIN=local", "GOWORK=off", "GOFLAGS=-trimpath -gcflags=all=-dwarf=false -buildvcs=false")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=-trimpath -gcflags=all=-dwarf=false -buildvcs=false")
 	return output(cmd)
 }
 

@@ -31,7 +31,7 @@ func write(ctx context.Context, prefix string) error {
 	if err != nil {
 		return err
 	}
-	all, err := notices.OfBinary(ctx, info)
+	all, err := notices.OfBinary(ctx, os.Getenv("GOTOOLCHAIN"), info)
 	if err != nil {
 		return err
 	}

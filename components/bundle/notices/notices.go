@@ -38,11 +38,11 @@ var (
 )
 
 // OfBinary returns the notices of the standard library and of every downloaded module in a Go binary.
-// It reads Go's module cache, so the binary must have been built on this machine.
-func OfBinary(ctx context.Context, info *debug.BuildInfo) ([]Notice, error) {
+// It reads Go's module cache, so the binary must have been built on this machine. toolchain is the GOTOOLCHAIN of that build.
+func OfBinary(ctx context.Context, toolchain string, info *debug.BuildInfo) ([]Notice, error) {
 	var env struct{ GOROOT, GOMODCACHE string }
 	cmd := exec.CommandContext(ctx, "go", "env", "-json", "GOROOT", "GOMODCACHE")
-	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=local")
+	cmd.Env = append(os.Environ(), "GOTOOLCHAIN="+toolchain)
 	out, err := cmd.Output()
 	if err == nil {
 		err = json.Unmarshal(out, &env)

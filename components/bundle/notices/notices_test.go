@@ -21,7 +21,7 @@ func TestNoticesCoverTheMainModuleReplacementsAndForks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	all, err := OfBinary(t.Context(), &debug.BuildInfo{Main: debug.Module{Path: "example.com/App", Version: "v1.0.0", Sum: "h1:"}, Deps: []*debug.Module{
+	all, err := OfBinary(t.Context(), "local", &debug.BuildInfo{Main: debug.Module{Path: "example.com/App", Version: "v1.0.0", Sum: "h1:"}, Deps: []*debug.Module{
 		{Path: "example.com/lib", Version: "v0.0.0", Replace: &debug.Module{Path: "example.com/lib", Version: "v1.1.0", Sum: "h1:"}},
 		{Path: "example.com/bare", Version: "v1.0.0", Sum: "h1:"},
 	}})
