@@ -59,8 +59,8 @@ type Config struct {
 func Of(n components.Node) Config {
 	c := Config{node: n, layers: Layers(n.Spec, n.Host), readers: map[string][]resource.File{}}
 	for _, s := range c.layers.Files() {
-		f := c.file(s.Name, s.Value.FileContent, s.Field)
-		f.Mode, f.Owner, f.Secret, f.Setting.Reboot = s.Value.Permissions(), s.Value.Owner, s.Value.Secret, s.Value.Reboot
+		f := c.file(s.Name, s.Value.FileContent, s.Value.Secret, s.Field)
+		f.Mode, f.Owner, f.Setting.Reboot, f.Setting.ModeFromSpec = s.Value.Permissions(), s.Value.Owner, s.Value.Reboot, true
 		c.add(f, s.Value.Restart...)
 	}
 	c.addUnitFiles()
@@ -69,22 +69,25 @@ func Of(n components.Node) Config {
 		return c
 	}
 	for _, s := range c.layers.StaticPods() {
-		f := c.file(StaticPodDir+"/"+s.Name+".yaml", s.Value.FileContent, s.Field)
+		f := c.file(StaticPodDir+"/"+s.Name+".yaml", s.Value.FileContent, s.Value.Secret, s.Field)
 		f.Mode = 0o600
 		c.add(f)
 	}
 	for _, s := range c.layers.ContainerdDropIns() {
-		c.add(c.file(ContainerdDir+"/clusterctl-"+s.Name+".toml", s.Value.FileContent, s.Field), "containerd.service")
+		c.add(c.file(ContainerdDir+"/clusterctl-"+s.Name+".toml", s.Value.FileContent, s.Value.Secret, s.Field), "containerd.service")
 	}
 	return c
 }
 
-func (c *Config) file(path string, content spec.FileContent, from *field.Path) resource.File {
+func (c *Config) file(path string, content spec.FileContent, secret bool, from *field.Path) resource.File {
 	text := []byte(content.Content)
 	if content.Source != "" {
 		text = c.node.Texts.File(content.Source)
 	}
 	f := components.Public(c.node.Host.Name, path, text)
+	if secret {
+		f = components.Secret(c.node.Host.Name, path, text)
+	}
 	f.Setting = &resource.Setting{Field: from.String()}
 	return f
 }
@@ -138,10 +141,10 @@ func (c *Config) addUnitFiles() {
 			}
 		}
 		if s.Value.FileContent != (spec.FileContent{}) {
-			c.add(c.file(components.UnitDir+"/"+s.Name, s.Value.FileContent, s.Field), readers...)
+			c.add(c.file(components.UnitDir+"/"+s.Name, s.Value.FileContent, s.Value.Secret, s.Field), readers...)
 		}
 		for i, d := range s.Value.DropIns {
-			c.add(c.file(components.UnitDir+"/"+s.Name+".d/"+d.Name+".conf", d.FileContent, s.Field.Child("dropIns").Index(i)), readers...)
+			c.add(c.file(components.UnitDir+"/"+s.Name+".d/"+d.Name+".conf", d.FileContent, s.Value.Secret || d.Secret, s.Field.Child("dropIns").Index(i)), readers...)
 		}
 	}
 }
@@ -160,7 +163,7 @@ func (c *Config) addBootFiles() {
 	write := func(path, list string, lines ...string) {
 		if len(lines) > 0 {
 			text := header + strings.Join(lines, "\n") + "\n"
-			c.add(c.file(path, spec.FileContent{Content: text}, c.layers[len(c.layers)-1].Field.Child(list)))
+			c.add(c.file(path, spec.FileContent{Content: text}, false, c.layers[len(c.layers)-1].Field.Child(list)))
 		}
 	}
 	var modules, sysctls, units []string

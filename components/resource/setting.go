@@ -1,5 +1,7 @@
 package resource
 
+import "strconv"
+
 // Kinds that only the spec's host settings use.
 const (
 	KindPackage  Kind = "package"
@@ -25,6 +27,19 @@ type Setting struct {
 	Passive bool
 	// HideLog is set for a unit whose log may quote a secret file.
 	HideLog bool
+	// ModeFromSpec is set for a file whose mode the user chooses, so that the mode tells whether the content is private.
+	ModeFromSpec bool
+}
+
+// IsPrivate reports whether a plan must hide the content of a file: it is secret or was so, or it is a file of the
+// spec that others cannot read before or after the change.
+func (f File) IsPrivate(have Fact) bool {
+	closed := func(digest string) bool {
+		_, mode, _, ok := SplitDigest(digest)
+		bits, err := strconv.ParseUint(mode, 8, 32)
+		return ok && err == nil && bits&0o004 == 0
+	}
+	return f.Secret || have.Secret || f.Setting != nil && f.Setting.ModeFromSpec && (closed(f.Digest()) || closed(have.Digest))
 }
 
 // SettingOf returns the Setting of a resource, or nil if clusterctl itself needs the resource.

@@ -26,7 +26,7 @@ func (o *Operation) readContents(ctx context.Context, v *View, e *engine.Env) (e
 	var files []resource.File
 	for s := range engine.Each(v.Planned) {
 		if f, ok := s.Want.(resource.File); ok && s.Verb == plan.Update {
-			f.Secret = f.Secret || s.Have.Secret
+			f.Secret = f.IsPrivate(s.Have)
 			files = append(files, f)
 		}
 	}
@@ -47,7 +47,7 @@ func (v View) changes() map[resource.Key][]resource.Change {
 	for s := range engine.Each(v.Planned) {
 		switch want := s.Want.(type) {
 		case resource.File:
-			want.Secret = want.Secret || s.Have.Secret
+			want.Secret = want.IsPrivate(s.Have)
 			if s.Verb == plan.Update || s.Verb == plan.Create && v.showsNewFile(want) {
 				same := [3]string{want.Path, s.Have.Digest, want.Digest() + strconv.FormatBool(want.Secret)}
 				if files[same] == nil {

@@ -117,7 +117,7 @@ type UserRule struct {
 // TokenWebhook is a TokenReview webhook.
 type TokenWebhook struct {
 	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
-	ConfigPath string `json:"configPath"`
+	ConfigPath string `json:"configPath" sensitive:"secret"`
 	// PEM file with the CA certificate that verifies the webhook. It replaces the CA in the kubeconfig. Relative to the spec file.
 	CAPath string `json:"caPath,omitempty"`
 	// How long responses are cached. Default 2m.
@@ -135,7 +135,7 @@ type AccessWebhook struct {
 	// Name in metrics and logs.
 	Name string `json:"name" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=63"`
 	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
-	ConfigPath string `json:"configPath"`
+	ConfigPath string `json:"configPath" sensitive:"secret"`
 	// PEM file with the CA certificate that verifies the webhook. It replaces the CA in the kubeconfig. Relative to the spec file.
 	CAPath string `json:"caPath,omitempty"`
 	// Request timeout. Default 3s.

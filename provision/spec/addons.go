@@ -80,11 +80,11 @@ type Chart struct {
 	// Time limit for each hook of an install or upgrade and for the chart's webhooks to respond, such as 15m. If unset, the limit is 5m.
 	Timeout string `json:"timeout,omitempty"`
 	// Values files, relative to the spec file. Later files take precedence.
-	ValuesFiles []string `json:"valuesFiles,omitempty"`
+	ValuesFiles []string `json:"valuesFiles,omitempty" sensitive:"file"`
 	// Values that take precedence over valuesFiles.
-	Values map[string]any `json:"values,omitempty"`
+	Values map[string]any `json:"values,omitempty" sensitive:"text"`
 	// Secret values: maps a value path, such as auth.password, to the environment variable that holds the value.
-	SecretValues map[string]string `json:"secretValues,omitempty"`
+	SecretValues map[string]string `json:"secretValues,omitempty" sensitive:"secret"`
 	// Names of manifests or charts that must be applied and ready before this add-on.
 	After []string `json:"after,omitempty"`
 }

@@ -7,7 +7,7 @@ type BackupUpload struct {
 	// ID of an access key that only the hosts use. Write access is sufficient.
 	AccessKeyID string `json:"accessKeyID,omitempty"`
 	// File with the secret of that access key. Relative to the spec file.
-	SecretAccessKeyPath string `json:"secretAccessKeyPath,omitempty"`
+	SecretAccessKeyPath string `json:"secretAccessKeyPath,omitempty" sensitive:"secret"`
 }
 
 func (v *validator) checkBackupUpload() {

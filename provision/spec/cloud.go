@@ -28,7 +28,7 @@ type CloudSettings struct {
 	// OS packages to install on each host at first boot, with apt-get or dnf. Changing them requires replacing the hosts.
 	Packages []string `json:"packages,omitempty"`
 	// Script that runs as root on each host at first boot, after packages are installed. It must start with #!. The cloud stores it unencrypted. Changing it requires replacing the hosts.
-	UserData string `json:"userData,omitempty" jsonschema:"format=multiline"`
+	UserData string `json:"userData,omitempty" jsonschema:"format=multiline" sensitive:"text"`
 }
 
 // CloudAccess controls network access to the hosts and the API.
@@ -233,7 +233,7 @@ type CloudController struct {
 	// Image of Google's cloud controller manager. It runs on control-plane nodes with host networking. Default: a pinned image from registry.k8s.io. Not supported on vSphere.
 	Image string `json:"image,omitempty"`
 	// Additional arguments of the controller in the image, without leading dashes.
-	Args map[string]string `json:"args,omitempty"`
+	Args map[string]string `json:"args,omitempty" sensitive:"text"`
 	// YAML manifest that deploys the controller, relative to the spec file.
 	Manifest string `json:"manifest,omitempty"`
 }

@@ -20,11 +20,11 @@ type NetworkChart struct {
 	// Credentials for the repository. They are read only when the chart is not in the cache.
 	Credentials *Credentials `json:"credentials,omitempty"`
 	// Values files, relative to the spec file. They take precedence over the values that clusterctl derives.
-	ValuesFiles []string `json:"valuesFiles,omitempty"`
+	ValuesFiles []string `json:"valuesFiles,omitempty" sensitive:"file"`
 	// Values that take precedence over valuesFiles.
-	Values map[string]any `json:"values,omitempty"`
+	Values map[string]any `json:"values,omitempty" sensitive:"text"`
 	// Secret values: maps a value path to the environment variable that holds the value.
-	SecretValues map[string]string `json:"secretValues,omitempty"`
+	SecretValues map[string]string `json:"secretValues,omitempty" sensitive:"secret"`
 	// Add-ons to apply before the chart, such as one with CRDs or a Secret that it needs. Their pods are not waited for.
 	After []string `json:"after,omitempty"`
 }

@@ -3,7 +3,7 @@ package spec
 // AuditWebhook is a service that receives audit events.
 type AuditWebhook struct {
 	// Kubeconfig with the webhook's URL and embedded credentials. Relative to the spec file.
-	ConfigPath string `json:"configPath"`
+	ConfigPath string `json:"configPath" sensitive:"secret"`
 	// PEM file with the CA certificate that verifies the webhook. It replaces the CA in the kubeconfig. Relative to the spec file.
 	CAPath string `json:"caPath,omitempty"`
 }

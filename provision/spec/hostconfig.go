@@ -16,7 +16,7 @@ type HostConfig struct {
 	// Files to write. If an entry is removed, the file is deleted or the original file is restored.
 	Files []HostFile `json:"files,omitempty"`
 	// Kernel parameters to set now and at boot, such as vm.max_map_count: 262144.
-	Sysctls map[string]string `json:"sysctls,omitempty"`
+	Sysctls map[string]string `json:"sysctls,omitempty" sensitive:"text"`
 	// Kernel modules to load now and at boot.
 	Modules []string `json:"modules,omitempty"`
 	// Packages to install with apt or dnf. The hosts need a package repository. clusterctl never upgrades or uninstalls them.
@@ -32,9 +32,9 @@ type HostConfig struct {
 // FileContent is the content of a file on a host.
 type FileContent struct {
 	// Text of the file. An alternative to source.
-	Content string `json:"content,omitempty" jsonschema:"format=multiline"`
+	Content string `json:"content,omitempty" jsonschema:"format=multiline" sensitive:"text"`
 	// Local file to copy. Relative to the spec file.
-	Source string `json:"source,omitempty"`
+	Source string `json:"source,omitempty" sensitive:"file"`
 }
 
 // HostFile is a file on a host.
@@ -48,7 +48,7 @@ type HostFile struct {
 	Mode string `json:"mode,omitempty" jsonschema:"pattern=^0?[0-7]{3}$"`
 	// Owner as user:group, by name or ID. Default root:root.
 	Owner string `json:"owner,omitempty"`
-	// Hide the content in plans, logs and support bundles.
+	// Hide the content in plans, logs and support bundles. A file whose mode does not let others read it is always hidden.
 	Secret bool `json:"secret,omitempty"`
 	// systemd units to restart when the file changes or is removed, such as chrony.service or kube-apiserver.service.
 	Restart []string `json:"restart,omitempty"`
@@ -67,6 +67,8 @@ type HostUnit struct {
 	DropIns []Fragment `json:"dropIns,omitempty"`
 	// Start the unit now and at boot. Set false to install only its files, as for the service of a timer. Default true.
 	Enabled *bool `json:"enabled,omitempty"`
+	// Hide the unit and its drop-ins in plans, logs and support bundles, and write them with mode 0600.
+	Secret bool `json:"secret,omitempty"`
 }
 
 // Fragment is a named file whose directory clusterctl chooses.
@@ -75,6 +77,9 @@ type Fragment struct {
 	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9][-_.a-zA-Z0-9]*$,maxLength=128"`
 
 	FileContent `json:",inline"`
+
+	// Hide the content in plans, logs and support bundles, and write the file with mode 0600.
+	Secret bool `json:"secret,omitempty"`
 }
 
 // Permissions returns the file's mode with its default.
@@ -210,26 +215,31 @@ type hostContent struct {
 	FileContent
 	field    *field.Path
 	optional bool
+	secret   bool
 	check    func([]byte) error // nil: any content is valid
 }
 
 func (l HostLayer) contents() []hostContent {
 	var out []hostContent
-	fragments := func(list []Fragment, path *field.Path, check func([]byte) error) {
+	fragments := func(list []Fragment, path *field.Path, secret bool, check func([]byte) error) {
 		for i, f := range list {
-			out = append(out, hostContent{FileContent: f.FileContent, field: path.Index(i), check: check})
+			if secret || f.Secret {
+				out = append(out, hostContent{FileContent: f.FileContent, field: path.Index(i), secret: true, check: withoutDetails(check)})
+			} else {
+				out = append(out, hostContent{FileContent: f.FileContent, field: path.Index(i), check: check})
+			}
 		}
 	}
 	for i, f := range l.Files {
-		out = append(out, hostContent{FileContent: f.FileContent, field: l.Field.Child("files").Index(i)})
+		out = append(out, hostContent{FileContent: f.FileContent, field: l.Field.Child("files").Index(i), secret: f.Secret || f.Permissions()&0o004 == 0})
 	}
 	for i, u := range l.Units {
 		path := l.Field.Child("units").Index(i)
-		out = append(out, hostContent{FileContent: u.FileContent, field: path, optional: true, check: u.checkText})
-		fragments(u.DropIns, path.Child("dropIns"), u.checkText)
+		out = append(out, hostContent{FileContent: u.FileContent, field: path, optional: true, secret: u.Secret, check: u.checkText})
+		fragments(u.DropIns, path.Child("dropIns"), u.Secret, u.checkText)
 	}
-	fragments(l.StaticPods, l.Field.Child("staticPods"), checkStaticPod)
-	fragments(l.ContainerdDropIns, l.Field.Child("containerdDropIns"), checkContainerdDropIn)
+	fragments(l.StaticPods, l.Field.Child("staticPods"), false, checkStaticPod)
+	fragments(l.ContainerdDropIns, l.Field.Child("containerdDropIns"), false, checkContainerdDropIn)
 	return out
 }
 

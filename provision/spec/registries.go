@@ -40,9 +40,9 @@ type Credentials struct {
 	// Name of the user.
 	Username string `json:"username"`
 	// Environment variable that holds the password. It must be set for every command that inspects or changes hosts.
-	PasswordVariable string `json:"passwordVariable,omitempty"`
+	PasswordVariable string `json:"passwordVariable,omitempty" sensitive:"secret"`
 	// File that contains only the password. Relative to the spec file.
-	PasswordPath string `json:"passwordPath,omitempty"`
+	PasswordPath string `json:"passwordPath,omitempty" sensitive:"secret"`
 }
 
 // RuntimeClass is an additional container runtime that pods select with runtimeClassName.

@@ -20,9 +20,9 @@ type RolloutCheck struct {
 	// The objects that the expression is evaluated for. At least one must exist.
 	Objects *ObjectSelection `json:"objects,omitempty"`
 	// CEL expression that must be true for every selected object, which is in the variable object.
-	Expression string `json:"expression,omitempty"`
+	Expression string `json:"expression,omitempty" sensitive:"text"`
 	// Command and arguments. The check holds when the command exits with 0 within 30 seconds. It runs like a hook.
-	Command []string `json:"command,omitempty"`
+	Command []string `json:"command,omitempty" sensitive:"text"`
 	// How long to wait for the check to hold. Default 10m.
 	Timeout string `json:"timeout,omitempty" jsonschema:"default=10m"`
 }
@@ -52,7 +52,7 @@ type Hooks struct {
 // Hook is a command that runs on your machine, in the directory of the spec. Its environment has CLUSTERCTL_CLUSTER, CLUSTERCTL_NODE and KUBECONFIG.
 type Hook struct {
 	// Command and arguments. No shell is used.
-	Command []string `json:"command"`
+	Command []string `json:"command" sensitive:"text"`
 	// Time limit. Default 10m.
 	Timeout string `json:"timeout,omitempty" jsonschema:"default=10m"`
 }

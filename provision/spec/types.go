@@ -82,17 +82,17 @@ type Kubernetes struct {
 	// Version as x.y.z; a leading v is allowed.
 	Version string `json:"version" jsonschema:"pattern=^v?[0-9]+[.][0-9]+[.][0-9]+(-[0-9A-Za-z.-]+)?$"`
 	// Extra kube-apiserver flags, without leading dashes. Flags that clusterctl manages are rejected.
-	APIServerArgs map[string]string `json:"apiServerArgs,omitempty"`
+	APIServerArgs map[string]string `json:"apiServerArgs,omitempty" sensitive:"text"`
 	// Extra kube-controller-manager flags.
-	ControllerManagerArgs map[string]string `json:"controllerManagerArgs,omitempty"`
+	ControllerManagerArgs map[string]string `json:"controllerManagerArgs,omitempty" sensitive:"text"`
 	// Extra kube-scheduler flags.
-	SchedulerArgs map[string]string `json:"schedulerArgs,omitempty"`
+	SchedulerArgs map[string]string `json:"schedulerArgs,omitempty" sensitive:"text"`
 	// Extra kubelet flags.
-	KubeletArgs map[string]string `json:"kubeletArgs,omitempty"`
+	KubeletArgs map[string]string `json:"kubeletArgs,omitempty" sensitive:"text"`
 	// KubeletConfiguration (kubelet.config.k8s.io/v1beta1) fields for all nodes, merged over the defaults.
-	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
+	KubeletConfig map[string]any `json:"kubeletConfig,omitempty" sensitive:"text"`
 	// Extra kube-proxy flags. They are translated into the kube-proxy configuration file.
-	KubeProxyArgs map[string]string `json:"kubeProxyArgs,omitempty"`
+	KubeProxyArgs map[string]string `json:"kubeProxyArgs,omitempty" sensitive:"text"`
 	// Pod security level enforced in namespaces that set none: privileged, baseline or restricted. Default baseline outside kube-system.
 	PodSecurity string `json:"podSecurity,omitempty" jsonschema:"enum=privileged,enum=baseline,enum=restricted,default=baseline"`
 	// Namespaces, users and RuntimeClasses that are exempt from Pod Security admission.
@@ -208,7 +208,7 @@ type ControlPlane struct {
 	// Allow workloads on control-plane nodes. Default: true only if there are no workers.
 	Schedulable *bool `json:"schedulable,omitempty"`
 	// KubeletConfiguration fields for control-plane nodes, merged over kubernetes.kubeletConfig.
-	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
+	KubeletConfig map[string]any `json:"kubeletConfig,omitempty" sensitive:"text"`
 	// Serve the metrics of etcd, the scheduler and the controller manager on the hosts' network, and create Services for discovery. Default false.
 	ExposeMetrics bool `json:"exposeMetrics,omitempty"`
 	// Files, packages and other settings of the control-plane hosts, merged over spec.host.
@@ -230,7 +230,7 @@ type WorkerPool struct {
 	// Number or percentage of this pool's workers to restart at a time. The pool then does not count against upgradePolicy.maxUnavailable.
 	MaxUnavailable string `json:"maxUnavailable,omitempty" jsonschema:"pattern=^[1-9][0-9]*%?$"`
 	// KubeletConfiguration fields for this pool, merged over kubernetes.kubeletConfig.
-	KubeletConfig map[string]any `json:"kubeletConfig,omitempty"`
+	KubeletConfig map[string]any `json:"kubeletConfig,omitempty" sensitive:"text"`
 	// Files, packages and other settings of this pool's hosts, merged over spec.host.
 	Host HostConfig `json:"host,omitempty"`
 }
@@ -300,7 +300,7 @@ type Etcd struct {
 	// Use an existing etcd cluster that clusterctl does not manage.
 	External *ExternalEtcd `json:"external,omitempty"`
 	// Extra etcd flags, without leading dashes.
-	Args map[string]string `json:"args,omitempty"`
+	Args map[string]string `json:"args,omitempty" sensitive:"text"`
 	// Space quota of the database, such as 8Gi. Default 8Gi.
 	Quota string `json:"quota,omitempty" jsonschema:"default=8Gi"`
 	// Interval between automatic backups on each etcd host, or never. A restore test runs nightly. Default 1h.
@@ -322,7 +322,7 @@ type ExternalEtcd struct {
 	// PEM client certificate for the API servers. Relative to the spec file.
 	CertFile string `json:"certFile"`
 	// Unencrypted PEM private key for certFile. Relative to the spec file.
-	KeyFile string `json:"keyFile"`
+	KeyFile string `json:"keyFile" sensitive:"secret"`
 	// Key prefix. Clusters that share an etcd need different prefixes. Immutable. Default: /clusterctl/ followed by the cluster name.
 	Prefix string `json:"prefix,omitempty" jsonschema:"pattern=^(/[A-Za-z0-9._-]+)+$"`
 }
@@ -354,9 +354,9 @@ type Authority struct {
 	// PEM CA certificate, followed by its issuer chain. Relative to the spec file.
 	CertPath string `json:"certPath"`
 	// Unencrypted PEM private key of the CA. Relative to the spec file.
-	KeyPath string `json:"keyPath,omitempty"`
+	KeyPath string `json:"keyPath,omitempty" sensitive:"secret"`
 	// Command and arguments that sign with an external key, such as one in an HSM. An alternative to keyPath. The command reads the input of the PKCS #11 ECDSA or RSA-PKCS mechanism from stdin and writes the signature to stdout. The key is never stored in the state or on a host.
-	SignCommand []string `json:"signCommand,omitempty"`
+	SignCommand []string `json:"signCommand,omitempty" sensitive:"text"`
 }
 
 // HostSettings configures host preparation and preflight checks.
