@@ -25,11 +25,11 @@ func liveFilter(want string) filter {
 	return f
 }
 
-const secretWords = `passw|passphrase|passcode|pwd|secret|token|credential|bearer|cookie|signature|(?:api|access|private|license)[-_]?key`
+const secretWords = `passw|passphrase|passcode|pwd|secret|token|credential|authtok|bindpw|bearer|cookie|signature|(?:api|access|private|license)[-_]?key`
 
 // A context is the names that lead to a value, one on each line.
 var (
-	secretContext = regexp.MustCompile(`(?im)` + secretWords + `|(?:auth|authorization|keys?|pass|creds?|dsn|salt|(?:\b|_)(?:pw|pin))[^a-z\n]*$`)
+	secretContext = regexp.MustCompile(`(?im)` + secretWords + `|(?:auth|authorization|keys?|pass|creds?|dsn|salt|psk|community|(?-i:[a-z]P[Ww])|(?:\b|_)(?:pw|pin))[^a-z\n]*$`)
 	// selectorKey is a field named key that holds the name of a label or taint.
 	selectorKey = regexp.MustCompile(`(?im)(?:taints|tolerations|matchExpressions)\[\d+\]\.key$`)
 	// openContext can hold a secret under any name.
@@ -56,7 +56,7 @@ var (
 	camelCase = regexp.MustCompile(`^[a-z]{0,16}(?:[A-Z]{1,5}[a-z]{2,15}|A[st]|By|I[dns]|No|O[fnr]|To|Up)*[A-Z]{0,5}$`)
 	// commonWord lists the harmless words that camelCase rejects or that look random.
 	commonWord = regexp.MustCompile(`^(?:\d{1,10}|(?:\d{1,6}(?:[mun]?s|[hmk]|[KMGT]i?B?))+|v\d{1,2}(?:(?:alpha|beta)\d)?|https|k8s|s3|x509|` +
-		`(?:Version)?TLS1\d|SHA\d{1,3}|CHACHA20|POLY1305|(?i:ipv)[46]|eth\d|a(?:md|rm)64)$`)
+		`(?:Version)?TLS1\d|SHA\d{1,3}|CHACHA20|POLY1305|(?i:ipv)[46]|eth\d|en[ops]\d[a-z\d]*|a(?:md|rm)64)$`)
 	consonants = regexp.MustCompile(`[b-df-hj-np-tv-xz]{5}`)
 	symbols    = regexp.MustCompile(`\w[!$^&*@#%?~]`)
 )
@@ -72,6 +72,7 @@ func (f filter) value(context, value string) string {
 	case harmless.MatchString(value):
 		return value
 	case strings.Contains(value, "\n"), strings.Contains(value, "-----BEGIN"),
+		loginFlag.MatchString(context) && login.MatchString(value),
 		hides(context) && !systemPath.MatchString(value),
 		f.live && openContext.MatchString(context) && !f.known(value):
 		return Hidden
@@ -118,6 +119,7 @@ func (f filter) command(line string) string {
 func (f filter) text(text string) string {
 	text = userInfo.ReplaceAllString(text, "${1}"+Hidden+"@")
 	text = query.ReplaceAllString(text, "${1}"+Hidden)
+	text = loginArgument.ReplaceAllStringFunc(text, hideLogin)
 	for _, match := range inlineSecret.FindAllStringIndex(text, -1) {
 		if rest := text[match[1]:]; rest != "" && !boolean.MatchString(rest) {
 			text = text[:match[1]] + Hidden
@@ -139,10 +141,10 @@ func (f filter) tokens(text string) string {
 
 // plain reports whether a token can be shown.
 func (f filter) plain(t string, isName bool) bool {
-	words := word.FindAllString(t, -1)
-	if !f.live {
-		return !slices.ContainsFunc(words, func(w string) bool { return len(w) >= 16 && !readable(w) })
+	if random := looksRandom(t); random || !f.live {
+		return !random
 	}
+	words := word.FindAllString(t, -1)
 	address, _, _ := strings.Cut(t, "/")
 	if _, err := netip.ParseAddr(address); err == nil && len(t)-len(address) <= len("/128") {
 		return true
