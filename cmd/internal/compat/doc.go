@@ -5,5 +5,7 @@
 // Each directory in testdata/releases was written by the code of the commit that it is named after, and must never be
 // edited. It holds that release's example specs, the state of one cluster in each form, backup metadata and a bundle
 // manifest. Since cluster format 2, it also holds reboot progress, a Helm revision and encrypted off-site backups.
+// Since format 3, it also holds run history, an unfinished replacement, state migrations, rollout records, a host with
+// the originals of its settings, and a second cluster with an open adoption (format 4).
 // The keys belong to no real cluster. The snapshots and the artifact digests are placeholders.
 package compat

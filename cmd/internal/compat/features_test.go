@@ -16,6 +16,7 @@ import (
 	"clusterctl/components/addon"
 	"clusterctl/components/addon/source"
 	"clusterctl/components/bundle"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
@@ -32,7 +33,7 @@ import (
 // eachFormat2Release skips the releases that had no Helm releases, off-site backups or reboot progress.
 func eachFormat2Release(t *testing.T, test func(t *testing.T)) {
 	eachRelease(t, func(t *testing.T, name string) {
-		if !slices.Contains(format1Releases, name) {
+		if createdFormat[name] >= release.Format2 {
 			test(t)
 		}
 	})

@@ -33,8 +33,8 @@ func read(t *testing.T, path string) []byte {
 	return data
 }
 
-// format1Releases created clusters without a format record.
-var format1Releases = []string{"9df3ef0", "4abefdb"}
+// createdFormat is the format of the clusters that each release created.
+var createdFormat = map[string]int{"9df3ef0": release.Format1, "4abefdb": release.Format1, "427cb431": release.Format2, "3c9427d3": release.Format3}
 
 // eachRelease runs test in a writable copy of each release's fixtures.
 func eachRelease(t *testing.T, test func(t *testing.T, name string)) {
@@ -72,12 +72,18 @@ var migrated = map[string]string{".encryption": ".encryptionKeys.0"}
 // keepsAll checks that opened has every value of a stored JSON file.
 func keepsAll[T any](t *testing.T, file string, opened T) {
 	t.Helper()
+	keepsValues(t, file, read(t, file), opened)
+}
+
+// keepsValues checks that opened has every value of a JSON document.
+func keepsValues[T any](t *testing.T, name string, stored []byte, opened T) {
+	t.Helper()
 	text, err := json.Marshal(opened)
 	must(t, err)
 	got := leaves(text, "", map[string]string{})
-	for at, want := range leaves(read(t, file), "", map[string]string{}) {
+	for at, want := range leaves(stored, "", map[string]string{}) {
 		if got[at] != want && got[migrated[at]] != want {
-			t.Errorf("%s: %s is %.40q, want %.40q", file, at, got[at], want)
+			t.Errorf("%s: %s is %.40q, want %.40q", name, at, got[at], want)
 		}
 	}
 }
@@ -200,11 +206,7 @@ func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 		must(t, p.Save(dir))
 		id, _, err := dir.Identity()
 		must(t, err)
-		created := release.Format2
-		if slices.Contains(format1Releases, name) {
-			created = release.Format1
-		}
-		if id.Format.Version != release.CurrentFormat || id.Format.Created != created {
+		if id.Format.Version != release.CurrentFormat || id.Format.Created != createdFormat[name] {
 			t.Errorf("format %+v", id.Format)
 		}
 		if recorded, _ := cluster.RecordedManifest(id, b.Kubernetes, b.Arch); len(recorded.Artifacts) != len(b.Artifacts()) {
