@@ -50,6 +50,7 @@ const chronySettings = `packages: [chrony], units: [{name: chrony}], files: [{pa
 
 func TestHostSettingsPlans(t *testing.T) {
 	const apiServerFile = `files: [{path: /etc/kubernetes/a.yaml, content: a, restart: [kube-apiserver]}]`
+	const firewall = `files: [{path: /etc/nftables.conf, content: a, reload: [nftables]}], units: [{name: nftables, dropIns: [{name: a, content: c}]}]`
 	for name, c := range map[string]struct {
 		before, after, host string
 		originals           []resource.Original
@@ -87,6 +88,24 @@ func TestHostSettingsPlans(t *testing.T) {
 			want: []string{
 				"stop own.service", "revert /etc/chrony/chrony.conf to the original file", "revert /etc/systemd/system/own.service by deleting it",
 				"revert vm.swappiness to 60", "revert chrony.service to its original state", "revert own.service to its original state",
+			},
+		},
+		"a changed file reloads its unit": {
+			before: firewall, after: strings.Replace(firewall, "content: a", "content: b", 1),
+			want: []string{"update /etc/nftables.conf", "reload nftables.service"},
+		},
+		"a changed drop-in restarts a unit that files only reload": {
+			before: firewall, after: strings.Replace(firewall, "content: c", "content: d", 1),
+			want: []string{"update /etc/systemd/system/nftables.service.d/a.conf", "restart nftables.service"},
+		},
+		"a drop-in of the kubelet goes before the mount that it requires stops": {
+			before: `units: [{name: kubelet, dropIns: [{name: a, content: "[Unit]\nRequiresMountsFor=/srv"}]}]`,
+			originals: []resource.Original{
+				{Of: resource.KindFile, Name: "/etc/systemd/system/kubelet.service.d/a.conf", Setting: resource.Setting{Reader: "kubelet.service"}},
+				{Of: resource.KindUnit, Name: "srv.mount"},
+			},
+			want: []string{
+				"revert /etc/systemd/system/kubelet.service.d/a.conf by deleting it", "stop srv.mount", "revert srv.mount to its original state", "restart kubelet.service",
 			},
 		},
 		"a file restarts the API server": {after: apiServerFile, host: "cp-1", want: []string{"create /etc/kubernetes/a.yaml", "restart kube-apiserver.service"}},

@@ -53,15 +53,19 @@ type Config struct {
 	layers  spec.HostLayers
 	files   []resource.File
 	readers map[string][]resource.File // by unit
+	reloads map[string][]resource.File // by unit
 }
 
 // Of returns the host settings of a node.
 func Of(n components.Node) Config {
-	c := Config{node: n, layers: Layers(n.Spec, n.Host), readers: map[string][]resource.File{}}
+	c := Config{node: n, layers: Layers(n.Spec, n.Host), readers: map[string][]resource.File{}, reloads: map[string][]resource.File{}}
 	for _, s := range c.layers.Files() {
 		f := c.file(s.Name, s.Value.FileContent, s.Value.Secret, s.Field)
 		f.Mode, f.Owner, f.Setting.Reboot, f.Setting.ModeFromSpec = s.Value.Permissions(), s.Value.Owner, s.Value.Reboot, true
 		c.add(f, s.Value.Restart...)
+		for _, unit := range slices.Compact(slices.Sorted(slices.Values(s.Value.Reload))) {
+			c.reloads[unit] = append(c.reloads[unit], f)
+		}
 	}
 	c.addUnitFiles()
 	c.addBootFiles()
@@ -241,16 +245,33 @@ func (c Config) System() []resource.Resource {
 	files := c.filesWhere(func(file string, s resource.Setting) bool {
 		return !slices.Contains(c.running(), s.Reader) && !c.precedesPackages(file, s)
 	})
+	if len(stop) > 0 {
+		stop = append(c.removedDropIns(), stop...)
+	}
 	return slices.Concat(stop, files, kernel, last)
+}
+
+// removedDropIns returns the drop-ins of the cluster's units that have left the spec. They go before other units stop,
+// because systemd would stop a unit together with one that its drop-in requires.
+func (c Config) removedDropIns() []resource.Resource {
+	var out []resource.Resource
+	for _, o := range c.removedFiles() {
+		if slices.Contains(c.running(), o.Reader) && strings.HasPrefix(o.Name, components.UnitDir+"/") {
+			out = append(out, o)
+		}
+	}
+	return out
 }
 
 // Units returns the units that the settings start or restart, without those of the cluster.
 func (c Config) Units() []resource.Unit {
 	hidden := slices.ContainsFunc(c.files, func(f resource.File) bool { return f.Secret })
 	settings := map[string]*resource.Setting{}
-	for name, files := range c.readers {
-		if !spec.IsClusterUnit(name) {
-			settings[name] = &resource.Setting{Field: files[0].Setting.Field, Passive: true, HideLog: hidden}
+	for _, readers := range []map[string][]resource.File{c.reloads, c.readers} {
+		for name, files := range readers {
+			if !spec.IsClusterUnit(name) {
+				settings[name] = &resource.Setting{Field: files[0].Setting.Field, Passive: true, HideLog: hidden}
+			}
 		}
 	}
 	for _, s := range c.layers.Units() {
@@ -269,6 +290,10 @@ func (c Config) withInputs(u resource.Unit) resource.Unit {
 	u.Inputs, u.Reads = slices.Clone(u.Inputs), slices.Clone(u.Reads)
 	for _, f := range c.readers[u.Name] {
 		u.Inputs = append(u.Inputs, f.Path, f.Digest())
+		u.Reads = append(u.Reads, resource.Read{Path: f.Path, SHA256: resource.Sum(f.Content)})
+	}
+	for _, f := range c.reloads[u.Name] {
+		u.Setting.Reloads = resource.SumStrings(u.Setting.Reloads, f.Path, f.Digest())
 		u.Reads = append(u.Reads, resource.Read{Path: f.Path, SHA256: resource.Sum(f.Content)})
 	}
 	return u

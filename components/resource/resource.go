@@ -203,7 +203,7 @@ type Read struct {
 }
 
 func (u Unit) Key() Key       { return Key{u.Host, KindUnit, u.Name} }
-func (u Unit) Digest() string { return SumStrings(u.Inputs...) }
+func (u Unit) Digest() string { return SumStrings(u.Inputs...) + u.reloadSuffix() }
 func (u Unit) Title() string  { return u.Name }
 func (Unit) resource()        {}
 

@@ -1,6 +1,9 @@
 package resource
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Kinds that only the spec's host settings use.
 const (
@@ -25,6 +28,8 @@ type Setting struct {
 	Reboot bool
 	// Passive is set for a unit that is restarted when its files change, but never started or enabled.
 	Passive bool
+	// Reloads is the digest of the files for which a unit is reloaded instead of restarted. It is empty if there are none.
+	Reloads string
 	// HideLog is set for a unit whose log may quote a secret file.
 	HideLog bool
 	// ModeFromSpec is set for a file whose mode the user chooses, so that the mode tells whether the content is private.
@@ -63,6 +68,20 @@ func SettingOf(r Resource) *Setting {
 	return nil
 }
 
+// reloadSuffix is the part of a unit's digest that a reload brings up to date.
+func (u Unit) reloadSuffix() string {
+	if u.Setting == nil || u.Setting.Reloads == "" {
+		return ""
+	}
+	return "+" + u.Setting.Reloads
+}
+
+// ReloadSuffices reports whether a running unit that was stamped with another digest needs only a reload.
+func (u Unit) ReloadSuffices(stamp string) bool {
+	started, _, _ := strings.Cut(stamp, "+")
+	return started == SumStrings(u.Inputs...) || len(u.Inputs) == 0 && u.reloadSuffix() != ""
+}
+
 // Package is an installed package of the host's distribution.
 type Package struct {
 	Host, Name string
@@ -86,6 +105,8 @@ type Original struct {
 	Enabled bool   // a unit was enabled, or could not be enabled
 	Value   string // of a sysctl
 	Reads   bool   // a unit has been restarted for files of the host settings
+
+	Reloaded bool // a unit has been reloaded for files of the host settings
 }
 
 func (o Original) Key() Key     { return Key{o.Host, KindOriginal, o.Name} }

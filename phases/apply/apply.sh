@@ -186,7 +186,7 @@ while IFS=$tab read -r op a b c d; do
     save) save_file "$a" "$b" "$c" "$d" || die "save the original of $a" ;;
     set) set_sysctl "$a" "$b" "$c" || die "set $a to $c" ;;
     unit) as_planned "$c"; apply_unit "$a" $b </dev/null ;;
-    release) release_unit "$b" || die "stop $a" ;;
+    release) spare_cluster "$b" </dev/null && release_unit "$b" || die "stop $a" ;;
     revert) revert_entry "$b" || die "revert $a" ;;
     hold) hold_state "$state/former/$a" "$b" "$c" || die "save the state of $c for rollback" ;;
     undo-starts) undo_starts "$state/former/$a" || die "stop the new units" ;;

@@ -56,8 +56,11 @@ func settingOperation(s plan.Step) string {
 		return fields("revert", r.Name, resource.EntryName(r.Of, r.Name))
 	case resource.Unit:
 		verb := "start"
-		if s.Verb == plan.Restart {
+		switch s.Verb {
+		case plan.Restart:
 			verb = "restart"
+		case plan.Update:
+			verb = "reload"
 		}
 		words := []string{resource.EntryName(resource.KindUnit, r.Name), r.Digest(), observe.UnitFlags(r), strconv.Itoa(int(r.Wait.Seconds())), verb}
 		return fields("unit", r.Name, strings.Join(words, " "), sums(r.Reads))
@@ -118,6 +121,12 @@ func settingFiles(s plan.Step) []keptFile {
 	return out
 }
 
+// reloadsUnit reports whether a step only reloads a unit. Its rollback must not restart the unit either.
+func reloadsUnit(s plan.Step) bool {
+	original, _ := s.Want.(resource.Original)
+	return original.Reloaded && !original.Reads || s.Key.Kind == resource.KindUnit && s.Verb == plan.Update
+}
+
 // keepSettings saves the files, sysctls and unit states that the steps change.
 func keepSettings(ctx context.Context, h host.Host, steps []plan.Step) error {
 	var ops bytes.Buffer
@@ -130,10 +139,12 @@ func keepSettings(ctx context.Context, h host.Host, steps []plan.Step) error {
 		if original, ok := s.Want.(resource.Original); ok {
 			kind = original.Of
 		}
-		switch kind {
-		case resource.KindUnit, resource.KindNoUnit:
+		switch {
+		case reloadsUnit(s):
+			ops.WriteString(fields("hold", settingsRollback, "reload", s.Key.Name) + "\n")
+		case kind == resource.KindUnit, kind == resource.KindNoUnit:
 			ops.WriteString(fields("hold", settingsRollback, "unit", s.Key.Name) + "\n")
-		case resource.KindSysctl:
+		case kind == resource.KindSysctl:
 			ops.WriteString(fields("hold", settingsRollback, "sysctl", s.Key.Name) + "\n")
 		}
 	}

@@ -40,10 +40,14 @@ apply_unit() { # name id digest flags seconds verb
   stamped='' verb=$6
   [ ! -r "$state/units/$1" ] || read -r stamped <"$state/units/$1"
   # A package may have started the unit with its own files since the plan.
-  [ "$stamped" = "$3" ] || ! has_flag "$4" reads || verb=restart
+  if [ "$verb" = start ] && [ "$stamped" != "$3" ]; then
+    ! has_flag "$4" reloads || verb=reload-or-restart
+    ! has_flag "$4" reads || verb=restart
+  fi
   save_unit "$1" "$2" "$4" || die "record the state of $1"
   if has_flag "$4" passive; then
-    case $(unit_property "$1" ActiveState) in inactive) verb= ;; *) verb=restart ;; esac
+    case $(unit_property "$1" ActiveState) in inactive) verb= ;; failed) verb=restart ;; esac
+    [ "$verb" != start ] || verb=restart
   else
     enable_unit "$1" || die "enable $1"
   fi
@@ -51,6 +55,7 @@ apply_unit() { # name id digest flags seconds verb
     rm -f "$state/units/$1"
     systemctl reset-failed -- "$1" 2>/dev/null
     if ! { timeout --foreground "$5" systemctl "$verb" -- "$1" && stays_up "$1" "$(unit_property "$1" NRestarts)"; }; then
+      [ "$verb" != reload ] || refuse "unit $1 did not reload; read its log on the host: journalctl -u $1"
       ! has_flag "$4" quiet || refuse "unit $1 did not start; its log may quote a secret file, so read it on the host: journalctl -u $1"
       unit_failed "$1"
     fi
@@ -58,12 +63,37 @@ apply_unit() { # name id digest flags seconds verb
   stamp units "$1" "$3" || die "record the state of $1"
 }
 
+# dependents prints the units that systemd stops together with a unit, directly or through others.
+dependents() (
+  set -f
+  seen=" $1 "
+  while [ $# -gt 0 ]; do
+    for unit in $(systemctl show --property=RequiredBy,RequisiteOf,BoundBy,ConsistsOf --value -- "$1" | tr -d '"' | sed 's/\\\\/\\/g'); do
+      case $seen in *" $unit "*) continue ;; esac
+      seen="$seen$unit "
+      set -- "$@" "$unit"
+      printf '%s\n' "$unit"
+    done
+    shift
+  done
+)
+
+# spare_cluster fails if stopping a unit that leaves the spec would also stop a running unit of the cluster.
+spare_cluster() ( # id
+  read_entry "$1" && [ "${was#* }" = inactive ] || exit 0
+  systemctl daemon-reload || exit 1 # The drop-in with the dependency may have just been removed.
+  dependents "$name" | while IFS= read -r unit; do
+    grep -qs '^ExecStart=/opt/clusterctl/' "/etc/systemd/system/$unit" && systemctl is-active --quiet -- "$unit" || continue
+    refuse "$unit requires $name and would stop with it; remove that dependency first"
+  done
+)
+
 # hold_state records a unit's state or a sysctl's value for a rollback, unless an interrupted run already has.
 hold_state() ( # directory kind name
   held=$1/$2.$3
   [ ! -e "$held" ] || exit 0
   case $2 in
-    unit) unit_state "$3" ;;
+    unit | reload) unit_state "$3" ;;
     sysctl) [ -f "$(sysctl_path "$3")" ] || exit 0; sysctl_value "$3" ;;
   esac >"$1/held.part" && mv -T -- "$1/held.part" "$held"
 )
@@ -81,12 +111,14 @@ undo_rest() ( # directory
   for held in "$1"/sysctl.*; do
     [ ! -e "$held" ] || reset_sysctl "${held#"$1"/sysctl.}" "$(cat "$held")"
   done
-  for held in "$1"/unit.*; do
+  for held in "$1"/unit.* "$1"/reload.*; do
     [ -e "$held" ] || continue
-    unit=${held#"$1"/unit.} was=$(cat "$held")
+    unit=${held#"$1"/*.} was=$(cat "$held") verb=restart
+    case $held in "$1"/reload.*) verb=reload-or-restart ;; esac
+    [ $verb = restart ] || [ "$(unit_property "$unit" CanReload)" = yes ] || verb=start
     systemctl reset-failed -- "$unit" 2>/dev/null
     case $was in enabled*) enable_unit "$unit" || status=1 ;; esac
-    case $was in *" active") systemctl restart -- "$unit" || status=1 ;; esac
+    case $was in *" active") systemctl $verb -- "$unit" || status=1 ;; esac
   done
   exit $status
 )

@@ -81,7 +81,7 @@ revert_file() {
   done
 }
 
-sysctl_path() { printf '/proc/sys/%s' "$(printf %s "$1" | tr . /)"; }
+sysctl_path() { printf '/proc/sys/%s' "$(printf %s "$1" | tr ./ /.)"; }
 sysctl_value() { tr -s ' \t' '  ' <"$(sysctl_path "$1")"; }
 
 # reset_sysctl cannot fail: the kernel refuses to lower some parameters, and those return at the next boot.
@@ -128,6 +128,8 @@ revert_unit() {
     systemctl reset-failed -- "$name" 2>/dev/null
   elif has_flag "$flags" reads; then
     systemctl try-restart -- "$name" || return 1
+  elif has_flag "$flags" reloads; then
+    systemctl try-reload-or-restart -- "$name" || return 1
   fi
   rm -f -- "$state/units/$name"
 }

@@ -56,7 +56,11 @@ func hostSettings(ctx context.Context, in Input) ([]finding.Finding, error) {
 		found[i] = slices.Concat(refused, s.kernel(report), s.problems(string(said.Stdout)))
 		return nil
 	})
-	return slices.Concat(found...), err
+	if err != nil {
+		return nil, err
+	}
+	mounts, err := hiddenData(ctx, in)
+	return append(slices.Concat(found...), mounts...), err
 }
 
 // settingsOf is the planned changes of one host's settings.

@@ -26,6 +26,7 @@ const (
 	flagReboot  = "reboot"
 	flagPassive = "passive"
 	flagReads   = "reads"
+	flagReloads = "reloads"
 	flagQuiet   = "quiet"
 )
 
@@ -36,7 +37,7 @@ func FileFlags(f resource.File) string {
 
 // UnitFlags returns the flags of a unit's entry.
 func UnitFlags(u resource.Unit) string {
-	return joinFlags(map[string]bool{flagPassive: u.Setting.Passive, flagReads: len(u.Inputs) > 0, flagQuiet: u.Setting.HideLog})
+	return joinFlags(map[string]bool{flagPassive: u.Setting.Passive, flagReads: len(u.Inputs) > 0, flagReloads: u.Setting.Reloads != "", flagQuiet: u.Setting.HideLog})
 }
 
 func joinFlags(flags map[string]bool) string {
@@ -86,6 +87,7 @@ func (r raw) originals(host string) []resource.Original {
 				o.Reader = reader
 			}
 			o.Reboot, o.Passive, o.Reads = o.Reboot || flag == flagReboot, o.Passive || flag == flagPassive, o.Reads || flag == flagReads
+			o.Reloaded = o.Reloaded || flag == flagReloads
 		}
 		switch o.Of {
 		case resource.KindFile:
@@ -159,7 +161,7 @@ func (r raw) settingUnit(want resource.Unit) resource.Fact {
 	fact.Active = fact.Active || fact.Digest == want.Digest() && u["ActiveState"] != "failed" && (finished || skipped)
 	fact.Enabled = u["UnitFileState"] != "disabled"
 	if fact.Active && fact.Digest == "" && len(want.Inputs) == 0 { // The unit ran before the spec named it.
-		fact.Digest = want.Digest()
+		fact.Digest = resource.Unit{}.Digest()
 	}
 	return fact
 }

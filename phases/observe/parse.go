@@ -73,7 +73,10 @@ func (r *raw) line(section, line string) {
 		}
 	case "path":
 		r.pathLine(strings.Split(line, "\t"))
-	case "sum": // a name with a newline begins with a backslash and is none of ours
+	case "sum":
+		if escaped, ok := strings.CutPrefix(line, `\`); ok { // sha256sum marks a line in which it has doubled the backslashes.
+			line = strings.ReplaceAll(escaped, `\\`, `\`)
+		}
 		if sum, path, ok := strings.Cut(line, "  "); ok {
 			r.sums[path] = sum
 		}
@@ -144,7 +147,7 @@ func (r raw) first(path string) string {
 
 // sysctl is a kernel setting's value, as sysctl(8) names it.
 func (r raw) sysctl(name string) (string, bool) {
-	path := "/proc/sys/" + strings.ReplaceAll(name, ".", "/")
+	path := "/proc/sys/" + strings.NewReplacer(".", "/", "/", ".").Replace(name)
 	_, ok := r.files[path]
 	return strings.Join(strings.Fields(r.first(path)), " "), ok
 }

@@ -255,7 +255,10 @@ facts() {
   fi
   [ -z "$modules" ] || module_facts
   for s in $sysctls; do
-    while :; do case $s in *.*) s=${s%%.*}/${s#*.} ;; *) break ;; esac; done
+    case $s in
+      */*) s=$(printf %s "$s" | tr ./ /.) ;;
+      *) while :; do case $s in *.*) s=${s%%.*}/${s#*.} ;; *) break ;; esac; done ;;
+    esac
     reads=$reads/proc/sys/$s$nl
   done
   set +f

@@ -27,6 +27,9 @@ func (v Verb) Action(kind resource.Kind) string {
 	if action, ok := actions[kind]; ok && v != Check {
 		return action
 	}
+	if kind == resource.KindUnit && v == Update {
+		return "reload"
+	}
 	return string(v)
 }
 

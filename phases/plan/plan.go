@@ -110,6 +110,8 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 		return Start, NeverStarted
 	case !fact.Active:
 		return Start, "not running"
+	case fact.Digest != r.Digest() && reloads(r, fact):
+		return Update, "its files changed since its last reload"
 	case fact.Digest == resource.Touched:
 		return Restart, "its files changed, and the running process may not have loaded the changes"
 	case fact.Digest == resource.StaticPod:
@@ -126,6 +128,11 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 		return Start, "not enabled at boot"
 	}
 	return "", ""
+}
+
+func reloads(r resource.Resource, fact resource.Fact) bool {
+	unit, ok := r.(resource.Unit)
+	return ok && unit.ReloadSuffices(fact.Digest)
 }
 
 // schedulingVerb: a node that is not there yet has no pods, and nobody keeps them away.

@@ -52,6 +52,8 @@ type HostFile struct {
 	Secret bool `json:"secret,omitempty"`
 	// systemd units to restart when the file changes or is removed, such as chrony.service or kube-apiserver.service.
 	Restart []string `json:"restart,omitempty"`
+	// systemd units to reload when the file changes or is removed, such as nftables.service. Cluster components cannot be reloaded.
+	Reload []string `json:"reload,omitempty"`
 	// Drain and reboot the host when the file changes or is removed.
 	Reboot bool `json:"reboot,omitempty"`
 }
@@ -281,6 +283,9 @@ func (c *Cluster) normalizeHostConfigs() {
 		for _, f := range layer.Files {
 			for i, name := range f.Restart {
 				f.Restart[i] = withUnitSuffix(name)
+			}
+			for i, name := range f.Reload {
+				f.Reload[i] = withUnitSuffix(name)
 			}
 		}
 		for i, u := range layer.Units {

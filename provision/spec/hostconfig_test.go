@@ -28,6 +28,7 @@ spec:
 func TestHostSettingsRejectBadInput(t *testing.T) {
 	const pod = `apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: `
 	file := func(path string) string { return `files: [{content: a, path: ` + path + `}]` }
+	static := func(fields string) string { return `staticPods: [{name: a, content: "` + pod + `{` + fields + `}"}]` }
 	for _, c := range []struct{ settings, field, says string }{
 		{file("etc/a"), "files[0].path", "must be an absolute path"},
 		{file("/etc/a/../kubernetes/pki/ca.crt"), "files[0].path", "must name a file without"},
@@ -76,6 +77,18 @@ func TestHostSettingsRejectBadInput(t *testing.T) {
 		{`staticPods: [{name: a, content: "kind: Deployment"}]`, "staticPods[0].content", "kind: Pod"},
 		{`staticPods: [{name: a, content: "` + pod + `{container: []}"}]`, "staticPods[0].content", `unknown field "spec.container"`},
 		{`staticPods: [{name: a, content: "` + pod + `{serviceAccountName: a, containers: [{name: a, image: a}]}"}]`, "staticPods[0].content", "cannot use a ServiceAccount"},
+		{static(`imagePullSecrets: [{name: a}], containers: [{name: a, image: a}]`), "staticPods[0].content", "imagePullSecrets refers to one"},
+		{static(`containers: [{name: a, image: a, envFrom: [{configMapRef: {name: a}}]}]`), "staticPods[0].content", "envFrom of container a"},
+		{static(`containers: [{name: a, image: a, env: [{name: B, valueFrom: {secretKeyRef: {name: a, key: b}}}]}]`), "staticPods[0].content", "the variable B"},
+		{static(`volumes: [{name: b, projected: {sources: [{serviceAccountToken: {path: a}}]}}], containers: [{name: a, image: a}]`), "staticPods[0].content", "the volume b"},
+		{static(`containers: [{name: a, image: a}, {name: a, image: a}]`), "staticPods[0].content", "unique DNS label"},
+		{static(`containers: [{name: a, image: a, volumeMounts: [{name: b, mountPath: /b}]}]`), "staticPods[0].content", "is not defined"},
+		{static(`containers: [{name: a, image: a, resources: {requests: {cpu: 2}, limits: {cpu: 1}}}]`), "staticPods[0].content", "exceeds its limit"},
+		{`files: [{path: /a, content: a, reload: [kubelet]}]`, "files[0].reload[0]", "use the restart field"},
+		{`files: [{path: /a, content: a, reload: [a], restart: [a]}]`, "files[0].reload[0]", "also listed in restart"},
+		{`files: [{path: /a, content: a, reload: [a], restart: [kubelet]}]`, "files[0].reload[0]", "cannot be combined"},
+		{`units: [{name: 'a\b.mount'}]`, "units[0].name", "must be the name of"},
+		{`sysctls: {net.ipv4.conf.//.a: 1}`, "sysctls[net.ipv4.conf.//.a]", "must be a sysctl name"},
 		{`containerdDropIns: [{name: a, content: "[a"}]`, "containerdDropIns[0].content", "invalid TOML"},
 		{`containerdDropIns: [{name: a, content: "[debug]"}]`, "containerdDropIns[0].content", "version = 3"},
 		{`containerdDropIns: [{name: a, content: "version = 3\nroot = '/a'"}]`, "containerdDropIns[0].content", "setting root"},
@@ -87,6 +100,13 @@ func TestHostSettingsRejectBadInput(t *testing.T) {
 		}) {
 			t.Errorf("%s: want %q at %s, got %v", c.settings, c.says, c.field, err)
 		}
+	}
+}
+
+func TestHostSettingsAcceptEscapedNames(t *testing.T) {
+	_, err := parseHostConfig(`units: [{name: 'mnt-local\x2dssd.mount'}, {name: 'fsck@dev-disk-by\x2dlabel-a'}], sysctls: {net.ipv4.conf.eth0/100.rp_filter: 2}`, "", "")
+	if err != nil {
+		t.Error(err)
 	}
 }
 

@@ -23,18 +23,22 @@ import (
 
 var (
 	unitSuffix   = regexp.MustCompile(`\.(service|socket|timer|path|mount|automount|target|slice|swap|device|scope)$`)
-	unitName     = regexp.MustCompile(`^\w[-\w.]{0,199}(@[-\w.]{0,40})?\.(service|socket|timer|path|mount|automount|slice|target)$`)
+	unitName     = regexp.MustCompile(`^\w([-\w.:]|\\x[0-9a-f]{2}){0,199}(@([-\w.:]|\\x[0-9a-f]{2}){0,40})?\.(service|socket|timer|path|mount|automount|slice|target)$`)
 	fragmentName = regexp.MustCompile(`^[a-zA-Z0-9][-\w.]{0,127}$`)
 	fileMode     = regexp.MustCompile(`^0?[0-7]{3}$`)
 	fileOwner    = regexp.MustCompile(`^\w[-\w.]*:\w[-\w.]*$`)
-	sysctlName   = regexp.MustCompile(`^[a-z][a-z0-9_]*(\.[-\w]+)+$`)
 	moduleName   = regexp.MustCompile(`^\w[-\w]*$`)
+	// As in sysctl.d, a slash stands for a dot in the name of an interface.
+	sysctlName = regexp.MustCompile(`^[a-z][a-z0-9_]*(\.[-\w]+(/[-\w]+)*)+$`)
 	// apt-get removes a package whose name is followed by a hyphen.
 	packageName = regexp.MustCompile(`^[a-zA-Z0-9][-+.\w]*[a-zA-Z0-9+]$`)
 )
 
 // longestFileName leaves room in NAME_MAX for the temporary names of an upload.
 const longestFileName = 200
+
+// longestUnitName is systemd's limit.
+const longestUnitName = 255
 
 // reservedPath is a pattern of paths that host files may not use. It covers everything below a match.
 type reservedPath struct {
@@ -135,6 +139,24 @@ func (v *validator) checkHostFiles(layer HostLayer) {
 				v.add(p, "cannot be combined with "+f.Restart[0]+", because cluster components and other units restart in different phases", "")
 			}
 		}
+		v.checkReloads(entry.Child("reload"), f)
+	}
+}
+
+func (v *validator) checkReloads(list *field.Path, f HostFile) {
+	for i, unit := range f.Reload {
+		p := list.Index(i)
+		v.checkUnitName(p, unit)
+		switch {
+		case IsTemplateUnit(unit):
+			v.add(p, "is a template, and only its instances can reload", "")
+		case IsClusterUnit(unit):
+			v.add(p, unit+" cannot reload its configuration", "use the restart field")
+		case slices.Contains(f.Restart, unit):
+			v.add(p, unit+" is also listed in restart", "remove one of them")
+		case slices.ContainsFunc(f.Restart, IsClusterUnit):
+			v.add(p, "cannot be combined with the restart of a cluster component, which happens in a different phase", "")
+		}
 	}
 }
 
@@ -182,7 +204,7 @@ func (v *validator) checkNestedFiles(layers HostLayers) {
 
 func (v *validator) checkUnitName(p *field.Path, name string) {
 	switch {
-	case !unitName.MatchString(name):
+	case !unitName.MatchString(name) || len(name) > longestUnitName:
 		v.add(p, fmt.Sprintf("must be the name of a service, socket, timer, path, mount, automount, slice or target unit, got %q", name), "")
 	case isInternalUnit(name):
 		v.add(p, "clusterctl manages "+name, "")
@@ -294,14 +316,8 @@ func checkStaticPod(text []byte) error {
 		return fmt.Errorf("invalid Pod: metadata.name must be a DNS subdomain, got %q", pod.Name)
 	case len(pod.Spec.Containers) == 0 || slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == "" || c.Image == "" }):
 		return errors.New("invalid Pod: it needs a container, and each container needs a name and an image")
-	case pod.Spec.ServiceAccountName != "" || slices.ContainsFunc(pod.Spec.Volumes, usesAPIObject):
-		return errors.New("a static pod cannot use a ServiceAccount, ConfigMap, Secret or PersistentVolumeClaim")
 	}
-	return nil
-}
-
-func usesAPIObject(v corev1.Volume) bool {
-	return v.ConfigMap != nil || v.Secret != nil || v.PersistentVolumeClaim != nil
+	return checkStaticPodSpec(pod)
 }
 
 // checkContainerdDropIn checks the syntax and the top level. containerd checks the plugins' settings on the host.
