@@ -186,7 +186,7 @@ func NodeLabels(n components.Node) map[string]string {
 		labels = map[string]string{}
 	}
 	if n.IsControlPlane() {
-		labels["node-role.kubernetes.io/control-plane"] = ""
+		addRole(labels, "control-plane")
 		// A GCP instance can be in only one load-balanced instance group, and control planes are in that of the API. On AWS,
 		// backends get node ports opened in their security group.
 		s := n.Spec.Spec
@@ -196,9 +196,17 @@ func NodeLabels(n components.Node) map[string]string {
 		}
 		return labels
 	}
-	labels["node-role.kubernetes.io/worker"] = ""
+	addRole(labels, "worker")
 	labels["clusterctl/pool"] = n.Host.Pool
 	return labels
+}
+
+// addRole adds a role label. It keeps a value from the spec, because workloads can select it.
+func addRole(labels map[string]string, role string) {
+	key := "node-role.kubernetes.io/" + role
+	if _, ok := labels[key]; !ok {
+		labels[key] = ""
+	}
 }
 
 // placeLabels say where a machine of a cloud is, for nodes where nobody else said so: a cloud controller

@@ -44,7 +44,7 @@ hand_back_pod() { # unit manifest paths...
   shift 2
   [ -e "$manifest" ] || [ -e "$saved" ] || refuse "$saved is missing, so $unit keeps running"
   stop_unit "$unit" && give_back "$@" && systemctl daemon-reload || return 1
-  [ "$unit" != etcd.service ] || chown -R root:root /var/lib/etcd/. || return 1
+  [ "$unit" != etcd.service ] || { chown root:root /var/lib/etcd/. && chown -R root:root /var/lib/etcd/member; } || return 1
   [ -e "$manifest" ] || copy_durably "$saved" "$manifest"
 }
 
@@ -52,6 +52,20 @@ hand_back_kubelet() { # paths
   give_back "$@" && rm -f "$state/units/kubelet.service" && systemctl reenable --quiet kubelet.service && systemctl daemon-reload &&
     systemctl restart kubelet.service
 }
+
+# remove_own_snapshots deletes the snapshots that the backup timer has recorded with a .revision file. The directory of an
+# adopted host can also hold snapshots of its owner.
+remove_own_snapshots() (
+  cd /var/lib/etcd/backups 2>/dev/null || exit 0
+  stamp='[0-9][0-9][0-9][0-9][0-9][0-9][0-9][0-9]T[0-9][0-9][0-9][0-9][0-9][0-9]Z'
+  # shellcheck disable=SC2231 # stamp is a pattern.
+  for record in etcd-$stamp.db.revision; do
+    [ ! -e "$record" ] || rm -f -- "${record%.revision}" "ahead-${record%.revision}" "$record" || exit 1
+  done
+  # shellcheck disable=SC2086
+  rm -f -- etcd-$stamp.db.new etcd-$stamp.db.new.part || exit 1
+  rmdir /var/lib/etcd/backups 2>/dev/null || :
+)
 
 # uninstall removes clusterctl from a host whose components are all kubeadm's again. The record goes before the copies:
 # a recorded file without a copy would be deleted.
@@ -68,7 +82,7 @@ uninstall() {
     give_back $recorded && systemctl reenable --quiet kubelet.service && systemctl daemon-reload || return 1
     unrestored=$(restore_settings)
     [ -z "$unrestored" ] || refuse "cannot restore $unrestored"
-    remove_tree /var/lib/etcd/backups && sync && rm -f "$state/installed" && sync -- "$state" || return 1
+    remove_own_snapshots && sync && rm -f "$state/installed" && sync -- "$state" || return 1
   fi
   rmdir /etc/systemd/system/etcd.service.d /etc/systemd/system/kubelet.service.d 2>/dev/null
   for user in "$state"/users/*; do [ ! -e "$user" ] || userdel "${user##*/}" 2>/dev/null; done

@@ -48,3 +48,33 @@ func TestRollbackKeepsAComponentWhoseManifestIsLost(t *testing.T) {
 		t.Errorf("error %v, and scheduler.conf has %q", err, got)
 	}
 }
+
+// snapshots are those of the host's owner, and those of the backup timer.
+const snapshots = `mkdir -p /var/lib/etcd/backups; cd /var/lib/etcd/backups; touch before-upgrade.db etcd-20240101T000000Z.db
+touch etcd-20260101T000000Z.db etcd-20260101T000000Z.db.revision ahead-etcd-20990101T000000Z.db etcd-20990101T000000Z.db.revision etcd-20260102T000000Z.db.new`
+
+const ownersSnapshots = "before-upgrade.db\netcd-20240101T000000Z.db"
+
+func TestRollbackKeepsTheOwnersSnapshots(t *testing.T) {
+	m := convertedScheduler(t)
+	m.sh(t, snapshots)
+	uninstall := resource.Uninstall{Host: "w-1"}
+	if err := Host(t.Context(), m, []plan.Step{{Key: uninstall.Key(), Verb: plan.Update, Want: uninstall}}, func(plan.Step) {}); err != nil {
+		t.Fatal(err)
+	}
+	if got := m.sh(t, "ls /var/lib/etcd/backups"); got != ownersSnapshots {
+		t.Errorf("the host has:\n%s", got)
+	}
+}
+
+func TestRemovalOfAnAdoptedHostKeepsTheOwnersSnapshotsAndAuditLogs(t *testing.T) {
+	m, claim := newMachine(t), claimOf(t, "uid", "cdf818194e3a8c32")
+	m.join(t, claim)
+	m.sh(t, "rm -r /var/lib/etcd/backups; mkdir /var/log/kubernetes; touch /var/lib/clusterctl/adopted /var/log/kubernetes/audit.log; "+snapshots)
+	if _, err := Remove(t.Context(), m, resource.Vacant{Host: "w-1", Cluster: claim, Purge: true, Any: true}); err != nil {
+		t.Fatal(err)
+	}
+	if got := m.sh(t, "ls /var/lib/etcd/backups; ls /var/log/kubernetes; ls /var/lib/etcd"); got != ownersSnapshots+"\naudit.log\nbackups" {
+		t.Errorf("the host has:\n%s", got)
+	}
+}

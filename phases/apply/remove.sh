@@ -41,6 +41,9 @@ entries() ( # directory, patterns of known entries; prints real paths
 kubelet_data() { entries /var/lib/kubelet 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state graceful_node_shutdown_state'; }
 # The runtime of an adopted host had its data before clusterctl, and other programs may use it.
 runtime_data() { [ -e $state/adopted ] || entries /var/lib/containerd 'io.containerd.* tmpmounts'; }
+# An adopted host can have snapshots and audit logs from before clusterctl.
+backups=/var/lib/etcd/backups audit_logs=/var/log/kubernetes
+[ ! -e $state/adopted ] || backups= audit_logs=
 installed=$({ printf %s "$paths"; cat $state/artifacts/* 2>/dev/null; } | sed -n 's|^/opt/clusterctl/\([a-z0-9][^/ ]*\)/.*|\1|p' | sort -u)
 binaries() { entries /opt/clusterctl "$installed clusterctl-fetch"; }
 # Mounts of pods and volumes, deepest first.
@@ -113,12 +116,13 @@ config_files \( -name '.*.clusterctl-*' -o -name '*.former' \) -type f -exec rm 
 rm -f /opt/clusterctl/.clusterctl-fetch.clusterctl-*
 rmdir /var/lib/cni/networks /var/lib/cni/results /var/lib/cni 2>/dev/null # podman and others have theirs there
 if [ "${2:-}" = keep ]; then # member and backups
-  for d in /var/lib/etcd/member /var/lib/etcd/backups; do [ ! -e $d ] || mv -T $d "$d.$(date -u +%Y%m%dT%H%M%SZ)"; done
+  for d in /var/lib/etcd/member $backups; do [ ! -e $d ] || mv -T $d "$d.$(date -u +%Y%m%dT%H%M%SZ)"; done
 else
-  discard /var/lib/etcd/member /var/lib/etcd/backups
+  discard /var/lib/etcd/member $backups
+  [ "$backups" ] || remove_own_snapshots
   for u in $state/users/*; do [ ! -e "$u" ] || userdel "${u##*/}" 2>/dev/null; done
 fi
-discard $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd /var/log/kubernetes
+discard $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd $audit_logs
 # Directories that nobody else uses, deepest first; never a parent such as /opt.
 config_files -type d -print | sort -r | while IFS= read -r d; do rmdir -- "$d"; done 2>/dev/null
 rmdir /etc/systemd/logind.conf.d /etc/containerd/certs.d/* /etc/containerd/certs.d 2>/dev/null
@@ -132,7 +136,7 @@ left=$(
   for p in $(pods); do printf "process %s of a pod\n" "$p"; done
   mounts | sed 's/^/mount /'
   binaries
-  for f in /var/lib/etcd/member /var/lib/etcd/backups $paths; do { [ -e "$f" ] || [ -h "$f" ]; } && printf '%s\n' "$f"; done
+  for f in /var/lib/etcd/member $backups $paths; do { [ -e "$f" ] || [ -h "$f" ]; } && printf '%s\n' "$f"; done
 )
 [ -z "$left" ] || printf '%s\n' "$left" | sed "s/^/left$tab/"
 find /etc/kubernetes/ /etc/cni/net.d/ ! -type d -printf 'foreign\t%p\n' 2>/dev/null

@@ -103,7 +103,7 @@ func (t *translation) containerd(m *Machine) (dropIn string, mirrors []spec.Regi
 			t.block(m, "move the registry's settings into a hosts.toml below /etc/containerd/certs.d, or its credentials into image pull Secrets",
 				"containerd 2 does not support %s together with clusterctl's registry directory", name)
 		case is("root", "state", "grpc.address", "plugins.images.snapshotter"):
-			t.block(m, "restore containerd's default; to use another disk, mount it at /var/lib/containerd", "containerd runs with %s = %q, which clusterctl cannot keep", name, text)
+			t.block(m, "drain the node, stop containerd, and restore its default; to keep the images or use another disk, mount that directory at /var/lib/containerd", "containerd runs with %s = %q, which clusterctl cannot keep", name, text)
 		case is("plugins.runtime.enable_unprivileged_*") && text == "true": // The default of containerd 2.
 		case is("*.runtimes.runc.options.BinaryName", "*.runtimes.runc.runtime_path") && strings.Contains(path.Base(text), "runc"):
 		case is("plugins.images.*", "plugins.runtime.*", "metrics.*", "debug.level"):
@@ -133,7 +133,7 @@ func keepCgroupDriver(m *Machine, carried map[string]any) {
 		}
 	})
 	for _, at := range runtimes {
-		setKey(carried, at, m.has("/sys/fs/cgroup/cgroup.controllers"))
+		setKey(carried, at, m.cgroupV2())
 	}
 }
 

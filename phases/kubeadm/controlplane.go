@@ -110,13 +110,29 @@ func (t *translation) audit(p *pod) {
 		t.unsupported(p, "audit-policy-file", kubernetes.CheckAuditPolicy(policy))
 		k.AuditPolicyPath = t.save("audit-policy.yaml", policy)
 	}
-	const ours = "/var/log/kubernetes/audit.log"
-	if log := p.flags.take("audit-log-path"); log != "" && p.onHost(log) != ours {
-		t.warn(nil, "point your log collector at the new file", "the audit log moves from %s to %s", log, ours)
+	log := p.flags.take("audit-log-path")
+	if log != "" && p.onHost(log) != auditLog {
+		t.warn(nil, "point your log collector at the new file", "the audit log moves from %s to %s", log, auditLog)
+	}
+	if p.onHost(log) != "" {
+		for name, value := range auditRetention(p.version()) {
+			p.flags[name] = cmp.Or(p.flags[name], value)
+		}
+	}
+	if p.onHost(log) != auditLog {
+		t.checkPruned(p.machine, path.Dir(auditLog))
 	}
 	if config := t.webhookConfig(p, "audit-webhook-config-file"); config != nil {
 		k.AuditWebhook = &spec.AuditWebhook{ConfigPath: t.save("audit-webhook.kubeconfig", config)}
 	}
+}
+
+// auditRetention returns upstream's defaults for the retention of audit logs. Before Kubernetes 1.36, it was unlimited.
+func auditRetention(version string) flags {
+	if strings.HasPrefix(version, "v1.35.") {
+		return flags{"audit-log-maxage": "0", "audit-log-maxbackup": "0"}
+	}
+	return flags{"audit-log-maxage": "366", "audit-log-maxbackup": "100"}
 }
 
 func (t *translation) stackedEtcd(p, api *pod) {
@@ -125,11 +141,13 @@ func (t *translation) stackedEtcd(p, api *pod) {
 	client, peer := at(m.address(), components.EtcdClientPort), at(m.address(), components.EtcdPeerPort)
 	loopbacks := []string{at("127.0.0.1", components.EtcdClientPort), at("::1", components.EtcdClientPort)}
 	if name := f.take("name"); name != m.Node.Name {
-		t.block(m, "rejoin the host with \"kubeadm reset\" and \"kubeadm join\"", "the etcd member is named %s instead of after its node", name)
+		t.block(m, remedy.Textf("save an etcd snapshot, then set --name=%s in %s; the member keeps its ID and data", m.Node.Name, adoption.Manifest(etcd)),
+			"the etcd member is named %s instead of after its node", name)
 	}
+	t.checkEtcdDir(p)
 	maps.DeleteFunc(f, func(name, _ string) bool { return strings.HasPrefix(name, "initial-cluster") })
 	f.omit(map[string][]string{
-		"advertise-client-urls": {client}, "cert-file": pkiFile("etcd/server.crt"), "client-cert-auth": {"true"}, "data-dir": {components.EtcdDataDir},
+		"advertise-client-urls": {client}, "cert-file": pkiFile("etcd/server.crt"), "client-cert-auth": {"true"},
 		"experimental-initial-corrupt-check": {"true"}, "experimental-watch-progress-notify-interval": {"5s"}, "feature-gates": {"InitialCorruptCheck=true"},
 		"initial-advertise-peer-urls": {peer}, "key-file": pkiFile("etcd/server.key"),
 		"listen-client-urls":  {loopbacks[0] + "," + client, loopbacks[1] + "," + client, at("0.0.0.0", components.EtcdClientPort)},

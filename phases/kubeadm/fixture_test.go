@@ -89,7 +89,7 @@ func daemonSet(namespace, name string, pod corev1.PodSpec) appsv1.DaemonSet {
 }
 
 func stockNode(name, address string) *Machine {
-	const containerd = "version = 2\nroot = \"/var/lib/containerd\"\n"
+	const containerd = "version = 2\nroot = \"/var/lib/containerd\"\n" + criSection + ".containerd.runtimes.runc.options]\nSystemdCgroup = true\n"
 	return &Machine{Address: address, Node: corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{
 		Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: address}},
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
@@ -129,6 +129,9 @@ func addControlPlane(m *Machine) {
 		}
 		p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"component": name}}, Spec: corev1.PodSpec{Containers: []corev1.Container{container}}}
 		mount(&p, "/etc/kubernetes/pki", "/etc/kubernetes/pki")
+		if name == etcd {
+			mount(&p, "/var/lib/etcd", "/var/lib/etcd")
+		}
 		m.Files[adoption.Manifest(name)] = must(yaml.Marshal(p))
 	}
 }

@@ -48,7 +48,8 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 	if endpoint := setting("containerRuntimeEndpoint", "container-runtime-endpoint", containerd.SocketPath); !strings.HasSuffix(endpoint, containerd.SocketPath) {
 		t.block(m, "migrate the node to containerd first", "the container runtime is %s (%s), but clusterctl runs only containerd", runtimeName(endpoint), endpoint)
 	}
-	t.checkCgroupDriver(m, setting("cgroupDriver", "cgroup-driver", "cgroupfs"))
+	t.checkCgroupDriver(m, setting("cgroupDriver", "cgroup-driver", cgroupfs))
+	t.checkKubeletDir(m, args.take("root-dir"))
 	if setting("failSwapOn", "fail-swap-on", "true") == "false" {
 		t.out.Host.Swap = "allow"
 	}
@@ -72,7 +73,7 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 		delete(args, name)
 	}
 	resolvers := []string{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"}
-	args.omit(map[string][]string{"kubeconfig": {components.KubernetesDir + "/kubelet.conf"}, "resolv-conf": resolvers, "root-dir": {"/var/lib/kubelet"}})
+	args.omit(map[string][]string{"kubeconfig": {components.KubernetesDir + "/kubelet.conf"}, "resolv-conf": resolvers})
 	t.refuseOwnedKubeletSettings(m, config, args, map[string][]string{
 		"address": {"0.0.0.0", "::"}, "authentication.anonymous.enabled": {"false"}, "authentication.webhook.cacheTTL": {"0s", "2m", "2m0s"},
 		"authentication.webhook.enabled": {"true"}, "authentication.x509.clientCAFile": {components.ClusterCAPath}, "authorization.mode": {"Webhook"},
@@ -92,16 +93,6 @@ func runtimeName(endpoint string) string {
 		return "cri-dockerd"
 	}
 	return "on another socket"
-}
-
-// checkCgroupDriver requires the driver that clusterctl will configure, because running pods cannot change theirs.
-func (t *translation) checkCgroupDriver(m *Machine, driver string) {
-	switch v2 := m.has("/sys/fs/cgroup/cgroup.controllers"); {
-	case v2 && driver != "systemd":
-		t.block(m, "migrate the kubelet and containerd to the systemd cgroup driver first", "the node uses the %s driver on cgroup v2", driver)
-	case !v2 && driver != "cgroupfs":
-		t.block(m, "boot the host with cgroup v2 first", "the node uses the %s driver on cgroup v1", driver)
-	}
 }
 
 // refuseOwnedKubeletSettings removes what the spec cannot set, and reports the values that differ from the usual ones.

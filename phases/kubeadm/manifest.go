@@ -122,7 +122,7 @@ func (p *pod) file(inside string) []byte { return p.machine.Files[p.onHost(insid
 // referenced returns the host paths of the configuration files that the translation reads.
 func (m *Machine) referenced() []string {
 	api, sched := m.pod(apiServer), m.pod(scheduler)
-	paths := []string{m.kubeletFlags()["config"], sched.onHost(sched.flags["config"])}
+	paths := []string{m.kubeletFlags()["config"], sched.onHost(sched.flags["config"]), components.EtcdDataDir, m.pod(etcd).dataDir()}
 	for _, name := range []string{
 		"admission-control-config-file", "audit-policy-file", "audit-webhook-config-file", "authentication-config",
 		"authentication-token-webhook-config-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "oidc-ca-file",
@@ -154,7 +154,7 @@ func beside(config, name string) string {
 // stockMounts are the mounts that kubeadm creates, or that make no difference to a process on the host.
 func stockMounts() []string {
 	return []string{
-		components.PKIDir, components.PKIDir + "/etcd", components.EtcdDataDir,
+		components.PKIDir, components.PKIDir + "/etcd",
 		components.KubernetesDir + "/controller-manager.conf", components.KubernetesDir + "/scheduler.conf",
 		"/etc/ssl/certs", "/etc/ca-certificates", "/etc/pki", "/etc/pki/ca-trust", "/etc/pki/tls/certs", "/usr/share/ca-certificates",
 		"/usr/local/share/ca-certificates", "/usr/libexec/kubernetes/kubelet-plugins/volume/exec", "/etc/localtime",
@@ -167,7 +167,7 @@ func (t *translation) carry(p *pod) map[string]string {
 	for _, name := range slices.Sorted(maps.Keys(p.flags)) {
 		value := p.flags[name]
 		if spec.OwnsArg(p.name, name) {
-			t.block(p.machine, remedy.Textf("restore kubeadm's default for the flag in %s on every control-plane host", manifest),
+			t.block(p.machine, cmp.Or(relocation(p.name, name), remedy.Textf("restore kubeadm's default for the flag in %s on every control-plane host", manifest)),
 				"%s runs with --%s=%s, which the spec cannot express", p.name, name, p.flags.take(name))
 		} else if outside := p.onHost(value); outside != "" {
 			p.flags[name] = outside

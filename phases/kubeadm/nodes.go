@@ -102,7 +102,7 @@ func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 		return p, h
 	}
 	config, args, labels := t.kubelet(m)
-	p.Kubelet, p.StaticPods, h.Labels = config, t.staticPods(m), ownLabels(m.Node, labels)
+	p.Kubelet, p.StaticPods, h.Labels = config, t.staticPods(m), m.ownLabels(labels)
 	var mirrors []spec.Registry
 	p.Containerd, mirrors = t.containerd(m)
 	first := t.cluster.Machines[0]
@@ -121,14 +121,26 @@ func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 	return p, h
 }
 
+// role returns the key of the role label that clusterctl sets on the node.
+func (m *Machine) role() string {
+	if m.isControlPlane() {
+		return controlPlaneRole
+	}
+	return WorkerRole
+}
+
 // ownLabels returns the labels that were set with kubectl or --node-labels. Controllers maintain the others.
-func ownLabels(n corev1.Node, flag string) map[string]string {
+func (m *Machine) ownLabels(flag string) map[string]string {
+	n := m.Node
 	labels := maps.Clone(n.Labels)
-	maps.DeleteFunc(labels, func(key, _ string) bool {
+	maps.DeleteFunc(labels, func(key, value string) bool {
+		if key == m.role() { // clusterctl sets this label, so only the spec can keep its value.
+			return value == ""
+		}
 		byUser := strings.Contains(","+flag, ","+key+"=") || slices.ContainsFunc(n.ManagedFields, func(f metav1.ManagedFieldsEntry) bool {
 			return strings.HasPrefix(f.Manager, "kubectl") && f.FieldsV1 != nil && bytes.Contains(f.FieldsV1.GetRawBytes(), []byte(`"f:`+key+`"`))
 		})
-		return !byUser || key == WorkerRole || key == controlPlaneRole
+		return !byUser
 	})
 	return labels
 }

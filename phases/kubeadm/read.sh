@@ -9,6 +9,7 @@ main_pid() { pid=$(systemctl show --property MainPID --value "$1" 2>/dev/null) &
 
 if [ $# -gt 0 ]; then
   files "$@"
+  for d; do [ ! -d "$d" ] || stat -L -c %d:%i -- "$d" | emit "inode $d"; done
   exit 0
 fi
 k=/etc/kubernetes
@@ -22,6 +23,10 @@ for f in /sys/fs/cgroup/cgroup.controllers /opt/clusterctl /var/lib/clusterctl $
   [ ! -e "$f" ] || echo "$f"
 done | emit present
 for unit in docker etcd firewalld; do ! systemctl is-active --quiet $unit 2>/dev/null || echo $unit; done | emit active
+for f in /var/lib/etcd/backups/etcd-????????T??????Z.db /var/lib/etcd/backups/ahead-etcd-*Z.db /var/log/kubernetes/audit-????-??-??T*.log*; do
+  [ ! -e "$f" ] || echo "$f"
+done | emit prunable
+cat /proc/[0-9]*/cgroup 2>/dev/null | sed -nE 's#^[0-9]+:(|memory):/kubepods\.slice/.*#systemd#p; s#^[0-9]+:(|memory):/kubepods/.*#cgroupfs#p' | sort -u | emit pod-cgroups
 ! main_pid kubelet.service || emit kubelet <"/proc/$pid/cmdline"
 if main_pid containerd.service; then
   config=$(tr '\0' '\n' <"/proc/$pid/cmdline" | sed -n '/^\(--config\|-c\)$/{n;p;}; s/^--config=//p')
