@@ -28,7 +28,12 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	}
 	refused := func(says string, args ...string) { t.Helper(); a.CLI(t, args...).Exits(t, 3).Says(t, says) }
 
-	a.CLI(t, "up", a.Spec, "--yes").Exits(t, 1).Says(t, "to take over a running kubeadm cluster:", "clusterctl spec import FILE --host ADDRESS", "clusterctl adopt FILE")
+	for _, args := range [][]string{{"plan", a.Spec}, {"up", a.Spec, "--yes"}} {
+		refusal := a.CLI(t, args...).Exits(t, 1).Says(t, "to take over a running kubeadm cluster:", "clusterctl spec import FILE --host ADDRESS", "clusterctl adopt FILE")
+		if strings.Contains(refusal.Stdout+refusal.Stderr, "kube-apiserver.service") {
+			t.Errorf("%s shows the plan of a new cluster:\n%s%s", args[0], refusal.Stdout, refusal.Stderr)
+		}
+	}
 	underLoad("adopt", func() {
 		a.Adopt(t).Says(t, "saved an etcd snapshot", "the adoption is open", "When you have checked your workloads: clusterctl adopt ")
 	})

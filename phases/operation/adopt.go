@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kubeadm"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/preflight"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
@@ -102,6 +103,17 @@ func (o *Operation) RollBackAdoption(ctx context.Context) (backups string, err e
 		_, err = o.CarryOut(ctx, v)
 	}
 	return backups, err
+}
+
+// refuseKubeadm reduces the view of a new cluster on kubeadm's hosts to the refusal, and reports whether it did. The plan
+// and the other findings would describe a cluster that cannot be created.
+func (v *View) refuseKubeadm() bool {
+	refusals := slices.DeleteFunc(slices.Clone(v.Findings), func(f finding.Finding) bool { return !preflight.RefusesKubeadm(f, v.Reports[f.Host]) })
+	if !v.fresh || v.run.Operation != check.Up || len(refusals) == 0 {
+		return false
+	}
+	v.Findings, v.Planned, v.Provider, v.Notes = refusals, nil, nil, nil
+	return true
 }
 
 // requireStage refuses a command unless the adoption is at one of the stages.

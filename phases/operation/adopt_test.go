@@ -1,10 +1,15 @@
 package operation
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"clusterctl/components/release"
+	"clusterctl/phases/check"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/observe"
 	"clusterctl/phases/state"
 )
 
@@ -56,4 +61,17 @@ func TestAdoptionNeedsExistingHosts(t *testing.T) {
 	o.State = state.Open(t.TempDir()+"/local.yaml", "local")
 	_, err := o.Adopt(t.Context())
 	requireError(t, err, "only clusters on existing hosts can be adopted; generate the spec: clusterctl spec import FILE --host ADDRESS")
+}
+
+func TestPlanForKubeadmHostsHasOnlyTheRefusal(t *testing.T) {
+	refusal := finding.Finding{Host: "cp", Check: "foreign", Severity: finding.SeverityError}
+	for foreign, reduced := range map[string]bool{"/etc/kubernetes/kubelet.conf": true, "/etc/rancher/k3s": false} {
+		v := View{
+			fresh: true, run: Run{Operation: check.Up}, Planned: make([]engine.Planned, 1), Reports: map[string]observe.Report{"cp": {Foreign: []string{foreign}}},
+			Findings: []finding.Finding{{Host: "cp", Check: "ports", Severity: finding.SeverityError}, refusal},
+		}
+		if got := v.refuseKubeadm(); got != reduced || reduced != (len(v.Planned) == 0) || reduced != slices.Equal(v.Findings, []finding.Finding{refusal}) {
+			t.Errorf("%s: reduced %t, findings %v, %d phases", foreign, got, v.Findings, len(v.Planned))
+		}
+	}
 }

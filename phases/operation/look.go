@@ -145,6 +145,9 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 	if err := o.judge(v, e, seen); err != nil {
 		return err
 	}
+	if v.refuseKubeadm() {
+		return nil
+	}
 	check.RelaxForRecovery(v.run.Operation, o.checkInput(v, e), v.Findings)
 	found, err := with(ctx, v.run.Operation, o.checkInput(v, e))
 	v.Refusals = nil

@@ -81,7 +81,7 @@ func foreignOwners() [][2]string {
 // foreign: data of a cluster that we do not know is never written over.
 func foreign(m machine) []Finding {
 	// The CA of a kubeadm node can be in the state before the adoption is recorded there.
-	kubeadm := slices.Contains(m.report.Foreign, components.KubernetesDir+"/kubelet.conf")
+	kubeadm := kubeadmNode(m.report)
 	if owner := m.owner(); m.report.Identity.UID != "" || owner == observe.Ours && (!kubeadm || m.in.Adopting) || owner == observe.Unknown || len(m.report.Traces) > 0 {
 		return nil
 	}
@@ -102,6 +102,15 @@ func foreign(m machine) []Finding {
 		do = remedy.Textf("to take over a running kubeadm cluster: clusterctl spec import FILE --host ADDRESS; then: clusterctl adopt FILE; otherwise %s", do)
 	}
 	return failure(do, "the host holds another cluster's data: %s", strings.Join(found, ", "))
+}
+
+func kubeadmNode(r observe.Report) bool {
+	return slices.Contains(r.Foreign, components.KubernetesDir+"/kubelet.conf")
+}
+
+// RefusesKubeadm reports whether a finding refuses a host because it is a node of a kubeadm cluster.
+func RefusesKubeadm(f Finding, r observe.Report) bool {
+	return f.Check == "foreign" && f.Blocks() && kubeadmNode(r)
 }
 
 func ownerOf(p, etcdClusterID string) string {

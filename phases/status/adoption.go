@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strings"
 	"time"
 
 	"clusterctl/phases/check"
@@ -27,6 +28,22 @@ func (a *Adoption) remedyFor(f finding.Finding) remedy.Text {
 		return a.Remedy
 	}
 	return f.Remedy
+}
+
+// withoutUnconverted removes the inactive units from a host's answer while an adoption is unfinished. kubeadm's pods
+// run in their place, and the checks of etcd and the API report a component that runs in neither form.
+func withoutUnconverted(a *state.Adoption, answer string) string {
+	if a == nil || a.Stage != state.Converting && a.Stage != state.RollingBack {
+		return answer
+	}
+	var kept strings.Builder
+	for line := range strings.Lines(answer) {
+		f := strings.Fields(line)
+		if len(f) < 3 || f[0] != "down" || f[2] != "inactive" || f[1] == "kubelet.service" {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
 }
 
 func adoptionOf(c *cluster.Model) *Adoption {

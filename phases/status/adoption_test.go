@@ -20,3 +20,12 @@ func TestUnfinishedAdoptionReplacesRemedies(t *testing.T) {
 		}
 	}
 }
+
+func TestUnfinishedAdoptionHidesOnlyUnconvertedServices(t *testing.T) {
+	const unconverted, problems = "down etcd.service inactive\n", "down kubelet.service inactive\ndown kube-proxy.service failed\n"
+	for stage, want := range map[state.AdoptionStage]string{state.Converting: problems, state.RollingBack: problems, state.Converted: unconverted + problems} {
+		if got := withoutUnconverted(&state.Adoption{Stage: stage}, unconverted+problems); got != want {
+			t.Errorf("%s: the answer is %q, want %q", stage, got, want)
+		}
+	}
+}

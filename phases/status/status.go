@@ -241,7 +241,7 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 		out.Reachable = "no"
 		return out, err
 	}
-	out.answer = string(res.Stdout)
+	out.answer = withoutUnconverted(e.Cluster.Adoption, string(res.Stdout))
 	if h.Role != inventory.Etcd { // whatever programs it has, Kubernetes is none of them that counts
 		out.OnDisk, out.Running = versions(out.answer)
 	}
