@@ -83,14 +83,14 @@ spare_cluster() ( # id
   read_entry "$1" && [ "${was#* }" = inactive ] || exit 0
   systemctl daemon-reload || exit 1 # The drop-in with the dependency may have just been removed.
   dependents "$name" | while IFS= read -r unit; do
-    grep -qs '^ExecStart=/opt/clusterctl/' "/etc/systemd/system/$unit" && systemctl is-active --quiet -- "$unit" || continue
-    refuse "$unit requires $name and would stop with it; remove that dependency first"
+    grep -qs '^ExecStart=/opt/clusterctl/' "/etc/systemd/system/$unit" || continue
+    ! systemctl is-active --quiet -- "$unit" || refuse "$unit requires $name and would stop with it; remove that dependency first"
   done
 )
 
 # hold_state records a unit's state or a sysctl's value for a rollback, unless an interrupted run already has.
 hold_state() ( # directory kind name
-  held=$1/$2.$3
+  held=$1/$2.$(printf %s "$3" | tr / +) # The name of a sysctl may contain a slash.
   [ ! -e "$held" ] || exit 0
   case $2 in
     unit | reload) unit_state "$3" ;;
@@ -109,7 +109,7 @@ undo_starts() ( # directory
 undo_rest() ( # directory
   status=0
   for held in "$1"/sysctl.*; do
-    [ ! -e "$held" ] || reset_sysctl "${held#"$1"/sysctl.}" "$(cat "$held")"
+    [ ! -e "$held" ] || reset_sysctl "$(printf %s "${held#"$1"/sysctl.}" | tr + /)" "$(cat "$held")"
   done
   for held in "$1"/unit.* "$1"/reload.*; do
     [ -e "$held" ] || continue
