@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -303,7 +304,8 @@ func (v *validator) checkTwin(other *validator) {
 
 // placeOf is where a field is in its file: prod.yaml:12.
 func (v *validator) placeOf(path *field.Path) string {
-	return fmt.Sprintf("%s:%d", v.c.File, v.position(path.String()).line)
+	at := v.position(path.String())
+	return fmt.Sprintf("%s:%d", cmp.Or(at.file, v.c.File), at.line)
 }
 
 // checkPeer compares everything that has an address with that of a peer.

@@ -16,7 +16,7 @@ import (
 // explainFormat changes the suggestions for a file of another version of the format: its unknown
 // fields are no misspellings then.
 func explainFormat(problems []Problem, root *yaml.Node) []Problem {
-	format := formatOf(root)
+	format := textOf(valueOf(root, "apiVersion"))
 	if format == APIVersion || !strings.HasPrefix(format, "clusterctl/") {
 		return problems
 	}
@@ -31,19 +31,6 @@ func explainFormat(problems []Problem, root *yaml.Node) []Problem {
 		}
 	}
 	return problems
-}
-
-// formatOf is the file's apiVersion, if it has one.
-func formatOf(root *yaml.Node) string {
-	if root.Kind != yaml.MappingNode {
-		return ""
-	}
-	for i := 0; i+1 < len(root.Content); i += 2 {
-		if root.Content[i].Value == "apiVersion" {
-			return root.Content[i+1].Value
-		}
-	}
-	return ""
 }
 
 //go:embed starter/*.yaml

@@ -110,7 +110,7 @@ func (r *reader) entries(path *field.Path, n *yaml.Node, at func(string) *field.
 			key = key.Alias
 		}
 		if key.Kind != yaml.ScalarNode || isNull(key) || key.Value == "" {
-			r.report(path, positionOf(n.Content[i]), "invalid YAML key: expected a name, found "+describe(key), "")
+			r.report(path, r.position(n.Content[i]), "invalid YAML key: expected a name, found "+describe(key), "")
 			continue
 		}
 		if key.ShortTag() == "!!merge" {
@@ -118,7 +118,7 @@ func (r *reader) entries(path *field.Path, n *yaml.Node, at func(string) *field.
 			continue
 		}
 		if first, ok := seen[key.Value]; ok {
-			r.report(at(key.Value), positionOf(key),
+			r.report(at(key.Value), r.position(key),
 				fmt.Sprintf("is set twice, first on line %d", first.Line), "keep one of them")
 			continue
 		}
@@ -138,7 +138,7 @@ func (r *reader) entries(path *field.Path, n *yaml.Node, at func(string) *field.
 
 // mergedEntries lists what the value of a merge key brings in: a mapping or a list of mappings.
 func (r *reader) mergedEntries(path *field.Path, n *yaml.Node, at func(string) *field.Path) []entry {
-	place := positionOf(n)
+	place := r.position(n)
 	n, leave := r.enter(path, n)
 	defer leave()
 	switch {
@@ -150,7 +150,7 @@ func (r *reader) mergedEntries(path *field.Path, n *yaml.Node, at func(string) *
 		var out []entry
 		for _, item := range n.Content {
 			if item.Kind == yaml.SequenceNode {
-				r.report(path, positionOf(item), "the list after a merge key (<<) must contain only mappings, found a nested list", "")
+				r.report(path, r.position(item), "the list after a merge key (<<) must contain only mappings, found a nested list", "")
 				continue
 			}
 			out = append(out, r.mergedEntries(path, item, at)...)

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"net/netip"
 	"os"
@@ -60,7 +59,7 @@ func NameIn(path string) string {
 
 // Parse is Load for bytes that are in memory; name stands for the file in messages. The result
 // has defaults filled in and names, versions and addresses in one spelling, and passed every
-// check that needs nothing but the file. Same bytes give the same result.
+// check that needs nothing but the file and its bases, which are read relative to name.
 func Parse(name string, data []byte) (*Cluster, error) {
 	v, err := parse(name, data)
 	if err != nil {
@@ -70,20 +69,18 @@ func Parse(name string, data []byte) (*Cluster, error) {
 }
 
 // parse gives the spec with what knows where in the file each field is.
-func parse(name string, data []byte) (*validator, error) {
-	if len(data) > MaxSize {
-		return nil, &Error{Path: name, Problems: []Problem{{
-			Line: 1, Message: fmt.Sprintf("the file is larger than %d bytes", MaxSize)}}}
-	}
-	root, problems := parseDocument(data)
+func parse(name string, data []byte) (*validator, error) { return readDocument(name, data).decode() }
+
+// decode reads, completes and validates the merged spec.
+func (d *document) decode() (*validator, error) {
+	root, problems := d.root, d.problems
 	if root == nil {
-		if causes := typos(data); len(causes) > 0 { // the parser often blames a neighboring line
-			problems = causes
-		}
-		return nil, &Error{Path: name, Problems: problems}
+		return nil, d.invalid(problems)
 	}
 	r := newReader()
-	c := &Cluster{}
+	r.origin = d.origin
+	name := d.layers[len(d.layers)-1].path
+	c := &Cluster{File: name, Path: remedy.Word(name), Hash: d.hash()}
 	r.value(nil, root, reflect.ValueOf(c).Elem(), fieldInfo{})
 	problems = append(problems, explainFormat(r.problems, root)...)
 
@@ -93,16 +90,23 @@ func parse(name string, data []byte) (*validator, error) {
 	decoded := len(problems) == 0
 	problems = append(problems, v.validate()...)
 	c.Spec.ControlPlane.CertSANs = withoutRepeats(c.Spec.ControlPlane.CertSANs) // after validation, which reports by index
-	sum := sha256.Sum256(data)
-	c.File, c.Path, c.Hash = name, remedy.Word(name), hex.EncodeToString(sum[:])
 	if len(problems) > 0 {
-		invalid := &Error{Path: name, Problems: withTypos(problems, data)}
+		invalid := d.invalid(problems)
 		if decoded {
 			invalid.cluster = c
 		}
 		return nil, invalid
 	}
 	return v, nil
+}
+
+// hash returns the SHA-256 of the files, concatenated in the order of merging.
+func (d *document) hash() string {
+	sum := sha256.New()
+	for _, l := range d.layers {
+		sum.Write(l.data)
+	}
+	return hex.EncodeToString(sum.Sum(nil))
 }
 
 // parseDocument gives the root node of the only YAML document in data, or nil when there is none.

@@ -14,6 +14,8 @@ import (
 
 // Problem is one thing that is wrong in a spec file.
 type Problem struct {
+	// File is the base that has the problem; empty for the spec file itself.
+	File string `json:"file,omitempty"`
 	// Line and Column say where, from 1; 0 when the file has no such place.
 	Line   int `json:"line"`
 	Column int `json:"column"`
@@ -50,7 +52,7 @@ type Error struct {
 func (e *Error) Error() string {
 	lines := make([]string, len(e.Problems))
 	for i, p := range e.Problems {
-		lines[i] = fmt.Sprintf("%s:%d: %s", e.Path, max(p.Line, 1), p)
+		lines[i] = fmt.Sprintf("%s:%d: %s", cmp.Or(p.File, e.Path), max(p.Line, 1), p)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -71,6 +73,7 @@ func (e *ReadError) ExitCode() int { return 3 }
 func sortProblems(problems []Problem) []Problem {
 	slices.SortFunc(problems, func(a, b Problem) int {
 		return cmp.Or(
+			strings.Compare(a.File, b.File),
 			cmp.Compare(a.Line, b.Line),
 			cmp.Compare(a.Column, b.Column),
 			strings.Compare(a.Field, b.Field),

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"flag"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -48,6 +49,7 @@ func generateSchema(t *testing.T) []byte {
 			}
 		}
 	}
+	allowLayers(r, s)
 	var out bytes.Buffer
 	enc := json.NewEncoder(&out)
 	enc.SetEscapeHTML(false)
@@ -56,6 +58,42 @@ func generateSchema(t *testing.T) []byte {
 		t.Fatal(err)
 	}
 	return out.Bytes()
+}
+
+// allowLayers adds the fields of spec.Layering, and requires fields only in a file that has a name and no base.
+func allowLayers(r *generate.Reflector, s *generate.Schema) {
+	cluster := s.Definitions["Cluster"]
+	for name, list := range r.Reflect(&spec.Layering{}).Definitions["Layering"].Properties.FromOldest() {
+		cluster.Properties.Set(name, &generate.Schema{Description: list.Description, AnyOf: []*generate.Schema{list.Items, {Type: "array", Items: list.Items}}})
+	}
+	s.If = &generate.Schema{Required: []string{"metadata"}, Not: &generate.Schema{Required: []string{"extends"}}}
+	s.Then = requirements(s.Definitions, cluster)
+	for _, def := range s.Definitions {
+		def.Required, def.MinProperties = nil, nil
+	}
+}
+
+// requirements returns the part of a schema that makes fields mandatory, or nil if there is none.
+func requirements(defs generate.Definitions, s *generate.Schema) *generate.Schema {
+	if s.Ref != "" {
+		s = defs[path.Base(s.Ref)]
+	}
+	out := &generate.Schema{Required: s.Required, MinProperties: s.MinProperties}
+	if s.Items != nil {
+		out.Items = requirements(defs, s.Items)
+	}
+	for p := s.Properties.Oldest(); p != nil; p = p.Next() {
+		if below := requirements(defs, p.Value); below != nil {
+			if out.Properties == nil {
+				out.Properties = generate.NewProperties()
+			}
+			out.Properties.Set(p.Key, below)
+		}
+	}
+	if len(out.Required) == 0 && out.MinProperties == nil && out.Items == nil && out.Properties == nil {
+		return nil
+	}
+	return out
 }
 
 func TestSchemaIsCurrent(t *testing.T) {

@@ -76,7 +76,7 @@ func (v *validator) add(path *field.Path, message string, suggestion remedy.Text
 		}
 	}
 	at := v.position(text)
-	v.problems = append(v.problems, Problem{Line: at.line, Column: at.column,
+	v.problems = append(v.problems, Problem{File: at.file, Line: at.line, Column: at.column,
 		Field: text, Message: message, Suggestion: suggestion})
 }
 
@@ -87,7 +87,7 @@ func (v *validator) position(path string) position {
 			return at
 		}
 	}
-	return position{1, 1}
+	return position{line: 1, column: 1}
 }
 
 // isSet says whether the file has the field, be it null.
@@ -98,7 +98,9 @@ func (v *validator) isSet(path *field.Path) bool {
 
 // where names another field in a message: its path and, when the file has it, its line.
 func (v *validator) where(path *field.Path) string {
-	if at, ok := v.read.at[path.String()]; ok {
+	if at, ok := v.read.at[path.String()]; ok && len(v.read.origin) > 0 {
+		return fmt.Sprintf("%s in %s", path, v.placeOf(path))
+	} else if ok {
 		return fmt.Sprintf("%s on line %d", path, at.line)
 	}
 	return path.String()

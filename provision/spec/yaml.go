@@ -18,9 +18,14 @@ import (
 const maxNodes = 200_000
 
 // position is a place in the file, from 1.
-type position struct{ line, column int }
+type position struct {
+	file         string // see Problem.File
+	line, column int
+}
 
-func positionOf(n *yaml.Node) position { return position{n.Line, n.Column} }
+func (r *reader) position(n *yaml.Node) position {
+	return position{r.origin[n].file(), n.Line, n.Column}
+}
 
 // reader fills Go values from a YAML node tree. It reports everything it cannot read and
 // remembers where each field stands.
@@ -31,6 +36,8 @@ type reader struct {
 	// unread has the paths whose value is missing or could not be read: checks of them would
 	// only repeat what was said already.
 	unread map[string]bool
+	// origin has the file of each node of a merged spec.
+	origin map[*yaml.Node]*layer
 
 	fields map[reflect.Type][]fieldInfo
 	homes  map[string][]string // made for the first unknown field
@@ -49,7 +56,7 @@ func newReader() *reader {
 
 // report adds a problem about the field at path.
 func (r *reader) report(path *field.Path, at position, message string, suggestion remedy.Text) {
-	r.problems = append(r.problems, Problem{Line: at.line, Column: at.column,
+	r.problems = append(r.problems, Problem{File: at.file, Line: at.line, Column: at.column,
 		Field: pathText(path), Message: message, Suggestion: suggestion})
 }
 
@@ -83,7 +90,7 @@ func (r *reader) value(path *field.Path, n *yaml.Node, v reflect.Value, f fieldI
 		return
 	}
 	if n.Style&yaml.TaggedStyle != 0 {
-		r.reject(path, positionOf(n), fmt.Sprintf("the explicit YAML tag %s is not supported", n.Tag), "write the plain value")
+		r.reject(path, r.position(n), fmt.Sprintf("the explicit YAML tag %s is not supported", n.Tag), "write the plain value")
 		return
 	}
 	if v.Kind() == reflect.Pointer {
@@ -112,7 +119,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 	none := func() {}
 	if r.nodes++; r.nodes > maxNodes {
 		if r.nodes == maxNodes+1 {
-			r.reject(path, positionOf(n), fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes), "use fewer aliases")
+			r.reject(path, r.position(n), fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes), "use fewer aliases")
 		}
 		return nil, none
 	}
@@ -123,7 +130,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 		return n, none
 	}
 	if r.active[n] {
-		r.reject(path, positionOf(n), fmt.Sprintf("the anchor &%s contains an alias to itself", n.Anchor), "")
+		r.reject(path, r.position(n), fmt.Sprintf("the anchor &%s contains an alias to itself", n.Anchor), "")
 		return nil, none
 	}
 	r.active[n] = true
@@ -133,7 +140,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 // object reads a mapping with known field names into a struct.
 func (r *reader) object(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		r.reject(path, positionOf(n), "expected a mapping of fields, found "+describe(n), "")
+		r.reject(path, r.position(n), "expected a mapping of fields, found "+describe(n), "")
 		return
 	}
 	known, ok := r.fields[v.Type()]
@@ -145,7 +152,7 @@ func (r *reader) object(path *field.Path, n *yaml.Node, v reflect.Value) {
 	at := func(name string) *field.Path { return child(path, name) }
 	for _, e := range r.entries(path, n, at) {
 		p := at(e.name)
-		r.at[pathText(p)] = positionOf(e.key)
+		r.at[pathText(p)] = r.position(e.key)
 		f, ok := find(known, e.name)
 		if !ok {
 			r.reportUnknown(p, e, known)
@@ -185,19 +192,24 @@ func (r *reader) reportUnknown(path *field.Path, e entry, known []fieldInfo) {
 	if r.homes == nil {
 		r.homes = fieldHomes()
 	}
-	r.reject(path, positionOf(e.key), unknownField, suggestField(e.name, known, r.homes))
+	if path.Root() == path {
+		known = slices.Concat(known, fieldsOf(reflect.TypeFor[Layering]()))
+	}
+	r.reject(path, r.position(e.key), unknownField, suggestField(e.name, known, r.homes))
 }
 
 func (r *reader) missing(path *field.Path, parent *yaml.Node, f fieldInfo) {
 	at, ok := r.at[pathText(path)]
 	if !ok {
-		at = positionOf(parent)
+		at = r.position(parent)
 	}
 	var suggestion remedy.Text
 	if len(f.enum) == 1 {
 		suggestion = remedy.Textf("write %s: %s", f.name, f.enum[0])
 	} else if len(f.enum) > 1 {
 		suggestion = remedy.Textf("use one of %s", strings.Join(f.enum, ", "))
+	} else if f.typ == reflect.TypeFor[Metadata]() {
+		suggestion = "set metadata.name; if this file is a base, use a spec that extends it"
 	}
 	r.reject(path, at, "is required", suggestion)
 }
@@ -209,15 +221,15 @@ func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value) {
 		if n.Kind == yaml.ScalarNode {
 			suggestion = remedy.Textf("write [%s]", n.Value)
 		}
-		r.reject(path, positionOf(n), "expected a list, found "+describe(n), suggestion)
+		r.reject(path, r.position(n), "expected a list, found "+describe(n), suggestion)
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
 	for i, item := range n.Content {
 		p := path.Index(i)
-		r.at[pathText(p)] = positionOf(item)
+		r.at[pathText(p)] = r.position(item)
 		if r.null(item) {
-			r.reject(p, positionOf(item), "the list entry is empty", "fill it in or remove it")
+			r.reject(p, r.position(item), "the list entry is empty", "fill it in or remove it")
 			continue
 		}
 		r.value(p, item, v.Index(i), fieldInfo{})
@@ -227,15 +239,15 @@ func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value) {
 // texts reads a mapping with free keys and text values.
 func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		r.reject(path, positionOf(n), "expected a mapping of strings, found "+describe(n), "")
+		r.reject(path, r.position(n), "expected a mapping of strings, found "+describe(n), "")
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
 	for _, e := range r.entries(path, n, path.Key) {
 		p := path.Key(e.name)
-		r.at[pathText(p)] = positionOf(e.key)
+		r.at[pathText(p)] = r.position(e.key)
 		if r.null(e.value) {
-			r.reject(p, positionOf(e.key), "has no value", `write "" for an empty string`)
+			r.reject(p, r.position(e.key), "has no value", `write "" for an empty string`)
 			continue
 		}
 		text := reflect.New(v.Type().Elem()).Elem()
@@ -249,11 +261,11 @@ func (r *reader) free(path *field.Path, n *yaml.Node, v reflect.Value) {
 	switch err := n.Decode(v.Addr().Interface()); {
 	case err == nil:
 	case n.Kind != yaml.MappingNode:
-		r.reject(path, positionOf(n), "expected a mapping, found "+describe(n), "")
+		r.reject(path, r.position(n), "expected a mapping, found "+describe(n), "")
 	case strings.Contains(err.Error(), "excessive aliasing"): // the YAML library has no error type for it
-		r.reject(path, positionOf(n), "YAML aliases (*name) expand to too much data", "use fewer aliases")
+		r.reject(path, r.position(n), "YAML aliases (*name) expand to too much data", "use fewer aliases")
 	default:
-		r.reject(path, positionOf(n), strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "yaml: ")), " "), "")
+		r.reject(path, r.position(n), strings.Join(strings.Fields(strings.TrimPrefix(err.Error(), "yaml: ")), " "), "")
 	}
 }
 
@@ -274,15 +286,15 @@ func (r *reader) scalar(path *field.Path, n *yaml.Node, v reflect.Value, f field
 
 func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldInfo) {
 	if n.Kind != yaml.ScalarNode {
-		r.reject(path, positionOf(n), "expected text, found "+describe(n), "")
+		r.reject(path, r.position(n), "expected text, found "+describe(n), "")
 		return
 	}
 	if strings.ContainsFunc(n.Value, func(c rune) bool { return unicode.IsControl(c) && !(f.multiline && (c == '\n' || c == '\t')) }) {
-		r.reject(path, positionOf(n), "must not contain line breaks or other control characters", "write it on one line")
+		r.reject(path, r.position(n), "must not contain line breaks or other control characters", "write it on one line")
 		return
 	}
 	if len(f.enum) > 0 && n.Value != "" && !slices.Contains(f.enum, n.Value) {
-		r.reject(path, positionOf(n), fmt.Sprintf("must be %s, got %q", oneOf(quoteAll(f.enum)), n.Value), suggestValue(n.Value, f.enum))
+		r.reject(path, r.position(n), fmt.Sprintf("must be %s, got %q", oneOf(quoteAll(f.enum)), n.Value), suggestValue(n.Value, f.enum))
 		return
 	}
 	v.SetString(n.Value)
@@ -316,13 +328,13 @@ func (r *reader) number(path *field.Path, n *yaml.Node, v reflect.Value, f field
 		if n.Kind == yaml.ScalarNode && !plain && err == nil {
 			suggestion = remedy.Textf("write %d without quotes", i)
 		}
-		r.reject(path, positionOf(n), "expected a whole number, found "+describe(n), suggestion)
+		r.reject(path, r.position(n), "expected a whole number, found "+describe(n), suggestion)
 	case len(f.enum) > 0 && !slices.Contains(f.enum, n.Value):
-		r.reject(path, positionOf(n), fmt.Sprintf("must be %s, got %d", oneOf(f.enum), i), "")
+		r.reject(path, r.position(n), fmt.Sprintf("must be %s, got %d", oneOf(f.enum), i), "")
 	case i < f.min:
-		r.reject(path, positionOf(n), fmt.Sprintf("must be at least %d, got %d", f.min, i), "")
+		r.reject(path, r.position(n), fmt.Sprintf("must be at least %d, got %d", f.min, i), "")
 	case f.max > 0 && i > f.max:
-		r.reject(path, positionOf(n), fmt.Sprintf("must be at most %d, got %d", f.max, i), "")
+		r.reject(path, r.position(n), fmt.Sprintf("must be at most %d, got %d", f.max, i), "")
 	default:
 		v.SetInt(int64(i))
 	}
@@ -343,7 +355,7 @@ func (r *reader) boolean(path *field.Path, n *yaml.Node, v reflect.Value) {
 	case "false", "no", "off", "n":
 		suggestion = "write false"
 	}
-	r.reject(path, positionOf(n), "expected true or false, found "+describe(n), suggestion)
+	r.reject(path, r.position(n), "expected true or false, found "+describe(n), suggestion)
 }
 
 // describe says what kind of thing a node is, with its text when it is short.
@@ -378,6 +390,7 @@ type fieldInfo struct {
 	min, max int    // for numbers; 0, 0: no limit
 
 	multiline bool // text may have several lines
+	absolute  bool // text is a path on the hosts
 }
 
 // fieldsOf lists the fields of a struct type in the order of the source, those of inline structs
@@ -415,6 +428,8 @@ func (f *fieldInfo) readRules(tag string) {
 			f.fallback = value
 		case "format":
 			f.multiline = value == "multiline"
+		case "pattern":
+			f.absolute = strings.HasPrefix(value, "^/")
 		case "minimum":
 			f.min, _ = strconv.Atoi(value)
 		case "maximum":

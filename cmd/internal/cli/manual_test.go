@@ -21,6 +21,7 @@ const repositoryRoot = "../../.."
 
 var (
 	fencedBlock  = regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?)^ *```$")
+	snippetFile  = regexp.MustCompile(`^# ([\w/-]+\.yaml)\n`) // names a snippet that later ones can extend
 	codeSpan     = regexp.MustCompile("`([^`]+)`")
 	markdownLink = regexp.MustCompile(`\]\(([^)#:]*)(?:#([^)]*))?\)`) // relative links only
 )
@@ -133,9 +134,14 @@ func unknownSubcommand(cmd *cobra.Command, args []string) bool {
 func TestManualSpecsValidate(t *testing.T) {
 	checked := 0
 	for path, page := range manualPages(t) {
+		dir := t.TempDir()
 		for _, block := range fencedBlock.FindAllStringSubmatch(page, -1) {
 			if block[1] != "yaml" {
 				continue
+			}
+			if name := snippetFile.FindStringSubmatch(block[2]); name != nil {
+				file := filepath.Join(dir, name[1])
+				noError(t, os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(block[2]), 0o644))
 			}
 			var document any
 			err := yaml.Unmarshal([]byte(block[2]), &document)
@@ -143,7 +149,7 @@ func TestManualSpecsValidate(t *testing.T) {
 			switch {
 			case err != nil:
 			case snippet["apiVersion"] == spec.APIVersion:
-				_, err = spec.Parse(path, []byte(block[2]))
+				_, err = spec.Parse(filepath.Join(dir, "snippet.yaml"), []byte(block[2]))
 			case snippet["kind"] != nil: // a Kubernetes object
 				continue
 			case snippet["spec"] != nil:

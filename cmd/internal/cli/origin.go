@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"clusterctl/components/release"
@@ -16,16 +17,22 @@ import (
 func originOf(ctx context.Context, c *spec.Cluster) state.Origin {
 	who := holder()
 	origin := state.Origin{User: who.User, Machine: who.Machine, Actor: actor(), CIJob: ciJob(), Version: currentVersion(release.Supported).Version, SpecSHA256: c.Hash}
-	git := func(args ...string) (string, error) {
-		out, err := exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", filepath.Dir(c.File)}, args...)...).Output()
-		return strings.TrimSpace(string(out)), err
-	}
-	if commit, err := git("rev-parse", "--verify", "HEAD"); err == nil {
-		_, untracked := git("ls-files", "--error-unmatch", "--", ":(literal)"+filepath.Base(c.File))
-		_, edited := git("diff", "--quiet", "--no-ext-diff", "HEAD", "--", ".", ":(exclude).clusterctl")
-		origin.Commit, origin.Modified = commit, untracked != nil || edited != nil
+	if commit, err := gitBeside(ctx, c.File, "rev-parse", "--verify", "HEAD"); err == nil {
+		origin.Commit = commit
+		origin.Modified = slices.ContainsFunc(append(c.Bases(), c.File), func(file string) bool {
+			head, _ := gitBeside(ctx, file, "rev-parse", "--verify", "HEAD") // A base can be in another repository, or in none.
+			_, untracked := gitBeside(ctx, file, "ls-files", "--error-unmatch", "--", ":(literal)"+filepath.Base(file))
+			_, edited := gitBeside(ctx, file, "diff", "--quiet", "--no-ext-diff", "HEAD", "--", ".", ":(exclude,glob)**/.clusterctl/**")
+			return head != commit || untracked != nil || edited != nil
+		})
 	}
 	return origin
+}
+
+// gitBeside runs Git in the directory of a file.
+func gitBeside(ctx context.Context, file string, args ...string) (string, error) {
+	out, err := exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", filepath.Dir(file)}, args...)...).Output()
+	return strings.TrimSpace(string(out)), err
 }
 
 // actor returns the person behind a CI job or sudo, if there is one.

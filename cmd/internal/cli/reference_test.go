@@ -88,15 +88,18 @@ func specReference(t *testing.T, p *referencePage) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
-	p.paragraphs("# Spec fields", "`clusterctl spec schema` prints the same information as a JSON Schema for editors.")
+	p.paragraphs("# Spec fields", "`clusterctl spec schema` prints the same information as a JSON Schema for editors.",
+		"With [base files](../guides/base-specs.md), a required field can be in any of the files.")
 	described := map[string]bool{}
-	var describe func(name, location string)
-	describe = func(name, location string) {
+	var describe func(name, location string, rules *jsonschema.Schema) // rules has the required fields
+	describe = func(name, location string, rules *jsonschema.Schema) {
 		if name == "" || described[name] {
 			return
 		}
 		described[name] = true
 		object := schema.Definitions[name]
+		rules = cmp.Or(rules, &jsonschema.Schema{})
+		rules = cmp.Or(rules.Items, rules)
 		p.paragraphs("## "+name, object.Description)
 		if location != "" {
 			p.text += "Example location: " + inlineCode(location[1:]) + ".\n"
@@ -104,17 +107,21 @@ func specReference(t *testing.T, p *referencePage) {
 		p.table("Field", "Type", "Description")
 		for field, property := range object.Properties.FromOldest() {
 			kind, _ := schemaType(property)
-			if slices.Contains(object.Required, field) {
+			if slices.Contains(rules.Required, field) {
 				kind += ", required"
 			}
 			p.row(inlineCode(field), kind, property.Description)
 		}
 		for field, property := range object.Properties.FromOldest() {
 			_, nested := schemaType(property)
-			describe(nested, location+"."+field)
+			var below *jsonschema.Schema
+			if rules.Properties != nil {
+				below = rules.Properties.Value(field)
+			}
+			describe(nested, location+"."+field, below)
 		}
 	}
-	describe(path.Base(schema.Ref), "")
+	describe(path.Base(schema.Ref), "", schema.Then)
 	if len(described) != len(schema.Definitions) {
 		t.Errorf("the page describes %d of %d definitions", len(described), len(schema.Definitions))
 	}
@@ -127,6 +134,8 @@ func schemaType(s *jsonschema.Schema) (kind, definition string) {
 	case s.Ref != "":
 		name := path.Base(s.Ref)
 		return fmt.Sprintf("[%s](#%s)", name, strings.ToLower(name)), name
+	case len(s.AnyOf) == 2 && s.AnyOf[1].Items != nil:
+		return s.AnyOf[0].Type + " or list of " + s.AnyOf[0].Type, ""
 	case s.Items != nil:
 		kind, definition = schemaType(s.Items)
 		return "list of " + kind, definition

@@ -136,7 +136,11 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 // checkRelease refuses a spec whose Kubernetes version cannot be installed.
 func checkRelease(c *spec.Cluster) error {
 	if _, err := release.For(c.Spec.Kubernetes.Version); err != nil {
-		return &UsageError{fmt.Errorf("%s: spec.kubernetes.version: %w", c.Path, err)}
+		place := c.Path
+		if base, line := c.InheritedFrom("spec.kubernetes.version"); base != "" {
+			place = fmt.Sprintf("%s:%d", base, line)
+		}
+		return &UsageError{fmt.Errorf("%s: spec.kubernetes.version: %w", place, err)}
 	}
 	return nil
 }

@@ -26,8 +26,11 @@ import (
 // specFile begins a line of every spec file, and of no other YAML in a directory.
 var specFile = regexp.MustCompile(`(?m)^["']?apiVersion["']?\s*:\s*["']?clusterctl/`)
 
+// A spec that extends a base can inherit its apiVersion.
+var extendsLine, metadataLine = regexp.MustCompile(`(?m)^["']?extends["']?\s*:`), regexp.MustCompile(`(?m)^["']?metadata["']?\s*:`)
+
 // specPaths lists the spec files that arguments name: files as they are, of directories those YAML
-// files that are specs. The order is that of the arguments, in a directory that of the names.
+// files that are specs. The order is that of the arguments, in a directory that of the names. Bases are omitted.
 func specPaths(args []string) ([]string, error) {
 	var out []string
 	for _, arg := range args {
@@ -43,6 +46,10 @@ func specPaths(args []string) ([]string, error) {
 		if len(found) == 0 {
 			return nil, usagef("directory %s has no spec file: none of its YAML files contains \"apiVersion: %s\"", arg, spec.APIVersion)
 		}
+		found = slices.DeleteFunc(spec.WithoutBases(found), spec.IsPartial)
+		if len(found) == 0 {
+			return nil, usagef("directory %s has only bases: none of its spec files sets metadata.name", arg)
+		}
 		out = append(out, found...)
 	}
 	sorted := slices.Sorted(slices.Values(out))
@@ -50,6 +57,9 @@ func specPaths(args []string) ([]string, error) {
 		if filepath.Clean(sorted[i]) == filepath.Clean(sorted[i-1]) {
 			return nil, usagef("%s is listed twice", sorted[i])
 		}
+	}
+	if clusters := spec.WithoutBases(out); len(clusters) > 0 { // Bases in a cycle extend each other.
+		return clusters, nil
 	}
 	return out, nil
 }
@@ -70,7 +80,7 @@ func specsIn(dir string) ([]string, error) {
 		if err != nil {
 			return nil, &UsageError{fmt.Errorf("cannot read specs: %w", err)}
 		}
-		if specFile.Match(text) {
+		if specFile.Match(text) || extendsLine.Match(text) && metadataLine.Match(text) {
 			out = append(out, path)
 		}
 	}

@@ -19,7 +19,8 @@ func newSpecCommand(streams Streams, o *clusterOptions) *cobra.Command {
 		Use:   "spec",
 		Short: "Create, import and validate spec files",
 	}
-	cmd.AddCommand(newSpecInitCommand(streams), newSpecImportCommand(o), newSpecValidateCommand(streams), newSpecSchemaCommand(streams))
+	cmd.AddCommand(newSpecInitCommand(streams), newSpecImportCommand(o), newSpecValidateCommand(streams), newSpecShowCommand(streams),
+		newSpecListCommand(streams), newSpecSchemaCommand(streams))
 	return cmd
 }
 
@@ -175,6 +176,53 @@ func showSpecCheck(w io.Writer, format view.Format, answer SpecCheck) error {
 		}
 	}
 	return nil
+}
+
+func newSpecShowCommand(streams Streams) *cobra.Command {
+	var options spec.ShowOptions
+	cmd := &cobra.Command{
+		Use:   "show SPEC",
+		Short: "Print a spec merged with its bases",
+		Long: "Prints a spec as one file, merged with the bases that it extends. The output has no comments or defaults,\n" +
+			"and its paths are relative to SPEC. Exits with 3 if the spec is invalid.",
+		Example: "  clusterctl spec show prod.yaml\n  clusterctl spec show prod.yaml --sources",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			text, err := spec.Show(args[0], options)
+			if err != nil {
+				return err
+			}
+			_, err = streams.Out.Write(text)
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&options.Sources, "sources", false, "add the file and line of each value as a comment")
+	cmd.Flags().BoolVar(&options.Secrets, "show-secrets", false, "print the inline content of secret host files and units")
+	return cmd
+}
+
+func newSpecListCommand(streams Streams) *cobra.Command {
+	return &cobra.Command{
+		Use:   "list DIRECTORY...",
+		Short: "List the cluster specs in directories, for scripts",
+		Long: "Prints the path of each spec that other commands would process, one per line. It omits bases and other\n" +
+			"YAML files, and does not validate the specs.",
+		Example: "  clusterctl spec list clusters/",
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			for _, arg := range args {
+				if _, err := os.Stat(arg); err != nil {
+					return &spec.ReadError{Err: err}
+				}
+			}
+			paths, err := specPaths(args)
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(streams.Out, strings.Join(paths, "\n"))
+			return err
+		},
+	}
 }
 
 func newSpecSchemaCommand(streams Streams) *cobra.Command {

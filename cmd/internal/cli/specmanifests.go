@@ -28,5 +28,8 @@ func manifestProblems(c *spec.Cluster) []spec.Problem {
 			out = append(out, spec.Problem{Field: "spec.network.chart", Message: err.Error()})
 		}
 	}
+	for i, p := range out {
+		out[i].File, out[i].Line = c.InheritedFrom(p.Field)
+	}
 	return out
 }

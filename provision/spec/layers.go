@@ -1,0 +1,280 @@
+package spec
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"clusterctl/provision/remedy"
+)
+
+// maxLevels is the length of the longest chain of bases below a spec.
+const maxLevels = 10
+
+// Layering has the top-level fields that combine a file with its bases. They are not part of the merged spec.
+type Layering struct {
+	// Base files that this file is merged over, relative to this file. Later bases take precedence.
+	Extends []string `json:"extends,omitempty"`
+	// Fields and list entries to remove from the bases before this file is merged, such as spec.workers[gpu].
+	Remove []string `json:"remove,omitempty"`
+}
+
+// layer is the file of a cluster, or one of its bases.
+type layer struct {
+	Layering
+	path string
+	dir  string      // of the file, absolute or relative to the directory of the cluster's file
+	info fs.FileInfo // nil for a spec that is only in memory
+	base bool
+	data []byte
+
+	root *yaml.Node          // without the fields of Layering, aliases and merge keys; nil if the file is invalid
+	at   map[string]position // of the fields of Layering
+}
+
+// file returns the value of Problem.File for this layer.
+func (l *layer) file() string {
+	if l == nil || !l.base {
+		return ""
+	}
+	return l.path
+}
+
+func (l *layer) is(other *layer) bool { return os.SameFile(l.info, other.info) }
+
+// document is a cluster's file, merged over its bases.
+type document struct {
+	root     *yaml.Node // nil if the files cannot be read or merged
+	layers   []*layer   // in the order of merging; the cluster's file is the last
+	origin   map[*yaml.Node]*layer
+	removed  map[string]bool
+	problems []Problem
+}
+
+// readDocument parses a spec file and merges it over its bases.
+func readDocument(name string, data []byte) *document {
+	d := &document{origin: map[*yaml.Node]*layer{}, removed: map[string]bool{}}
+	own := &layer{path: name, dir: ".", data: data}
+	root := d.parse(own)
+	if root == nil || valueOf(root, "extends") == nil && valueOf(root, "remove") == nil {
+		d.root, d.layers = root, []*layer{own}
+		return d
+	}
+	own.info, _ = os.Stat(name) // A spec that is only in memory cannot be part of a cycle.
+	d.add(own, root, nil)
+	if len(d.problems) == 0 {
+		d.mergeLayers()
+	}
+	return d
+}
+
+func (d *document) layered() bool { return d.layers[len(d.layers)-1].root != nil }
+
+// report adds problems that were found in one file.
+func (d *document) report(l *layer, problems ...Problem) {
+	for _, p := range problems {
+		p.File = l.file()
+		d.problems = append(d.problems, p)
+	}
+}
+
+// reportAt adds a problem about a node of a layer's tree.
+func (d *document) reportAt(n *yaml.Node, path, message string, suggestion remedy.Text) {
+	d.report(d.origin[n], Problem{Line: n.Line, Column: n.Column, Field: path, Message: message, Suggestion: suggestion})
+}
+
+// reportEntry adds a problem about an entry of extends or remove.
+func (d *document) reportEntry(l *layer, list string, i int, message string, suggestion remedy.Text) {
+	path := field.NewPath(list).Index(i).String()
+	d.report(l, Problem{Line: l.at[path].line, Column: l.at[path].column, Field: path, Message: message, Suggestion: suggestion})
+}
+
+// parse returns the root of a file as it is written, or nil.
+func (d *document) parse(l *layer) *yaml.Node {
+	if len(l.data) > MaxSize {
+		d.report(l, Problem{Line: 1, Message: fmt.Sprintf("the file is larger than %d bytes", MaxSize)})
+		return nil
+	}
+	root, problems := parseDocument(l.data)
+	if root == nil {
+		if causes := typos(l.data); len(causes) > 0 { // the parser often blames a neighboring line
+			problems = causes
+		}
+	}
+	d.report(l, problems...)
+	return root
+}
+
+// add appends the bases of a layer, and then the layer. chain has the files that lead to it.
+func (d *document) add(l *layer, root *yaml.Node, chain []*layer) {
+	if root != nil {
+		d.split(l, root)
+	}
+	for i := range l.Extends {
+		d.addBase(append(slices.Clip(chain), l), i)
+	}
+	d.layers = append(d.layers, l)
+}
+
+// addBase reads the i-th base of the last file in chain. A base that several files extend is merged only once, so that it
+// cannot undo the changes of the first of them.
+func (d *document) addBase(chain []*layer, i int) {
+	child := chain[len(chain)-1]
+	name := child.Extends[i]
+	if name == "" {
+		d.reportEntry(child, "extends", i, "the list entry is empty", "fill it in or remove it")
+		return
+	}
+	base := &layer{path: below(filepath.Dir(child.path), name), dir: filepath.Dir(below(child.dir, name)), base: true}
+	if err := base.read(); err != nil {
+		d.reportEntry(child, "extends", i, fmt.Sprintf("cannot read the base %s: %v", base.path, err), "write the path of a local file, relative to this file")
+		return
+	}
+	switch first := slices.IndexFunc(chain, base.is); {
+	case first >= 0:
+		var cycle []string
+		for _, l := range chain[first:] {
+			cycle = append(cycle, l.path)
+		}
+		d.reportEntry(child, "extends", i, "the files extend each other in a cycle: "+strings.Join(append(cycle, base.path), " -> "), "remove one of these references")
+	case len(chain) > maxLevels:
+		d.reportEntry(child, "extends", i, fmt.Sprintf("the bases are nested more than %d levels deep", maxLevels), "list several bases in one extends field instead")
+	case !slices.ContainsFunc(d.layers, base.is):
+		d.add(base, d.parse(base), chain)
+	}
+}
+
+func (l *layer) read() (err error) {
+	switch l.info, err = os.Stat(l.path); {
+	case err != nil:
+	case !l.info.Mode().IsRegular():
+		return errors.New("not a regular file")
+	default:
+		l.data, err = readFile(l.path)
+	}
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return failed.Err
+	}
+	return err
+}
+
+// below resolves a path against a directory.
+func below(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(dir, path)
+}
+
+// split separates the fields of Layering from the content of a file.
+func (d *document) split(l *layer, root *yaml.Node) {
+	r := newReader()
+	root = d.expand(r, l, nil, root)
+	if root.Kind != yaml.MappingNode {
+		r.report(nil, r.position(root), "expected a mapping of fields, found "+describe(root), "")
+	}
+	if len(r.problems) > 0 {
+		d.report(l, r.problems...)
+		return
+	}
+	fields := &yaml.Node{Kind: yaml.MappingNode}
+	for _, f := range fieldsOf(reflect.TypeFor[Layering]()) {
+		if i := keyIndex(root, f.name); i >= 0 {
+			key, value := root.Content[i], root.Content[i+1]
+			if value.Kind == yaml.ScalarNode && !isNull(value) {
+				value = &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{value}}
+			}
+			fields.Content, root.Content = append(fields.Content, key, value), slices.Delete(root.Content, i, i+2)
+		}
+	}
+	r.object(nil, fields, reflect.ValueOf(&l.Layering).Elem())
+	if d.report(l, r.problems...); len(r.problems) > 0 {
+		l.Layering = Layering{}
+	}
+	if l.root, l.at = root, r.at; l.base {
+		d.checkBase(root)
+	}
+}
+
+// checkBase reports the fields that the cluster's file would hide by setting them too.
+func (d *document) checkBase(root *yaml.Node) {
+	for name, want := range map[string]string{"apiVersion": APIVersion, "kind": Kind} {
+		if n := valueOf(root, name); n != nil && n.Value != want {
+			d.reportAt(n, name, fmt.Sprintf("must be %q, found %s", want, describe(n)), "")
+		}
+	}
+	if n := valueOf(root, "metadata", "name"); n != nil {
+		d.reportAt(n, "metadata.name", "must not be set in a base", "move the shared settings to a file without a name, and extend that file")
+	}
+}
+
+// expand returns a copy of a tree without aliases, merge keys and comments. A merge can change the copy in place.
+func (d *document) expand(r *reader, l *layer, path *field.Path, n *yaml.Node) *yaml.Node {
+	n, leave := r.enter(path, n)
+	defer leave()
+	if n == nil {
+		return &yaml.Node{}
+	}
+	out := &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line, Column: n.Column}
+	d.origin[out] = l
+	switch n.Kind {
+	case yaml.MappingNode:
+		at := func(name string) *field.Path { return child(path, name) }
+		for _, e := range r.entries(path, n, at) {
+			out.Content = append(out.Content, d.expand(r, l, path, e.key), d.expand(r, l, at(e.name), e.value))
+		}
+	case yaml.SequenceNode:
+		for i, item := range n.Content {
+			out.Content = append(out.Content, d.expand(r, l, path.Index(i), item))
+		}
+	}
+	return out
+}
+
+// invalid returns the error for the problems of a document, with the typos of the files that have a problem.
+func (d *document) invalid(problems []Problem) *Error {
+	own := d.layers[len(d.layers)-1]
+	out := &Error{Path: own.path}
+	for _, l := range d.layers {
+		found := slices.DeleteFunc(slices.Clone(problems), func(p Problem) bool { return p.File != l.file() })
+		if len(found) > 0 && len(l.data) <= MaxSize {
+			found = withTypos(found, l.data)
+		}
+		for _, p := range found {
+			p.File = l.file()
+			out.Problems = append(out.Problems, p)
+		}
+	}
+	out.Problems = sortProblems(out.Problems)
+	return out
+}
+
+// keyIndex returns the index of a key in the content of a mapping, or -1.
+func keyIndex(mapping *yaml.Node, name string) int {
+	for i := 0; mapping != nil && mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
+		if mapping.Content[i].Value == name {
+			return i
+		}
+	}
+	return -1
+}
+
+// valueOf returns the value below nested keys, or nil.
+func valueOf(n *yaml.Node, names ...string) *yaml.Node {
+	for _, name := range names {
+		i := keyIndex(n, name)
+		if i < 0 {
+			return nil
+		}
+		n = n.Content[i+1]
+	}
+	return n
+}
