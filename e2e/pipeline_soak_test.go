@@ -51,7 +51,7 @@ func newRepository(t *testing.T, spec, knownHosts string, env []string) reposito
 	}
 	setup := r
 	setup.env = append([]string{"TEMPLATE=" + template, "SPEC=" + spec, "KNOWN_HOSTS=" + knownHosts, "URL=file://" + dir + "/release.tar.gz", fmt.Sprintf("SUM=%x", sha256.Sum256(archive))}, r.env...)
-	setup.job(t, `cp -r "$TEMPLATE/." .; rm clusters/prod.yaml; printf %s "$SPEC" >clusters/team.yaml; cp "$KNOWN_HOSTS" clusters/known_hosts
+	setup.job(t, `cp -r "$TEMPLATE/." .; rm clusters/*.yaml; printf %s "$SPEC" >clusters/team.yaml; cp "$KNOWN_HOSTS" clusters/known_hosts
 		sed -i "s|^url=.*|url=$URL|; s|^sha256=.*|sha256=$SUM|" ci/pipeline.sh
 		git checkout --quiet -B main; git add .; git commit --quiet --message setup; git push --quiet origin main`).Exits(t, 0)
 	return r

@@ -103,6 +103,9 @@ func begin(spec string) error {
 
 const gitopsExample = "../../../examples/gitops/"
 
+// The calls of the up job in a checkout with one spec.
+const listSpecs, upDev = "spec list clusters/", "up clusters/dev.yaml --yes --fail-fast"
+
 // pipelines returns the two example pipelines.
 func pipelines(t *testing.T) (github, gitlab map[string]any) {
 	t.Helper()
@@ -253,7 +256,7 @@ func TestGitHubPipelineDoesWhatThePageSays(t *testing.T) {
 	for _, s := range slices.Concat(up, up[1:]) { // with nothing new the second time
 		c.bash(t, 0, c.dir, s)
 	}
-	c.wantCalls(t, "up clusters/ --yes")
+	c.wantCalls(t, listSpecs, upDev)
 	if got := c.pushed(t); !strings.Contains(got, "[skip ci]") || !strings.Contains(got, "journal.jsonl") {
 		t.Errorf("pushed\n%s", got)
 	}
@@ -278,7 +281,8 @@ func TestPipelinesBackUpAndRotateEverySpec(t *testing.T) {
 		for _, s := range scripts {
 			c.bash(t, 0, c.dir, s)
 		}
-		c.wantCalls(t, "etcd backup --prune clusters/dev.yaml", "etcd backup --prune clusters/pro d.yml", "certs rotate --yes clusters/dev.yaml", "certs rotate --yes clusters/pro d.yml")
+		c.wantCalls(t, listSpecs, "etcd backup --prune clusters/dev.yaml", "etcd backup --prune clusters/pro d.yml",
+			listSpecs, "certs rotate --yes clusters/dev.yaml", "certs rotate --yes clusters/pro d.yml")
 		if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
 			t.Errorf("%s pushed\n%s", name, got)
 		}
@@ -296,7 +300,7 @@ func TestPipelineRetriesALockedCluster(t *testing.T) {
 	for code, attempts := range map[int]int{exitLocked: 3, exitFailed: 1} {
 		c := newCheckout(t, strconv.Itoa(code))
 		c.bash(t, code, c.dir, "ci/pipeline.sh up")
-		c.wantCalls(t, slices.Repeat([]string{"up clusters/ --yes"}, attempts)...)
+		c.wantCalls(t, append([]string{listSpecs}, slices.Repeat([]string{upDev}, attempts)...)...)
 	}
 }
 
@@ -327,6 +331,19 @@ func TestProductionExampleIsValid(t *testing.T) {
 	}
 }
 
+func TestPipelineRollsStagingFirstAndSkipsTheBase(t *testing.T) {
+	c := newCheckout(t, "0")
+	noError(t, os.Remove(filepath.Join(c.dir, "clusters/dev.yaml")), os.CopyFS(filepath.Join(c.dir, "clusters"), os.DirFS(gitopsExample+"clusters")))
+	checked := c.bash(t, 0, c.dir, "sed -i 's/version: v.*/version: v1.36.8/' clusters/base.yaml; ci/pipeline.sh check")
+	if want := "clusters/prod.yaml: valid, cluster prod, Kubernetes v1.36.8\nclusters/staging.yaml: valid, cluster staging, Kubernetes v1.36.8\n"; checked != want {
+		t.Errorf("after a change to the base:\n%s", checked)
+	}
+	c.bash(t, 0, c.dir, "ci/pipeline.sh up; ci/pipeline.sh backup")
+	c.wantCalls(t, "spec validate clusters/", listSpecs, "up clusters/staging.yaml clusters/prod.yaml --yes --fail-fast",
+		listSpecs, "etcd backup --prune clusters/staging.yaml", "etcd backup --prune clusters/prod.yaml")
+	c.bash(t, exitUsage, c.dir, "rm clusters/prod.yaml clusters/staging.yaml; ci/pipeline.sh backup")
+}
+
 func TestFailedPlanIsStillCommented(t *testing.T) {
 	github, gitlab := pipelines(t)
 	c := newCheckout(t, "4").request(t)
@@ -354,7 +371,7 @@ func TestGitLabPipelineDoesWhatThePageSays(t *testing.T) {
 	for _, s := range gitlabScript(gitlab, "up") {
 		c.bash(t, 0, c.dir, s)
 	}
-	c.wantCalls(t, "up clusters/ --yes")
+	c.wantCalls(t, listSpecs, upDev)
 	if got := c.pushed(t); !strings.Contains(got, "[skip ci]") || !strings.Contains(got, "journal.jsonl") {
 		t.Errorf("pushed\n%s", got)
 	}

@@ -48,11 +48,25 @@ retry() {
   done
 }
 
+# Sets the array specs to the clusters' files, without their bases. Files whose names start with "staging" come first.
+find_specs() {
+  local list spec others=()
+  list=$(clusterctl spec list clusters/)
+  specs=()
+  while IFS= read -r spec; do
+    case $spec in
+    clusters/staging*) specs+=("$spec") ;;
+    *) others+=("$spec") ;;
+    esac
+  done <<<"$list"
+  specs+=("${others[@]}")
+}
+
 # Runs a command once for each spec. A failure does not stop the others.
 for_each_spec() {
-  local spec code=0 specs
-  mapfile -t specs < <(grep --files-with-matches --no-messages '^apiVersion: .\?clusterctl/' clusters/*.yaml clusters/*.yml)
-  for spec in "${specs[@]:?clusters/ has no spec}"; do
+  local spec code=0
+  find_specs
+  for spec in "${specs[@]}"; do
     "$@" "$spec" || code=$?
   done
   return "$code"
@@ -95,7 +109,11 @@ esac
 case $job in
 check) clusterctl spec validate clusters/ ;;
 plan) clusterctl plan clusters/ -o markdown >plan.md ;;
-up) retry up clusters/ --yes ;;
+up)
+  # A retry pulls new commits, so it must start with staging again.
+  find_specs
+  retry up "${specs[@]}" --yes --fail-fast
+  ;;
 drift) clusterctl plan clusters/ --detailed-exitcode -o markdown >plan.md ;;
 backup) for_each_spec clusterctl etcd backup --prune ;;
 rotate) for_each_spec retry certs rotate --yes ;;

@@ -1,23 +1,10 @@
-# A production cluster on existing hosts. Replace the addresses, names and public keys with your own.
-# Put the hosts' SSH keys in known_hosts and the bundle's public key in bundle.pub, both in this directory.
+# A production cluster on existing hosts. Replace the addresses and names here, and the public keys in base.yaml, with your own.
 apiVersion: clusterctl/v1alpha1
 kind: Cluster
+extends: base.yaml
 metadata:
   name: prod
 spec:
-  kubernetes:
-    version: v1.37.3
-
-  # Push a signed bundle for each version before you change kubernetes.version.
-  bundle:
-    registry: oci://registry.corp.example/clusterctl/bundle
-    keyPath: bundle.pub
-
-  provider:
-    ssh:
-      user: ops
-      keyPath: ~/.ssh/id_ed25519
-
   controlPlane:
     # An unused address in the subnet of these hosts, and a DNS name that points to it.
     virtualIP: 192.0.2.10
@@ -36,30 +23,3 @@ spec:
 
   # To remove a control-plane host, delete it above and name it here in the same change:
   # allowRemove: [cp-0]
-
-  # Choose ranges that are unused in your network.
-  network:
-    podCIDR: 10.244.0.0/16
-    serviceCIDR: 10.96.0.0/16
-
-  authentication:
-    jwt:
-      - issuer:
-          url: https://login.corp.example
-          audiences: [kubernetes]
-        claimMappings:
-          username: {claim: email}
-          groups: {claim: groups}
-  access:
-    - {role: cluster-admin, groups: [platform]}
-    - {role: view, groups: [developers]}
-
-  state:
-    s3: {bucket: corp-cluster-states, region: eu-central-1}
-    # These keys also encrypt the backups. Keep one private key offline.
-    ageRecipients:
-      - age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p
-      - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN recovery
-
-  etcd:
-    backupBucket: {bucket: corp-cluster-backups, region: eu-central-1}
