@@ -187,10 +187,14 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 		return nil, err
 	}
 	kubelets = append(kubelets, living...)
-	var nodes, conflists []resource.Resource
+	var nodes, serving, conflists []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Nodes()) {
 		kubelets = append(kubelets, resource.Scheduling{Host: h.Name})
-		nodes = append(nodes, kubernetes.Node(c.Node(h)))
+		if node := kubernetes.Node(c.Node(h)); c.WasReady(h.Name) {
+			serving = append(serving, node)
+		} else {
+			nodes = append(nodes, node)
+		}
 		if !pods.Brought() {
 			continue
 		}
@@ -210,6 +214,7 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted, DisruptsNodes: true},
 		{Resources: append(nodes, network...)},
 		{Resources: conflists, Entry: gate.PodNetwork},
+		{Resources: serving}, // New labels and taints can evict pods, which may need the new nodes.
 	}, slices.Concat(last, rebootWaves(c))...), err
 }
 

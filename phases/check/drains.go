@@ -50,28 +50,28 @@ func ForeseeStuck(ctx context.Context, e *engine.Env, nodes []string) []finding.
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
-	return foreseeStuck(ctx, e.Kube, e.EvacuationPolicy(), nodes)
+	return foreseeStuck(ctx, e.Kube, e.Evacuation(""), nodes)
 }
 
-func foreseeStuck(ctx context.Context, api kubernetes.Interface, policy drain.Policy, nodes []string) []finding.Finding {
+func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options, nodes []string) []finding.Finding {
 	var out []finding.Finding
 	budgets, err := drain.Budgets(ctx, api)
 	for _, node := range nodes {
 		var pods []drain.Pod
 		if err == nil {
-			pods, err = drain.Foresee(ctx, api, node, budgets)
+			pods, err = drain.Foresee(ctx, api, node, budgets, o)
 		}
 		for _, p := range pods {
 			f := finding.Finding{Host: node, Check: "budgets", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("pod %s/%s blocks the drain: %s", p.Namespace, p.Name, p.Why),
 				Remedy:  "relax the PodDisruptionBudget; if the budget is managed by a controller that relaxes it during drains (as Longhorn does), skip this check with spec.host.ignorePreflight: [budgets]"}
-			if p.Overlapping() {
+			if p.Obstacle == drain.Overlapping {
 				f.Remedy = "change the selectors so that only one PodDisruptionBudget matches the pod"
 			}
 			if p.Unmanaged() {
 				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete"
 			}
-			if policy == drain.Delete {
+			if o.Stuck == drain.Delete {
 				f.Severity, f.Remedy = finding.SeverityWarning, ""
 				f.Message += "; the pod will be deleted after the drain timeout (spec.upgradePolicy.stuckBudget)"
 			}
@@ -103,7 +103,8 @@ func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
 	return kube.NodeReady(n) == nil, nil
 }
 
-// budgets reports pods that would block the drain of a node that is removed, recreated or rebooted.
+// budgets reports pods that would block the drain of a node that is removed, recreated or rebooted, or that gets
+// labels or taints which displace them.
 func budgets(ctx context.Context, in Input) ([]finding.Finding, error) {
 	nodes := append(Evacuated(in.Planned), in.Drained...)
 	if name := in.Cluster.MachineToDelete(); name != "" && in.Cluster.Hosts[name].Reach != cluster.Absent {
@@ -115,5 +116,5 @@ func budgets(ctx context.Context, in Input) ([]finding.Finding, error) {
 			nodes = append(nodes, name)
 		}
 	}
-	return ForeseeStuck(ctx, in.Env, nodes), nil
+	return append(ForeseeStuck(ctx, in.Env, nodes), displacedStuck(ctx, in)...), nil
 }

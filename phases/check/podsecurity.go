@@ -14,6 +14,7 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
@@ -33,9 +34,9 @@ func Irreplaceable(ctx context.Context, e *engine.Env, planned []engine.Planned)
 	return inadmissible(ctx, e, moves)
 }
 
-// podSecurity covers the drains of a plan and those of a rolling reboot.
+// podSecurity covers the evictions of a plan and those of a rolling reboot.
 func podSecurity(ctx context.Context, in Input) []finding.Finding {
-	if len(in.Drained) > 0 {
+	if len(in.Drained) > 0 || displacesPods(in) {
 		return inadmissible(ctx, in.Env, true)
 	}
 	return Irreplaceable(ctx, in.Env, in.Planned)
@@ -101,16 +102,15 @@ func remadePods(ctx context.Context, e *engine.Env) ([]corev1.Pod, error) {
 			own[n.Name] = true
 		}
 	}
-	pods, err := e.Kube.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool {
-		exempt := e.Cluster.Spec.Spec.Kubernetes.PodSecurityExemptions
+	var out []corev1.Pod
+	exempt := e.Cluster.Spec.Spec.Kubernetes.PodSecurityExemptions
+	err = kube.EachPod(ctx, e.Kube, metav1.NamespaceAll, metav1.ListOptions{}, func(p *corev1.Pod) {
 		if class := p.Spec.RuntimeClassName; slices.Contains(exempt.Namespaces, p.Namespace) || class != nil && slices.Contains(exempt.RuntimeClasses, *class) {
-			return true
+			return
 		}
-		owner := metav1.GetControllerOf(&p)
-		return own[p.Namespace] || owner == nil || owner.Kind == "Node" || p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
-	}), nil
+		if owner := metav1.GetControllerOf(p); !own[p.Namespace] && owner != nil && owner.Kind != "Node" && !kube.PodEnded(p) {
+			out = append(out, *p)
+		}
+	})
+	return out, err
 }

@@ -50,9 +50,7 @@ func drained(in Input) []string {
 	return out
 }
 
-func drainsNodes(in Input) bool { return len(drained(in)) > 0 }
-
-func drainsNodesWithAPI(in Input) bool { return apiResponds(in) && drainsNodes(in) }
+func drainsNodes(in Input) bool { return len(drained(in)) > 0 || displacesPods(in) }
 
 // disruptsNodes reports whether the run drains a node or restarts one of its node components.
 func disruptsNodes(in Input) bool {
@@ -123,28 +121,4 @@ func findProgram(s *spec.Cluster, program string) error {
 		return fmt.Errorf("%s does not exist on this machine or is not executable", program)
 	}
 	return nil
-}
-
-// workloadDowntime names the workloads that the drains of a run take down.
-func workloadDowntime(ctx context.Context, in Input) []finding.Finding {
-	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
-	defer cancel()
-	f := finding.Finding{Check: "workload-downtime", Severity: finding.SeverityWarning}
-	outages, err := disruption.Outages(ctx, in.Kube, drained(in))
-	if err != nil {
-		f.Message = fmt.Sprintf("cannot check which workloads will be down: %v", err)
-		return []finding.Finding{f}
-	}
-	byNode := map[string][]string{}
-	for _, o := range outages {
-		byNode[o.Node] = append(byNode[o.Node], o.String())
-	}
-	var out []finding.Finding
-	for _, h := range in.Cluster.Known().Hosts {
-		if names := byNode[h.Name]; len(names) > 0 {
-			f.Host, f.Message = h.Name, "these workloads have no ready replica on another node, so they will be down during the drain: "+strings.Join(names, ", ")
-			out = append(out, f)
-		}
-	}
-	return out
 }

@@ -38,7 +38,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 		drain.Stop:   {finding.SeverityError, "; relax the PodDisruptionBudget; if the budget is managed by a controller that relaxes it during drains (as Longhorn does), skip this check with spec.host.ignorePreflight: [budgets]"},
 		drain.Delete: {finding.SeverityWarning, "; the pod will be deleted after the drain timeout"},
 	} {
-		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), policy, []string{"worker-1", "worker-2"})
+		found := foreseeStuck(t.Context(), fake.NewClientset(stuckObjects()...), drain.Options{Stuck: policy}, []string{"worker-1", "worker-2"})
 		if len(found) != 1 || found[0].Severity != want.severity || found[0].Host != "worker-1" {
 			t.Fatalf("%s: findings %v", policy, found)
 		}
@@ -53,7 +53,7 @@ func TestPodsThatWouldNeverLeaveAreNamedBeforehand(t *testing.T) {
 func TestOverlappingBudgetsHaveTheirOwnRemedy(t *testing.T) {
 	all := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "all"},
 		Spec: policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}}}
-	found := foreseeStuck(t.Context(), fake.NewClientset(append(stuckObjects(), all)...), drain.Stop, []string{"worker-1"})
+	found := foreseeStuck(t.Context(), fake.NewClientset(append(stuckObjects(), all)...), drain.Options{}, []string{"worker-1"})
 	if len(found) != 1 || found[0].Remedy != "change the selectors so that only one PodDisruptionBudget matches the pod" {
 		t.Errorf("findings %v", found)
 	}
@@ -64,7 +64,7 @@ func TestAnAPIThatDoesNotAnswerIsAWarning(t *testing.T) {
 	api.PrependReactor("list", "poddisruptionbudgets", func(ktest.Action) (bool, runtime.Object, error) {
 		return true, nil, context.DeadlineExceeded
 	})
-	found := foreseeStuck(t.Context(), api, drain.Stop, []string{"worker-1"})
+	found := foreseeStuck(t.Context(), api, drain.Options{}, []string{"worker-1"})
 	if len(found) != 1 || found[0].Severity != finding.SeverityWarning || found[0].Check != "api" || !strings.Contains(found[0].Message, "worker-1") {
 		t.Errorf("findings %v", found)
 	}
@@ -136,7 +136,7 @@ func TestRebootRefusalDescribesTheMachine(t *testing.T) {
 
 func TestPodWithoutAControllerBlocksTheDrain(t *testing.T) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "debug"}, Spec: corev1.PodSpec{NodeName: "worker-1"}}
-	found := foreseeStuck(t.Context(), fake.NewClientset(pod), drain.Stop, []string{"worker-1"})
+	found := foreseeStuck(t.Context(), fake.NewClientset(pod), drain.Options{}, []string{"worker-1"})
 	if len(found) != 1 || found[0].Remedy != "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete" {
 		t.Errorf("findings %v", found)
 	}

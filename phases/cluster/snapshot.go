@@ -32,6 +32,8 @@ type Snapshot struct {
 	Dead     []kube.Webhook          // unavailable admission webhooks that can block a run
 	Rendered []addon.Addon           // see Model
 	APIError error                   // why API objects are unknown
+
+	Displaced map[string]kube.Displacement // the nodes that would lose pods by getting the spec's labels and taints
 }
 
 // Bundles are the binaries for the architectures and versions that were found on the hosts.

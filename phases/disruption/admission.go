@@ -134,7 +134,7 @@ func (g *Guard) baseline(n Node, pods []corev1.Pod, workloads []replicas) *recor
 			}
 		}
 		if ready > 0 && (!n.Removed || !w.is("DaemonSet")) {
-			out.Workloads = append(out.Workloads, expectation{w.Workload, ready})
+			out.Workloads = append(out.Workloads, expectation{w.Workload, ready, w.ignoreScale})
 		}
 	}
 	if earlier := g.records[n.Name]; earlier != nil {

@@ -376,24 +376,6 @@ func TestCheckBlocksOnlyNodesThatServe(t *testing.T) {
 	})
 }
 
-func TestOutagesNameWorkloadsOnASingleNode(t *testing.T) {
-	c := newTenants(t)
-	c.run("Deployment", "single", "w1")
-	c.run("Deployment", "spread", "w1", "w2")
-	c.run("StatefulSet", "degraded", "w2", "w3")
-	c.set("degraded-w3", false, "first")
-	c.run("DaemonSet", "agent", "w1")
-	c.run("Deployment", "elsewhere", "w4")
-	outages, err := Outages(t.Context(), &kube.Client{Interface: c.api}, []string{"w1", "w2", "w3"})
-	var got []string
-	for _, o := range outages {
-		got = append(got, o.String()+" on "+o.Node)
-	}
-	if want := []string{"Deployment shop/single on w1", "StatefulSet shop/degraded on w2"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("outages %q, want %q; error %v", got, want, err)
-	}
-}
-
 func TestCompileRejectsInvalidExpressions(t *testing.T) {
 	for expression, want := range map[string]string{
 		`object.status.?robustness.orValue("") == "healthy"`: "",

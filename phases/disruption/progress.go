@@ -34,7 +34,8 @@ type record struct {
 // expectation is the number of ready replicas that a workload had before the disruption.
 type expectation struct {
 	Workload
-	Ready int `json:"ready"`
+	Ready       int  `json:"ready"`
+	IgnoreScale bool `json:"ignoreScale,omitempty"` // see replicas
 }
 
 // midway reports whether a node was drained and has not been returned to service.

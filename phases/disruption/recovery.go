@@ -116,7 +116,11 @@ func (g *Guard) awaitWorkloads(ctx context.Context, phase, name string, r *recor
 	if timeout == 0 || slices.Contains(g.Skip, spec.WorkloadsCheck) {
 		return nil
 	}
-	err := health.Wait(ctx, []health.Condition{{Name: "workloads ready", Host: name, Timeout: timeout, Every: 250 * time.Millisecond, Check: g.recovered(name, r)}}, phase, g.Events)
+	every := 250 * time.Millisecond
+	if slices.ContainsFunc(r.Workloads, func(e expectation) bool { return !e.builtIn() }) {
+		every = 2 * time.Second // Without a selector, each check lists a whole namespace.
+	}
+	err := health.Wait(ctx, []health.Condition{{Name: "workloads ready", Host: name, Timeout: timeout, Every: every, Check: g.recovered(name, r)}}, phase, g.Events)
 	if _, late := errors.AsType[*health.Error](err); !late {
 		return err
 	}
@@ -141,10 +145,11 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 	left := r.Workloads
 	return func(ctx context.Context) error {
 		for ; len(left) > 0; left = left[1:] {
-			now, err := readReplicas(ctx, g.API(), left[0].Workload, node)
-			if err != nil {
+			read := []replicas{{Workload: left[0].Workload, ignoreScale: left[0].IgnoreScale}}
+			if err := readReplicas(ctx, g.API(), read, node); err != nil {
 				return err
 			}
+			now := read[0]
 			short := &NotRecoveredError{Workload: now.Workload, Ready: now.ready(counts), Want: min(left[0].Ready, now.most)}
 			if short.Ready >= short.Want {
 				continue

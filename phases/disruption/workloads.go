@@ -1,9 +1,9 @@
 package disruption
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,7 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 
 	"clusterctl/phases/kube"
 	"clusterctl/provision/fanout"
@@ -27,7 +28,13 @@ type Workload struct {
 
 func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }
 
+// Compare orders workloads by kind, namespace and name.
+func (w Workload) Compare(other Workload) int { return strings.Compare(w.String(), other.String()) }
+
 func (w Workload) is(kind string) bool { return w.APIVersion == "apps/v1" && w.Kind == kind }
+
+// builtIn reports whether the workload is of a kind that always has a selector.
+func (w Workload) builtIn() bool { return w.APIVersion == "apps/v1" || w.APIVersion == "v1" }
 
 // stateless reports whether the replicas are interchangeable. Those of other workloads may form a quorum.
 func (w Workload) stateless() bool {
@@ -36,15 +43,23 @@ func (w Workload) stateless() bool {
 
 // workloadOf returns a pod's workload. Static pods, bare pods and pods that run to completion have none.
 func workloadOf(p *corev1.Pod) (Workload, bool) {
-	owner := metav1.GetControllerOf(p)
-	if owner == nil || owner.Kind == "Node" || p.Spec.RestartPolicy == corev1.RestartPolicyNever || p.Spec.RestartPolicy == corev1.RestartPolicyOnFailure {
+	if owner := metav1.GetControllerOfNoCopy(p); owner == nil || owner.Kind == "Node" || kube.RunsToCompletion(p) {
 		return Workload{}, false
+	}
+	return OwnerOf(p), true
+}
+
+// OwnerOf returns the object by which users know a pod: its Deployment or other controller, or else the pod itself.
+func OwnerOf(p *corev1.Pod) Workload {
+	owner := metav1.GetControllerOfNoCopy(p)
+	if owner == nil {
+		return Workload{APIVersion: "v1", Kind: "Pod", Namespace: p.Namespace, Name: p.Name}
 	}
 	w := Workload{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: p.Namespace, Name: owner.Name}
 	if name, ok := strings.CutSuffix(w.Name, "-"+p.Labels[appsv1.DefaultDeploymentUniqueLabelKey]); ok && w.is("ReplicaSet") {
 		w.Kind, w.Name = "Deployment", name
 	}
-	return w, true
+	return w
 }
 
 // replicas are the current pods of a workload.
@@ -52,6 +67,12 @@ type replicas struct {
 	Workload
 	pods []corev1.Pod
 	most int // the most ready pods that the workload can have now; 0 if it was deleted
+
+	// ignoreScale is set if the workload's scale subresource does not describe its pods: the selector misses some of
+	// them, or a replica consists of several pods.
+	ignoreScale bool
+	selector    string // for the pods; empty if the workload has none
+	observed    int    // the status.replicas of the scale subresource
 }
 
 func (r replicas) ready(counts func(*corev1.Pod) bool) (n int) {
@@ -68,126 +89,145 @@ func anyPod(*corev1.Pod) bool { return true }
 // unlimited is the scale of a workload whose kind has no known replica field.
 const unlimited = 1 << 30
 
-// readReplicas reads a workload's pods. For a DaemonSet, only its pod on the given node counts.
-func readReplicas(ctx context.Context, api *kube.Client, w Workload, node string) (replicas, error) {
-	out := replicas{Workload: w}
-	selector, most, err := readScale(ctx, api, w)
-	if apierrors.IsNotFound(err) {
-		return out, nil
-	}
-	if err != nil {
-		return out, fmt.Errorf("cannot get %s: %w", w, err)
-	}
-	var options metav1.ListOptions
-	if selector != nil {
-		options.LabelSelector = metav1.FormatLabelSelector(selector)
-	}
-	if w.is("DaemonSet") {
-		options.FieldSelector = onNode(node)
-	}
-	list, err := api.CoreV1().Pods(w.Namespace).List(ctx, options)
-	if err != nil {
-		return out, fmt.Errorf("cannot list the pods of %s: %w", w, err)
-	}
-	out.pods = slices.DeleteFunc(list.Items, func(p corev1.Pod) bool {
-		of, _ := workloadOf(&p)
-		return of != w || w.is("DaemonSet") && p.Spec.NodeName != node
+// parallel is the number of concurrent requests for the workloads of a node.
+const parallel = 8
+
+// readReplicas reads the scale and the pods of workloads. For a DaemonSet, only its pod on the given node counts. The
+// workloads of a namespace that have no selector share one list.
+func readReplicas(ctx context.Context, api *kube.Client, all []replicas, node string) error {
+	type query struct{ namespace, labels, fields string }
+	deleted := make([]bool, len(all))
+	err := fanout.Each(ctx, parallel, all, func(i int, r replicas) error {
+		err := all[i].readScale(ctx, api)
+		if deleted[i] = apierrors.IsNotFound(err); err != nil && !deleted[i] {
+			return fmt.Errorf("cannot get %s: %w", r.Workload, err)
+		}
+		return nil
 	})
-	if out.most = most; w.is("DaemonSet") {
-		out.most = min(1, most+len(out.pods))
+	if err != nil {
+		return err
 	}
-	return out, nil
+	queries := map[query]map[Workload]*replicas{}
+	for i := range all {
+		r := &all[i]
+		if r.pods = nil; deleted[i] {
+			continue
+		}
+		q := query{namespace: r.Namespace, labels: r.selector}
+		if r.is("DaemonSet") {
+			q.fields = kube.OnNode(node)
+		}
+		if queries[q] == nil {
+			queries[q] = map[Workload]*replicas{}
+		}
+		queries[q][r.Workload] = r
+	}
+	return fanout.Each(ctx, parallel, slices.Collect(maps.Keys(queries)), func(_ int, q query) error {
+		err := kube.EachPod(ctx, api, q.namespace, metav1.ListOptions{LabelSelector: q.labels, FieldSelector: q.fields}, func(p *corev1.Pod) {
+			w, _ := workloadOf(p)
+			if r := queries[q][w]; r != nil && !w.is("DaemonSet") {
+				r.pods = append(r.pods, *p)
+			} else if r != nil && p.Spec.NodeName == node {
+				r.pods, r.most = append(r.pods, *p), 1
+			}
+		})
+		if err != nil {
+			return fmt.Errorf("cannot list pods in namespace %s: %w", q.namespace, err)
+		}
+		return nil
+	})
 }
 
-// readScale returns a workload's pod selector and its number of replicas. For a DaemonSet, the number is that of the
-// nodes that still lack its pod.
-func readScale(ctx context.Context, api *kube.Client, w Workload) (*metav1.LabelSelector, int, error) {
+// readScale reads a workload's pod selector and its number of replicas. For a DaemonSet, the number is 1 if any node
+// still lacks its pod.
+func (r *replicas) readScale(ctx context.Context, api *kube.Client) error {
 	apps, get := api.AppsV1(), metav1.GetOptions{}
-	scaled := func(selector *metav1.LabelSelector, replicas *int32) (*metav1.LabelSelector, int, error) {
-		return selector, int(*cmp.Or(replicas, new(int32(1)))), nil
+	scaled := func(selector *metav1.LabelSelector, replicas *int32) error {
+		if r.most = int(ptr.Deref(replicas, 1)); selector != nil {
+			r.selector = metav1.FormatLabelSelector(selector)
+		}
+		return nil
 	}
 	switch {
-	case w.is("Deployment"):
-		d, err := apps.Deployments(w.Namespace).Get(ctx, w.Name, get)
+	case r.is("Deployment"):
+		d, err := apps.Deployments(r.Namespace).Get(ctx, r.Name, get)
 		if err != nil {
-			return nil, 0, err
+			return err
 		}
 		return scaled(d.Spec.Selector, d.Spec.Replicas)
-	case w.is("ReplicaSet"):
-		r, err := apps.ReplicaSets(w.Namespace).Get(ctx, w.Name, get)
+	case r.is("ReplicaSet"):
+		s, err := apps.ReplicaSets(r.Namespace).Get(ctx, r.Name, get)
 		if err != nil {
-			return nil, 0, err
-		}
-		return scaled(r.Spec.Selector, r.Spec.Replicas)
-	case w.is("StatefulSet"):
-		s, err := apps.StatefulSets(w.Namespace).Get(ctx, w.Name, get)
-		if err != nil {
-			return nil, 0, err
+			return err
 		}
 		return scaled(s.Spec.Selector, s.Spec.Replicas)
-	case w.is("DaemonSet"):
-		d, err := apps.DaemonSets(w.Namespace).Get(ctx, w.Name, get)
+	case r.is("StatefulSet"):
+		s, err := apps.StatefulSets(r.Namespace).Get(ctx, r.Name, get)
 		if err != nil {
-			return nil, 0, err
+			return err
 		}
-		return d.Spec.Selector, int(max(0, d.Status.DesiredNumberScheduled-d.Status.CurrentNumberScheduled)), nil
+		return scaled(s.Spec.Selector, s.Spec.Replicas)
+	case r.is("DaemonSet"):
+		d, err := apps.DaemonSets(r.Namespace).Get(ctx, r.Name, get)
+		if err != nil {
+			return err
+		}
+		return scaled(d.Spec.Selector, new(min(1, max(0, d.Status.DesiredNumberScheduled-d.Status.CurrentNumberScheduled))))
+	case r.readScaleSubresource(ctx, api):
+		return nil
 	}
-	found, err := api.Select(ctx, kube.Selection{APIVersion: w.APIVersion, Kind: w.Kind, Namespace: w.Namespace, Name: w.Name})
-	if len(found) == 0 {
-		return nil, 0, kube.IgnoreUnknownKind(err)
+	found, err := api.Select(ctx, kube.Selection{APIVersion: r.APIVersion, Kind: r.Kind, Namespace: r.Namespace, Name: r.Name})
+	if len(found) > 0 {
+		r.most = unlimited
 	}
-	return nil, unlimited, err
+	return kube.IgnoreUnknownKind(err)
 }
 
-func onNode(name string) string { return fields.OneTermEqualSelector("spec.nodeName", name).String() }
+// readScaleSubresource reports whether the workload has a scale that can be used. The selector must match the pods that
+// are already known. Every error counts as no scale, which can only make the wait longer: the API server also fails
+// this request if the object omits its replica field.
+func (r *replicas) readScaleSubresource(ctx context.Context, api *kube.Client) bool {
+	if r.ignoreScale {
+		return false
+	}
+	scale, err := api.Scale(ctx, r.APIVersion, r.Kind, r.Namespace, r.Name)
+	if err != nil {
+		return false
+	}
+	selector, err := labels.Parse(scale.Status.Selector)
+	if err != nil || slices.ContainsFunc(r.pods, func(p corev1.Pod) bool { return !selector.Matches(labels.Set(p.Labels)) }) {
+		r.ignoreScale = true
+		return false
+	}
+	r.selector, r.most, r.observed = selector.String(), int(scale.Spec.Replicas), int(scale.Status.Replicas)
+	return true
+}
 
 // readNode returns the pods on a node, and the replicas of their workloads.
 func readNode(ctx context.Context, api *kube.Client, node string) ([]corev1.Pod, []replicas, error) {
-	list, err := api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: onNode(node)})
+	pods, err := kube.NodePods(ctx, api, node)
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot list the pods of node %s: %w", node, err)
+		return nil, nil, err
 	}
-	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return p.Spec.NodeName != node })
 	var all []replicas
-	for i := range pods {
-		w, ok := workloadOf(&pods[i])
-		if ok && !slices.ContainsFunc(all, func(r replicas) bool { return r.Workload == w }) {
-			all = append(all, replicas{Workload: w})
+	for _, p := range pods {
+		w, ok := workloadOf(&p)
+		if !ok {
+			continue
+		}
+		i := slices.IndexFunc(all, func(r replicas) bool { return r.Workload == w })
+		if i < 0 {
+			i, all = len(all), append(all, replicas{Workload: w})
+		}
+		all[i].pods = append(all[i].pods, p)
+	}
+	if err := readReplicas(ctx, api, all, node); err != nil {
+		return nil, nil, err
+	}
+	for i, r := range all {
+		if r.selector == "" && r.ready(anyPod) > max(r.most, r.observed) {
+			all[i].ignoreScale = true
 		}
 	}
-	const parallel = 8
-	err = fanout.Each(ctx, parallel, all, func(i int, r replicas) (err error) {
-		all[i], err = readReplicas(ctx, api, r.Workload, node)
-		return err
-	})
-	return pods, all, err
-}
-
-// Outage is a workload that is down while one node is drained, because all of its ready replicas are there.
-type Outage struct {
-	Workload
-	Node     string
-	Replicas int
-}
-
-// Outages returns the workloads that are down at some time when the given nodes are drained one after another.
-func Outages(ctx context.Context, api *kube.Client, nodes []string) ([]Outage, error) {
-	list, err := api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
-	if err != nil {
-		return nil, fmt.Errorf("cannot list pods: %w", err)
-	}
-	placed := map[Workload][]string{}
-	for i := range list.Items {
-		if w, ok := workloadOf(&list.Items[i]); ok && !w.is("DaemonSet") && kube.PodReady(&list.Items[i]) {
-			placed[w] = append(placed[w], list.Items[i].Spec.NodeName)
-		}
-	}
-	var out []Outage
-	for w, on := range placed {
-		if slices.Min(on) == slices.Max(on) && slices.Contains(nodes, on[0]) {
-			out = append(out, Outage{w, on[0], len(on)})
-		}
-	}
-	slices.SortFunc(out, func(a, b Outage) int { return cmp.Compare(a.String(), b.String()) })
-	return out, nil
+	return pods, all, nil
 }

@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,13 +15,14 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/utils/ptr"
 
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/event"
+	"clusterctl/provision/spec"
 )
 
 // Policy says what becomes of a node whose pods do not go in time.
@@ -38,6 +39,11 @@ type Options struct {
 	Timeout time.Duration // for all pods to be gone
 	Stuck   Policy        // empty: Stop
 	Phase   string        // for events
+	// WaitFor selects pods that may finish before the first eviction. Timeout starts after that.
+	WaitFor []spec.PodWait
+	// Only limits the drain to some pods. It may select DaemonSet pods. These would be recreated at once, so the drain only
+	// waits until they could be evicted, and the caller must remove them.
+	Only func(*corev1.Pod) bool
 }
 
 // Pod is a pod that is still on the node, and why.
@@ -70,7 +76,21 @@ const (
 	afterEnd    = 30 * time.Second // for the kubelet to clean up behind a pod whose grace period is over
 )
 
-// Node cordons a node and evicts its pods, until none is left but those of DaemonSets, static
+// drainer is one drain of one node.
+type drainer struct {
+	Options
+	api  kubernetes.Interface
+	node string
+	to   event.Sink
+
+	mu         sync.Mutex
+	moving     map[podID]bool      // nil until the node's pods have been listed
+	lateOwners map[types.UID]bool  // controllers that had a pod added to moving after that
+	arrived    []string            // the later pods that stay on the node
+	graceEnds  map[podID]time.Time // of the pods that this drain has evicted
+}
+
+// Node cordons a node and evicts the pods that are on it then, except for those of DaemonSets, static
 // pods and pods that have ended. It may be interrupted and repeated at any moment. When pods stay
 // it gives a *StuckError, after doing what the policy says. Cordon and eviction of a node that
 // does not exist are done already.
@@ -78,18 +98,31 @@ func Node(ctx context.Context, api kubernetes.Interface, node string, o Options,
 	if err := kube.Cordon(ctx, api, node); err != nil {
 		return err
 	}
-	err := wait(ctx, node, o.Timeout, o.Phase, to, func(ctx context.Context) error { return round(ctx, api, node) })
+	d := &drainer{Options: o, api: api, node: node, to: to, lateOwners: map[types.UID]bool{}, graceEnds: map[podID]time.Time{}}
+	if err := d.letFinish(ctx); err != nil {
+		return err
+	}
+	err := d.evictAll(ctx)
+	if err == nil && len(d.arrived) > 0 {
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: o.Phase, Host: node,
+			Text: "these pods were placed on the node despite the cordon, and are not evicted: " + strings.Join(d.arrived, ", ")})
+	}
+	return err
+}
+
+func (d *drainer) evictAll(ctx context.Context) error {
+	err := wait(ctx, d.node, d.Timeout, d.Phase, d.to, d.round)
 	stuck, ok := errors.AsType[*StuckError](err)
 	switch {
 	case err == nil:
 		return nil
-	case ok && o.Stuck == Delete:
-		if err := remove(ctx, api, stuck.Pods); err != nil {
+	case ok && d.Stuck == Delete:
+		if err := remove(ctx, d.api, stuck.Pods); err != nil {
 			return err
 		}
-		return wait(ctx, node, afterDelete, o.Phase, to, func(ctx context.Context) error { return round(ctx, api, node) })
-	case ok && o.Stuck == Skip:
-		return errors.Join(err, kube.Uncordon(ctx, api, node))
+		return wait(ctx, d.node, afterDelete, d.Phase, d.to, d.round)
+	case ok && d.Stuck == Skip:
+		return errors.Join(err, kube.Uncordon(ctx, d.api, d.node))
 	}
 	return err
 }
@@ -110,8 +143,8 @@ func wait(ctx context.Context, node string, timeout time.Duration, phase string,
 }
 
 // round asks once for every pod that must go; it is nil when none is left.
-func round(ctx context.Context, api kubernetes.Interface, node string) error {
-	pods, err := leaving(ctx, api, node)
+func (d *drainer) round(ctx context.Context) error {
+	pods, err := d.remaining(ctx)
 	if err != nil {
 		return err
 	}
@@ -120,27 +153,27 @@ func round(ctx context.Context, api kubernetes.Interface, node string) error {
 	g.SetLimit(8)
 	for i, p := range pods {
 		g.Go(func() (err error) {
-			why[i], err = evict(ctx, api, p)
+			why[i], err = evict(ctx, d.api, p)
 			return err
 		})
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	return stuckOn(node, pods, why)
+	return d.stuck(pods, why)
 }
 
-// stuckOn is a *StuckError with the pods of which why says that they are still there; nil without any.
-func stuckOn(node string, pods []corev1.Pod, why []reason) error {
-	stuck, ending := &StuckError{Node: node}, 0
+// stuck is a *StuckError with the pods of which why says that they are still there; nil without any.
+func (d *drainer) stuck(pods []corev1.Pod, why []reason) error {
+	stuck, ending := &StuckError{Node: d.node}, 0
 	for i, p := range pods {
 		if why[i].text == "" {
 			continue
 		}
 		stuck.Pods = append(stuck.Pods, Pod{p.Namespace, p.Name, p.UID, why[i].text, why[i].obstacle})
-		if p.DeletionTimestamp != nil { // when its grace period is over
+		if p.DeletionTimestamp != nil || why[i].obstacle == Shutdown {
 			ending++
-			if end := p.DeletionTimestamp.Time; end.After(stuck.ends) {
+			if end := d.graceEnd(&p); end.After(stuck.ends) {
 				stuck.ends = end
 			}
 		}
@@ -154,24 +187,18 @@ func stuckOn(node string, pods []corev1.Pod, why []reason) error {
 	return stuck
 }
 
-// leaving lists the pods of a node that a drain moves.
-func leaving(ctx context.Context, api kubernetes.Interface, node string) ([]corev1.Pod, error) {
-	selector := fields.OneTermEqualSelector("spec.nodeName", node).String()
-	list, err := api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: selector})
-	if err != nil {
-		return nil, fmt.Errorf("cannot list pods of node %s: %w", node, err)
+// graceEnd returns when the grace period of an evicted pod is over. The pod may have been listed before its eviction.
+func (d *drainer) graceEnd(p *corev1.Pod) time.Time {
+	if p.DeletionTimestamp != nil {
+		return p.DeletionTimestamp.Time
 	}
-	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool { return p.Spec.NodeName != node || stays(p) }), nil
-}
-
-// stays tells whether a drain leaves a pod where it is: it belongs to the node, or has ended.
-func stays(p corev1.Pod) bool {
-	_, static := p.Annotations[corev1.MirrorPodAnnotationKey]
-	owner := metav1.GetControllerOf(&p)
-	// The grace period drops to zero when the kubelet has unmounted the volumes. Only finalizers keep the pod after that.
-	cleanedUp := p.DeletionTimestamp == nil || p.DeletionGracePeriodSeconds != nil && *p.DeletionGracePeriodSeconds == 0
-	ended := cleanedUp && hasEnded(p)
-	return static || ended || owner != nil && owner.Kind == "DaemonSet"
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.graceEnds[idOf(p)].IsZero() {
+		seconds := ptr.Deref(p.Spec.TerminationGracePeriodSeconds, corev1.DefaultTerminationGracePeriodSeconds)
+		d.graceEnds[idOf(p)] = time.Now().Add(time.Duration(seconds) * time.Second)
+	}
+	return d.graceEnds[idOf(p)]
 }
 
 const unowned = "the pod has no controller to recreate it"
@@ -184,36 +211,41 @@ func evict(ctx context.Context, api kubernetes.Interface, p corev1.Pod) (why rea
 	case metav1.GetControllerOf(&p) == nil:
 		return reason{unowned, Unowned}, nil
 	}
+	options := kube.Only(p.UID)
+	if kube.DaemonPod(&p) { // See Options.Only.
+		options.DryRun = []string{metav1.DryRunAll}
+	}
 	err = api.PolicyV1().Evictions(p.Namespace).Evict(ctx, &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},
-		DeleteOptions: new(kube.Only(p.UID)),
+		DeleteOptions: &options,
 	})
 	switch {
-	case err == nil:
+	case err == nil && !kube.DaemonPod(&p):
 		return reason{"is terminating", Shutdown}, nil
 	case kube.Deleted(err) == nil:
 		return reason{}, nil
 	case apierrors.IsTooManyRequests(err), apierrors.IsInternalError(err), // a budget, or several
 		apierrors.IsForbidden(err), apierrors.IsBadRequest(err), apierrors.IsInvalid(err): // an admission webhook or policy
-		return refusal(err), nil
+		return refusal(ctx, api, p, err)
 	}
 	return reason{}, fmt.Errorf("cannot evict pod %s/%s: %w", p.Namespace, p.Name, err)
 }
 
 // refusal is what the server says of the budget that keeps a pod, or of who else does.
-func refusal(err error) reason {
-	var status apierrors.APIStatus
-	if errors.As(err, &status) && status.Status().Details != nil {
-		for _, c := range status.Status().Details.Causes {
-			if c.Type == policyv1.DisruptionBudgetCause {
-				return reason{c.Message, Protected}
-			}
+func refusal(ctx context.Context, api kubernetes.Interface, p corev1.Pod, err error) (reason, error) {
+	if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {
+		return reason{cause.Message, Protected}, nil
+	}
+	if apierrors.IsInternalError(err) { // Neither overlapping budgets nor admission have a code of their own.
+		budgets, failed := api.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})
+		if failed != nil {
+			return reason{}, fmt.Errorf("cannot evict pod %s/%s: %w", p.Namespace, p.Name, err)
+		}
+		if over, _ := matching(p, budgets.Items); len(over) > 1 {
+			return reason{err.Error(), Overlapping}, nil
 		}
 	}
-	if text := err.Error(); strings.Contains(text, "webhook") || strings.Contains(text, "ValidatingAdmissionPolicy") { // The API has no code for these.
-		return reason{text, Admission}
-	}
-	return reason{err.Error(), Protected}
+	return reason{err.Error(), Admission}, nil
 }
 
 // remove deletes pods without asking their budgets. Another pod of the same name, as a StatefulSet makes it

@@ -355,7 +355,7 @@ func TestPodsThatNoTimeLetsGo(t *testing.T) {
 	add("two-0", "two", "ReplicaSet", nil)
 	add("alone", "", "", nil)
 	api, _ := cluster(nil, objects...)
-	got, err := drain.Foresee(t.Context(), api, "w1", budgets)
+	got, err := drain.Foresee(t.Context(), api, "w1", budgets, drain.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,30 +3,34 @@ package drain
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/kubernetes"
+
+	"clusterctl/phases/kube"
 )
 
 // Foresee gives the pods of a node that a drain would wait for in vain, each with the reason: no
 // time and no other pod's health lets them go.
-func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets []policyv1.PodDisruptionBudget) ([]Pod, error) {
-	pods, err := leaving(ctx, api, node)
+func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets []policyv1.PodDisruptionBudget, o Options) ([]Pod, error) {
+	pods, err := o.leaving(ctx, api, node)
 	if err != nil {
 		return nil, err
 	}
 	var out []Pod
 	for _, p := range pods {
+		if o.Awaits(&p) && kube.RunsToCompletion(&p) {
+			continue
+		}
 		why, err := keeps(p, budgets)
 		if err != nil {
 			return nil, err
 		}
-		if why != "" {
-			out = append(out, Pod{Namespace: p.Namespace, Name: p.Name, UID: p.UID, Why: why})
+		if why.text != "" {
+			out = append(out, Pod{Namespace: p.Namespace, Name: p.Name, UID: p.UID, Why: why.text, Obstacle: why.obstacle})
 		}
 	}
 	return out, nil
@@ -34,15 +38,33 @@ func Foresee(ctx context.Context, api kubernetes.Interface, node string, budgets
 
 // keeps says why a pod can never be evicted; empty when it can (Kubernetes,
 // pkg/registry/core/pod/storage: EvictionREST.Create).
-func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error) {
+func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (reason, error) {
 	switch {
 	case p.DeletionTimestamp != nil:
-		return "", nil
+		return reason{}, nil
 	case metav1.GetControllerOf(&p) == nil:
-		return unowned, nil
+		return reason{unowned, Unowned}, nil
 	case p.Status.Phase == corev1.PodPending: // budgets are not asked
-		return "", nil
+		return reason{}, nil
 	}
+	over, err := matching(p, budgets)
+	if err != nil {
+		return reason{}, err
+	}
+	if len(over) > 1 {
+		return reason{fmt.Sprintf("Kubernetes cannot evict a pod that matches more than one PodDisruptionBudget (%q and %q)",
+			p.Namespace+"/"+over[0].Name, p.Namespace+"/"+over[1].Name), Overlapping}, nil
+	}
+	for _, b := range Tight(over) {
+		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
+			return reason{fmt.Sprintf("PodDisruptionBudget %s/%s requires all of its pods to stay available", b.Namespace, b.Name), Protected}, nil
+		}
+	}
+	return reason{}, nil
+}
+
+// matching returns the budgets that select a pod.
+func matching(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) ([]policyv1.PodDisruptionBudget, error) {
 	var over []policyv1.PodDisruptionBudget
 	for _, b := range budgets {
 		if b.Namespace != p.Namespace {
@@ -50,21 +72,13 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (string, error)
 		}
 		selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 		if err != nil {
-			return "", fmt.Errorf("invalid selector in PodDisruptionBudget %s/%s: %w", b.Namespace, b.Name, err)
+			return nil, fmt.Errorf("invalid selector in PodDisruptionBudget %s/%s: %w", b.Namespace, b.Name, err)
 		}
 		if selector.Matches(labels.Set(p.Labels)) {
 			over = append(over, b)
 		}
 	}
-	if len(over) > 1 {
-		return fmt.Sprintf("%s (%q and %q)", overlapping, p.Namespace+"/"+over[0].Name, p.Namespace+"/"+over[1].Name), nil
-	}
-	for _, b := range Tight(over) {
-		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
-			return fmt.Sprintf("PodDisruptionBudget %s/%s requires all of its pods to stay available", b.Namespace, b.Name), nil
-		}
-	}
-	return "", nil
+	return over, nil
 }
 
 func ready(p corev1.Pod) bool {
@@ -77,9 +91,4 @@ func ready(p corev1.Pod) bool {
 }
 
 // Unmanaged reports whether the pod stays because no controller would recreate it.
-func (p Pod) Unmanaged() bool { return p.Why == unowned }
-
-const overlapping = "Kubernetes cannot evict a pod that matches more than one PodDisruptionBudget"
-
-// Overlapping reports whether the pod stays because several PodDisruptionBudgets select it.
-func (p Pod) Overlapping() bool { return strings.HasPrefix(p.Why, overlapping) }
+func (p Pod) Unmanaged() bool { return p.Obstacle == Unowned }

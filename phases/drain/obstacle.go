@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"clusterctl/phases/kube"
 )
 
 // Obstacle is the kind of thing that keeps a pod on its node.
@@ -12,11 +14,12 @@ type Obstacle uint8
 
 // Values of Obstacle.
 const (
-	Protected Obstacle = iota // a PodDisruptionBudget
-	Unowned                   // no controller would recreate the pod
-	Admission                 // an admission webhook or policy rejects the eviction
-	Shutdown                  // the kubelet has not stopped the containers or unmounted the volumes
-	Finalizer                 // a finalizer holds a pod that the kubelet is done with
+	Protected   Obstacle = iota // a PodDisruptionBudget
+	Unowned                     // no controller would recreate the pod
+	Admission                   // an admission webhook or policy rejects the eviction
+	Shutdown                    // the kubelet has not stopped the containers or unmounted the volumes
+	Finalizer                   // a finalizer holds a pod that the kubelet is done with
+	Overlapping                 // several PodDisruptionBudgets match the pod
 )
 
 // Has reports whether an obstacle of this kind keeps any pod.
@@ -30,17 +33,13 @@ type reason struct {
 	obstacle Obstacle
 }
 
-func hasEnded(p corev1.Pod) bool {
-	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
-}
-
 // terminating says what a deleted pod is waiting for.
 func terminating(p corev1.Pod) reason {
 	graceOver := p.DeletionGracePeriodSeconds != nil && *p.DeletionGracePeriodSeconds == 0
 	if graceOver && len(p.Finalizers) > 0 {
 		return reason{"is terminating, and waits for these finalizers: " + strings.Join(p.Finalizers, ", "), Finalizer}
 	}
-	if !hasEnded(p) {
+	if !kube.PodEnded(&p) {
 		return reason{"is terminating", Shutdown}
 	}
 	var claims []string

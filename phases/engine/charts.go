@@ -17,6 +17,9 @@ func isRelease(r resource.Resource) bool { return r.Key().Kind == resource.KindR
 
 // applyAPISteps gives the steps of releases to Helm, and applies the others.
 func (e *Env) applyAPISteps(ctx context.Context, phase string, steps []plan.Step, to event.Sink, done func(plan.Step)) error {
+	if e.Guard != nil && onlyNodes(steps) { // A run without a guard follows a restore, which has disrupted the workloads.
+		return e.updateNodes(ctx, phase, steps, to, done)
+	}
 	i := slices.IndexFunc(steps, func(s plan.Step) bool {
 		gone, _ := s.Want.(resource.NoObject)
 		return isRelease(s.Want) || gone.IsRelease()

@@ -32,10 +32,8 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 			return err
 		}
 	}
-	policy := e.EvacuationPolicy()
-	err := drain.Node(ctx, e.Kube, node, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: policy, Phase: phase}, to)
-	if err != nil {
-		return access.At(node, fmt.Errorf("cannot drain the node: %w", remedied(err, string(policy), `"delete"`)))
+	if err := e.drainNode(ctx, node, e.Evacuation(phase), to); err != nil {
+		return err
 	}
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		if waited, ok := errors.AsType[*health.Error](err); ok {
@@ -47,13 +45,26 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 	return context.Cause(ctx)
 }
 
-// EvacuationPolicy is what becomes of pods that stay on a node that goes. To leave the node out would
-// keep it in the cluster, so that skipping is stopping here.
-func (e *Env) EvacuationPolicy() drain.Policy {
-	if policy := drain.Policy(e.Cluster.Spec.Spec.UpgradePolicy.StuckBudget); policy != drain.Skip {
-		return policy
+func (e *Env) drainNode(ctx context.Context, node string, o drain.Options, to event.Sink) error {
+	if err := drain.Node(ctx, e.Kube, node, o, to); err != nil {
+		return access.At(node, fmt.Errorf("cannot drain the node: %w", remedied(err, string(o.Stuck), `"delete"`)))
 	}
-	return drain.Stop
+	return nil
+}
+
+func (e *Env) drainOptions(phase string) drain.Options {
+	policy := e.Cluster.Spec.Spec.UpgradePolicy
+	return drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), WaitFor: policy.WaitForPods, Phase: phase}
+}
+
+// Evacuation returns the options for a drain that the run cannot do without. If pods block it, the policy to skip the
+// node stops the run.
+func (e *Env) Evacuation(phase string) drain.Options {
+	o := e.drainOptions(phase)
+	if o.Stuck == drain.Skip {
+		o.Stuck = drain.Stop
+	}
+	return o
 }
 
 // evacuateAll drains nodes that leave the cluster. No pod moves to one that leaves behind them.
@@ -192,7 +203,7 @@ func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.
 	}
 	if s.Verb == plan.Drain {
 		policy := e.Cluster.Spec.Spec.UpgradePolicy
-		err := drain.Node(ctx, e.Kube, s.Key.Host, drain.Options{Timeout: e.Cluster.Spec.DrainTimeout(), Stuck: drain.Policy(policy.StuckBudget), Phase: phase}, to)
+		err := drain.Node(ctx, e.Kube, s.Key.Host, e.drainOptions(phase), to)
 		if err != nil {
 			err = &closedError{s.Key.Host, e.blame(ctx, remedied(err, policy.StuckBudget, `"skip" (skips the node) or "delete" (deletes the pods)`))}
 		}
@@ -213,7 +224,7 @@ func remedied(err error, policy, others string) error {
 		return remedy.With(err, "restore the controller that owns the finalizer, or remove the finalizer from the pod; then run the same command again")
 	case stuck.Has(drain.Shutdown):
 		return remedy.With(err, "check the kubelet's log on the node for a container that does not stop or a volume that does not unmount; then run the same command again")
-	case stuck.Has(drain.Admission) && stuck.Has(drain.Protected):
+	case stuck.Has(drain.Admission) && (stuck.Has(drain.Protected) || stuck.Has(drain.Overlapping)):
 		return remedy.With(err, "make the admission webhook or policy allow the eviction and relax the PodDisruptionBudgets, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)
 	case stuck.Has(drain.Admission):
 		return remedy.With(err, "make the admission webhook or policy allow the eviction, then run the same command again; or set spec.upgradePolicy.stuckBudget to %s", others)

@@ -2,11 +2,14 @@ package operation
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
@@ -21,6 +24,7 @@ type Impact struct {
 
 	Added, Removed, Replaced []inventory.Host
 	Drains                   []string
+	Evictions                []Eviction
 	Restarts, Stops          []Interruption
 	APIDowntime              []string // the reasons; empty if the API stays available
 	DeletedData              []string
@@ -34,11 +38,34 @@ type Interruption struct {
 	Hosts     []string
 }
 
+// Eviction is a workload that loses pods because the labels or taints of their nodes change.
+type Eviction struct {
+	Kind, Namespace, Name string
+	Nodes                 []string
+}
+
+func (v View) evictions() []Eviction {
+	nodes := map[disruption.Workload][]string{}
+	for node, d := range check.Displaced(v.Planned, v.observed) {
+		for i := range d.Pods {
+			w := disruption.OwnerOf(&d.Pods[i])
+			nodes[w] = append(nodes[w], node)
+		}
+	}
+	var out []Eviction
+	for _, w := range slices.SortedFunc(maps.Keys(nodes), disruption.Workload.Compare) {
+		slices.Sort(nodes[w])
+		out = append(out, Eviction{w.Kind, w.Namespace, w.Name, slices.Compact(nodes[w])})
+	}
+	return out
+}
+
 func (v View) impact() *Impact {
 	c := v.Prepared.Cluster
 	out := &Impact{NewCluster: v.fresh && c.Restore == nil, Version: c.Release.Kubernetes, Incomplete: v.unreached || v.Unsure() != nil, APIDowntime: apiDowntime(c, v.Planned)}
 	v.addVersions(out)
 	v.addHosts(out)
+	out.Evictions = v.evictions()
 	purges := false
 	for s := range engine.Each(v.Planned) {
 		out.addInterruption(s)

@@ -168,7 +168,7 @@ func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) 
 			return t, err
 		}
 	}
-	if r.onlySchedulable(h) {
+	if r.Env.Cluster.OnlySchedulable(h.Name) {
 		t.Note = "not drained: no other node can run its pods"
 	} else if h.Role != inventory.Etcd {
 		t.Steps = append(t.Steps, Drain)
@@ -182,14 +182,4 @@ func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) 
 	}
 	t.Steps = append(append(t.Steps, restart), finish...)
 	return t, nil
-}
-
-// onlySchedulable reports whether a host is the only node for workloads.
-func (r *Rollout) onlySchedulable(h inventory.Host) bool {
-	c := r.Env.Cluster
-	nodes := c.Inventory.Workers()
-	if *c.Spec.Spec.ControlPlane.Schedulable || len(nodes) == 0 {
-		nodes = c.Inventory.Nodes()
-	}
-	return len(nodes) == 1 && nodes[0].Name == h.Name
 }

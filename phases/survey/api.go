@@ -81,12 +81,15 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 	defer cancel()
 	var nodes *corev1.NodeList
 	var dead []kube.Webhook
+	var displaced map[string]kube.Displacement
 	var others errgroup.Group
 	if s.Cluster.Running.Of("kubelet") != "" {
 		others.Go(func() (err error) {
 			if nodes, err = s.Kube.CoreV1().Nodes().List(brief, metav1.ListOptions{}); err != nil {
 				nodes = nil
+				return err
 			}
+			displaced, err = kube.Displacements(brief, s.Kube, nodes.Items, wantedNodes(want))
 			return err
 		})
 	}
@@ -112,6 +115,16 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 		return err
 	}
 	maps.Copy(s.snapshot.Facts, facts)
-	s.snapshot.Nodes, s.snapshot.Dead = nodes, dead
+	s.snapshot.Nodes, s.snapshot.Dead, s.snapshot.Displaced = nodes, dead, displaced
 	return othersErr
+}
+
+func wantedNodes(want []resource.Resource) []resource.Node {
+	var out []resource.Node
+	for _, r := range want {
+		if n, ok := r.(resource.Node); ok {
+			out = append(out, n)
+		}
+	}
+	return out
 }

@@ -63,7 +63,7 @@ func stuckPods(ctx context.Context, api kubernetes.Interface, nodes []corev1.Nod
 	}
 	found := make([][]drain.Pod, len(nodes))
 	err = fanout.Each(ctx, parallel, nodes, func(i int, n corev1.Node) (err error) {
-		found[i], err = drain.Foresee(ctx, api, n.Name, budgets)
+		found[i], err = drain.Foresee(ctx, api, n.Name, budgets, drain.Options{})
 		return err
 	})
 	return slices.Concat(found...), err

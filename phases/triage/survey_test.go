@@ -61,7 +61,7 @@ func TestWhatIsWrongWithManyWorkloadsIsAFewLines(t *testing.T) {
 
 func TestTheDrainRemedyMatchesTheCause(t *testing.T) {
 	const manage = "manage each standalone pod with a controller such as a Deployment, or delete the pod before a drain"
-	stuck := []drain.Pod{{Namespace: "shop", Name: "debug", Why: "the pod has no controller to recreate it"}}
+	stuck := []drain.Pod{{Namespace: "shop", Name: "debug", Why: "the pod has no controller to recreate it", Obstacle: drain.Unowned}}
 	if got := judgeStuck("dev.yaml", stuck); len(got) != 1 || got[0].Remedy != manage {
 		t.Errorf("standalone pod: %+v", got)
 	}

@@ -41,6 +41,16 @@ type ObjectSelection struct {
 	Selector string `json:"selector,omitempty"`
 }
 
+// PodWait selects pods that a drain waits for, such as those of a backup Job. Set namespace, selector or both.
+type PodWait struct {
+	// Namespace. Default: all namespaces.
+	Namespace string `json:"namespace,omitempty"`
+	// Label selector, as for kubectl get --selector. Default: all pods of the namespace.
+	Selector string `json:"selector,omitempty"`
+	// How long to wait on each node. At the limit, the drain continues and evicts the pods. Default 10m.
+	Timeout string `json:"timeout,omitempty" jsonschema:"default=10m"`
+}
+
 // Hooks are commands that run for each node that is drained. A failed hook stops the run.
 type Hooks struct {
 	// Runs before the node is cordoned.
@@ -82,6 +92,15 @@ func (c RolloutCheck) Limit() time.Duration { return rolloutWait(c.Timeout) }
 // Limit is how long the hook may run.
 func (h Hook) Limit() time.Duration { return rolloutWait(h.Timeout) }
 
+// Limit is how long the selected pods may take to finish.
+func (w PodWait) Limit() time.Duration { return rolloutWait(w.Timeout) }
+
+// Selects reports whether a pod with this namespace and these labels is selected.
+func (w PodWait) Selects(namespace string, podLabels map[string]string) bool {
+	selector, err := labels.Parse(w.Selector)
+	return err == nil && (w.Namespace == "" || w.Namespace == namespace) && selector.Matches(labels.Set(podLabels))
+}
+
 // PoolLimits returns maxUnavailable of each pool that sets it.
 func (c *Cluster) PoolLimits() map[string]intstr.IntOrString {
 	out := map[string]intstr.IntOrString{}
@@ -113,6 +132,9 @@ func (v *validator) checkRollouts() {
 		taken[c.Name] = true
 		v.checkRolloutCheck(here, c)
 	}
+	for i, w := range policy.WaitForPods {
+		v.checkPodWait(path.Child("waitForPods").Index(i), w)
+	}
 	v.checkHook(path.Child("hooks", "beforeDrain"), policy.Hooks.BeforeDrain)
 	v.checkHook(path.Child("hooks", "afterUncordon"), policy.Hooks.AfterUncordon)
 }
@@ -137,6 +159,18 @@ func (v *validator) checkRolloutCheck(path *field.Path, c RolloutCheck) {
 		if _, err := labels.Parse(c.Objects.Selector); err != nil {
 			v.add(path.Child("selector"), "invalid label selector: "+err.Error(), "")
 		}
+	}
+}
+
+func (v *validator) checkPodWait(path *field.Path, w PodWait) {
+	v.checkRolloutWait(path.Child("timeout"), w.Timeout, time.Second)
+	if w.Namespace != "" && len(validation.IsDNS1123Label(w.Namespace)) > 0 {
+		v.add(path.Child("namespace"), fmt.Sprintf("must be the name of a namespace, got %q", w.Namespace), "")
+	}
+	if selector, err := labels.Parse(w.Selector); err != nil {
+		v.add(path.Child("selector"), "invalid label selector: "+err.Error(), "")
+	} else if selector.Empty() && w.Namespace == "" {
+		v.add(path, "needs namespace or selector", "")
 	}
 }
 

@@ -391,6 +391,8 @@ type UpgradePolicy struct {
 	WorkloadTimeout string `json:"workloadTimeout,omitempty"`
 	// Conditions that must hold before each node is disrupted.
 	Checks []RolloutCheck `json:"checks,omitempty"`
+	// Pods that may finish after their node is cordoned, before the drain evicts any pod.
+	WaitForPods []PodWait `json:"waitForPods,omitempty"`
 	// Commands to run before each drain and after each uncordon.
 	Hooks Hooks `json:"hooks,omitempty"`
 	// Keep a minor upgrade reversible. The new control plane emulates the previous minor version, and etcd and the nodes are not upgraded. To finalize the upgrade, set this to false and run up. Default false.

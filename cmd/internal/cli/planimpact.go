@@ -14,7 +14,7 @@ func shownImpact(i *operation.Impact) *view.Impact {
 	return &view.Impact{
 		NewCluster: i.NewCluster, Version: i.Version, PreviousVersions: i.PreviousVersions,
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
-		Drains: i.Drains, Restarts: shownInterruptions(i.Restarts), Stops: shownInterruptions(i.Stops),
+		Drains: i.Drains, Evictions: shownEvictions(i.Evictions), Restarts: shownInterruptions(i.Restarts), Stops: shownInterruptions(i.Stops),
 		APIDowntime: i.APIDowntime, DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
 	}
 }
@@ -26,6 +26,14 @@ func plannedHosts(hosts []inventory.Host) []view.PlannedHost {
 		if h.Address.IsValid() {
 			out[i].Address = h.Address.String()
 		}
+	}
+	return out
+}
+
+func shownEvictions(all []operation.Eviction) []view.Eviction {
+	out := make([]view.Eviction, len(all))
+	for i, e := range all {
+		out[i] = view.Eviction(e)
 	}
 	return out
 }

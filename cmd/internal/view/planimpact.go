@@ -15,6 +15,7 @@ type Impact struct {
 	Removed          []PlannedHost  `json:"removedHosts"`
 	Replaced         []PlannedHost  `json:"replacedHosts"`
 	Drains           []string       `json:"drains"`
+	Evictions        []Eviction     `json:"evictions"`
 	Restarts         []Interruption `json:"restarts"`
 	Stops            []Interruption `json:"stops"`
 	APIDowntime      []string       `json:"apiDowntime"` // the reasons; empty if the API stays available
@@ -30,6 +31,14 @@ type PlannedHost struct {
 	Address string `json:"address,omitempty"` // empty if it is not known yet
 }
 
+// Eviction is a workload that loses pods because the labels or taints of their nodes change.
+type Eviction struct {
+	Kind      string   `json:"kind"`
+	Namespace string   `json:"namespace"`
+	Name      string   `json:"name"`
+	Nodes     []string `json:"nodes"`
+}
+
 // Interruption is a component that a run restarts or stops.
 type Interruption struct {
 	Component string   `json:"component"`
@@ -39,7 +48,7 @@ type Interruption struct {
 // complete replaces nil lists, for JSON.
 func (i Impact) complete() *Impact {
 	i.Added, i.Removed, i.Replaced = orEmpty(i.Added), orEmpty(i.Removed), orEmpty(i.Replaced)
-	i.Restarts, i.Stops = orEmpty(i.Restarts), orEmpty(i.Stops)
+	i.Evictions, i.Restarts, i.Stops = orEmpty(i.Evictions), orEmpty(i.Restarts), orEmpty(i.Stops)
 	i.PreviousVersions, i.Drains, i.APIDowntime = orEmpty(i.PreviousVersions), orEmpty(i.Drains), orEmpty(i.APIDowntime)
 	i.DeletedData, i.RequiredFlags = orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
 	return &i
@@ -56,7 +65,7 @@ const mostImpactItems = 8
 
 // rows returns the topics that apply. An incomplete plan does not claim that there is no restart or downtime.
 func (i Impact) rows(much detail) []impactRow {
-	var version, drains, flags []string
+	var version, drains, evictions, flags []string
 	switch {
 	case i.NewCluster:
 		version = []string{i.Version + " (new cluster)"}
@@ -69,6 +78,9 @@ func (i Impact) rows(much detail) []impactRow {
 	}
 	if len(i.Drains) > 0 {
 		drains = []string{names(i.Drains)}
+	}
+	for _, e := range i.Evictions {
+		evictions = append(evictions, fmt.Sprintf("%s %s/%s on %s", e.Kind, e.Namespace, e.Name, names(e.Nodes)))
 	}
 	if len(i.RequiredFlags) > 0 {
 		flags = []string{strings.Join(i.RequiredFlags, " ")}
@@ -83,6 +95,7 @@ func (i Impact) rows(much detail) []impactRow {
 		{"Hosts removed", hostItems(i.Removed)},
 		{"Hosts replaced", hostItems(i.Replaced)},
 		{"Drains", drains},
+		{"Evictions", evictions},
 		{"Restarts", restarts},
 		{"Stops", interruptions(i.Stops, names)},
 		{"API downtime", downtime},

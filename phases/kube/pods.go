@@ -1,0 +1,70 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/pager"
+)
+
+// EachPod calls visit for each selected pod. It reads them in pages, so its memory use does not depend on their number.
+// A pointer that visit keeps also keeps its page, so visit should copy the pod.
+func EachPod(ctx context.Context, api kubernetes.Interface, namespace string, options metav1.ListOptions, visit func(*corev1.Pod)) error {
+	pages := pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
+		return api.CoreV1().Pods(namespace).List(ctx, options)
+	})
+	pages.PageBufferSize = 0
+	return pages.EachListItem(ctx, options, func(o runtime.Object) error {
+		visit(o.(*corev1.Pod))
+		return nil
+	})
+}
+
+// OnNode returns the field selector for the pods of a node.
+func OnNode(name string) string { return fields.OneTermEqualSelector("spec.nodeName", name).String() }
+
+// NodePods returns the pods of a node.
+func NodePods(ctx context.Context, api kubernetes.Interface, node string) ([]corev1.Pod, error) {
+	var out []corev1.Pod
+	err := EachPod(ctx, api, metav1.NamespaceAll, metav1.ListOptions{FieldSelector: OnNode(node)}, func(p *corev1.Pod) {
+		if p.Spec.NodeName == node {
+			out = append(out, *p)
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cannot list pods of node %s: %w", node, err)
+	}
+	return out, nil
+}
+
+// PodEnded reports whether all containers of a pod have ended and will not restart.
+func PodEnded(p *corev1.Pod) bool {
+	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+}
+
+// RunsToCompletion reports whether a pod is meant to end by itself.
+func RunsToCompletion(p *corev1.Pod) bool {
+	return p.Spec.RestartPolicy == corev1.RestartPolicyNever || p.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
+}
+
+// StaticPod reports whether a pod is the mirror of a static pod.
+func StaticPod(p *corev1.Pod) bool {
+	_, mirror := p.Annotations[corev1.MirrorPodAnnotationKey]
+	return mirror
+}
+
+// DaemonPod reports whether a DaemonSet controls a pod.
+func DaemonPod(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(p)
+	return owner != nil && owner.Kind == "DaemonSet"
+}
+
+// ToleratesCordon reports whether the scheduler may place a pod on a cordoned node.
+func ToleratesCordon(p *corev1.Pod) bool {
+	return toleration(p, corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}) != nil
+}
