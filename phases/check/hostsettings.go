@@ -137,7 +137,7 @@ func unitOf(step plan.Step) string {
 
 var numericID = regexp.MustCompile(`^\d+$`)
 
-// request returns the input of hostsettings.sh. It contains no secret file.
+// request returns the input of hostsettings.sh. It contains only the files that systemd and containerd read.
 func (s settingsOf) request() string {
 	var lines []string
 	add := func(fields ...string) {
@@ -205,6 +205,8 @@ func (s settingsOf) problem(step plan.Step, kind, name, said string) (finding.Fi
 		return s.failure(file, "%s exists on the host and is not a regular file", name), true
 	case kind == "user" && user == name, kind == "group" && group == name:
 		return s.missing(file, "the host has no "+kind+" "+name, resource.KindPackage), true
+	case kind == "containerd" && file.Path == name && file.Secret:
+		return s.failure(file, "containerd rejects the drop-in (the details are hidden because the entry is secret)"), true
 	case kind == "containerd" && file.Path == name:
 		return s.failure(file, "containerd rejects the drop-in: %s", said), true
 	case kind == "unit" && unitOf(step) == name:
@@ -223,7 +225,7 @@ var (
 func (s settingsOf) unitProblem(step plan.Step, unit, said string) (finding.Finding, bool) {
 	for _, f := range s.files {
 		if strings.HasPrefix(said, f.Path+":") {
-			return s.failure(f, "systemd rejects %s", said), rejectedLine.MatchString(said) && !strings.Contains(said, "obsolete")
+			return s.rejectedLine(f, said), rejectedLine.MatchString(said) && !strings.Contains(said, "obsolete")
 		}
 	}
 	defined := slices.ContainsFunc(s.files, func(f resource.File) bool { return strings.HasPrefix(f.Path, components.UnitDir+"/"+unit) })

@@ -15,6 +15,7 @@ import (
 
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/redact"
 	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -137,7 +138,7 @@ func (g *Guard) run(ctx context.Context, node string, argv []string) error {
 	const most = 20
 	lines := strings.Split(strings.TrimSpace(string(output)), "\n")
 	if tail := strings.Join(lines[max(0, len(lines)-most):], "\n"); tail != "" {
-		return fmt.Errorf("%s: %v; its output was:\n%s", argv[0], err, tail)
+		return fmt.Errorf("%s: %v; its output was:\n%w", argv[0], err, redact.Output(tail))
 	}
 	return fmt.Errorf("%s: %v", argv[0], err)
 }

@@ -72,5 +72,5 @@ func (o *Operation) runCommand(ctx context.Context, clients *access.Clients, nod
 		cmd.Err = errors.Join(cmd.Err, err)
 		return cmd
 	})
-	return output.Bytes(), err
+	return []byte(o.Filter.Text(output.String())), err
 }

@@ -145,7 +145,7 @@ func (r *lockedRun) journalled(ctx context.Context, do func(context.Context, *lo
 		return err
 	}
 	err = r.blame(ctx, do(r.attributed(ctx), r))
-	if endErr := r.journal.End(time.Now(), r.id, r.Command, ended(ctx, err), err); err == nil {
+	if endErr := r.journal.End(time.Now(), r.id, r.Command, ended(ctx, err), r.Filter.Stored(err)); err == nil {
 		return endErr
 	}
 	return err
@@ -165,7 +165,7 @@ func ended(ctx context.Context, err error) string {
 
 // record writes a step in the journal.
 func (r *lockedRun) record(phase, host, step, result string) {
-	entry := state.Entry{Time: time.Now(), Run: r.id, Command: r.Command, Phase: phase, Host: host, Step: step, Result: result}
+	entry := state.Entry{Time: time.Now(), Run: r.id, Command: r.Command, Phase: phase, Host: host, Step: r.Filter.Message(step), Result: r.Filter.Text(result)}
 	// A journal that cannot be written does not stop a run: it decides nothing.
 	if err := r.journal.Step(entry); err != nil {
 		r.Log.Warn("write journal", "error", err)

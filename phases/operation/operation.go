@@ -24,6 +24,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/redact"
 	"clusterctl/phases/state"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
@@ -73,6 +74,7 @@ type Operation struct {
 	Who       state.Holder            // for those who meet its locks; Command is added
 	Origin    func() state.Origin     // for the history; nil: unknown
 	Log       *slog.Logger
+	Filter    *redact.Filter // knows the secrets of the spec; may be nil
 	Rand      io.Reader
 	Parallel  int // hosts worked on at the same time
 

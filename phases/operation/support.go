@@ -2,10 +2,12 @@ package operation
 
 import (
 	"context"
+	"os"
 	"slices"
 	"time"
 
 	"clusterctl/phases/engine"
+	"clusterctl/phases/redact"
 	"clusterctl/phases/supportbundle"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
@@ -18,12 +20,18 @@ type SupportRequest struct {
 	Since time.Duration
 }
 
-// Redactor returns a redactor for the secrets that this machine can read. An unreadable state is no error, because that
+// SupportFilter returns a filter for all secrets that this machine can read. An unreadable state is no error, because that
 // can be the problem to report.
-func (o *Operation) Redactor() (supportbundle.Redactor, error) {
-	keys, _, _ := o.State.Secrets()
-	secrets, err := supportbundle.Secrets(o.Spec, keys, o.Getenv)
-	return supportbundle.NewRedactor(secrets), err
+func (o *Operation) SupportFilter() (filter *redact.Filter, err error) {
+	var keys []string
+	if stored, _, _ := o.State.Secrets(); stored != nil {
+		keys, err = redact.OfKeys(stored)
+	}
+	filter = new(redact.Filter)
+	filter.Add(func() []string {
+		return slices.Concat(keys, redact.OfHostFiles(o.Spec), redact.OfSpec(o.Spec, os.Environ()))
+	})
+	return filter, err
 }
 
 // CollectSupport adds the spec and what the hosts and the API report. The archive records what is unavailable.
@@ -37,7 +45,7 @@ func (o *Operation) CollectSupport(ctx context.Context, to *supportbundle.Archiv
 	if inventoryErr != nil {
 		to.Add("hosts/", nil, inventoryErr)
 	}
-	text, err := supportbundle.Spec(o.Spec)
+	text, err := redact.Spec(o.Spec)
 	to.Add("spec.yaml", text, err)
 	err = fanout.Each(ctx, o.Parallel, inv.Hosts, func(_ int, h inventory.Host) error {
 		if len(r.Hosts) == 0 || slices.Contains(r.Hosts, h.Name) {

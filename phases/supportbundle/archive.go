@@ -12,13 +12,15 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"clusterctl/phases/redact"
 )
 
 // Archive is a tar.gz file that redacts everything added to it. It is safe for concurrent use.
 type Archive struct {
-	root     string
-	redactor Redactor
-	created  time.Time
+	root    string
+	filter  *redact.Filter
+	created time.Time
 
 	mu      sync.Mutex
 	gzip    *gzip.Writer
@@ -29,18 +31,18 @@ type Archive struct {
 }
 
 // NewArchive starts an archive whose files are in the directory root.
-func NewArchive(w io.Writer, root string, r Redactor) *Archive {
+func NewArchive(w io.Writer, root string, filter *redact.Filter) *Archive {
 	compressed := gzip.NewWriter(w)
-	return &Archive{root: root, redactor: r, created: time.Now(), gzip: compressed, tar: tar.NewWriter(compressed)}
+	return &Archive{root: root, filter: filter, created: time.Now(), gzip: compressed, tar: tar.NewWriter(compressed)}
 }
 
 // Add stores a file. If collecting it failed, it stores any partial content and records the error.
 func (a *Archive) Add(name string, content []byte, failure error) {
-	text := a.redactor.Redact(string(content))
+	text := a.filter.Text(string(content))
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if failure != nil {
-		a.missing = append(a.missing, name+": "+strings.Join(strings.Fields(a.redactor.Redact(failure.Error())), " "))
+		a.missing = append(a.missing, name+": "+strings.Join(strings.Fields(a.filter.Text(failure.Error())), " "))
 	}
 	if failure == nil || text != "" {
 		a.write(name, text)

@@ -49,7 +49,7 @@ func (s *session) plan(ctx context.Context, full, detailed bool) error {
 		planned.Notes = append([]string{`"up" will refuse this plan: ` + err.Error()}, planned.Notes...)
 	}
 	show := []func() error{
-		func() error { return out.Plan(shownPlan(planned), full) },
+		func() error { return out.Plan(s.filteredPlan(planned), full) },
 		func() error { return s.ShowFindings(v.Findings) },
 	}
 	if v.Unsure() != nil { // The findings are the reason that the plan is incomplete.
@@ -69,5 +69,5 @@ func (o *clusterOptions) notPlanned(cluster string, err error) error {
 	if o.format != view.Markdown {
 		return err
 	}
-	return errors.Join(err, view.NewOutput(o.streams.Out, o.format).Clusters(view.ClusterTable{}, []view.ClusterResult{{Cluster: cluster, Error: err.Error()}}))
+	return errors.Join(err, view.NewOutput(o.streams.Out, o.format).Clusters(view.ClusterTable{}, []view.ClusterResult{{Cluster: cluster, Error: o.filter.Message(err.Error())}}))
 }

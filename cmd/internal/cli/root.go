@@ -17,6 +17,7 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/release"
+	"clusterctl/phases/redact"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
@@ -25,6 +26,7 @@ import (
 // Execute runs the command line args, without the program's name, and returns the exit code.
 // When ctx is cancelled the command finishes the step in progress and stops.
 func Execute(ctx context.Context, args []string, s Streams) int {
+	s.filter = new(redact.Filter)
 	root := newRootCommand(s)
 	if args == nil {
 		args = []string{} // cobra reads os.Args when it is given nil
@@ -46,7 +48,7 @@ func Commands() *cobra.Command { return newRootCommand(Streams{Out: io.Discard, 
 func newRootCommand(s Streams) *cobra.Command {
 	level := new(slog.LevelVar)
 	level.Set(slog.LevelWarn)
-	log := slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: level}))
+	log := slog.New(slog.NewTextHandler(s.Err, &slog.HandlerOptions{Level: level, ReplaceAttr: filterLog(s.filter)}))
 
 	root := &cobra.Command{
 		Use:   "clusterctl",
@@ -97,7 +99,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 	}
 	var all []*clusterOptions
 	o := func() *clusterOptions {
-		all = append(all, &clusterOptions{streams: s, log: log})
+		all = append(all, &clusterOptions{streams: s, log: log, filter: s.filter})
 		return all[len(all)-1]
 	}
 	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
@@ -208,7 +210,7 @@ func report(s Streams, cmd *cobra.Command, err error, code int) {
 			hint = remedy.Textf("run \"%s --help\" for usage", cmd.CommandPath())
 		}
 	}
-	err = withSpecPath(err, cmd.Flags().Arg(0))
+	err = s.filter.Error(withSpecPath(err, cmd.Flags().Arg(0)))
 	if f := cmd.Flags().Lookup("output"); f != nil && f.Value.String() == string(view.JSON) {
 		view.ErrorLine(s.Err, err, hint, code)
 		return
@@ -222,6 +224,8 @@ type Streams struct {
 	In  io.Reader
 	Out io.Writer
 	Err io.Writer
+
+	filter *redact.Filter // learns the secrets of each spec that the command reads
 }
 
 // IsTerminal says whether a person can be asked: In and Err are both terminals.

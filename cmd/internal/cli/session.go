@@ -23,6 +23,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/operation"
+	"clusterctl/phases/redact"
 	"clusterctl/phases/state"
 	"clusterctl/provision/cloud"
 	"clusterctl/provision/event"
@@ -38,6 +39,7 @@ type clusterOptions struct {
 	ctx        context.Context // the command's, set before it runs; its state lives as long
 	streams    Streams
 	log        *slog.Logger
+	filter     *redact.Filter
 	bundleDir  string
 	parallel   int // hosts
 	clusters   int
@@ -114,6 +116,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	for _, warning := range c.ResolveLoginPaths() {
 		o.notice("", "warning: "+warning)
 	}
+	o.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
 	timescale.Raise(o.ctx, c.Spec.Host.TimeoutScale)
 	dir, err := o.openState(o.ctx, c)
 	if err != nil {
@@ -126,7 +129,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	}
 	s := &session{o, &operation.Operation{
 		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)).Open), Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
-		Log: o.log, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
+		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
 		SkipChecks: o.skipChecks, Resume: o.resume, Tunnel: throughTunnel,
 		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
@@ -169,7 +172,7 @@ func (o *clusterOptions) notice(host, text string) {
 	if to == nil {
 		to = view.Notes(o.streams.Err, o.format)
 	}
-	to.Emit(event.Event{Kind: event.Note, Host: host, Text: text})
+	to.Emit(event.Event{Kind: event.Note, Host: host, Text: o.filter.Message(text)})
 }
 
 func (s *session) chooseProvider() error {
@@ -217,7 +220,7 @@ func (o *clusterOptions) ShowPlan(p operation.Plan) error {
 	if o.yes && o.format == view.JSON {
 		return nil
 	}
-	return view.NewOutput(o.streams.Err, view.Text).Plan(shownPlan(p), p.Whole)
+	return view.NewOutput(o.streams.Err, view.Text).Plan(o.filteredPlan(p), p.Whole)
 }
 
 // ShowFindings writes findings to standard error.
@@ -227,10 +230,10 @@ func (o *clusterOptions) ShowFindings(found []finding.Finding) error {
 		return nil
 	}
 	if o.format == view.JSON {
-		view.FindingLines(o.streams.Err, shownFindings(found))
+		view.FindingLines(o.streams.Err, o.filteredFindings(found))
 		return nil
 	}
-	return view.NewOutput(o.streams.Err, view.Text).Findings(shownFindings(found))
+	return view.NewOutput(o.streams.Err, view.Text).Findings(o.filteredFindings(found))
 }
 
 // Confirm asks on the terminal, unless --yes is given.
@@ -245,7 +248,8 @@ func (o *clusterOptions) ConfirmName(ctx context.Context, question, name string)
 
 // Progress shows events on standard error until stop is called.
 func (o *clusterOptions) Progress() (event.Sink, func()) {
-	return view.Progress(o.streams.Err, view.IsTerminal(o.streams.Err), o.format)
+	to, stop := view.Progress(o.streams.Err, view.IsTerminal(o.streams.Err), o.format)
+	return o.filter.Events(to), stop
 }
 
 func shownFindings(findings []finding.Finding) []view.Finding {

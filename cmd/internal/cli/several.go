@@ -163,7 +163,7 @@ func (o *clusterOptions) one(ctx context.Context, l spec.Loaded, table view.Clus
 	}
 	result.ExitCode = exitCode(ctx, err)
 	if err != nil && result.ExitCode != exitChanges {
-		result.Error = withSpecPath(err, l.Path).Error()
+		result.Error = o.filter.Message(withSpecPath(err, l.Path).Error())
 	}
 	return result, err
 }

@@ -32,7 +32,8 @@ func newSupportBundleCommand(o *clusterOptions) *cobra.Command {
 		Long: "Writes one archive with versions, the spec, the history, the output of status and doctor, host\n" +
 			"facts, service logs and events. It changes nothing and works while the API or hosts are down: the\n" +
 			"archive lists what is missing.\n\n" +
-			"Keys, passwords, tokens and chart values are removed. Host names, addresses and object names are not.",
+			"Keys, passwords, tokens and the values of free-text fields, such as chart values, flags and file\n" +
+			"contents, are removed. Host names, addresses and object names are not.",
 		Example: "  clusterctl support-bundle cluster.yaml\n  clusterctl support-bundle cluster.yaml --hosts cp-1,worker-7 --since 2h --file bug.tar.gz",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -57,7 +58,7 @@ func (s *session) supportBundle(ctx context.Context, path string, r operation.Su
 	if _, err := os.Lstat(path); err == nil {
 		return usagef("%s already exists", path)
 	}
-	redactor, err := s.Redactor()
+	filter, err := s.SupportFilter()
 	if err != nil {
 		return err
 	}
@@ -66,7 +67,7 @@ func (s *session) supportBundle(ctx context.Context, path string, r operation.Su
 		return fmt.Errorf("cannot create %s: %w", path, err)
 	}
 	defer func() { _ = f.Cleanup() }() // It does nothing after Commit.
-	archive := supportbundle.NewArchive(f, name, redactor)
+	archive := supportbundle.NewArchive(f, name, filter)
 	s.notice("", "collecting facts, logs and events")
 	if err := s.CollectSupport(ctx, archive, r); err != nil {
 		return err

@@ -46,6 +46,9 @@ func Ordinary(text string) bool {
 	return !symbols.MatchString(text) && !slices.ContainsFunc(word.FindAllString(text, -1), func(w string) bool { return !readable(w) })
 }
 
+// Harmless reports whether a value is a Boolean, a duration or a system path, which is no secret under any name.
+func Harmless(value string) bool { return harmless.MatchString(value) || systemPath.MatchString(value) }
+
 // Tokens splits a text where a program may start or end a quotation of it.
 func Tokens(text string) []string {
 	var out []string

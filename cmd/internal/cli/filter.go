@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"log/slog"
+
+	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/operation"
+	"clusterctl/phases/redact"
+)
+
+// filteredFindings returns findings as they are printed. Their messages may quote other programs.
+func (o *clusterOptions) filteredFindings(findings []finding.Finding) []view.Finding {
+	shown := shownFindings(findings)
+	for i := range shown {
+		shown[i].Message = o.filter.Message(shown[i].Message)
+	}
+	return shown
+}
+
+// filteredPlan returns a plan as it is printed. A secret of one field is also hidden where another field repeats it.
+func (o *clusterOptions) filteredPlan(p operation.Plan) view.Plan {
+	shown, filter := shownPlan(p), o.filter.Message
+	shown.Notes, shown.Errors = nil, nil
+	for _, note := range p.Notes {
+		shown.Notes = append(shown.Notes, filter(note))
+	}
+	for _, problem := range p.Errors {
+		shown.Errors = append(shown.Errors, filter(problem))
+	}
+	for _, phase := range shown.Phases {
+		for _, host := range phase.Hosts {
+			for i := range host.Steps {
+				step := &host.Steps[i]
+				step.Title, step.Why = filter(step.Title), filter(step.Why)
+				for j := range step.Changes {
+					change := &step.Changes[j]
+					change.Old, change.New = filter(change.Old), filter(change.New)
+				}
+			}
+		}
+	}
+	return shown
+}
+
+// filterLog passes the text and the errors of log records through a filter.
+func filterLog(filter *redact.Filter) func([]string, slog.Attr) slog.Attr {
+	return func(_ []string, a slog.Attr) slog.Attr {
+		if kind := a.Value.Kind(); kind == slog.KindString || kind == slog.KindAny {
+			if text := filter.Message(a.Value.String()); text != a.Value.String() {
+				a.Value = slog.StringValue(text)
+			}
+		}
+		return a
+	}
+}

@@ -1,0 +1,60 @@
+package redact
+
+import (
+	"strings"
+
+	"clusterctl/provision/event"
+)
+
+// Output is the output of a user's command as part of an error. It is printed, but never stored: the command may have
+// secrets that no filter knows.
+type Output string
+
+func (o Output) Error() string { return string(o) }
+
+// filteredError has another text than the error that it wraps.
+type filteredError struct {
+	error
+	text string
+}
+
+func (e *filteredError) Error() string { return e.text }
+func (e *filteredError) Unwrap() error { return e.error }
+
+// Error returns err with its text passed through Message.
+func (f *Filter) Error(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &filteredError{err, f.Message(err.Error())}
+}
+
+// Stored returns err as it may be kept for good: without any Output, and passed through Text.
+func (f *Filter) Stored(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &filteredError{err, f.Text(withoutOutput(err.Error(), err))}
+}
+
+func withoutOutput(text string, err error) string {
+	switch err := err.(type) {
+	case Output:
+		return strings.ReplaceAll(text, "\n"+string(err), " (not stored)")
+	case interface{ Unwrap() error }:
+		return withoutOutput(text, err.Unwrap())
+	case interface{ Unwrap() []error }:
+		for _, cause := range err.Unwrap() {
+			text = withoutOutput(text, cause)
+		}
+	}
+	return text
+}
+
+// Events returns a sink that filters the text and the error of each event.
+func (f *Filter) Events(to event.Sink) event.Sink {
+	return event.Func(func(e event.Event) {
+		e.Text, e.Err = f.Message(e.Text), f.Error(e.Err)
+		to.Emit(e)
+	})
+}
