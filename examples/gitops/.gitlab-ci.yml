@@ -14,10 +14,16 @@ check:
 plan:
   rules:
     - if: $CI_PIPELINE_SOURCE == "web" && $MERGE_REQUEST
+  variables:
+    GIT_DEPTH: "0" # A merge needs the common ancestor.
   script:
     - git fetch --quiet origin "merge-requests/$MERGE_REQUEST/head"
     - test "$(git rev-parse FETCH_HEAD)" = "$COMMIT"
-    - git checkout --quiet --no-overlay FETCH_HEAD -- clusters ':(exclude)clusters/.clusterctl'
+    # Plan the result of the merge, but with the scripts and the state of this branch.
+    - git -c user.name=clusterctl -c user.email=clusterctl@example.com merge --quiet --no-ff --message plan FETCH_HEAD
+    - merged=$(git rev-parse HEAD)
+    - git reset --quiet --hard "$CI_COMMIT_SHA"
+    - git checkout --quiet --no-overlay "$merged" -- clusters ':(exclude)clusters/.clusterctl'
     - ci/pipeline.sh plan
   after_script:
     - |
@@ -31,6 +37,11 @@ plan:
 
 up:
   resource_group: clusters
+  # GitLab skips after_script at the job's time limit, so the script has a shorter one. The runner's maximum must allow both.
+  timeout: 12h
+  variables: &limits
+    RUNNER_SCRIPT_TIMEOUT: 11h30m
+    RUNNER_AFTER_SCRIPT_TIMEOUT: 10m
   rules:
     - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
       changes: [clusters/**/*]
@@ -43,7 +54,7 @@ up:
     - code=0; ci/pipeline.sh up || code=$?
     - ci/pipeline.sh save-state
     - exit "$code"
-  # Saves the state of a canceled job.
+  # Saves the state of a job that is canceled or whose script times out.
   after_script: &save
     - PUSH_URL="https://clusterctl:$PUSH_TOKEN@$CI_SERVER_HOST/$CI_PROJECT_PATH.git" ci/pipeline.sh save-state
 
@@ -65,6 +76,8 @@ backup:
 
 rotate:
   resource_group: clusters
+  timeout: 12h
+  variables: *limits
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "rotate"
   before_script: *tip

@@ -194,7 +194,7 @@ func (c *checkout) request(t *testing.T) *checkout {
 	c.bash(t, 0, c.dir, "export GIT_AUTHOR_NAME=x GIT_AUTHOR_EMAIL=x@example.com GIT_COMMITTER_NAME=x GIT_COMMITTER_EMAIL=x@example.com\n"+
 		"git checkout --quiet -b change && echo '# changed' >>clusters/dev.yaml && git commit --quiet --all --message change && git push --quiet origin HEAD:refs/merge-requests/7/head\n"+
 		"git checkout --quiet main && git merge --quiet --no-ff --message merge change")
-	c.env = append(c.env, "COMMIT="+strings.TrimSpace(c.bash(t, 0, c.dir, "git rev-parse change")))
+	c.env = append(c.env, "COMMIT="+strings.TrimSpace(c.bash(t, 0, c.dir, "git rev-parse change")), "CI_COMMIT_SHA="+strings.TrimSpace(c.bash(t, 0, c.dir, "git rev-parse HEAD")))
 	return c
 }
 

@@ -71,11 +71,13 @@ jobs:
     concurrency:
       group: clusters
       cancel-in-progress: false
+    timeout-minutes: 720
     steps:
       - uses: actions/checkout@v4
         with:
           ref: ${{ github.ref }} # The branch tip has the previous run's state.
       - name: Apply the specs
+        timeout-minutes: 690 # This leaves time to save the state.
         env:
           CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
           SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
@@ -129,11 +131,13 @@ jobs:
     concurrency:
       group: clusters
       cancel-in-progress: false
+    timeout-minutes: 720
     steps:
       - uses: actions/checkout@v4
         with:
           ref: ${{ github.ref }}
       - name: Rotate the certificates
+        timeout-minutes: 690
         env:
           CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
           SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
