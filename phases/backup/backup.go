@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/go-version"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components/etcd"
@@ -39,6 +40,8 @@ type Record struct {
 	Encryption []string          `json:"encryptionKeys"` // names of the keys that Secrets may be encrypted with
 	Keys       []pki.Fingerprint `json:"keys"`           // authorities and service-account keys that were trusted
 	Turns      int               `json:"turns"`          // of the state at that time, see pki.Secrets.Turns
+
+	BeforeAdoption bool `json:"beforeAdoption,omitempty"` // kubeadm still managed the cluster
 }
 
 // Take keeps a snapshot of etcd in the state directory and returns its path. It takes the first member that can give
@@ -131,7 +134,11 @@ func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string,
 	}
 	c := e.Cluster
 	record := Record{Snapshot: snap, Cluster: c.Spec.Metadata.Name, ClusterUID: c.Secrets.ClusterUID(), Taken: now,
-		Kubernetes: served(ctx, e), Turns: c.Secrets.Turns()}
+		Kubernetes: served(ctx, e), Turns: c.Secrets.Turns(), BeforeAdoption: c.StartsAdoption()}
+	if seen, err := version.NewSemver(record.Kubernetes); err == nil { // Only one API server was asked.
+		target, _ := etcdapi.GetVersion(ctx, dial, cred) // The snapshot is worth keeping without it.
+		record.Kubernetes = duringUpgrade(seen, target).Original()
+	}
 	for _, k := range c.Secrets.Encryption() {
 		record.Encryption = append(record.Encryption, k.Name)
 	}

@@ -1,10 +1,14 @@
 package backup
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
+	"github.com/hashicorp/go-version"
+
 	"clusterctl/components/offsite/retention"
+	"clusterctl/components/release"
 )
 
 // ranking returns what package retention needs to know of a backup that has a record.
@@ -44,9 +48,36 @@ func reorder(kept []Kept, of owner) []Kept {
 	return kept
 }
 
-// expired returns the backups of a cluster that the policy does not keep.
+// expired returns the backups of a cluster that the policy does not keep, except the last one of each era.
 func expired(kept []Kept, of owner, policy retention.Policy, now time.Time) []Kept {
-	return selectBy(of.filter(kept), func(all []retention.Backup) []retention.Backup { return policy.Expired(all, of.history, now) })
+	kept = of.filter(kept)
+	seen, last := map[string]bool{}, map[string]bool{}
+	for _, k := range rank(kept, of.history, now) {
+		for _, era := range k.Record.eras() {
+			last[k.Path], seen[era] = last[k.Path] || !seen[era], true
+		}
+	}
+	old := selectBy(kept, func(all []retention.Backup) []retention.Backup { return policy.Expired(all, of.history, now) })
+	return slices.DeleteFunc(old, func(k Kept) bool { return last[k.Path] })
+}
+
+// eras names the periods that a backup is known to belong to. Each ends with a change that cannot be undone: a restore, a
+// minor upgrade of Kubernetes or etcd, a key rotation or an adoption.
+func (r Record) eras() []string {
+	var out []string
+	if r.ClusterID != "" {
+		out = append(out, "history "+r.ClusterID)
+	}
+	if v, err := version.NewSemver(r.Kubernetes); err == nil {
+		out = append(out, fmt.Sprint("version ", release.Minor(v), " ", r.Storage))
+	}
+	if len(r.Keys) > 0 {
+		out = append(out, fmt.Sprint("keys ", r.Keys, r.Encryption))
+	}
+	if r.BeforeAdoption {
+		out = append(out, "kubeadm")
+	}
+	return out
 }
 
 // owner identifies the cluster whose backups are wanted.

@@ -14,6 +14,8 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
+
+	"clusterctl/phases/etcdapi"
 )
 
 // contents summarizes an etcd database.
@@ -23,6 +25,7 @@ type contents struct {
 	keys       sets.Set[string] // names of the encryption keys that any stored revision uses
 	storage    string           // version of etcd's data format, such as 3.6.0; empty: unknown
 
+	upgrade   string            // the value of etcdapi.VersionKey
 	heartbeat []byte            // the Lease that a control-plane component wrote last
 	nodes     map[string][]byte // by key
 }
@@ -64,6 +67,9 @@ func (c *contents) add(revision []byte) error {
 	var kv mvccpb.KeyValue
 	if err := proto.Unmarshal(revision, &kv); err != nil {
 		return err
+	}
+	if string(kv.Key) == etcdapi.VersionKey {
+		c.upgrade = string(kv.Value)
 	}
 	if !bytes.HasPrefix(kv.Key, []byte("/registry/")) {
 		return nil

@@ -277,6 +277,12 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 	if _, err := o.backups().Keep(path, nil); err != nil {
 		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot was saved only locally", Err: err})
 	}
+	if e.Cluster.StartsAdoption() || e.Cluster.Inventory.ExternalEtcd {
+		return nil
+	}
+	if err := backup.MarkUpgrade(ctx, e.Clients); err != nil {
+		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "backups from the middle of this upgrade may count as the previous version", Err: err})
+	}
 	return nil
 }
 
