@@ -51,7 +51,7 @@ func (s *session) showHistory(limit int) error {
 	}
 	out := view.History{Cluster: s.Spec.Metadata.Name}
 	for _, run := range runs {
-		out.Runs = append(out.Runs, shownRun(run))
+		out.Runs = append(out.Runs, s.shownRun(run))
 	}
 	return s.results().History(out)
 }
@@ -72,16 +72,17 @@ func (s *session) showRun(id string) error {
 		}
 		return remedy.Refuse("%s %q; %s", matches, id, remedy.Textf("list the runs: clusterctl history %s --limit 0", s.Spec.Path))
 	}
-	out := view.RunDetails{Cluster: s.Spec.Metadata.Name, Run: shownRun(runs[0])}
+	out := view.RunDetails{Cluster: s.Spec.Metadata.Name, Run: s.shownRun(runs[0])}
 	for _, e := range runs[0].Steps {
 		out.Steps = append(out.Steps, view.RunStep{Time: e.Time.UTC(), Phase: e.Phase, Host: e.Host, Step: e.Step, Result: e.Result})
 	}
 	return s.results().RunDetails(out)
 }
 
-func shownRun(r state.Record) view.Run {
+// shownRun filters the error, because earlier releases stored it unfiltered.
+func (s *session) shownRun(r state.Record) view.Run {
 	out := view.Run{
-		ID: r.ID, Command: r.Command, Started: r.Started.UTC(), Ended: r.Ended.UTC(), Result: r.Result, Error: r.Error,
+		ID: r.ID, Command: r.Command, Started: r.Started.UTC(), Ended: r.Ended.UTC(), Result: r.Result, Error: s.filter.Text(r.Error),
 		RunOrigin: view.RunOrigin(r.Origin), Credential: (*view.Credential)(r.Credential),
 	}
 	if r.Ended.IsZero() {
