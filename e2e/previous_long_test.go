@@ -86,3 +86,30 @@ spec:
 	withoutBundle("etcd", "backup")
 	withoutBundle("down", "--yes")
 }
+
+// TestUpdatingTheCLIRestartsNothing applies the spec of a cluster that the latest release created.
+func TestUpdatingTheCLIRestartsNothing(t *testing.T) {
+	previous := previousBinary(t, "3c9427d3")
+	c := harness.NewCluster(t, "e2e-latest", `apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: e2e-latest}
+spec:
+  kubernetes: {version: `+harness.KubernetesVersion+`}
+  provider: {local: {}}
+  controlPlane: {replicas: 1}
+  host:
+    files: [{path: /etc/private.conf, mode: "0600", content: "a", restart: [idle]}]
+    units: [{name: idle, content: "[Service]\nExecStart=/bin/sleep infinity\n"}]
+`)
+	harness.Command{Program: previous, Args: []string{"up", c.Spec, "--yes"}}.Run(t).Exits(t, 0)
+	running := func() string {
+		return c.Shell(t, "e2e-latest-cp-1", "systemctl show --property Id,InvocationID etcd containerd kubelet 'kube-*.service' idle | sort") +
+			c.Kubectl(t, "get", "pods", "--all-namespaces", "--output=jsonpath={..containerID}")
+	}
+	before := running()
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	if after := running(); after != before {
+		t.Errorf("services or pods were restarted:\n%s\nthen\n%s", before, after)
+	}
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+}

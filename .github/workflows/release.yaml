@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version-file: go.mod # This Go only downloads the toolchain that the Makefile selects.
       - run: make deps dist VERSION="$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
@@ -54,6 +54,8 @@ jobs:
           name: dist
       - name: Build the bundles with the released binary
         run: |
+          GOTOOLCHAIN=$(cat source/components/release/go-toolchain)
+          export GOTOOLCHAIN
           tar -xzf "clusterctl-$GITHUB_REF_NAME-linux-$ARCH.tar.gz" -C /usr/local
           clusterctl version -o json | jq -r '.kubernetes[]' >versions
           while read -r version; do

@@ -23,14 +23,15 @@ import (
 
 // Options say what Build makes, and where.
 type Options struct {
-	Root       string      // checkout or extracted recipes: the directory that holds components/
-	Dir        string      // the bundle store
-	Kubernetes string      // version, see release.Supported
-	OS, Arch   string      // as GOOS and GOARCH
-	Progress   func(Event) // called from several goroutines; may be nil
-	With       []string    // parts that only some clusters need, see release.Parts; what the bundle has of them stays
-	Extend     bool        // only add the parts in With to the existing bundle, and keep its artifacts
-	Parallel   int         // artifacts built at the same time; go build is parallel itself. 0 is 1
+	Root       string       // checkout or extracted recipes: the directory that holds components/
+	Dir        string       // the bundle store
+	Kubernetes string       // version, see release.Supported
+	OS, Arch   string       // as GOOS and GOARCH
+	Progress   func(Event)  // called from several goroutines; may be nil
+	Warn       func(string) // may be nil
+	With       []string     // parts that only some clusters need, see release.Parts; what the bundle has of them stays
+	Extend     bool         // only add the parts in With to the existing bundle, and keep its artifacts
+	Parallel   int          // artifacts built at the same time; go build is parallel itself. 0 is 1
 }
 
 // Build makes the bundle of a Kubernetes version. What was built before from
@@ -50,6 +51,11 @@ func build(ctx context.Context, r release.Release, o Options) (*Bundle, error) {
 	b, err := newBuilder(ctx, r, o)
 	if err != nil {
 		return nil, err
+	}
+	if o.Warn != nil {
+		for _, warning := range b.toolchainWarnings(ctx) {
+			o.Warn(warning)
+		}
 	}
 	r = b.release
 	var records []*record

@@ -2,11 +2,14 @@ package bundle
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"go/version"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"clusterctl/components/release"
@@ -58,4 +61,49 @@ func (t toolchain) checkGo(subject, need string) error {
 		return nil
 	}
 	return &remedy.Error{Err: fmt.Errorf("%s requires Go %s or later, but the toolchain is %s", subject, need, have), Remedy: selectGo}
+}
+
+// toolchainWarnings says if the toolchain is a substitute for the pinned one, and if it lacks security fixes of the Go version
+// that upstream built this Kubernetes version with.
+func (b *builder) toolchainWarnings(ctx context.Context) []string {
+	var out []string
+	have := release.GoVersion(b.tools.version)
+	if b.tools.name == installedToolchain {
+		out = append(out, fmt.Sprintf("the pinned Go toolchain %s cannot be downloaded, so the installed %s is used", release.GoToolchain(), have))
+	}
+	i := slices.IndexFunc(b.release.Components, func(c release.Component) bool { return c.Module == release.KubernetesModule })
+	if i < 0 {
+		return out
+	}
+	c := b.release.Components[i]
+	if theirs, err := b.tools.upstreamGo(ctx, b.recipe(c), c); err == nil && release.GoLacksFixes(have, theirs) { // The build reports a failed download.
+		out = append(out, fmt.Sprintf("%s lacks the latest fixes of %s, which upstream uses for Kubernetes %s; %s", have, theirs, c.Version,
+			remedy.Text("to include them, set GOTOOLCHAIN to a newer patch of Go")))
+	}
+	return out
+}
+
+// upstreamGo returns the toolchain in the .go-version file of a component's module.
+func (t toolchain) upstreamGo(ctx context.Context, recipe string, c release.Component) (string, error) {
+	var source upstream
+	out, err := t.run(ctx, recipe, "mod", "download", "-json", c.Module+"@"+c.Version)
+	if err == nil {
+		err = json.Unmarshal(out, &source)
+	}
+	if err != nil {
+		return "", err
+	}
+	text, err := os.ReadFile(filepath.Join(source.Dir, ".go-version"))
+	return "go" + strings.TrimSpace(string(text)), err
+}
+
+// OldestGo returns the oldest Go toolchain that built a part of the bundle, or "" if the SBOM is not on this machine.
+func (b *Bundle) OldestGo() (oldest string) {
+	content, _ := b.readSBOM()
+	for _, c := range content.Components {
+		if used := "go" + c.Version; c.Name == standardLibrary("").Path && (oldest == "" || release.GoLacksFixes(used, oldest)) {
+			oldest = used
+		}
+	}
+	return oldest
 }

@@ -140,6 +140,7 @@ func (o *bundleOptions) build(ctx context.Context) error {
 	b, err := bundle.Build(ctx, bundle.Options{
 		Root: source, Dir: dir, Kubernetes: o.kubernetes, OS: "linux", Arch: o.arch,
 		With: o.with, Parallel: o.parallel, Progress: progressLines(o.streams),
+		Warn: func(text string) { fmt.Fprintln(o.streams.Err, "warning: "+text) },
 	})
 	if err != nil {
 		return err

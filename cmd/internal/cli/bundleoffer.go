@@ -144,6 +144,7 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 		return nil, err
 	}
 	options := bundle.Options{Dir: store, Kubernetes: r.Kubernetes, OS: "linux", Arch: arch, Extend: b != nil, Progress: s.buildProgress}
+	options.Warn = func(text string) { s.notice("", "warning: "+text) }
 	for _, name := range artifacts {
 		if part := r.PartOf(name); part == "" {
 			options.Extend = false

@@ -1,0 +1,59 @@
+package bundle
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"clusterctl/components/release"
+)
+
+func TestToolchainSelection(t *testing.T) {
+	for _, c := range []struct{ set, available, want string }{
+		{"", release.GoToolchain(), release.GoToolchain()},
+		{"local", release.GoToolchain(), release.GoToolchain()},
+		{"go1.26.8+auto", "go1.26.8", "go1.26.8"},
+		{"", "local", "local"},
+		{"go1.26.8", "local", ""},
+	} {
+		bin := t.TempDir()
+		check(t, os.WriteFile(filepath.Join(bin, "go"), []byte("#!/bin/sh\n[ \"$GOTOOLCHAIN\" = "+c.available+" ] && echo go1.26.8\n"), 0o755))
+		t.Setenv("PATH", bin)
+		t.Setenv("GOTOOLCHAIN", c.set)
+		tools, err := findToolchain(t.Context(), "linux", runtime.GOARCH)
+		if c.want == "" {
+			wantError(t, err, "go1.26.8 is not available", "; set GOTOOLCHAIN to a Go version that is installed or that your module proxy serves")
+			continue
+		}
+		warnings := (&builder{tools: tools}).toolchainWarnings(t.Context())
+		if err != nil || tools.name != c.want || (len(warnings) > 0) != (c.want == "local") {
+			t.Errorf("%+v: selected %s with the warnings %q, error %v", c, tools.name, warnings, err)
+		}
+	}
+}
+
+func TestToolchainIsComparedWithThatOfUpstream(t *testing.T) {
+	r, err := release.For(release.Supported()[0])
+	check(t, err)
+	root, err := filepath.Abs("../..")
+	check(t, err)
+	tools, err := findToolchain(t.Context(), "linux", runtime.GOARCH)
+	check(t, err)
+	b := &builder{tools: tools, release: r, options: Options{Root: root}}
+	for version, warns := range map[string]bool{"go1.26.0": true, "go1.99.0": false} {
+		b.tools.version = version
+		if got := strings.Join(b.toolchainWarnings(t.Context()), "\n"); strings.Contains(got, "; to include them, set GOTOOLCHAIN to a newer patch of Go") != warns {
+			t.Errorf("%s: got the warnings %q", version, got)
+		}
+	}
+}
+
+func TestToolchainOfABundleIsRecorded(t *testing.T) {
+	tools, err := findToolchain(t.Context(), "linux", runtime.GOARCH)
+	check(t, err)
+	if got := newLab(t).mustBuild().OldestGo(); got != tools.version {
+		t.Errorf("got %q, want %q", got, tools.version)
+	}
+}
