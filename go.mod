@@ -62,6 +62,7 @@ require (
 	k8s.io/client-go v0.37.3
 	k8s.io/cloud-provider v0.37.3
 	k8s.io/component-base v0.37.3
+	k8s.io/component-helpers v0.37.3
 	k8s.io/klog/v2 v2.140.0
 	k8s.io/kube-proxy v0.37.3
 	k8s.io/kube-scheduler v0.37.3
@@ -279,7 +280,6 @@ require (
 	gopkg.in/tomb.v1 v1.0.0-20141024135613-dd632973f1e7 // indirect
 	gopkg.in/yaml.v3 v3.0.1 // indirect
 	k8s.io/apiextensions-apiserver v0.37.3 // indirect
-	k8s.io/component-helpers v0.37.3 // indirect
 	k8s.io/kube-openapi v0.0.0-20260721132016-d427ff9ee9ad // indirect
 	k8s.io/kubectl v0.37.3 // indirect
 	lukechampine.com/frand v1.4.2 // indirect
