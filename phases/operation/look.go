@@ -211,6 +211,9 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	}
 	if o.Instead != "" {
 		v.Notes = append(v.Notes, fmt.Sprintf("the spec still has version %s; change it to %s after the upgrade, or \"up\" will reject the spec as a downgrade", o.Instead, c.Spec.Spec.Kubernetes.Version))
+		if base, line := o.Spec.InheritedFrom("spec.kubernetes.version"); base != "" {
+			v.Notes = append(v.Notes, fmt.Sprintf("the version is set in %s:%d; a change there affects every cluster that extends that file", base, line))
+		}
 	}
 	if v.left = nil; !v.fresh && v.run.Adoption != cluster.Convert {
 		c = c.Excluding(v.skipLost(seen.Errors)...)
