@@ -44,7 +44,7 @@ spec:
 `
 
 const canaryHosts = `  kubernetes: {version: VERSION}
-  controlPlane: {replicas: 1}
+  controlPlane: {replicas: 1, schedulable: true}
   workers: [{name: a, replicas: 1}]
 `
 
@@ -68,6 +68,7 @@ const canarySettings = `  kubernetes:
   host: HOST
   controlPlane:
     replicas: 1
+    schedulable: true
     kubeletConfig: {kubeletCgroups: /<<controlPlane.kubeletConfig>>}
     host: CONTROLPLANE
   workers:
@@ -181,23 +182,25 @@ func TestSecretsReachNoOutput(t *testing.T) {
 		}
 	}
 
-	run(0, "up", "--yes")
-	run(1, "reboot", "e2e-secrets-a-1", "--yes").Says(t, "its output was", "REDACTED")
-	run(1, "reboot", "e2e-secrets-a-1", "--yes", "--skip-check", "script").Says(t, "beforeDrain", "Bearer REDACTED")
-
 	full := withVersion(can.settings())
 	for path := range spec.SensitiveFields() {
 		if path = strings.TrimPrefix(path, ".spec."); !can.covered.Has(path) && !notOnLocalClusters.MatchString(path) {
 			t.Errorf("the marked field %s has no canary", path)
 		}
 	}
+	search(c.CLI(t, "spec", "validate", filepath.Join(can.dir, can.file("full.yaml", full)))).Exits(t, 0)
+
+	run(0, "up", "--yes")
+	run(1, "reboot", "e2e-secrets-a-1", "--yes").Says(t, "its output was", "REDACTED")
+	run(1, "reboot", "e2e-secrets-a-1", "--yes", "--skip-check", "script").Says(t, "beforeDrain", "Bearer REDACTED")
+
 	c.Write(t, strings.Replace(full, "Environment=B=", "Environment=B=http://svc:%40", 1))
 	plans(1, "systemd rejects")
 	c.Write(t, strings.Replace(full, "values: {one:", "values: {fail: true, one:", 1))
 	search(c.CLI(t, "plan", c.Spec, "--output", "markdown")).Says(t, "execution error")
 	c.Write(t, full)
 	plans(0, "canary-h1", "(hidden)")
-	run(1, "up", "--yes").Says(t, "canary-", "A=REDACTED")
+	run(1, "up", "--yes", "--skip-check", "script").Says(t, "canary-", "A=REDACTED")
 
 	run(0, "history")
 	run(0, "history", "latest").Says(t, "REDACTED")
