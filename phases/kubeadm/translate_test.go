@@ -186,7 +186,7 @@ func TestImportReportsBlockers(t *testing.T) {
 			c.Components = []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-scheduler-cp1", Labels: map[string]string{"component": scheduler}}}}
 		}, "pod kube-system/kube-scheduler-cp1 is not ready", "repair the component first; its log names any flag that it does not accept"},
 		{withKubelet("", "{clusterDNS: [169.254.20.10]}"), "name server 169.254.20.10", "serve cluster DNS on 10.96.0.10, and point the kubelets there; spec.addons.dns.cache can replace a node-local cache later"},
-		{withKubelet("", "{authorization: {mode: AlwaysAllow}}"), "authorization.mode: AlwaysAllow", ""},
+		{withKubelet("", "{authorization: {mode: AlwaysAllow}}"), "authorization.mode: AlwaysAllow", "restore kubeadm's default for this setting, and restart the kubelet"},
 		{appended("w1", "kubelet", "--max-pods=50"), "--max-pods differs", "move the setting from the flag into the kubelet's configuration file, which may differ between pools"},
 		{withKubelet("cp2", "{maxPods: 50}"), "differ in Kubelet.maxPods", "give all control-plane hosts the same kubelet settings, containerd settings and static pods"},
 		{withKubelet("", "{noSuchField: 1}"), "spec.kubernetes.kubeletConfig.noSuchField", "change this setting in the kubeadm cluster, then import it again"},
