@@ -55,7 +55,7 @@ apply_unit() { # name id digest flags seconds verb
     rm -f "$state/units/$1"
     systemctl reset-failed -- "$1" 2>/dev/null
     if ! { timeout --foreground "$5" systemctl "$verb" -- "$1" && stays_up "$1" "$(unit_property "$1" NRestarts)"; }; then
-      [ "$verb" != reload ] || refuse "unit $1 did not reload; read its log on the host: journalctl -u $1"
+      [ "$verb" != reload ] || refuse "unit $1 did not reload"
       ! has_flag "$4" quiet || refuse "unit $1 did not start; its log may quote a secret file, so read it on the host: journalctl -u $1"
       unit_failed "$1"
     fi
@@ -84,7 +84,7 @@ spare_cluster() ( # id
   systemctl daemon-reload || exit 1 # The drop-in with the dependency may have just been removed.
   dependents "$name" | while IFS= read -r unit; do
     grep -qs '^ExecStart=/opt/clusterctl/' "/etc/systemd/system/$unit" || continue
-    ! systemctl is-active --quiet -- "$unit" || refuse "$unit requires $name and would stop with it; remove that dependency first"
+    ! systemctl is-active --quiet -- "$unit" || refuse "$unit requires $name and would stop with it"
   done
 )
 
