@@ -20,6 +20,8 @@ import (
 const machineScript = `set -e
 mount --make-rprivate /
 mount -t proc proc /proc
+# The mounts of local clusters would stay listed in this private namespace, although the new /var/lib hides them.
+findmnt -rno TARGET | grep ^/var/lib/clusterctl/ | sort -r | xargs -r umount -l 2>/dev/null || :
 for d in /etc /opt /run /sys/fs/cgroup /usr/local /usr/libexec /var/lib /var/log; do mount -t tmpfs -o mode=755 tmpfs $d; done
 mkdir -p /usr/local/sbin /usr/local/bin /etc/systemd/system
 printf '#!/bin/sh\nexit 0\n' >/usr/local/sbin/systemctl
