@@ -13,6 +13,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/hostconfig"
 	"clusterctl/components/resource"
+	"clusterctl/components/resource/diff"
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -241,7 +242,13 @@ func (s settingsOf) unitProblem(step plan.Step, unit, said string) (finding.Find
 		supplied := slices.ContainsFunc(s.files, func(f resource.File) bool {
 			return (f.Path == command[1] || path.Base(f.Path) == command[1]) && f.Mode&0o111 != 0
 		})
-		return s.missing(step.Want, "the command "+command[1]+" of "+unit+" is missing or not executable", resource.KindPackage), !supplied
+		shown := command[1]
+		if slices.ContainsFunc(s.files, func(f resource.File) bool {
+			return f.Secret && strings.HasPrefix(f.Path, components.UnitDir+"/") && strings.Contains(string(f.Content), shown)
+		}) {
+			shown = diff.Hidden
+		}
+		return s.missing(step.Want, "the command "+shown+" of "+unit+" is missing or not executable", resource.KindPackage), !supplied
 	case strings.Contains(said, "Refusing"):
 		return s.failure(step.Want, "systemd rejects %s", said), true
 	}

@@ -22,7 +22,8 @@ var (
 func (s settingsOf) rejectedLine(f resource.File, said string) finding.Finding {
 	place, reason, _ := strings.Cut(said, " ")
 	number, _ := strconv.Atoi(strings.Trim(strings.TrimPrefix(place, f.Path), ":"))
-	inValue := letters.FindAllString(valueAt(string(f.Content), number), -1)
+	value := valueAt(string(f.Content), number)
+	inValue := letters.FindAllString(value, -1)
 	tokens := strings.Fields(reason)
 	for i, token := range tokens {
 		if parts := plainToken.FindStringSubmatch(token); parts == nil || slices.Contains(inValue, parts[1]) {
@@ -30,8 +31,11 @@ func (s settingsOf) rejectedLine(f resource.File, said string) finding.Finding {
 		}
 	}
 	tokens = slices.CompactFunc(tokens, func(a, b string) bool { return a == diff.Hidden && b == diff.Hidden })
+	if f.Secret {
+		tokens = []string{"(the details are hidden because the entry is secret)"}
+	}
 	out := s.failure(f, "systemd rejects %s %s", place, strings.Join(tokens, " "))
-	if strings.Contains(reason, "specifier") {
+	if strings.Contains(reason, "specifier") && strings.Contains(value, "%") {
 		out.Remedy = "write %% for each literal percent sign in that line"
 	}
 	return out

@@ -1,9 +1,11 @@
 package check
 
 import (
+	"strings"
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/plan"
 )
 
 func TestUnitCheckDoesNotQuoteValues(t *testing.T) {
@@ -18,6 +20,23 @@ func TestUnitCheckDoesNotQuoteValues(t *testing.T) {
 	} {
 		if got := (settingsOf{}).rejectedLine(file, said).Text(); got != "unit: systemd rejects "+want {
 			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestUnitCheckQuotesNothingOfASecretUnit(t *testing.T) {
+	file := resource.File{
+		Path: "/etc/systemd/system/a.service", Content: []byte("[Service]\nswordfish=1\nExecStart=/swordfish\nRestart=swordfish\n"),
+		Secret: true, Setting: &resource.Setting{Field: "unit"},
+	}
+	for _, said := range []string{
+		file.Path + ":2: Unknown key 'swordfish' in section [Service], ignoring.",
+		file.Path + ":4: Failed to parse service restart specifier, ignoring: swordfish",
+		"a.service: Command /swordfish is not executable: No such file or directory",
+	} {
+		f, found := settingsOf{files: []resource.File{file}}.unitProblem(plan.Step{Want: file}, "a.service", said)
+		if !found || strings.Contains(f.Text(), "swordfish") || f.Remedy != "" {
+			t.Errorf("%s: got %q", said, f.Text())
 		}
 	}
 }
