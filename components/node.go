@@ -112,6 +112,10 @@ type HostFacts struct {
 
 	Originals     []resource.Original `json:"-"` // of what the host settings have changed, under this spec or an earlier one
 	RebootPending bool                `json:"-"` // a change of the host settings waits for a reboot
+	Unconfirmed   bool                `json:"-"` // the host has a resource.TrialRecord
+
+	NameServers []string            `json:"-"` // that a new pod gets from ResolvConf
+	DNSPods     map[string][]string `json:"-"` // the name servers of each pod of cluster DNS on the host
 }
 
 // FirewalldZone is a zone of the host's firewalld.

@@ -49,6 +49,9 @@ func addonWaves(c *cluster.Model) ([]engine.Wave, error) {
 			return gate.AddonEntry(e, i, gate.AddonsAvailable(e, i, 0))
 		}})
 	}
+	if stale := c.StaleDNS(); stale != nil { // The spec's own add-ons may need external names.
+		waves = slices.Insert(waves, 1, engine.Wave{Resources: stale})
+	}
 	return append(first, waves...), nil
 }
 

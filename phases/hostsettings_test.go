@@ -117,7 +117,7 @@ func TestHostSettingsPlans(t *testing.T) {
 		},
 		"the first static pod reconfigures the kubelet": {
 			after: `staticPods: [{name: a, content: "apiVersion: v1\nkind: Pod\nmetadata: {name: a}\nspec: {containers: [{name: a, image: a}]}"}]`,
-			want:  []string{"create /etc/kubernetes/static-pods/a.yaml", "update /etc/kubernetes/kubelet-config.yaml", "restart kubelet.service"},
+			want:  []string{"update /etc/kubernetes/kubelet-config.yaml", "create /etc/kubernetes/static-pods/a.yaml", "restart kubelet.service"},
 		},
 		"a file asks for a reboot": {after: `files: [{path: /etc/a, content: a, reboot: true}]`, want: []string{"create /etc/a", "reboot the host"}},
 	} {
@@ -147,6 +147,53 @@ func TestHostSettingsRollOutHostByHost(t *testing.T) {
 	}
 	if fmt.Sprint(got) != "[[cp-1] [worker-1] [worker-2]]" {
 		t.Errorf("got the batches %v", got)
+	}
+}
+
+func TestHostSettingsStartWithOneHostOfEachPool(t *testing.T) {
+	secrets := phasetest.NewSecrets(t)
+	model := func(settings string) *cluster.Model {
+		return phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 4, "  upgradePolicy: {maxUnavailable: 3}\n  host: {"+settings+"}\n"), secrets)
+	}
+	old, c := model(""), model("sysctls: {vm.swappiness: 1}")
+	c.Facts, c.Running = phasetest.Installed(t, old), phasetest.Runs(old)
+	var got [][]string
+	for _, b := range phasetest.BatchesOf(phasetest.PlanOf(t, c, phases.Up(), c.Facts)) {
+		got = append(got, b.Hosts)
+	}
+	if fmt.Sprint(got) != "[[cp-1] [worker-1] [worker-2 worker-3 worker-4]]" {
+		t.Errorf("got the batches %v", got)
+	}
+}
+
+func TestHostSettingsWriteAFileWithItsReboot(t *testing.T) {
+	c := withHostSettings(t, "", `files: [{path: /etc/a, content: a, reboot: true}]`)
+	for _, p := range phasetest.PlanOf(t, c, phases.Up(), c.Facts) {
+		for _, w := range p.Waves {
+			if len(w.Batches) > 0 != w.Wave.Reboots {
+				t.Errorf("phase %s has %d batches in a wave with Reboots=%t", p.Phase.Name, len(w.Batches), w.Wave.Reboots)
+			}
+		}
+	}
+}
+
+func TestDNSPodsRestartIfTheirHostHasOtherNameServers(t *testing.T) {
+	for name, c := range map[string]struct {
+		settings  string
+		host, pod []string
+		restarts  bool
+	}{
+		"same servers":        {host: []string{"192.0.2.1", "192.0.2.2"}, pod: []string{"192.0.2.2", "192.0.2.1"}},
+		"a new server":        {host: []string{"192.0.2.2"}, pod: []string{"192.0.2.1"}, restarts: true},
+		"no usable server":    {pod: []string{"192.0.2.1"}},
+		"the run changes one": {settings: `files: [{path: /etc/resolv.conf, content: "nameserver 192.0.2.2"}]`, host: []string{"192.0.2.1"}, pod: []string{"192.0.2.1"}, restarts: true},
+	} {
+		model := withHostSettings(t, "", c.settings)
+		facts := model.Hosts["cp-1"].Facts
+		facts.NameServers, facts.DNSPods = c.host, map[string][]string{"coredns-a-bcdef": c.pod}
+		if got := stepsOn(phasetest.PlanOf(t, model, phases.Up(), model.Facts), ""); slices.Contains(got, "restart the pods of cluster DNS") != c.restarts {
+			t.Errorf("%s: got %q", name, got)
+		}
 	}
 }
 

@@ -243,7 +243,7 @@ func (c Config) System() []resource.Resource {
 		last = append(last, u)
 	}
 	files := c.filesWhere(func(file string, s resource.Setting) bool {
-		return !slices.Contains(c.running(), s.Reader) && !c.precedesPackages(file, s)
+		return !slices.Contains(c.running(), s.Reader) && !c.precedesPackages(file, s) && !c.isFirstStaticPod(file)
 	})
 	if len(stop) > 0 {
 		stop = append(c.removedDropIns(), stop...)
@@ -308,12 +308,21 @@ func (c Config) Attach(component []resource.Resource) []resource.Resource {
 	var out []resource.Resource
 	for _, r := range component {
 		if u, ok := r.(resource.Unit); ok && spec.IsClusterUnit(u.Name) {
-			out = append(out, c.filesWhere(func(_ string, s resource.Setting) bool { return s.Reader == u.Name })...)
+			out = append(out, c.filesWhere(func(file string, s resource.Setting) bool {
+				return s.Reader == u.Name || u.Name == "kubelet.service" && c.isFirstStaticPod(file)
+			})...)
 			r = c.withInputs(u)
 		}
 		out = append(out, r)
 	}
 	return out
+}
+
+// isFirstStaticPod reports whether a file is a manifest that the kubelet reads only after its next restart. It is then
+// written and rolled back with the kubelet.
+func (c Config) isFirstStaticPod(file string) bool {
+	return path.Dir(file) == StaticPodDir && !c.node.Reversible &&
+		!slices.ContainsFunc(c.node.Facts.Originals, func(o resource.Original) bool { return path.Dir(o.Name) == StaticPodDir })
 }
 
 // filesWhere returns the selected files that have left the spec, followed by those that it has.
@@ -342,8 +351,28 @@ func (c Config) removedFiles() []resource.Original {
 func (c Config) NeedsReboot(facts resource.Facts) bool {
 	return c.node.Facts.RebootPending ||
 		slices.ContainsFunc(c.removedFiles(), func(o resource.Original) bool { return o.Reboot }) ||
-		slices.ContainsFunc(c.files, func(f resource.File) bool {
-			sum, _, _, _ := resource.SplitDigest(facts[f.Key()].Digest)
-			return f.Setting.Reboot && sum != resource.Sum(f.Content)
-		})
+		slices.ContainsFunc(c.files, func(f resource.File) bool { return f.Setting.Reboot && differs(f, facts) })
+}
+
+func differs(f resource.File, facts resource.Facts) bool {
+	sum, _, _, _ := resource.SplitDigest(facts[f.Key()].Digest)
+	return sum != resource.Sum(f.Content)
+}
+
+// ReadAtBoot returns the changed and removed files that need a reboot, and that no unit of the run has to read earlier.
+func (c Config) ReadAtBoot(facts resource.Facts) []resource.Resource {
+	read := map[string]bool{}
+	for _, f := range c.layers.Files() {
+		read[f.Name] = len(f.Value.Restart)+len(f.Value.Reload) > 0
+	}
+	unitsRead := slices.ContainsFunc(c.node.Facts.Originals, func(o resource.Original) bool { return o.Reads || o.Reloaded })
+	files := c.filesWhere(func(file string, s resource.Setting) bool {
+		return s.Reboot && s.Reader == "" && !read[file] && !c.precedesPackages(file, s)
+	})
+	return slices.DeleteFunc(files, func(r resource.Resource) bool {
+		if f, stays := r.(resource.File); stays {
+			return !differs(f, facts)
+		}
+		return unitsRead // The entry of a removed file does not say which units read it.
+	})
 }

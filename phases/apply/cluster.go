@@ -61,6 +61,8 @@ func Cluster(
 				Name: "deletion of " + r.Title(), Timeout: goneTimeout, Every: 250 * time.Millisecond,
 				Check: func(ctx context.Context) error { return api.RemoveObject(ctx, r) },
 			}}, phase, to)
+		case resource.DNSPods:
+			err = replaceDNSPods(ctx, api, r, phase, to)
 		case resource.Leftover:
 			err = api.RemoveLeftover(ctx, r)
 		case resource.Node:

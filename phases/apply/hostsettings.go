@@ -152,14 +152,16 @@ func keepSettings(ctx context.Context, h host.Host, steps []plan.Step) error {
 	return perform(ctx, h, &ops, "save the previous host settings")
 }
 
-func forgetSettings(ctx context.Context, h host.Host) error {
-	return perform(ctx, h, bytes.NewBufferString(fields("forget", settingsRollback)+"\n"), "delete the previous host settings")
+func undoSettings() *bytes.Buffer {
+	var ops bytes.Buffer
+	for _, op := range []string{"undo-starts", "restore", "undo-rest"} {
+		ops.WriteString(fields(op, settingsRollback) + "\n")
+	}
+	return &ops
 }
 
 func revertSettings(ctx context.Context, h host.Host) error {
-	var ops bytes.Buffer
-	for _, op := range []string{"undo-starts", "restore", "undo-rest", "forget"} {
-		ops.WriteString(fields(op, settingsRollback) + "\n")
-	}
-	return perform(ctx, h, &ops, "restore the previous host settings")
+	ops := undoSettings()
+	ops.WriteString(fields("forget", settingsRollback) + "\n")
+	return perform(ctx, h, ops, "restore the previous host settings")
 }

@@ -35,14 +35,18 @@ func Keep(ctx context.Context, h host.Host, steps []plan.Step) error {
 
 // Forget drops what Keep set aside: the units had a good start.
 func Forget(ctx context.Context, h host.Host, steps []plan.Step) error {
+	return perform(ctx, h, forgetOperations(steps), "delete the previous files")
+}
+
+func forgetOperations(steps []plan.Step) *bytes.Buffer {
 	if onlySettings(steps) {
-		return forgetSettings(ctx, h)
+		return bytes.NewBufferString(fields("forget", settingsRollback) + "\n")
 	}
 	var ops bytes.Buffer
 	for _, u := range interrupted(steps) {
 		ops.WriteString(fields("forget", u.unit.Key.Name) + "\n")
 	}
-	return perform(ctx, h, &ops, "delete the previous files")
+	return &ops
 }
 
 // Revert brings back what Keep set aside and restarts the units with it: a unit file names the
@@ -51,6 +55,13 @@ func Forget(ctx context.Context, h host.Host, steps []plan.Step) error {
 func Revert(ctx context.Context, h host.Host, steps []plan.Step) error {
 	if onlySettings(steps) {
 		return revertSettings(ctx, h)
+	}
+	return perform(ctx, h, undoOperations(steps), "restore the previous files")
+}
+
+func undoOperations(steps []plan.Step) *bytes.Buffer {
+	if onlySettings(steps) {
+		return undoSettings()
 	}
 	var ops bytes.Buffer
 	var names []string
@@ -73,7 +84,7 @@ func Revert(ctx context.Context, h host.Host, steps []plan.Step) error {
 		}
 		ops.WriteString(line + "\n")
 	}
-	return perform(ctx, h, &ops, "restore the previous files")
+	return &ops
 }
 
 // reader is a unit that is restarted or stopped, and the paths that are written for it: those before it, behind the

@@ -95,6 +95,8 @@ func changesUnit(s plan.Step, unit string) bool {
 		return want.Name == unit && s.Have.Digest != want.Digest() && s.Have.Digest != resource.Touched
 	case resource.NoUnit:
 		return want.Name == unit && want.Running
+	case resource.Original:
+		return want.Name == unit && want.Reads
 	}
 	return false
 }

@@ -61,7 +61,7 @@ func hostSettings(ctx context.Context, in Input) ([]finding.Finding, error) {
 		return nil, err
 	}
 	mounts, err := hiddenData(ctx, in)
-	return append(slices.Concat(found...), mounts...), err
+	return slices.Concat(slices.Concat(found...), mounts, unconfirmedChanges(in)), err
 }
 
 // settingsOf is the planned changes of one host's settings.

@@ -50,6 +50,23 @@ func Roll(ctx context.Context, hosts []inventory.Host, parallel int, admits Admi
 	return errors.Join(errs...)
 }
 
+// RollWithCanaries is Roll, except that the first host of each pool goes alone.
+func RollWithCanaries(ctx context.Context, hosts []inventory.Host, parallel int, admits Admits, update func(inventory.Host) error) error {
+	tried := map[string]bool{}
+	for len(hosts) > 0 {
+		n := 0
+		for n < len(hosts) && tried[hosts[n].Pool] {
+			n++
+		}
+		n, tried[hosts[0].Pool] = max(n, 1), true
+		if err := Roll(ctx, hosts[:n], parallel, admits, update); err != nil {
+			return err
+		}
+		hosts = hosts[n:]
+	}
+	return nil
+}
+
 // nextWorker returns the index of the first admitted host among the workers at the head of a queue, or -1.
 func nextWorker(queue []inventory.Host, admitted func(inventory.Host) bool) int {
 	for i, h := range queue {

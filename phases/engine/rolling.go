@@ -48,7 +48,11 @@ func applyRolling(ctx context.Context, e *Env, phase string, w PlannedWave, batc
 			return err
 		}
 	}
-	return disruption.Roll(ctx, hosts, parallel, limits.Admits, func(h inventory.Host) error {
+	roll := disruption.Roll
+	if slices.ContainsFunc(hosts, func(h inventory.Host) bool { return plan.ChangesSettings(byHost[h.Name][0].Steps[h.Name]) }) {
+		roll = disruption.RollWithCanaries
+	}
+	return roll(ctx, hosts, parallel, limits.Admits, func(h inventory.Host) error {
 		work, open := byHost[h.Name][0], byHost[h.Name][1:]
 		if !w.Wave.DisruptsNodes {
 			return e.restartHost(ctx, phase, w, work, open, to, record)

@@ -56,7 +56,7 @@ func applyPhase(ctx context.Context, e *Env, p Planned, parallel int, to event.S
 
 func applyWave(ctx context.Context, e *Env, phase string, w PlannedWave, parallel int, to event.Sink, record Record) error {
 	if w.Wave.Reboots {
-		return applyReboots(ctx, e, w, to)
+		return applyReboots(ctx, e, phase, w, to, record)
 	}
 	if len(w.Batches) > 0 && w.Wave.Entry != nil {
 		if err := e.hold(ctx, w.Wave.Entry(e), phase, to); err != nil {
@@ -85,6 +85,9 @@ func applyGated(ctx context.Context, e *Env, phase string, w PlannedWave, b plan
 		if err := e.hold(ctx, eachHost(e, b, w.Wave.Before), phase, to); err != nil {
 			return err
 		}
+	}
+	if e.onTrial(w.Wave, b) {
+		return applyOnTrial(ctx, e, phase, w, b, to, record)
 	}
 	wait := e.hold
 	if b.Interrupts() {

@@ -4,6 +4,7 @@ setting_facts() ( # requests, one on each line
   set +f
   section file
   [ ! -d /var/lib/clusterctl/originals ] || grep -as '' /dev/null /var/lib/clusterctl/originals/*.entry
+  [ ! -e /var/lib/clusterctl/unconfirmed-change ] || { section trial; cat /var/lib/clusterctl/unconfirmed-change; }
   [ ! -e /run/clusterctl-reboot-required ] || { section reboot; echo required; }
   [ "$1" ] || exit 0
   printf %s "$1" | {

@@ -175,7 +175,24 @@ own_tool() {
   return 1
 }
 
+# dns_pods prints where the kubelet reads name servers, and each running pod of cluster DNS with the servers that it got.
+dns_pods() {
+  set -- /var/log/pods/kube-system_coredns-*
+  [ -d "$1" ] || return 0
+  section kubelet-resolver; grep -hs -e '^resolvConf:' -e --resolv-conf /etc/kubernetes/kubelet-config.yaml /etc/systemd/system/kubelet.service
+  section dns-pod
+  for f in $(grep -lsx coredns /proc/[0-9]*/comm); do
+    f=${f%/comm}/root/etc servers=
+    read -r pod <"$f/hostname" || continue
+    set -- /var/log/pods/kube-system_"$pod"_*
+    [ -d "$1" ] || continue
+    while IFS=' ' read -r word server; do [ "$word" != nameserver ] || servers="$servers $server"; done <"$f/resolv.conf"
+    printf '%s\n' "$pod$servers"
+  done 2>/dev/null
+}
+
 machine() {
+  dns_pods
   section systemd; systemctl show --property=Version --property=Environment 2>/dev/null
   section arch; { read -r arch </proc/sys/kernel/arch; } 2>/dev/null && printf '%s\n' "$arch" || uname -m
   section container; [ -r /run/systemd/container ] || systemd-detect-virt --container 2>/dev/null

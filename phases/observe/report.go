@@ -26,6 +26,9 @@ type Report struct {
 
 	Originals     []resource.Original `json:"-"` // of what the host settings have changed
 	RebootPending bool                `json:"-"`
+	Trial         resource.Trial      `json:"-"`
+
+	DNSPods map[string][]string `json:"-"` // the name servers of each pod of cluster DNS
 
 	Evidence
 	Host        string
@@ -139,6 +142,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
 	rep.Flannel = flannel.ParseState(r.sections["flannel"])
 	rep.Originals, rep.RebootPending = r.originals(name), r.section("reboot") != ""
+	rep.Trial = ParseTrial(r.section("trial"))
 	r.manager(&rep)
 	if words := strings.Fields(r.section("nft")); len(words) > 1 {
 		rep.NFT = strings.TrimPrefix(words[1], "v")
@@ -148,6 +152,8 @@ func (r raw) report(name string, before, after time.Time) Report {
 			rep.ResolvConf[f] = lines
 		}
 	}
+	resolver, _ := rep.Resolver()
+	rep.DNSPods = r.dnsPods(resolver)
 	rep.Running, rep.Emulating = r.runningVersions()
 	apiServer, controllers := r.startedArguments("kube-apiserver.service"), r.startedArguments("kube-controller-manager.service")
 	rep.Services = argument(apiServer, "--service-cluster-ip-range=")
@@ -348,7 +354,8 @@ func (r Report) Facts() components.HostFacts {
 	return components.HostFacts{
 		Arch: goArch(r.Arch), CgroupV2: r.CgroupV2, SysResource: r.SysResource, Container: r.Container != "", ResolvConf: file,
 		WebProxy: len(r.Proxies) > 0, NoProxy: r.NoProxy, Registries: r.Registries,
-		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools, Originals: r.Originals, RebootPending: r.RebootPending,
+		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools, Originals: r.Originals, RebootPending: r.RebootPending, Unconfirmed: r.Trial.State != "",
+		NameServers: PodServers(r.ResolvConf[file]), DNSPods: r.DNSPods,
 		Firewalld: r.Firewall == "firewalld" && r.FirewalldPolicies, FirewalldZones: r.FirewalldZones, NetworkManager: r.NetworkManager,
 		IPv6MTUs: r.ipv6MTUs(),
 	}

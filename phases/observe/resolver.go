@@ -2,6 +2,8 @@ package observe
 
 import (
 	"net/netip"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -52,4 +54,31 @@ func directive(lines []string, word string) []string {
 		}
 	}
 	return out
+}
+
+// PodServers returns the name servers that the kubelet copies from resolv.conf's lines into a pod. It returns none if a
+// pod could not reach one of them.
+func PodServers(lines []string) []string {
+	const most = 3
+	servers := Servers(lines)
+	if slices.ContainsFunc(servers, isLoopback) {
+		return nil
+	}
+	return servers[:min(len(servers), most)]
+}
+
+var dnsPodName = regexp.MustCompile(`^coredns-[a-z0-9]+-[a-z0-9]{5}$`)
+
+// dnsPods returns the name servers of the host's pods of cluster DNS, if the kubelet takes them from the given file.
+func (r raw) dnsPods(file string) map[string][]string {
+	if !slices.Equal(r.sections["kubelet-resolver"], []string{"resolvConf: " + file}) {
+		return nil
+	}
+	pods := map[string][]string{}
+	for _, line := range r.sections["dns-pod"] {
+		if f := strings.Fields(line); len(f) > 1 && dnsPodName.MatchString(f[0]) {
+			pods[f[0]] = f[1:]
+		}
+	}
+	return pods
 }

@@ -17,11 +17,11 @@ const bootTimeout = 15 * time.Minute
 // rebooter returns the rolling reboot of a run that applies host settings. It resumes no stored progress, because each
 // host knows whether it still needs a reboot.
 func (r *lockedRun) rebooter(e *engine.Env) engine.Rebooter {
-	return func(ctx context.Context, hosts []string, to event.Sink) error {
+	return func(ctx context.Context, hosts []string, around engine.AroundReboot, to event.Sink) error {
 		defer e.Use(e.Cluster) // The rest of the plan belongs to this model.
 		rollout := &reboot.Rollout{
 			Request: reboot.Request{Hosts: hosts, StartOver: true, Timeout: bootTimeout},
-			Env:     e, State: r.State, Parallel: r.Parallel, PowerOn: r.powerOn,
+			Env:     e, State: r.State, Parallel: r.Parallel, PowerOn: r.powerOn, Around: around,
 		}
 		if err := rollout.Load(ctx, to); err != nil {
 			return err

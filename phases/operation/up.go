@@ -230,7 +230,7 @@ func (o *Operation) noteMade(ctx context.Context, e *engine.Env) error {
 func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	began, confirmed := time.Now(), *v
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "preflight", Text: "check all hosts"})
-	seen, err := r.observe(ctx, e, nil)
+	seen, err := r.observeSettled(ctx, e, to)
 	if err == nil {
 		v.absent, v.Notes = nil, nil
 		err = r.evaluate(ctx, v, e, seen, check.Blocking)

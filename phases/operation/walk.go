@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/provision/remedy"
 )
 
@@ -38,7 +39,7 @@ func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, pla
 		return err
 	}
 	defer stop()
-	e.Reboot = r.rebooter(e)
+	e.Reboot, e.Prove = r.rebooter(e), gate.Prove
 	err = engine.Apply(ctx, e, planned, r.Parallel, to, r.record)
 	if left, only := err.(*engine.LeftError); only {
 		v.left = append(v.left, left)

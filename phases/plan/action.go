@@ -7,6 +7,7 @@ var actions = map[resource.Kind]string{
 	resource.KindAside:    "rename",
 	resource.KindBridge:   "repair",
 	resource.KindData:     "replace",
+	resource.KindDNSPods:  "restart",
 	resource.KindHandback: "return",
 	resource.KindImage:    "import",
 	resource.KindModule:   "load",

@@ -97,6 +97,17 @@ func Batches(steps []Step, inv inventory.Inventory, order Order) []Batch {
 	for _, h := range inv.Hosts {
 		hosts[h.Name] = h
 	}
+	if ChangesSettings(steps) { // The first host of each pool goes alone.
+		tried := map[string]bool{}
+		workers = slices.DeleteFunc(workers, func(name string) bool {
+			pool := hosts[name].Pool
+			if tried[pool] {
+				return false
+			}
+			tried[pool], out = true, append(out, order.restart([]string{name}, byHost, true)...)
+			return true
+		})
+	}
 	for len(workers) > 0 {
 		var group []inventory.Host
 		var names []string
@@ -111,6 +122,11 @@ func Batches(steps []Step, inv inventory.Inventory, order Order) []Batch {
 		out = append(out, order.restart(names, byHost, true)...)
 	}
 	return out
+}
+
+// ChangesSettings reports whether any step is of the spec's host settings.
+func ChangesSettings(steps []Step) bool {
+	return slices.ContainsFunc(steps, func(s Step) bool { return resource.SettingOf(s.Want) != nil })
 }
 
 // serves reports whether a host is one of few that all others need.

@@ -3,6 +3,7 @@ package reboot
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -30,6 +31,8 @@ type Rollout struct {
 	Parallel int
 	// PowerOn is called repeatedly while a host reboots, for providers whose hosts do not start by themselves.
 	PowerOn func(ctx context.Context, host string) error
+	// Around is set if the reboots apply host settings. The first host of each pool then goes alone.
+	Around engine.AroundReboot
 
 	networked bool // see hasNetwork
 	discards  bool // the state has the progress of a different request
@@ -85,7 +88,11 @@ func (a applier) roll(ctx context.Context, targets []Target, limits plan.Limits)
 	if len(hosts) > 1 && len(a.Env.Cluster.Inventory.Workers()) > 1 {
 		away.down, _ = a.unavailableWorkers(ctx) // admit repeats the query and reports its error.
 	}
-	return disruption.Roll(ctx, hosts, a.Parallel, away.window(limits), func(h inventory.Host) error {
+	roll := disruption.Roll
+	if a.Around != nil {
+		roll = disruption.RollWithCanaries
+	}
+	return roll(ctx, hosts, a.Parallel, away.window(limits), func(h inventory.Host) error {
 		defer away.release(h)
 		err := a.admit(ctx, byName[h.Name], limits, away)
 		if err == nil {
@@ -133,7 +140,10 @@ func (a applier) host(ctx context.Context, t Target) error {
 		a.to.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: phase, Host: t.Name, Text: string(step), Took: time.Since(began), Err: err})
 		if err != nil {
 			a.record(phase, t.Name, string(step), "failed")
-			if step == Run {
+			if engine.Recovered(err) && slices.Contains(t.Steps, Uncordon) {
+				err = errors.Join(err, a.step(ctx, t.Host, Uncordon))
+			}
+			if step == Run || engine.Recovered(err) {
 				return access.At(t.Name, err)
 			}
 			return access.At(t.Name, fmt.Errorf("the %q step failed: %w", step, err))
@@ -161,6 +171,9 @@ func (a applier) step(ctx context.Context, h inventory.Host, step Step) error {
 		}
 		return a.reboot(ctx, h)
 	case Reboot:
+		if a.Around != nil {
+			return a.Around(ctx, h.Name, func(ctx context.Context) error { return a.rebootAndVerify(ctx, h) })
+		}
 		return a.reboot(ctx, h)
 	case Verify:
 		return a.wait(ctx, a.healthy(h)...)
@@ -168,6 +181,17 @@ func (a applier) step(ctx context.Context, h inventory.Host, step Step) error {
 		return kube.Uncordon(ctx, a.Env.Kube, h.Name)
 	}
 	return fmt.Errorf("unknown step %q", step)
+}
+
+// rebootAndVerify ends the host's current boot, even if the run has rebooted the host before.
+func (a applier) rebootAndVerify(ctx context.Context, h inventory.Host) error {
+	if err := a.update(h.Name, func(p *state.HostReboot) { p.Boot = "" }); err != nil {
+		return err
+	}
+	if err := a.reboot(ctx, h); err != nil {
+		return err
+	}
+	return a.wait(ctx, a.healthy(h)...)
 }
 
 func (a applier) reboot(ctx context.Context, h inventory.Host) error {

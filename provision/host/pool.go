@@ -32,13 +32,20 @@ func (p *Pool) Get(name string) (Host, error) {
 	if h, ok := p.hosts[name]; ok {
 		return h, nil
 	}
+	h, err := p.Separate(name)
+	if err == nil {
+		p.hosts[name] = h
+	}
+	return h, err
+}
+
+// Separate returns a host with its own connection, which needs a new login. The caller must close it.
+func (p *Pool) Separate(name string) (Host, error) {
 	entry, ok := p.inv.Get(name)
 	if !ok {
 		return nil, fmt.Errorf("unknown host %q; known hosts: %v", name, p.inv.Names())
 	}
-	h := p.open(entry)
-	p.hosts[name] = h
-	return h, nil
+	return p.open(entry), nil
 }
 
 // Close closes all hosts that were opened; a later Get opens them again.

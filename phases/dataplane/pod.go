@@ -1,0 +1,121 @@
+package dataplane
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"clusterctl/provision/host"
+)
+
+// relayScript connects its standard input and output to an address, from the network namespace of a process. It prints
+// one byte when it is connected. bash is the only client that all supported hosts have.
+const relayScript = `export LC_ALL=C
+exec nsenter --target "$1" --net timeout 20 bash -c 'exec 3<>"/dev/$0/$1/$2" || exit; printf +; cat <&3 & cat >&3; kill $!' "$2" "$3" "$4"`
+
+// namespace is a host whose connections begin in the network namespace of a process.
+type namespace struct {
+	host.Host
+	pid int
+}
+
+// InNamespace returns a host that dials from the network namespace of one of its processes, such as a pod's sandbox. It
+// also dials UDP. A connection ends after 20 seconds.
+func InNamespace(h host.Host, pid int) host.Host { return namespace{h, pid} }
+
+func (n namespace) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	ip, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	near, far := net.Pipe()
+	session, cancel := context.WithCancel(context.WithoutCancel(ctx)) // The connection outlives the dial.
+	ended := make(chan error, 1)
+	go func() {
+		defer cancel()
+		_, err := n.Run(session, host.Cmd{Args: []string{"sh", "-c", relayScript, "relay", strconv.Itoa(n.pid), network, ip, port}, Stdin: far, Stdout: far, Root: true})
+		ended <- err
+		_ = far.Close()
+	}()
+	stop := context.AfterFunc(ctx, func() { cancel(); _ = near.Close() })
+	_, err = io.ReadFull(near, make([]byte, 1))
+	switch {
+	case !stop():
+		return nil, ctx.Err()
+	case err != nil:
+		return nil, relayError(cmp.Or(<-ended, err))
+	case network == "udp":
+		return datagrams{near}, nil
+	}
+	return near, nil
+}
+
+// relayError reduces the output of bash to the reason, such as "connection refused".
+func relayError(err error) error {
+	exit, ok := errors.AsType[*host.ExitError](err)
+	if !ok {
+		return err
+	}
+	first, _, _ := strings.Cut(exit.Said(), "\n")
+	if _, reason, ok := strings.Cut(first, "connect: "); ok {
+		return errors.New(strings.ToLower(reason))
+	}
+	return err
+}
+
+// datagrams makes a resolver treat a relay as a UDP socket.
+type datagrams struct{ net.Conn }
+
+func (d datagrams) ReadFrom(p []byte) (int, net.Addr, error) {
+	n, err := d.Read(p)
+	return n, d.RemoteAddr(), err
+}
+
+func (d datagrams) WriteTo(p []byte, _ net.Addr) (int, error) { return d.Write(p) }
+
+// AskService returns why the API server does not respond at its Service address.
+func AskService(ctx context.Context, h host.Host, t Target) error { return askService(ctx, h, t) }
+
+// AskPod returns why a pod of another host does not respond.
+func AskPod(ctx context.Context, h host.Host, p Pod, t Target) error { return askPod(ctx, h, p, t) }
+
+// AskClosedPort returns why a pod that listens on no port does not refuse a connection.
+func AskClosedPort(ctx context.Context, h host.Host, pod netip.Addr) error {
+	const discardPort = 9
+	err := connect(ctx, h, netip.AddrPortFrom(pod, discardPort))
+	if err != nil && strings.Contains(strings.ToLower(err.Error()), "connection refused") {
+		return nil
+	}
+	return about(ctx, fmt.Sprintf("cannot reach %s from %s", pod, h.Name()), err)
+}
+
+// AskName queries a name server over UDP, as pods do. h must come from InNamespace. If want is invalid, a response that
+// the name does not exist is enough.
+func AskName(ctx context.Context, h host.Host, server netip.Addr, name string, want netip.Addr) error {
+	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return h.Dial(ctx, network, netip.AddrPortFrom(server, dnsPort).String())
+	}}
+	family := "ip4"
+	if want.Is6() {
+		family = "ip6"
+	}
+	got, err := resolver.LookupNetIP(ctx, family, name+".")
+	if failed, ok := errors.AsType[*net.DNSError](err); ok { // Its text names a server of this machine, which Dial ignores.
+		if failed.IsNotFound && !want.IsValid() {
+			return nil
+		}
+		if err = errors.New(failed.Err); failed.IsTimeout {
+			err = errors.New("no response")
+		}
+	}
+	if err == nil && want.IsValid() && got[0].Unmap() != want {
+		err = fmt.Errorf("got %s instead of %s", got[0], want)
+	}
+	return about(ctx, "lookup of "+name+" at "+server.String(), err)
+}

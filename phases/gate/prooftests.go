@@ -1,0 +1,170 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/components"
+	"clusterctl/phases/dataplane"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/observe"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/timescale"
+)
+
+const (
+	questionLimit = 4 * time.Second
+	// mostPeers is how many other hosts or pods a test tries. One response is enough, because a peer may be updating too.
+	mostPeers = 2
+)
+
+type question func(context.Context) error
+
+// ask runs all tests at the same time. A test passes if one of its questions does, and does not apply without any.
+func ask(ctx context.Context, tests map[string][]question) results {
+	maps.DeleteFunc(tests, func(_ string, questions []question) bool { return len(questions) == 0 })
+	names := slices.Sorted(maps.Keys(tests))
+	errs := slices.Repeat([]error{context.Canceled}, len(names))
+	_ = fanout.Each(ctx, len(names), names, func(i int, name string) error { // A test that is not started keeps its error.
+		for _, q := range tests[name] {
+			ctx, cancel := timescale.WithTimeout(ctx, questionLimit)
+			errs[i] = q(ctx)
+			cancel()
+			if errs[i] == nil {
+				break
+			}
+		}
+		return nil
+	})
+	out := results{}
+	for i, name := range names {
+		out[name] = errs[i]
+	}
+	return out
+}
+
+// testPods starts a pod, and uses the network from it.
+func testPods(ctx context.Context, e *engine.Env, h inventory.Host) results {
+	out := results{}
+	handle, err := e.Hosts.Get(h.Name)
+	if err == nil {
+		err = withTestPod(ctx, e, handle, func(pod testPod) { out = testPodNetwork(ctx, e, handle, pod) })
+	}
+	out["a new pod does not start"] = err
+	return out
+}
+
+func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod) results {
+	const service = "a new pod cannot reach a Service"
+	if !pod.address.IsValid() {
+		return results{"the pod network cannot be tested": errNotAdmitted}
+	}
+	hosts := slices.DeleteFunc(e.Cluster.Nodes(), func(other inventory.Host) bool {
+		return other.Name != h.Name() && (e.Skipped(other.Name) || !e.Cluster.IsNode(other.Name))
+	})
+	target, err := networkTarget(ctx, e, hosts)
+	if err != nil {
+		return results{service: err}
+	}
+	c, from := e.Cluster.Spec, dataplane.InNamespace(h, pod.pid)
+	target.Service = c.APIServiceAddress()
+	if len(pod.nameServers) == 0 {
+		pod.nameServers = []string{c.DNSAddress().String()}
+	}
+	others := slices.DeleteFunc(hosts, func(other inventory.Host) bool { return other.Name == h.Name() })
+	others = others[:min(len(others), mostPeers)]
+	var peers, fullSize, inbound []question
+	for _, p := range target.Pods {
+		reach := func(ctx context.Context) error { return dataplane.AskPod(ctx, from, p, target) }
+		switch {
+		case p.Host == h.Name() && p.TLS:
+			inbound = fromHosts(e, others, func(ctx context.Context, other host.Host) error { return dataplane.AskPod(ctx, other, p, target) })
+		case p.Host == h.Name():
+		case !p.TLS && len(peers) < mostPeers:
+			peers = append(peers, reach)
+		case p.TLS && slices.ContainsFunc(others, func(other inventory.Host) bool { return other.Name == p.Host }):
+			fullSize = append(fullSize, reach)
+		}
+	}
+	return ask(ctx, map[string][]question{
+		service:                            {func(ctx context.Context) error { return dataplane.AskService(ctx, from, target) }},
+		"a new pod cannot use cluster DNS": lookups(from, pod.nameServers, "kubernetes.default.svc."+target.Domain, target.Service),
+		"a new pod cannot reach a pod on another node": peers,
+		"a new pod cannot reach other nodes":           fullSize,
+		"other nodes cannot reach this node":           inbound,
+		"other nodes cannot reach a new pod": fromHosts(e, others, func(ctx context.Context, other host.Host) error {
+			return dataplane.AskClosedPort(ctx, other, pod.address)
+		}),
+	})
+}
+
+func fromHosts(e *engine.Env, hosts []inventory.Host, q func(context.Context, host.Host) error) (out []question) {
+	for _, h := range hosts {
+		out = append(out, func(ctx context.Context) error {
+			handle, err := e.Hosts.Get(h.Name)
+			if err != nil {
+				return err
+			}
+			return q(ctx, handle)
+		})
+	}
+	return out
+}
+
+func lookups(from host.Host, servers []string, name string, want netip.Addr) (out []question) {
+	const mostServers = 3 // resolv.conf(5)
+	for _, server := range servers[:min(len(servers), mostServers)] {
+		out = append(out, func(ctx context.Context) error {
+			address, err := netip.ParseAddr(server)
+			if err != nil {
+				return err
+			}
+			return dataplane.AskName(ctx, from, address, name, want)
+		})
+	}
+	return out
+}
+
+// testResolver tests the name servers through which a host finds its registries.
+func testResolver(ctx context.Context, e *engine.Env, h inventory.Host) results {
+	const name = "the host's name servers do not respond"
+	handle, err := e.Hosts.Get(h.Name)
+	if err != nil {
+		return results{name: err}
+	}
+	conf, err := handle.Run(ctx, host.Cmd{Args: []string{"cat", "/etc/resolv.conf"}, Root: true})
+	servers := observe.Servers(strings.Split(string(conf.Stdout), "\n"))
+	if err == nil && len(servers) == 0 {
+		err = errors.New("/etc/resolv.conf lists none")
+	}
+	if err != nil {
+		return results{name: err}
+	}
+	return ask(ctx, map[string][]question{name: lookups(dataplane.InNamespace(handle, 1), servers, "clusterctl.invalid", netip.Addr{})})
+}
+
+// openDataScript fails unless etcd has the database and a WAL file open that are now in its data directory.
+const openDataScript = `pid=$(systemctl show --property=MainPID --value etcd.service)
+is_open() { for file; do for fd in /proc/"$pid"/fd/*; do [ "$fd" -ef "$file" ] && return; done; done; false; }
+is_open "$1/snap/db" && is_open "$1"/wal/*.wal`
+
+func testMember(ctx context.Context, e *engine.Env, h inventory.Host) results {
+	return ask(ctx, map[string][]question{
+		"etcd does not commit a write": {func(ctx context.Context) error { return e.CommitOn(ctx, h.Name) }},
+		"etcd's data directory is hidden or replaced": fromHosts(e, []inventory.Host{h}, func(ctx context.Context, handle host.Host) error {
+			_, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", openDataScript, "etcd-data", components.EtcdMemberDir}, Root: true})
+			if _, failed := errors.AsType[*host.ExitError](err); failed {
+				return fmt.Errorf("the member does not write to the files in %s", components.EtcdMemberDir)
+			}
+			return err
+		}),
+	})
+}
