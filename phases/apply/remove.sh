@@ -64,6 +64,11 @@ config_files() (
 # Processes of pods, also where no containerd tells of them any more; one of another process namespace is 0.
 pods() { find /sys/fs/cgroup/kubepods* /sys/fs/cgroup/*/kubepods* -name cgroup.procs -exec cat {} + 2>/dev/null | grep -x '[1-9][0-9]*' | sort -u; }
 programs() { traces | sed -n 's/^process \([0-9]*\) .*/\1/p'; }
+# The rollback of an unconfirmed change would start the cluster's units again.
+for u in clusterctl-trial.timer clusterctl-trial.service; do
+  [ ! -e /etc/systemd/system/$u ] || { stop $u; rm -f /etc/systemd/system/$u; }
+done
+rm -f $state/unconfirmed-change /run/clusterctl-trial /run/clusterctl-trial-attended
 stop kubelet.service
 if [ -S /run/containerd/containerd.sock ] && command -v crictl >/dev/null; then
   timeout 60 crictl --timeout 30s rmp --force --all >/dev/null 2>&1
@@ -99,9 +104,6 @@ done
 if command -v nft >/dev/null; then
   printf %s "$tables" | while read -r t; do nft delete table $t 2>/dev/null; done
 fi
-unreverted=$(revert_all)
-[ -z "$unreverted" ] || printf '%s\n' "$unreverted"
-swap_on
 IFS=$nl; set -f
 [ -z "$paths" ] || rm -f -- $paths # files and links alone: a record that was cut off may name a directory
 # A kubelet deletes the logs of pods that are not its own: where one ran, all are ours.
@@ -122,7 +124,11 @@ else
   [ "$backups" ] || remove_own_snapshots
   for u in $state/users/*; do [ ! -e "$u" ] || userdel "${u##*/}" 2>/dev/null; done
 fi
-discard $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd $audit_logs
+# The spec's mounts stop only now, because the data that was just deleted may have been on them.
+unreverted=$(unset IFS; revert_all)
+[ -z "$unreverted" ] || printf '%s\n' "$unreverted"
+(unset IFS; swap_on)
+discard $state/trial $state/trial.new $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd $audit_logs
 # Directories that nobody else uses, deepest first; never a parent such as /opt.
 config_files -type d -print | sort -r | while IFS= read -r d; do rmdir -- "$d"; done 2>/dev/null
 rmdir /etc/systemd/logind.conf.d /etc/containerd/certs.d/* /etc/containerd/certs.d 2>/dev/null
