@@ -202,6 +202,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		s.Warnings = append(s.Warnings, uncheckedRestarts(h)...)
 	}
 	s.judge(c.Spec.Path, !c.Inventory.ExternalEtcd, note)
+	s.readSandboxes(ctx, e, parallel, note)
 	slices.SortFunc(s.Problems, func(a, b finding.Finding) int { return cmp.Compare(a.Message, b.Message) })
 	return s, nil
 }

@@ -1,0 +1,46 @@
+package status
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
+	"clusterctl/phases/gate"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/timescale"
+)
+
+const sandboxTimeout = 25 * time.Second
+
+// readSandboxes starts and removes a pod sandbox on each Ready node, because a node stays Ready while its runtime cannot
+// start pods. It is skipped if another problem is known, which would be the cause. An open adoption keeps its own runtime.
+func (s *Status) readSandboxes(ctx context.Context, e *engine.Env, parallel int, note func(finding.Finding)) {
+	if len(s.Problems) > 0 || s.Adoption != nil {
+		return
+	}
+	err := fanout.Each(ctx, parallel, s.Hosts, func(_ int, h Host) error {
+		if !strings.HasPrefix(h.Node, "Ready") {
+			return nil
+		}
+		handle, err := e.Hosts.Get(h.Name)
+		if err != nil {
+			return err
+		}
+		for range 2 { // One failure may be a restart of the runtime.
+			ctx, cancel := timescale.WithTimeout(ctx, sandboxTimeout)
+			err = gate.StartsSandbox(ctx, e, handle)
+			if cancel(); err == nil {
+				return nil
+			}
+		}
+		f := faultf(h.Name, "%s: new pods cannot start: %v", h.Name, err)
+		f.Code, f.Remedy = "pod-sandbox", journal(e.Cluster.Spec.Path, h.Name, "containerd.service")
+		note(f)
+		return nil
+	})
+	if err != nil {
+		note(faultf("", "cannot check whether pods start: %v", err))
+	}
+}
