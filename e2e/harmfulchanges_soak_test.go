@@ -1,0 +1,196 @@
+//go:build soak
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"clusterctl/e2e/harness"
+	"clusterctl/e2e/load"
+	"clusterctl/e2e/tenant"
+	"clusterctl/provision/local"
+)
+
+// oneshot returns a unit that runs a command, and does not undo it when it stops.
+func oneshot(command string) string {
+	return `units: [{name: tune, content: "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=` + command + `\n"}]`
+}
+
+func staticPod(container string) string {
+	return `staticPods: [{name: agent, content: "apiVersion: v1\nkind: Pod\nmetadata: {name: agent, namespace: kube-system}\nspec: {containers: [{name: a, ` + container + `}]}"}]`
+}
+
+// harmfulChanges returns the rest of the catalogue.
+func harmfulChanges(c trialCluster) []harmfulChange {
+	return []harmfulChange{
+		{name: "StaticPodWithSecret", refused: 3, says: "cannot use a ServiceAccount", settings: staticPod("image: a, envFrom: [{secretRef: {name: a}}]")},
+		{name: "FstabOverContainerd", refused: 3, says: "would hide the cluster's data",
+			settings: `files: [{path: /etc/fstab, reboot: true, content: "/srv /var/lib/containerd none bind 0 0\n"}]`},
+		{name: "FirewallRestart", says: "a new pod cannot reach a Service",
+			settings: `files: [{path: /etc/nftables.conf, restart: [nftables], content: "table inet other {}\n"}]`},
+		{name: "Reboot", workers: true, says: "a new pod cannot",
+			settings: `files: [{path: /etc/sysctl.d/zzz-router.conf, reboot: true, content: "net.ipv4.ip_forward = 0\n"}]`},
+		{name: "Sudoers", workers: true, says: "sudo", settings: `files: [{path: /etc/sudoers.d/zz-hardening, mode: "0440", content: "ops ALL=(ALL) !ALL\n"}]`},
+		{name: "MTU", workers: true, says: "full-size packets", settings: oneshot("ip link set eth0 mtu 1000")},
+		{name: "ScriptMountsOverEtcd", says: "etcd", settings: oneshot("mount --bind /srv /var/lib/etcd")},
+		{name: "RouteToControlPlane", workers: true, says: "a new pod cannot", settings: oneshot("ip route add blackhole " + c.hosts[0].Address.String())},
+		{name: "Sysctl", workers: true, says: "a new pod cannot", settings: `sysctls: {net.ipv4.conf.cni0.forwarding: 0}`},
+		{name: "ResolvConf", says: "name servers do not respond", settings: `files: [{path: /etc/resolv.conf, content: "nameserver ` + c.hosts[1].Address.String() + `\n"}]`},
+		{name: "KubeletDropIn", workers: true, says: "a new pod does not start",
+			settings: `units: [{name: kubelet, dropIns: [{name: hardening, content: "[Service]\nReadOnlyPaths=/var/log\n"}]}]`},
+		{name: "NoTunnels", says: "TCP forwarding", settings: `files: [{path: /etc/ssh/sshd_config.d/00-hardening.conf, restart: [ssh], content: "AllowTcpForwarding no\n"}]`},
+		{name: "RouteToClusterctl", workers: true, says: c.hosts[1].Name, settings: oneshot("ip route add blackhole " + c.gateway)},
+		{name: "StaticPodWithoutImage", workers: true, says: "ErrImageNeverPull", settings: staticPod("image: localhost/missing:1, imagePullPolicy: Never")},
+	}
+}
+
+// TestHarmfulChanges runs the catalogue on three hosts, while a stateful tenant writes.
+func TestHarmfulChanges(t *testing.T) {
+	c := newTrialCluster(t, "harms", "10.89.11", 2)
+	c.keepPoweredOn(t)
+	charts, writer := c.startTenant(t)
+	run := func(name string, scenario func(*testing.T)) {
+		t.Run(name, func(t *testing.T) {
+			defer c.Write(t, c.spec(c.Name, "", "", charts))
+			scenario(t)
+			harness.VerifyTenantData(t, writer)
+			t.Log("tenant:", writer.EndPeriod())
+		})
+	}
+	for _, change := range commonHarmfulChanges() {
+		run(change.name, func(t *testing.T) { c.try(t, change, charts) })
+	}
+	run("NewNameServer", func(t *testing.T) { newNameServer(t, c) })
+	run("StatusSeesThatPodsCannotStart", func(t *testing.T) { podsCannotStart(t, c) })
+	run("HarmlessChanges", func(t *testing.T) { harmlessChanges(t, c, charts) })
+	run("RerunDuringTrial", func(t *testing.T) { rerunDuringTrial(t, c, charts) })
+	run("KilledAfterLockout", func(t *testing.T) { killedAfterLockout(t, c, charts) })
+	for _, change := range harmfulChanges(c) {
+		run(change.name, func(t *testing.T) { c.try(t, change, charts) })
+	}
+}
+
+// keepPoweredOn starts a worker's container again after a reboot, which the ssh provider cannot do.
+func (c trialCluster) keepPoweredOn(t *testing.T) {
+	options := c.rack.Options
+	options.Log = slog.New(slog.DiscardHandler)
+	provider := local.New(options)
+	t.Cleanup(load.Every(t.Context(), 2*time.Second, func(ctx context.Context) {
+		if err := provider.PowerOn(context.WithoutCancel(ctx), &c.rack.Layout, c.hosts[1].Name); err != nil {
+			t.Log(err)
+		}
+	}))
+}
+
+func (c trialCluster) startTenant(t *testing.T) (charts string, writer *tenant.Client) {
+	values := tenant.Values{Dir: "/data/volumes/tenant"}
+	var addresses []netip.Addr
+	for i, h := range c.hosts {
+		values.Nodes[i], addresses = h.Name, append(addresses, h.Address)
+	}
+	c.Host(c.hosts[0].Name) // This opens c.Hosts.
+	if err := values.Prepare(t.Context(), filepath.Dir(c.Spec), harness.BundledProgram(t, "etcd"), c.Hosts); err != nil {
+		t.Fatal(err)
+	}
+	charts = "charts: [" + values.Release() + "]"
+	c.Write(t, c.spec(c.Name, "", "", charts))
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	writer = tenant.NewClient(addresses)
+	t.Cleanup(writer.Start(t.Context()))
+	return charts, writer
+}
+
+// harmlessChanges adds and removes settings while a quota forbids the test pod.
+func harmlessChanges(t *testing.T, c trialCluster, charts string) {
+	worker := c.hosts[1].Name
+	for _, h := range c.hosts[1:] {
+		c.Shell(t, h.Name, "ip link add v.100 type veth peer name v-peer")
+	}
+	c.Kubectl(t, "--namespace=kube-system", "create", "quota", "none", "--hard=pods=0")
+	defer c.Kubectl(t, "--namespace=kube-system", "delete", "quota", "none")
+	const state = `findmnt -no TARGET /mnt/local-ssd; cat /proc/sys/net/ipv4/conf/v.100/arp_ignore; nft list tables | grep -c 'inet added'
+systemctl show --property=InvocationID nftables`
+	before := c.Shell(t, worker, state)
+	apply := func(settings string) string {
+		c.Write(t, c.spec(c.Name, "", settings, charts))
+		t.Log(c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Stderr)
+		c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+		c.verifyNoTrial(t, worker)
+		return c.Shell(t, worker, state)
+	}
+	got := apply(`sysctls: {net.ipv4.conf.v/100.arp_ignore: 2}, files: [{path: /etc/nftables.conf, reload: [nftables], content: "table inet added {}\n"}],
+    units: [{name: 'mnt-local\x2dssd.mount', content: "[Mount]\nWhat=tmpfs\nWhere=/mnt/local-ssd\nType=tmpfs\n"},
+    {name: kubelet, dropIns: [{name: ssd, content: "[Unit]\nRequiresMountsFor=/mnt/local-ssd\n"}]}]`)
+	invocation := c.Shell(t, worker, "systemctl show --property=InvocationID nftables")
+	if want := "/mnt/local-ssd\n2\n1\n" + invocation; got != want || before != "0\n0\n"+invocation {
+		t.Errorf("got %q after %q, want %q", got, before, want)
+	}
+	if got, want := apply(""), "0\n1\n"+invocation; got != want { // The original file does not delete the table.
+		t.Errorf("after the removal, got %q, want %q", got, want)
+	}
+}
+
+func newNameServer(t *testing.T, c trialCluster) {
+	for _, h := range c.hosts {
+		c.Shell(t, h.Name, fmt.Sprintf("printf 'nameserver %s\nnameserver %s\n' >/etc/resolv.conf", c.gateway, c.hosts[2].Address))
+	}
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 2).Says(t, "restart the pods of cluster DNS")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+}
+
+func podsCannotStart(t *testing.T, c trialCluster) {
+	const dropIn = "/etc/containerd/conf.d/gpu.toml"
+	worker := c.hosts[1].Name
+	c.ShellInput(t, worker, "mkdir -p /etc/containerd/conf.d && cat >"+dropIn+" && systemctl restart containerd",
+		"version = 3\n[plugins.'io.containerd.cri.v1.runtime'.containerd.runtimes.runc.options]\nBinaryName = '/usr/bin/missing'\n")
+	defer c.AwaitNoProblems(t)
+	defer c.Shell(t, worker, "rm "+dropIn+" && systemctl restart containerd")
+	for _, command := range []string{"status", "doctor"} {
+		c.CLI(t, command, c.Spec).Exits(t, 1).Says(t, "new pods cannot start", "/usr/bin/missing")
+	}
+}
+
+// killDuring starts up with settings for the workers, and kills it when a script succeeds on the first one.
+func (c trialCluster) killDuring(t *testing.T, settings, script, charts string) {
+	worker := c.hosts[1].Name
+	c.Shell(t, worker, "true") // This connection outlasts a lockout.
+	c.Write(t, c.spec(c.Name, "", settings, charts))
+	up := harness.Command{Args: []string{"up", c.Spec, "--yes"}}.Start(t)
+	harness.Eventually(t, 2*time.Minute, "the host has the change", func(ctx context.Context) error {
+		_, err := c.TryShell(ctx, worker, script)
+		return err
+	})
+	up.Signal(t, syscall.SIGKILL)
+	up.Wait(t)
+	c.Write(t, c.spec(c.Name, "", "", charts))
+}
+
+func killedAfterLockout(t *testing.T, c trialCluster, charts string) {
+	began, worker := time.Now(), c.hosts[1].Name
+	c.killDuring(t, sshLockout, "test -e /var/lib/clusterctl/units/ssh.service", charts)
+	_ = c.Host(worker).Close()
+	if _, err := c.TryShell(t.Context(), worker, "true"); err == nil {
+		t.Fatal("the host still accepts the login")
+	}
+	harness.Eventually(t, 3*time.Minute, "the host has rolled back", func(ctx context.Context) error {
+		_, err := c.TryShell(ctx, worker, "grep ^rolled-back /var/lib/clusterctl/unconfirmed-change")
+		return err
+	})
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "the host rolled back a change")
+	c.verifyRecovery(t, began)
+}
+
+func rerunDuringTrial(t *testing.T, c trialCluster, charts string) {
+	began := time.Now()
+	c.killDuring(t, `files: [{path: /etc/unconfirmed, content: a}]`, "test -e /etc/unconfirmed", charts)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "rolled back a change that an earlier run did not confirm")
+	c.verifyRecovery(t, began)
+}
