@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -27,6 +28,8 @@ func staticPod(container string) string {
 	return `staticPods: [{name: agent, content: "apiVersion: v1\nkind: Pod\nmetadata: {name: agent, namespace: kube-system}\nspec: {containers: [{name: a, ` + container + `}]}"}]`
 }
 
+var noForwarding = harmfulChange{name: "Sysctl", workers: true, says: "a new pod cannot", settings: `sysctls: {net.ipv4.conf.cni0.forwarding: 0}`}
+
 // harmfulChanges returns the rest of the catalogue.
 func harmfulChanges(c trialCluster) []harmfulChange {
 	return []harmfulChange{
@@ -41,10 +44,11 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 		{name: "MTU", workers: true, says: "full-size packets", settings: oneshot("ip link set eth0 mtu 1000")},
 		{name: "ScriptMountsOverEtcd", says: "etcd", settings: oneshot("mount --bind /srv /var/lib/etcd")},
 		{name: "RouteToControlPlane", workers: true, says: "a new pod cannot", settings: oneshot("ip route add blackhole " + c.hosts[0].Address.String())},
-		{name: "Sysctl", workers: true, says: "a new pod cannot", settings: `sysctls: {net.ipv4.conf.cni0.forwarding: 0}`},
+		noForwarding,
 		{name: "ResolvConf", says: "name servers do not respond", settings: `files: [{path: /etc/resolv.conf, content: "nameserver ` + c.hosts[1].Address.String() + `\n"}]`},
 		{name: "KubeletDropIn", workers: true, says: "a new pod does not start",
 			settings: `units: [{name: kubelet, dropIns: [{name: hardening, content: "[Service]\nReadOnlyPaths=/var/log\n"}]}]`},
+		{name: "KubeletConfig", kubelet: "{podPidsLimit: 1}", says: "a new pod does not start"},
 		{name: "NoTunnels", says: "TCP forwarding", settings: `files: [{path: /etc/ssh/sshd_config.d/00-hardening.conf, restart: [ssh], content: "AllowTcpForwarding no\n"}]`},
 		{name: "RouteToClusterctl", workers: true, says: c.hosts[1].Name, settings: oneshot("ip route add blackhole " + c.gateway)},
 		{name: "StaticPodWithoutImage", workers: true, says: "ErrImageNeverPull", settings: staticPod("image: localhost/missing:1, imagePullPolicy: Never")},
@@ -70,6 +74,11 @@ func TestHarmfulChanges(t *testing.T) {
 	run("NewNameServer", func(t *testing.T) { newNameServer(t, c) })
 	run("StatusSeesThatPodsCannotStart", func(t *testing.T) { podsCannotStart(t, c) })
 	run("HarmlessChanges", func(t *testing.T) { harmlessChanges(t, c, charts) })
+	run("SysctlWithoutTestPod", func(t *testing.T) {
+		defer c.forbidTestPod(t)()
+		c.try(t, noForwarding, charts)
+	})
+	run("RebootCommand", func(t *testing.T) { harmfulRebootCommand(t, c) })
 	run("RerunDuringTrial", func(t *testing.T) { rerunDuringTrial(t, c, charts) })
 	run("KilledAfterLockout", func(t *testing.T) { killedAfterLockout(t, c, charts) })
 	for _, change := range harmfulChanges(c) {
@@ -107,20 +116,37 @@ func (c trialCluster) startTenant(t *testing.T) (charts string, writer *tenant.C
 	return charts, writer
 }
 
+func (c trialCluster) forbidTestPod(t *testing.T) (allow func()) {
+	c.Kubectl(t, "--namespace=kube-system", "create", "quota", "none", "--hard=pods=0")
+	return func() { c.Kubectl(t, "--namespace=kube-system", "delete", "quota", "none") }
+}
+
+// harmfulRebootCommand requires that a rolling reboot stops at a host whose pods have no network, and resumes after a repair.
+func harmfulRebootCommand(t *testing.T, c trialCluster) {
+	const file = "/etc/sysctl.d/zzz-router.conf"
+	worker := c.hosts[1].Name
+	reboot := []string{"reboot", c.Spec, worker, "--yes", "--run", "echo net.ipv4.ip_forward=0 >" + file}
+	c.CLI(t, reboot...).Exits(t, 1).Says(t, "a new pod cannot")
+	c.Shell(t, worker, "rm "+file+" && echo 1 >/proc/sys/net/ipv4/ip_forward")
+	c.CLI(t, reboot...).Exits(t, 0).Says(t, "already rebooted")
+	c.AwaitNoProblems(t)
+}
+
 // harmlessChanges adds and removes settings while a quota forbids the test pod.
 func harmlessChanges(t *testing.T, c trialCluster, charts string) {
 	worker := c.hosts[1].Name
 	for _, h := range c.hosts[1:] {
 		c.Shell(t, h.Name, "ip link add v.100 type veth peer name v-peer")
 	}
-	c.Kubectl(t, "--namespace=kube-system", "create", "quota", "none", "--hard=pods=0")
-	defer c.Kubectl(t, "--namespace=kube-system", "delete", "quota", "none")
+	defer c.forbidTestPod(t)()
 	const state = `findmnt -no TARGET /mnt/local-ssd; cat /proc/sys/net/ipv4/conf/v.100/arp_ignore; nft list tables | grep -c 'inet added'
 systemctl show --property=InvocationID nftables`
 	before := c.Shell(t, worker, state)
 	apply := func(settings string) string {
 		c.Write(t, c.spec(c.Name, "", settings, charts))
-		t.Log(c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Stderr)
+		if out := c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Stderr; strings.Contains(out, "not tested") {
+			t.Errorf("up has skipped a test:\n%s", out)
+		}
 		c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 		c.verifyNoTrial(t, worker)
 		return c.Shell(t, worker, state)

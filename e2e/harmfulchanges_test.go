@@ -20,6 +20,7 @@ import (
 type harmfulChange struct {
 	name     string
 	settings string // in flow style
+	kubelet  string // the workers' kubeletConfig
 	workers  bool   // only the workers get it; otherwise all hosts do, and the control plane is first
 	says     string // the cause that up must name
 	refused  int    // the exit code if the change is refused; zero: it is rolled back
@@ -115,7 +116,11 @@ func (c trialCluster) try(t *testing.T, change harmfulChange, addons ...string) 
 	if change.workers {
 		all, workers = workers, all
 	}
-	c.Write(t, c.spec(c.Name, all, workers, addons...))
+	text := c.spec(c.Name, all, workers, addons...)
+	if change.kubelet != "" {
+		text = harness.Replace(t, text, "{name: default, ", "{name: default, kubeletConfig: "+change.kubelet+", ")
+	}
+	c.Write(t, text)
 	defer c.Write(t, c.spec(c.Name, "", "", addons...))
 	began := time.Now()
 	up := c.CLI(t, "up", c.Spec, "--yes")
@@ -129,13 +134,13 @@ func (c trialCluster) try(t *testing.T, change harmfulChange, addons ...string) 
 	c.verifyRecovery(t, began)
 }
 
-// verifyRecovery requires that at most one host has had a change on trial, and that the cluster is as the spec says.
+// verifyRecovery requires that at most one host has had a change on trial or a kubelet restart, and that the cluster is as the spec says.
 func (c trialCluster) verifyRecovery(t *testing.T, since time.Time) {
 	t.Helper()
 	var changed []string
 	for _, h := range c.hosts {
 		_ = c.Host(h.Name).Close() // The next command needs a new login.
-		if c.Shell(t, h.Name, fmt.Sprintf("journalctl --quiet --since @%d --unit clusterctl-trial.timer", since.Unix()+1)) != "" {
+		if c.Shell(t, h.Name, fmt.Sprintf("journalctl --quiet --since @%d UNIT=clusterctl-trial.timer UNIT=kubelet.service", since.Unix()+1)) != "" {
 			changed = append(changed, h.Name)
 		}
 		c.verifyNoTrial(t, h.Name)
@@ -150,7 +155,7 @@ func (c trialCluster) verifyRecovery(t *testing.T, since time.Time) {
 func (c trialCluster) verifyNoTrial(t *testing.T, name string) {
 	t.Helper()
 	harness.Eventually(t, time.Minute, "the trial has left nothing on "+name, func(ctx context.Context) error {
-		left, err := c.TryShell(ctx, name, `find /etc/systemd/system /var/lib/clusterctl /run -maxdepth 2 \( -name '*trial*' -o -name 'unconfirmed*' \)
+		left, err := c.TryShell(ctx, name, `find /etc/systemd/system /var/lib/clusterctl /run -maxdepth 2 \( -name '*trial*' -o -name 'unconfirmed*' -o -name '*clusterctl-test' \)
 /usr/local/bin/crictl pods --quiet --state ready --name clusterctl-test`)
 		if left != "" {
 			return fmt.Errorf("found %s", left)

@@ -4,6 +4,7 @@ package flannel
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strconv"
 	"time"
@@ -30,6 +31,9 @@ const (
 
 // ConflistPath is the CNI configuration; the node is Ready once it is there.
 const ConflistPath = components.CNIConfDir + "/10-flannel.conflist"
+
+// SetsTunnels reports whether a resource is the file with the port and the MTU of the tunnels.
+func SetsTunnels(r resource.Resource) bool { return r.Key().Name == configPath }
 
 // Table and Table6 hold its rules where they are kept with nftables.
 const Table, Table6 = "ip flannel-ipv4", "ip6 flannel-ipv6"
@@ -97,10 +101,21 @@ func Conflist(first ...string) map[string]any {
 	return map[string]any{
 		"name": "cbr0", "cniVersion": "0.4.0",
 		"plugins": append(plugins, []map[string]any{
-			{"type": "flannel", "delegate": map[string]any{"hairpinMode": true, "isDefaultGateway": true}},
+			plugin(),
 			{"type": "portmap", "capabilities": map[string]any{"portMappings": true}},
 		}...),
 	}
+}
+
+func plugin() map[string]any {
+	return map[string]any{"type": "flannel", "delegate": map[string]any{"hairpinMode": true, "isDefaultGateway": true}}
+}
+
+// PluginInput returns the configuration with which the flannel plugin alone connects a network namespace like a pod's.
+func PluginInput() ([]byte, error) {
+	input, list := plugin(), Conflist()
+	input["name"], input["cniVersion"] = list["name"], list["cniVersion"]
+	return json.Marshal(input)
 }
 
 // Certificate is what flanneld shows the API server: it acts as its host's own node, so the API lets it change no other

@@ -35,6 +35,12 @@ func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
 	}, err
 }
 
+// measureHostTests shows what the tests of changed hosts cost.
+func measureHostTests(ctx context.Context, b *bench) ([]row, error) {
+	c, err := b.paired(ctx, b.untested, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
+	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 1.1)), err
+}
+
 func (b *bench) upgrade(ctx context.Context, into samples) (err error) {
 	path, err := b.copySpec("local-ha", "upgrade")
 	if err != nil {
@@ -48,8 +54,10 @@ func (b *bench) upgrade(ctx context.Context, into samples) (err error) {
 	if err := edit(path, kubernetesVersion, formerVersion); err != nil {
 		return err
 	}
-	if _, err := b.clusterctl(ctx, "up", path, "--yes"); err != nil {
-		return err
+	for _, quantity := range []string{"cold", "no-op", "no-op", "no-op"} {
+		if err := b.timed(ctx, into, quantity, "up", path, "--yes"); err != nil {
+			return err
+		}
 	}
 	if err := edit(path, formerVersion, kubernetesVersion); err != nil {
 		return err

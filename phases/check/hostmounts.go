@@ -73,9 +73,8 @@ func changesMount(ctx context.Context, in Input, s plan.Step, point string) (boo
 	file, _ := s.Want.(resource.File)
 	switch {
 	case changesUnit(s, unit+".mount"), changesUnit(s, unit+".automount"):
-	case file.Path == "/etc/fstab" && listsMountPoint(string(file.Content), point):
-		mounted, err := succeeds(ctx, in, s.Key.Host, "mountpoint", "-q", point)
-		if err != nil || mounted {
+	case file.Path == "/etc/fstab":
+		if moves, err := fstabMoves(ctx, in, file, point); err != nil || !moves {
 			return false, err
 		}
 	default:
@@ -101,13 +100,24 @@ func changesUnit(s plan.Step, unit string) bool {
 	return false
 }
 
-func listsMountPoint(fstab, point string) bool {
-	for line := range strings.Lines(fstab) {
+// keepsMountScript fails if an fstab with the source $2 for the directory $1 would put other data there at the next boot.
+// An empty source means that the new file has no line for the directory. $3 is the current file.
+const keepsMountScript = `current=$(findmnt --fstab --tab-file "$3" --noheadings --output SOURCE --mountpoint "$1" 2>/dev/null | tail -n 1)
+[ "$2" != "$current" ] || exit 0
+[ -n "$2" ] || { ! mountpoint -q "$1"; exit; }
+mountpoint -q "$1" || exit 1
+[ "$2" -ef "$1" ] || findmnt --source "$2" --mountpoint "$1" >/dev/null`
+
+// fstabMoves reports whether a new /etc/fstab changes what is at a mount point. A line for what is mounted there does not.
+func fstabMoves(ctx context.Context, in Input, fstab resource.File, point string) (bool, error) {
+	source := ""
+	for line := range strings.Lines(string(fstab.Content)) {
 		if f := strings.Fields(line); len(f) > 1 && !strings.HasPrefix(f[0], "#") && path.Clean(f[1]) == point {
-			return true
+			source = f[0]
 		}
 	}
-	return false
+	keeps, err := succeeds(ctx, in, fstab.Host, "sh", "-c", keepsMountScript, "fstab", point, source, fstab.Path)
+	return !keeps, err
 }
 
 // succeeds reports whether a command exits with 0 on a host.

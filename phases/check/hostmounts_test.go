@@ -2,6 +2,9 @@ package check
 
 import (
 	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -48,11 +51,11 @@ func TestHostSettingsCannotMountOverData(t *testing.T) {
 			stage := phasetest.StageOf(t, model)
 			for _, fake := range stage.Fakes {
 				fake.Handle(func(_ context.Context, cmd host.Cmd) (host.Result, error) {
-					if cmd.Args[2] != "/var" {
-						return host.Result{}, &host.ExitError{Code: 32}
+					if point, source := cmd.Args[4], cmd.Args[5]; source != "" && point != "/var" {
+						return host.Result{}, &host.ExitError{Code: 1}
 					}
 					return host.Result{}, nil
-				}, "mountpoint")
+				}, "sh")
 			}
 			found, err := hiddenData(t.Context(), Input{Env: stage.Env, Planned: phasetest.PlanOf(t, model, phases.Up(), model.Facts)})
 			var hosts []string
@@ -66,5 +69,34 @@ func TestHostSettingsCannotMountOverData(t *testing.T) {
 				t.Errorf("refused on %q, want %q; error %v", got, c.want, err)
 			}
 		})
+	}
+}
+
+func TestFstabMayOnlyNameWhatIsMounted(t *testing.T) {
+	dir := t.TempDir()
+	for name, c := range map[string]struct {
+		point, current, source string
+		keeps                  bool
+	}{
+		"no line":                       {point: "/proc", keeps: true},
+		"an unchanged line":             {point: dir, current: "/dev/sdb", source: "/dev/sdb", keeps: true},
+		"the mounted source":            {point: "/proc", source: "/proc/.", keeps: true},
+		"a removed line without effect": {point: dir, current: "/dev/sdb", keeps: true},
+		"a new mount":                   {point: dir, source: "/dev/sdb"},
+		"a mount over a mount":          {point: "/proc", source: dir},
+		"another device":                {point: "/proc", current: "proc", source: "/dev/sdb"},
+		"a removed line":                {point: "/proc", current: "proc"},
+	} {
+		text, file := "", filepath.Join(dir, "fstab")
+		if c.current != "" {
+			text = c.current + " " + c.point + " auto defaults 0 0\n"
+		}
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", keepsMountScript, "fstab", c.point, c.source, file).CombinedOutput()
+		if (err == nil) != c.keeps || len(out) > 0 {
+			t.Errorf("%s: %v: %s", name, err, out)
+		}
 	}
 }

@@ -8,26 +8,29 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"clusterctl/provision/host"
 )
 
-// relayScript connects its standard input and output to an address, from the network namespace of a process. It prints
+// relayScript connects its standard input and output to an address, from the network namespace at a path. It prints
 // one byte when it is connected. bash is the only client that all supported hosts have.
 const relayScript = `export LC_ALL=C
-exec nsenter --target "$1" --net timeout 20 bash -c 'exec 3<>"/dev/$0/$1/$2" || exit; printf +; cat <&3 & cat >&3; kill $!' "$2" "$3" "$4"`
+exec nsenter --net="$1" timeout 20 bash -c 'exec 3<>"/dev/$0/$1/$2" || exit; printf +; cat <&3 & cat >&3; kill $!' "$2" "$3" "$4"`
 
-// namespace is a host whose connections begin in the network namespace of a process.
+// ErrRelay says that a connection was not even attempted, for example because its namespace is gone.
+var ErrRelay = errors.New("cannot enter the network namespace")
+
+// namespace is a host whose connections begin in a network namespace.
 type namespace struct {
 	host.Host
-	pid int
+	path string
 }
 
-// InNamespace returns a host that dials from the network namespace of one of its processes, such as a pod's sandbox. It
+// InNamespace returns a host that dials from the network namespace at a path, such as /proc/1/ns/net. It
 // also dials UDP. A connection ends after 20 seconds.
-func InNamespace(h host.Host, pid int) host.Host { return namespace{h, pid} }
+func InNamespace(h host.Host, path string) host.Host { return namespace{h, path} }
 
 func (n namespace) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	ip, port, err := net.SplitHostPort(addr)
@@ -39,7 +42,7 @@ func (n namespace) Dial(ctx context.Context, network, addr string) (net.Conn, er
 	ended := make(chan error, 1)
 	go func() {
 		defer cancel()
-		_, err := n.Run(session, host.Cmd{Args: []string{"sh", "-c", relayScript, "relay", strconv.Itoa(n.pid), network, ip, port}, Stdin: far, Stdout: far, Root: true})
+		_, err := n.Run(session, host.Cmd{Args: []string{"sh", "-c", relayScript, "relay", n.path, network, ip, port}, Stdin: far, Stdout: far, Root: true})
 		ended <- err
 		_ = far.Close()
 	}()
@@ -58,15 +61,13 @@ func (n namespace) Dial(ctx context.Context, network, addr string) (net.Conn, er
 
 // relayError reduces the output of bash to the reason, such as "connection refused".
 func relayError(err error) error {
-	exit, ok := errors.AsType[*host.ExitError](err)
-	if !ok {
-		return err
+	if exit, ok := errors.AsType[*host.ExitError](err); ok {
+		if _, reason, ok := strings.Cut(exit.Said(), "connect: "); ok {
+			reason, _, _ = strings.Cut(reason, "\n")
+			return errors.New(strings.ToLower(reason))
+		}
 	}
-	first, _, _ := strings.Cut(exit.Said(), "\n")
-	if _, reason, ok := strings.Cut(first, "connect: "); ok {
-		return errors.New(strings.ToLower(reason))
-	}
-	return err
+	return fmt.Errorf("%w: %w", ErrRelay, err)
 }
 
 // datagrams makes a resolver treat a relay as a UDP socket.
@@ -98,14 +99,22 @@ func AskClosedPort(ctx context.Context, h host.Host, pod netip.Addr) error {
 // AskName queries a name server over UDP, as pods do. h must come from InNamespace. If want is invalid, a response that
 // the name does not exist is enough.
 func AskName(ctx context.Context, h host.Host, server netip.Addr, name string, want netip.Addr) error {
+	var relayErr atomic.Pointer[error] // The resolver keeps only the text of an error.
 	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return h.Dial(ctx, network, netip.AddrPortFrom(server, dnsPort).String())
+		conn, err := h.Dial(ctx, network, netip.AddrPortFrom(server, dnsPort).String())
+		if errors.Is(err, ErrRelay) {
+			relayErr.Store(&err)
+		}
+		return conn, err
 	}}
 	family := "ip4"
 	if want.Is6() {
 		family = "ip6"
 	}
 	got, err := resolver.LookupNetIP(ctx, family, name+".")
+	if lost := relayErr.Load(); err != nil && lost != nil {
+		return *lost
+	}
 	if failed, ok := errors.AsType[*net.DNSError](err); ok { // Its text names a server of this machine, which Dial ignores.
 		if failed.IsNotFound && !want.IsValid() {
 			return nil

@@ -50,17 +50,26 @@ func Roll(ctx context.Context, hosts []inventory.Host, parallel int, admits Admi
 	return errors.Join(errs...)
 }
 
-// RollWithCanaries is Roll, except that the first host of each pool goes alone.
-func RollWithCanaries(ctx context.Context, hosts []inventory.Host, parallel int, admits Admits, update func(inventory.Host) error) error {
+// Canaries makes the first host of each pool go alone.
+type Canaries struct {
+	// Skipped reports whether the update has left a host out, so that the next host of its pool goes alone too.
+	Skipped func(host string) bool
+}
+
+// Roll is the package's Roll with canaries.
+func (c Canaries) Roll(ctx context.Context, hosts []inventory.Host, parallel int, admits Admits, update func(inventory.Host) error) error {
 	tried := map[string]bool{}
 	for len(hosts) > 0 {
 		n := 0
 		for n < len(hosts) && tried[hosts[n].Pool] {
 			n++
 		}
-		n, tried[hosts[0].Pool] = max(n, 1), true
+		n = max(n, 1)
 		if err := Roll(ctx, hosts[:n], parallel, admits, update); err != nil {
 			return err
+		}
+		if !c.Skipped(hosts[0].Name) {
+			tried[hosts[0].Pool] = true
 		}
 		hosts = hosts[n:]
 	}

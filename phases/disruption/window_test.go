@@ -90,17 +90,17 @@ func TestWindowLetsNoWorkerOvertakeAControlPlane(t *testing.T) {
 
 func TestWindowStartsTheFirstHostOfEachPoolAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b, began := pool("a", 3), pool("b", 2), time.Now()
+		a, b, began := pool("a", 4), pool("b", 2), time.Now()
 		var mu sync.Mutex
 		starts := map[string]time.Duration{}
-		err := RollWithCanaries(t.Context(), slices.Concat(a[:1], b[:1], a[1:], b[1:]), 100, plan.Limits{Shared: 5}.Admits, func(h inventory.Host) error {
+		err := Canaries{Skipped: func(name string) bool { return name == "a-0" }}.Roll(t.Context(), slices.Concat(a[:1], b[:1], a[1:], b[1:]), 100, plan.Limits{Shared: 5}.Admits, func(h inventory.Host) error {
 			mu.Lock()
 			starts[h.Name] = time.Since(began)
 			mu.Unlock()
 			<-time.After(time.Minute)
 			return nil
 		})
-		if got := fmt.Sprint(starts); err != nil || got != "map[a-0:0s a-1:2m0s a-2:2m0s b-0:1m0s b-1:2m0s]" {
+		if got := fmt.Sprint(starts); err != nil || got != "map[a-0:0s a-1:2m0s a-2:3m0s a-3:3m0s b-0:1m0s b-1:3m0s]" {
 			t.Errorf("starts %s, error %v", got, err)
 		}
 	})

@@ -19,7 +19,9 @@ type Env struct {
 	Runbook []Phase           // all phases that are observed; a run may apply only some of them
 	Guard   *disruption.Guard // protects the workloads; nil if the run disrupts no node
 	Reboot  Rebooter          // nil if the run cannot reboot hosts
-	Prove   Prover            // nil if the run puts no change on trial
+	Prove   Prover            // nil if the run tests no changed host
+	// RotatesKeys is set if the run restarts components to load new keys. Only host settings then need a proof.
+	RotatesKeys bool
 
 	mu       sync.Mutex
 	left     map[string]error      // hosts that were lost during the run, and why

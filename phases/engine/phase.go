@@ -53,6 +53,9 @@ type Wave struct {
 	Rollback []resource.Resource
 }
 
+// hasCanaries reports whether the first host of each pool goes alone.
+func (w Wave) hasCanaries() bool { return w.DisruptsNodes || w.Guarded || w.Reboots }
+
 // Planned is a phase with its steps.
 type Planned struct {
 	Phase Phase
@@ -136,7 +139,7 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 				plan.Model(model, s)
 				steps[i].Guarded = w.Guarded && len(c.Running[s.Key.Host]) > 0
 			}
-			planned.Waves = append(planned.Waves, PlannedWave{Wave: w, Batches: plan.Batches(steps, known, order(c, steps, limits))})
+			planned.Waves = append(planned.Waves, PlannedWave{Wave: w, Batches: plan.Batches(steps, known, order(c, w, steps, limits))})
 		}
 		out = append(out, planned)
 	}
@@ -146,7 +149,7 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 // order is how hosts are restarted one after the other: of etcd's members the leader last, workers by their pods' needs. Programs go to
 // etcd's hosts one by one: what travels takes disk and processor from a member, and a majority must not feel that at
 // once. So do certificates that members take while they run.
-func order(c *cluster.Model, steps []plan.Step, limits plan.Limits) plan.Order {
+func order(c *cluster.Model, w Wave, steps []plan.Step, limits plan.Limits) plan.Order {
 	var last []string
 	etcd := slices.ContainsFunc(steps, func(s plan.Step) bool {
 		return s.Key.Name == "etcd.service" || s.Key.Name == components.Certificates[pki.EtcdPeer].Path
@@ -157,6 +160,7 @@ func order(c *cluster.Model, steps []plan.Step, limits plan.Limits) plan.Order {
 	return plan.Order{
 		Limits:   limits,
 		Last:     last,
+		Canaries: w.hasCanaries(),
 		Together: etcd && c.Etcd.CertificatesExpired || c.Restore != nil, // nobody serves during a restore
 		Apart:    func(name string) bool { return c.Running[name]["etcd"] != "" },
 		Drain: func(name string) bool {

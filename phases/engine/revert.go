@@ -105,10 +105,13 @@ func (e *Env) keep(ctx context.Context, b plan.Batch, name string) error {
 	return access.At(name, apply.Keep(ctx, h, b.Steps[name]))
 }
 
+// verifier waits until a host is healthy.
+type verifier func(ctx context.Context, host string) error
+
 // endBatch ends a batch: what was set aside is dropped when all is well. Where a unit that ran before
 // does not come up with what is new, its host goes back to what it ran, as a whole: a bad version
 // or argument costs one restart and no host. The run ends with the cause in any case.
-func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause error, phase string, to event.Sink) error {
+func (e *Env) endBatch(ctx context.Context, b plan.Batch, cause error, verify verifier, phase string, to event.Sink) error {
 	bad := broken(cause)
 	var outcomes []string
 	unrepaired := false
@@ -120,7 +123,7 @@ func (e *Env) endBatch(ctx context.Context, w PlannedWave, b plan.Batch, cause e
 		switch {
 		case err != nil:
 		case slices.Contains(bad, name):
-			if err = e.rollBackHost(ctx, h, w, b, phase, to); err != nil {
+			if err = e.rollBackHost(ctx, h, b, verify, phase, to); err != nil {
 				if repeats(cause, err) {
 					err = remedy.With(fmt.Errorf("%s was rolled back, but the problem remains", name), "find the cause: clusterctl doctor %s", e.Cluster.Spec.Path)
 				}
@@ -163,7 +166,7 @@ func joined(cause, more error) error {
 	return errors.Join(cause, more)
 }
 
-func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b plan.Batch, phase string, to event.Sink) (err error) {
+func (e *Env) rollBackHost(ctx context.Context, h host.Host, b plan.Batch, verify verifier, phase string, to event.Sink) (err error) {
 	name := h.Name()
 	to.Emit(event.Event{Time: time.Now(), Kind: event.StepStart, Phase: phase, Host: name, Text: "roll back the failed update"})
 	defer func() {
@@ -172,8 +175,7 @@ func (e *Env) rollBackHost(ctx context.Context, h host.Host, w PlannedWave, b pl
 	if err := apply.Revert(ctx, h, b.Steps[name]); err != nil {
 		return fmt.Errorf("the automatic rollback also failed: %w", access.At(name, err))
 	}
-	alone := plan.Batch{Hosts: []string{name}, Steps: b.Steps}
-	if err := health.Wait(ctx, batchGates(e, w, alone), phase, to); err != nil {
+	if err := verify(ctx, name); err != nil {
 		return fmt.Errorf("%s was rolled back, but is still unhealthy; %w", name, access.At(name, err))
 	}
 	return nil

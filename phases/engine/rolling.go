@@ -49,8 +49,8 @@ func applyRolling(ctx context.Context, e *Env, phase string, w PlannedWave, batc
 		}
 	}
 	roll := disruption.Roll
-	if slices.ContainsFunc(hosts, func(h inventory.Host) bool { return plan.ChangesSettings(byHost[h.Name][0].Steps[h.Name]) }) {
-		roll = disruption.RollWithCanaries
+	if w.Wave.hasCanaries() {
+		roll = disruption.Canaries{Skipped: e.Skipped}.Roll
 	}
 	return roll(ctx, hosts, parallel, limits.Admits, func(h inventory.Host) error {
 		work, open := byHost[h.Name][0], byHost[h.Name][1:]

@@ -86,8 +86,8 @@ func applyGated(ctx context.Context, e *Env, phase string, w PlannedWave, b plan
 			return err
 		}
 	}
-	if e.onTrial(w.Wave, b) {
-		return applyOnTrial(ctx, e, phase, w, b, to, record)
+	if e.onTrial(w.Wave, b) || e.needsProof(w.Wave, b) {
+		return applyProven(ctx, e, phase, w, b, to, record)
 	}
 	wait := e.hold
 	if b.Interrupts() {
@@ -100,7 +100,9 @@ func applyGated(ctx context.Context, e *Env, phase string, w PlannedWave, b plan
 	if w.Wave.NoRevert {
 		return err
 	}
-	return e.endBatch(ctx, w, b, err, phase, to)
+	return e.endBatch(ctx, b, err, func(ctx context.Context, name string) error {
+		return health.Wait(ctx, batchGates(e, w, plan.Batch{Hosts: []string{name}, Steps: b.Steps}), phase, to)
+	}, phase, to)
 }
 
 // rollBack brings about what a wave that went wrong must leave behind, up to the first thing that fails: what

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/access"
 	"clusterctl/phases/apply"
@@ -16,7 +15,6 @@ import (
 	"clusterctl/phases/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
-	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
@@ -26,19 +24,7 @@ const (
 	rebootTrialTimeout = 5 * time.Minute  // the same for a change with a reboot, after which sshd may start late
 	renewalInterval    = 15 * time.Second
 	rollbackTimeout    = 5 * time.Minute
-	loginTimeout       = 10 * time.Second
 )
-
-// Prover tests what works on a host before a change.
-type Prover func(ctx context.Context, e *Env, h inventory.Host, changed []resource.Resource) Baseline
-
-// Baseline is the result of a Prover.
-type Baseline struct {
-	// Conditions hold when everything works that worked before the change.
-	Conditions func() []health.Condition
-	// Failures are the tests that do not count, because they failed before the change.
-	Failures []error
-}
 
 // trial is a change of one host that is rolled back unless the host proves that it still works.
 type trial struct {
@@ -51,6 +37,9 @@ type trial struct {
 	// change applies the steps, and settle waits until the host runs with its current files, also after a rollback.
 	change, settle func(context.Context) error
 	reboots        bool
+
+	tested  Change
+	excused []string
 }
 
 // recoveredError is the failure of a change after which the host works as before.
@@ -74,11 +63,6 @@ func (e *recoveredError) Unwrap() error {
 // Recovered reports whether an error is of a change that was rolled back, so that its host can take pods again.
 func Recovered(err error) bool { return errors.As(err, new(*recoveredError)) }
 
-// proves reports whether the run puts changes on trial. A restore and an adoption stop components on purpose.
-func (e *Env) proves() bool {
-	return e.Prove != nil && e.Cluster.Restore == nil && e.Cluster.Adoption == nil
-}
-
 // onTrial reports whether a batch is applied as a trial. A control-plane component that also gets a new version or new
 // certificates is not, because a timer could roll it back after the other members have come to depend on them.
 func (e *Env) onTrial(w Wave, b plan.Batch) bool {
@@ -91,46 +75,19 @@ func (e *Env) onTrial(w Wave, b plan.Batch) bool {
 	}))
 }
 
-// applyOnTrial applies the batch of one host. A drain comes before the trial, because it changes nothing on the host.
-func applyOnTrial(ctx context.Context, e *Env, phase string, w PlannedWave, b plan.Batch, to event.Sink, record Record) error {
-	name := b.Hosts[0]
-	steps := b.Steps[name]
-	if steps[0].Verb == plan.Drain {
-		if err := applySteps(ctx, e, phase, name, steps[:1], to, record); err != nil || e.Skipped(name) {
-			return err
-		}
-		steps = steps[1:]
-	}
-	return trial{
-		Env: e, host: name, phase: phase, to: to, steps: steps,
-		change: func(ctx context.Context) error { return applySteps(ctx, e, phase, name, steps, to, record) },
-		settle: func(ctx context.Context) error { return health.Wait(ctx, batchGates(e, w, b), phase, to) },
-	}.run(ctx)
-}
-
-func applySteps(ctx context.Context, e *Env, phase, name string, steps []plan.Step, to event.Sink, record Record) error {
-	return applyBatch(ctx, e, phase, plan.Batch{Hosts: []string{name}, Steps: map[string][]plan.Step{name: steps}}, 1, to, record)
-}
-
 func (t trial) run(ctx context.Context) error {
 	h, err := t.Hosts.Get(t.host)
 	if err != nil {
 		return err
 	}
-	entry, _ := t.Cluster.Inventory.Get(t.host)
-	var changed []resource.Resource
-	for _, s := range t.steps {
-		changed = append(changed, s.Want)
-	}
-	baseline := t.Prove(ctx, t.Env, entry, changed)
-	for _, err := range baseline.Failures {
-		t.emit(event.Note, "not verified, because it failed before the change: "+err.Error(), nil)
-	}
+	t.tested = t.changeOf(t.host, t.steps)
+	t.tested.Settings, t.tested.Reboots = true, t.reboots
+	t.excused = t.Baseline(ctx, t.tested, t.phase, t.to)
 	kept := withoutReboot(t.steps)
 	if len(kept) == 0 { // An earlier change has asked for this reboot, so there is nothing to roll back.
-		return t.verify(ctx, baseline)
+		return t.verify(ctx)
 	}
-	armed := apply.Trial{Steps: kept, Units: cluster.Units(t.Cluster, entry), Timeout: timescale.Of(ctx, t.timeout()), Reboots: t.reboots}
+	armed := apply.Trial{Steps: kept, Units: cluster.Units(t.Cluster, t.tested.Host), Timeout: timescale.Of(ctx, t.timeout()), Reboots: t.reboots}
 	if err := armed.Arm(ctx, h); err != nil {
 		if !t.reboots && t.SkipHost(t.host, err) {
 			return nil
@@ -143,7 +100,7 @@ func (t trial) run(ctx context.Context) error {
 		err = t.whySkipped(t.host)
 	}
 	if err == nil {
-		err = t.verify(ctx, baseline)
+		err = t.verify(ctx)
 	}
 	stop()
 	if err == nil {
@@ -152,7 +109,7 @@ func (t trial) run(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	return t.rollBack(ctx, h, baseline, err)
+	return t.rollBack(ctx, h, err)
 }
 
 func (t trial) timeout() time.Duration {
@@ -187,50 +144,17 @@ func renew(ctx context.Context, h host.Host) (stop func()) {
 }
 
 // verify tests the login first, because the other conditions would only time out after a lockout.
-func (t trial) verify(ctx context.Context, baseline Baseline) error {
-	login := health.Condition{Name: "new SSH login with root privileges", Host: t.host, Timeout: loginTimeout, Every: 3 * time.Second, Check: t.logIn}
-	if err := health.Wait(ctx, []health.Condition{login}, t.phase, t.to); err != nil {
+func (t trial) verify(ctx context.Context) error {
+	if err := health.Wait(ctx, []health.Condition{t.newLogin(t.tested.Host)}, t.phase, t.to); err != nil {
 		return err
 	}
 	if err := t.settle(ctx); err != nil {
 		return err
 	}
-	return health.Wait(ctx, append(baseline.Conditions(), login), t.phase, t.to)
+	return health.Wait(ctx, t.Proof(t.tested, t.excused), t.phase, t.to)
 }
 
-// logIn does what the next run will need: it connects, runs a command as root, and opens a tunnel.
-func (t trial) logIn(ctx context.Context) error {
-	h, err := t.Hosts.Separate(t.host)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = h.Close() }()
-	if _, err := h.Run(ctx, host.Cmd{Args: []string{"true"}, Root: true}); err != nil {
-		if refused, ok := errors.AsType[*host.UnreachableError](err); ok {
-			return refused.Err // Its remedy is for a host that needs manual repair.
-		}
-		return err
-	}
-	entry, _ := t.Cluster.Inventory.Get(t.host)
-	conn, err := h.Dial(ctx, "tcp", components.HostPort("127.0.0.1", tunnelPort(entry)))
-	if errors.Is(err, host.ErrForwarding) {
-		return host.ErrForwarding
-	}
-	if err == nil {
-		_ = conn.Close()
-	}
-	return nil
-}
-
-// tunnelPort returns a port that every run reaches through a host. Nothing has to listen on it yet.
-func tunnelPort(h inventory.Host) int {
-	if h.Role == inventory.Etcd {
-		return components.EtcdClientPort
-	}
-	return components.KubeletHealthPort
-}
-
-func (t trial) rollBack(ctx context.Context, h host.Host, baseline Baseline, cause error) (err error) {
+func (t trial) rollBack(ctx context.Context, h host.Host, cause error) (err error) {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w\n%s rolls the unconfirmed change back by itself within %s", cause, t.host, timescale.Of(ctx, t.timeout()))
 	}
@@ -245,7 +169,7 @@ func (t trial) rollBack(ctx context.Context, h host.Host, baseline Baseline, cau
 	case outcome.State == resource.TrialStuck:
 		err = &remedy.Error{Err: errors.New("the automatic rollback also failed"), Remedy: RollbackLog(t.Cluster.Spec.Path, t.host)}
 	default:
-		if err = errors.Join(apply.AcknowledgeRollback(ctx, h), t.verify(ctx, baseline)); err != nil {
+		if err = errors.Join(apply.AcknowledgeRollback(ctx, h), t.verify(ctx)); err != nil {
 			err = fmt.Errorf("%s was rolled back, but is still unhealthy; %w", t.host, err)
 		}
 	}

@@ -16,7 +16,6 @@ import (
 	"clusterctl/phases/health"
 	"clusterctl/phases/phasetest"
 	"clusterctl/provision/host"
-	"clusterctl/provision/inventory"
 )
 
 // timedHost plays the commands of a trial. Its timer expires 90 seconds after the last renewal.
@@ -65,6 +64,15 @@ func (h *timedHost) run(ctx context.Context, c host.Cmd) (host.Result, error) {
 	return host.Result{}, nil
 }
 
+// prover has one test, which passed before the change.
+type prover func(host string) error
+
+func (prover) Baseline(context.Context, *engine.Env, engine.Change) map[string]error { return nil }
+
+func (p prover) Conditions(_ *engine.Env, c engine.Change, _ []string) []health.Condition {
+	return []health.Condition{{Name: "pods", Host: c.Host.Name, Timeout: 4 * time.Minute, Every: time.Second, Check: func(context.Context) error { return p(c.Host.Name) }}}
+}
+
 func TestTrialKeepsOnlyAChangeThatPassesItsProof(t *testing.T) {
 	for name, c := range map[string]struct {
 		locksOut bool
@@ -85,16 +93,16 @@ func TestTrialKeepsOnlyAChangeThatPassesItsProof(t *testing.T) {
 				s.Fakes["worker-2"].Handle(second.run, program)
 			}
 			s.Env.Cluster.Running = phasetest.Runs(s.Env.Cluster)
-			s.Env.Prove = func(_ context.Context, _ *engine.Env, h inventory.Host, _ []resource.Resource) engine.Baseline {
-				began := time.Now()
-				pods := health.Condition{Name: "pods", Host: h.Name, Timeout: 4 * time.Minute, Every: time.Second, Check: func(context.Context) error {
-					if h.Name == "worker-1" && first.hasChange() && time.Since(began) < c.broken {
-						return errors.New("no pod starts")
-					}
-					return nil
-				}}
-				return engine.Baseline{Conditions: func() []health.Condition { return []health.Condition{pods} }}
-			}
+			var began time.Time
+			s.Env.Prove = prover(func(name string) error {
+				if began.IsZero() {
+					began = time.Now()
+				}
+				if name == "worker-1" && first.hasChange() && time.Since(began) < c.broken {
+					return errors.New("no pod starts")
+				}
+				return nil
+			})
 			wave := engine.Wave{Guarded: true}
 			for _, worker := range phasetest.Workers {
 				wave.Resources = append(wave.Resources, resource.Sysctl{Host: worker, Name: "a.b", Value: "1", Setting: &resource.Setting{}})
@@ -114,5 +122,29 @@ func TestTrialKeepsOnlyAChangeThatPassesItsProof(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestProofRollsBackTheFirstNodeOfAnUpdate(t *testing.T) {
+	s := phasetest.NewStage(t)
+	ops := operations("worker-1", s, func(string) error { return nil })
+	s.Fakes["worker-1"].Handle(func(context.Context, host.Cmd) (host.Result, error) { return host.Result{}, nil }, "true")
+	s.Env.Prove = prover(func(string) error {
+		if !slices.Contains(*ops, "restore\tkubelet.service") {
+			return errors.New("no pod starts")
+		}
+		return nil
+	})
+	phase := phasetest.Phase("kubelet", nil, phasetest.Workers...)
+	planned := phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phase}, phasetest.Running("kubelet", phasetest.Workers...))
+	planned[0].Waves[0].Wave.DisruptsNodes = true
+	synctest.Test(t, func(t *testing.T) {
+		err := s.Run(t.Context(), planned)
+		if err == nil || !strings.Contains(err.Error(), "no pod starts") || !strings.Contains(err.Error(), "worker-1 was rolled back and is healthy again") {
+			t.Errorf("got the error %v", err)
+		}
+	})
+	if paths := s.Fakes["worker-2"].Paths(); len(paths) != 0 {
+		t.Errorf("the next host got %v", paths)
 	}
 }

@@ -8,110 +8,148 @@ import (
 	"slices"
 	"time"
 
-	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/provision/fanout"
-	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
 const (
-	proofTimeout    = 30 * time.Second
+	settingsTimeout = 30 * time.Second
+	proofTimeout    = time.Minute
 	bootedTimeout   = 2 * time.Minute // After a boot, the pods of cluster DNS may still be starting.
 	baselineTimeout = 45 * time.Second
+	// fewestFailures is how often a test must fail before a timeout ends the proof. A slow host gets more time for that.
+	fewestFailures = 3
 )
 
-// results has an entry for each test that applies to a host. The key says what is wrong if the value is not nil.
+// results has an entry for each test that applies to a host. The key says what is wrong if the value is not nil. An
+// unfinished reboot stores keys in the state, so they must not change.
 type results map[string]error
+
+// inconclusiveError is the result of a test that could not run. Such a test neither passes nor is excused.
+type inconclusiveError struct{ error }
+
+func (e inconclusiveError) Unwrap() error { return e.error }
 
 // function is something that a host is for.
 type function struct {
-	name    string // of its condition
-	test    func(context.Context) results
-	timeout time.Duration // zero: proofTimeout
+	name string // of its condition
+	// test omits the excused tests, because a failing test is slow.
+	test    func(ctx context.Context, excused []string) results
+	timeout time.Duration // if it exceeds that of the change
 	steady  time.Duration
 }
 
-// Prove tests what a host is for: its pods, its etcd member and its name resolution. It does not depend on what changes.
-func Prove(ctx context.Context, e *engine.Env, h inventory.Host, changed []resource.Resource) engine.Baseline {
-	functions := []function{{name: "host resolves names", test: func(ctx context.Context) results { return testResolver(ctx, e, h) }}}
-	if e.Cluster.Running[h.Name]["etcd"] != "" {
-		functions = append(functions, function{name: "etcd member stores writes", test: func(ctx context.Context) results { return testMember(ctx, e, h) }})
-	}
-	if e.Cluster.IsNode(h.Name) {
-		functions = append(functions, function{name: "a new pod works", test: func(ctx context.Context) results { return testPods(ctx, e, h) }})
-		functions = append(functions, staticPods(e, h, changed)...)
-	}
-	timeout := proofTimeout
-	if slices.ContainsFunc(changed, func(r resource.Resource) bool { return r.Key().Kind == resource.KindReboot }) {
-		timeout = bootedTimeout
-	}
-	return baseline(ctx, h.Name, functions, timeout)
+// Prover tests what a host is for: its pods, its etcd member and its name resolution.
+type Prover struct{}
+
+var _ engine.Prover = Prover{}
+
+// Baseline returns the tests that fail before a change.
+func (Prover) Baseline(ctx context.Context, e *engine.Env, c engine.Change) map[string]error {
+	return baseline(ctx, functionsOf(e, c))
 }
 
-// baseline runs the tests, and returns conditions for those that pass.
-func baseline(ctx context.Context, name string, functions []function, timeout time.Duration) engine.Baseline {
-	before := make([]results, len(functions))
-	_ = fanout.Each(ctx, len(functions), functions, func(i int, f function) error { // The caller's next step reports a canceled context.
-		before[i] = f.best(ctx)
-		return nil
-	})
-	out := engine.Baseline{Conditions: func() (conditions []health.Condition) {
-		for i, f := range functions {
-			if slices.Contains(slices.Collect(maps.Values(before[i])), nil) {
-				conditions = append(conditions, f.condition(name, before[i], timeout))
-			}
-		}
-		return conditions
-	}}
-	for _, r := range before {
-		out.Failures = append(out.Failures, r.failures(func(string) bool { return true })...)
+// Conditions hold when all tests pass that are not excused.
+func (Prover) Conditions(e *engine.Env, c engine.Change, excused []string) (out []health.Condition) {
+	timeout := proofTimeout
+	if c.Reboots {
+		timeout = bootedTimeout
+	} else if c.Settings {
+		timeout = settingsTimeout
+	}
+	for _, f := range functionsOf(e, c) {
+		out = append(out, f.condition(c.Host.Name, excused, timeout))
 	}
 	return out
 }
 
-// best runs the tests again after a failure, because a test that fails by chance would no longer protect the host.
-func (f function) best(ctx context.Context) results {
-	best := results{}
-	for range 2 {
-		attempt, cancel := timescale.WithTimeout(ctx, baselineTimeout)
-		for name, err := range f.test(attempt) {
-			if earlier, tested := best[name]; !tested || earlier != nil {
-				best[name] = err
-			}
-		}
-		cancel()
-		if errors.Join(slices.Collect(maps.Values(best))...) == nil {
-			break
-		}
+func functionsOf(e *engine.Env, c engine.Change) (out []function) {
+	h := c.Host
+	if c.Settings {
+		out = append(out, function{name: "host resolves names", test: func(ctx context.Context, excused []string) results { return testResolver(ctx, e, h, excused) }})
 	}
-	return best
+	if e.Cluster.Running[h.Name]["etcd"] != "" {
+		out = append(out, function{name: "etcd member stores writes", test: func(ctx context.Context, excused []string) results { return testMember(ctx, e, h, excused) }})
+	}
+	if e.Cluster.IsNode(h.Name) && !c.EtcdOnly {
+		out = append(out, function{name: "a new pod works", test: func(ctx context.Context, excused []string) results { return testPods(ctx, e, c, excused) }})
+		out = append(out, staticPods(e, h, c.Resources)...)
+	}
+	return out
 }
 
-func (f function) condition(host string, before results, timeout time.Duration) health.Condition {
-	passed := func(name string) bool { err, tested := before[name]; return tested && err == nil }
+func baseline(ctx context.Context, functions []function) results {
+	failed := make([]results, len(functions))
+	_ = fanout.Each(ctx, len(functions), functions, func(i int, f function) error { // The caller's next step reports a canceled context.
+		failed[i] = f.failing(ctx)
+		return nil
+	})
+	out := results{}
+	for _, r := range failed {
+		maps.Copy(out, r)
+	}
+	return out
+}
+
+// failing returns the tests that ran and failed twice. A test that failed by chance would no longer protect the host.
+func (f function) failing(ctx context.Context) results {
+	attempt := func() results {
+		limited, cancel := timescale.WithTimeout(ctx, baselineTimeout)
+		defer cancel()
+		r := f.test(limited, nil)
+		maps.DeleteFunc(r, func(_ string, err error) bool {
+			return err == nil || ctx.Err() != nil || errors.As(err, new(inconclusiveError))
+		})
+		return r
+	}
+	first := attempt()
+	if len(first) == 0 {
+		return nil
+	}
+	out := results{}
+	for name, err := range attempt() {
+		if first[name] != nil {
+			out[name] = errors.New(withoutRemedy(err))
+		}
+	}
+	return out
+}
+
+func (f function) condition(host string, excused []string, timeout time.Duration) health.Condition {
+	failures := 0
 	return health.Condition{
 		Name: f.name, Host: host, Timeout: max(f.timeout, timeout), Every: time.Second, Steady: f.steady,
+		Busy: func(context.Context) bool { return failures < fewestFailures },
 		Check: func(ctx context.Context) error {
-			err := errors.Join(f.test(ctx).failures(passed)...)
-			if err != nil && ctx.Err() != nil {
+			err := f.test(ctx, excused).failure(excused)
+			if err == nil {
+				return nil
+			}
+			if ctx.Err() != nil {
 				return ctx.Err() // The previous attempt has the real reason.
 			}
+			failures++
 			return err
 		},
 	}
 }
 
-// failures returns the errors of the selected tests as text, without the remedies and exit codes of their causes.
-func (r results) failures(selected func(name string) bool) (out []error) {
+// failure returns the errors of the tests that count as text, without the remedies and exit codes of their causes.
+func (r results) failure(excused []string) error {
+	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(r)) {
-		if r[name] != nil && selected(name) {
-			out = append(out, fmt.Errorf("%s: %s", name, withoutRemedy(r[name])))
+		switch err := r[name]; {
+		case err == nil || slices.Contains(excused, name):
+		case errors.As(err, new(inconclusiveError)):
+			errs = append(errs, fmt.Errorf("a test cannot run: %s", err))
+		default:
+			errs = append(errs, fmt.Errorf("%s: %s", name, withoutRemedy(err)))
 		}
 	}
-	return out
+	return errors.Join(errs...)
 }
 
 func withoutRemedy(err error) string {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/flannel"
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
@@ -28,11 +29,23 @@ const (
 
 type question func(context.Context) error
 
+// The tests that others depend on.
+const (
+	podStarts     = "a new pod does not start"
+	podAdmitted   = "the kubelet rejects a new pod"
+	networkTested = "the pod network cannot be tested"
+)
+
+// hostNamespace is the network namespace of a host.
+const hostNamespace = "/proc/1/ns/net"
+
 // ask runs all tests at the same time. A test passes if one of its questions does, and does not apply without any.
-func ask(ctx context.Context, tests map[string][]question) results {
-	maps.DeleteFunc(tests, func(_ string, questions []question) bool { return len(questions) == 0 })
+func ask(ctx context.Context, excused []string, tests map[string][]question) results {
+	maps.DeleteFunc(tests, func(name string, questions []question) bool {
+		return len(questions) == 0 || slices.Contains(excused, name)
+	})
 	names := slices.Sorted(maps.Keys(tests))
-	errs := slices.Repeat([]error{context.Canceled}, len(names))
+	errs := slices.Repeat([]error{inconclusiveError{context.Canceled}}, len(names))
 	_ = fanout.Each(ctx, len(names), names, func(i int, name string) error { // A test that is not started keeps its error.
 		for _, q := range tests[name] {
 			ctx, cancel := timescale.WithTimeout(ctx, questionLimit)
@@ -46,35 +59,58 @@ func ask(ctx context.Context, tests map[string][]question) results {
 	})
 	out := results{}
 	for i, name := range names {
-		out[name] = errs[i]
+		if out[name] = errs[i]; errors.Is(errs[i], dataplane.ErrRelay) {
+			out[name] = inconclusiveError{errs[i]}
+		}
 	}
 	return out
 }
 
-// testPods starts a pod, and uses the network from it.
-func testPods(ctx context.Context, e *engine.Env, h inventory.Host) results {
+// apiError is the result of a test that needs the API. It is excused only if the survey could not reach the API either.
+func apiError(e *engine.Env, err error) error {
+	if err != nil && e.Cluster.APIResponded() {
+		return inconclusiveError{err}
+	}
+	return err
+}
+
+// testPods starts a pod, and uses the network from it. It prefers a pod of the API, which also tests the kubelet and works
+// with every CNI.
+func testPods(ctx context.Context, e *engine.Env, c engine.Change, excused []string) results {
+	if slices.Contains(excused, podStarts) {
+		return nil
+	}
+	h, err := e.Hosts.Get(c.Host.Name)
+	if err != nil {
+		return results{podStarts: inconclusiveError{err}}
+	}
 	out := results{}
-	handle, err := e.Hosts.Get(h.Name)
-	if err == nil {
-		err = withTestPod(ctx, e, handle, func(pod testPod) { out = testPodNetwork(ctx, e, handle, pod) })
+	use := func(pod testPod) {
+		if !slices.Contains(excused, networkTested) {
+			maps.Copy(out, testPodNetwork(ctx, e, h, pod, c, excused))
+		}
 	}
-	out["a new pod does not start"] = err
+	err = withAPIPod(ctx, e, h, use)
+	if errors.Is(err, errRejected) {
+		out[podAdmitted] = err
+	}
+	if errors.Is(err, errRejected) || errors.Is(err, errNotAdmitted) {
+		err = withoutAPIPod(ctx, e, h, use)
+	}
+	out[podStarts] = err
 	return out
 }
 
-func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod) results {
+func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod, change engine.Change, excused []string) results {
 	const service = "a new pod cannot reach a Service"
-	if !pod.address.IsValid() {
-		return results{"the pod network cannot be tested": errNotAdmitted}
-	}
 	hosts := slices.DeleteFunc(e.Cluster.Nodes(), func(other inventory.Host) bool {
 		return other.Name != h.Name() && (e.Skipped(other.Name) || !e.Cluster.IsNode(other.Name))
 	})
 	target, err := networkTarget(ctx, e, hosts)
 	if err != nil {
-		return results{service: err}
+		return results{networkTested: apiError(e, err)}
 	}
-	c, from := e.Cluster.Spec, dataplane.InNamespace(h, pod.pid)
+	c, from := e.Cluster.Spec, dataplane.InNamespace(h, pod.namespace)
 	target.Service = c.APIServiceAddress()
 	if len(pod.nameServers) == 0 {
 		pod.nameServers = []string{c.DNSAddress().String()}
@@ -94,16 +130,20 @@ func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod
 			fullSize = append(fullSize, reach)
 		}
 	}
-	return ask(ctx, map[string][]question{
-		service:                            {func(ctx context.Context) error { return dataplane.AskService(ctx, from, target) }},
-		"a new pod cannot use cluster DNS": lookups(from, pod.nameServers, "kubernetes.default.svc."+target.Domain, target.Service),
-		"a new pod cannot reach a pod on another node": peers,
-		"a new pod cannot reach other nodes":           fullSize,
-		"other nodes cannot reach this node":           inbound,
-		"other nodes cannot reach a new pod": fromHosts(e, others, func(ctx context.Context, other host.Host) error {
+	tests := map[string][]question{service: {func(ctx context.Context) error { return dataplane.AskService(ctx, from, target) }}}
+	if slices.ContainsFunc(change.Resources, flannel.SetsTunnels) { // The tunnels work again only when all nodes have the change.
+		return ask(ctx, excused, tests)
+	}
+	tests["a new pod cannot use cluster DNS"] = lookups(from, pod.nameServers, "kubernetes.default.svc."+target.Domain, target.Service)
+	tests["a new pod cannot reach a pod on another node"] = peers
+	tests["a new pod cannot reach other nodes"] = fullSize
+	tests["other nodes cannot reach this node"] = inbound
+	if pod.address.IsValid() {
+		tests["other nodes cannot reach a new pod"] = fromHosts(e, others, func(ctx context.Context, other host.Host) error {
 			return dataplane.AskClosedPort(ctx, other, pod.address)
-		}),
-	})
+		})
+	}
+	return ask(ctx, excused, tests)
 }
 
 func fromHosts(e *engine.Env, hosts []inventory.Host, q func(context.Context, host.Host) error) (out []question) {
@@ -134,7 +174,7 @@ func lookups(from host.Host, servers []string, name string, want netip.Addr) (ou
 }
 
 // testResolver tests the name servers through which a host finds its registries.
-func testResolver(ctx context.Context, e *engine.Env, h inventory.Host) results {
+func testResolver(ctx context.Context, e *engine.Env, h inventory.Host, excused []string) results {
 	const name = "the host's name servers do not respond"
 	handle, err := e.Hosts.Get(h.Name)
 	if err != nil {
@@ -148,7 +188,7 @@ func testResolver(ctx context.Context, e *engine.Env, h inventory.Host) results 
 	if err != nil {
 		return results{name: err}
 	}
-	return ask(ctx, map[string][]question{name: lookups(dataplane.InNamespace(handle, 1), servers, "clusterctl.invalid", netip.Addr{})})
+	return ask(ctx, excused, map[string][]question{name: lookups(dataplane.InNamespace(handle, hostNamespace), servers, "clusterctl.invalid", netip.Addr{})})
 }
 
 // openDataScript fails unless etcd has the database and a WAL file open that are now in its data directory.
@@ -156,8 +196,8 @@ const openDataScript = `pid=$(systemctl show --property=MainPID --value etcd.ser
 is_open() { for file; do for fd in /proc/"$pid"/fd/*; do [ "$fd" -ef "$file" ] && return; done; done; false; }
 is_open "$1/snap/db" && is_open "$1"/wal/*.wal`
 
-func testMember(ctx context.Context, e *engine.Env, h inventory.Host) results {
-	return ask(ctx, map[string][]question{
+func testMember(ctx context.Context, e *engine.Env, h inventory.Host, excused []string) results {
+	return ask(ctx, excused, map[string][]question{
 		"etcd does not commit a write": {func(ctx context.Context) error { return e.CommitOn(ctx, h.Name) }},
 		"etcd's data directory is hidden or replaced": fromHosts(e, []inventory.Host{h}, func(ctx context.Context, handle host.Host) error {
 			_, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", openDataScript, "etcd-data", components.EtcdMemberDir}, Root: true})

@@ -40,13 +40,13 @@ func staticPods(e *engine.Env, h inventory.Host, changed []resource.Resource) []
 	if len(paths) == 0 {
 		return nil
 	}
-	f := function{name: "static pods run", timeout: staticPodTimeout, test: func(ctx context.Context) results {
+	f := function{name: "static pods run", timeout: staticPodTimeout, test: func(ctx context.Context, _ []string) results {
 		var known corev1.PodList
 		err := e.Kube.CoreV1().RESTClient().Get().Resource("nodes").Name(h.Name).SubResource("proxy").Suffix("pods").Do(ctx).Into(&known)
 		out := results{}
 		for _, file := range paths {
 			name := "the static pod of " + path.Base(file) + " does not run"
-			if out[name] = err; err == nil {
+			if out[name] = apiError(e, err); err == nil {
 				out[name] = testStaticPod(ctx, e, h.Name, file, known.Items)
 			}
 		}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +18,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"clusterctl/components"
+	"clusterctl/components/flannel"
 	"clusterctl/components/release"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
@@ -34,32 +38,55 @@ const (
 	cleanupLimit   = 15 * time.Second
 )
 
-// errNotAdmitted says that a tenant's policy or a full node kept the test pod from running as it was defined.
-var errNotAdmitted = errors.New("the test pod was not admitted")
+var (
+	// errNotAdmitted says that the API has not created the test pod as it was defined, for example because of a tenant's policy.
+	errNotAdmitted = errors.New("the test pod was not admitted")
+	// errRejected says that the kubelet has not tried to start the test pod, for example because the node is full.
+	errRejected = errors.New("it was not admitted")
+)
 
-// testPod is a running pod sandbox.
+// testPod is the network of a running pod.
 type testPod struct {
-	pid         int
-	address     netip.Addr // invalid: the sandbox uses the host's network
-	nameServers []string   // empty unless the kubelet has configured the sandbox
+	namespace   string     // the path of its network namespace
+	address     netip.Addr // invalid: it uses the host's network
+	nameServers []string   // empty unless the kubelet has configured the pod
 }
 
-// withTestPod starts a pod on a host, calls use, and removes the pod. It prefers a pod of the API, which also tests the
-// kubelet and works with every CNI. If that is not admitted, it asks the container runtime for a sandbox.
-func withTestPod(ctx context.Context, e *engine.Env, h host.Host, use func(testPod)) error {
-	if err := withAPIPod(ctx, e, h, use); !errors.Is(err, errNotAdmitted) {
+// withoutAPIPod stands in for a pod that is not admitted. The kubelet stops an unknown sandbox within seconds, so the
+// network is tested from a separate namespace. CNIs other than flannel connect only pods of the API, so with them it is
+// tested from the host.
+func withoutAPIPod(ctx context.Context, e *engine.Env, h host.Host, use func(testPod)) error {
+	if err := StartsSandbox(ctx, e, h); err != nil {
 		return err
 	}
-	return withSandbox(ctx, e, h, func(ctx context.Context, id string) error {
-		pod, err := describeSandbox(ctx, h, "describe", id)
-		if err == nil {
-			pod.nameServers = nil // They are the host's.
-			use(pod)
-		}
+	if !e.Cluster.Network().Brought() {
+		use(testPod{namespace: hostNamespace})
+		return nil
+	}
+	input, err := flannel.PluginInput()
+	if err != nil {
 		return err
-	})
+	}
+	defer func() {
+		ctx, cancel := timescale.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
+		defer cancel()
+		_, _ = sandboxCommand(ctx, h, "disconnect", components.CNIBinDir, string(input)) // The next test removes what is left.
+	}()
+	out, err := sandboxCommand(ctx, h, "connect", components.CNIBinDir, string(input))
+	if err != nil {
+		return err
+	}
+	var result struct {
+		IPs []struct{ Address netip.Prefix }
+	}
+	if err := json.Unmarshal([]byte(out), &result); err != nil || len(result.IPs) == 0 {
+		return fmt.Errorf("the CNI plugin has returned no address: %s", out)
+	}
+	use(testPod{namespace: "/run/netns/cni-clusterctl-test", address: result.IPs[0].Address.Addr()})
+	return nil
 }
 
+// withAPIPod starts a pod on a host, calls use, and deletes the pod.
 func withAPIPod(ctx context.Context, e *engine.Env, h host.Host, use func(testPod)) error {
 	pods, want := e.Kube.CoreV1().Pods(metav1.NamespaceSystem), testPodOn(h.Name())
 	admission, cancel := timescale.WithTimeout(ctx, admissionLimit)
@@ -68,7 +95,9 @@ func withAPIPod(ctx context.Context, e *engine.Env, h host.Host, use func(testPo
 	if err != nil || kube.NodeReady(node) != nil {
 		return errNotAdmitted
 	}
-	defer RemoveTestPods(ctx, e, h.Name())
+	// A pod without a controller would block a drain if a killed run left it behind.
+	want.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: new(true)}}
+	defer removeTestPods(ctx, e, "spec.nodeName="+h.Name())
 	pod, err := pods.Create(admission, want, metav1.CreateOptions{})
 	if err != nil || mutated(pod.Spec, want.Spec) {
 		return errNotAdmitted
@@ -76,20 +105,29 @@ func withAPIPod(ctx context.Context, e *engine.Env, h host.Host, use func(testPo
 	if err := awaitPod(ctx, e, pod); err != nil {
 		return err
 	}
-	running, err := describeSandbox(ctx, h, "find", string(pod.UID))
-	if err == nil {
-		use(running)
+	running, err := findPod(ctx, h, string(pod.UID))
+	if err != nil {
+		return inconclusiveError{err}
 	}
-	return err
+	use(running)
+	return nil
 }
 
-// RemoveTestPods deletes the test pods of a node, including any that a killed run has left. If the API does not respond,
-// the pods' deadline stops them.
-func RemoveTestPods(ctx context.Context, e *engine.Env, node string) {
+// RemoveTestPods deletes the test pods that a killed run has left.
+func RemoveTestPods(ctx context.Context, e *engine.Env) { removeTestPods(ctx, e, "") }
+
+// removeTestPods ignores errors, because the pods' deadline stops them and the next run deletes them.
+func removeTestPods(ctx context.Context, e *engine.Env, fieldSelector string) {
 	ctx, cancel := timescale.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
 	defer cancel()
-	_ = e.Kube.CoreV1().Pods(metav1.NamespaceSystem).DeleteCollection(ctx, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))},
-		metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=" + testPodName, FieldSelector: "spec.nodeName=" + node})
+	pods := e.Kube.CoreV1().Pods(metav1.NamespaceSystem)
+	list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/name=" + testPodName, FieldSelector: fieldSelector})
+	if err != nil {
+		return
+	}
+	for _, pod := range list.Items {
+		_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{GracePeriodSeconds: new(int64(0))})
+	}
 }
 
 // testPodOn returns a pod that meets the restricted Pod Security Standard. It has no priority, so it preempts nothing.
@@ -120,22 +158,25 @@ func mutated(got, want corev1.PodSpec) bool {
 // awaitPod returns when a pod runs, or with the kubelet's first warning about it.
 func awaitPod(ctx context.Context, e *engine.Env, pod *corev1.Pod) error {
 	limit := timescale.Of(ctx, podStartLimit)
-	err := wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, limit, false, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, limit, false, func(ctx context.Context) (bool, error) {
 		now, err := e.Kube.CoreV1().Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
 		if err != nil {
-			return false, err
+			return false, inconclusiveError{err}
 		}
 		switch status := now.Status; {
 		case status.Phase == corev1.PodRunning:
 			return true, nil
-		case strings.HasPrefix(status.Reason, "OutOf"):
-			return false, errNotAdmitted
+		case status.Phase == corev1.PodFailed && status.Reason != "":
+			return false, fmt.Errorf("%w: %s", errRejected, status.Message)
 		case status.Phase == corev1.PodFailed:
 			return false, fmt.Errorf("the pod failed: %s", failure(status))
 		}
-		events, err := e.Kube.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,involvedObject.uid=" + string(pod.UID)})
+		events, err := e.Kube.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{FieldSelector: "involvedObject.uid=" + string(pod.UID)})
 		if err != nil {
-			return false, err
+			return false, inconclusiveError{err}
+		}
+		if slices.ContainsFunc(events.Items, func(event corev1.Event) bool { return event.Reason == "Started" }) {
+			return true, nil // The pod's status follows up to a second later.
 		}
 		for _, event := range events.Items {
 			if strings.HasPrefix(event.Reason, "Failed") {
@@ -164,42 +205,29 @@ var runtimeID = regexp.MustCompile(`[0-9a-f]{64}`)
 // withoutIDs makes the errors of repeated attempts equal, so that the output shows one of them.
 func withoutIDs(message string) string { return runtimeID.ReplaceAllString(message, "ID") }
 
-// StartsSandbox returns why a host's container runtime cannot start a pod sandbox. It creates nothing in the API.
+// StartsSandbox returns why a host's container runtime cannot start a pod sandbox. It creates nothing in the API. CNIs other
+// than flannel need a pod in the API, so with them the sandbox uses the host's network.
 func StartsSandbox(ctx context.Context, e *engine.Env, h host.Host) error {
-	return withSandbox(ctx, e, h, func(context.Context, string) error { return nil })
-}
-
-// withSandbox runs a sandbox that the kubelet does not know, and therefore stops within seconds. CNIs other than flannel
-// need a pod in the API, so with them the sandbox uses the host's network.
-func withSandbox(ctx context.Context, e *engine.Env, h host.Host, use func(ctx context.Context, id string) error) error {
 	const podNetworkMode, nodeNetworkMode = "0", "2" // CRI's NamespaceMode
-	name, mode := testPodName+"-"+strings.ToLower(rand.Text()[:8]), nodeNetworkMode
+	mode := nodeNetworkMode
 	if e.Cluster.Network().Brought() {
 		mode = podNetworkMode
 	}
-	defer func() {
-		ctx, cancel := timescale.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
-		defer cancel()
-		_, _ = sandboxCommand(ctx, h, "remove", name) // The kubelet removes what is left.
-	}()
-	id, err := sandboxCommand(ctx, h, "run", name, mode)
-	if err != nil {
-		return err
-	}
-	return use(ctx, id)
+	_, err := sandboxCommand(ctx, h, "try", testPodName+"-"+strings.ToLower(rand.Text()[:8]), mode)
+	return err
 }
 
-func describeSandbox(ctx context.Context, h host.Host, args ...string) (testPod, error) {
-	out, err := sandboxCommand(ctx, h, args...)
+func findPod(ctx context.Context, h host.Host, uid string) (testPod, error) {
+	out, err := sandboxCommand(ctx, h, "find", uid)
 	if err != nil {
 		return testPod{}, err
 	}
 	lines := strings.Split(out, "\n")
 	pid, ip, _ := strings.Cut(lines[0], " ")
-	pod := testPod{nameServers: observe.Servers(lines[1:])}
+	pod := testPod{namespace: "/proc/" + pid + "/ns/net", nameServers: observe.Servers(lines[1:])}
 	pod.address, _ = netip.ParseAddr(ip)
-	if pod.pid, err = strconv.Atoi(pid); err != nil || pod.pid == 0 {
-		return testPod{}, fmt.Errorf("its sandbox has no process: %s", lines[0])
+	if n, err := strconv.Atoi(pid); err != nil || n == 0 {
+		return testPod{}, fmt.Errorf("the test pod's sandbox has no process: %s", lines[0])
 	}
 	return pod, nil
 }

@@ -9,6 +9,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/reboot"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
@@ -33,7 +34,7 @@ func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(r
 			}
 			to := r.screen()
 			defer to.close()
-			rollout.Env.Guard = r.guard(rollout.Env.Clients, to)
+			rollout.Env.Guard, rollout.Env.Prove = r.guard(rollout.Env.Clients, to), gate.Prover{}
 			rebooted, err = rollout.Apply(ctx, p, r.held, to, r.record)
 			return err
 		})

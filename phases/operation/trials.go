@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"clusterctl/components/resource"
@@ -29,12 +30,22 @@ func (r *lockedRun) observeSettled(ctx context.Context, e *engine.Env, to event.
 			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "preflight", Host: h.Name,
 				Text: "rolled back a change that an earlier run did not confirm (" + trial.Change + ")"})
 		}
-		if trial.State != "" {
-			gate.RemoveTestPods(ctx, e, h.Name)
-		}
 	}
 	if stale {
 		return r.observe(ctx, e, nil)
 	}
 	return seen, nil
+}
+
+// removeTestPods starts the deletion of the test pods that a killed run has left, and returns a function that waits for it.
+// A plan with steps waits at once, because it starts test pods too.
+func removeTestPods(ctx context.Context, e *engine.Env, planned []engine.Planned) (wait func()) {
+	var removal sync.WaitGroup
+	if e.Cluster.APIResponded() {
+		removal.Go(func() { gate.RemoveTestPods(ctx, e) })
+	}
+	if engine.Steps(planned) > 0 {
+		removal.Wait()
+	}
+	return removal.Wait
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
 	"clusterctl/provision/remedy"
@@ -39,7 +40,8 @@ func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, pla
 		return err
 	}
 	defer stop()
-	e.Reboot, e.Prove = r.rebooter(e), gate.Prove
+	defer removeTestPods(ctx, e, planned)()
+	e.Reboot, e.Prove, e.RotatesKeys = r.rebooter(e), gate.Prover{}, v.run.Operation == check.Rotate
 	err = engine.Apply(ctx, e, planned, r.Parallel, to, r.record)
 	if left, only := err.(*engine.LeftError); only {
 		v.left = append(v.left, left)

@@ -39,6 +39,7 @@ func (b Batch) InterruptsOn(host string) bool { return interrupts(b.Steps[host])
 type Order struct {
 	Limits   Limits
 	Last     []string          // control planes and hosts of etcd that come after the others
+	Canaries bool              // the first worker of each pool goes alone
 	Together bool              // these are started and restarted at the same time, since none works without the others
 	Apart    func(string) bool // hosts that get programs and certificates one by one; nil: none
 	Drain    func(string) bool // workers that are drained first; nil: none
@@ -97,7 +98,7 @@ func Batches(steps []Step, inv inventory.Inventory, order Order) []Batch {
 	for _, h := range inv.Hosts {
 		hosts[h.Name] = h
 	}
-	if ChangesSettings(steps) { // The first host of each pool goes alone.
+	if order.Canaries {
 		tried := map[string]bool{}
 		workers = slices.DeleteFunc(workers, func(name string) bool {
 			pool := hosts[name].Pool

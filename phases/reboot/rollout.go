@@ -31,7 +31,7 @@ type Rollout struct {
 	Parallel int
 	// PowerOn is called repeatedly while a host reboots, for providers whose hosts do not start by themselves.
 	PowerOn func(ctx context.Context, host string) error
-	// Around is set if the reboots apply host settings. The first host of each pool then goes alone.
+	// Around is set if the reboots apply host settings. It then tests each host.
 	Around engine.AroundReboot
 
 	networked bool // see hasNetwork
@@ -88,11 +88,7 @@ func (a applier) roll(ctx context.Context, targets []Target, limits plan.Limits)
 	if len(hosts) > 1 && len(a.Env.Cluster.Inventory.Workers()) > 1 {
 		away.down, _ = a.unavailableWorkers(ctx) // admit repeats the query and reports its error.
 	}
-	roll := disruption.Roll
-	if a.Around != nil {
-		roll = disruption.RollWithCanaries
-	}
-	return roll(ctx, hosts, a.Parallel, away.window(limits), func(h inventory.Host) error {
+	return disruption.Canaries{Skipped: a.Env.Skipped}.Roll(ctx, hosts, a.Parallel, away.window(limits), func(h inventory.Host) error {
 		defer away.release(h)
 		err := a.admit(ctx, byName[h.Name], limits, away)
 		if err == nil {
@@ -126,6 +122,25 @@ func (a applier) update(name string, change func(*state.HostReboot)) error {
 	return a.State.SaveReboot(a.progress)
 }
 
+func (a applier) progressOf(name string) state.HostReboot {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.progress.Hosts[name]
+}
+
+// baseline tests a host once before its command and its reboot. A resumed run uses the stored result, so that it does not
+// excuse what the reboot has broken.
+func (a applier) baseline(ctx context.Context, h inventory.Host) error {
+	if a.progressOf(h.Name).Tested {
+		return nil
+	}
+	excused := a.Env.Baseline(ctx, engine.Change{Host: h, Reboots: true}, phase, a.to)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return a.update(h.Name, func(p *state.HostReboot) { p.Tested, p.Excused = true, excused })
+}
+
 func (a applier) host(ctx context.Context, t Target) error {
 	if err := a.begin(ctx, t); err != nil {
 		return err
@@ -150,9 +165,7 @@ func (a applier) host(ctx context.Context, t Target) error {
 		}
 		a.record(phase, t.Name, string(step), "done")
 	}
-	a.mu.Lock()
-	rebooted := a.progress.Hosts[t.Name].Boot != ""
-	a.mu.Unlock()
+	rebooted := a.progressOf(t.Name).Boot != ""
 	if err := a.Env.Guard.End(ctx, phase, t.Name, rebooted); err != nil {
 		return err
 	}
@@ -160,6 +173,11 @@ func (a applier) host(ctx context.Context, t Target) error {
 }
 
 func (a applier) step(ctx context.Context, h inventory.Host, step Step) error {
+	if step != Drain && a.Around == nil {
+		if err := a.baseline(ctx, h); err != nil {
+			return err
+		}
+	}
 	switch step {
 	case Drain:
 		return a.Env.Evacuate(ctx, h.Name, phase, a.to)
@@ -176,7 +194,10 @@ func (a applier) step(ctx context.Context, h inventory.Host, step Step) error {
 		}
 		return a.reboot(ctx, h)
 	case Verify:
-		return a.wait(ctx, a.healthy(h)...)
+		if err := a.wait(ctx, a.healthy(h)...); err != nil || a.Around != nil {
+			return err
+		}
+		return a.wait(ctx, a.Env.Proof(engine.Change{Host: h, Reboots: true}, a.progressOf(h.Name).Excused)...)
 	case Uncordon:
 		return kube.Uncordon(ctx, a.Env.Kube, h.Name)
 	}

@@ -15,6 +15,9 @@ type Reboot struct {
 type HostReboot struct {
 	Boot string `json:"boot,omitempty"` // the boot to end; stored before the host is told to reboot
 	Done bool   `json:"done,omitempty"`
+
+	Tested  bool     `json:"tested,omitempty"`  // the host's tests ran before the reboot
+	Excused []string `json:"excused,omitempty"` // those that failed
 }
 
 // Reboot returns the unfinished rolling reboot, or the zero value.

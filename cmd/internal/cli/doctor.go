@@ -25,7 +25,8 @@ func newDoctorCommand(o *clusterOptions) *cobra.Command {
 			"With --for, traces one workload from its object to a connection to its pods and reports the first\n" +
 			"component that fails.\n\n" +
 			"With --cis, audits the cluster against the CIS Kubernetes Benchmark.\n\n" +
-			"The command is read-only. It exits with 1 if it finds an error.",
+			"The command starts and removes a pod sandbox on each node, and changes nothing else.\n" +
+			"It exits with 1 if it finds an error.",
 		Example: "  clusterctl doctor cluster.yaml\n  clusterctl doctor cluster.yaml --for deployment/shop/web\n" +
 			"  clusterctl doctor cluster.yaml --cis -o json",
 		Args: cobra.ExactArgs(1),

@@ -13,7 +13,8 @@ func newStatusCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status SPEC...",
 		Short: "Show hosts, versions, etcd, nodes and certificates",
-		Long: "Queries each host and the API. The command is read-only. It exits with 1 if it finds a problem, and\n" +
+		Long: "Queries each host and the API. It starts and removes a pod sandbox on each node, and changes nothing else.\n" +
+			"It exits with 1 if it finds a problem, and\n" +
 			"with 4 if a host is unreachable." + severalUsage,
 		Example: "  clusterctl status cluster.yaml\n  clusterctl status clusters/ -o json",
 		Args:    cobra.MinimumNArgs(1),
