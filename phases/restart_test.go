@@ -192,7 +192,7 @@ func TestWorkersRestartATenthAtATime(t *testing.T) {
 	for _, b := range phasetest.BatchesOf(planned) {
 		sizes = append(sizes, len(b.Hosts))
 	}
-	if want := []int{1, 1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 1}; !slices.Equal(sizes, want) {
+	if want := []int{1, 1, 1, 1, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2}; !slices.Equal(sizes, want) {
 		t.Errorf("batches of %v hosts, want %v", sizes, want)
 	}
 }

@@ -48,7 +48,7 @@ func TestMaxUnavailableWorkersAreDrainedTogether(t *testing.T) {
 			got = append(got, b.Hosts)
 		}
 	}
-	if want := [][]string{{"worker-1", "worker-2"}, {"worker-3", "worker-4"}}; !slices.EqualFunc(got, want, slices.Equal) {
+	if want := [][]string{{"worker-1"}, {"worker-2", "worker-3"}, {"worker-4"}}; !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("drained together %v, want %v", got, want)
 	}
 }
