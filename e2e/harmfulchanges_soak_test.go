@@ -39,7 +39,7 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 		{name: "FirewallRestart", says: "a new pod cannot reach a Service",
 			settings: `files: [{path: /etc/nftables.conf, restart: [nftables], content: "table inet other {}\n"}]`},
 		{name: "Reboot", workers: true, says: "a new pod cannot",
-			settings: `files: [{path: /etc/sysctl.d/zzz-router.conf, reboot: true, content: "net.ipv4.ip_forward = 0\n"}]`},
+			settings: `files: [{path: /etc/sysctl.d/zzz-router.conf, reboot: true, content: "net.ipv4.conf.default.forwarding = 0\n"}]`},
 		{name: "Sudoers", workers: true, says: "sudo", settings: `files: [{path: /etc/sudoers.d/zz-hardening, mode: "0440", content: "ops ALL=(ALL) !ALL\n"}]`},
 		{name: "MTU", workers: true, says: "full-size packets", settings: oneshot("ip link set eth0 mtu 1000")},
 		{name: "ScriptMountsOverEtcd", says: "etcd", settings: oneshot("mount --bind /srv /var/lib/etcd")},
@@ -125,9 +125,11 @@ func (c trialCluster) forbidTestPod(t *testing.T) (allow func()) {
 func harmfulRebootCommand(t *testing.T, c trialCluster) {
 	const file = "/etc/sysctl.d/zzz-router.conf"
 	worker := c.hosts[1].Name
-	reboot := []string{"reboot", c.Spec, worker, "--yes", "--run", "echo net.ipv4.ip_forward=0 >" + file}
-	c.CLI(t, reboot...).Exits(t, 1).Says(t, "a new pod cannot")
-	c.Shell(t, worker, "rm "+file+" && echo 1 >/proc/sys/net/ipv4/ip_forward")
+	reboot := []string{"reboot", c.Spec, worker, "--yes", "--run", "echo net.ipv4.conf.default.forwarding=0 >" + file}
+	stopped := c.CLI(t, reboot...)
+	_ = c.Host(worker).Close() // The connection leads to the previous boot.
+	c.Shell(t, worker, "rm "+file+" && echo 1 | tee /proc/sys/net/ipv4/conf/*/forwarding")
+	stopped.Exits(t, 1).Says(t, "a new pod cannot")
 	c.CLI(t, reboot...).Exits(t, 0).Says(t, "already rebooted")
 	c.AwaitNoProblems(t)
 }
