@@ -36,10 +36,10 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 		{name: "StaticPodWithSecret", refused: 3, says: "cannot use a ServiceAccount", settings: staticPod("image: a, envFrom: [{secretRef: {name: a}}]")},
 		{name: "FstabOverContainerd", refused: 3, says: "would hide the cluster's data",
 			settings: `files: [{path: /etc/fstab, reboot: true, content: "/srv /var/lib/containerd none bind 0 0\n"}]`},
-		{name: "FirewallRestart", says: "a new pod cannot reach a Service",
+		{name: "FirewallRestart", says: "rules of the cluster were flushed",
 			settings: `files: [{path: /etc/nftables.conf, restart: [nftables], content: "table inet other {}\n"}]`},
 		{name: "Reboot", workers: true, says: "a new pod cannot",
-			settings: `files: [{path: /etc/sysctl.d/zzz-router.conf, reboot: true, content: "net.ipv4.conf.default.forwarding = 0\n"}]`},
+			settings: `files: [{path: /etc/sysctl.d/zzz-router.conf, reboot: true, content: "net.ipv4.conf.eth0.forwarding = 0\n"}]`},
 		{name: "Sudoers", workers: true, says: "sudo", settings: `files: [{path: /etc/sudoers.d/zz-hardening, mode: "0440", content: "ops ALL=(ALL) !ALL\n"}]`},
 		{name: "MTU", workers: true, says: "full-size packets", settings: oneshot("ip link set eth0 mtu 1000")},
 		{name: "ScriptMountsOverEtcd", says: "etcd", settings: oneshot("mount --bind /srv /var/lib/etcd")},
@@ -125,7 +125,7 @@ func (c trialCluster) forbidTestPod(t *testing.T) (allow func()) {
 func harmfulRebootCommand(t *testing.T, c trialCluster) {
 	const file = "/etc/sysctl.d/zzz-router.conf"
 	worker := c.hosts[1].Name
-	reboot := []string{"reboot", c.Spec, worker, "--yes", "--run", "echo net.ipv4.conf.default.forwarding=0 >" + file}
+	reboot := []string{"reboot", c.Spec, worker, "--yes", "--run", "echo net.ipv4.conf.eth0.forwarding=0 >" + file}
 	stopped := c.CLI(t, reboot...)
 	_ = c.Host(worker).Close() // The connection leads to the previous boot.
 	c.Shell(t, worker, "rm "+file+" && echo 1 | tee /proc/sys/net/ipv4/conf/*/forwarding")

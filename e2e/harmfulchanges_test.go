@@ -59,7 +59,7 @@ func newTrialCluster(t *testing.T, name, network string, workers int) trialClust
 cp -r /root/.ssh /home/ops/ && chown -R ops: /home/ops/.ssh
 echo 'ops ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ops
 echo "nameserver $0" >/etc/resolv.conf
-echo 'table inet own {}' >/etc/nftables.conf && systemctl start nftables`, c.gateway}})
+echo 'table inet own {}' >/etc/nftables.conf && systemctl enable --quiet --now nftables`, c.gateway}})
 		if _ = root.Close(); err != nil {
 			t.Fatal(err)
 		}

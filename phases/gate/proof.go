@@ -76,6 +76,7 @@ func functionsOf(e *engine.Env, c engine.Change) (out []function) {
 	}
 	if e.Cluster.IsNode(h.Name) && !c.EtcdOnly {
 		out = append(out, function{name: "a new pod works", test: func(ctx context.Context, excused []string) results { return testPods(ctx, e, c, excused) }})
+		out = append(out, function{name: "packet filter rules exist", test: func(ctx context.Context, excused []string) results { return testRules(ctx, e, h, excused) }})
 		out = append(out, staticPods(e, h, c.Resources)...)
 	}
 	return out

@@ -12,6 +12,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/flannel"
+	"clusterctl/components/kubernetes"
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
@@ -189,6 +190,36 @@ func testResolver(ctx context.Context, e *engine.Env, h inventory.Host, excused 
 		return results{name: err}
 	}
 	return ask(ctx, excused, map[string][]question{name: lookups(dataplane.InNamespace(handle, hostNamespace), servers, "clusterctl.invalid", netip.Addr{})})
+}
+
+// testRules finds flushed rules that the pod's tests do not use, such as those that masquerade traffic to other networks.
+func testRules(ctx context.Context, e *engine.Env, h inventory.Host, excused []string) results {
+	node := e.Cluster.Node(h)
+	var tables []string
+	if components.ServicesOf(e.Cluster.Spec.Spec.Network).Proxied {
+		tables = node.RuleTables(kubernetes.ProxyTable, kubernetes.ProxyTable6)
+	}
+	if e.Cluster.Network().Brought() {
+		tables = append(tables, node.RuleTables(flannel.Table, flannel.Table6)...)
+	}
+	if len(tables) == 0 {
+		return nil
+	}
+	const script = `PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin nft list tables`
+	return ask(ctx, excused, map[string][]question{
+		"the packet filter rules of the cluster were flushed": fromHosts(e, []inventory.Host{h}, func(ctx context.Context, handle host.Host) error {
+			listed, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script}, Root: true})
+			if _, failed := errors.AsType[*host.ExitError](err); err != nil && !failed {
+				return inconclusiveError{err}
+			}
+			for _, table := range tables {
+				if err == nil && !strings.Contains(string(listed.Stdout), "table "+table+"\n") {
+					err = fmt.Errorf("the nftables table %q is missing", table)
+				}
+			}
+			return err
+		}),
+	})
 }
 
 // openDataScript fails unless etcd has the database and a WAL file open that are now in its data directory.
