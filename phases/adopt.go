@@ -148,7 +148,13 @@ func kubeadmNodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 func uninstallWaves(c *cluster.Model) ([]engine.Wave, error) {
 	var rs []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Hosts) {
-		rs = append(rs, resource.Uninstall{Host: h.Name})
+		uninstall := resource.Uninstall{Host: h.Name}
+		if c.Adoption != nil {
+			for _, d := range c.Adoption.Hosts[h.Name].Directories {
+				uninstall.Directories = append(uninstall.Directories, d.Path+":"+d.Mode+":"+d.Owner)
+			}
+		}
+		rs = append(rs, uninstall)
 	}
 	return []engine.Wave{{Resources: rs, Entry: gate.Kubeadm}}, nil
 }

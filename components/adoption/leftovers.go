@@ -11,7 +11,7 @@ import (
 func LeftoverFiles(n components.Node) []resource.Resource {
 	paths := []string{"/var/lib/kubelet/config.yaml", "/var/lib/kubelet/instance-config.yaml", "/var/lib/kubelet/kubeadm-flags.env"}
 	for _, pod := range hostconfig.Layers(n.Spec, n.Host).StaticPods() {
-		paths = append(paths, ManifestDir+"/"+pod.Name+".yaml", ManifestDir+"/"+pod.Name+".json")
+		paths = append(paths, ManifestDir+"/"+pod.Name+".yaml", ManifestDir+"/"+pod.Name+".yml", ManifestDir+"/"+pod.Name+".json")
 	}
 	var pairs, keys []string
 	if n.IsControlPlane() {

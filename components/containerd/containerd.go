@@ -3,9 +3,11 @@ package containerd
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/hostconfig"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
@@ -64,7 +66,11 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		resource.Link{Host: host, Path: components.LinkDir + "/crictl", Target: crictl.Path},
 		config, cri,
 	}
-	if slices.ContainsFunc(n.Spec.Spec.RuntimeClasses, func(r spec.RuntimeClass) bool { return r.BinaryPath != "" }) {
+	imported := importsRuncRuntime(n)
+	if imported { // The drop-in cannot name the shim, whose path depends on the version.
+		out = append(out, resource.Link{Host: host, Path: components.LinkDir + "/containerd-shim-runc-v2", Target: shim.Path})
+	}
+	if imported || slices.ContainsFunc(n.Spec.Spec.RuntimeClasses, func(r spec.RuntimeClass) bool { return r.BinaryPath != "" }) {
 		// A program in the place of runc prepares a container and leaves the rest to runc, which it looks for on the PATH.
 		out = append(out, resource.Link{Host: host, Path: components.LinkDir + "/runc", Target: runc.Path})
 	}
@@ -82,6 +88,17 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		KillMode: "process", Delegate: true, Dumps: true, Limits: n.Facts.SysResource, OOMScore: -999,
 	}.On(n).Resources(host, append([]resource.Resource{daemon, config}, proxyCA...)...)
 	return append(out, unit...), err
+}
+
+// ImportedDropIn names the drop-in in which "spec import" keeps the settings of a kubeadm cluster.
+const ImportedDropIn = "imported"
+
+// importsRuncRuntime reports whether that drop-in has a runtime that needs runc and its shim on the PATH, where the
+// distribution's package had them.
+func importsRuncRuntime(n components.Node) bool {
+	return slices.ContainsFunc(hostconfig.Layers(n.Spec, n.Host).ContainerdDropIns(), func(d spec.Setting[spec.Fragment]) bool {
+		return d.Name == ImportedDropIn && strings.Contains(d.Value.Content+string(n.Texts.File(d.Value.Source)), "io.containerd.runc.v2")
+	})
 }
 
 // ImageDir has the archives of images, by version.

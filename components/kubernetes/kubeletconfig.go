@@ -38,6 +38,11 @@ func mergedKubeletConfiguration(n components.Node) (kubeletv1.KubeletConfigurati
 	return config, nil
 }
 
+// KubeletConfiguration returns the content of a node's kubelet configuration file.
+func KubeletConfiguration(n components.Node) (kubeletv1.KubeletConfiguration, error) {
+	return mergedKubeletConfiguration(n)
+}
+
 // pinningArgs repeats the CPU and memory manager settings of kubeletConfig as flags. Pinning reads them from the command
 // line of the running kubelet to decide whether a change needs a drain.
 func pinningArgs(n components.Node) map[string]string {

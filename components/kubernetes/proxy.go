@@ -36,22 +36,13 @@ func (c Proxy) Resources(n components.Node) ([]resource.Resource, error) {
 	if !components.ServicesOf(n.Spec.Spec.Network).Proxied {
 		return nil, nil
 	}
-	host := n.Host.Name
 	login, err := n.Login(pki.KubeProxy, components.BalancedAPI(), proxyConf)
 	if err != nil {
 		return nil, err
 	}
-	settings := proxyConfiguration(n)
-	own := map[string]string{"config": proxyConfig, "hostname-override": host}
-	for name, value := range n.Spec.Spec.Kubernetes.KubeProxyArgs {
-		path, inFile := spec.KubeProxyField(name, n.Spec.Spec.Network.KubeProxy)
-		if !inFile {
-			own[name] = value
-			continue
-		}
-		if err := setField(&settings, path, value); err != nil {
-			return nil, fmt.Errorf("spec.kubernetes.kubeProxyArgs: %s: %q: %w", name, value, err)
-		}
+	settings, own, err := ProxySettings(n)
+	if err != nil {
+		return nil, err
 	}
 	config, err := n.YAML(proxyConfig, settings)
 	if err != nil {
@@ -60,6 +51,23 @@ func (c Proxy) Resources(n components.Node) ([]resource.Resource, error) {
 	reads := append(login, config)
 	unit, err := service(n, c.Name(), "exec", components.Flags(own, nil), []string{"clusterctl-balancer.service"}, reads)
 	return append(reads, unit...), err
+}
+
+// ProxySettings returns kube-proxy's configuration and flags on a node.
+func ProxySettings(n components.Node) (proxyv1.KubeProxyConfiguration, map[string]string, error) {
+	settings := proxyConfiguration(n)
+	own := map[string]string{"config": proxyConfig, "hostname-override": n.Host.Name}
+	for name, value := range n.Spec.Spec.Kubernetes.KubeProxyArgs {
+		path, inFile := spec.KubeProxyField(name, n.Spec.Spec.Network.KubeProxy)
+		if !inFile {
+			own[name] = value
+			continue
+		}
+		if err := setField(&settings, path, value); err != nil {
+			return settings, nil, fmt.Errorf("spec.kubernetes.kubeProxyArgs: %s: %q: %w", name, value, err)
+		}
+	}
+	return settings, own, nil
 }
 
 func proxyConfiguration(n components.Node) proxyv1.KubeProxyConfiguration {

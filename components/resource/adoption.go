@@ -52,7 +52,10 @@ func (p ProxyPod) Title() string { return "kube-proxy pod of kubeadm" }
 func (ProxyPod) resource()       {}
 
 // Uninstall is an adopted host without any of clusterctl's files and units. Unlike Vacant, it keeps pods and data.
-type Uninstall struct{ Host string }
+type Uninstall struct {
+	Host        string
+	Directories []string // to restore, each as PATH:MODE:UID:GID
+}
 
 func (u Uninstall) Key() Key       { return Key{u.Host, KindUninstall, u.Host} }
 func (u Uninstall) Digest() string { return gone }

@@ -67,9 +67,16 @@ remove_own_snapshots() (
   rmdir /var/lib/etcd/backups 2>/dev/null || :
 )
 
+restore_directories() { # PATH:MODE:UID:GID...
+  for directory; do
+    attributes=${directory#*:} directory=${directory%%:*}
+    mkdir -p -- "$directory" && chown "${attributes#*:}" -- "$directory" && chmod "${attributes%%:*}" -- "$directory" || return 1
+  done
+}
+
 # uninstall removes clusterctl from a host whose components are all kubeadm's again. The record goes before the copies:
 # a recorded file without a copy would be deleted.
-uninstall() {
+uninstall() { # directories
   if [ -f "$state/installed" ]; then
     recorded=$(grep '^/' "$state/installed")
     for unit in $(printf '%s\n' "$recorded" | sed -nE 's#^/etc/systemd/system/([^/]+\.(timer|service))$#\1#p' | sort -r); do
@@ -82,7 +89,7 @@ uninstall() {
     give_back $recorded && systemctl reenable --quiet kubelet.service && systemctl daemon-reload || return 1
     unrestored=$(restore_settings)
     [ -z "$unrestored" ] || refuse "cannot restore $unrestored"
-    remove_own_snapshots && sync && rm -f "$state/installed" && sync -- "$state" || return 1
+    remove_own_snapshots && restore_directories "$@" && sync && rm -f "$state/installed" && sync -- "$state" || return 1
   fi
   rmdir /etc/systemd/system/etcd.service.d /etc/systemd/system/kubelet.service.d 2>/dev/null
   for user in "$state"/users/*; do [ ! -e "$user" ] || userdel "${user##*/}" 2>/dev/null; done

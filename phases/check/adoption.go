@@ -14,14 +14,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
-	"clusterctl/components/adoption"
-	"clusterctl/components/hostconfig"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
-	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
 
@@ -77,9 +74,6 @@ func openAdoption(_ context.Context, in Input) []finding.Finding {
 		out = append(out, finding.Refusal(c.Spec.Path, "cannot roll back: the first of kubeadm's certificates expired on "+record.Expires.Format(time.DateOnly),
 			remedy.Textf("keep the cluster with clusterctl: clusterctl adopt %s --finalize", c.Spec.Path)))
 	}
-	if step == cluster.Finalize {
-		out = append(out, unlistedStaticPods(in)...)
-	}
 	return out
 }
 
@@ -91,21 +85,6 @@ func sameHosts(c *cluster.Model) bool {
 		}
 	}
 	return len(c.Before.Hosts) == 0 || len(c.Before.Hosts) == len(c.Inventory.Hosts)
-}
-
-// unlistedStaticPods finds the manifests that stop running when the kubelets leave kubeadm's directory.
-func unlistedStaticPods(in Input) (out []finding.Finding) {
-	for _, h := range in.Cluster.Inventory.Nodes() {
-		for _, file := range in.Observed.Reports[h.Name].Foreign {
-			name := strings.TrimSuffix(path.Base(file), path.Ext(file))
-			listed := slices.ContainsFunc(hostconfig.Layers(in.Cluster.Spec, h).StaticPods(), func(p spec.Setting[spec.Fragment]) bool { return p.Name == name })
-			if path.Dir(file) == adoption.ManifestDir && !listed {
-				out = append(out, finding.Refusal(h.Name, "the static pod "+file+" would stop, because the spec does not list it",
-					remedy.Textf("add it to the host's staticPods with the name %s, or delete the file", name)))
-			}
-		}
-	}
-	return out
 }
 
 func adoptionHealth(_ context.Context, in Input) []finding.Finding {

@@ -18,7 +18,6 @@ import (
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
-	"clusterctl/phases/observe"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 )
@@ -72,10 +71,6 @@ func TestOpenAdoptionRefusesWhatPreventsARollback(t *testing.T) {
 			"spec.kubernetes.version cannot change from v1.36.8 to v1.37.3 while the adoption is open; revert the change until the adoption is closed; "},
 		"late rollback":         {expired(state.Converted), "expired on 2020-01-02; keep the cluster with clusterctl: clusterctl adopt spec.yaml --finalize"},
 		"late resumed rollback": {expired(state.RollingBack), ""},
-		"unlisted static pod": {func(in *Input) {
-			in.Cluster.AdoptionStep = cluster.Finalize
-			in.Observed.Reports = map[string]observe.Report{"worker-1": {Foreign: []string{"/etc/kubernetes/kubelet.conf", "/etc/kubernetes/manifests/vip.yaml"}}}
-		}, "; add it to the host's staticPods with the name vip, or delete the file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := adoptedCluster(t)

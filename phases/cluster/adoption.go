@@ -5,12 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
 )
 
 // AdoptionStep is what a run does with a cluster that comes from kubeadm.
@@ -113,4 +115,9 @@ func (c *Model) Handbacks(names ...string) (out []resource.Resource, err error) 
 		}
 	}
 	return out, nil
+}
+
+// SpecFiles returns the content of the files that a spec names, without the secrets of the environment.
+func SpecFiles(s *spec.Cluster) (components.Texts, error) {
+	return textsOf(s, func(string) string { return "" }, true)
 }

@@ -200,6 +200,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	if p.Cluster.Begun.ID == "" {
 		id.Restore = nil
 	}
+	id.AdoptionFinalized = id.Finalized() // before the format can change
 	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.nextAdoption()
 	if records := p.Cluster.bundleRecords(); records != nil {
 		id.Bundles = records

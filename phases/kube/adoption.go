@@ -138,14 +138,13 @@ func (c *Client) RemoveLeftover(ctx context.Context, l resource.Leftover) error 
 	return Deleted(objects.Delete(ctx, l.Name, metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}))
 }
 
-// DisownNode ends clusterctl's management of a Node, and removes the named labels from it.
-func (c *Client) DisownNode(ctx context.Context, node string, labels []string) error {
+// DisownNode ends clusterctl's management of a Node. restore gets the Node, and the labels and taints that clusterctl has set.
+func (c *Client) DisownNode(ctx context.Context, node string, restore func(n *corev1.Node, owned []string)) error {
 	return change(ctx, c, "release", node, func(n *corev1.Node) bool {
 		_, owned := n.Annotations[ownedAnnotation]
+		mine := recorded(*n)
+		restore(n, slices.Concat(mine.Labels, mine.Taints))
 		delete(n.Annotations, ownedAnnotation)
-		for _, label := range labels {
-			delete(n.Labels, label)
-		}
 		return owned
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	apiserverv1 "k8s.io/apiserver/pkg/apis/apiserver/v1"
 	"k8s.io/client-go/tools/clientcmd"
@@ -29,9 +30,7 @@ func (t *translation) authentication(p *pod) {
 	}
 	if config := t.webhookConfig(p, "authentication-token-webhook-config-file"); config != nil {
 		a.Webhook = &spec.TokenWebhook{ConfigPath: t.save("token-webhook.kubeconfig", config), CacheTTL: p.flags.take("authentication-token-webhook-cache-ttl")}
-		if p.flags.take("authentication-token-webhook-version") != "v1" {
-			t.warn(nil, "check that the webhook accepts that version", "the token webhook will receive TokenReview v1 instead of v1beta1")
-		}
+		delete(p.flags, "authentication-token-webhook-version")
 	}
 	if n := t.cluster.BootstrapTokens; n > 0 {
 		t.warn(nil, "add future nodes to the spec instead", "bootstrap tokens (%d) stop working, and with them \"kubeadm join\"", n)
@@ -133,9 +132,6 @@ func (t *translation) admission(p *pod) {
 		return strings.FieldsFunc(p.flags.take(name), func(r rune) bool { return r == ',' })
 	}
 	enabled, disabled := list("enable-admission-plugins"), list("disable-admission-plugins")
-	if !slices.Contains(enabled, "NodeRestriction") {
-		t.warn(nil, "check that no kubelet changes other nodes or sets reserved labels", "the admission plugin NodeRestriction will be turned on")
-	}
 	for _, plugin := range []string{"DenyServiceExternalIPs", "EventRateLimit"} {
 		if !slices.Contains(enabled, plugin) && !slices.Contains(disabled, plugin) {
 			disabled = append(disabled, plugin)
@@ -186,6 +182,12 @@ func (t *translation) podSecurity(raw []byte) error {
 	k, exempt := &t.out.Kubernetes, config.Exemptions
 	k.PodSecurity = cmp.Or(config.Defaults.Enforce, "privileged")
 	k.PodSecurityExemptions = spec.PodSecurityExemptions{Namespaces: exempt.Namespaces, Usernames: exempt.Usernames, RuntimeClasses: exempt.RuntimeClasses}
+	if k.PodSecurity != "privileged" && !slices.Contains(exempt.Namespaces, metav1.NamespaceSystem) {
+		t.warn(nil, "", "Pod Security will exempt the namespace %s", metav1.NamespaceSystem)
+	}
+	if d := config.Defaults; cmp.Or(d.Audit, "restricted") != "restricted" || cmp.Or(d.Warn, "restricted") != "restricted" {
+		t.warn(nil, "", "Pod Security will audit and warn at the level restricted instead of %s and %s", cmp.Or(d.Audit, "privileged"), cmp.Or(d.Warn, "privileged"))
+	}
 	if pinned := cmp.Or(config.Defaults.EnforceVersion, "latest"); pinned != "latest" {
 		t.warn(nil, "to keep the version, label the namespaces with pod-security.kubernetes.io/enforce-version", "Pod Security will enforce the latest standard instead of %s", pinned)
 	}

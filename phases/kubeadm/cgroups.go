@@ -13,9 +13,9 @@ const (
 
 func (m *Machine) cgroupV2() bool { return m.has("/sys/fs/cgroup/cgroup.controllers") }
 
-// containerd1 reports whether the node runs containerd 1.x.
+// containerd1 reports whether the node runs containerd 1.x, whose newest configuration version is 2.
 func (m *Machine) containerd1() bool {
-	return strings.HasPrefix(strings.TrimPrefix(strings.TrimPrefix(m.Node.Status.NodeInfo.ContainerRuntimeVersion, "containerd://"), "v"), "1.")
+	return scalar(tomlSettings(m.Files["containerd-defaults"])["version"]) == "2"
 }
 
 // cgroupDrivers returns the drivers that are in effect: that of the running pods, and that of the runtime. The kubelet's

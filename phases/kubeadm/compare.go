@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
-	"clusterctl/components/hostconfig"
+	"clusterctl/components"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/inventory"
@@ -15,13 +14,13 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// Compare checks a user's spec and its hosts against the running cluster. A contradiction is an error. Any other
+// Compare checks the fields of a user's spec that Differences cannot see. A contradiction is an error. Any other
 // difference from the imported spec is a warning, because the adoption applies it.
-func (r Result) Compare(c *spec.Cluster, hosts inventory.Inventory) []finding.Finding {
+func (r Result) Compare(c *spec.Cluster, hosts inventory.Inventory, texts components.Texts) []finding.Finding {
 	if r.spec == nil {
 		return nil // The translation has reported why.
 	}
-	t := &translation{}
+	t := &translation{cluster: r.read}
 	running, wanted := cluster.AdoptionSettings(r.spec), cluster.AdoptionSettings(c)
 	if r.guessedPodCIDR {
 		running["network.podCIDR"] = wanted["network.podCIDR"]
@@ -32,20 +31,23 @@ func (r Result) Compare(c *spec.Cluster, hosts inventory.Inventory) []finding.Fi
 	for _, field := range differences(running, wanted) {
 		t.block(nil, contradicts, "spec.%s is %s, but the cluster needs %s", field, orUnset(wanted[field]), orUnset(running[field]))
 	}
-	for _, name := range r.spec.Spec.ControlPlane.CertSANs {
-		if !slices.Contains(c.Spec.ControlPlane.CertSANs, name) {
-			t.block(nil, contradicts, "spec.controlPlane.certSANs lacks %s, which the API servers' certificates have", name)
-		}
-	}
-	imported := specHosts(r.spec)
+	t.checkNodeRanges(c.Spec.Network)
+	imported := specInventory(r.spec)
 	for _, h := range hosts.Hosts {
-		if live, ok := imported[h.Name]; !ok {
+		if live, ok := imported.Get(h.Name); !ok {
 			t.block(nil, contradicts, "the spec has host %s, which is not a node of the cluster", h.Name)
-		} else {
-			t.compareHost(c, h, r.spec, live)
+		} else if h.Role != live.Role || h.AddressList() != live.AddressList() {
+			t.block(nil, contradicts, "the spec has %s as %s at %s, but it is %s at %s", h.Name, h.Role, h.AddressList(), live.Role, live.AddressList())
 		}
 	}
-	t.changes("spec.", behavior(r.spec), behavior(c))
+	before, after := behavior(r.spec, func(path string) []byte { return r.Files[path] }), behavior(c, texts.File)
+	for _, field := range differences(before, after) {
+		if strings.HasPrefix(before[field], hiddenPrefix) || strings.HasPrefix(after[field], hiddenPrefix) {
+			t.warn(nil, intended, "the adoption changes spec.%s", difference{" " + field, before[field], after[field]})
+		} else {
+			t.warn(nil, intended, "the adoption changes spec.%s from %s to %s", field, orUnset(before[field]), orUnset(after[field]))
+		}
+	}
 	return t.Findings
 }
 
@@ -53,80 +55,45 @@ const contradicts remedy.Text = "make the spec match the running cluster; you ca
 
 func orUnset(value string) string { return cmp.Or(value, "unset") }
 
-// importedHost is a host of the imported spec.
-type importedHost struct {
-	inventory.Host
-	addresses string
-}
-
-func specHosts(c *spec.Cluster) map[string]importedHost {
-	out := map[string]importedHost{}
-	add := func(hosts []spec.Host, role inventory.Role, pool string) {
+// specInventory returns the hosts of an imported spec, whose cluster addresses need no lookup.
+func specInventory(c *spec.Cluster) inventory.Inventory {
+	inv := inventory.Inventory{ExternalEtcd: c.Spec.Etcd.External != nil}
+	add := func(hosts []spec.Host, role inventory.Role, pool spec.WorkerPool) {
 		for _, h := range hosts {
-			out[h.Name] = importedHost{inventory.Host{Name: h.Name, Role: role, Pool: pool}, cmp.Or(h.PrivateAddress, h.Address)}
+			out := inventory.Host{Name: h.Name, Role: role, Pool: pool.Name, Address: h.ClusterAddress(), Secondary: h.SecondaryAddress(), Labels: map[string]string{}}
+			out.SSH.Address = h.Address
+			maps.Copy(out.Labels, pool.Labels)
+			maps.Copy(out.Labels, h.Labels)
+			for _, taint := range pool.Taints {
+				out.Taints = append(out.Taints, inventory.Taint(taint))
+			}
+			inv.Hosts = append(inv.Hosts, out)
 		}
 	}
-	add(c.Spec.ControlPlane.Hosts, inventory.ControlPlane, "")
+	add(c.Spec.ControlPlane.Hosts, inventory.ControlPlane, spec.WorkerPool{})
 	for _, pool := range c.Spec.Workers {
-		add(pool.Hosts, inventory.Worker, pool.Name)
+		add(pool.Hosts, inventory.Worker, pool)
 	}
-	return out
-}
-
-func (t *translation) compareHost(c *spec.Cluster, h inventory.Host, imported *spec.Cluster, live importedHost) {
-	if h.Role != live.Role || h.AddressList() != live.addresses {
-		t.block(nil, contradicts, "the spec has %s as %s at %s, but it is %s at %s", h.Name, h.Role, h.AddressList(), live.Role, live.addresses)
-		return
-	}
-	wanted, running := hostconfig.Layers(c, h), hostconfig.Layers(imported, live.Host)
-	for _, pod := range running.StaticPods() {
-		if !slices.ContainsFunc(wanted.StaticPods(), func(own spec.Setting[spec.Fragment]) bool { return own.Name == pod.Name }) {
-			t.block(nil, contradicts, "the spec lacks the static pod %s, which runs on %s", pod.Name, h.Name)
-		}
-	}
-	if len(running.ContainerdDropIns()) > 0 && len(wanted.ContainerdDropIns()) == 0 {
-		t.warn(nil, intended, "the spec lacks the containerd settings of %s", h.Name)
-	}
-	merged := func(layers spec.KubeletLayers) map[string]string {
-		out := map[string]string{}
-		for _, layer := range layers {
-			maps.Copy(out, flatten(map[string]map[string]any{"kubeletConfig": layer}))
-		}
-		return out
-	}
-	group := "control-plane hosts: "
-	if h.Pool != "" {
-		group = fmt.Sprintf("pool %s: ", h.Pool)
-	}
-	t.changes(group, merged(imported.KubeletLayers(live.Pool)), merged(c.KubeletLayers(h.Pool)))
+	return inv
 }
 
 const intended remedy.Text = "if that is not intended, restore the setting that \"spec import\" writes"
 
-func (t *translation) changes(prefix string, running, wanted map[string]string) {
-	for _, field := range differences(running, wanted) {
-		t.warn(nil, intended, "the adoption changes %s%s from %s to %s", prefix, field, orUnset(running[field]), orUnset(wanted[field]))
-	}
-}
-
-// behavior returns the cluster-wide settings that an adoption may change. Of a file, only its presence counts.
-func behavior(c *spec.Cluster) map[string]string {
+// behavior returns the cluster-wide settings that end up in files or objects instead of flags. A file counts by its content.
+func behavior(c *spec.Cluster, read func(path string) []byte) map[string]string {
 	s := c.Spec
-	s.Kubernetes.KubeletConfig = nil
-	out := flatten(spec.Spec{
-		Kubernetes: s.Kubernetes, Authentication: s.Authentication, Etcd: spec.Etcd{Args: s.Etcd.Args},
-		ControlPlane: spec.ControlPlane{Schedulable: s.ControlPlane.Schedulable, ExposeMetrics: s.ControlPlane.ExposeMetrics},
-		Host:         spec.HostSettings{Swap: s.Host.Swap, Firewalld: s.Host.Firewalld},
-	})
-	var issuers []string
-	for _, jwt := range s.Authentication.JWT {
-		issuers = append(issuers, jwt.Issuer.URL)
-	}
-	out["authentication.jwt"] = strings.Join(issuers, ",")
-	for field := range out {
+	k := s.Kubernetes
+	k.KubeletConfig, k.KubeletArgs, k.KubeProxyArgs, k.APIServerArgs, k.ControllerManagerArgs, k.SchedulerArgs = nil, nil, nil, nil, nil, nil
+	out := flatten(spec.Spec{Kubernetes: k, Authentication: s.Authentication, Host: spec.HostSettings{Swap: s.Host.Swap, Firewalld: s.Host.Firewalld}})
+	for field, value := range out {
 		if strings.HasSuffix(field, "Path") {
-			out[field] = "set"
+			out[field] = hidden(string(read(value)))
 		}
+	}
+	delete(out, "authentication.jwt")
+	for _, jwt := range s.Authentication.JWT {
+		jwt.Issuer.CAPath = string(read(jwt.Issuer.CAPath))
+		out["authentication.jwt["+jwt.Issuer.URL+"]"] = hidden(fmt.Sprint(flatten(jwt)))
 	}
 	for field := range cluster.AdoptionSettings(c) {
 		maps.DeleteFunc(out, func(key, _ string) bool { return key == field || strings.HasPrefix(key, field+".") })

@@ -10,7 +10,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/containerd"
-	"clusterctl/provision/spec"
 )
 
 // The CRI plugin of containerd 1.x, and the two that replace it in 2.x.
@@ -61,28 +60,35 @@ func currentKey(at []string) []string {
 	return append([]string{"plugins", runtimePlugin}, at...)
 }
 
-// containerd returns the host's settings that differ from the defaults of its own containerd: a drop-in, and the mirrors.
-func (t *translation) containerd(m *Machine) (dropIn string, mirrors []spec.Registry) {
+// checkContainerdRead requires the configuration of a node that runs containerd.
+func (t *translation) checkContainerdRead(m *Machine) {
+	switch runtime := m.Node.Status.NodeInfo.ContainerRuntimeVersion; {
+	case len(tomlSettings(m.Files["containerd"])) > 0, runtime != "" && !strings.HasPrefix(runtime, "containerd"):
+	case m.Files["containerd-error"] != nil:
+		t.block(m, "correct the error, so that \"containerd config dump\" succeeds", "cannot read containerd's configuration: %s", strings.TrimSpace(m.text("containerd-error")))
+	default:
+		t.block(m, "run containerd as the systemd unit containerd.service", "cannot read containerd's configuration")
+	}
+}
+
+// containerd returns a drop-in with the host's CRI settings. The comparison reports the settings that it omits.
+func (t *translation) containerd(m *Machine) (dropIn string) {
 	if m.runs("docker") {
 		t.warn(m, "check that Docker supports containerd 2, or remove Docker", "Docker uses the containerd that finalizing the adoption replaces")
 	}
-	settings, defaults := tomlSettings(m.Files["containerd"]), tomlSettings(m.Files["containerd-defaults"])
-	if len(settings) == 0 && strings.HasPrefix(m.Node.Status.NodeInfo.ContainerRuntimeVersion, "containerd") {
-		t.block(m, "run containerd as the systemd unit containerd.service", "cannot read containerd's configuration")
+	if names := slices.Sorted(maps.Keys(m.registryDirs(containerd.RegistriesDir))); len(names) > 0 {
+		t.warn(m, "to give new hosts these settings, add them to spec.registries", "the registry settings in %s stay on the host, but the spec does not have them: %s", containerd.RegistriesDir, strings.Join(names, ", "))
 	}
-	carried := map[string]any{}
+	t.checkContainerdRead(m)
+	carried, settings := map[string]any{}, m.customContainerd()
+	if dirs := m.cniDirs(); !slices.Equal(dirs, []string{components.CNIBinDir}) { // Debian's build has its own default.
+		if !slices.Contains(dirs, components.CNIBinDir) {
+			dirs = append(dirs, components.CNIBinDir)
+		}
+		setKey(carried, []string{"plugins", runtimePlugin, "cni", "bin_dirs"}, dirs)
+	}
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		at, value, text := key.parts(), settings[key], scalar(settings[key])
-		name := strings.Join(at, ".")
-		if key == keyOf("plugins", runtimePlugin, "cni", "bin_dir") { // Debian's build has its own default.
-			if text != "" && text != components.CNIBinDir {
-				setKey(carried, append(at[:len(at)-1], "bin_dirs"), []string{text, components.CNIBinDir})
-			}
-			continue
-		}
-		if standard, known := defaults[key]; text == scalar(standard) || text == "" || !known && (text == "0" || text == "false") {
-			continue
-		}
+		name, text := key.String(), scalar(settings[key])
 		is := func(patterns ...string) bool {
 			return slices.ContainsFunc(patterns, func(pattern string) bool {
 				matches, _ := path.Match(pattern, strings.NewReplacer(imagesPlugin, "images", runtimePlugin, "runtime", "/", "_").Replace(name))
@@ -90,30 +96,19 @@ func (t *translation) containerd(m *Machine) (dropIn string, mirrors []spec.Regi
 			})
 		}
 		switch {
-		case is("version", "imports", "*.SystemdCgroup", "*.restrict_oom_score_adj", "*.sandbox_image", "*.pinned_images.sandbox", "*.runtimes.runc.runtime_type"):
-			// clusterctl derives these from the host and the bundle.
-		case is("plugins.images.registry.config_path") && slices.Contains(strings.Split(text, ":"), containerd.RegistriesDir):
-		case is("plugins.images.registry.mirrors.*.endpoint"):
-			mirror := spec.Registry{Name: at[4]}
-			for url := range strings.SplitSeq(text, ",") {
-				mirror.Servers = append(mirror.Servers, spec.RegistryServer{URL: url})
-			}
-			mirrors = append(mirrors, mirror)
+		case key.isMirror(), is("*.cni.bin_dir*"), slices.ContainsFunc(harmless(), difference{key: "containerd " + name, from: text}.matches):
 		case is("plugins.images.registry.*"): // The value may be a password.
 			t.block(m, "move the registry's settings into a hosts.toml below /etc/containerd/certs.d, or its credentials into image pull Secrets",
 				"containerd 2 does not support %s together with clusterctl's registry directory", name)
 		case is("root", "state", "grpc.address", "plugins.images.snapshotter"):
-			t.block(m, "drain the node, stop containerd, and restore its default; to keep the images or use another disk, mount that directory at /var/lib/containerd", "containerd runs with %s = %q, which clusterctl cannot keep", name, text)
-		case is("plugins.runtime.enable_unprivileged_*") && text == "true": // The default of containerd 2.
-		case is("*.runtimes.runc.options.BinaryName", "*.runtimes.runc.runtime_path") && strings.Contains(path.Base(text), "runc"):
+			t.block(m, containerdDirectories, "containerd runs with %s = %q, which clusterctl cannot keep", name, text)
+		case containerdDefaults()[key] == text, is("*.runtimes.runc.runtime_type"):
 		case is("plugins.images.*", "plugins.runtime.*", "metrics.*", "debug.level"):
-			setKey(carried, at, value)
-		default:
-			t.warn(nil, "to keep it, add it to spec.host.containerdDropIns", "the containerd setting %s is not carried over", name)
+			setKey(carried, key.parts(), settings[key])
 		}
 	}
 	if len(carried) == 0 {
-		return "", mirrors
+		return ""
 	}
 	keepCgroupDriver(m, carried)
 	carried["version"] = 3
@@ -121,7 +116,7 @@ func (t *translation) containerd(m *Machine) (dropIn string, mirrors []spec.Regi
 	encoder := toml.NewEncoder(&text)
 	encoder.Indent = ""
 	_ = encoder.Encode(carried) // It was parsed from TOML.
-	return text.String(), mirrors
+	return text.String()
 }
 
 // keepCgroupDriver gives the additional runc-compatible runtimes of a drop-in the node's cgroup driver.

@@ -111,9 +111,6 @@ func (t *translation) audit(p *pod) {
 		k.AuditPolicyPath = t.save("audit-policy.yaml", policy)
 	}
 	log := p.flags.take("audit-log-path")
-	if log != "" && p.onHost(log) != auditLog {
-		t.warn(nil, "point your log collector at the new file", "the audit log moves from %s to %s", log, auditLog)
-	}
 	if p.onHost(log) != "" {
 		for name, value := range auditRetention(p.version()) {
 			p.flags[name] = cmp.Or(p.flags[name], value)
@@ -122,17 +119,14 @@ func (t *translation) audit(p *pod) {
 	if p.onHost(log) != auditLog {
 		t.checkPruned(p.machine, path.Dir(auditLog))
 	}
+	for _, d := range p.machine.directories() {
+		if d.Path == path.Dir(auditLog) && (d.Mode != "700" || d.Owner != "0:0") {
+			t.warn(p.machine, "run your log collector as root", "%s becomes readable only by root", d.Path)
+		}
+	}
 	if config := t.webhookConfig(p, "audit-webhook-config-file"); config != nil {
 		k.AuditWebhook = &spec.AuditWebhook{ConfigPath: t.save("audit-webhook.kubeconfig", config)}
 	}
-}
-
-// auditRetention returns upstream's defaults for the retention of audit logs. Before Kubernetes 1.36, it was unlimited.
-func auditRetention(version string) flags {
-	if strings.HasPrefix(version, "v1.35.") {
-		return flags{"audit-log-maxage": "0", "audit-log-maxbackup": "0"}
-	}
-	return flags{"audit-log-maxage": "366", "audit-log-maxbackup": "100"}
 }
 
 func (t *translation) stackedEtcd(p, api *pod) {
@@ -218,13 +212,9 @@ func (t *translation) controllerManager(p *pod) {
 			n.NodeMask = size
 		}
 	}
-	if f.take("allocate-node-cidrs") != "true" {
-		t.warn(nil, "check that your CNI ignores the pod CIDR of a Node", "the controller manager will start to assign a pod CIDR to each Node, and a rollback does not remove it")
+	for _, name := range []string{"allocate-node-cidrs", "cluster-name", "cluster-signing-duration"} {
+		delete(f, name) // The spec cannot set it, and the comparison reports the change.
 	}
-	if duration := f.take("cluster-signing-duration"); duration != "" {
-		t.warn(nil, "request the lifetime in each CertificateSigningRequest", "--cluster-signing-duration=%s of %s is not carried over; the limit becomes one year", duration, p.name)
-	}
-	delete(f, "cluster-name") // Only cloud providers use it.
 	f.omit(map[string][]string{
 		"client-ca-file": pkiFile("ca.crt"), "cluster-signing-cert-file": append(pkiFile("ca.crt"), ""), "cluster-signing-key-file": append(pkiFile("ca.key"), ""),
 		"controllers": {"*,bootstrapsigner,tokencleaner"}, "requestheader-client-ca-file": pkiFile("front-proxy-ca.crt"), "root-ca-file": pkiFile("ca.crt"),

@@ -17,9 +17,18 @@ func etcdDataIn(dir string) change {
 	return all(manifests("cp", etcd, func(p *corev1.Pod) { p.Spec.Volumes[1].HostPath.Path = dir }), hostFile("cp", "inode "+dir, "1:2"))
 }
 
+// containerd2 gives w1 the configuration version of containerd 2.
+func containerd2(c *Cluster) {
+	onHosts("w1", func(m *Machine) {
+		for _, item := range []string{"containerd", "containerd-defaults"} {
+			m.Files[item] = bytes.Replace(m.Files[item], []byte("version = 2"), []byte("version = 3"), 1)
+		}
+	})(c)
+}
+
 func requireAdoptable(t *testing.T, r Result) {
 	t.Helper()
-	if err := finding.Verdict(r.Findings); err != nil {
+	if err := finding.Verdict(ownFindings(r)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -81,7 +90,6 @@ func TestImportKeepsValuesOfRoleLabels(t *testing.T) {
 
 func TestImportJudgesTheEffectiveCgroupDriver(t *testing.T) {
 	const migrate = "migrate the kubelet and containerd to the systemd cgroup driver first"
-	containerd2 := onHosts("w1", func(m *Machine) { m.Node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://2.1.4" })
 	runtimeOnCgroupfs := onHosts("w1", func(m *Machine) {
 		m.Files["containerd"] = bytes.Replace(m.Files["containerd"], []byte("SystemdCgroup = true"), []byte("SystemdCgroup = false"), 1)
 	})

@@ -5,6 +5,7 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/big"
@@ -23,7 +24,9 @@ import (
 	"k8s.io/client-go/util/keyutil"
 	"sigs.k8s.io/yaml"
 
+	"clusterctl/components"
 	"clusterctl/components/adoption"
+	"clusterctl/phases/finding"
 )
 
 const (
@@ -90,7 +93,8 @@ func daemonSet(namespace, name string, pod corev1.PodSpec) appsv1.DaemonSet {
 
 func stockNode(name, address string) *Machine {
 	const containerd = "version = 2\nroot = \"/var/lib/containerd\"\n" + criSection + ".containerd.runtimes.runc.options]\nSystemdCgroup = true\n"
-	return &Machine{Address: address, Node: corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{
+	facts := components.HostFacts{CgroupV2: true, SysResource: true, ResolvConf: "/etc/resolv.conf"}
+	return &Machine{Address: address, Facts: facts, Node: corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: corev1.NodeStatus{
 		Addresses:  []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: address}},
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}},
 		NodeInfo:   corev1.NodeSystemInfo{KubeletVersion: testVersion, ContainerRuntimeVersion: "containerd://1.7.24"},
@@ -107,6 +111,7 @@ func stockNode(name, address string) *Machine {
 
 func addControlPlane(m *Machine) {
 	m.Node.Spec.Taints = []corev1.Taint{{Key: controlPlaneRole, Effect: corev1.TaintEffectNoSchedule}}
+	m.Node.Labels = map[string]string{controlPlaneRole: ""}
 	m.EtcdClusterID = "8a58b66bb833e435"
 	m.Files[pkiDir+"apiserver.crt"], _ = keyPair(x509.Certificate{
 		DNSNames: []string{m.Node.Name, "api.example.test", "kubernetes.default.svc.cluster.local"}, IPAddresses: []net.IP{net.ParseIP("10.96.0.1"), net.ParseIP(m.Address)},
@@ -115,10 +120,20 @@ func addControlPlane(m *Machine) {
 	for name, args := range map[string]string{
 		apiServer: `advertise-address=ADDRESS authorization-mode=Node,RBAC client-ca-file=PKI/ca.crt enable-admission-plugins=NodeRestriction
 			enable-bootstrap-token-auth=true etcd-cafile=PKI/etcd/ca.crt etcd-certfile=PKI/apiserver-etcd-client.crt etcd-keyfile=PKI/apiserver-etcd-client.key
-			etcd-servers=https://127.0.0.1:2379 secure-port=6443 service-account-issuer=https://kubernetes.default.svc.cluster.local service-cluster-ip-range=10.96.0.0/12`,
-		controllerManager: "allocate-node-cidrs=true bind-address=127.0.0.1 cluster-cidr=10.244.0.0/16 cluster-name=kubernetes controllers=*,bootstrapsigner,tokencleaner",
-		scheduler:         "bind-address=127.0.0.1 kubeconfig=/etc/kubernetes/scheduler.conf leader-elect=true",
-		etcd:              "data-dir=/var/lib/etcd initial-cluster=NAME=https://ADDRESS:2380 listen-client-urls=https://127.0.0.1:2379,https://ADDRESS:2379 name=NAME",
+			etcd-servers=https://127.0.0.1:2379 secure-port=6443 service-account-issuer=https://kubernetes.default.svc.cluster.local service-cluster-ip-range=10.96.0.0/12
+			allow-privileged=true kubelet-client-certificate=PKI/apiserver-kubelet-client.crt kubelet-client-key=PKI/apiserver-kubelet-client.key
+			kubelet-preferred-address-types=InternalIP,ExternalIP,Hostname proxy-client-cert-file=PKI/front-proxy-client.crt proxy-client-key-file=PKI/front-proxy-client.key
+			requestheader-allowed-names=front-proxy-client requestheader-client-ca-file=PKI/front-proxy-ca.crt requestheader-extra-headers-prefix=X-Remote-Extra-
+			requestheader-group-headers=X-Remote-Group requestheader-username-headers=X-Remote-User service-account-key-file=PKI/sa.pub
+			service-account-signing-key-file=PKI/sa.key tls-cert-file=PKI/apiserver.crt tls-private-key-file=PKI/apiserver.key`,
+		controllerManager: `allocate-node-cidrs=true bind-address=127.0.0.1 cluster-cidr=10.244.0.0/16 cluster-name=kubernetes controllers=*,bootstrapsigner,tokencleaner
+			cluster-signing-cert-file=PKI/ca.crt cluster-signing-key-file=PKI/ca.key root-ca-file=PKI/ca.crt service-account-private-key-file=PKI/sa.key
+			service-cluster-ip-range=10.96.0.0/12 use-service-account-credentials=true`,
+		scheduler: "bind-address=127.0.0.1 kubeconfig=/etc/kubernetes/scheduler.conf leader-elect=true",
+		etcd: `data-dir=/var/lib/etcd initial-cluster=NAME=https://ADDRESS:2380 listen-client-urls=https://127.0.0.1:2379,https://ADDRESS:2379 name=NAME
+			advertise-client-urls=https://ADDRESS:2379 initial-advertise-peer-urls=https://ADDRESS:2380 listen-peer-urls=https://ADDRESS:2380 listen-metrics-urls=http://127.0.0.1:2381
+			cert-file=PKI/etcd/server.crt key-file=PKI/etcd/server.key trusted-ca-file=PKI/etcd/ca.crt client-cert-auth=true
+			peer-cert-file=PKI/etcd/peer.crt peer-key-file=PKI/etcd/peer.key peer-trusted-ca-file=PKI/etcd/ca.crt peer-client-cert-auth=true`,
 	} {
 		container := corev1.Container{Command: []string{name}, Image: "registry.k8s.io/" + name + ":" + testVersion}
 		if name == etcd {
@@ -221,13 +236,51 @@ func all(changes ...change) change {
 	}
 }
 
-func translate(t *testing.T, changes ...change) Result {
-	t.Helper()
+// kubeletDefaultsOf136 are the defaults of the fields that clusterctl sets, and of some others.
+const kubeletDefaultsOf136 = `{address: 0.0.0.0, authentication: {webhook: {cacheTTL: 2m0s}}, authorization: {webhook: {cacheAuthorizedTTL: 5m0s}}, maxPods: 110,
+  enforceNodeAllocatable: [pods], eventRecordQPS: 50, failCgroupV1: true, failSwapOn: true, healthzBindAddress: 127.0.0.1, makeIPTablesUtilChains: true,
+  nodeLeaseDurationSeconds: 40, oomScoreAdj: -999, podPidsLimit: -1, resolvConf: /etc/resolv.conf, seccompDefault: false, serializeImagePulls: true,
+  streamingConnectionIdleTimeout: 4h0m0s, syncFrequency: 1m0s}`
+
+// withConfigz makes kubelets report their file over the defaults, and other fields over both.
+func withConfigz(prefix, fields string) change {
+	return onHosts(prefix, func(m *Machine) {
+		live := map[string]any{}
+		for _, layer := range [][]byte{[]byte(kubeletDefaultsOf136), must(yaml.Marshal(m.kubeletConfig())), []byte(fields)} {
+			var config map[string]any
+			_ = yaml.Unmarshal(layer, &config) // Some tests damage the file.
+			walk(nil, config, func(at []string, value any) {
+				if value != "0s" {
+					setKey(live, at, value)
+				}
+			})
+		}
+		m.Files["configz"] = must(json.Marshal(map[string]any{"kubeletconfig": live}))
+	})
+}
+
+// edited returns the stock cluster with some changes, after its kubelets have restarted.
+func edited(changes ...change) *Cluster {
 	c := stockCluster()
 	all(changes...)(c)
-	result, err := Translate(c, Options{Name: "prod", Dir: "files", Now: time.Now()})
+	for _, m := range c.Machines {
+		if _, set := m.Files["configz"]; !set && m.Err == nil {
+			withConfigz(m.Node.Name, "")(c)
+		}
+	}
+	return c
+}
+
+func translate(t *testing.T, changes ...change) Result {
+	t.Helper()
+	result, err := Translate(edited(changes...), Options{Name: "prod", Dir: "files", Now: time.Now()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return result
+}
+
+// ownFindings returns the findings of an import, without those that every cluster has.
+func ownFindings(r Result) []finding.Finding {
+	return slices.DeleteFunc(slices.Concat(r.Findings, r.Changes), func(f finding.Finding) bool { return strings.Contains(f.Message, "standard settings") })
 }

@@ -3,6 +3,7 @@ package kubeadm
 import (
 	"cmp"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -26,6 +27,14 @@ func (m *Machine) kubeletConfig() map[string]any {
 	if yaml.Unmarshal(m.Files["/var/lib/kubelet/instance-config.yaml"], &instance) == nil {
 		maps.Copy(config, instance)
 	}
+	if dir := m.kubeletFlags()["config-dir"]; dir != "" {
+		for _, file := range slices.Sorted(maps.Keys(m.Files)) {
+			var dropIn map[string]any
+			if strings.HasPrefix(file, path.Clean(dir)+"/") && path.Ext(file) == ".conf" && yaml.Unmarshal(m.Files[file], &dropIn) == nil {
+				walk(nil, dropIn, func(at []string, value any) { setKey(config, at, value) })
+			}
+		}
+	}
 	return config
 }
 
@@ -41,6 +50,7 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 		t.block(m, "regenerate the file with \"kubeadm upgrade node phase kubelet-config\"", "cannot read the kubelet's configuration %s", cmp.Or(args["config"], kubeletConfigPath))
 		return nil, nil, ""
 	}
+	t.useLiveKubelet(m, config, args)
 	setting := func(field, flag, fallback string) string {
 		defer delete(config, field)
 		return cmp.Or(args.take(flag), scalar(config[field]), fallback)
@@ -59,16 +69,14 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 				"the kubelet gives pods the name server %s, but clusterctl uses the tenth address of the Service range", have)
 		}
 	}
-	if port := setting("readOnlyPort", "read-only-port", "0"); port != "0" {
-		t.warn(nil, "make its clients use the authenticated port 10250", "the kubelet's read-only port %s will be closed", port)
-	}
+	setting("readOnlyPort", "read-only-port", "0") // The comparison reports that the port closes.
 	t.externalCloud = args.take("cloud-provider") == "external" || t.externalCloud
 	labels = args.take("node-labels")
 	// clusterctl issues the certificates. The Node already has its addresses, provider ID and taints.
 	for _, name := range []string{"apiVersion", "kind", "providerID", "registerWithTaints", "rotateCertificates", "serverTLSBootstrap", "tlsCertFile", "tlsPrivateKeyFile"} {
 		delete(config, name)
 	}
-	for _, name := range []string{"bootstrap-kubeconfig", "config", "hostname-override", "node-ip", "pod-infra-container-image", "provider-id",
+	for _, name := range []string{"bootstrap-kubeconfig", "config", "config-dir", "hostname-override", "node-ip", "pod-infra-container-image", "provider-id",
 		"register-with-taints", "rotate-certificates", "rotate-server-certificates", "runtime-cgroups"} {
 		delete(args, name)
 	}
@@ -83,6 +91,26 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 	})
 	keepKubeletDefaults(config, args)
 	return config, args, labels
+}
+
+// useLiveKubelet replaces each flag that has a field by the value that the kubelet reports for the field. Fields may
+// differ between pools, and the spec refuses a setting in both forms.
+func (t *translation) useLiveKubelet(m *Machine, config map[string]any, args flags) {
+	live := m.liveKubeletConfig()
+	if live == nil && t.cluster.APIError == nil {
+		t.warn(m, "", "the kubelet does not report its configuration through the API, so only its files were compared")
+	}
+	for flag := range args {
+		if field := m.liveField(flag); live[field] != nil {
+			config[field] = live[field]
+			delete(args, flag)
+		}
+	}
+	for _, unit := range []string{"containerd", "kubelet"} {
+		if file := m.text(unit + "-modified"); file != "" {
+			t.warn(m, "restart the service to apply the file, then import the cluster again", "%s was modified after %s started, so the spec may have settings that are not in effect", file, unit)
+		}
+	}
 }
 
 func runtimeName(endpoint string) string {
@@ -112,7 +140,11 @@ func (t *translation) refuseOwnedKubeletSettings(m *Machine, config map[string]a
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(left)) {
-		t.block(m, "restore kubeadm's default for this setting, and restart the kubelet", "the kubelet runs with %s: %s, which the spec cannot express", name, left[name])
+		do := remedy.Text("restore kubeadm's default for this setting, and restart the kubelet")
+		if name == "resolvConf" {
+			do = "restore kubeadm's default, and keep these name servers in CoreDNS or in the host's /etc/resolv.conf"
+		}
+		t.block(m, do, "the kubelet runs with %s: %s, which the spec cannot express", name, left[name])
 	}
 }
 

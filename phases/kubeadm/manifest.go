@@ -23,42 +23,6 @@ const (
 	etcd              = spec.EtcdMember
 )
 
-// flags are a component's flags, by name. The values of a repeated flag are joined with commas.
-type flags map[string]string
-
-func parseFlags(args []string) flags {
-	out := flags{}
-	for i, arg := range args {
-		if !strings.HasPrefix(arg, "-") {
-			continue
-		}
-		name, value, assigned := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-		if !assigned {
-			value = "true"
-			if i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
-				value = args[i+1]
-			}
-		}
-		name = strings.ReplaceAll(name, "_", "-")
-		if earlier := out[name]; earlier != "" && earlier != value {
-			value = earlier + "," + value
-		}
-		out[name] = value
-	}
-	return out
-}
-
-// take removes a flag and returns its value.
-func (f flags) take(name string) string {
-	defer delete(f, name)
-	return f[name]
-}
-
-// omit removes the flags that have one of the listed values. The others remain, to be carried over or refused.
-func (f flags) omit(defaults map[string][]string) {
-	maps.DeleteFunc(f, func(name, value string) bool { return slices.Contains(defaults[name], value) })
-}
-
 // pod is the static pod of a control-plane component.
 type pod struct {
 	name     string
@@ -123,6 +87,10 @@ func (p *pod) file(inside string) []byte { return p.machine.Files[p.onHost(insid
 func (m *Machine) referenced() []string {
 	api, sched := m.pod(apiServer), m.pod(scheduler)
 	paths := []string{m.kubeletFlags()["config"], sched.onHost(sched.flags["config"]), components.EtcdDataDir, m.pod(etcd).dataDir()}
+	paths = append(paths, m.environmentFiles()...)
+	if dir := m.kubeletFlags()["config-dir"]; dir != "" {
+		paths = append(paths, path.Clean(dir)+"/")
+	}
 	for _, name := range []string{
 		"admission-control-config-file", "audit-policy-file", "audit-webhook-config-file", "authentication-config",
 		"authentication-token-webhook-config-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "oidc-ca-file",
@@ -180,21 +148,5 @@ func (t *translation) carry(p *pod) map[string]string {
 				"%s mounts %s at %s, and clusterctl cannot tell what depends on it", p.name, cmp.Or(p.mounts[at], "a volume"), at)
 		}
 	}
-	t.checkContainer(p)
 	return p.flags
-}
-
-func (t *translation) checkContainer(p *pod) {
-	s, manifest := p.manifest.Spec, adoption.Manifest(p.name)
-	if len(s.Containers) == 0 {
-		return
-	}
-	if len(s.Containers)+len(s.InitContainers) > 1 || p.manifest.Name != p.name || s.SecurityContext != nil && s.SecurityContext.RunAsUser != nil ||
-		s.Containers[0].SecurityContext != nil && s.Containers[0].SecurityContext.RunAsUser != nil {
-		t.block(p.machine, remedy.Textf("restore the pod that kubeadm generates in %s, and run any sidecar as a separate static pod", manifest),
-			"the pod of %s has a sidecar, another name or a non-root user", p.name)
-	}
-	for _, env := range s.Containers[0].Env {
-		t.warn(nil, remedy.Textf("to keep it, add a drop-in for %s.service to spec.controlPlane.host.units", p.name), "the environment variable %s of %s is not carried over", env.Name, p.name)
-	}
 }

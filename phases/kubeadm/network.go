@@ -25,11 +25,52 @@ func (t *translation) network() {
 		n.ClusterDomain = domain
 	}
 	if n.PodCIDR == "" {
-		n.PodCIDR, t.guessedPodCIDR = podRanges(t.cluster.PodIPs, n.ServiceCIDR), true
-		t.warn(nil, "set spec.network.podCIDR to the address pool of your CNI", "the cluster has no podSubnet, so spec.network.podCIDR is a guess from the addresses of its pods")
+		t.guessPodCIDR()
 	}
+	t.checkHostsInServiceRange()
 	t.out.Addons = spec.Addons{Metrics: "none", DNS: spec.DNS{Server: "none"}}
 	t.kubeProxy()
+}
+
+// nodeRanges returns the pod CIDRs of all Nodes.
+func (c *Cluster) nodeRanges() (out []netip.Prefix) {
+	for _, m := range c.Machines {
+		out = append(out, spec.ParseCIDRs(cmp.Or(strings.Join(m.Node.Spec.PodCIDRs, ","), m.Node.Spec.PodCIDR))...)
+	}
+	return out
+}
+
+func (t *translation) guessPodCIDR() {
+	const do = "set spec.network.podCIDR to the address pool of your CNI"
+	n, ips := &t.out.Network, slices.Clone(t.cluster.PodIPs)
+	for _, r := range t.cluster.nodeRanges() {
+		ips = append(ips, r.Addr().String())
+	}
+	n.PodCIDR, t.guessedPodCIDR = podRanges(ips, n.ServiceCIDR), true
+	if n.PodCIDR == "" {
+		t.warn(nil, do, "the cluster has no podSubnet and no pod addresses, so spec.network.podCIDR has its default")
+		return
+	}
+	t.warn(nil, do, "the cluster has no podSubnet, so spec.network.podCIDR is a guess from the addresses of its pods")
+}
+
+// checkNodeRanges requires a spec that covers the pod CIDR of each Node, because the controller manager exits otherwise.
+func (t *translation) checkNodeRanges(n spec.Network) {
+	for _, r := range t.cluster.nodeRanges() {
+		if !slices.ContainsFunc(n.PodCIDRs(), func(pods netip.Prefix) bool { return pods.Contains(r.Addr()) && pods.Bits() <= r.Bits() }) {
+			t.block(nil, "set spec.network.podCIDR to a range that covers all Nodes", "a Node has the pod CIDR %s, which is outside spec.network.podCIDR %s", r, n.PodCIDR)
+		}
+	}
+}
+
+// checkHostsInServiceRange warns about hosts whose address a Service could get. The range of a running cluster cannot change.
+func (t *translation) checkHostsInServiceRange() {
+	for _, m := range t.cluster.Machines {
+		address, _ := netip.ParseAddr(m.address())
+		if slices.ContainsFunc(t.out.Network.ServiceCIDRs(), func(r netip.Prefix) bool { return r.Contains(address) }) {
+			t.warn(m, "if a Service gets the address of a host, recreate the Service", "the host's address is inside the Service range %s", t.out.Network.ServiceCIDR)
+		}
+	}
 }
 
 // cniDaemonSet returns the DaemonSet that installs a CNI configuration, as namespace/name, or "".
@@ -75,19 +116,26 @@ func podRanges(ips []string, serviceCIDR string) string {
 	return strings.Join(out, ",")
 }
 
+// proxyDaemonSet returns kubeadm's kube-proxy, or nil if it runs on no node. Some CNIs disable it with a node selector.
+func (c *Cluster) proxyDaemonSet() *appsv1.DaemonSet {
+	for i, d := range c.DaemonSets {
+		if d.Namespace == metav1.NamespaceSystem && d.Name == spec.KubeProxy && d.Status.DesiredNumberScheduled > 0 {
+			return &c.DaemonSets[i]
+		}
+	}
+	return nil
+}
+
 func (t *translation) kubeProxy() {
 	n := &t.out.Network
-	i := slices.IndexFunc(t.cluster.DaemonSets, func(d appsv1.DaemonSet) bool {
-		return d.Namespace == metav1.NamespaceSystem && d.Name == spec.KubeProxy
-	})
 	if t.cluster.APIError != nil {
 		return
 	}
-	if i < 0 || t.cluster.DaemonSets[i].Status.DesiredNumberScheduled == 0 { // Some CNIs disable it with a node selector.
+	d := t.cluster.proxyDaemonSet()
+	if d == nil {
 		n.KubeProxy = "none"
 		return
 	}
-	d := t.cluster.DaemonSets[i]
 	if d.Spec.Template.Spec.Affinity != nil || int(d.Status.DesiredNumberScheduled) != len(t.cluster.Machines) {
 		t.block(nil, "let the DaemonSet select every node, without an affinity", "DaemonSet kube-system/kube-proxy has an affinity or runs on only some nodes")
 	}
@@ -102,21 +150,12 @@ func (t *translation) kubeProxy() {
 		settings["featureGates"] = strings.TrimPrefix(settings["featureGates"]+","+name+"="+scalar(gates[name]), ",")
 	}
 	n.KubeProxy = cmp.Or(settings.take("mode"), "iptables")
-	maps.DeleteFunc(settings, func(field, value string) bool {
-		explicitZero := slices.Contains([]string{"conntrack.maxPerCore", "iptables.localhostNodePorts", "oomScoreAdj"}, field)
-		return value == "" || !explicitZero && slices.Contains([]string{"0", "0s", "false"}, value)
-	})
-	settings.omit(map[string][]string{
-		"apiVersion": {"kubeproxy.config.k8s.io/v1alpha1"}, "kind": {"KubeProxyConfiguration"}, "bindAddress": {"0.0.0.0", "::"},
-		"clientConnection.kubeconfig": {"/var/lib/kube-proxy/kubeconfig.conf"}, "clusterCIDR": {n.PodCIDR}, "healthzBindAddress": {"0.0.0.0:10256"},
-	})
+	settings = proxySettings(settings)
 	args := parseFlags(slices.Concat(d.Spec.Template.Spec.Containers[0].Command, d.Spec.Template.Spec.Containers[0].Args))
 	maps.DeleteFunc(args, func(name, _ string) bool { return name != "v" }) // Beside a configuration file, the others have no effect.
 	for _, field := range slices.Sorted(maps.Keys(settings)) {
 		if arg, ok := spec.KubeProxyArg(field, n.KubeProxy); ok {
 			args[arg] = settings[field]
-		} else {
-			t.warn(nil, "", "the kube-proxy setting %s: %s is not carried over", field, settings[field])
 		}
 	}
 	t.out.Kubernetes.KubeProxyArgs = args

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/adoption"
+	"clusterctl/components/containerd"
 	"clusterctl/provision/spec"
 )
 
@@ -28,6 +29,7 @@ type profile struct {
 	Kubelet    map[string]any
 	StaticPods map[string]string // by file name
 	Containerd string            // a drop-in
+	Variables  map[string]string // an environment file, by unit
 }
 
 type pool struct {
@@ -52,9 +54,11 @@ func (t *translation) nodes() {
 			workers[i].hosts = append(workers[i].hosts, h)
 			continue
 		}
+		t.checkControlPlaneTaints(m, p.Taints)
 		if p.Taints = nil; m == first {
 			planes.profile = p
 		}
+		p.Variables = planes.Variables // The comparison reports those that differ.
 		planes.hosts = append(planes.hosts, h)
 		if m.Err != nil {
 			continue
@@ -67,10 +71,7 @@ func (t *translation) nodes() {
 	cp := &t.out.ControlPlane
 	slices.SortFunc(planes.hosts, func(a, b spec.Host) int { return strings.Compare(a.Name, b.Name) })
 	cp.Hosts, cp.KubeletConfig, cp.Host = planes.hosts, planes.Kubelet, t.hostConfig("control-plane", planes.profile)
-	schedulable := slices.ContainsFunc(t.controlPlanes(), func(m *Machine) bool {
-		return !slices.ContainsFunc(m.Node.Spec.Taints, func(taint corev1.Taint) bool { return taint.Key == controlPlaneRole })
-	})
-	if t.cluster.APIError == nil && schedulable != (len(workers) == 0) {
+	if schedulable := t.schedulable(); t.cluster.APIError == nil && schedulable != (len(workers) == 0) {
 		cp.Schedulable = &schedulable
 	}
 	for i, w := range workers {
@@ -83,6 +84,28 @@ func (t *translation) nodes() {
 	}
 	if t.externalCloud {
 		t.warn(nil, "add the controller to spec.addons, and name it in spec.provider.ssh.cloudController.addon", "the kubelets use an external cloud controller manager, which the spec must name")
+	}
+}
+
+// schedulable reports whether any control-plane node lacks the taint that keeps workloads away.
+func (t *translation) schedulable() bool {
+	return slices.ContainsFunc(t.controlPlanes(), func(m *Machine) bool {
+		return !slices.ContainsFunc(m.Node.Spec.Taints, func(taint corev1.Taint) bool {
+			return taint.Key == controlPlaneRole && taint.Effect == corev1.TaintEffectNoSchedule && taint.Value == ""
+		})
+	})
+}
+
+// checkControlPlaneTaints reports the taints that the spec cannot express.
+func (t *translation) checkControlPlaneTaints(m *Machine, taints []spec.Taint) {
+	var names []string
+	for _, taint := range taints {
+		if taint != (spec.Taint{Key: controlPlaneRole, Effect: string(corev1.TaintEffectNoSchedule)}) || t.schedulable() {
+			names = append(names, taint.Key+":"+taint.Effect)
+		}
+	}
+	if len(names) > 0 {
+		t.warn(m, "add the taints again after you replace the host", "the node keeps taints that the spec does not have, so a replacement would lack them: %s", strings.Join(names, ", "))
 	}
 }
 
@@ -103,17 +126,13 @@ func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 	}
 	config, args, labels := t.kubelet(m)
 	p.Kubelet, p.StaticPods, h.Labels = config, t.staticPods(m), m.ownLabels(labels)
-	var mirrors []spec.Registry
-	p.Containerd, mirrors = t.containerd(m)
+	p.Containerd, p.Variables = t.containerd(m), m.environments()
 	first := t.cluster.Machines[0]
 	if m == first {
-		t.out.Kubernetes.KubeletArgs, t.out.Registries = args, mirrors
+		t.out.Kubernetes.KubeletArgs, t.out.Registries = args, m.mirrors()
 	}
 	for _, name := range differences(t.out.Kubernetes.KubeletArgs, args) {
 		t.block(m, "move the setting from the flag into the kubelet's configuration file, which may differ between pools", "the kubelet's --%s differs from that on %s", name, first.Node.Name)
-	}
-	if !reflect.DeepEqual(mirrors, t.out.Registries) {
-		t.warn(m, "add the missing mirrors to spec.registries", "containerd's registry mirrors differ from those on %s, which the spec has", first.Node.Name)
 	}
 	if m.runs("firewalld") {
 		t.out.Host.Firewalld = "ignore"
@@ -185,12 +204,13 @@ func (t *translation) staticPods(m *Machine) map[string]string {
 	out := map[string]string{}
 	for _, file := range m.ownStaticPods() {
 		copied := slices.ContainsFunc(adoption.StaticPods(), func(name string) bool { return bytes.Contains(m.Files[file], []byte("component: "+name+"\n")) })
-		if ext := path.Ext(file); copied || ext != ".yaml" && ext != ".json" {
+		name, listable := staticPodName(file)
+		if _, twice := out[name]; copied || twice || !listable {
 			t.block(m, "move the file out of that directory; if it is a static pod of your own, give it the extension .yaml",
 				"the kubelet runs %s, which looks like a backup copy", file)
 			continue
 		}
-		out[strings.TrimSuffix(path.Base(file), path.Ext(file))] = string(m.Files[file])
+		out[name] = string(m.Files[file])
 	}
 	return out
 }
@@ -200,9 +220,12 @@ func (t *translation) hostConfig(pool string, p profile) (out spec.HostConfig) {
 		source := t.save(path.Join(pool, name+".yaml"), []byte(p.StaticPods[name]))
 		out.StaticPods = append(out.StaticPods, spec.Fragment{Name: name, FileContent: spec.FileContent{Source: source}})
 	}
+	for _, unit := range slices.Sorted(maps.Keys(p.Variables)) {
+		t.carryEnvironment(&out, pool, unit, p.Variables[unit])
+	}
 	if p.Containerd != "" {
 		source := t.save(path.Join(pool, "containerd.toml"), []byte(p.Containerd))
-		out.ContainerdDropIns = []spec.Fragment{{Name: "imported", FileContent: spec.FileContent{Source: source}}}
+		out.ContainerdDropIns = []spec.Fragment{{Name: containerd.ImportedDropIn, FileContent: spec.FileContent{Source: source}}}
 	}
 	return out
 }

@@ -60,6 +60,7 @@ type Machine struct {
 	Err     error  // why the host could not be read
 	// Files has the content of files by path, and the output of read.sh for its other items.
 	Files         map[string][]byte
+	Facts         components.HostFacts
 	EtcdClusterID string
 	APIError      error // why the host's API server is not ready
 }
@@ -76,13 +77,32 @@ func Read(ctx context.Context, first host.Host, address string, open Open, paral
 	if err := m.recognize(); err != nil {
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
-	c := &Cluster{Machines: []*Machine{m}}
 	m.Node.Name = m.nodeName()
-	var nodes []corev1.Node
 	api, err := m.client(first)
-	if err == nil {
-		nodes, err = c.readObjects(ctx, api)
+	if err != nil {
+		return &Cluster{Machines: []*Machine{m}, APIError: err}, ctx.Err()
 	}
+	return readOthers(ctx, m, api, open, parallel)
+}
+
+// ReadConverted reads a cluster whose adoption is open, starting at any of its hosts.
+func ReadConverted(ctx context.Context, first host.Host, api *kube.Client, open Open, parallel int) (*Cluster, error) {
+	m, err := ReadHost(ctx, first)
+	if err != nil {
+		return nil, err
+	}
+	m.Node.Name = m.nodeName()
+	c, err := readOthers(ctx, m, api, open, parallel)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.APIError
+}
+
+// readOthers reads the API objects, and the hosts of all nodes but m.
+func readOthers(ctx context.Context, m *Machine, api *kube.Client, open Open, parallel int) (*Cluster, error) {
+	c := &Cluster{Machines: []*Machine{m}}
+	nodes, err := c.readObjects(ctx, api)
 	own := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Name == m.Node.Name })
 	if err == nil && own < 0 {
 		err = fmt.Errorf("the cluster has no Node %s", m.Node.Name)
@@ -94,10 +114,14 @@ func Read(ctx context.Context, first host.Host, address string, open Open, paral
 	for _, n := range slices.Delete(nodes, own, own+1) {
 		c.Machines = append(c.Machines, &Machine{Node: n})
 	}
+	m.readConfigz(ctx, api)
 	err = fanout.Each(ctx, parallel, c.Machines[1:], func(_ int, other *Machine) error {
 		var h host.Host
 		if h, other.Address, other.Err = open(other.Node, m.Node); other.Err == nil {
 			other.Err = other.read(ctx, h)
+		}
+		if other.Err == nil {
+			other.readConfigz(ctx, api)
 		}
 		return nil
 	})
@@ -117,7 +141,22 @@ func (m *Machine) recognize() error {
 	return nil
 }
 
-func (m *Machine) read(ctx context.Context, h host.Host) error {
+// ReadHost reads the files and processes of one host, without the API.
+func ReadHost(ctx context.Context, h host.Host) (*Machine, error) {
+	m := &Machine{}
+	return m, m.readAllFiles(ctx, h)
+}
+
+// readConfigz reads the kubelet's live configuration. The translation reports if that fails.
+func (m *Machine) readConfigz(ctx context.Context, api *kube.Client) {
+	ctx, cancel := timescale.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	if text, err := api.CoreV1().RESTClient().Get().AbsPath("/api/v1/nodes", m.Node.Name, "proxy/configz").DoRaw(ctx); err == nil {
+		m.Files["configz"] = text
+	}
+}
+
+func (m *Machine) readAllFiles(ctx context.Context, h host.Host) error {
 	m.Files = map[string][]byte{}
 	if err := m.readFiles(ctx, h); err != nil {
 		return err
@@ -126,7 +165,7 @@ func (m *Machine) read(ctx context.Context, h host.Host) error {
 	for { // A file that a flag names can name further files.
 		paths := slices.DeleteFunc(m.referenced(), func(path string) bool { return asked[path] })
 		if len(paths) == 0 {
-			break
+			return nil
 		}
 		for _, path := range paths {
 			asked[path] = true
@@ -135,8 +174,16 @@ func (m *Machine) read(ctx context.Context, h host.Host) error {
 			return err
 		}
 	}
-	if !m.isControlPlane() {
-		return nil
+}
+
+func (m *Machine) read(ctx context.Context, h host.Host) error {
+	if err := m.readAllFiles(ctx, h); err != nil {
+		return err
+	}
+	_, report, err := observe.Host(ctx, h, nil, true)
+	m.Facts, m.EtcdClusterID = report.Facts(), report.EtcdClusterID
+	if err != nil || m.Files[adoption.Manifest(apiServer)] == nil {
+		return err
 	}
 	brief, cancel := timescale.WithTimeout(ctx, apiTimeout)
 	defer cancel()
@@ -145,9 +192,7 @@ func (m *Machine) read(ctx context.Context, h host.Host) error {
 		err = api.Discovery().RESTClient().Get().AbsPath("/readyz").Do(brief).Error()
 	}
 	m.APIError = err
-	evidence, err := observe.Whose(ctx, h)
-	m.EtcdClusterID = evidence.EtcdClusterID
-	return err
+	return nil
 }
 
 func (m *Machine) readFiles(ctx context.Context, h host.Host, paths ...string) error {
@@ -239,7 +284,7 @@ func (m *Machine) runs(unit string) bool {
 
 func (m *Machine) isControlPlane() bool {
 	_, labeled := m.Node.Labels[controlPlaneRole]
-	return m.Files[adoption.Manifest(apiServer)] != nil || m.Err != nil && labeled
+	return m.Files[adoption.Manifest(apiServer)] != nil || m.Files[apiServer+"-command"] != nil || m.Err != nil && labeled
 }
 
 // nodeName is the name under which the host's kubelet registers.
@@ -249,8 +294,8 @@ func (m *Machine) nodeName() string {
 
 // kubeletFlags are those of the running kubelet, or else those that kubeadm wrote for it.
 func (m *Machine) kubeletFlags() flags {
-	if running := m.Files["kubelet"]; len(running) > 0 {
-		return parseFlags(strings.Split(strings.TrimRight(string(running), "\x00"), "\x00"))
+	if running := m.commandLine("kubelet"); len(running) > 0 {
+		return parseFlags(running)
 	}
 	_, text, _ := strings.Cut(string(m.Files["/var/lib/kubelet/kubeadm-flags.env"]), "=")
 	return parseFlags(strings.Fields(strings.Trim(text, "\"\n")))

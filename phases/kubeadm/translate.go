@@ -2,6 +2,7 @@ package kubeadm
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,10 +14,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"clusterctl/components"
 	"clusterctl/components/adoption"
+	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
+	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -36,10 +40,13 @@ type Options struct {
 type Result struct {
 	Text  []byte
 	Files map[string][]byte // that Text references, by path relative to it; some are secret
-	// Findings are the blockers as errors, and the settings that are not carried over as warnings.
+	// Findings are what the translation cannot express: blockers as errors, and the rest as warnings.
 	Findings []finding.Finding
-	Import   cluster.Import
+	// Changes are the Differences between the cluster and Text.
+	Changes []finding.Finding
+	Import  cluster.Import
 
+	read           *Cluster
 	spec           *spec.Cluster // Text with its defaults; nil if it is invalid
 	guessedPodCIDR bool
 	externalCloud  bool
@@ -53,7 +60,7 @@ type translation struct {
 	out     spec.Spec
 }
 
-// Translate returns the spec that keeps the cluster's behavior. It is pure.
+// Translate returns the spec that keeps the cluster's behavior. It does no I/O.
 func Translate(c *Cluster, options Options) (Result, error) {
 	t := newTranslation(c, options)
 	t.checkHosts()
@@ -75,13 +82,39 @@ func Translate(c *Cluster, options Options) (Result, error) {
 		for _, p := range invalid.Problems {
 			t.block(nil, "change this setting in the kubeadm cluster, then import it again", "the cluster needs a value that the spec does not accept: %s: %s", p.Field, p.Message)
 		}
-		err = nil
+		return t.Result, nil
+	}
+	if err != nil || c.APIError != nil {
+		return t.Result, err
+	}
+	t.checkNodeRanges(t.spec.Spec.Network)
+	nodes, err := t.specNodes(t.spec, t.Now)
+	if err == nil {
+		t.Changes, err = t.Differences(nodes)
 	}
 	return t.Result, err
 }
 
+// specNodes returns the nodes of a spec that references Files, as an adoption would configure them. Their keys are not used.
+func (r Result) specNodes(c *spec.Cluster, now time.Time) (nodes []components.Node, err error) {
+	secrets, err := pki.New(pki.Options{Cluster: c.Metadata.Name}, now, rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	texts, inv := components.Texts{}, specInventory(c)
+	for name, content := range r.Files {
+		texts[spec.Elsewhere{Path: name}] = content
+	}
+	for _, h := range inv.Hosts {
+		if m := r.read.machine(h.Name); m != nil {
+			nodes = append(nodes, components.Node{Spec: c, Inventory: inv, Host: h, Facts: m.Facts, Format: release.NewFormat(), Secrets: secrets, Texts: texts})
+		}
+	}
+	return nodes, nil
+}
+
 func newTranslation(c *Cluster, options Options) *translation {
-	return &translation{Result: Result{Files: map[string][]byte{}}, Options: options, cluster: c}
+	return &translation{Result: Result{Files: map[string][]byte{}, read: c}, Options: options, cluster: c}
 }
 
 // block reports something that prevents the adoption. The machine is nil for the whole cluster.

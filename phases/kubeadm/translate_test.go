@@ -31,8 +31,8 @@ const criSection = "[plugins.\"io.containerd.grpc.v1.cri\""
 
 func TestImportOfStockClusterIsShort(t *testing.T) {
 	r := translate(t)
-	if len(r.Findings)+len(r.Files) > 0 {
-		t.Errorf("findings %v, files %v", r.Findings, r.Files)
+	if len(ownFindings(r))+len(r.Files) > 0 {
+		t.Errorf("findings %v, files %v", ownFindings(r), r.Files)
 	}
 	var lines []string
 	for line := range strings.Lines(string(r.Text)) {
@@ -58,15 +58,16 @@ func TestImportOfStockClusterIsShort(t *testing.T) {
 func TestImportCarriesSettings(t *testing.T) {
 	const webhook = "{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: 'https://hook.test', certificate-authority: ca.crt}}]}"
 	for name, tc := range map[string]struct {
-		change change
-		want   map[string]string // fields below spec
-		file   [2]string         // a file's name, and a part of its content
+		change  change
+		want    map[string]string // fields below spec
+		file    [2]string         // a file's name, and a part of its content
+		changes string            // a part of the warnings; empty if there are none
 	}{
 		"an extra flag": {change: withFlags(apiServer, "event-ttl=2h"), want: map[string]string{"kubernetes.apiServerArgs.event-ttl": "2h"}},
 		"a spelled-out default": {change: withFlags(apiServer, "bind-address=0.0.0.0", "service-node-port-range=30000-32767"),
 			want: map[string]string{"kubernetes.apiServerArgs.service-node-port-range": ""}},
 		"exposed metrics": {change: all(withFlags(scheduler, "bind-address=0.0.0.0"), withFlags(etcd, "listen-metrics-urls=http://0.0.0.0:2381", "quota-backend-bytes=4294967296")),
-			want: map[string]string{"controlPlane.exposeMetrics": "true", "etcd.quota": "4Gi"}},
+			want: map[string]string{"controlPlane.exposeMetrics": "true", "etcd.quota": "4Gi"}, changes: "kube-controller-manager: --bind-address (from 127.0.0.1 to 0.0.0.0)"},
 		"OIDC with the default prefix": {change: withFlags(apiServer, "oidc-issuer-url=https://login.test", "oidc-client-id=k8s", "oidc-username-claim=name", "oidc-groups-claim=groups"),
 			want: map[string]string{"authentication.jwt": `{"claimMappings":{"groups":{"claim":"groups"},"uid":{},"username":{"claim":"name","prefix":"https://login.test#"}},"issuer":{"audiences":["k8s"],"url":"https://login.test"}}`}},
 		"OIDC with e-mail addresses": {change: withFlags(apiServer, "oidc-issuer-url=https://login.test", "oidc-client-id=k8s", "oidc-username-claim=email"),
@@ -74,11 +75,11 @@ func TestImportCarriesSettings(t *testing.T) {
 		"anonymous health checks only": {change: withFile(apiServer, "authentication-config", "anonymous: {enabled: true, conditions: [{path: /readyz}, {path: /livez}]}"),
 			want: map[string]string{"authentication.anonymous": "health"}},
 		"a token issuer": {change: withFlags(apiServer, "service-account-issuer=https://id.test,https://old.test"),
-			want: map[string]string{"kubernetes.serviceAccountIssuer.url": "https://id.test", "kubernetes.serviceAccountIssuer.accepted": "https://old.test"}},
+			want: map[string]string{"kubernetes.serviceAccountIssuer.url": "https://id.test", "kubernetes.serviceAccountIssuer.accepted": "https://old.test"}, changes: "--service-account-issuer"},
 		"aescbc":          {change: encryptionFile("secrets", "{aescbc: {keys: [{name: key1, secret: KEY_A}]}}, {identity: {}}"), want: map[string]string{"kubernetes.encryption": "aescbc"}},
 		"read-only keys":  {change: encryptionFile("secrets", "{identity: {}}, {secretbox: {keys: [{name: key1, secret: KEY_A}]}}"), want: map[string]string{"kubernetes.encryption": "none"}},
 		"KMS":             {change: encryptionFile("secrets", "{kms: {apiVersion: v2, name: vault, endpoint: 'unix:///mnt/encryption-provider-config/s'}}"), want: map[string]string{"kubernetes.kms.socketPath": "/srv/encryption-provider-config/s"}},
-		"Pod Security":    {change: withFile(apiServer, "admission-control-config-file", "plugins: [{name: PodSecurity, configuration: {defaults: {enforce: baseline}, exemptions: {namespaces: [ops]}}}]"), want: map[string]string{"kubernetes.podSecurity": "baseline", "kubernetes.podSecurityExemptions.namespaces": "ops"}},
+		"Pod Security":    {change: withFile(apiServer, "admission-control-config-file", "plugins: [{name: PodSecurity, configuration: {defaults: {enforce: baseline}, exemptions: {namespaces: [ops]}}}]"), want: map[string]string{"kubernetes.podSecurity": "baseline", "kubernetes.podSecurityExemptions.namespaces": "ops"}, changes: "exempt the namespace kube-system"},
 		"an audit policy": {change: withFile(apiServer, "audit-policy-file", "apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]"), file: [2]string{"audit-policy.yaml", "Metadata"}},
 		"a webhook's CA file": {change: all(withFile(apiServer, "audit-webhook-config-file", webhook), hostFile("cp", "/srv/audit-webhook-config-file/ca.crt", "PEM")),
 			file: [2]string{"audit-webhook.kubeconfig", "certificate-authority-data: UEVN"}},
@@ -92,8 +93,8 @@ func TestImportCarriesSettings(t *testing.T) {
 		}),
 			want: map[string]string{"controlPlane.certSANs": "k8s.corp.test"}},
 		"IPVS": {change: func(c *Cluster) { c.ProxyConfig = "{mode: ipvs, ipvs: {strictARP: true}, featureGates: {A: false}}" },
-			want: map[string]string{"network.kubeProxy": "ipvs", "kubernetes.kubeProxyArgs.ipvs-strict-arp": "true", "kubernetes.kubeProxyArgs.feature-gates": "A=false"}},
-		"no kube-proxy": {change: func(c *Cluster) { c.DaemonSets = c.DaemonSets[1:] }, want: map[string]string{"network.kubeProxy": "none"}},
+			want: map[string]string{"network.kubeProxy": "ipvs", "kubernetes.kubeProxyArgs.ipvs-strict-arp": "true", "kubernetes.kubeProxyArgs.feature-gates": "A=false"}, changes: "clusterCIDR"},
+		"no kube-proxy": {change: func(c *Cluster) { c.DaemonSets = c.DaemonSets[1:] }, want: map[string]string{"network.kubeProxy": "none"}, changes: "makeIPTablesUtilChains"},
 		"a partial reservation": {change: withKubelet("", "{systemReserved: {memory: 512Mi}, failSwapOn: false}"),
 			want: map[string]string{"kubernetes.kubeletConfig.systemReserved.memory": "512Mi", "kubernetes.kubeletConfig.systemReserved.cpu": "0", "host.swap": "allow"}},
 		"untainted control planes": {change: onHosts("cp", func(m *Machine) { m.Node.Spec.Taints = nil }), want: map[string]string{"controlPlane.schedulable": "true"}},
@@ -107,8 +108,8 @@ func TestImportCarriesSettings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := translate(t, tc.change)
-			if len(r.Findings) > 0 {
-				t.Fatal(r.Findings)
+			if found := ownFindings(r); (len(found) > 0) != (tc.changes != "") || !strings.Contains(fmt.Sprint(found), tc.changes) || finding.Verdict(found) != nil {
+				t.Fatal(found)
 			}
 			got := flatten(r.spec.Spec)
 			for field, want := range tc.want {
@@ -187,7 +188,7 @@ func TestImportReportsBlockers(t *testing.T) {
 		}, "pod kube-system/kube-scheduler-cp1 is not ready", "repair the component first; its log names any flag that it does not accept"},
 		{withKubelet("", "{clusterDNS: [169.254.20.10]}"), "name server 169.254.20.10", "serve cluster DNS on 10.96.0.10, and point the kubelets there; spec.addons.dns.cache can replace a node-local cache later"},
 		{withKubelet("", "{authorization: {mode: AlwaysAllow}}"), "authorization.mode: AlwaysAllow", "restore kubeadm's default for this setting, and restart the kubelet"},
-		{appended("w1", "kubelet", "--max-pods=50"), "--max-pods differs", "move the setting from the flag into the kubelet's configuration file, which may differ between pools"},
+		{appended("w1", "kubelet", "--v=4"), "--v differs", "move the setting from the flag into the kubelet's configuration file, which may differ between pools"},
 		{withKubelet("cp2", "{maxPods: 50}"), "differ in Kubelet.maxPods", "give all control-plane hosts the same kubelet settings, containerd settings and static pods"},
 		{withKubelet("", "{noSuchField: 1}"), "spec.kubernetes.kubeletConfig.noSuchField", "change this setting in the kubeadm cluster, then import it again"},
 		{hostFile("w1", kubeletConfigPath, ""), "cannot read the kubelet's configuration", "regenerate the file with \"kubeadm upgrade node phase kubelet-config\""},
@@ -206,7 +207,7 @@ func TestImportReportsBlockers(t *testing.T) {
 		{onHosts("cp", func(m *Machine) { delete(m.Files, adoption.Manifest(etcd)) }), "not as kubeadm's static pod", "move etcd to hosts outside the cluster, or into kubeadm's static pods"},
 		{hostFile("cp1", adoption.Manifest(scheduler), "{"), "not a valid pod manifest", "regenerate the manifest with \"kubeadm init phase\""},
 		{manifests("cp", apiServer, func(p *corev1.Pod) { mount(p, "/srv/x", "/x") }), "mounts /srv/x at /x", "remove the volume from /etc/kubernetes/manifests/kube-apiserver.yaml, because the component will run on the host"},
-		{manifests("cp", etcd, func(p *corev1.Pod) { p.Spec.InitContainers = []corev1.Container{{}} }), "has a sidecar", "restore the pod that kubeadm generates in /etc/kubernetes/manifests/etcd.yaml, and run any sidecar as a separate static pod"},
+		{manifests("cp", etcd, func(p *corev1.Pod) { p.Spec.InitContainers = []corev1.Container{{}} }), "pod.spec.initContainers", "restore the pod that kubeadm generates, and run any sidecar as a separate static pod"},
 		{manifests("cp3", apiServer, func(p *corev1.Pod) { p.Spec.Containers[0].Args = []string{"--event-ttl", "2h"} }), "differ in kubernetes.apiServerArgs.event-ttl", "make the manifests and their files the same on all control-plane hosts"},
 		{hostFile("cp1", adoption.ManifestDir+"/etcd.yaml.bak", "kind: Pod"), "looks like a backup copy", "move the file out of that directory; if it is a static pod of your own, give it the extension .yaml"},
 		{onHosts("cp", func(m *Machine) { m.Files[adoption.ManifestDir+"/old.yaml"] = m.Files[adoption.Manifest(apiServer)] }), "looks like a backup copy", ""},
@@ -218,8 +219,8 @@ func TestImportReportsBlockers(t *testing.T) {
 			"move the registry's settings into a hosts.toml below /etc/containerd/certs.d, or its credentials into image pull Secrets"},
 	} {
 		r := translate(t, tc.change)
-		requireFinding(t, r.Findings, finding.SeverityError, tc)
-		if text := fmt.Sprint(r.Findings, string(r.Text), r.Files); strings.Contains(text, "hunter2") || strings.Contains(text, "YWFh") {
+		requireFinding(t, ownFindings(r), finding.SeverityError, tc)
+		if text := fmt.Sprint(ownFindings(r), string(r.Text), r.Files); strings.Contains(text, "hunter2") || strings.Contains(text, "YWFh") {
 			t.Errorf("%s: a secret is in %s", tc.message, text)
 		}
 	}
@@ -229,28 +230,28 @@ func TestImportListsWhatItDoesNotCarry(t *testing.T) {
 	const webhook = "{clusters: [{name: c, cluster: {server: 'https://hook.test'}}]}"
 	for _, tc := range []findingCase{
 		{withFile(apiServer, "tracing-config-file", "x"), "refers to /srv/tracing-config-file/file", "to manage the file, add it to spec.controlPlane.host.files"},
-		{manifests("cp", etcd, func(p *corev1.Pod) { p.Spec.Containers[0].Env = []corev1.EnvVar{{Name: "GOGC"}} }), "GOGC", "to keep it, add a drop-in for etcd.service to spec.controlPlane.host.units"},
-		{withFile(apiServer, "audit-log-path", ""), "the audit log moves", "point your log collector at the new file"},
-		{withFile(apiServer, "authentication-token-webhook-config-file", webhook), "TokenReview v1", "check that the webhook accepts that version"},
-		{withFlags(apiServer, "enable-admission-plugins-"), "NodeRestriction will be turned on", "check that no kubelet changes other nodes or sets reserved labels"},
+		{manifests("cp", etcd, func(p *corev1.Pod) { p.Spec.Containers[0].Env = []corev1.EnvVar{{Name: "GOGC"}} }), "GOGC", "to keep it, add a drop-in for the component's unit to spec.controlPlane.host.units"},
+		{withFile(apiServer, "audit-log-path", ""), "--audit-log-path (from /srv/audit-log-path/file to /var/log/kubernetes/audit.log)", "point your log collector at the new file"},
+		{withFile(apiServer, "authentication-token-webhook-config-file", webhook), "(from v1beta1 to v1)", "check that the webhook accepts that version"},
+		{withFlags(apiServer, "enable-admission-plugins-"), "(from unset to NodeRestriction)", "check that no kubelet changes other nodes or sets reserved labels"},
 		{withFile(apiServer, "admission-control-config-file", "plugins: [{name: PodSecurity, configuration: {defaults: {enforce-version: v1.30}}}]"), "instead of v1.30",
 			"to keep the version, label the namespaces with pod-security.kubernetes.io/enforce-version"},
 		{withFlags(controllerManager, "cluster-signing-duration=87600h"), "87600h", "request the lifetime in each CertificateSigningRequest"},
-		{withFlags(controllerManager, "allocate-node-cidrs-"), "start to assign a pod CIDR", "check that your CNI ignores the pod CIDR of a Node"},
-		{withFlags(controllerManager, "cluster-cidr-"), "is a guess", "set spec.network.podCIDR to the address pool of your CNI"},
+		{withFlags(controllerManager, "allocate-node-cidrs-"), "--allocate-node-cidrs", "check that your CNI ignores the pod CIDR of a Node; a rollback does not remove it"},
+		{withFlags(controllerManager, "cluster-cidr-"), "has its default", "set spec.network.podCIDR to the address pool of your CNI"},
 		{func(c *Cluster) { c.BootstrapTokens = 1 }, "bootstrap tokens (1)", "add future nodes to the spec instead"},
 		{func(c *Cluster) { c.DaemonSets = c.DaemonSets[:1] }, "which DaemonSet is the CNI", "set spec.network.daemonSet, so that rollouts wait for the CNI on each node"},
-		{func(c *Cluster) { c.ProxyConfig += "portRange: 1-2\n" }, "portRange: 1-2 is not carried over", ""},
-		{withKubelet("", "{readOnlyPort: 10255}"), "read-only port 10255", "make its clients use the authenticated port 10250"},
+		{func(c *Cluster) { c.ProxyConfig += "portRange: 1-2\n" }, "portRange (from 1-2 to unset)", ""},
+		{withKubelet("", "{readOnlyPort: 10255}"), "readOnlyPort (from 10255 to unset)", "make its clients use the authenticated port 10250"},
 		{appended("", "kubelet", "--cloud-provider=external"), "external cloud controller", "add the controller to spec.addons, and name it in spec.provider.ssh.cloudController.addon"},
 		{hostFile("cp", adoption.ManifestDir+"/kube-vip.yaml", "path: /etc/kubernetes/super-admin.conf"), "will not be renewed",
 			"after the adoption is finalized, give the pod other credentials; for kube-vip, use spec.controlPlane.virtualIP instead"},
 		{hostFile("w1", "active", "docker"), "Docker uses the containerd", "check that Docker supports containerd 2, or remove Docker"},
 		{appended("w1", "containerd", "[timeouts]\nx = \"1s\"\n"), "timeouts.x", "to keep it, add it to spec.host.containerdDropIns"},
-		{appended("w1", "containerd", criSection+".registry.mirrors.r]\nendpoint = [\"https://m.test\"]\n"), "mirrors differ", "add the missing mirrors to spec.registries"},
+		{appended("w1", "containerd", criSection+".registry.mirrors.r]\nendpoint = [\"https://m.test\"]\n"), "r (from https://m.test to unset)", "add the missing mirrors to spec.registries"},
 		{withIntermediateCA, "a CA above", "reissue such certificates with the CA itself"},
 	} {
-		requireFinding(t, translate(t, tc.change).Findings, finding.SeverityWarning, tc)
+		requireFinding(t, ownFindings(translate(t, tc.change)), finding.SeverityWarning, tc)
 	}
 }
 
@@ -296,7 +297,7 @@ func TestCompareSpecWithRunningCluster(t *testing.T) {
 	r := translate(t, hostFile("cp", adoption.ManifestDir+"/vip.yaml", "kind: Pod"))
 	compare := func(from, to string) []finding.Finding {
 		c := must(spec.Parse("", []byte(strings.Replace(string(r.Text), from, to, 1))))
-		return r.Compare(c, must(static.New().Inventory(t.Context(), c)))
+		return slices.Concat(r.Compare(c, must(static.New().Inventory(t.Context(), c)), importedTexts(r)), ownFindings(Result{Changes: must(r.Differences(nodesOf(r, c)))}))
 	}
 	if found := compare("name: default", "name: renamed"); len(found) > 0 {
 		t.Errorf("the imported spec has findings: %v", found)
@@ -310,14 +311,10 @@ func TestCompareSpecWithRunningCluster(t *testing.T) {
 		"spec.controlPlane.endpoint is unset":              {"endpoint: api.example.test:6443", ""},
 		"host w9, which is not a node":                     {"name: w2", "name: w9"},
 		"w2 as worker at 192.0.2.99, but it is worker at ": {"192.0.2.15", "192.0.2.99"},
-		"lacks the static pod vip":                         {"name: vip", "name: other"},
 	} {
 		requireFinding(t, compare(edit[0], edit[1]), finding.SeverityError, findingCase{message: message, remedy: match})
 	}
-	for message, line := range map[string]string{
-		"spec.kubernetes.podSecurity from privileged to baseline":        "podSecurity: privileged",
-		"pool default: kubeletConfig.seccompDefault from false to unset": "seccompDefault: false",
-	} {
-		requireFinding(t, compare(line, ""), finding.SeverityWarning, findingCase{message: message, remedy: restore})
-	}
+	requireFinding(t, compare("name: vip", "name: other"), finding.SeverityError, findingCase{message: "vip (removed)"})
+	requireFinding(t, compare("podSecurity: privileged", ""), finding.SeverityWarning, findingCase{message: "spec.kubernetes.podSecurity from privileged to baseline", remedy: restore})
+	requireFinding(t, compare("seccompDefault: false", ""), finding.SeverityWarning, findingCase{message: "kubelet: seccompDefault (from false to true)"})
 }

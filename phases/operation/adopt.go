@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/components/kubernetes"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
 	"clusterctl/phases/check"
@@ -66,7 +65,8 @@ func (o *Operation) FinalizeAdoption(ctx context.Context) (*Result, error) {
 	run := o.upRun()
 	run.Adoption, run.Runbook = cluster.Finalize, phases.Finalize()
 	run.Question = fmt.Sprintf("Finalize the adoption of cluster %q? It cannot return to kubeadm afterwards.", o.Spec.Metadata.Name)
-	run.complete = closingWith(func(state.Adoption) *state.Adoption { return nil })
+	run.Notes = []string{"your own static pods restart, because they move to clusterctl's directory"}
+	run.inspect, run.complete = o.beforeFinalizing, closingWith(func(state.Adoption) *state.Adoption { return nil })
 	return o.Reconcile(ctx, run)
 }
 
@@ -119,7 +119,7 @@ func (v *View) refuseKubeadm() bool {
 // requireStage refuses a command unless the adoption is at one of the stages.
 func (o *Operation) requireStage(id state.Identity, action string, stages ...state.AdoptionStage) error {
 	switch a := id.Adoption; {
-	case a == nil && id.Format.Version == release.Format4:
+	case a == nil && id.Finalized():
 		return remedy.Refuse("cannot %s: the adoption of cluster %s is final; %s", action, o.Spec.Metadata.Name,
 			remedy.Textf("to apply changes to the spec: clusterctl up %s", o.Spec.Path))
 	case a == nil:
@@ -128,51 +128,6 @@ func (o *Operation) requireStage(id state.Identity, action string, stages ...sta
 	case !slices.Contains(stages, a.Stage):
 		return remedy.Refuse("cannot %s at the stage %q; %s", action, a.Stage, check.CloseAdoption(*a, o.Spec.Path))
 	}
-	return nil
-}
-
-// readKubeadm reads the running cluster into the first run of its adoption, and refuses one that has blockers.
-func (o *Operation) readKubeadm(ctx context.Context, run *Run) error {
-	if o.Spec.Spec.Provider.SSH == nil {
-		return remedy.Refuse("%s: only clusters on existing hosts can be adopted; %s", o.Spec.Path, remedy.Text("generate the spec: clusterctl spec import FILE --host ADDRESS"))
-	}
-	if o.SpecError != nil {
-		return o.SpecError
-	}
-	inv, err := o.Provider.Inventory(ctx, o.Spec)
-	if err != nil {
-		return err
-	}
-	pool := host.NewPool(inv, o.Login)
-	defer func() { _ = pool.Close() }()
-	first := inv.ControlPlanes()[0]
-	handle, err := pool.Get(first.Name)
-	if err != nil {
-		return err
-	}
-	live, err := kubeadm.Read(ctx, handle, first.SSH.Address, func(node, _ corev1.Node) (host.Host, string, error) {
-		h, ok := inv.Get(node.Name)
-		if !ok {
-			return nil, "", errors.New("the spec does not list this node")
-		}
-		handle, err := pool.Get(h.Name)
-		return handle, h.SSH.Address, err
-	}, o.Parallel)
-	if err != nil {
-		return err
-	}
-	result, err := kubeadm.Translate(live, kubeadm.Options{Name: o.Spec.Metadata.Name, Now: time.Now()})
-	if err != nil {
-		return err
-	}
-	if run.Findings = result.Findings; finding.Verdict(run.Findings) == nil {
-		run.Findings = append(run.Findings, result.Compare(o.Spec, inv)...)
-	}
-	if refusal := finding.Verdict(run.Findings); refusal != nil {
-		return errors.Join(o.Person.ShowFindings(run.Findings), refusal)
-	}
-	run.Import = &result.Import
-	run.Import.Record.Stage, run.Import.Record.Settings = state.Converting, cluster.AdoptionSettings(o.Spec)
 	return nil
 }
 
@@ -194,11 +149,7 @@ func (r *lockedRun) releaseAPI(ctx context.Context, e *engine.Env) error {
 		return err
 	}
 	for _, h := range c.Inventory.Nodes() {
-		labels := []string{"clusterctl/pool"}
-		if !slices.Contains(c.Adoption.WorkerRole, h.Name) {
-			labels = append(labels, kubeadm.WorkerRole)
-		}
-		if err := e.Kube.DisownNode(ctx, h.Name, labels); err != nil {
+		if err := e.Kube.DisownNode(ctx, h.Name, func(n *corev1.Node, owned []string) { kubeadm.RestoreNode(n, owned, *c.Adoption) }); err != nil {
 			return err
 		}
 	}
@@ -206,9 +157,13 @@ func (r *lockedRun) releaseAPI(ctx context.Context, e *engine.Env) error {
 	if err != nil {
 		return err
 	}
-	for _, b := range bindings {
+	metrics, err := kubernetes.MetricsObjects(c.Spec, c.Inventory)
+	if err != nil {
+		return err
+	}
+	for _, b := range slices.Concat(metrics, bindings) {
 		object := b.(resource.Manifest).Object
-		if err := e.Kube.RemoveLeftover(ctx, resource.Leftover{APIVersion: object.GetAPIVersion(), Kind: object.GetKind(), Name: object.GetName()}); err != nil {
+		if err := e.Kube.RemoveLeftover(ctx, resource.Leftover{APIVersion: object.GetAPIVersion(), Kind: object.GetKind(), Namespace: object.GetNamespace(), Name: object.GetName()}); err != nil {
 			return fmt.Errorf("cannot delete %s: %w", b.Title(), err)
 		}
 	}

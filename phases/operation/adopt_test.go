@@ -34,6 +34,12 @@ func TestAdoptionCommandsRefuseAnOrdinaryCluster(t *testing.T) {
 	storeFormat(t, o, release.Format{Version: release.Format4, Created: release.Format3})
 	_, rollback = o.RollBackAdoption(t.Context())
 	requireError(t, rollback, "the adoption of cluster dev is final; to apply changes to the spec: clusterctl up ")
+	storeFormat(t, o, release.NewFormat())
+	if err := o.State.SaveAdoption(nil); err != nil {
+		t.Fatal(err)
+	}
+	_, rollback = o.RollBackAdoption(t.Context())
+	requireError(t, rollback, "the adoption of cluster dev is final")
 }
 
 func TestAdoptionStagesAllowOnlyTheirCommands(t *testing.T) {

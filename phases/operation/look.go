@@ -148,6 +148,13 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 	if v.refuseKubeadm() {
 		return nil
 	}
+	if v.run.inspect != nil {
+		found, err := v.run.inspect(ctx, v, e)
+		if err != nil {
+			return err
+		}
+		v.Findings = append(v.Findings, found...)
+	}
 	check.RelaxForRecovery(v.run.Operation, o.checkInput(v, e), v.Findings)
 	found, err := with(ctx, v.run.Operation, o.checkInput(v, e))
 	v.Refusals = nil

@@ -40,6 +40,9 @@ type Run struct {
 
 	bundles *cluster.Bundles // what the last survey of the run loaded
 
+	// inspect adds findings each time the run is planned; it may be nil.
+	inspect func(context.Context, *View, *engine.Env) ([]finding.Finding, error)
+
 	// complete runs after the runbook, still under the lock.
 	complete func(*lockedRun, context.Context, *View, *engine.Env, event.Sink) (*Result, error)
 }

@@ -7,7 +7,9 @@ import (
 	"os"
 	"time"
 
+	"clusterctl/components/release"
 	"clusterctl/provision/file"
+	"clusterctl/provision/inventory"
 )
 
 // AdoptionStage is the progress of an adoption.
@@ -31,6 +33,31 @@ type Adoption struct {
 	Settings map[string]string `json:"settings"`
 	// WorkerRole lists the nodes that had the label node-role.kubernetes.io/worker before the adoption.
 	WorkerRole []string `json:"workerRole,omitempty"`
+	// Hosts has the state of each host before the adoption. It is empty in the records of earlier releases.
+	Hosts map[string]AdoptedHost `json:"hosts,omitempty"`
+}
+
+// AdoptedHost is what a rollback restores on a host and its Node, and what finalizing checks.
+type AdoptedHost struct {
+	Labels map[string]string `json:"labels,omitempty"`
+	Taints []inventory.Taint `json:"taints,omitempty"`
+	// Managed lists the labels by key, and the taints as key:effect, that the spec had when the adoption started.
+	Managed     []string    `json:"managed,omitempty"`
+	Directories []Directory `json:"directories,omitempty"`
+	// Runtime has a checksum of each setting that finalizing replaces.
+	Runtime map[string]string `json:"runtime,omitempty"`
+}
+
+// Directory is a directory on a host, with its mode in octal and its owner as UID:GID.
+type Directory struct {
+	Path  string `json:"path"`
+	Mode  string `json:"mode"`
+	Owner string `json:"owner"`
+}
+
+// Finalized reports whether the cluster came from kubeadm and cannot return to it. Earlier releases left only Format4 to show that.
+func (id Identity) Finalized() bool {
+	return id.AdoptionFinalized || id.Adoption == nil && id.Format.Version == release.Format4
 }
 
 // At returns a copy of the record with another stage.
@@ -39,13 +66,13 @@ func (a Adoption) At(stage AdoptionStage) *Adoption {
 	return &a
 }
 
-// SaveAdoption replaces the adoption record in the identity. Nil deletes it.
+// SaveAdoption replaces the adoption record in the identity. Nil deletes it, and marks the adoption as finalized.
 func (d *Dir) SaveAdoption(a *Adoption) error {
 	id, _, err := d.Identity()
 	if err != nil {
 		return err
 	}
-	id.Adoption = a
+	id.Adoption, id.AdoptionFinalized = a, a == nil
 	return d.SaveIdentity(id)
 }
 

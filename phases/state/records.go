@@ -36,6 +36,8 @@ type Identity struct {
 	RestoredAt time.Time `json:"restoredAt,omitzero"`
 
 	Adoption *Adoption `json:"adoption,omitempty"` // nil unless an adoption is open
+
+	AdoptionFinalized bool `json:"adoptionFinalized,omitempty"` // see Finalized
 }
 
 // Restore is a backup whose data was to take the place of etcd's, until it has on every control plane. The identity is

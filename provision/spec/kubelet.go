@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -136,6 +137,21 @@ func kubeletFields() []string {
 	}
 	return out
 }
+
+// KubeletField returns the configuration field that sets the same as a flag, or "".
+func KubeletField(flag string) string { return kubeletFieldsByFlag()[flag] }
+
+var kubeletFieldsByFlag = sync.OnceValue(func() map[string]string {
+	out := map[string]string{}
+	for _, name := range kubeletFields() {
+		out[kubeletFlag(name)] = name
+	}
+	// These flags set one part of a field, or have another name.
+	maps.Copy(out, map[string]string{
+		"authentication-token-webhook": "authentication", "client-ca-file": "authentication", "pod-manifest-path": "staticPodPath",
+	})
+	return out
+})
 
 // kubeletFlag returns the flag that sets the same as a configuration field.
 func kubeletFlag(name string) string {

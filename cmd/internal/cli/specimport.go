@@ -46,7 +46,7 @@ func newSpecImportCommand(o *clusterOptions) *cobra.Command {
 		Use:   "import FILE --host [USER@]ADDRESS",
 		Short: "Generate a spec from a running kubeadm cluster",
 		Long: "Reads a kubeadm cluster over SSH, starting at one control-plane host, and writes a spec for \"adopt\" to FILE.\n" +
-			"It changes nothing in the cluster and overwrites no file. It lists the settings that it cannot carry over.\n" +
+			"It changes nothing in the cluster and overwrites no file. It lists every setting that the adoption would change.\n" +
 			"If anything blocks the adoption, it still writes the spec, lists the blockers and exits with 1.",
 		Example: "  clusterctl spec import prod.yaml --host admin@192.0.2.11\n  clusterctl spec import prod.yaml --host cp1.example.com --key ~/.ssh/prod",
 		Args:    cobra.ExactArgs(1),
@@ -120,9 +120,10 @@ func (i *specImport) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	refusal := finding.Verdict(result.Findings)
-	err = errors.Join(i.ShowFindings(result.Findings), view.NewOutput(i.streams.Out, i.format).Imported(view.Imported{
-		Spec: i.file, Files: written, Hosts: len(live.Machines), Adoptable: refusal == nil, Findings: shownFindings(result.Findings),
+	found := slices.Concat(result.Findings, result.Changes)
+	refusal := finding.Verdict(found)
+	err = errors.Join(i.ShowFindings(found), view.NewOutput(i.streams.Out, i.format).Imported(view.Imported{
+		Spec: i.file, Files: written, Hosts: len(live.Machines), Adoptable: refusal == nil, Findings: shownFindings(found),
 	}), refusal)
 	return i.saidOnce(err, i.blocking)
 }
