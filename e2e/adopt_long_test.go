@@ -10,5 +10,5 @@ import (
 )
 
 func TestAdoptSingleControlPlane(t *testing.T) {
-	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true}))
+	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)}))
 }

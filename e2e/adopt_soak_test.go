@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -14,6 +15,23 @@ import (
 
 func TestAdoptThreeControlPlanes(t *testing.T) {
 	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1}))
+}
+
+func TestAdoptLivedInClusters(t *testing.T) {
+	for seed := uint64(1); seed <= 10; seed++ {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-lived", Workers: int(seed % 2), Edits: kubeadm.LivedIn(seed)})
+			a.VerifyEditsNamed(t, a.Adopt(t))
+			upAndBackUp(t, a)
+			a.Adopt(t, "--rollback")
+			a.VerifyRolledBack(t)
+			a.Adopt(t)
+			a.Adopt(t, "--finalize")
+			a.VerifyPodsKept(t)
+			a.Reboot(t)
+			a.VerifyAdopted(t)
+		})
+	}
 }
 
 func TestAdoptExternalEtcd(t *testing.T) {

@@ -35,7 +35,7 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 		}
 	}
 	underLoad("adopt", func() {
-		a.Adopt(t).Says(t, "saved an etcd snapshot", "the adoption is open", "When you have checked your workloads: clusterctl adopt ")
+		a.VerifyEditsNamed(t, a.Adopt(t).Says(t, "saved an etcd snapshot", "the adoption is open", "When you have checked your workloads: clusterctl adopt "))
 	})
 	a.VerifyAdopted(t)
 	a.AwaitNoProblems(t, "the adoption from kubeadm is open")
@@ -45,6 +45,7 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	refused("keys cannot be rotated while the adoption is open", "certs", "rotate", a.Spec, "--ca", "cluster", "--yes")
 	refused("while its adoption is open", "down", a.Spec, "--yes")
 	refused("spec.kubernetes.version cannot change", "upgrade", a.Spec, "--to", harness.KubernetesVersion, "--yes")
+	upAndBackUp(t, a)
 	a.Kubeadm.Kubectl(t, "create", "secret", "generic", "later", "--from-literal=value=1")
 
 	underLoad("rollback", func() { a.Adopt(t, "--rollback") })
@@ -52,6 +53,7 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	a.Kubeadm.Kubectl(t, "get", "secret", "later")
 
 	underLoad("second adopt", func() { a.Adopt(t) })
+	finalizingStopsAtANewStaticPod(t, a)
 	underLoad("finalize", func() {
 		a.Adopt(t, "--finalize").Says(t, "Remove the kubeadm and kubelet packages from the hosts, as docs/guides/kubeadm.md describes.")
 	})
@@ -81,4 +83,21 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	if !strings.Contains(kept, "io.containerd.content") {
 		t.Errorf("down deleted the images of the host's own containerd: %s", kept)
 	}
+}
+
+// upAndBackUp runs the routine commands of an open adoption, and the backup timer's service.
+func upAndBackUp(t *testing.T, a *harness.Adoption) {
+	t.Helper()
+	a.CLI(t, "up", a.Spec, "--yes").Exits(t, 0)
+	a.CLI(t, "etcd", "backup", a.Spec).Exits(t, 0)
+	a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "systemctl start etcd-backup.service")
+}
+
+func finalizingStopsAtANewStaticPod(t *testing.T, a *harness.Adoption) {
+	t.Helper()
+	const manifest = "/etc/kubernetes/manifests/later.yml"
+	host := a.Kubeadm.Inventory.Hosts[0].Name
+	a.Kubeadm.Shell(t, host, "echo 'kind: Pod' >"+manifest)
+	a.CLI(t, "adopt", a.Spec, "--finalize", "--yes").Exits(t, 1).Says(t, "has changed since the import", "later")
+	a.Kubeadm.Shell(t, host, "rm "+manifest)
 }

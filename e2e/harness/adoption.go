@@ -29,6 +29,9 @@ type Adoption struct {
 	token     kubernetes.Interface // logs in with a token that kubeadm's API server issued
 	pods      string               // see workloadPods
 	hostFiles map[string]string    // by host; see files
+	objects   map[string][]string  // see apiObjects
+	edits     []kubeadm.Edit
+	probed    map[string][]string // see probe
 }
 
 const adoptedSecret = "written under kubeadm"
@@ -55,23 +58,33 @@ func NewAdoption(t *testing.T, o kubeadm.Options) *Adoption {
 	for _, h := range k.Inventory.Hosts {
 		a.hostFiles[h.Name] = a.files(t, h.Name)
 	}
-	a.CLI(t, "spec", "import", a.Spec, "--host", "root@"+k.Inventory.Hosts[0].Address.String(), "--key", k.KeyPath, "--known-hosts", k.KnownHostsPath).
+	a.edits, a.objects = o.Edits, a.apiObjects(t)
+	a.probed = a.probe(t)
+	imported := a.CLI(t, "spec", "import", a.Spec, "--host", "root@"+k.Inventory.Hosts[0].Address.String(), "--key", k.KeyPath, "--known-hosts", k.KnownHostsPath).
 		Exits(t, 0).Says(t, "Review the spec, then see the plan:")
+	t.Logf("spec import:\n%s", imported.Stderr)
+	a.VerifyEditsNamed(t, imported)
+	a.verifyEditsCarried(t)
 	a.verifyHostFiles(t)
 	return a
 }
 
-// workloadPods identifies the containers of the tenant, the CNI and CoreDNS. It omits the Job of "kubeadm upgrade plan".
+// workloadPods identifies the containers of the tenant, the CNI and CoreDNS. It omits the Job of "kubeadm upgrade plan",
+// and static pods, which finalizing moves.
 func (a *Adoption) workloadPods(t *testing.T) string {
 	t.Helper()
-	return a.Kubeadm.Kubectl(t, "get", "pods", "--all-namespaces", "--selector=tier!=control-plane,k8s-app!=kube-proxy,!job-name",
+	return a.Kubeadm.Kubectl(t, "get", "pods", "--all-namespaces", "--selector=tier!=control-plane,k8s-app!=kube-proxy,!job-name,!static",
 		"--output=custom-columns=NAME:.metadata.name,CONTAINERS:.status.containerStatuses[*].containerID")
 }
 
-// files lists a host's configuration and binaries with their checksums. useradd keeps backups whose names end in a dash.
+// files lists a host's configuration and binaries with their modes, owners and checksums. useradd keeps backups whose
+// names end in a dash.
 func (a *Adoption) files(t *testing.T, host string) string {
 	t.Helper()
-	return a.Kubeadm.Shell(t, host, `find /etc /opt /usr/local /var/lib/clusterctl -xdev -type f ! -name '*-' ! -name .pwd.lock 2>/dev/null | sort | xargs sha256sum`)
+	return a.Kubeadm.Shell(t, host, `list() {
+  find /etc /opt /usr/local /var/lib/clusterctl /var/lib/etcd -xdev -path /var/lib/etcd/member -prune -o ! -name '*-' ! -name .pwd.lock "$@" 2>/dev/null || :
+}
+list -printf '%p %y %m %U:%G %l\n' | sort; list -type f -print | sort | xargs sha256sum`)
 }
 
 func (a *Adoption) verifyHostFiles(t *testing.T) {
@@ -80,7 +93,7 @@ func (a *Adoption) verifyHostFiles(t *testing.T) {
 	for host, files := range a.hostFiles {
 		before[host], after[host] = strings.Split(files, "\n"), strings.Split(a.files(t, host), "\n")
 	}
-	if changed := Differences(before, after); changed != "" {
+	if changed := changedLines(before, after); changed != "" {
 		t.Errorf("the hosts' files differ from kubeadm's:\n%s", changed)
 	}
 }
@@ -149,6 +162,7 @@ func (a *Adoption) VerifyAdopted(t *testing.T) {
 	a.CLI(t, "plan", a.Spec, "--detailed-exitcode").Exits(t, 0).Says(t, "No changes")
 	a.AwaitNoProblems(t)
 	a.VerifyAccess(t)
+	a.verifyEditsKept(t)
 }
 
 // VerifyRolledBack requires a cluster that kubeadm can manage, and hosts that have the files from before the adoption.
@@ -158,6 +172,10 @@ func (a *Adoption) VerifyRolledBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.verifyHostFiles(t)
+	a.verifyEditsKept(t)
+	if changed := changedLines(a.objects, a.apiObjects(t)); changed != "" {
+		t.Errorf("the API objects differ from kubeadm's:\n%s", changed)
+	}
 	a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "kubeadm certs check-expiration && kubeadm upgrade plan "+FormerVersion+
 		" --ignore-preflight-errors=CoreDNSUnsupportedPlugins,CoreDNSMigration") // The bundle's CoreDNS is newer than kubeadm knows.
 	objects := a.Kubeadm.Kubectl(t, "get", "clusterrolebindings,configmaps,daemonsets,nodes", "--all-namespaces", "--output=yaml")

@@ -51,6 +51,11 @@ func (c *Cluster) initConfiguration(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("merge the ClusterConfiguration: %w", err)
 	}
+	for _, e := range c.options.Edits {
+		if cluster, err = mergeYAML(cluster, []byte(e.Config)); err != nil {
+			return nil, fmt.Errorf("merge the edit %q: %w", e.Name, err)
+		}
+	}
 	rest, err := render("components.yaml", s)
 	return slices.Concat(cluster, rest), err
 }

@@ -38,6 +38,8 @@ type Options struct {
 	ClusterConfiguration string
 	// Files are written to each control-plane host before kubeadm runs, for use in extraVolumes.
 	Files []host.File
+	// Edits make the cluster a lived-in one. They need stacked etcd.
+	Edits []Edit
 }
 
 // Cluster is a cluster and its hosts. It is safe for concurrent use once Create has returned.
@@ -98,8 +100,10 @@ func (c *Cluster) Create(ctx context.Context) error {
 		{"remove earlier hosts", c.Destroy},
 		{"create hosts", c.createHosts},
 		{"configure hosts", c.configureHosts},
+		{"prepare the edits", c.prepareEdits},
 		{"run kubeadm init", c.initialize},
 		{"run kubeadm join", c.join},
+		{"apply the edits", c.applyEdits},
 		{"install flannel", c.installFlannel},
 		{"install CoreDNS", c.installCoreDNS},
 		{"wait for the cluster", c.AwaitReady},

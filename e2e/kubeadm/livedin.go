@@ -1,0 +1,142 @@
+package kubeadm
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"clusterctl/provision/inventory"
+)
+
+// Edit is a change that administrators make to a kubeadm cluster over the years, and what an adoption must do with it.
+type Edit struct {
+	Name string
+
+	Config        string // merged into the ClusterConfiguration
+	ControlPlanes string // a script for the control-plane hosts, before kubeadm runs
+	Nodes         string // a script for all nodes, after kubeadm has run
+	Kubectl       []string
+
+	Named   string // a part of the output of "spec import" and "adopt"
+	Carried string // a part of the imported spec
+	Probe   string // a script whose output on the first host never changes
+}
+
+// StaticPodPath is the manifest of the edit "static pod".
+const StaticPodPath = "/etc/kubernetes/manifests/agent.yml"
+
+// LivedIn returns at least 20 edits, which the seed selects. The seed 0 selects all of them.
+func LivedIn(seed uint64) []Edit {
+	const least = 20
+	all := slices.Concat(controlPlaneEdits(), nodeEdits())
+	if seed == 0 {
+		return all
+	}
+	random := rand.New(rand.NewPCG(seed, 0))
+	random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all[:least+random.IntN(len(all)-least)]
+}
+
+func controlPlaneEdits() []Edit {
+	return []Edit{
+		{Name: "audit log", Carried: `audit-log-maxage: "366"`, Named: "readable only by root", Probe: "ls /var/log/kubernetes/audit-*",
+			ControlPlanes: `mkdir -p /etc/kubernetes/audit /var/log/kubernetes; chmod 755 /var/log/kubernetes
+echo '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata, verbs: [create]}]}' >/etc/kubernetes/audit/policy.yaml
+for days in 40 200; do echo old >"/var/log/kubernetes/audit-$(date -d "$days days ago" +%F)T00-00-00.000.log"; done`,
+			Config: `apiServer:
+  extraArgs: [{name: audit-log-path, value: /var/log/kubernetes/audit.log}, {name: audit-policy-file, value: /etc/kubernetes/audit/policy.yaml}]
+  extraVolumes: [{name: audit, hostPath: /etc/kubernetes/audit, mountPath: /etc/kubernetes/audit}, {name: log, hostPath: /var/log/kubernetes, mountPath: /var/log/kubernetes}]`},
+		{Name: "scheduler metrics", Named: "--listen-metrics-urls", Config: "scheduler: {extraArgs: [{name: bind-address, value: 0.0.0.0}]}"},
+		{Name: "etcd name", Named: "etcd.corp.test", Config: "etcd: {local: {serverCertSANs: [etcd.corp.test]}}"},
+		{Name: "etcd quota", Carried: "quota: 3Gi", Config: "etcd: {local: {extraArgs: [{name: quota-backend-bytes, value: '3221225472'}]}}"},
+		{Name: "API name", Carried: "k8s.corp.test", Config: "apiServer: {certSANs: [k8s.corp.test]}"},
+		{Name: "repeated flag", Carried: "event-ttl: 3h", Config: "apiServer: {extraArgs: [{name: event-ttl, value: 2h}, {name: event-ttl, value: 3h}]}"},
+		{Name: "node ports", Carried: "20000-32767", Config: "apiServer: {extraArgs: [{name: service-node-port-range, value: 20000-32767}]}"},
+		{Name: "API server variable", Named: "GOMEMLIMIT", Config: "apiServer: {extraEnvs: [{name: GOMEMLIMIT, value: 4GiB}]}"},
+		{Name: "pod collection", Carried: `terminated-pod-gc-threshold: "100"`, Config: "controllerManager: {extraArgs: [{name: terminated-pod-gc-threshold, value: '100'}]}"},
+		{Name: "signing duration", Named: "--cluster-signing-duration", Config: "controllerManager: {extraArgs: [{name: cluster-signing-duration, value: 17520h}]}"},
+		{Name: "own snapshot", Probe: "stat -c '%n %U %s' /var/lib/etcd/backups/before-upgrade.db",
+			Nodes: "[ ! -d /var/lib/etcd/member ] || { cd /var/lib/etcd; mkdir backups; echo data >backups/before-upgrade.db; chown -R nobody backups; }"},
+		{Name: "key directory mode", Nodes: "chmod 750 /etc/kubernetes/pki"},
+	}
+}
+
+func nodeEdits() []Edit {
+	const cri, config, unit = `plugins."io.containerd.grpc.v1.cri"`, "/etc/containerd/config.toml", "/usr/lib/systemd/system/containerd.service"
+	kubeletFlags := func(flags string) string {
+		return "sed -i 's|^KUBELET_EXTRA_ARGS=|&" + flags + " |' /etc/default/kubelet"
+	}
+	variable := func(unit string) string {
+		return `tr '\0' '\n' </proc/$(systemctl show --property MainPID --value ` + unit + `)/environ | grep ^SITE=`
+	}
+	return []Edit{
+		{Name: "worker role", Carried: "node-role.kubernetes.io/worker: worker", Kubectl: []string{"label", "nodes", "--all", "node-role.kubernetes.io/worker=worker"}},
+		{Name: "control-plane role", Carried: `node-role.kubernetes.io/control-plane: "true"`,
+			Kubectl: []string{"label", "nodes", "--selector=node-role.kubernetes.io/control-plane", "--overwrite", "node-role.kubernetes.io/control-plane=true"}},
+		{Name: "taint", Named: "dedicated:PreferNoSchedule", Kubectl: []string{"taint", "nodes", "--all", "dedicated=ops:PreferNoSchedule"}},
+		{Name: "kubelet flag twice", Carried: "maxPods: 150", Nodes: kubeletFlags("--max-pods=90 --max-pods=150")},
+		{Name: "kubelet drop-in", Carried: "containerLogMaxFiles: 9", Nodes: kubeletFlags("--config-dir=/etc/kubelet.d") + `; mkdir /etc/kubelet.d
+printf 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\ncontainerLogMaxFiles: 9\n' >/etc/kubelet.d/10-logs.conf`},
+		{Name: "read-only port", Named: "readOnlyPort", Nodes: "echo 'readOnlyPort: 10255' >>/var/lib/kubelet/config.yaml"},
+		{Name: "kubelet variable", Probe: variable("kubelet"), Nodes: `echo 'SITE="room 1"' >>/etc/default/kubelet`},
+		{Name: "containerd variable", Probe: variable("containerd"), Nodes: `sed -i 's/^\[Service\]/&\nEnvironment="SITE=room 2"/' ` + unit},
+		{Name: "containerd unit", Named: "Service.TimeoutStopSec", Nodes: `sed -i 's/^\[Service\]/&\nTimeoutStopSec=45/' ` + unit},
+		{Name: "runtime", Carried: "containerd.toml", Probe: "/proc/$(systemctl show --property MainPID --value containerd)/exe config dump | grep -c 'runtimes.other]'",
+			Nodes: `printf '[` + cri + `.containerd.runtimes.other]\nruntime_type = "io.containerd.runc.v2"\n' >>` + config},
+		{Name: "registry", Named: "registry.test", Probe: "cat /etc/containerd/certs.d/registry.test/hosts.toml",
+			Nodes: `printf '[` + cri + `.registry]\nconfig_path = "/etc/containerd/certs.d"\n' >>` + config + `; mkdir -p /etc/containerd/certs.d/registry.test
+echo 'server = "http://127.0.0.1:5000"' >/etc/containerd/certs.d/registry.test/hosts.toml`},
+		{Name: "static pod", Carried: "name: agent", Probe: "cat /etc/kubernetes/*/agent.y*ml | sort -u", Nodes: `cat >` + StaticPodPath + ` <<END
+apiVersion: v1
+kind: Pod
+metadata: {name: agent, namespace: kube-system, labels: {static: "true"}}
+spec: {hostNetwork: true, containers: [{name: agent, image: "` + kubeadmPause + `", imagePullPolicy: Never}]}
+END`},
+		{Name: "own etcdctl", Nodes: "echo 'exit 0' >/usr/local/bin/etcdctl; chmod 750 /usr/local/bin/etcdctl"},
+		{Name: "own notes", Probe: "cat /etc/kubernetes/NOTES /var/lib/kubelet/config.json", Nodes: "echo notes >/etc/kubernetes/NOTES; echo '{}' >/var/lib/kubelet/config.json"},
+	}
+}
+
+// prepareEdits runs the scripts that precede kubeadm.
+func (c *Cluster) prepareEdits(ctx context.Context) error {
+	return c.runEdits(ctx, c.Inventory.ControlPlanes(), func(e Edit) string { return e.ControlPlanes })
+}
+
+// applyEdits changes the running cluster, and restarts the services that read the changed files.
+func (c *Cluster) applyEdits(ctx context.Context) error {
+	if len(c.options.Edits) == 0 {
+		return nil
+	}
+	for _, e := range c.options.Edits {
+		if e.Kubectl == nil {
+			continue
+		}
+		if _, err := c.Kubectl(ctx, e.Kubectl...); err != nil {
+			return fmt.Errorf("edit %q: %w", e.Name, err)
+		}
+	}
+	if err := c.runEdits(ctx, c.Nodes(), func(e Edit) string { return e.Nodes }); err != nil {
+		return err
+	}
+	for _, h := range c.Nodes() {
+		if _, err := c.Shell(ctx, h.Name, "systemctl daemon-reload; systemctl restart containerd; systemctl restart kubelet"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) runEdits(ctx context.Context, hosts []inventory.Host, script func(Edit) string) error {
+	for _, e := range c.options.Edits {
+		for _, h := range hosts {
+			if script(e) == "" {
+				continue
+			}
+			if _, err := c.Shell(ctx, h.Name, script(e)); err != nil {
+				return fmt.Errorf("edit %q: %w", e.Name, err)
+			}
+		}
+	}
+	return nil
+}
