@@ -78,3 +78,15 @@ func TestRemovalOfAnAdoptedHostKeepsTheOwnersSnapshotsAndAuditLogs(t *testing.T)
 		t.Errorf("the host has:\n%s", got)
 	}
 }
+
+func TestRollbackRestoresDirectories(t *testing.T) {
+	m := convertedScheduler(t)
+	m.sh(t, "mkdir -p /etc/kubernetes/pki /var/lib/etcd/backups; chmod 700 /etc/kubernetes/pki")
+	uninstall := resource.Uninstall{Host: "w-1", Directories: []string{"/etc/kubernetes/pki:750:0:0", "/var/lib/etcd/backups:711:0:0"}}
+	if err := Host(t.Context(), m, []plan.Step{{Key: uninstall.Key(), Verb: plan.Update, Want: uninstall}}, func(plan.Step) {}); err != nil {
+		t.Fatal(err)
+	}
+	if got := m.sh(t, "stat -c %a /etc/kubernetes/pki /var/lib/etcd/backups"); got != "750\n711" {
+		t.Errorf("the modes are %q", got)
+	}
+}

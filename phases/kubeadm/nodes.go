@@ -55,6 +55,10 @@ func (t *translation) nodes() {
 			continue
 		}
 		t.checkControlPlaneTaints(m, p.Taints)
+		own := maps.Clone(p.StaticPods)
+		maps.DeleteFunc(own, func(name, _ string) bool { return t.onAllControlPlanes(m, name) })
+		maps.DeleteFunc(p.StaticPods, func(name, _ string) bool { return own[name] != "" })
+		h.StaticPods = t.saveStaticPods(path.Join("hosts", m.Node.Name), own)
 		if p.Taints = nil; m == first {
 			planes.profile = p
 		}
@@ -64,7 +68,7 @@ func (t *translation) nodes() {
 			continue
 		}
 		for _, name := range differences(flatten(planes.profile), flatten(p)) {
-			t.block(m, "give all control-plane hosts the same kubelet settings, containerd settings and static pods", "this host and %s differ in %s", first.Node.Name, name)
+			t.block(m, "give all control-plane hosts the same kubelet settings and containerd settings", "this host and %s differ in %s", first.Node.Name, name)
 		}
 	}
 	t.out.Kubernetes.KubeletConfig = extractCommon(append([]*pool{&planes}, workers...))
@@ -215,11 +219,22 @@ func (t *translation) staticPods(m *Machine) map[string]string {
 	return out
 }
 
-func (t *translation) hostConfig(pool string, p profile) (out spec.HostConfig) {
-	for _, name := range slices.Sorted(maps.Keys(p.StaticPods)) {
-		source := t.save(path.Join(pool, name+".yaml"), []byte(p.StaticPods[name]))
-		out.StaticPods = append(out.StaticPods, spec.Fragment{Name: name, FileContent: spec.FileContent{Source: source}})
+// onAllControlPlanes reports whether every control-plane host has the same static pod as m.
+func (t *translation) onAllControlPlanes(m *Machine, name string) bool {
+	key := "static-pod " + name
+	return !slices.ContainsFunc(t.controlPlanes(), func(other *Machine) bool { return other.runningStaticPods()[key] != m.runningStaticPods()[key] })
+}
+
+func (t *translation) saveStaticPods(dir string, pods map[string]string) (out []spec.Fragment) {
+	for _, name := range slices.Sorted(maps.Keys(pods)) {
+		source := t.save(path.Join(dir, name+".yaml"), []byte(pods[name]))
+		out = append(out, spec.Fragment{Name: name, FileContent: spec.FileContent{Source: source}})
 	}
+	return out
+}
+
+func (t *translation) hostConfig(pool string, p profile) (out spec.HostConfig) {
+	out.StaticPods = t.saveStaticPods(pool, p.StaticPods)
 	for _, unit := range slices.Sorted(maps.Keys(p.Variables)) {
 		t.carryEnvironment(&out, pool, unit, p.Variables[unit])
 	}

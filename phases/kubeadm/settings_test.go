@@ -238,3 +238,29 @@ func TestImportWarnsAboutHostsInTheServiceRange(t *testing.T) {
 	requireFinding(t, ownFindings(r), finding.SeverityWarning,
 		findingCase{message: "inside the Service range 10.96.0.0/12", remedy: "if a Service gets the address of a host, recreate the Service"})
 }
+
+func TestImportKeepsStaticPodsThatDifferBetweenControlPlanes(t *testing.T) {
+	r := translate(t, hostFile("cp", agentPod, "kind: Pod"), hostFile("cp2", adoption.ManifestDir+"/only.yaml", "kind: Pod"),
+		onHosts("cp", func(m *Machine) { m.Files[adoption.ManifestDir+"/kube-vip.yaml"] = []byte("router: " + m.Node.Name) }))
+	if found := ownFindings(r); len(found) > 0 || len(r.spec.Spec.ControlPlane.Host.StaticPods) != 1 {
+		t.Fatalf("findings %v, spec:\n%s", found, r.Text)
+	}
+	for i, n := range nodesOf(r, r.spec)[:3] {
+		if pods := plannedStaticPods(n); pods["static-pod kube-vip"] != hidden("router: "+n.Host.Name) || len(pods) != 2+i%2 {
+			t.Errorf("%s gets %v", n.Host.Name, pods)
+		}
+	}
+}
+
+func TestSpecRefusesWhatNoKubeadmClusterHas(t *testing.T) {
+	text := string(translate(t).Text)
+	for want, edited := range map[string]string{
+		"10.96.0.10 is inside": strings.Replace(text, "192.0.2.14", "10.96.0.10", 1),
+		"10.98.0.5 is inside":  strings.NewReplacer("192.0.2.14", "10.98.0.5", "10.96.0.0/12", "10.96.0.0/13").Replace(text),
+		"has no kubelet":       text + "  etcd:\n    hosts: [{name: e1, address: 192.0.2.31, staticPods: [{name: a, source: a.yaml}]}]\n",
+	} {
+		if _, err := spec.Parse("", []byte(edited)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -189,7 +189,7 @@ func TestImportReportsBlockers(t *testing.T) {
 		{withKubelet("", "{clusterDNS: [169.254.20.10]}"), "name server 169.254.20.10", "serve cluster DNS on 10.96.0.10, and point the kubelets there; spec.addons.dns.cache can replace a node-local cache later"},
 		{withKubelet("", "{authorization: {mode: AlwaysAllow}}"), "authorization.mode: AlwaysAllow", "restore kubeadm's default for this setting, and restart the kubelet"},
 		{appended("w1", "kubelet", "--v=4"), "--v differs", "move the setting from the flag into the kubelet's configuration file, which may differ between pools"},
-		{withKubelet("cp2", "{maxPods: 50}"), "differ in Kubelet.maxPods", "give all control-plane hosts the same kubelet settings, containerd settings and static pods"},
+		{withKubelet("cp2", "{maxPods: 50}"), "differ in Kubelet.maxPods", "give all control-plane hosts the same kubelet settings and containerd settings"},
 		{withKubelet("", "{noSuchField: 1}"), "spec.kubernetes.kubeletConfig.noSuchField", "change this setting in the kubeadm cluster, then import it again"},
 		{hostFile("w1", kubeletConfigPath, ""), "cannot read the kubelet's configuration", "regenerate the file with \"kubeadm upgrade node phase kubelet-config\""},
 		{onHosts("cp", func(m *Machine) { delete(m.Files, pkiDir+"ca.key") }), "/etc/kubernetes/pki/ca.key", "copy the key to that path on the control-plane hosts"},
