@@ -82,7 +82,7 @@ func (a *Adoption) workloadPods(t *testing.T) string {
 func (a *Adoption) files(t *testing.T, host string) string {
 	t.Helper()
 	return a.Kubeadm.Shell(t, host, `list() {
-  find /etc /opt /usr/local /var/lib/clusterctl /var/lib/etcd -xdev -path /var/lib/etcd/member -prune -o ! -name '*-' ! -name .pwd.lock "$@" 2>/dev/null || :
+  find /etc /opt /usr/local /var/lib/clusterctl /var/lib/etcd -xdev -path /var/lib/etcd/member -prune -o -path /etc/kubernetes/tmp -prune -o ! -name '*-' ! -name .pwd.lock "$@" 2>/dev/null || :
 }
 list -printf '%p %y %m %U:%G %l\n' | sort; list -type f -print | sort | xargs sha256sum`)
 }

@@ -82,7 +82,7 @@ printf 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\nc
 		{Name: "kubelet variable", Probe: variable("kubelet"), Nodes: `echo 'SITE="room 1"' >>/etc/default/kubelet`},
 		{Name: "containerd variable", Probe: variable("containerd"), Nodes: `sed -i 's/^\[Service\]/&\nEnvironment="SITE=room 2"/' ` + unit},
 		{Name: "containerd unit", Named: "Service.TimeoutStopSec", Nodes: `sed -i 's/^\[Service\]/&\nTimeoutStopSec=45/' ` + unit},
-		{Name: "runtime", Carried: "containerd.toml", Probe: "/proc/$(systemctl show --property MainPID --value containerd)/exe config dump | grep -c 'runtimes.other]'",
+		{Name: "runtime", Carried: "containerd.toml", Probe: "$(readlink /proc/$(systemctl show --property MainPID --value containerd)/exe) config dump | grep -c 'runtimes.other]'",
 			Nodes: `printf '[` + cri + `.containerd.runtimes.other]\nruntime_type = "io.containerd.runc.v2"\n' >>` + config},
 		{Name: "registry", Named: "registry.test", Probe: "cat /etc/containerd/certs.d/registry.test/hosts.toml",
 			Nodes: `printf '[` + cri + `.registry]\nconfig_path = "/etc/containerd/certs.d"\n' >>` + config + `; mkdir -p /etc/containerd/certs.d/registry.test
