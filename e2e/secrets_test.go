@@ -24,9 +24,9 @@ var (
 	anyCanary   = regexp.MustCompile(`Zq7xK\d+mW9`)
 )
 
-// notOnLocalClusters are the marked fields that need a cloud, another CNI, a bucket, an external etcd or external CAs.
+// notOnLocalClusters are the marked fields that need SSH hosts, a cloud, another CNI, a bucket, an external etcd or external CAs.
 // TestRedactionCoversEveryMarkedField covers them.
-var notOnLocalClusters = regexp.MustCompile(`^(provider|network\.chart|addons\.cloudStorage|etcd\.(external|backupUpload)|pki)\.`)
+var notOnLocalClusters = regexp.MustCompile(`^((controlPlane|workers|etcd)\.hosts|provider|network\.chart|addons\.cloudStorage|etcd\.(external|backupUpload)|pki)\.`)
 
 const canaryBase = `apiVersion: clusterctl/v1alpha1
 kind: Cluster

@@ -42,9 +42,9 @@ func Layers(c *spec.Cluster, h inventory.Host) spec.HostLayers {
 	case inventory.Etcd:
 		return c.ClusterHostLayers()
 	case inventory.ControlPlane:
-		return c.HostLayers("")
+		return append(c.HostLayers(""), c.NodeLayers(h.Name)...)
 	}
-	return c.HostLayers(h.Pool)
+	return append(c.HostLayers(h.Pool), c.NodeLayers(h.Name)...)
 }
 
 // Config is the host settings of one host.

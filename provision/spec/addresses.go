@@ -40,7 +40,7 @@ func (v *validator) checkAddresses() {
 			if r.forHosts {
 				continue
 			}
-			if r.Contains(a.Addr) {
+			if r.Contains(a.Addr) && !v.inKubeadmServiceRange(r, a.Addr) {
 				v.add(a.path, fmt.Sprintf("%s is inside %s", a.Addr, v.nameRange(r)), "use another address, or change that range to exclude this address")
 			}
 		}

@@ -146,7 +146,7 @@ func (c *Cluster) AllHostLayers() HostLayers {
 	for i, p := range c.Spec.Workers {
 		out = append(out, HostLayer{p.Host, at("workers").Index(i).Child("host")})
 	}
-	return out
+	return append(out, c.nodeLayers(func(Host) bool { return true })...)
 }
 
 // Setting is an entry of merged host settings and the field that it comes from.

@@ -255,6 +255,8 @@ type Host struct {
 	PrivateAddress string `json:"privateAddress,omitempty"`
 	// Labels for this node. They override the pool's labels.
 	Labels map[string]string `json:"labels,omitempty"`
+	// Static pods of this node only. They replace those of the same name in the host settings.
+	StaticPods []Fragment `json:"staticPods,omitempty"`
 
 	SSHSettings `json:",inline"`
 }
