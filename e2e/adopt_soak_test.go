@@ -14,7 +14,7 @@ import (
 )
 
 func TestAdoptThreeControlPlanes(t *testing.T) {
-	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1}))
+	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1, Edits: kubeadm.LivedIn(0)}))
 }
 
 func TestAdoptLivedInClusters(t *testing.T) {

@@ -67,7 +67,7 @@ func (c Kubelet) Resources(n components.Node) ([]resource.Resource, error) {
 		Name: c.Name(), Description: "Kubernetes kubelet", Type: "notify",
 		After:  []string{"network-online.target", "time-sync.target", "containerd.service", "clusterctl-balancer.service"},
 		Wants:  []string{"network-online.target", "containerd.service"},
-		Before: beforeKubelet(KubeletArgs(n)),
+		Before: beforeKubelet(KubeletArgs(n), n.Host.KubeletDir()),
 		Args:   append([]string{link.Path}, KubeletArgs(n)...),
 		// Pods outlive a restart of the kubelet.
 		KillMode: "process", Delegate: true, Limits: n.Facts.SysResource, OOMScore: -999,
@@ -83,7 +83,7 @@ func KubeletArgs(n components.Node) []string {
 		"kubeconfig":        kubeletConf,
 		"hostname-override": n.Host.Name,
 		"node-ip":           n.Host.AddressList(),
-		"root-dir":          "/var/lib/kubelet",
+		"root-dir":          n.Host.KubeletDir(),
 	}
 	if n.Spec.Spec.Provider.CloudControlled() {
 		own["cloud-provider"] = "external" // the node begins with a taint, which the cloud controller takes off

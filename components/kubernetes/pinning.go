@@ -4,6 +4,8 @@ import (
 	_ "embed"
 	"slices"
 	"strings"
+
+	"clusterctl/provision/inventory"
 )
 
 // forgetPins sets the kubelet's record of pinned processors and memory aside where it was made with other settings:
@@ -46,11 +48,12 @@ func Pinning(args []string) string {
 
 // beforeKubelet returns the commands that run before a kubelet with these arguments starts. One that does not pin is not
 // restarted for what others need.
-func beforeKubelet(args []string) [][]string {
+func beforeKubelet(args []string, dir string) [][]string {
 	settings := Pinning(args)
-	out := [][]string{{"/bin/sh", "-c", forgetPins, "sh", settings}}
+	inDir := strings.NewReplacer(inventory.DefaultKubeletDir, dir) // A parameter would change the unit, and restart every kubelet.
+	out := [][]string{{"/bin/sh", "-c", inDir.Replace(forgetPins), "sh", settings}}
 	if settings != "" {
-		out = append(out, []string{"/bin/sh", "-c", resized})
+		out = append(out, []string{"/bin/sh", "-c", inDir.Replace(resized)})
 	}
 	return out
 }

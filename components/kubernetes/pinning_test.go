@@ -64,8 +64,8 @@ func TestTheRecordOfPinsIsSetAsideWhereTheSettingsDiffer(t *testing.T) {
 // the machine of stays.
 func TestTheRecordOfPinsIsSetAsideWhereTheMachineWasResized(t *testing.T) {
 	dir := t.TempDir()
-	before := beforeKubelet([]string{"--cpu-manager-policy=static"})
-	script := strings.NewReplacer("/var/lib/kubelet", dir, "/sys/devices/system", dir).Replace(before[len(before)-1][2])
+	before := beforeKubelet([]string{"--cpu-manager-policy=static"}, dir)
+	script := strings.ReplaceAll(before[len(before)-1][2], "/sys/devices/system", dir)
 	write := func(name, text string) {
 		t.Helper()
 		path := filepath.Join(dir, name)
@@ -88,7 +88,7 @@ func TestTheRecordOfPinsIsSetAsideWhereTheMachineWasResized(t *testing.T) {
 			t.Errorf("start %d: the records stay: %v and %v, want %v and %v", i, cpu, mem, c.cpu, c.mem)
 		}
 	}
-	if len(beforeKubelet(nil)) != 1 {
+	if len(beforeKubelet(nil, dir)) != 1 {
 		t.Error("a kubelet that does not pin is restarted for it")
 	}
 }

@@ -124,6 +124,8 @@ type Vacant struct {
 	// Agent is the DaemonSet of a CNI other than flannel, whose leftovers are removed too. It may be empty.
 	Agent    string
 	PodCIDRs []netip.Prefix
+	// KubeletDir is the kubelet's data directory if it is not the default. Only the kubelet's own entries are removed from it.
+	KubeletDir string
 }
 
 func (v Vacant) Key() Key       { return Key{v.Host, KindVacant, "host"} }

@@ -66,7 +66,20 @@ func NewAdoption(t *testing.T, o kubeadm.Options) *Adoption {
 	a.VerifyEditsNamed(t, imported)
 	a.verifyEditsCarried(t)
 	a.verifyHostFiles(t)
+	a.verifyComparisonSees(t)
 	return a
+}
+
+// verifyComparisonSees plants a difference in a host's files, and requires that the comparison reports it.
+func (a *Adoption) verifyComparisonSees(t *testing.T) {
+	t.Helper()
+	host := a.Kubeadm.Inventory.Hosts[0].Name
+	a.Kubeadm.Shell(t, host, "chmod g+w /etc/default/kubelet; touch /opt/planted")
+	changed := a.changedHostFiles(t)
+	a.Kubeadm.Shell(t, host, "chmod g-w /etc/default/kubelet; rm /opt/planted")
+	if !strings.Contains(changed, host+" - /etc/default/kubelet f 644") || !strings.Contains(changed, host+" + /opt/planted f") {
+		t.Errorf("the comparison of the hosts' files misses a planted difference:\n%s", changed)
+	}
 }
 
 // workloadPods identifies the containers of the tenant, the CNI and CoreDNS. It omits the Job of "kubeadm upgrade plan",
@@ -87,13 +100,18 @@ func (a *Adoption) files(t *testing.T, host string) string {
 list -printf '%p %y %m %U:%G %l\n' | sort; list -type f -print | sort | xargs sha256sum`)
 }
 
-func (a *Adoption) verifyHostFiles(t *testing.T) {
+func (a *Adoption) changedHostFiles(t *testing.T) string {
 	t.Helper()
 	before, after := map[string][]string{}, map[string][]string{}
 	for host, files := range a.hostFiles {
 		before[host], after[host] = strings.Split(files, "\n"), strings.Split(a.files(t, host), "\n")
 	}
-	if changed := changedLines(before, after); changed != "" {
+	return changedLines(before, after)
+}
+
+func (a *Adoption) verifyHostFiles(t *testing.T) {
+	t.Helper()
+	if changed := a.changedHostFiles(t); changed != "" {
 		t.Errorf("the hosts' files differ from kubeadm's:\n%s", changed)
 	}
 }

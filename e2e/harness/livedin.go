@@ -42,13 +42,13 @@ func (a *Adoption) probe(t *testing.T) map[string][]string {
 	for _, e := range a.edits {
 		switch {
 		case e.Probe != "":
-			out[e.Name] = strings.Split(a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "{ "+e.Probe+"; } 2>&1 || echo failed"), "\n")
+			out[e.Name] = strings.Split(a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "{ "+e.Probe+"; } 2>&1 || printf '\\nfailed'"), "\n")
 		case len(e.Kubectl) > 0 && e.Kubectl[0] == "label":
 			out[e.Name] = strings.Fields(a.Kubeadm.Kubectl(t, "get", "nodes", "--output=name", "--selector="+e.Kubectl[len(e.Kubectl)-1]))
 		default:
 			continue
 		}
-		if len(out[e.Name]) == 0 || slices.Contains(out[e.Name], "failed") {
+		if strings.Join(out[e.Name], "") == "" || slices.Contains(out[e.Name], "failed") {
 			t.Errorf("edit %q is not in effect: %v", e.Name, out[e.Name])
 		}
 	}

@@ -15,6 +15,7 @@ type Edit struct {
 
 	Config        string // merged into the ClusterConfiguration
 	ControlPlanes string // a script for the control-plane hosts, before kubeadm runs
+	Before        string // a script for all nodes, before kubeadm runs
 	Nodes         string // a script for all nodes, after kubeadm has run
 	Kubectl       []string
 
@@ -23,8 +24,19 @@ type Edit struct {
 	Probe   string // a script whose output on the first host never changes
 }
 
-// StaticPodPath is the manifest of the edit "static pod".
-const StaticPodPath = "/etc/kubernetes/manifests/agent.yml"
+// KubeletDir is the data directory of the edit "kubelet directory". A host's root file system cannot hold one.
+const KubeletDir = "/var/lib/containerd/kubelet"
+
+// staticPod returns an edit that starts a pod, whose manifest names its host, on the hosts where a condition holds.
+func staticPod(name, extension, condition string) Edit {
+	return Edit{Name: "static pod " + name, Carried: "name: " + name, Probe: "cat /etc/kubernetes/*/" + name + ".y*ml | sort -u",
+		Nodes: fmt.Sprintf(`! %s || cat >/etc/kubernetes/manifests/%[2]s%[3]s <<END
+apiVersion: v1
+kind: Pod
+metadata: {name: %[2]s, namespace: kube-system, labels: {static: "true"}}
+spec: {hostNetwork: true, containers: [{name: %[2]s, image: "%[4]s", imagePullPolicy: Never, env: [{name: HOST, value: "$(cat /proc/sys/kernel/hostname)"}]}]}
+END`, condition, name, extension, kubeadmPause)}
+}
 
 // LivedIn returns at least 20 edits, which the seed selects. The seed 0 selects all of them.
 func LivedIn(seed uint64) []Edit {
@@ -42,7 +54,7 @@ func controlPlaneEdits() []Edit {
 	return []Edit{
 		{Name: "audit log", Carried: `audit-log-maxage: "366"`, Named: "readable only by root", Probe: "ls /var/log/kubernetes/audit-*",
 			ControlPlanes: `mkdir -p /etc/kubernetes/audit /var/log/kubernetes; chmod 755 /var/log/kubernetes
-echo '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: Metadata, verbs: [create]}]}' >/etc/kubernetes/audit/policy.yaml
+printf 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata, verbs: [create]}]\n' >/etc/kubernetes/audit/policy.yaml
 for days in 40 200; do echo old >"/var/log/kubernetes/audit-$(date -d "$days days ago" +%F)T00-00-00.000.log"; done`,
 			Config: `apiServer:
   extraArgs: [{name: audit-log-path, value: /var/log/kubernetes/audit.log}, {name: audit-policy-file, value: /etc/kubernetes/audit/policy.yaml}]
@@ -78,6 +90,9 @@ func nodeEdits() []Edit {
 		{Name: "kubelet flag twice", Carried: "maxPods: 150", Nodes: kubeletFlags("--max-pods=90 --max-pods=150")},
 		{Name: "kubelet drop-in", Carried: "containerLogMaxFiles: 9", Nodes: kubeletFlags("--config-dir=/etc/kubelet.d") + `; mkdir /etc/kubelet.d
 printf 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\ncontainerLogMaxFiles: 9\n' >/etc/kubelet.d/10-logs.conf`},
+		{Name: "kubelet directory", Carried: "kubeletDir: " + KubeletDir, Before: kubeletFlags("--root-dir=" + KubeletDir),
+			Probe: "grep -zx -- --root-dir=" + KubeletDir + " /proc/$(systemctl show --property MainPID --value kubelet)/cmdline; test ! -e /var/lib/kubelet/pods"},
+		{Name: "resolver", Carried: "resolvConf: /etc/pods.conf", Named: "/etc/pods.conf", Nodes: "cp /etc/resolv.conf /etc/pods.conf; " + kubeletFlags("--resolv-conf=/etc/pods.conf")},
 		{Name: "read-only port", Named: "readOnlyPort", Nodes: "echo 'readOnlyPort: 10255' >>/var/lib/kubelet/config.yaml"},
 		{Name: "kubelet variable", Probe: variable("kubelet"), Nodes: `echo 'SITE="room 1"' >>/etc/default/kubelet`},
 		{Name: "containerd variable", Probe: variable("containerd"), Nodes: `sed -i 's/^\[Service\]/&\nEnvironment="SITE=room 2"/' ` + unit},
@@ -87,12 +102,8 @@ printf 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\nc
 		{Name: "registry", Named: "registry.test", Probe: "cat /etc/containerd/certs.d/registry.test/hosts.toml",
 			Nodes: `printf '[` + cri + `.registry]\nconfig_path = "/etc/containerd/certs.d"\n' >>` + config + `; mkdir -p /etc/containerd/certs.d/registry.test
 echo 'server = "http://127.0.0.1:5000"' >/etc/containerd/certs.d/registry.test/hosts.toml`},
-		{Name: "static pod", Carried: "name: agent", Probe: "cat /etc/kubernetes/*/agent.y*ml | sort -u", Nodes: `cat >` + StaticPodPath + ` <<END
-apiVersion: v1
-kind: Pod
-metadata: {name: agent, namespace: kube-system, labels: {static: "true"}}
-spec: {hostNetwork: true, containers: [{name: agent, image: "` + kubeadmPause + `", imagePullPolicy: Never}]}
-END`},
+		staticPod("agent", ".yml", "true"),
+		staticPod("kube-vip", ".yaml", "test -d /var/lib/etcd/member"),
 		{Name: "own etcdctl", Nodes: "echo 'exit 0' >/usr/local/bin/etcdctl; chmod 750 /usr/local/bin/etcdctl"},
 		{Name: "own notes", Probe: "cat /etc/kubernetes/NOTES /var/lib/kubelet/config.json", Nodes: "echo notes >/etc/kubernetes/NOTES; echo '{}' >/var/lib/kubelet/config.json"},
 	}
@@ -100,6 +111,9 @@ END`},
 
 // prepareEdits runs the scripts that precede kubeadm.
 func (c *Cluster) prepareEdits(ctx context.Context) error {
+	if err := c.runEdits(ctx, c.Nodes(), func(e Edit) string { return e.Before }); err != nil {
+		return err
+	}
 	return c.runEdits(ctx, c.Inventory.ControlPlanes(), func(e Edit) string { return e.ControlPlanes })
 }
 

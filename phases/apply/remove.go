@@ -81,6 +81,9 @@ func owned(v resource.Vacant) *bytes.Buffer {
 			fmt.Fprintf(&out, "routes\t%s %s\n", pods, protocol)
 		}
 	}
+	if v.KubeletDir != "" {
+		fmt.Fprintf(&out, "kubelet\t%s\n", v.KubeletDir)
+	}
 	for _, r := range v.Owned {
 		switch r.Key().Kind {
 		case resource.KindUnit:

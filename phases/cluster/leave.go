@@ -145,8 +145,12 @@ func (c *Model) alive(l Leaver) int {
 
 // Vacant is a host that the cluster has left.
 func (c *Model) Vacant(h inventory.Host, purge bool) resource.Vacant {
+	was, known := c.Before.Get(h.Name)
+	if !known {
+		was = h
+	}
 	return resource.Vacant{Host: h.Name, Cluster: c.Node(h).Claim(), Owned: c.owned(h), Purge: purge, Any: c.Teardown,
-		Agent: c.Spec.Spec.Network.Agent(), PodCIDRs: c.Spec.Spec.Network.PodCIDRs()}
+		Agent: c.Spec.Spec.Network.Agent(), PodCIDRs: c.Spec.Spec.Network.PodCIDRs(), KubeletDir: was.CustomKubeletDir}
 }
 
 // Emptied is a worker that was a control plane, without what it had as one.

@@ -44,6 +44,7 @@ func Refusals(c *Model) []finding.Finding {
 			"remove the host from the spec and run: clusterctl up %s --allow-remove %s; then add it as %s", c.Spec.Path, r.Host, r.To)))
 	}
 	out = append(out, c.movedRanges()...)
+	out = append(out, c.movedKubeletDirs()...)
 	if c.Etcd.Replacing != "" {
 		out = append(out, replaceRefusals(c)...)
 	}
@@ -207,6 +208,17 @@ func (c *Model) movedRanges() []finding.Finding {
 		if sameRanges && m.wanted < m.runs {
 			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.network.%s is %d, but the cluster uses %d; lowering it could give two nodes the same pod addresses", m.field, m.wanted, m.runs),
 				remedy.Textf("revert to spec.network.%s: %d", m.field, m.runs)))
+		}
+	}
+	return out
+}
+
+// movedKubeletDirs refuses another data directory for an existing kubelet, which would lose the volumes of its pods.
+func (c *Model) movedKubeletDirs() (out []finding.Finding) {
+	for _, h := range c.Inventory.Nodes() {
+		if was, known := c.Before.Get(h.Name); known && was.KubeletDir() != h.KubeletDir() {
+			out = append(out, finding.Refusal(h.Name, fmt.Sprintf("kubeletDir cannot be changed: the spec has %s, but the host uses %s", h.KubeletDir(), was.KubeletDir()),
+				"revert the change; to use another directory, remove the host from the cluster and add it again"))
 		}
 	}
 	return out

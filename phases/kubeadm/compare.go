@@ -61,7 +61,7 @@ func specInventory(c *spec.Cluster) inventory.Inventory {
 	add := func(hosts []spec.Host, role inventory.Role, pool spec.WorkerPool) {
 		for _, h := range hosts {
 			out := inventory.Host{Name: h.Name, Role: role, Pool: pool.Name, Address: h.ClusterAddress(), Secondary: h.SecondaryAddress(), Labels: map[string]string{}}
-			out.SSH.Address = h.Address
+			out.SSH.Address, out.CustomKubeletDir = h.Address, h.KubeletDir
 			maps.Copy(out.Labels, pool.Labels)
 			maps.Copy(out.Labels, h.Labels)
 			for _, taint := range pool.Taints {

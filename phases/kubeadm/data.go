@@ -10,14 +10,13 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	etcdcomponent "clusterctl/components/etcd"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
-// Paths that hold data. A remedy for a setting that locates data must keep that data in use.
-const (
-	auditLog   = "/var/log/kubernetes/audit.log"
-	kubeletDir = "/var/lib/kubelet"
-)
+// A remedy for a setting that locates data must keep that data in use.
+
+const auditLog = "/var/log/kubernetes/audit.log"
 
 // dataDir returns the host directory of an etcd pod's data, or "" if the data is not on the host.
 func (p *pod) dataDir() string { return p.onHost(p.flags["data-dir"]) }
@@ -53,11 +52,12 @@ func (t *translation) checkEtcdDir(p *pod) {
 	t.checkPruned(m, etcdcomponent.BackupDir)
 }
 
-func (t *translation) checkKubeletDir(m *Machine, dir string) {
-	if dir = path.Clean(cmp.Or(dir, kubeletDir)); dir != kubeletDir {
-		t.block(m, remedy.Textf("drain the node, stop the kubelet, move or bind-mount %s to %s, and remove the flag; update the kubelet path of your CSI drivers too", dir, kubeletDir),
-			"the kubelet runs with --root-dir: %s, which the spec cannot express", dir)
+// customKubeletDir returns the kubelet's data directory, or "" for the default.
+func (m *Machine) customKubeletDir() string {
+	if dir := path.Clean(cmp.Or(m.kubeletFlags()["root-dir"], inventory.DefaultKubeletDir)); dir != inventory.DefaultKubeletDir {
+		return dir
 	}
+	return ""
 }
 
 // relocation returns the remedy for a flag that locates data, or "" for any other flag.

@@ -45,8 +45,6 @@ func TestImportRemediesKeepData(t *testing.T) {
 		{withFlags(etcd, "data-dir=/tmp/etcd"), "not keep its data in a hostPath", "save an etcd snapshot, restore it into a hostPath volume at /var/lib/etcd, and set --data-dir to that directory"},
 		{withFlags(etcd, "wal-dir=/wal"), "--wal-dir", "save an etcd snapshot, stop the etcd pod, move the directory to /var/lib/etcd/member/wal, and remove the flag from "},
 		{withFlags(apiServer, "etcd-prefix=/prod"), "--etcd-prefix", "keep the flag, because the API server finds its data through it; create a new cluster and migrate the workloads to it"},
-		{appended("", "kubelet", "--root-dir=/data/kubelet"), "--root-dir: /data/kubelet",
-			"drain the node, stop the kubelet, move or bind-mount /data/kubelet to /var/lib/kubelet, and remove the flag; update the kubelet path of your CSI drivers too"},
 		{hostFile("cp2", "prunable", "/var/lib/etcd/backups/etcd-20240101T000000Z.db\n"), "etcd-20240101T000000Z.db", "move these files to another directory"},
 		{hostFile("cp2", "prunable", "/var/log/kubernetes/audit-2024-01-01T00-00-00.000.log\n"), "would delete files in /var/log/kubernetes", ""},
 	} {

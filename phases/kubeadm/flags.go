@@ -3,9 +3,12 @@ package kubeadm
 import (
 	"iter"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"clusterctl/provision/inventory"
 )
 
 // flags are a component's flags, by name.
@@ -91,6 +94,9 @@ func (f flags) effective(component, version string) map[string]string {
 		if strings.HasSuffix(name, "-admission-plugins") || strings.HasSuffix(name, "-urls") || name == "etcd-servers" || name == "authorization-mode" {
 			items = slices.Compact(slices.Sorted(slices.Values(items))) // The order has no effect.
 		}
+		if name == "root-dir" {
+			items = []string{path.Clean(value)}
+		}
 		out["--"+name] = strings.Join(items, ",")
 	}
 	return out
@@ -129,7 +135,7 @@ func upstreamDefaults(component, version string, set flags) flags {
 	case etcd:
 		return flags{"log-level": "info", "quota-backend-bytes": "2147483648", "snapshot-count": "10000", "strict-reconfig-check": "true"}
 	case "kubelet":
-		return flags{"root-dir": kubeletDir}
+		return flags{"root-dir": inventory.DefaultKubeletDir}
 	}
 	return flags{}
 }

@@ -59,7 +59,6 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 		t.block(m, "migrate the node to containerd first", "the container runtime is %s (%s), but clusterctl runs only containerd", runtimeName(endpoint), endpoint)
 	}
 	t.checkCgroupDriver(m, setting("cgroupDriver", "cgroup-driver", cgroupfs))
-	t.checkKubeletDir(m, args.take("root-dir"))
 	if setting("failSwapOn", "fail-swap-on", "true") == "false" {
 		t.out.Host.Swap = "allow"
 	}
@@ -77,20 +76,41 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 		delete(config, name)
 	}
 	for _, name := range []string{"bootstrap-kubeconfig", "config", "config-dir", "hostname-override", "node-ip", "pod-infra-container-image", "provider-id",
-		"register-with-taints", "rotate-certificates", "rotate-server-certificates", "runtime-cgroups"} {
+		"register-with-taints", "root-dir", "rotate-certificates", "rotate-server-certificates", "runtime-cgroups"} {
 		delete(args, name)
 	}
-	resolvers := []string{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"}
-	args.omit(map[string][]string{"kubeconfig": {components.KubernetesDir + "/kubelet.conf"}, "resolv-conf": resolvers})
+	resolver, hasResolver := t.takeResolver(m, config, args)
+	args.omit(map[string][]string{"kubeconfig": {components.KubernetesDir + "/kubelet.conf"}})
 	t.refuseOwnedKubeletSettings(m, config, args, map[string][]string{
 		"address": {"0.0.0.0", "::"}, "authentication.anonymous.enabled": {"false"}, "authentication.webhook.cacheTTL": {"0s", "2m", "2m0s"},
 		"authentication.webhook.enabled": {"true"}, "authentication.x509.clientCAFile": {components.ClusterCAPath}, "authorization.mode": {"Webhook"},
 		"authorization.webhook.cacheAuthorizedTTL": {"0s", "5m", "5m0s"}, "authorization.webhook.cacheUnauthorizedTTL": {"0s", "30s"},
 		"cgroupsPerQOS": {"true"}, "clusterDomain": {t.clusterDomain()}, "healthzBindAddress": {"127.0.0.1", "::1"}, "healthzPort": {"10248"},
-		"port": {"10250"}, "resolvConf": resolvers, "staticPodPath": {adoption.ManifestDir},
+		"port": {"10250"}, "staticPodPath": {adoption.ManifestDir},
 	})
 	keepKubeletDefaults(config, args)
+	if hasResolver {
+		config["resolvConf"] = resolver
+	}
 	return config, args, labels
+}
+
+// takeResolver removes the kubelet's resolvConf from its settings, and reports whether the spec must set it. An empty
+// value gives pods none of the host's name servers.
+func (t *translation) takeResolver(m *Machine, config map[string]any, args flags) (file string, custom bool) {
+	file, custom = config["resolvConf"].(string)
+	if flag, ok := args["resolv-conf"]; ok {
+		file, custom = flag, true
+	}
+	delete(config, "resolvConf")
+	delete(args, "resolv-conf")
+	if !custom || file == "/etc/resolv.conf" || file == "/run/systemd/resolve/resolv.conf" { // clusterctl selects one of these.
+		return "", false
+	}
+	if file != "" {
+		t.warn(m, "to give new hosts that file, add it to spec.host.files", "the kubelet's resolvConf %s stays on the host, but the spec does not have its content", file)
+	}
+	return file, true
 }
 
 // useLiveKubelet replaces each flag that has a field by the value that the kubelet reports for the field. Fields may
@@ -140,11 +160,7 @@ func (t *translation) refuseOwnedKubeletSettings(m *Machine, config map[string]a
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(left)) {
-		do := remedy.Text("restore kubeadm's default for this setting, and restart the kubelet")
-		if name == "resolvConf" {
-			do = "restore kubeadm's default, and keep these name servers in CoreDNS or in the host's /etc/resolv.conf"
-		}
-		t.block(m, do, "the kubelet runs with %s: %s, which the spec cannot express", name, left[name])
+		t.block(m, "restore kubeadm's default for this setting, and restart the kubelet", "the kubelet runs with %s: %s, which the spec cannot express", name, left[name])
 	}
 }
 

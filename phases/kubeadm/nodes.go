@@ -130,7 +130,7 @@ func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 	}
 	config, args, labels := t.kubelet(m)
 	p.Kubelet, p.StaticPods, h.Labels = config, t.staticPods(m), m.ownLabels(labels)
-	p.Containerd, p.Variables = t.containerd(m), m.environments()
+	p.Containerd, p.Variables, h.KubeletDir = t.containerd(m), m.environments(), m.customKubeletDir()
 	first := t.cluster.Machines[0]
 	if m == first {
 		t.out.Kubernetes.KubeletArgs, t.out.Registries = args, m.mirrors()

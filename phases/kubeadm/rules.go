@@ -101,6 +101,7 @@ var advices = sync.OnceValue(func() []advice {
 		{always(`containerd --(root|state|address)`), blocks, containerdDirectories},
 		{when(`certificate apiserver .*`, anything, unset), blocks, "add the name to spec.controlPlane.certSANs"},
 		{when(`registry .*`, hiddenPrefix+anything, unset), blocks, "copy the registry's directory into /etc/containerd/certs.d, because containerd will read no other"},
+		{always(`kubelet --root-dir`), blocks, "set the host's kubeletDir in the spec to the directory that its kubelet uses"},
 		{when(`static-pod .*`, `.+`, anything), blocks, staticPodCopy},
 		{when(`node (label|taint) .*`, `.+`, anything), blocks, contradicts},
 

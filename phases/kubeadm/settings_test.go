@@ -72,6 +72,7 @@ func TestComparisonNamesEveryDifference(t *testing.T) {
 		{func(c *Cluster) {
 			c.DaemonSets[0].Spec.Template.Annotations = map[string]string{"prometheus.io/scrape": "true"}
 		}, "prometheus.io/scrape", ""},
+		{withKubelet("", "{resolvConf: /etc/pods.conf}"), "resolvConf /etc/pods.conf stays", "to give new hosts that file, add it to spec.host.files"},
 		{withConfigz("w1", "{podPidsLimit: 500}"), "podPidsLimit (from 500 to -1)", ""},
 		{appended("", "kubelet", "--runtime-cgroups=/runtime.slice"), "--runtime-cgroups", ""},
 		{withUnit("containerd", containerdUnit, "CPUAffinity=0-1"), "Service.CPUAffinity (from 0-1 to unset)", "to keep it, add a drop-in for the unit to spec.host.units"},
@@ -94,7 +95,6 @@ func TestComparisonBlocksWhatWouldStopSomething(t *testing.T) {
 		{hostFile("w1", "containerd-command", "containerd\x00--root=/data"), "--root (from /data", "drain the node, stop containerd"},
 		{all(containerd2, hostFile("w1", "registries", dockerCA)), "registry.test (removed)", "copy the registry's directory into /etc/containerd/certs.d, because containerd will read no other"},
 		{all(hostFile("w1", "containerd", ""), hostFile("w1", "containerd-error", "invalid plugin")), "invalid plugin", `correct the error, so that "containerd config dump" succeeds`},
-		{withKubelet("", "{resolvConf: /etc/pods.conf}"), "resolvConf", "restore kubeadm's default, and keep these name servers in CoreDNS or in the host's /etc/resolv.conf"},
 		{onHosts("w1", func(m *Machine) { m.Node.Spec.PodCIDR = "172.20.1.0/24" }), "172.20.1.0/24", "set spec.network.podCIDR to a range that covers all Nodes"},
 	} {
 		requireFinding(t, ownFindings(translate(t, tc.change)), finding.SeverityError, tc)

@@ -36,6 +36,19 @@ type Host struct {
 
 	// Secondary is the host's address in the second family of a dual-stack cluster.
 	Secondary netip.Addr `json:"secondaryAddress,omitzero"`
+	// CustomKubeletDir is empty if the kubelet uses DefaultKubeletDir.
+	CustomKubeletDir string `json:"kubeletDir,omitempty"`
+}
+
+// DefaultKubeletDir is upstream's data directory of a kubelet.
+const DefaultKubeletDir = "/var/lib/kubelet"
+
+// KubeletDir returns the data directory of the host's kubelet.
+func (h Host) KubeletDir() string {
+	if h.CustomKubeletDir == "" {
+		return DefaultKubeletDir
+	}
+	return h.CustomKubeletDir
 }
 
 // Addresses returns the cluster address, followed by the secondary address if the host has one.

@@ -97,7 +97,7 @@ func (v *validator) checkHostConfigs() {
 			v.checkHostContent(content)
 		}
 	}
-	v.checkEtcdStaticPods()
+	v.checkNodeSettings()
 	v.checkNestedFiles(v.c.HostLayers(""))
 	for _, pool := range v.c.Spec.Workers {
 		v.checkNestedFiles(v.c.HostLayers(pool.Name))

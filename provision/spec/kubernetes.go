@@ -381,7 +381,7 @@ func kubeletOwned() []OwnedArg {
 		"cloud-provider", "cluster-dns", "container-runtime-endpoint",
 		"containerd", "healthz-*", "hostname-override", "image-service-endpoint", "kubeconfig",
 		"node-ip", "pod-infra-container-image", "port", "provider-id", "read-only-port",
-		"resolv-conf", "root-dir", "rotate-certificates", "rotate-server-certificates",
+		"rotate-certificates", "rotate-server-certificates",
 		"runtime-cgroups", "tls-cert-file", "tls-private-key-file",
 	),
 		OwnedArg{Name: "cluster-domain", Instead: "set spec.network.clusterDomain"},
@@ -390,6 +390,7 @@ func kubeletOwned() []OwnedArg {
 		OwnedArg{Name: "fail-swap-on", Instead: "set spec.host.swap"},
 		OwnedArg{Name: "pod-cidr", Instead: "set spec.network.podCIDR"},
 		OwnedArg{Name: "pod-manifest-path", Instead: noStaticPods},
+		OwnedArg{Name: "root-dir", Instead: "mount another disk at /var/lib/kubelet, or set kubeletDir on the hosts of the ssh provider"},
 		OwnedArg{Name: "static-pod-path", Instead: noStaticPods},
 		OwnedArg{Name: "register-with-taints", Instead: "set taints on a worker pool in spec.workers"},
 	)

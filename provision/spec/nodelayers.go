@@ -1,6 +1,11 @@
 package spec
 
-import "k8s.io/apimachinery/pkg/util/validation/field"
+import (
+	"fmt"
+	"regexp"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
 
 // NodeLayers returns the settings that the spec has for one node only.
 func (c *Cluster) NodeLayers(name string) HostLayers {
@@ -22,10 +27,23 @@ func (c *Cluster) nodeLayers(selected func(Host) bool) (out HostLayers) {
 	return out
 }
 
-func (v *validator) checkEtcdStaticPods() {
+// plainDir matches the clean absolute paths that units and scripts can use without quoting.
+var plainDir = regexp.MustCompile(`^(/\.?[\w-][\w.-]*)+$`)
+
+// checkNodeSettings checks the fields of single hosts that configure their kubelets.
+func (v *validator) checkNodeSettings() {
+	for h, path := range v.c.hosts() {
+		if h.KubeletDir != "" && !plainDir.MatchString(h.KubeletDir) {
+			v.add(path.Child("kubeletDir"), fmt.Sprintf("must be an absolute path of letters, digits, dots, dashes and underscores, without a trailing slash, got %q", h.KubeletDir), "")
+		}
+	}
 	for i, h := range v.c.Spec.Etcd.Hosts {
+		path := at("etcd", "hosts").Index(i)
 		if len(h.StaticPods) > 0 {
-			v.add(at("etcd", "hosts").Index(i).Child("staticPods"), "cannot run on a dedicated etcd host, which has no kubelet", "")
+			v.add(path.Child("staticPods"), "cannot run on a dedicated etcd host, which has no kubelet", "")
+		}
+		if h.KubeletDir != "" {
+			v.add(path.Child("kubeletDir"), "cannot be set on a dedicated etcd host, which has no kubelet", "")
 		}
 	}
 }

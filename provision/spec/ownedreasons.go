@@ -42,7 +42,7 @@ func ownedReasons() []ownedReason {
 		{"privileged pods are controlled by spec.kubernetes.podSecurity", []string{"allow-privileged"}},
 		{"etcd membership and storage are configured in spec.etcd", []string{
 			"etcd-prefix", "etcd-servers", "etcd-servers-overrides", "storage-backend", "discovery*", "initial-cluster*", "force-new-cluster"}},
-		{"the path is fixed, but you can mount another disk there", []string{"audit-log-path", "data-dir", "wal-dir", "root-dir"}},
+		{"the path is fixed, but you can mount another disk there", []string{"audit-log-path", "data-dir", "wal-dir"}},
 		{"a different configuration file would override the managed settings", []string{"config", "config-file"}},
 		{"only one instance of the component may be active at a time", []string{"leader-elect"}},
 		{"the value is derived from spec.network", []string{"allocate-node-cidrs"}},
@@ -50,6 +50,5 @@ func ownedReasons() []ownedReason {
 		{"the value is derived from spec.provider", []string{"cloud-provider", "provider-id"}},
 		{"the value is derived from the container runtime", []string{
 			"cgroup-driver", "cgroups-per-qos", "container-runtime-endpoint", "containerd", "image-service-endpoint", "pod-infra-container-image", "runtime-cgroups"}},
-		{"each host's resolv.conf is detected automatically; custom name servers belong in spec.network.upstreamDNS", []string{"resolv-conf"}},
 	}
 }

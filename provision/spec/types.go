@@ -257,6 +257,8 @@ type Host struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Static pods of this node only. They replace those of the same name in the host settings.
 	StaticPods []Fragment `json:"staticPods,omitempty"`
+	// Data directory of this node's kubelet. Cannot be changed later. Default /var/lib/kubelet.
+	KubeletDir string `json:"kubeletDir,omitempty" jsonschema:"pattern=^/"`
 
 	SSHSettings `json:",inline"`
 }

@@ -54,7 +54,8 @@ func hostOf(s *spec.Cluster, h spec.Host, role inventory.Role, pool spec.WorkerP
 		Address: h.ClusterAddress(),
 		SSH:     sshOf(s, h),
 
-		Secondary: h.SecondaryAddress(),
+		Secondary:        h.SecondaryAddress(),
+		CustomKubeletDir: h.KubeletDir,
 	}
 	if len(pool.Labels)+len(h.Labels) > 0 {
 		out.Labels = make(map[string]string, len(pool.Labels)+len(h.Labels))

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 
 	"clusterctl/e2e/kubeadm"
 )
@@ -36,6 +37,11 @@ func run(ctx context.Context, args []string) error {
 	flags.BoolVar(&o.ExternalEtcd, "external-etcd", false, "run etcd on a dedicated host")
 	flags.BoolVar(&o.Encrypt, "encrypt", false, "encrypt Secrets with aescbc")
 	flags.StringVar(&o.ClusterConfiguration, "config", "", "`YAML` to merge into the ClusterConfiguration")
+	flags.Func("lived-in", "apply the edits that a `seed` selects; 0 selects all", func(text string) error {
+		seed, err := strconv.ParseUint(text, 10, 64)
+		o.Edits = kubeadm.LivedIn(seed)
+		return err
+	})
 	withTenant := flags.Bool("tenant", false, "deploy a StatefulSet on local volumes")
 	if len(args) < 2 || args[0] != "create" && args[0] != "destroy" {
 		flags.Usage()
