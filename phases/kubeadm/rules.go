@@ -37,7 +37,8 @@ var harmless = sync.OnceValue(func() []pattern {
 		when(`\S+ --\S*(file|certificate|key)`, pki, pki),
 		when(controllers+` --(tls-.*-file|(requestheader-)?client-ca-file)`, unset, pki),
 		when(`certificate .*`, unset, anything),
-		always(`kubelet (tlsCertFile|tlsPrivateKeyFile|rotateCertificates|serverTLSBootstrap|--bootstrap-kubeconfig)`),
+		when(`kubelet tls(Cert|PrivateKey)File`, `(/var/lib/kubelet/pki/kubelet\.(crt|key))?`, anything),
+		always(`kubelet (rotateCertificates|serverTLSBootstrap|--bootstrap-kubeconfig)`),
 		// The translation carries the content of these files and flags into files of clusterctl.
 		always(`kube-apiserver --(admission-control-config-file|audit-(policy|webhook-config)-file|authentication-(config|token-webhook-config-file)|encryption-provider-config|etcd-(ca|cert|key)file)`),
 		always(`kube-apiserver --oidc-(issuer-url|client-id|ca-file|(username|groups)-(claim|prefix)|required-claim)`),

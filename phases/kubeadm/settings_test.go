@@ -15,6 +15,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/containerd"
+	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
@@ -73,6 +74,7 @@ func TestComparisonNamesEveryDifference(t *testing.T) {
 			c.DaemonSets[0].Spec.Template.Annotations = map[string]string{"prometheus.io/scrape": "true"}
 		}, "prometheus.io/scrape", ""},
 		{withKubelet("", "{resolvConf: /etc/pods.conf}"), "resolvConf /etc/pods.conf stays", "to give new hosts that file, add it to spec.host.files"},
+		{withConfigz("w1", "{tlsCertFile: /etc/corp/node.crt}"), "tlsCertFile (from /etc/corp/node.crt to ", ""},
 		{withConfigz("w1", "{podPidsLimit: 500}"), "podPidsLimit (from 500 to -1)", ""},
 		{appended("", "kubelet", "--runtime-cgroups=/runtime.slice"), "--runtime-cgroups", ""},
 		{withUnit("containerd", containerdUnit, "CPUAffinity=0-1"), "Service.CPUAffinity (from 0-1 to unset)", "to keep it, add a drop-in for the unit to spec.host.units"},
@@ -129,6 +131,32 @@ func TestImportMergesKubeletFlagsAndDropIns(t *testing.T) {
 		hostFile("w1", "/etc/kubelet.d/10-logs.conf", "containerLogMaxFiles: 9"), withConfigz("w1", "{maxPods: 250}"))
 	if got := fmt.Sprint(r.spec.KubeletLayers("default")[1], r.spec.Spec.Kubernetes.KubeletArgs, ownFindings(r)); got != "map[containerLogMaxFiles:9 maxPods:250] map[] []" {
 		t.Errorf("got %s from the spec:\n%s", got, r.Text)
+	}
+}
+
+func TestImportKeepsEachKubeletDirectory(t *testing.T) {
+	r := translate(t, appended("w1", "kubelet", "--root-dir=/data/kubelet/\x00"))
+	if found := ownFindings(r); len(found) > 0 {
+		t.Fatalf("findings %v, spec:\n%s", found, r.Text)
+	}
+	for _, n := range nodesOf(r, r.spec) {
+		want := map[bool]string{true: "/data/kubelet", false: "/var/lib/kubelet"}[n.Host.Name == "w1"]
+		if args := kubernetes.KubeletArgs(n); !slices.Contains(args, "--root-dir="+want) {
+			t.Errorf("%s gets %v", n.Host.Name, args)
+		}
+	}
+	moved := must(spec.Parse("", []byte(strings.Replace(string(r.Text), "/data/kubelet", "/other", 1))))
+	requireFinding(t, must(r.Differences(nodesOf(r, moved))), finding.SeverityError,
+		findingCase{message: "--root-dir (from /data/kubelet to /other)", remedy: "set the host's kubeletDir in the spec to the directory that its kubelet uses"})
+}
+
+func TestImportKeepsACustomResolver(t *testing.T) {
+	for _, file := range []string{"/etc/pods.conf", ""} {
+		r := translate(t, withKubelet("", fmt.Sprintf("{resolvConf: %q}", file)))
+		requireAdoptable(t, r)
+		if got := must(kubernetes.KubeletConfiguration(nodesOf(r, r.spec)[0])).ResolverConfig; got == nil || *got != file {
+			t.Errorf("resolvConf is not %q with the spec:\n%s", file, r.Text)
+		}
 	}
 }
 
@@ -255,9 +283,12 @@ func TestImportKeepsStaticPodsThatDifferBetweenControlPlanes(t *testing.T) {
 func TestSpecRefusesWhatNoKubeadmClusterHas(t *testing.T) {
 	text := string(translate(t).Text)
 	for want, edited := range map[string]string{
-		"10.96.0.10 is inside": strings.Replace(text, "192.0.2.14", "10.96.0.10", 1),
-		"10.98.0.5 is inside":  strings.NewReplacer("192.0.2.14", "10.98.0.5", "10.96.0.0/12", "10.96.0.0/13").Replace(text),
-		"has no kubelet":       text + "  etcd:\n    hosts: [{name: e1, address: 192.0.2.31, staticPods: [{name: a, source: a.yaml}]}]\n",
+		"10.96.0.10 is inside":                            strings.Replace(text, "192.0.2.14", "10.96.0.10", 1),
+		"10.98.0.5 is inside":                             strings.NewReplacer("192.0.2.14", "10.98.0.5", "10.96.0.0/12", "10.96.0.0/13").Replace(text),
+		"without a trailing slash":                        strings.Replace(text, "address: 192.0.2.14", "address: 192.0.2.14\n          kubeletDir: /data/../a b", 1),
+		"cannot be set on a dedicated etcd host":          text + "  etcd:\n    hosts: [{name: e1, address: 192.0.2.31, kubeletDir: /data}]\n",
+		"set kubeletDir on the hosts of the ssh provider": strings.Replace(text, "  kubernetes:\n", "  kubernetes:\n    kubeletArgs: {root-dir: /data}\n", 1),
+		"has no kubelet":                                  text + "  etcd:\n    hosts: [{name: e1, address: 192.0.2.31, staticPods: [{name: a, source: a.yaml}]}]\n",
 	} {
 		if _, err := spec.Parse("", []byte(edited)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
