@@ -10,5 +10,9 @@ import (
 )
 
 func TestAdoptSingleControlPlane(t *testing.T) {
-	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)}))
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
+	takeOver(t, a)
+	a.Reboot(t)
+	a.VerifyAdopted(t)
+	operateAdopted(t, a)
 }

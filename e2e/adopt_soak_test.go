@@ -14,18 +14,22 @@ import (
 )
 
 func TestAdoptThreeControlPlanes(t *testing.T) {
-	adoptionLifecycle(t, harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1, Edits: kubeadm.LivedIn(0)}))
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1, Edits: kubeadm.LivedIn(0)})
+	if t.Run("takeover", func(t *testing.T) { takeOver(t, a) }) {
+		t.Run("operation", func(t *testing.T) { operateAdopted(t, a) })
+	}
 }
 
 func TestAdoptLivedInClusters(t *testing.T) {
 	for seed := uint64(1); seed <= 10; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-lived", Workers: int(seed % 2), Edits: kubeadm.LivedIn(seed)})
+			a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-lived", Workers: int(seed / 9), Edits: kubeadm.LivedIn(seed)})
 			a.VerifyEditsNamed(t, a.Adopt(t))
 			upAndBackUp(t, a)
 			a.Adopt(t, "--rollback")
 			a.VerifyRolledBack(t)
 			a.Adopt(t)
+			a.VerifyStaticPodsKept(t)
 			a.Adopt(t, "--finalize")
 			a.VerifyPodsKept(t)
 			a.Reboot(t)

@@ -10,22 +10,25 @@ import (
 	"clusterctl/e2e/harness"
 )
 
-// adoptionLifecycle takes a kubeadm cluster through its whole life under API load, and logs the disruption of each step.
-func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
-	underLoad := func(step string, do func()) {
-		t.Helper()
-		client, began := harness.StartClient(t, a.Kubeadm.Client(t), 50*time.Millisecond, time.Second), time.Now()
-		a.Tenant.EndPeriod()
-		do()
-		took, result := time.Since(began).Round(time.Second), client.End()
-		t.Logf("result: %s took %v; API: %v; tenant: %v", step, took, result, a.Tenant.EndPeriod())
-		if result.Lost > 0 {
-			t.Errorf("%s lost %d acknowledged API writes", step, result.Lost)
-		}
-		if t.Failed() {
-			t.FailNow()
-		}
+// adoptionUnderLoad runs a step under API load, and logs its disruption.
+func adoptionUnderLoad(t *testing.T, a *harness.Adoption, step string, do func()) {
+	t.Helper()
+	client, began := harness.StartClient(t, a.Kubeadm.Client(t), 50*time.Millisecond, time.Second), time.Now()
+	a.Tenant.EndPeriod()
+	do()
+	took, result := time.Since(began).Round(time.Second), client.End()
+	t.Logf("result: %s took %v; API: %v; tenant: %v", step, took, result, a.Tenant.EndPeriod())
+	if result.Lost > 0 {
+		t.Errorf("%s lost %d acknowledged API writes", step, result.Lost)
 	}
+	if t.Failed() {
+		t.FailNow()
+	}
+}
+
+// takeOver adopts a cluster, rolls it back, adopts it again and finalizes the adoption.
+func takeOver(t *testing.T, a *harness.Adoption) {
+	underLoad := func(step string, do func()) { t.Helper(); adoptionUnderLoad(t, a, step, do) }
 	refused := func(says string, args ...string) { t.Helper(); a.CLI(t, args...).Exits(t, 3).Says(t, says) }
 
 	for _, args := range [][]string{{"plan", a.Spec}, {"up", a.Spec, "--yes"}} {
@@ -53,6 +56,7 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 	a.Kubeadm.Kubectl(t, "get", "secret", "later")
 
 	underLoad("second adopt", func() { a.Adopt(t) })
+	a.VerifyStaticPodsKept(t)
 	finalizingStopsAtANewStaticPod(t, a)
 	underLoad("finalize", func() {
 		a.Adopt(t, "--finalize").Says(t, "Remove the kubeadm and kubelet packages from the hosts, as docs/guides/kubeadm.md describes.")
@@ -66,7 +70,11 @@ func adoptionLifecycle(t *testing.T, a *harness.Adoption) {
 			t.Errorf("%s still has %s", h.Name, left)
 		}
 	}
+}
 
+// operateAdopted takes a finalized cluster through the rest of its life.
+func operateAdopted(t *testing.T, a *harness.Adoption) {
+	underLoad := func(step string, do func()) { t.Helper(); adoptionUnderLoad(t, a, step, do) }
 	a.Edit(t, "version: "+harness.FormerVersion, "version: "+harness.KubernetesVersion)
 	a.Edit(t, "server: none", "server: coredns")
 	underLoad("upgrade", func() { a.CLI(t, "upgrade", a.Spec, "--yes").Exits(t, 0) })

@@ -13,12 +13,15 @@ import (
 
 // Adopt is the runbook that takes a running cluster over from kubeadm. It has the phases of Up in another order.
 //
+// The host settings follow the binaries, because their health gates need crictl.
 // The kubelets come first, because clusterctl's API servers reject the self-signed certificates of kubeadm's kubelets.
 // etcd comes last, because each of kubeadm's API servers uses only the member on its own host.
 func Adopt() []engine.Phase {
 	up := Up()
 	return []engine.Phase{
-		named(up, "os"), named(up, "bundle"),
+		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: baseWaves},
+		named(up, "bundle"),
+		{Name: "settings", Doc: "apply the host settings", Waves: func(c *cluster.Model) ([]engine.Wave, error) { return hostSettingWaves(c), nil }},
 		{Name: "resume", Doc: "start the components whose static pods an interrupted run has stopped", Waves: stoppedWaves, Gates: gate.Serving},
 		named(up, "objects"), named(up, "runtime"),
 		{Name: "nodes", Doc: "replace the kubelets, without restarting pods", Waves: kubeletWaves, Gates: gate.Nodes},
@@ -148,7 +151,7 @@ func kubeadmNodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 func uninstallWaves(c *cluster.Model) ([]engine.Wave, error) {
 	var rs []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Hosts) {
-		uninstall := resource.Uninstall{Host: h.Name}
+		uninstall := resource.Uninstall{Host: h.Name, KubeletDir: h.KubeletDir()}
 		if c.Adoption != nil {
 			for _, d := range c.Adoption.Hosts[h.Name].Directories {
 				uninstall.Directories = append(uninstall.Directories, d.Path+":"+d.Mode+":"+d.Owner)

@@ -232,6 +232,15 @@ func obsoleteWaves(c *cluster.Model) ([]engine.Wave, error) {
 
 // osWaves: first of all a host writes down what will be put on it, then come its own settings.
 func osWaves(c *cluster.Model) ([]engine.Wave, error) {
+	waves, err := baseWaves(c)
+	if err != nil {
+		return nil, err
+	}
+	return append(waves, hostSettingWaves(c)...), nil
+}
+
+// baseWaves is the phase os without the host settings.
+func baseWaves(c *cluster.Model) ([]engine.Wave, error) {
 	waves, err := only(cluster.Everything, "os")(c)
 	if err != nil {
 		return nil, err
@@ -245,5 +254,5 @@ func osWaves(c *cluster.Model) ([]engine.Wave, error) {
 		records = append(records, r)
 	}
 	waves[0].Resources = append(records, waves[0].Resources...)
-	return append(waves, hostSettingWaves(c)...), nil
+	return waves, nil
 }

@@ -54,6 +54,7 @@ func (ProxyPod) resource()       {}
 // Uninstall is an adopted host without any of clusterctl's files and units. Unlike Vacant, it keeps pods and data.
 type Uninstall struct {
 	Host        string
+	KubeletDir  string
 	Directories []string // to restore, each as PATH:MODE:UID:GID
 }
 

@@ -26,12 +26,13 @@ type Adoption struct {
 	Kubeadm Kubeadm
 	Tenant  *tenant.Client
 
-	token     kubernetes.Interface // logs in with a token that kubeadm's API server issued
-	pods      string               // see workloadPods
-	hostFiles map[string]string    // by host; see files
-	objects   map[string][]string  // see apiObjects
-	edits     []kubeadm.Edit
-	probed    map[string][]string // see probe
+	token      kubernetes.Interface // logs in with a token that kubeadm's API server issued
+	pods       string               // see workloadPods
+	staticPods string               // see ownStaticPods
+	hostFiles  map[string]string    // by host; see files
+	objects    map[string][]string  // see apiObjects
+	edits      []kubeadm.Edit
+	probed     map[string][]string // see probe
 }
 
 const adoptedSecret = "written under kubeadm"
@@ -54,7 +55,7 @@ func NewAdoption(t *testing.T, o kubeadm.Options) *Adoption {
 	if a.token, err = kubernetes.NewForConfig(config); err != nil {
 		t.Fatal(err)
 	}
-	a.pods = a.workloadPods(t)
+	a.pods, a.staticPods = a.workloadPods(t), a.ownStaticPods(t)
 	for _, h := range k.Inventory.Hosts {
 		a.hostFiles[h.Name] = a.files(t, h.Name)
 	}
@@ -90,14 +91,34 @@ func (a *Adoption) workloadPods(t *testing.T) string {
 		"--output=custom-columns=NAME:.metadata.name,CONTAINERS:.status.containerStatuses[*].containerID")
 }
 
+// ownStaticPods identifies the containers of the static pods that the edits have started.
+func (a *Adoption) ownStaticPods(t *testing.T) string {
+	t.Helper()
+	var out string
+	for _, h := range a.Kubeadm.Nodes() {
+		out += h.Name + ": " + a.Kubeadm.Shell(t, h.Name,
+			`ctr --namespace k8s.io containers list --quiet 'labels."io.kubernetes.container.name"~="^(agent|kube-vip)$"' | sort | xargs`) + "\n"
+	}
+	return out
+}
+
+// VerifyStaticPodsKept fails if a static pod of the edits was restarted since the import. Finalizing restarts them.
+func (a *Adoption) VerifyStaticPodsKept(t *testing.T) {
+	t.Helper()
+	if now := a.ownStaticPods(t); now != a.staticPods {
+		t.Errorf("static pods were restarted; before:\n%s\nnow:\n%s", a.staticPods, now)
+	}
+}
+
 // files lists a host's configuration and binaries with their modes, owners and checksums. useradd keeps backups whose
 // names end in a dash.
 func (a *Adoption) files(t *testing.T, host string) string {
 	t.Helper()
 	return a.Kubeadm.Shell(t, host, `list() {
-  find /etc /opt /usr/local /var/lib/clusterctl /var/lib/etcd -xdev -path /var/lib/etcd/member -prune -o -path /etc/kubernetes/tmp -prune -o ! -name '*-' ! -name .pwd.lock "$@" 2>/dev/null || :
+  find /var/lib/kubelet `+kubeadm.KubeletDir+` -maxdepth 1 -type f ! -name '*_state' ! -name '.*' "$@" 2>/dev/null || :
+  find /etc /opt /usr/local /usr/lib/systemd/system /var/lib/clusterctl /var/lib/etcd -xdev -path /var/lib/etcd/member -prune -o -path /etc/kubernetes/tmp -prune -o ! -name '*-' ! -name .pwd.lock "$@" 2>/dev/null || :
 }
-list -printf '%p %y %m %U:%G %l\n' | sort; list -type f -print | sort | xargs sha256sum`)
+list -printf '%p %y %m %U:%G %l\n' | sort; list -type f -print | sort | xargs -d '\n' sha256sum`)
 }
 
 func (a *Adoption) changedHostFiles(t *testing.T) string {

@@ -29,7 +29,7 @@ func adoptionOperation(s plan.Step) string {
 		}
 		return fields("hand-back-pod", r.Unit, r.Manifest, strings.Join(r.Paths, " "))
 	case resource.Uninstall:
-		return fields("uninstall", strings.Join(r.Directories, " "))
+		return fields("uninstall", r.KubeletDir, strings.Join(r.Directories, " "))
 	}
 	return ""
 }

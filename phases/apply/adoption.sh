@@ -76,7 +76,9 @@ restore_directories() { # PATH:MODE:UID:GID...
 
 # uninstall removes clusterctl from a host whose components are all kubeadm's again. The record goes before the copies:
 # a recorded file without a copy would be deleted.
-uninstall() { # directories
+uninstall() { # kubelet-directory directories...
+  rm -f -- "$1/pinning" "$1/cpu_manager_state.machine" "$1/memory_manager_state.machine" || return 1
+  shift
   if [ -f "$state/installed" ]; then
     recorded=$(grep '^/' "$state/installed")
     for unit in $(printf '%s\n' "$recorded" | sed -nE 's#^/etc/systemd/system/([^/]+\.(timer|service))$#\1#p' | sort -r); do

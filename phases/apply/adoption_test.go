@@ -58,7 +58,7 @@ const ownersSnapshots = "before-upgrade.db\netcd-20240101T000000Z.db"
 func TestRollbackKeepsTheOwnersSnapshots(t *testing.T) {
 	m := convertedScheduler(t)
 	m.sh(t, snapshots)
-	uninstall := resource.Uninstall{Host: "w-1"}
+	uninstall := resource.Uninstall{Host: "w-1", KubeletDir: "/var/lib/kubelet"}
 	if err := Host(t.Context(), m, []plan.Step{{Key: uninstall.Key(), Verb: plan.Update, Want: uninstall}}, func(plan.Step) {}); err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestRemovalOfAnAdoptedHostKeepsTheOwnersSnapshotsAndAuditLogs(t *testing.T)
 func TestRollbackRestoresDirectories(t *testing.T) {
 	m := convertedScheduler(t)
 	m.sh(t, "mkdir -p /etc/kubernetes/pki /var/lib/etcd/backups; chmod 700 /etc/kubernetes/pki")
-	uninstall := resource.Uninstall{Host: "w-1", Directories: []string{"/etc/kubernetes/pki:750:0:0", "/var/lib/etcd/backups:711:0:0"}}
+	uninstall := resource.Uninstall{Host: "w-1", KubeletDir: "/var/lib/kubelet", Directories: []string{"/etc/kubernetes/pki:750:0:0", "/var/lib/etcd/backups:711:0:0"}}
 	if err := Host(t.Context(), m, []plan.Step{{Key: uninstall.Key(), Verb: plan.Update, Want: uninstall}}, func(plan.Step) {}); err != nil {
 		t.Fatal(err)
 	}

@@ -196,7 +196,7 @@ while IFS=$tab read -r op a b c d; do
       systemctl restart --no-block "$a" && stamp units "$a" "$b" || die "start $a" ;;
     hand-back-pod) hand_back_pod "$a" "$b" $c </dev/null || die "restore $b" ;;
     hand-back-kubelet) hand_back_kubelet $a </dev/null || die "restore kubeadm's kubelet" ;;
-    uninstall) uninstall $a </dev/null || die "remove clusterctl's files" ;;
+    uninstall) uninstall "$a" $b </dev/null || die "remove clusterctl's files" ;;
     *) die "unknown operation $op" ;;
   esac
   printf 'ok\t%s\n' "$line"

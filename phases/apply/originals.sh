@@ -52,6 +52,10 @@ save_file() ( # path id flags checksum
   else
     was=$1 ours=$4
     while [ ! -e "${was%/*}/" ]; do was=${was%/*}; done
+    for other in "$state"/originals/*.entry; do # A directory that was created for another file goes with the last one.
+      { [ -e "$other" ] && IFS=$tab read -r _ _ _ created _ <"$other"; } || continue
+      case $was in "$created"/*) [ "${created#/}" = "$created" ] || was=$created ;; esac
+    done
   fi
   write_entry file "$1" "$3" "$was" "$ours" || exit 1
   [ "$current" = "$4" ] || ! has_flag "$3" reboot || : >"$reboot_marker"

@@ -186,6 +186,17 @@ func TestHostFileRollbackOfAFirstWriteLeavesNoEntry(t *testing.T) {
 	}
 }
 
+func TestHostFilesRemoveTheirSharedDirectory(t *testing.T) {
+	d := newDisk(t)
+	before := d.tree()
+	for _, steps := range [][]plan.Step{d.writing("etc/new/a", "1"), d.writing("etc/new/b", "2"), d.reverting("etc/new/a"), d.reverting("etc/new/b")} {
+		d.must(d.apply(steps))
+	}
+	if after := d.tree(); !maps.Equal(before, after) {
+		t.Errorf("got %v, want %v", after, before)
+	}
+}
+
 func TestHostFileIsNotDeletedOnAGuess(t *testing.T) {
 	for name, c := range map[string]struct {
 		damage func(d disk, entry string)

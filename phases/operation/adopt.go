@@ -8,12 +8,14 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
@@ -175,6 +177,9 @@ func (r *lockedRun) releaseAPI(ctx context.Context, e *engine.Env) error {
 		if err != nil {
 			return fmt.Errorf("cannot release key prefix %s in the external etcd: %w", external.Prefix, err)
 		}
+	}
+	if err := e.Kube.RemoveLeftover(ctx, resource.Leftover{APIVersion: "v1", Kind: "ConfigMap", Namespace: metav1.NamespaceSystem, Name: disruption.ConfigMap}); err != nil {
+		return fmt.Errorf("cannot delete the ConfigMap %s: %w", disruption.ConfigMap, err)
 	}
 	return e.Kube.RemoveRecord(ctx)
 }
