@@ -62,6 +62,7 @@ for days in 40 200; do echo old >"/var/log/kubernetes/audit-$(date -d "$days day
 		{Name: "scheduler metrics", Named: "--listen-metrics-urls", Config: "scheduler: {extraArgs: [{name: bind-address, value: 0.0.0.0}]}"},
 		{Name: "etcd name", Named: "etcd.corp.test", Config: "etcd: {local: {serverCertSANs: [etcd.corp.test]}}"},
 		{Name: "etcd quota", Carried: "quota: 3Gi", Config: "etcd: {local: {extraArgs: [{name: quota-backend-bytes, value: '3221225472'}]}}"},
+		{Name: "etcd directory", ControlPlanes: "mkdir -p /data/etcd; mount --bind /var/lib/etcd /data/etcd", Config: "etcd: {local: {dataDir: /data/etcd}}"},
 		{Name: "API name", Carried: "k8s.corp.test", Config: "apiServer: {certSANs: [k8s.corp.test]}"},
 		{Name: "repeated flag", Carried: "event-ttl: 3h", Config: "apiServer: {extraArgs: [{name: event-ttl, value: 2h}, {name: event-ttl, value: 3h}]}"},
 		{Name: "node ports", Carried: "20000-32767", Config: "apiServer: {extraArgs: [{name: service-node-port-range, value: 20000-32767}]}"},
@@ -97,14 +98,15 @@ printf 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\nc
 		{Name: "kubelet variable", Probe: variable("kubelet"), Nodes: `echo 'SITE="room 1"' >>/etc/default/kubelet`},
 		{Name: "containerd variable", Probe: variable("containerd"), Nodes: `sed -i 's/^\[Service\]/&\nEnvironment="SITE=room 2"/' ` + unit},
 		{Name: "containerd unit", Named: "Service.TimeoutStopSec", Nodes: `sed -i 's/^\[Service\]/&\nTimeoutStopSec=45/' ` + unit},
-		{Name: "runtime", Carried: "containerd.toml", Probe: "$(readlink /proc/$(systemctl show --property MainPID --value containerd)/exe) config dump | grep -c 'runtimes.other]'",
+		{Name: "runtime", Carried: "containerd.toml", Probe: "$(readlink /proc/$(systemctl show --property MainPID --value containerd)/exe) config dump 2>/dev/null | grep -c 'runtimes.other]'",
 			Nodes: `printf '[` + cri + `.containerd.runtimes.other]\nruntime_type = "io.containerd.runc.v2"\n' >>` + config},
 		{Name: "registry", Named: "registry.test", Probe: "cat /etc/containerd/certs.d/registry.test/hosts.toml",
 			Nodes: `printf '[` + cri + `.registry]\nconfig_path = "/etc/containerd/certs.d"\n' >>` + config + `; mkdir -p /etc/containerd/certs.d/registry.test
 echo 'server = "http://127.0.0.1:5000"' >/etc/containerd/certs.d/registry.test/hosts.toml`},
 		staticPod("agent", ".yml", "true"),
 		staticPod("kube-vip", ".yaml", "test -d /var/lib/etcd/member"),
-		{Name: "own etcdctl", Nodes: "echo 'exit 0' >/usr/local/bin/etcdctl; chmod 750 /usr/local/bin/etcdctl"},
+		{Name: "own etcdctl", Probe: "cat /var/lib/clusterctl/foreign/usr/local/bin/etcdctl 2>/dev/null || head -c 99 /usr/local/bin/etcdctl",
+			Nodes: "echo 'exit 0' >/usr/local/bin/etcdctl; chmod 750 /usr/local/bin/etcdctl"},
 		{Name: "own notes", Probe: "cat /etc/kubernetes/NOTES /var/lib/kubelet/config.json", Nodes: "echo notes >/etc/kubernetes/NOTES; echo '{}' >/var/lib/kubelet/config.json"},
 	}
 }
