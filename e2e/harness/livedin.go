@@ -83,6 +83,7 @@ func (a *Adoption) apiObjects(t *testing.T) map[string][]string {
 		}
 		out[o.GetKind()+" "+o.GetNamespace()+"/"+o.GetName()] = strings.Split(string(text), "\n")
 	}
+	delete(out, "ConfigMap default/load") // The test's own client writes it.
 	return out
 }
 
