@@ -3,6 +3,7 @@ package harness
 import (
 	"context"
 	"encoding/base64"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -212,9 +213,12 @@ func (a *Adoption) VerifyRolledBack(t *testing.T) {
 	}
 	a.verifyHostFiles(t)
 	a.verifyEditsKept(t)
-	if changed := changedLines(a.objects, a.apiObjects(t)); changed != "" {
-		t.Errorf("the API objects differ from kubeadm's:\n%s", changed)
-	}
+	Eventually(t, time.Minute, "the API objects are kubeadm's", func(context.Context) error { // The controllers' taints can lag.
+		if changed := changedLines(a.objects, a.apiObjects(t)); changed != "" {
+			return fmt.Errorf("they differ:\n%s", changed)
+		}
+		return nil
+	})
 	a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "kubeadm certs check-expiration && kubeadm upgrade plan "+FormerVersion+
 		" --ignore-preflight-errors=CoreDNSUnsupportedPlugins,CoreDNSMigration") // The bundle's CoreDNS is newer than kubeadm knows.
 	objects := a.Kubeadm.Kubectl(t, "get", "clusterrolebindings,configmaps,daemonsets,nodes", "--all-namespaces", "--output=yaml")
