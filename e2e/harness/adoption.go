@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,7 @@ func NewAdoption(t *testing.T, o kubeadm.Options) *Adoption {
 	t.Cleanup(a.disconnect)
 	k := a.Kubeadm
 	a.Tenant = k.StartTenant(t)
+	a.replaceSplitPods(t)
 	k.Kubectl(t, "create", "secret", "generic", "password", "--from-literal=value="+adoptedSecret)
 	k.Kubectl(t, "create", "rolebinding", "reader", "--clusterrole=view", "--serviceaccount=default:default")
 	config, err := clientcmd.BuildConfigFromFlags("", k.Kubeconfig)
@@ -81,6 +83,39 @@ func (a *Adoption) verifyComparisonSees(t *testing.T) {
 	a.Kubeadm.Shell(t, host, "chmod g-w /etc/default/kubelet; rm /opt/planted")
 	if !strings.Contains(changed, host+" - /etc/default/kubelet f 644") || !strings.Contains(changed, host+" + /opt/planted f") {
 		t.Errorf("the comparison of the hosts' files misses a planted difference:\n%s", changed)
+	}
+}
+
+// splitContainers prints the containers that have a shim of their own.
+const splitContainers = `grep -las 'containerd-shim-runc-v[2]' /proc/[0-9]*/cmdline | while read -r f; do
+  id=$(tr '\0' '\n' <"$f" | sed -n '/^-id$/{n;p;}')
+  ! grep -qs '"io.kubernetes.cri.container-type":"container"' "/run/containerd/io.containerd.runtime.v2.task/k8s.io/$id/config.json" || echo "$id"
+done`
+
+// replaceSplitPods restarts the pods that any restart of containerd would restart. A new container starts a second shim
+// if that of its sandbox does not accept a connection within 100 ms, which happens on a busy machine.
+func (a *Adoption) replaceSplitPods(t *testing.T) {
+	t.Helper()
+	for _, h := range a.Kubeadm.Nodes() {
+		for attempt := 1; ; attempt++ {
+			split := strings.Fields(a.Kubeadm.Shell(t, h.Name, splitContainers))
+			if len(split) == 0 {
+				break
+			}
+			if attempt > 5 {
+				t.Fatalf("%s still has containers with their own shims: %v", h.Name, split)
+			}
+			t.Logf("%s: restarting containerd, because containers have their own shims: %v", h.Name, split)
+			a.Kubeadm.Shell(t, h.Name, "systemctl restart containerd")
+			Eventually(t, 5*time.Minute, "the pods have restarted", func(ctx context.Context) error {
+				pods, err := a.Kubeadm.Cluster.Kubectl(ctx, "get", "pods", "--all-namespaces",
+					`--output=jsonpath={range .items[*].status.containerStatuses[*]}{.containerID}={.ready} {end}`)
+				if err == nil && (strings.Contains(pods, "=false") || slices.ContainsFunc(split, func(id string) bool { return strings.Contains(pods, id) })) {
+					return fmt.Errorf("the containers are %s", pods)
+				}
+				return err
+			})
+		}
 	}
 }
 

@@ -43,6 +43,12 @@ for f in /var/lib/etcd/backups/etcd-????????T??????Z.db /var/lib/etcd/backups/ah
   [ ! -e "$f" ] || echo "$f"
 done | emit prunable
 cat /proc/[0-9]*/cgroup 2>/dev/null | sed -nE 's#^[0-9]+:(|memory):/kubepods\.slice/.*#systemd#p; s#^[0-9]+:(|memory):/kubepods/.*#cgroupfs#p' | sort -u | emit pod-cgroups
+# On an overloaded host, a pod's container can start a second shim, which takes over the socket of the sandbox's shim.
+grep -las 'containerd-shim-runc-v[2]' /proc/[0-9]*/cmdline | while IFS= read -r f; do
+  id=$(tr '\0' '\n' <"$f" | sed -n '/^-id$/{n;p;}')
+  grep -s '"io.kubernetes.cri.container-type":"container"' "/run/containerd/io.containerd.runtime.v2.task/k8s.io/$id/config.json" |
+    sed -n 's/.*"io.kubernetes.cri.sandbox-name":"\([^"]*\)".*/\1/p'
+done 2>/dev/null | sort -u | emit split-pods
 
 for unit in containerd kubelet; do
   unit_files=$({ property $unit FragmentPath; property $unit DropInPaths; } | tr ' ' '\n')

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"clusterctl/components"
 	"clusterctl/phases/finding"
@@ -88,6 +89,10 @@ func (m *Machine) BeforeFinalizing(n components.Node, record state.Adoption) []f
 	} else {
 		t.checkContainerdRead(m)
 		t.checkCgroupDriver(m, "")
+		if pods := strings.Fields(m.text("split-pods")); len(pods) > 0 {
+			t.warn(m, "to choose the moment, recreate these pods before you finalize",
+				"these pods restart with containerd, because their containers and sandboxes have separate shims: %s", firstOf(pods))
+		}
 	}
 	recorded, current := record.Hosts[n.Host.Name].Runtime, running.checksums()
 	return append(t.Findings, findings(m, compare(running, planned), func(d difference) verdict {

@@ -236,6 +236,8 @@ func TestFinalizingStopsAtChangesSinceTheImport(t *testing.T) {
 	} {
 		requireFinding(t, finalize(open, tc.change), finding.SeverityError, tc)
 	}
+	requireFinding(t, finalize(open, hostFile("w1", "split-pods", "db-0\n")), finding.SeverityWarning,
+		findingCase{message: "have separate shims: db-0", remedy: "to choose the moment, recreate these pods before you finalize"})
 	if found := finalize(resumed, deleted); len(found) > 0 {
 		t.Errorf("a resumed run has findings: %v", found)
 	}
