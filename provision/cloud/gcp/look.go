@@ -1,11 +1,13 @@
 package gcp
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/spec"
 )
@@ -128,8 +130,8 @@ func (b *builder) find(kind, name, place string) (id string, ours bool, err erro
 		SelfLink string            `pulumi:"selfLink"`
 		Labels   map[string]string `pulumi:"labels"`
 	}
-	err = b.Look(by.token, args, &out)
-	if err != nil && !strings.Contains(err.Error(), "not found") && !strings.Contains(err.Error(), "notFound") {
+	err = b.Find(by.token, name, args, &out)
+	if err != nil && !errors.Is(err, ask.ErrAbsent) {
 		return "", false, fmt.Errorf("cannot look up %s in GCP: %w", name, err)
 	}
 	if err != nil || out.SelfLink == "" && (out.Id == "" || kind != accountType && kind != routerNatType) {

@@ -1,6 +1,7 @@
 package vsphere
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -38,10 +40,10 @@ func (b *builder) lookForMachines() error {
 			ID         string `pulumi:"id"`
 			Annotation string `pulumi:"annotation"`
 		}
-		err := b.call("getVirtualMachine", map[string]any{"name": m.Name, "datacenterId": b.datacenter, "folder": b.folderPath()}, &vm)
+		err := b.Find(function("getVirtualMachine"), m.Name, map[string]any{"name": m.Name, "datacenterId": b.datacenter, "folder": b.folderPath()}, &vm)
 		place := inventoryPath(b.c, m.Name)
 		switch {
-		case err != nil && !missing(err):
+		case err != nil && !errors.Is(err, ask.ErrAbsent):
 			return fmt.Errorf("cannot look up virtual machine %s in vCenter: %w", m.Name, err)
 		case err != nil || vm.ID == "":
 		case !b.c.Seen.Founded:

@@ -13,7 +13,6 @@ import (
 	"net/netip"
 	"path"
 	"slices"
-	"strings"
 
 	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/cloud/layout"
@@ -142,10 +141,10 @@ func (b *builder) places() (err error) {
 // newer one, is taken for new clusters only. One that is gone hinders nothing but new machines, which
 // the vCenter then refuses to clone.
 func (b *builder) origin() error {
-	err := b.call("getVirtualMachine", map[string]any{"name": b.v.Template, "datacenterId": b.datacenter}, &b.template)
+	err := b.Find(function("getVirtualMachine"), b.v.Template, map[string]any{"name": b.v.Template, "datacenterId": b.datacenter}, &b.template)
 	known := b.c.Seen.Images[b.v.Template]
 	switch {
-	case err != nil && (known == "" || !missing(err)):
+	case err != nil && (known == "" || !errors.Is(err, ask.ErrAbsent)):
 		return fmt.Errorf("cannot look up template %s in vCenter: %w", b.v.Template, err)
 	case known != "":
 		if b.c.Notes != nil && err == nil && b.template.Id != known {
@@ -159,9 +158,6 @@ func (b *builder) origin() error {
 	return nil
 }
 
-// missing tells whether the vCenter has no such thing.
-func missing(err error) bool { return strings.Contains(err.Error(), "not found") }
-
 // look finds machines of ours that the state does not know, and a folder whose making was cut off.
 func (b *builder) look() error {
 	if len(b.c.Seen.Pending[folderType]) > 0 {
@@ -169,7 +165,7 @@ func (b *builder) look() error {
 		var out struct {
 			Id string `pulumi:"id"`
 		}
-		if err := b.call("getFolder", map[string]any{"path": place}, &out); err != nil && !missing(err) {
+		if err := b.Find(function("getFolder"), place, map[string]any{"path": place}, &out); err != nil && !errors.Is(err, ask.ErrAbsent) {
 			return fmt.Errorf("cannot look up folder %s in vCenter: %w", place, err)
 		}
 		if out.Id != "" {
