@@ -310,7 +310,7 @@ func (v *validator) checkCloudController(p *field.Path, c *CloudController) {
 	} else if c.Image != "" && c.Manifest != "" {
 		v.add(p, "must set exactly one of \"image\" and \"manifest\"", "specify the controller's image or its manifest file")
 	}
-	if c.Image == "" && c.Manifest == "" && v.c.lacksPublicRegistries() {
+	if c.Image == "" && c.Manifest == "" && v.c.cannotPullFrom("registry.k8s.io") {
 		v.add(p.Child("image"), "is required with network.nat: none, because the bundle does not contain the controller's image", "")
 	}
 	if strings.ContainsAny(c.Image, " \t\n") || strings.HasPrefix(c.Image, "/") {

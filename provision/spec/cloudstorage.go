@@ -91,7 +91,7 @@ func (v *validator) checkCloudStorage() {
 	if s.Registry != "" && (!registryPrefix.MatchString(s.Registry) || !explicitRegistry.MatchString(s.Registry)) {
 		v.add(path.Child("registry"), fmt.Sprintf("must be a registry host with an optional path, such as registry.example.com/mirror, got %q", s.Registry), "")
 	}
-	if s.Registry == "" && v.c.lacksPublicRegistries() {
+	if s.Registry == "" && v.c.cannotPullFrom(v.c.storageRegistry()) {
 		v.add(path.Child("registry"), "is required with network.nat: none, because the bundle does not contain the CSI driver's images", "")
 	}
 	if p.VSphere != nil {
@@ -117,9 +117,18 @@ func (v *validator) checkCloudStorage() {
 	}
 }
 
-// lacksPublicRegistries reports whether hosts have no route, mirror or proxy to pull public images through.
-func (c *Cluster) lacksPublicRegistries() bool {
-	return len(c.Spec.Registries) == 0 && c.Spec.Host.ImageProxy == "" && c.Spec.Provider.isolated()
+// storageRegistry returns the registry of the CSI driver's images.
+func (c *Cluster) storageRegistry() string {
+	if c.Spec.Provider.AWS != nil {
+		return "public.ecr.aws"
+	}
+	return "registry.k8s.io"
+}
+
+// cannotPullFrom reports whether hosts have no route, mirror or proxy to a public registry.
+func (c *Cluster) cannotPullFrom(registry string) bool {
+	mirrored := slices.ContainsFunc(c.Spec.Registries, func(r Registry) bool { return r.Name == registry || r.Name == AnyRegistry })
+	return !mirrored && c.Spec.Host.ImageProxy == "" && c.Spec.Provider.isolated()
 }
 
 // isolated reports whether the provider creates a network from which hosts cannot reach the internet.

@@ -91,6 +91,14 @@ func (c *Cluster) SchedulableNodes() int {
 	return count
 }
 
+// presetRegistry has the images of both presets.
+const presetRegistry = "quay.io"
+
+// mayNameImages reports whether the user's chart values may select images from another registry.
+func (n Network) mayNameImages() bool {
+	return n.Chart != nil && (len(n.Chart.ValuesFiles) > 0 || n.Chart.Values["image"] != nil || n.Chart.Values["tigeraOperator"] != nil)
+}
+
 // checkCNI checks the fields for a CNI other than flannel.
 func (v *validator) checkCNI() {
 	n := v.c.Spec.Network
@@ -107,6 +115,10 @@ func (v *validator) checkCNI() {
 	}
 	if n.IsPreset() && n.NetworkPolicies == "ignore" {
 		v.add(at("network", "networkPolicies"), fmt.Sprintf("cannot be ignore, because %s enforces NetworkPolicies", n.CNI), "")
+	}
+	if n.IsPreset() && !n.mayNameImages() && v.c.cannotPullFrom(presetRegistry) {
+		v.add(at("network", "cni"), fmt.Sprintf("%s needs images from %s, which hosts cannot reach with network.nat: none", n.CNI, presetRegistry),
+			"add a mirror of quay.io to spec.registries, or set spec.host.imageProxy")
 	}
 	if n.Chart == nil {
 		return
