@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,6 +23,8 @@ type Roll struct {
 type rollStep struct {
 	spec   *spec.Cluster
 	change provision.Change // the host that is replaced, or the temporary worker that is created
+	zone   string           // of a worker; empty if the provider has no zones
+	surged bool             // spec includes the temporary workers
 }
 
 // ReplaceOutdated replaces every host whose machine differs from the spec, one at a time. Each replacement is a run of
@@ -47,7 +50,11 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	if err != nil {
 		return nil, err
 	}
-	steps := rollSteps(o.Spec, inv, changes, begun, roll)
+	zones, err := o.workerZones(ctx, inv, changes, begun)
+	if err != nil {
+		return nil, err
+	}
+	steps := rollSteps(o.Spec, inv, changes, zones, begun, roll)
 	if len(steps) == 0 && begun == (state.Replacement{}) {
 		return nil, nil
 	}
@@ -59,18 +66,11 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 		final.Person = confirmed{o.Person}
 	}
 	for i, step := range steps {
-		if step.change.Verb == provision.Create && slices.ContainsFunc(steps[:i], func(s rollStep) bool { return s.spec == step.spec }) {
-			continue // an earlier run with the same spec has created all temporary workers
+		if step.change.Verb == provision.Create && slices.ContainsFunc(steps[:i], func(s rollStep) bool { return s.surged }) {
+			continue // an earlier run has created all temporary workers
 		}
-		if err := o.State.SaveReplacement(state.Replacement{Host: step.change.Name, Spec: o.Spec.Hash}); err != nil {
+		if _, err := final.runStep(ctx, step, Replacement{}, replace); err != nil {
 			return nil, err
-		}
-		run := final
-		run.Spec, run.Replace = step.spec, Replacement{Host: step.change.Name, Force: true}
-		_, err := replace(&run, ctx)
-		run.Close()
-		if err != nil {
-			return nil, fmt.Errorf("cannot %s %s: %w", step.change.Verb, step.change.Name, err)
 		}
 	}
 	// Only the temporary workers remain to be removed.
@@ -85,9 +85,77 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	return result, o.State.FinishReplacement()
 }
 
+// runStep records a step, so that an interrupted command repeats it, and runs it.
+func (o *Operation) runStep(ctx context.Context, step rollStep, r Replacement, replace func(*Operation, context.Context) (*Result, error)) (*Result, error) {
+	r.Host, r.Force = step.change.Name, true
+	if err := o.State.SaveReplacement(state.Replacement{Host: r.Host, Spec: o.Spec.Hash, Zone: step.zone}); err != nil {
+		return nil, err
+	}
+	run := *o
+	run.Spec, run.Replace = step.spec, r
+	defer run.Close()
+	result, err := replace(&run, ctx)
+	if err != nil {
+		return nil, fmt.Errorf("cannot %s %s: %w", step.change.Verb, r.Host, err)
+	}
+	return result, nil
+}
+
+// temporaryWorker returns the name of a pool's temporary worker.
+func temporaryWorker(s *spec.Cluster, pool spec.WorkerPool) string {
+	return s.HostName(pool.Name, pool.Replicas+1)
+}
+
+// withTemporaryWorkers returns a copy of the spec in which the selected pools have one more worker.
+func withTemporaryWorkers(s *spec.Cluster, selected func(name string) bool) *spec.Cluster {
+	out := *s
+	out.Spec.Workers = slices.Clone(s.Spec.Workers)
+	for i, pool := range s.Spec.Workers {
+		if selected(temporaryWorker(s, pool)) {
+			out.Spec.Workers[i].Replicas++
+		}
+	}
+	return &out
+}
+
+// inZones returns a copy of the spec that creates the given hosts in the given zones.
+func inZones(s *spec.Cluster, zones map[string]string) *spec.Cluster {
+	return s.WithCloud(func(c *spec.CloudSettings) { c.NewZones = maps.Clone(zones) })
+}
+
+// workerZones returns the zone of each worker, including the temporary workers of an interrupted command.
+func (o *Operation) workerZones(ctx context.Context, inv inventory.Inventory, changes []provision.Change, begun state.Replacement) (map[string]string, error) {
+	exists := func(name string) bool {
+		return slices.ContainsFunc(changes, func(c provision.Change) bool { return c.Kind == "host" && c.Name == name })
+	}
+	if slices.ContainsFunc(o.Spec.Spec.Workers, func(p spec.WorkerPool) bool { return exists(temporaryWorker(o.Spec, p)) }) {
+		var err error
+		if inv, err = o.Provider.Inventory(ctx, withTemporaryWorkers(o.Spec, exists)); err != nil {
+			return nil, err
+		}
+	}
+	return zonesOf(o.Spec, inv, begun), nil
+}
+
+// zonesOf returns the zones of the workers. A worker that an interrupted replacement has deleted keeps its zone.
+func zonesOf(s *spec.Cluster, inv inventory.Inventory, begun state.Replacement) map[string]string {
+	out := map[string]string{}
+	for _, h := range inv.Workers() {
+		zone := h.Place.Zone
+		if h.Name == begun.Host && begun.Zone != "" && h.Place.ProviderID == "" {
+			zone = begun.Zone
+		}
+		if slices.Contains(s.Spec.Provider.Zones(), zone) {
+			out[h.Name] = zone
+		}
+	}
+	return out
+}
+
 // rollSteps orders the replacements: the interrupted one, etcd and control-plane hosts, a temporary worker for each pool
-// with outdated workers, and the workers.
-func rollSteps(s *spec.Cluster, inv inventory.Inventory, changes []provision.Change, begun state.Replacement, roll Roll) []rollStep {
+// with outdated workers, and the workers of each pool, one zone after the other. Volumes cannot leave their zone, so a
+// worker keeps its zone, and the temporary worker is recreated in each zone before the workers there are drained.
+func rollSteps(s *spec.Cluster, inv inventory.Inventory, changes []provision.Change, zones map[string]string, begun state.Replacement, roll Roll) []rollStep {
 	byHost := map[string]provision.Change{}
 	for _, c := range changes {
 		if c.Kind == "host" {
@@ -101,34 +169,59 @@ func rollSteps(s *spec.Cluster, inv inventory.Inventory, changes []provision.Cha
 		}
 	}
 	outdated := slices.DeleteFunc(slices.Clone(inv.Hosts), func(h inventory.Host) bool { return byHost[h.Name].Verb != provision.Replace })
-	surged := *s
-	surged.Spec.Workers = slices.Clone(s.Spec.Workers)
-	var first, planes, temporary, workers []rollStep
-	for i, pool := range s.Spec.Workers {
-		if roll.NoSurge || !slices.ContainsFunc(outdated, func(h inventory.Host) bool { return h.Role == inventory.Worker && h.Pool == pool.Name }) {
-			continue
-		}
-		name := s.HostName(pool.Name, pool.Replicas+1)
-		surged.Spec.Workers[i].Replicas++
-		if _, exists := byHost[name]; !exists || name == begun.Host {
-			temporary = append(temporary, rollStep{&surged, provision.Change{Verb: provision.Create, Kind: "host", Name: name, Detail: "temporary, removed at the end"}})
+	pools, placed := map[string][]inventory.Host{}, maps.Clone(zones) // pools are by the name of their temporary worker
+	for _, pool := range s.Spec.Workers {
+		name := temporaryWorker(s, pool)
+		if hosts := byZone(outdated, pool.Name, zones, begun.Host, name); len(hosts) > 0 {
+			pools[name], placed[name] = hosts, zones[hosts[0].Name]
 		}
 	}
-	for _, h := range outdated {
-		step := rollStep{&surged, byHost[h.Name]}
-		if h.Role != inventory.Worker {
-			step.spec = s
+	surged := withTemporaryWorkers(s, func(name string) bool { return !roll.NoSurge && pools[name] != nil })
+	workerStep := func(c provision.Change) rollStep { return rollStep{inZones(surged, placed), c, placed[c.Name], true} }
+	var first, planes, temporary, workers []rollStep
+	add := func(to *[]rollStep, step rollStep) {
+		if step.change.Name == begun.Host && byHost[begun.Host].Verb == provision.Replace {
+			to = &first
 		}
-		switch {
-		case h.Name == begun.Host:
-			first = append(first, step)
-		case h.Role != inventory.Worker:
-			planes = append(planes, step)
-		default:
-			workers = append(workers, step)
+		*to = append(*to, step)
+	}
+	for _, h := range outdated {
+		if h.Role != inventory.Worker {
+			add(&planes, rollStep{spec: s, change: byHost[h.Name]})
+		}
+	}
+	for _, pool := range s.Spec.Workers {
+		name := temporaryWorker(s, pool)
+		zone := zones[name]
+		if _, exists := byHost[name]; !roll.NoSurge && pools[name] != nil && (!exists || name == begun.Host && zone == placed[name]) {
+			zone = placed[name]
+			add(&temporary, workerStep(provision.Change{Verb: provision.Create, Kind: "host", Name: name, Detail: "temporary, removed at the end"}))
+		}
+		for _, h := range pools[name] {
+			if !roll.NoSurge && zones[h.Name] != zone && h.Name != begun.Host {
+				zone, placed[name] = zones[h.Name], zones[h.Name]
+				add(&workers, workerStep(provision.Change{Verb: provision.Replace, Kind: "host", Name: name, Detail: "temporary, moves to zone " + zone}))
+			}
+			add(&workers, workerStep(byHost[h.Name]))
 		}
 	}
 	return slices.Concat(first, planes, temporary, workers)
+}
+
+// byZone returns the hosts of a pool, grouped by zone. The zones of the preferred hosts come first.
+func byZone(hosts []inventory.Host, pool string, zones map[string]string, preferred ...string) []inventory.Host {
+	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h inventory.Host) bool { return h.Role != inventory.Worker || h.Pool != pool })
+	var order []string
+	for _, name := range preferred {
+		order = append(order, zones[name])
+	}
+	for _, h := range hosts {
+		order = append(order, zones[h.Name])
+	}
+	slices.SortStableFunc(hosts, func(a, b inventory.Host) int {
+		return slices.Index(order, zones[a.Name]) - slices.Index(order, zones[b.Name])
+	})
+	return hosts
 }
 
 func (o *Operation) confirmRoll(ctx context.Context, steps []rollStep) error {
@@ -136,7 +229,7 @@ func (o *Operation) confirmRoll(ctx context.Context, steps []rollStep) error {
 	var names []string
 	for _, step := range steps {
 		plan.Provider = append(plan.Provider, step.change)
-		if step.change.Verb == provision.Replace {
+		if step.change.Verb == provision.Replace && slices.Contains(o.Spec.HostNames(), step.change.Name) {
 			names = append(names, step.change.Name)
 		} else {
 			plan.Notes = []string{string(remedy.Text("if the cloud has no room for a temporary worker, add --no-surge"))}

@@ -6,6 +6,8 @@ const replacementName = "replacement.json"
 type Replacement struct {
 	Host string `json:"host"`
 	Spec string `json:"spec"` // digest of the spec file
+	// Zone is the zone of a worker, which the provider forgets when it deletes the machine.
+	Zone string `json:"zone,omitempty"`
 }
 
 // Replacement returns the unfinished replacement, or the zero value.

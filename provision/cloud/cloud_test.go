@@ -230,8 +230,11 @@ func TestInventoryTellsWhereMachinesAre(t *testing.T) {
 			k := exampleCluster(t, c.spec)
 			k.state.Things = []engine.Thing{{Type: k.kind.machine, Name: c.name, ID: c.id, Inputs: c.inputs}}
 			inv := New(Options{}).inventory(k)
-			for _, h := range inv.Hosts {
+			for i, h := range inv.Hosts {
 				want := inventory.Place{} // it is not made yet
+				if zones := k.cluster.Spec.Spec.Provider.Zones(); len(zones) > 0 {
+					want.Zone = zones[k.cluster.Machines[i].Zone]
+				}
 				if h.Name == c.name {
 					want = c.want
 				}

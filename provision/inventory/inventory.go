@@ -67,7 +67,7 @@ func (h Host) AddressList() string {
 	return h.Address.String()
 }
 
-// Place is what a cloud says of a machine of its own; empty for other machines, and before it is made.
+// Place is what a cloud says of a machine of its own; empty for other machines. A planned machine has only a zone.
 type Place struct {
 	ProviderID string `json:"providerID,omitempty"` // as the cloud's controller writes it into spec.providerID of a node
 	Zone       string `json:"zone,omitempty"`

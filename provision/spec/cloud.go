@@ -29,6 +29,9 @@ type CloudSettings struct {
 	Packages []string `json:"packages,omitempty"`
 	// Script that runs as root on each host at first boot, after packages are installed. It must start with #!. The cloud stores it unencrypted. Changing it requires replacing the hosts.
 	UserData string `json:"userData,omitempty" jsonschema:"format=multiline" sensitive:"text"`
+
+	// NewZones holds the zone in which to create a host, by name, if it must not follow from the host's number.
+	NewZones map[string]string `json:"-"`
 }
 
 // CloudAccess controls network access to the hosts and the API.

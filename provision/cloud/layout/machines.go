@@ -188,6 +188,9 @@ func Inventory(s *spec.Cluster, machines []Machine, out Outputs, login Login) in
 			ssh.Address = public
 		}
 		h := inventory.Host{Name: m.Name, Role: m.Role, Pool: m.Pool, Address: m.Address, SSH: ssh, Place: out.Places[m.Name]}
+		if zones := s.Spec.Provider.Zones(); h.Place == (inventory.Place{}) && len(zones) > 0 {
+			h.Place.Zone = zones[m.Zone] // The machine will be created there.
+		}
 		for _, p := range s.Spec.Workers {
 			if p.Name == m.Pool {
 				h.Labels = maps.Clone(p.Labels)

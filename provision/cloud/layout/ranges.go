@@ -1,6 +1,7 @@
 package layout
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -33,22 +34,11 @@ func Plan(s *spec.Cluster, seen Seen) ([]Machine, error) {
 	}
 	machines := Machines(s, len(ranges))
 	for i, m := range machines {
-		if zone := slices.Index(zones(s), seen.Zones[m.Name]); zone >= 0 {
+		if zone := slices.Index(s.Spec.Provider.Zones(), cmp.Or(seen.Zones[m.Name], s.Spec.Provider.Cloud().NewZones[m.Name])); zone >= 0 {
 			machines[i].Zone = zone
 		}
 	}
 	return machines, Allocate(machines, ranges, seen.Addresses)
-}
-
-// zones are the names of the zones that hosts are spread over, where the cloud has such.
-func zones(s *spec.Cluster) []string {
-	switch p := s.Spec.Provider; {
-	case p.AWS != nil:
-		return p.AWS.Zones
-	case p.GCP != nil:
-		return p.GCP.Zones
-	}
-	return nil
 }
 
 // Planned is the inventory of a cluster that does not exist yet.
