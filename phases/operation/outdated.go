@@ -50,6 +50,9 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	if err != nil {
 		return nil, err
 	}
+	if begun.Unhealthy {
+		begun.Spec = "" // The worker may have recovered, so the record is no reason to delete its machine.
+	}
 	zones, err := o.workerZones(ctx, inv, changes, begun)
 	if err != nil {
 		return nil, err
@@ -60,7 +63,7 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	}
 	final := *o
 	if len(steps) > 0 {
-		if err := o.confirmRoll(ctx, steps); err != nil {
+		if err := o.confirmRoll(ctx, steps, "each replacement also applies the other changes in the spec"); err != nil {
 			return nil, err
 		}
 		final.Person = confirmed{o.Person}
@@ -69,7 +72,7 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 		if step.change.Verb == provision.Create && slices.ContainsFunc(steps[:i], func(s rollStep) bool { return s.surged }) {
 			continue // an earlier run has created all temporary workers
 		}
-		if _, err := final.runStep(ctx, step, Replacement{}, replace); err != nil {
+		if _, err := final.runStep(ctx, step, Replacement{Force: true}, replace); err != nil {
 			return nil, err
 		}
 	}
@@ -87,8 +90,8 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 
 // runStep records a step, so that an interrupted command repeats it, and runs it.
 func (o *Operation) runStep(ctx context.Context, step rollStep, r Replacement, replace func(*Operation, context.Context) (*Result, error)) (*Result, error) {
-	r.Host, r.Force = step.change.Name, true
-	if err := o.State.SaveReplacement(state.Replacement{Host: r.Host, Spec: o.Spec.Hash, Zone: step.zone}); err != nil {
+	r.Host = step.change.Name
+	if err := o.State.SaveReplacement(state.Replacement{Host: r.Host, Spec: o.Spec.Hash, Zone: step.zone, Unhealthy: r.repair != nil}); err != nil {
 		return nil, err
 	}
 	run := *o
@@ -224,7 +227,7 @@ func byZone(hosts []inventory.Host, pool string, zones map[string]string, prefer
 	return hosts
 }
 
-func (o *Operation) confirmRoll(ctx context.Context, steps []rollStep) error {
+func (o *Operation) confirmRoll(ctx context.Context, steps []rollStep, note string) error {
 	plan := Plan{Cluster: o.Spec.Metadata.Name, Whole: true}
 	var names []string
 	for _, step := range steps {
@@ -235,7 +238,7 @@ func (o *Operation) confirmRoll(ctx context.Context, steps []rollStep) error {
 			plan.Notes = []string{string(remedy.Text("if the cloud has no room for a temporary worker, add --no-surge"))}
 		}
 	}
-	plan.Notes = append(plan.Notes, "each replacement also applies the other changes in the spec")
+	plan.Notes = append(plan.Notes, note)
 	if err := o.Person.ShowPlan(plan); err != nil {
 		return err
 	}

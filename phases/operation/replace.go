@@ -23,6 +23,8 @@ import (
 type Replacement struct {
 	Host  string
 	Force bool // also where it is alive
+
+	repair *repairStep // nil unless the run belongs to ReplaceUnhealthy
 }
 
 // ReplaceHost makes the host of the request a member of its cluster again, then does what Up does.
@@ -40,6 +42,9 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		return nil, remedy.Refuse("%s has no host %q; available hosts: %s", o.Spec.Path, name, strings.Join(v.Prepared.Cluster.Inventory.Names(), ", "))
 	}
 	if err := o.giveUp(ctx, &v, name); err != nil {
+		return nil, err
+	}
+	if err := o.Replace.repair.keepsData(v, name); err != nil {
 		return nil, err
 	}
 	if c := v.Prepared.Cluster; c.Inventory.RunsEtcd(h) {
@@ -85,6 +90,7 @@ func (v View) alive(name string) bool {
 // giveUp takes an unreachable host for one that is to be made: its provider can make another.
 func (o *Operation) giveUp(ctx context.Context, v *View, name string) error {
 	dead := slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name })
+	dead = dead || o.Replace.repair != nil && o.Replace.Force // A failed worker cannot be drained, and need not pass the host checks.
 	if !v.run.Replace.CanDeleteMachine || v.absent[name] || !dead && !v.run.Replace.Force {
 		return nil
 	}
@@ -143,7 +149,15 @@ func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
 		}
 	}
 	v.exists, v.run.Replace.CanDeleteMachine = false, false // it has to be made again
-	return o.Provider.(provision.Discarder).Discard(ctx, o.Spec, name, to)
+	if err := o.Provider.(provision.Discarder).Discard(ctx, o.Spec, name, to); err != nil || o.Replace.repair == nil {
+		return err
+	}
+	e, pool, err := o.Env(v.run, v.Prepared.Cluster)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	return e.ReleaseNode(ctx, name, "hosts", to)
 }
 
 // recheck surveys the cluster again and repeats the blocking checks.

@@ -8,6 +8,8 @@ type Replacement struct {
 	Spec string `json:"spec"` // digest of the spec file
 	// Zone is the zone of a worker, which the provider forgets when it deletes the machine.
 	Zone string `json:"zone,omitempty"`
+	// Unhealthy is set if the host is replaced because it failed.
+	Unhealthy bool `json:"unhealthy,omitempty"`
 }
 
 // Replacement returns the unfinished replacement, or the zero value.

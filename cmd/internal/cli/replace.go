@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -11,7 +12,8 @@ import (
 
 func newReplaceCommand(o *clusterOptions) *cobra.Command {
 	want := operation.Request{Command: "replace"}
-	var outdated bool
+	var outdated, unhealthy bool
+	var notReadyFor time.Duration
 	var roll operation.Roll
 	cmd := &cobra.Command{
 		Use:   "replace SPEC [HOST]",
@@ -22,11 +24,22 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 			"With --force, drains and recreates a healthy host, for example to apply a new image or machine type.\n\n" +
 			"With --outdated, replaces every cloud host whose machine differs from the spec, one at a time. Each\n" +
 			"affected worker pool first gets one temporary worker.\n\n" +
+			"With --unhealthy, replaces each worker whose machine is gone or whose Node has not been Ready for\n" +
+			"--not-ready-for. It changes nothing if the spec has unapplied changes, the control plane is unhealthy\n" +
+			"or more than a third of the workers are affected. On SSH hosts, it only reports them.\n\n" +
 			"If the host's address changed, update the spec first. The command refuses to run if etcd would lose\n" +
 			"quorum. To resume after an interruption, run the same command again.",
-		Example: "  clusterctl replace cluster.yaml cp-2\n  clusterctl replace cluster.yaml worker-1 --yes\n  clusterctl replace cluster.yaml --outdated",
+		Example: "  clusterctl replace cluster.yaml cp-2\n  clusterctl replace cluster.yaml worker-1 --yes\n  clusterctl replace cluster.yaml --outdated\n  clusterctl replace cluster.yaml --unhealthy --yes",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
+			case unhealthy && (len(args) > 1 || want.Replace.Force || outdated || roll.NoSurge):
+				return errors.New("--unhealthy cannot be used with HOST, --force, --outdated or --no-surge")
+			case notReadyFor <= 0:
+				return errors.New("--not-ready-for must be positive")
+			case unhealthy:
+				return cobra.ExactArgs(1)(cmd, args)
+			case cmd.Flags().Changed("not-ready-for"):
+				return errors.New("--not-ready-for requires --unhealthy")
 			case outdated && (len(args) > 1 || want.Replace.Force):
 				return errors.New("--outdated cannot be used with HOST or --force")
 			case outdated:
@@ -39,6 +52,13 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
 				s.Request = want
+				if unhealthy {
+					result, err := s.ReplaceUnhealthy(cmd.Context(), notReadyFor)
+					if result == nil && err == nil {
+						o.notice("", "no worker needs to be replaced")
+					}
+					return s.toldAs(fmt.Sprintf("Replaced the unhealthy workers of cluster %s.", s.Spec.Metadata.Name), result, err)
+				}
 				if outdated {
 					result, err := s.ReplaceOutdated(cmd.Context(), roll)
 					if result == nil && err == nil {
@@ -58,5 +78,7 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&want.Replace.Force, "force", false, "replace the host even if it is healthy")
 	cmd.Flags().BoolVar(&outdated, "outdated", false, "replace all hosts whose image, machine type or disks differ from the spec")
 	cmd.Flags().BoolVar(&roll.NoSurge, "no-surge", false, "with --outdated, do not add temporary workers")
+	cmd.Flags().BoolVar(&unhealthy, "unhealthy", false, "replace workers whose machine is gone or whose Node is not Ready")
+	cmd.Flags().DurationVar(&notReadyFor, "not-ready-for", operation.DefaultNotReadyFor, "with --unhealthy, how long a Node must not have been Ready")
 	return cmd
 }
