@@ -105,8 +105,11 @@ func TestReplaceUnhealthySelectsWorkers(t *testing.T) {
 		"new in the spec":         {func(p *pool) { p.planHost(provision.Create, w1); p.Prepared.Cluster.Before.Hosts = nil }, false, false},
 		"control plane":           {func(p *pool) { p.fail(60, "cp-1"); p.deleted = []string{"dev-cp-1"} }, false, false},
 		"interrupted early":       {func(p *pool) { p.deleteNode(w1); p.begun = state.Replacement{Host: w1, Unhealthy: true} }, true, true},
-		"interrupted late":        {func(p *pool) { p.planStart(w1); p.begun = state.Replacement{Host: w1, Unhealthy: true} }, true, false},
-		"recovered":               {func(p *pool) { p.begun = state.Replacement{Host: w1, Unhealthy: true} }, false, false},
+		"interrupted late": {func(p *pool) {
+			p.planStart(w1)
+			p.begun = state.Replacement{Host: w1, Spec: p.Prepared.Cluster.Spec.Hash, Unhealthy: true}
+		}, true, false},
+		"recovered": {func(p *pool) { p.begun = state.Replacement{Host: w1, Unhealthy: true} }, false, false},
 	} {
 		p := healthyPool(t, 3)
 		c.damage(p)
