@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/components/cni"
 	"clusterctl/components/flannel"
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
@@ -20,6 +21,11 @@ func TestVXLANPortAndOffload(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		plugins, err := cni.Component{}.Resources(n)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resources = append(resources, plugins...)
 		has := func(text string) bool {
 			return slices.ContainsFunc(resources, func(r resource.Resource) bool {
 				f, ok := r.(resource.File)

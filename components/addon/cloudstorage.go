@@ -5,7 +5,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/csi"
-	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
 )
 
@@ -18,18 +17,23 @@ func cloudStorage(c *spec.Cluster) ([]Addon, error) {
 	return []Addon{{Title: "cloud storage", Objects: objects}}, err
 }
 
-// SetCredentials puts the passwords that the spec names into the objects of the built-in add-ons.
+// SetCredentials puts the passwords and CA certificates that the spec names into the objects of the built-in add-ons.
 func SetCredentials(addons []Addon, c *spec.Cluster, texts components.Texts) error {
-	if !c.UsesCloudStorage() || c.Spec.Provider.VSphere == nil {
+	if !c.UsesCloudStorage() {
 		return nil
 	}
-	secret, err := csi.Secret(c, texts)
+	objects, err := csi.ObjectsWith(c, texts)
 	if err != nil {
 		return err
 	}
-	for _, a := range addons {
-		if i := slices.IndexFunc(a.Objects, func(o resource.Resource) bool { return o.Key() == secret.Key() }); i >= 0 && !a.Own {
-			a.Objects[i] = secret
+	without, err := csi.Objects(c)
+	if err != nil {
+		return err
+	}
+	builtIn := slices.DeleteFunc(slices.Clone(addons), func(a Addon) bool { return a.Own })
+	for i, o := range objects {
+		if o.Digest() != without[i].Digest() { // The spec's add-ons may have replaced one of the others.
+			Replace(builtIn, o)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ package cni
 import (
 	"clusterctl/components"
 	"clusterctl/components/network"
+	"clusterctl/components/policies"
 	"clusterctl/components/resource"
 )
 
@@ -13,7 +14,7 @@ type Component struct{}
 // Name is the component's name.
 func (Component) Name() string { return "cni" }
 
-// Resources gives the plugins at the place where every CNI expects them.
+// Resources gives the plugins at the place where every CNI expects them, and what the provider requires with any CNI.
 func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	names := append([]string{"bridge", "loopback", "host-local", "portmap"}, network.Of(n.Spec.Spec.Network).Plugins...)
 	var out []resource.Resource
@@ -26,5 +27,10 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		plugin.Shared = !network.Of(n.Spec.Spec.Network).Brought() // Calico installs its own copies at each start.
 		out = append(out, plugin)
 	}
-	return out, nil
+	out = append(out, offloadRule(n)...)
+	if !network.NeedsMetadataGuard(n.Spec.Spec) {
+		return out, nil
+	}
+	guard, err := policies.MetadataGuard(n)
+	return append(out, guard...), err
 }

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
+	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
 )
@@ -39,8 +40,8 @@ type driver struct {
 	parameters map[string]string
 
 	// Images of the sidecars, in the versions that upstream releases the driver with.
-	provisioner, attacher, resizer, registrar string
-	timeout                                   string // of the sidecars' calls to the driver
+	provisioner, attacher, resizer, registrar, livenessProbe string
+	timeout                                                  string // of the sidecars' calls to the driver
 
 	controller        []corev1.Container
 	controllerVolumes []corev1.Volume
@@ -59,12 +60,15 @@ type driver struct {
 type rules struct{ cluster, namespaced []rbacv1.PolicyRule }
 
 // Objects returns the driver of the spec's cloud and its default StorageClass, in the order in which they are applied.
-// On vSphere, the Secret lacks its password: see Secret.
-func Objects(c *spec.Cluster) ([]resource.Resource, error) {
+// They lack passwords and CA certificates: see ObjectsWith.
+func Objects(c *spec.Cluster) ([]resource.Resource, error) { return ObjectsWith(c, nil) }
+
+// ObjectsWith is Objects with the passwords and files that the spec names.
+func ObjectsWith(c *spec.Cluster, texts components.Texts) ([]resource.Resource, error) {
 	var d driver
 	switch p := c.Spec.Provider; {
 	case p.AWS != nil:
-		d = ebs(c)
+		d = ebs(c, texts)
 	case p.GCP != nil:
 		d = persistentDisk(c)
 	default:
@@ -75,13 +79,16 @@ func Objects(c *spec.Cluster) ([]resource.Resource, error) {
 		return nil, err
 	}
 	if c.Spec.Provider.VSphere != nil {
-		secret, err := Secret(c, nil)
+		secret, err := Secret(c, texts)
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, secret)
 	}
 	controller, node := d.deployment(min(2, c.Spec.ControlPlane.Replicas)), d.daemonSet()
+	if c.Spec.Provider.HasCloudRevision(spec.CloudRevision2) {
+		d.addHealthCheck(controller)
+	}
 	for _, pod := range []*corev1.PodSpec{&controller.Spec.Template.Spec, &node.Spec.Template.Spec} {
 		for i := range pod.Containers {
 			finish(&pod.Containers[i], c.Spec.Addons.CloudStorage.Registry)

@@ -27,7 +27,8 @@ const (
 
 // vSphere is vsphere-csi-driver. It creates its own CRDs, and a ConfigMap with a random cluster ID.
 func vSphere(c *spec.Cluster) driver {
-	const images, version, features, cns = "registry.k8s.io/csi-vsphere/", ":v3.7.3", "internal-feature-states." + vSphereName, "cns.vmware.com"
+	const images, features, cns = "registry.k8s.io/csi-vsphere/", "internal-feature-states." + vSphereName, "cns.vmware.com"
+	version := ":" + cmp.Or(c.Spec.Addons.CloudStorage.DriverVersion, "v3.7.3")
 	container := func(name, image string, env ...corev1.EnvVar) corev1.Container {
 		return corev1.Container{
 			Name: name, Image: images + image + version, Args: []string{"--fss-name=" + features, "--fss-namespace=" + vSphereNamespace},
@@ -49,6 +50,7 @@ func vSphere(c *spec.Cluster) driver {
 		name: vSphereName, prefix: "csi-vsphere", namespace: vSphereNamespace, fsGroup: storagev1.ReadWriteOnceWithFSTypeFSGroupPolicy, class: "vsphere",
 		provisioner: sigStorage + "csi-provisioner:v4.0.1", attacher: sigStorage + "csi-attacher:v4.9.0",
 		resizer: sigStorage + "csi-resizer:v1.12.0", registrar: sigStorage + "csi-node-driver-registrar:v2.13.0",
+		livenessProbe:     sigStorage + "livenessprobe:v2.15.0",
 		timeout:           "300s",
 		controller:        []corev1.Container{controller, syncer},
 		controllerVolumes: []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{SecretName: vSphereSecret}}}},

@@ -66,7 +66,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY only with a pod range, which the node gets from the controllers
 	}.On(n).Resources(host, reads...)
-	return slices.Concat(reads, []resource.Resource{lock, bootCleanup(host)}, offloadRule(n), unit), err
+	return slices.Concat(reads, []resource.Resource{lock, bootCleanup(host)}, unit), err
 }
 
 // Overhead is what flannel subtracts from the backend's MTU for VXLAN.

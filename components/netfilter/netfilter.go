@@ -32,7 +32,7 @@ func commands(tool string) []string {
 func Required(s spec.Spec) []string {
 	services, pods := components.ServicesOf(s.Network), network.Of(s.Network)
 	out := slices.Clone(services.Programs)
-	if services.NFTables || pods.Enforces || pods.Brought() && s.Provider.GCP != nil {
+	if services.NFTables || pods.Enforces || pods.Brought() && s.Provider.GCP != nil || network.NeedsMetadataGuard(s) {
 		out = append(out, "nft")
 	}
 	if !services.NFTables && (services.Proxied || pods.Brought()) {

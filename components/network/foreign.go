@@ -19,6 +19,7 @@ type Foreign struct {
 	Ports      []int    // TCP ports that it listens on
 
 	VXLANPort int
+	Tunnels   []string // VXLAN devices
 	PeerPorts []int    // TCP ports that other nodes connect to
 	Unmanaged []string // devices that NetworkManager must ignore; may have wildcards
 	Leftovers Leftovers
@@ -30,7 +31,7 @@ func Known() []Foreign {
 	return []Foreign{{
 		Name: "cilium", Namespaces: []string{"kube-system"}, Kernel: "5.10", Backport: ".el8_10",
 		Ports:     []int{4240, 4244, 9234, 9878, 9879, 9963, 9964},
-		VXLANPort: 8472, PeerPorts: []int{4240, 4244},
+		VXLANPort: 8472, Tunnels: []string{"cilium_vxlan"}, PeerPorts: []int{4240, 4244},
 		Unmanaged: []string{"cilium_*", "lxc*"},
 		Leftovers: Leftovers{
 			Devices: []string{"cilium_host", "cilium_net", "cilium_vxlan", "cilium_geneve", "cilium_wg0", "lxc_health"},
@@ -43,7 +44,7 @@ func Known() []Foreign {
 		Name: "calico-node", Namespaces: []string{"calico-system", "kube-system"}, Kernel: "5.10",
 		Installer: "Installation.operator.tigera.io",
 		Ports:     []int{5473, 9099},
-		VXLANPort: 4789, PeerPorts: []int{5473},
+		VXLANPort: 4789, Tunnels: []string{"vxlan.calico", "vxlan-v6.calico"}, PeerPorts: []int{5473},
 		Unmanaged: []string{"cali*", "tunl*", "vxlan.calico", "vxlan-v6.calico", "wireguard.cali", "wg-v6.cali"},
 		Leftovers: Leftovers{
 			Devices:        []string{"vxlan.calico", "vxlan-v6.calico", "wireguard.cali", "wg-v6.cali"},

@@ -141,14 +141,17 @@ func Certificates(s *spec.Cluster, inv inventory.Inventory) []pki.Request {
 
 // Dropped returns the units by which other specs connect pods and serve services, and this one does not, with their files of
 // CNI configuration.
-func Dropped(n spec.Network) (units, configs []string) {
+func Dropped(s spec.Spec) (units, configs []string) {
+	n := s.Network
 	for _, other := range all(false) {
 		if other.Name == n.CNI {
 			continue
 		}
 		configs = append(configs, other.ConfigPath)
 		for _, p := range other.Programs {
-			units = append(units, p.Name())
+			if p.Component != (policies.Component{}) || !NeedsMetadataGuard(s) {
+				units = append(units, p.Name())
+			}
 		}
 	}
 	if !components.ServicesOf(n).Proxied {
@@ -169,13 +172,13 @@ func DroppedCertificates(n spec.Network) (names []string) {
 }
 
 // DroppedFiles returns the unit files and credentials of the units that Dropped names.
-func DroppedFiles(n spec.Network) (paths []string) {
-	units, _ := Dropped(n)
+func DroppedFiles(s spec.Spec) (paths []string) {
+	units, _ := Dropped(s)
 	for _, unit := range units {
 		paths = append(paths, components.UnitDir+"/"+unit+".service")
 	}
 	kubeconfigs := map[string]string{pki.Flannel: "flannel.conf", pki.Policies: "policies.conf", pki.KubeProxy: "kube-proxy.conf"}
-	for _, name := range DroppedCertificates(n) {
+	for _, name := range DroppedCertificates(s.Network) {
 		paths = append(paths, components.KubernetesDir+"/"+kubeconfigs[name], components.Certificates[name].Path)
 	}
 	return paths

@@ -44,6 +44,7 @@ func PresetValues(c *spec.Cluster, own Values) (Values, error) {
 	if c.Spec.Network.CNI == "calico" {
 		settings, check = calicoSettings(c, own), checkCalicoPools
 	}
+	settings = append(settings, cloudSettings(c.Spec)...)
 	derived := Values{}
 	for _, s := range settings {
 		nested := s.value

@@ -24,10 +24,6 @@ func (Component) Name() string { return "clusterctl-policies" }
 // Table holds its rules, for IPv4 and IPv6.
 const Table = "inet clusterctl-policies"
 
-// gcpMetadata is the metadata server of machines in GCP, and their name server (Compute Engine, "About VM metadata"). On AWS the
-// machines themselves keep pods from it.
-const gcpMetadata = "169.254.169.254"
-
 // ignore has the program take away what it wrote, and write nothing.
 const ignore = "--ignore"
 
@@ -51,7 +47,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		args = append(args, ignore)
 	}
 	if n.Spec.Spec.Provider.GCP != nil {
-		args = append(args, "--guard="+gcpMetadata)
+		args = append(args, guardMetadata)
 	}
 	reads := append([]resource.Resource{program}, login...)
 	unit, err := components.Service{

@@ -14,9 +14,10 @@ const (
 	Format2 = 2
 	Format3 = 3 // a rollout stops if a workload does not recover
 	Format4 = 4 // the state has an adoption record; only clusters that were adopted from kubeadm have this format
+	Format5 = 5 // the cloud integration defaults to revision 2; only clusters that were created in a cloud have this format
 
 	CurrentFormat = Format3 // of every cluster that this clusterctl creates or changes, at least
-	NewestFormat  = Format4 // that this clusterctl can change
+	NewestFormat  = Format5 // that this clusterctl can change
 )
 
 // Format is a cluster's format record, stored in its state and on each host. The zero value means Format1.

@@ -13,13 +13,13 @@ import (
 
 // Dropped asks every node for the units by which an earlier spec connected pods and served services, and for their files.
 func Dropped(c *Model) []resource.Resource {
-	units, _ := network.Dropped(c.Spec.Spec.Network)
+	units, _ := network.Dropped(c.Spec.Spec)
 	var out []resource.Resource
 	for _, h := range c.Inventory.Nodes() {
 		for _, unit := range units {
 			out = append(out, resource.NoUnit{Host: h.Name, Name: unit + ".service"})
 		}
-		for _, path := range network.DroppedFiles(c.Spec.Spec.Network) {
+		for _, path := range network.DroppedFiles(c.Spec.Spec) {
 			out = append(out, resource.NoFile{Host: h.Name, Path: path})
 		}
 	}
@@ -46,7 +46,7 @@ func (c *Model) droppedFiles(seen Snapshot) (out []resource.Resource) {
 // keptNetwork: what connects pods or serves services is taken off no host whose pods use it, and another one beside it
 // would meet its ports, devices and rules. These last until the host boots.
 func (c *Model) keptNetwork() []finding.Finding {
-	units, configs := network.Dropped(c.Spec.Spec.Network)
+	units, configs := network.Dropped(c.Spec.Spec)
 	units = slices.DeleteFunc(units, func(unit string) bool { return c.Running.Of(unit) == "" })
 	if len(units) == 0 {
 		return nil

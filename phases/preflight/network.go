@@ -63,6 +63,9 @@ func wantedPorts(m machine) []port {
 		out = append(out, port{p.HealthPort, p.Name(), loopback})
 	}
 	foreign := network.ForeignOf(m.spec().Network)
+	if network.ServesProxyHealth(m.in.Spec.Spec) {
+		foreign.Ports = append(foreign.Ports, components.KubeProxyHealthPort)
+	}
 	for _, n := range foreign.Ports {
 		out = append(out, port{n, "the pod network " + foreign.Name, nil})
 	}

@@ -29,6 +29,8 @@ type CloudSettings struct {
 	Packages []string `json:"packages,omitempty"`
 	// Script that runs as root on each host at first boot, after packages are installed. It must start with #!. The cloud stores it unencrypted. Changing it requires replacing the hosts.
 	UserData string `json:"userData,omitempty" jsonschema:"format=multiline" sensitive:"text"`
+	// Revision of the cloud integration. Revision 2 adds the metadata guard for every CNI, CNI settings for the cloud, a health check of the CSI controller and volume tags. Default: 2 for a cluster that was created with format 5 or later, otherwise 1.
+	Revision int `json:"revision,omitempty" jsonschema:"minimum=1,maximum=2"`
 
 	// NewZones holds the zone in which to create a host, by name, if it must not follow from the host's number.
 	NewZones map[string]string `json:"-"`
@@ -371,3 +373,6 @@ func (v *validator) checkCredentialProvider(path *field.Path, enabled bool) {
 		}
 	}
 }
+
+// VSphereInterface is the name that cloud-init gives the network interface of a vSphere machine.
+const VSphereInterface = "nic0"

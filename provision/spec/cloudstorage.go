@@ -15,6 +15,8 @@ import (
 type CloudStorage struct {
 	// Registry, with an optional path, that replaces public.ecr.aws and registry.k8s.io in the driver's image names.
 	Registry string `json:"registry,omitempty"`
+	// Tag of the driver's image, such as v1.26.4. The sidecars keep their versions. Default: the version that this release of clusterctl pins.
+	DriverVersion string `json:"driverVersion,omitempty" jsonschema:"pattern=^[A-Za-z0-9_][-.A-Za-z0-9_]*$"`
 	// Disk type of the default StorageClass. AWS: gp3 (default) or gp2. GCP: pd-balanced, pd-ssd, pd-standard or hyperdisk-balanced; the default depends on the machine series.
 	Type string `json:"type,omitempty"`
 	// vSphere only, and required there: the driver's vCenter user, with its domain. Tenants' volumes are managed as this user.
@@ -128,11 +130,11 @@ func (c *Cluster) storageRegistry() string {
 // cannotPullFrom reports whether hosts have no route, mirror or proxy to a public registry.
 func (c *Cluster) cannotPullFrom(registry string) bool {
 	mirrored := slices.ContainsFunc(c.Spec.Registries, func(r Registry) bool { return r.Name == registry || r.Name == AnyRegistry })
-	return !mirrored && c.Spec.Host.ImageProxy == "" && c.Spec.Provider.isolated()
+	return !mirrored && c.Spec.Host.ImageProxy == "" && c.Spec.Provider.Isolated()
 }
 
-// isolated reports whether the provider creates a network from which hosts cannot reach the internet.
-func (p Provider) isolated() bool {
+// Isolated reports whether the provider creates a network from which hosts cannot reach the internet.
+func (p Provider) Isolated() bool {
 	return p.AWS != nil && p.AWS.Network.NAT == "none" && p.AWS.Access.SSH != "public" ||
 		p.GCP != nil && p.GCP.Network.NAT == "none" && p.GCP.Access.SSH != "public"
 }

@@ -65,6 +65,7 @@ func PreflightChecks() []PreflightCheck {
 		{"arguments", "the components accept the arguments in the spec"},
 		{"budgets", "PodDisruptionBudgets allow nodes to be drained"},
 		{"certificates", "no certificate or CA expires within 30 days"},
+		{"cloud-settings", "the CNI, the network and the CSI driver have the settings that the cloud needs"},
 		{"cloud-volumes", "the cloud's CSI driver is not removed while it has PersistentVolumes"},
 		{"cordons", "no node is left cordoned"},
 		{"deprecated-apis", "no client uses an API that the target version removes"},
@@ -93,6 +94,7 @@ func PreflightChecks() []PreflightCheck {
 		{"webhooks", "required admission webhooks are available"},
 		{"workload-downtime", "each workload on a node that will be drained has a ready replica on another node"},
 		{"workloads", "clusterctl can list workloads through the Kubernetes API"},
+		{"zone-volumes", "a zone with bound PersistentVolumes keeps a node for workloads"},
 	}
 }
 

@@ -205,6 +205,11 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: csi-ebs-controller
+  strategy:
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
+    type: RollingUpdate
   template:
     metadata:
       labels:
@@ -216,11 +221,28 @@ spec:
         - --endpoint=unix:/csi/csi.sock
         - --batching=true
         - --k8s-tag-cluster-id=aws
+        - --extra-tags=environment=test,clusterctl/cluster=aws
         env:
         - name: AWS_REGION
           value: eu-central-1
         image: public.ecr.aws/ebs-csi-driver/aws-ebs-csi-driver:v1.64.0
+        livenessProbe:
+          failureThreshold: 10
+          httpGet:
+            host: 127.0.0.1
+            path: /healthz
+            port: 19808
+          periodSeconds: 30
+          timeoutSeconds: 60
         name: driver
+        readinessProbe:
+          failureThreshold: 5
+          httpGet:
+            host: 127.0.0.1
+            path: /healthz
+            port: 19808
+          periodSeconds: 10
+          timeoutSeconds: 60
         resources:
           requests:
             cpu: 10m
@@ -281,6 +303,30 @@ spec:
         - --handle-volume-inuse-error=false
         image: public.ecr.aws/csi-components/csi-resizer:v2.2.1-eksbuild.3
         name: csi-resizer
+        resources:
+          requests:
+            cpu: 10m
+            memory: 40Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /csi
+          name: socket
+      - args:
+        - --csi-address=/csi/csi.sock
+        - --probe-timeout=60s
+        - --http-endpoint=127.0.0.1:19808
+        image: public.ecr.aws/csi-components/livenessprobe:v2.19.0-eksbuild.5
+        name: liveness-probe
+        ports:
+        - containerPort: 19808
+          hostPort: 19808
+          name: healthz
+          protocol: TCP
         resources:
           requests:
             cpu: 10m

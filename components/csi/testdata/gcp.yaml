@@ -191,6 +191,11 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: csi-gce-pd-controller
+  strategy:
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
+    type: RollingUpdate
   template:
     metadata:
       labels:
@@ -200,11 +205,27 @@ spec:
       - args:
         - --endpoint=unix:/csi/csi.sock
         - --run-node-service=false
-        - --extra-labels=clusterctl-cluster=gcp
+        - --extra-labels=environment=test,clusterctl-cluster=gcp
         command:
         - /gce-pd-csi-driver
         image: registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:v1.26.0
+        livenessProbe:
+          failureThreshold: 10
+          httpGet:
+            host: 127.0.0.1
+            path: /healthz
+            port: 19808
+          periodSeconds: 30
+          timeoutSeconds: 60
         name: driver
+        readinessProbe:
+          failureThreshold: 5
+          httpGet:
+            host: 127.0.0.1
+            path: /healthz
+            port: 19808
+          periodSeconds: 10
+          timeoutSeconds: 60
         resources:
           requests:
             cpu: 10m
@@ -265,6 +286,30 @@ spec:
         - --handle-volume-inuse-error=false
         image: registry.k8s.io/sig-storage/csi-resizer:v2.0.0
         name: csi-resizer
+        resources:
+          requests:
+            cpu: 10m
+            memory: 40Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /csi
+          name: socket
+      - args:
+        - --csi-address=/csi/csi.sock
+        - --probe-timeout=60s
+        - --http-endpoint=127.0.0.1:19808
+        image: registry.k8s.io/sig-storage/livenessprobe:v2.15.0
+        name: liveness-probe
+        ports:
+        - containerPort: 19808
+          hostPort: 19808
+          name: healthz
+          protocol: TCP
         resources:
           requests:
             cpu: 10m

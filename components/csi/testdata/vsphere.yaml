@@ -357,7 +357,21 @@ spec:
         - name: LOGGER_LEVEL
           value: PRODUCTION
         image: registry.k8s.io/csi-vsphere/driver:v3.7.3
+        livenessProbe:
+          failureThreshold: 10
+          httpGet:
+            path: /healthz
+            port: 19808
+          periodSeconds: 30
+          timeoutSeconds: 60
         name: driver
+        readinessProbe:
+          failureThreshold: 5
+          httpGet:
+            path: /healthz
+            port: 19808
+          periodSeconds: 10
+          timeoutSeconds: 60
         resources:
           requests:
             cpu: 10m
@@ -450,6 +464,29 @@ spec:
         - --handle-volume-inuse-error=false
         image: registry.k8s.io/sig-storage/csi-resizer:v1.12.0
         name: csi-resizer
+        resources:
+          requests:
+            cpu: 10m
+            memory: 40Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /csi
+          name: socket
+      - args:
+        - --csi-address=/csi/csi.sock
+        - --probe-timeout=60s
+        - --http-endpoint=:19808
+        image: registry.k8s.io/sig-storage/livenessprobe:v2.15.0
+        name: liveness-probe
+        ports:
+        - containerPort: 19808
+          name: healthz
+          protocol: TCP
         resources:
           requests:
             cpu: 10m

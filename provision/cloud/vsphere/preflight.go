@@ -60,6 +60,7 @@ func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string
 		p.session = session.Key
 	}
 	p.run(ctx)
+	p.checkStorageDriver(ctx, getenv)
 	return p.problems, ctx.Err()
 }
 

@@ -46,6 +46,7 @@ func simulated(t *testing.T) (*simulator.Model, *simulator.Server, layout.Cluste
 	v := c.Spec.Spec.Provider.VSphere
 	v.Server, v.AllowUnverifiedTLS, v.Datacenter, v.Cluster, v.Folder = server.URL.Host, true, "DC0", "DC0_C0", ""
 	v.Datastore, v.Network, v.Template = "LocalDS_0", "DC0_DVPG0", "DC0_C0_RP0_VM0"
+	c.Spec.Spec.Addons.CloudStorage.Credentials.Username = "test"
 	templateOf(model, c).Config.Version = "vmx-15"
 	drsOf(model).DefaultVmBehavior = types.DrsBehaviorFullyAutomated
 	return model, server, c

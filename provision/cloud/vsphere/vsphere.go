@@ -322,7 +322,7 @@ func (b *builder) guestinfo(m layout.Machine) (pulumi.StringMap, error) {
 		Nameservers map[string][]string `json:"nameservers,omitempty"`
 	}
 	nic := card{
-		Match: map[string]string{"macaddress": b.macAddress(m)}, Name: "nic0", Addresses: []string{netip.PrefixFrom(m.Address, subnet.Bits()).String()},
+		Match: map[string]string{"macaddress": b.macAddress(m)}, Name: spec.VSphereInterface, Addresses: []string{netip.PrefixFrom(m.Address, subnet.Bits()).String()},
 		Gateway: b.v.Addresses.Gateway,
 	}
 	if servers := b.v.Addresses.Nameservers; len(servers) > 0 {

@@ -1,0 +1,48 @@
+package network
+
+import (
+	"strconv"
+
+	"clusterctl/components"
+	"clusterctl/provision/spec"
+)
+
+// NeedsMetadataGuard reports whether nodes run the metadata guard as a unit of its own. With flannel, the unit that
+// enforces NetworkPolicies includes it.
+func NeedsMetadataGuard(s spec.Spec) bool {
+	return s.Provider.GCP != nil && s.Provider.HasCloudRevision(spec.CloudRevision2) && !Of(s.Network).Brought()
+}
+
+// ServesProxyHealth reports whether the CNI serves kube-proxy's health port, which cloud load balancers probe.
+func ServesProxyHealth(s spec.Spec) bool {
+	return s.Network.CNI == "cilium" && !components.ServicesOf(s.Network).Proxied && s.Provider.HasCloudRevision(spec.CloudRevision2)
+}
+
+// Tunnels returns the name of a spec's CNI and its VXLAN devices. Both are empty for an unknown CNI.
+func Tunnels(n spec.Network) (name string, devices []string) {
+	if known := Of(n); known.Brought() {
+		return known.Name, known.Leftovers.Devices
+	}
+	foreign := ForeignOf(n)
+	return foreign.Name, foreign.Tunnels
+}
+
+// cloudSettings returns the chart values that a preset needs in the spec's cloud.
+func cloudSettings(s spec.Spec) (out []setting) {
+	if ServesProxyHealth(s) {
+		out = append(out, setting{path: "kubeProxyReplacementHealthzBindAddr", value: "0.0.0.0:" + strconv.Itoa(components.KubeProxyHealthPort)})
+	}
+	if s.Network.CNI == "cilium" && NeedsMetadataGuard(s) { // eBPF host routing bypasses netfilter, and with it the guard.
+		routing := setting{path: "bpf.hostLegacyRouting", value: true}
+		if s.Provider.GCP.Revision != 0 { // Without the cluster's state, the spec may belong to a cluster with revision 1.
+			routing.field = "provider.gcp"
+		}
+		out = append(out, routing)
+	}
+	if s.Network.CNI == "calico" && s.Provider.VSphere != nil && s.Provider.HasCloudRevision(spec.CloudRevision2) {
+		out = append(out, // Felix detects the MTU only on interfaces with conventional names.
+			setting{path: "defaultFelixConfiguration.enabled", value: true},
+			setting{path: "defaultFelixConfiguration.mtuIfacePattern", value: "^" + spec.VSphereInterface + "$"})
+	}
+	return out
+}
