@@ -160,6 +160,13 @@ func TestAWSCluster(t *testing.T) {
 	if s.instance(t, "dev-web-2").ID == worker.ID {
 		t.Error("the worker was not replaced")
 	}
+	worker = s.instance(t, "dev-web-2")
+	s.query(t, "ec2", "TerminateInstances&InstanceId.1="+worker.ID, "instanceId")
+	c.cli(t, 0, "its machine no longer exists", "replace", "--unhealthy", "--yes")
+	c.ready(t, "dev-web-2")
+	if got := s.instance(t, "dev-web-2"); got.ID == worker.ID || got.Network != worker.Network {
+		t.Errorf("instance %s in %v, want a new one in %v", got.ID, got.Network, worker.Network)
+	}
 	t.Run("BackendsFollowTheNodes", func(t *testing.T) { c.wantBackends(t, 2, "dev-web-1", "dev-web-2") })
 	c.edit(t, "sizeGiB: 20", "sizeGiB: 40")
 	c.cli(t, 3, "volumeSize 20 -> 40", "up", "--yes")
