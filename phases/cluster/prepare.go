@@ -110,6 +110,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	if err != nil {
 		return Prepared{}, err
 	}
+	src.Spec = withCloudRevision(src.Spec, id.Format)
 	var restore *Restore
 	var begun state.Restore
 	if src.Backup != nil {
@@ -269,7 +270,7 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 	now := founding(secrets.EtcdToken(), src.Inventory)
 	id = state.Identity{
 		ClusterUID: secrets.ClusterUID(), Name: src.Spec.Metadata.Name, SpecPath: src.Spec.File, EtcdToken: now.EtcdToken,
-		EtcdMembers: founders(now), EtcdClusterID: now.EtcdClusterID, Format: release.NewFormat(),
+		EtcdMembers: founders(now), EtcdClusterID: now.EtcdClusterID, Format: newFormat(src.Spec),
 	}
 	if src.Import != nil {
 		id = src.Import.adopted(id)

@@ -223,7 +223,7 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 		}
 	}
 	if v.left = nil; !v.fresh && v.run.Adoption != cluster.Convert {
-		c = c.Excluding(v.skipLost(seen.Errors)...)
+		c = c.Excluding(slices.Concat(o.Replace.repair.skipped(v), v.skipLost(seen.Errors))...)
 		v.use(e, c)
 	}
 	v.keepOthers()
@@ -248,7 +248,7 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		uid = ""
 	}
 	return preflight.Input{
-		Spec:          o.Spec,
+		Spec:          c.Spec,
 		Inventory:     running(running(c.Inventory, v.absent), c.Taken()),
 		Reports:       seen.Reports,
 		Errors:        seen.Errors,
