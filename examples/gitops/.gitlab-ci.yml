@@ -58,7 +58,7 @@ up:
   after_script: &save
     - PUSH_URL="https://clusterctl:$PUSH_TOKEN@$CI_SERVER_HOST/$CI_PROJECT_PATH.git" ci/pipeline.sh save-state
 
-# Create three pipeline schedules, with the variable JOB set to drift, backup and rotate.
+# Create four pipeline schedules, with the variable JOB set to drift, backup, rotate and repair.
 drift:
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "drift"
@@ -83,6 +83,19 @@ rotate:
   before_script: *tip
   script:
     - code=0; ci/pipeline.sh rotate || code=$?
+    - ci/pipeline.sh save-state
+    - exit "$code"
+  after_script: *save
+
+repair:
+  resource_group: clusters
+  timeout: 12h
+  variables: *limits
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "repair"
+  before_script: *tip
+  script:
+    - code=0; ci/pipeline.sh repair || code=$?
     - ci/pipeline.sh save-state
     - exit "$code"
   after_script: *save

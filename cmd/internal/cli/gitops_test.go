@@ -67,7 +67,7 @@ func play(calls string, args []string) int {
 	if string(key)+string(hosts) != "ssh-key\nhost-keys\n" {
 		return exitUnreachable
 	}
-	if (args[0] == "up" || args[0] == "certs") && os.Getenv(playInBucket) == "" {
+	if (args[0] == "up" || args[0] == "certs" || args[0] == "replace") && os.Getenv(playInBucket) == "" {
 		if err := begin("clusters/dev.yaml"); err != nil {
 			_, _ = os.Stderr.WriteString(err.Error() + "\n")
 			return 97
@@ -288,10 +288,24 @@ func TestPipelinesBackUpAndRotateEverySpec(t *testing.T) {
 		}
 	}
 	triggers := github["on"].(map[string]any)["schedule"].([]any)
-	for i, job := range []string{"drift", "backup", "rotate"} {
+	for i, job := range []string{"drift", "backup", "rotate", "repair"} {
 		want := "github.event.schedule == '" + triggers[i].(map[string]any)["cron"].(string) + "'"
 		if got := github["jobs"].(map[string]any)[job].(map[string]any)["if"]; got != want {
 			t.Errorf("%s runs if %s, want %s", job, got, want)
+		}
+	}
+}
+
+func TestPipelinesRepairAndSaveTheState(t *testing.T) {
+	github, gitlab := pipelines(t)
+	for name, scripts := range map[string][]string{"GitHub": githubScripts(t, github, "repair"), "GitLab": gitlabScript(gitlab, "repair")} {
+		c := newCheckout(t, "0")
+		for _, s := range scripts {
+			c.bash(t, 0, c.dir, s)
+		}
+		c.wantCalls(t, "replace --unhealthy --yes clusters/dev.yaml")
+		if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
+			t.Errorf("%s pushed\n%s", name, got)
 		}
 	}
 }

@@ -17,6 +17,7 @@ on:
     - cron: "17 * * * *" # drift
     - cron: "37 */6 * * *" # backup
     - cron: "47 3 1 * *" # rotate
+    - cron: "7,27,47 * * * *" # repair
 permissions:
   contents: read
 jobs:
@@ -145,6 +146,33 @@ jobs:
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
         run: ci/pipeline.sh rotate
+      - name: Save the state
+        if: always()
+        run: ci/pipeline.sh save-state
+
+  repair:
+    if: github.event.schedule == '7,27,47 * * * *'
+    runs-on: {group: clusters}
+    environment: clusters
+    permissions:
+      contents: write
+    concurrency:
+      group: clusters
+      cancel-in-progress: false
+    timeout-minutes: 720
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          ref: ${{ github.ref }}
+      - name: Replace unhealthy workers
+        timeout-minutes: 690
+        env:
+          CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
+          SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+          REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+        run: ci/pipeline.sh repair
       - name: Save the state
         if: always()
         run: ci/pipeline.sh save-state
