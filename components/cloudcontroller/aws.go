@@ -59,7 +59,7 @@ func (c AWS) Resources(n components.Node) ([]resource.Resource, error) {
 	unit, err := components.Service{
 		Name: AWSName, Description: "Kubernetes cloud controller for AWS", Type: "exec",
 		After: []string{"network-online.target", "kube-apiserver.service"}, Wants: []string{"network-online.target"},
-		Web: true, Environment: append(n.WebEnvironment(), trust...),
+		Web: true, Environment: append(n.CloudAPIEnvironment(), trust...),
 		Args: append([]string{program.Path}, AWSArgs(n)...), Limits: n.Facts.SysResource, OOMScore: -900, Confined: true,
 	}.On(n).Resources(host, reads...)
 	return append(reads, unit...), err

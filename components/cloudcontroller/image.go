@@ -98,10 +98,10 @@ func foreignPod(c *spec.Cluster, foreign *spec.CloudController) corev1.PodSpec {
 		Containers: []corev1.Container{{
 			Name: foreignName, Image: cmp.Or(foreign.Image, gceImage(c.Spec.Kubernetes.Version)), Args: components.Flags(own, foreign.Args),
 			VolumeMounts: []corev1.VolumeMount{{Name: "config", MountPath: gceConfigDir, ReadOnly: true}},
-			Env: []corev1.EnvVar{
+			Env: append([]corev1.EnvVar{
 				{Name: "KUBERNETES_SERVICE_HOST", Value: "127.0.0.1"},
 				{Name: "KUBERNETES_SERVICE_PORT", Value: "6443"},
-			},
+			}, components.CloudAPIProxy(c.Spec)...),
 			Resources:       corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("64Mi")}},
 			SecurityContext: &corev1.SecurityContext{AllowPrivilegeEscalation: ptr.To(false), Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}}},
 		}},

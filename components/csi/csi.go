@@ -74,6 +74,9 @@ func ObjectsWith(c *spec.Cluster, texts components.Texts) ([]resource.Resource, 
 	default:
 		d = vSphere(c)
 	}
+	for i := range d.controller {
+		d.controller[i].Env = append(d.controller[i].Env, components.CloudAPIProxy(c.Spec)...)
+	}
 	out, err := resource.Manifests(d.before...)
 	if err != nil {
 		return nil, err

@@ -160,14 +160,8 @@ func TestAWSCluster(t *testing.T) {
 	if s.instance(t, "dev-web-2").ID == worker.ID {
 		t.Error("the worker was not replaced")
 	}
-	worker = s.instance(t, "dev-web-2")
-	s.query(t, "ec2", "TerminateInstances&InstanceId.1="+worker.ID, "instanceId")
-	c.cli(t, 0, "its machine no longer exists", "replace", "--unhealthy", "--yes")
-	c.ready(t, "dev-web-2")
-	if got := s.instance(t, "dev-web-2"); got.ID == worker.ID || got.Network != worker.Network {
-		t.Errorf("instance %s in %v, want a new one in %v", got.ID, got.Network, worker.Network)
-	}
 	t.Run("BackendsFollowTheNodes", func(t *testing.T) { c.wantBackends(t, 2, "dev-web-1", "dev-web-2") })
+	t.Run("Repair", func(t *testing.T) { repairWorkers(t, c) })
 	c.edit(t, "sizeGiB: 20", "sizeGiB: 40")
 	c.cli(t, 3, "volumeSize 20 -> 40", "up", "--yes")
 	c.cli(t, 0, "", "down", "--yes")
@@ -195,7 +189,15 @@ func TestAWSExistingVPC(t *testing.T) {
 
 	t.Run("EBSDriver", func(t *testing.T) {
 		node := csiNode{"dev-cp-1", s.instance(t, "dev-cp-1").ID, corev1.LabelTopologyZone, "eu-central-1a"}
-		startCSIDriver(t, s, i.load(t), "Deployment", ebsDriver, awsRole(s, "controlplane")).useVolume(t, node, "gp3", func() {
+		t.Run("HealthCheckNeedsTheCloud", func(t *testing.T) {
+			d := startCSIDriver(t, s, i.load(t), "Deployment", ebsDriver, append(awsRole(s, "controlplane"), "AWS_EC2_ENDPOINT=http://127.0.0.1:1"))
+			if out, err := exec.CommandContext(t.Context(), tool(t, "drivers/csicall"), d.socket, "Identity", "Probe", "{}").CombinedOutput(); err == nil {
+				t.Errorf("the driver is healthy without EC2: %s", out)
+			}
+		})
+		d := startCSIDriver(t, s, i.load(t), "Deployment", ebsDriver, awsRole(s, "controlplane"))
+		d.call(t, "Identity", "Probe", "{}")
+		d.useVolume(t, node, "gp3", func() {
 			i.edit(t, "environment: test", "environment: prod") // an update reads the attached volume into the state
 			i.converge(t)
 		})

@@ -25,7 +25,7 @@ import (
 // combination is one choice of each cloud feature.
 type combination struct {
 	provider, cni, kubeProxy string
-	storage, nat, mirror     bool
+	storage, nat, mirror     bool // mirror also sets apiProxy
 }
 
 func combinations() (out []combination) {
@@ -50,7 +50,7 @@ func (c combination) parse() (*spec.Cluster, error) {
 		settings += ", network: {nat: none}"
 	}
 	if c.mirror {
-		registry = "*"
+		registry, settings = "*", settings+", apiProxy: 'http://proxy.example.com:3128'"
 	}
 	if c.storage {
 		storage = "storage: cloud"
@@ -127,6 +127,15 @@ func TestCloudFeaturesWorkInEveryCombination(t *testing.T) {
 			continue
 		}
 		text := planText(t, phasetest.ValueOf(t, s, phasetest.HostsOf(t, s), secrets))
+		proxied := 0 // the cloud controller, and the CSI controller
+		for _, consumer := range []bool{c.mirror, c.mirror && c.storage} {
+			if consumer {
+				proxied++
+			}
+		}
+		if got := strings.Count(text, "http://proxy.example.com:3128"); got != proxied {
+			t.Errorf("%+v: %d programs use the API proxy, want %d", c, got, proxied)
+		}
 		tunnel := map[string]string{"flannel": "flannel.1", "cilium": "cilium_vxlan", "calico": "vxlan.calico", "none": "unknown"}[c.cni]
 		for property, want := range map[string]bool{
 			"--guard=169.254.169.254":                               gcp,
@@ -138,7 +147,7 @@ func TestCloudFeaturesWorkInEveryCombination(t *testing.T) {
 			`"path":"/healthz","port":19808`:                        c.storage,
 			`"ca.pem":"private CA"`:                                 c.storage && aws && c.nat,
 			`"ca.pem":"cHJpdmF0ZSBDQQ=="`:                           c.storage && vsphere,
-			"create a VPC endpoint for EC2 with private DNS":        c.storage && aws && !c.nat,
+			"create a VPC endpoint for EC2 with private DNS":        c.storage && aws && !c.nat && !c.mirror,
 			"--extra-tags=team=shop,clusterctl/cluster=dev":         c.storage && aws,
 			"--extra-labels=team=shop,clusterctl-cluster=dev":       c.storage && gcp,
 		} {

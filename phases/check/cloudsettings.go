@@ -33,7 +33,7 @@ func CloudSettings(c *spec.Cluster) (out []finding.Finding) {
 	if !c.UsesCloudStorage() {
 		return out
 	}
-	if a := s.Provider.AWS; a != nil && s.Provider.Isolated() && !slices.ContainsFunc(a.CloudController.Endpoints, func(e spec.AWSEndpoint) bool { return e.Service == "ec2" }) {
+	if a := s.Provider.AWS; a != nil && s.Provider.Isolated() && a.APIProxy == "" && !slices.ContainsFunc(a.CloudController.Endpoints, func(e spec.AWSEndpoint) bool { return e.Service == "ec2" }) {
 		warn("the CSI driver needs the EC2 API, but the network has no NAT gateway", "create a VPC endpoint for EC2 with private DNS")
 	}
 	if _, omitted := csi.VolumeTags(c); len(omitted) > 0 {

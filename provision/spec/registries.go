@@ -154,6 +154,9 @@ func (v *validator) checkRegistries() {
 	if proxy := v.c.Spec.Host.ImageProxy; proxy != "" {
 		v.checkURL(at("host", "imageProxy"), proxy, "http", "https")
 	}
+	if p := &v.c.Spec.Provider; p.Cloud() != nil && p.Cloud().APIProxy != "" {
+		v.checkURL(at("provider", p.names()[0], "apiProxy"), p.Cloud().APIProxy, "http", "https")
+	}
 	v.checkNoProxy()
 	names := v.distinct()
 	for i, r := range v.c.Spec.Registries {

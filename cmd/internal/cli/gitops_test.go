@@ -310,6 +310,17 @@ func TestPipelinesRepairAndSaveTheState(t *testing.T) {
 	}
 }
 
+// GitHub's default is to cancel a waiting job when another one arrives, so a repair would cancel an up.
+func TestPipelineQueuesJobsThatChangeClusters(t *testing.T) {
+	github, _ := pipelines(t)
+	for _, job := range []string{"up", "rotate", "repair"} {
+		concurrency := github["jobs"].(map[string]any)[job].(map[string]any)["concurrency"].(map[string]any)
+		if concurrency["group"] != "clusters" || concurrency["queue"] != "max" {
+			t.Errorf("%s has the concurrency %v", job, concurrency)
+		}
+	}
+}
+
 func TestPipelineRetriesALockedCluster(t *testing.T) {
 	for code, attempts := range map[int]int{exitLocked: 3, exitFailed: 1} {
 		c := newCheckout(t, strconv.Itoa(code))

@@ -10,11 +10,11 @@ spec:
   provider:
     aws:
       region: eu-central-1
-      zones: [eu-central-1a]
+      zones: [eu-central-1a, eu-central-1b]
       network: {cidr: 10.92.0.0/16}
       access: {sshFrom: [10.92.0.0/24]}
       controlPlane: {etcdDisk: {sizeGiB: 20}}
-      workers: {spot: true}
+      pools: [{name: web, spot: true}]
       cloudController:
         endpoints: [{service: ec2, url: "http://127.0.0.1:5000"}, {service: elasticloadbalancing, url: "http://127.0.0.1:5000"}]
       ecr: true

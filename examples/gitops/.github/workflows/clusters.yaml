@@ -72,6 +72,7 @@ jobs:
     concurrency:
       group: clusters
       cancel-in-progress: false
+      queue: max
     timeout-minutes: 720
     steps:
       - uses: actions/checkout@v4
@@ -132,6 +133,7 @@ jobs:
     concurrency:
       group: clusters
       cancel-in-progress: false
+      queue: max
     timeout-minutes: 720
     steps:
       - uses: actions/checkout@v4
@@ -159,6 +161,7 @@ jobs:
     concurrency:
       group: clusters
       cancel-in-progress: false
+      queue: max
     timeout-minutes: 720
     steps:
       - uses: actions/checkout@v4
