@@ -161,7 +161,6 @@ func TestAWSCluster(t *testing.T) {
 		t.Error("the worker was not replaced")
 	}
 	t.Run("BackendsFollowTheNodes", func(t *testing.T) { c.wantBackends(t, 2, "dev-web-1", "dev-web-2") })
-	t.Run("Repair", func(t *testing.T) { repairWorkers(t, c) })
 	c.edit(t, "sizeGiB: 20", "sizeGiB: 40")
 	c.cli(t, 3, "volumeSize 20 -> 40", "up", "--yes")
 	c.cli(t, 0, "", "down", "--yes")

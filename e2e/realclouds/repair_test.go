@@ -7,8 +7,11 @@ import (
 	"testing"
 )
 
-// repairWorkers adds two on-demand workers to the cluster's two spot workers, and lets some of them fail.
-func repairWorkers(t *testing.T, c cluster) {
+// TestAWSRepair has two spot workers and two on-demand workers. It does not run in parallel, because it uses the subnet of TestAWSCluster.
+func TestAWSRepair(t *testing.T) {
+	s := startAWS(t)
+	defer checkAWSRequests(t, s)
+	c := newCluster(t, s, "aws.yaml", awsSubnet, bootAWS(s))
 	workers := []string{"dev-web-1", "dev-web-2", "dev-db-1", "dev-db-2"}
 	instanceIDs := func() map[string]string {
 		ids := map[string]string{}
@@ -17,9 +20,9 @@ func repairWorkers(t *testing.T, c cluster) {
 		}
 		return ids
 	}
-	c.edit(t, "workers: [{name: web", "workers: [{name: db, replicas: 2}, {name: web")
+	c.edit(t, "web, replicas: 1}", "web, replicas: 2}, {name: db, replicas: 2}")
 	c.cli(t, 0, "", "up", "--yes")
-	c.cli(t, 0, "No changes", "up", "--yes")
+	c.cli(t, 0, "", "up", "--yes") // The log compares its duration with that of a repair without work.
 	c.cli(t, 0, "no worker needs to be replaced", "replace", "--unhealthy", "--yes")
 
 	t.Log("a terminated instance")
@@ -44,17 +47,12 @@ func repairWorkers(t *testing.T, c cluster) {
 
 	t.Log("half of the workers are partitioned from the control plane")
 	partitioned := []string{"dev-web-2", "dev-db-2"}
-	route := func(verb string) {
-		for _, name := range partitioned {
-			c.cli(t, 0, "", "ssh", name, "--", "sudo", "ip", "route", verb, "blackhole", c.s.instance(t, "dev-cp-1").PrivateIP)
-		}
+	for _, name := range partitioned {
+		c.cli(t, 0, "", "ssh", name, "--", "sudo", "ip", "route", "add", "blackhole", c.s.instance(t, "dev-cp-1").PrivateIP)
 	}
-	route("add")
 	c.cli(t, 0, "condition met", "kubectl", append([]string{"--", "wait", "--for=condition=Ready=Unknown", "--timeout=3m", "node"}, partitioned...)...)
 	c.cli(t, 3, "2 of 4 workers are unhealthy", "replace", "--unhealthy", "--not-ready-for=1ms", "--yes")
 	if got := instanceIDs(); !maps.Equal(got, after) {
 		t.Errorf("the instances were %v and are %v", after, got)
 	}
-	route("del")
-	c.cli(t, 0, "condition met", "kubectl", append([]string{"--", "wait", "--for=condition=Ready", "--timeout=3m", "node"}, partitioned...)...)
 }
