@@ -32,6 +32,9 @@ type Options struct {
 	With       []string     // parts that only some clusters need, see release.Parts; what the bundle has of them stays
 	Extend     bool         // only add the parts in With to the existing bundle, and keep its artifacts
 	Parallel   int          // artifacts built at the same time; go build is parallel itself. 0 is 1
+
+	// Components selects patches by component name, and Libraries raises Go modules by path. Later builds keep both.
+	Components, Libraries map[string]string
 }
 
 // Build makes the bundle of a Kubernetes version. What was built before from
@@ -53,7 +56,7 @@ func build(ctx context.Context, r release.Release, o Options) (*Bundle, error) {
 		return nil, err
 	}
 	if o.Warn != nil {
-		for _, warning := range b.toolchainWarnings(ctx) {
+		for _, warning := range append(b.notes, b.toolchainWarnings(ctx)...) {
 			o.Warn(warning)
 		}
 	}
@@ -74,7 +77,7 @@ func build(ctx context.Context, r release.Release, o Options) (*Bundle, error) {
 	if err := group.Wait(); err != nil {
 		return nil, fmt.Errorf("cannot build the Kubernetes %s bundle: %w", r.Kubernetes, err)
 	}
-	return b.finish(r, records)
+	return b.finish(ctx, r, records)
 }
 
 // wanted are the components of a bundle: those that all have, those of the parts that are asked for, and
@@ -91,8 +94,11 @@ type builder struct {
 	store   store
 	tools   toolchain
 	options Options
-	release release.Release // with only the components to build
-	base    *Bundle         // the bundle to extend, or nil
+	release release.Release   // with only the components to build
+	base    *Bundle           // the bundle to extend, or nil
+	pins    map[string]string // the version in each component's recipe
+	chosen  choices
+	notes   []string // warnings about the choices
 }
 
 // record is what a finished build leaves beside its blob, under its key.
@@ -112,10 +118,14 @@ func (b *builder) artifact(ctx context.Context, c release.Component, a release.A
 		return record{}, err
 	}
 	dir := b.recipe(c)
-	if b.unpinned(c) {
+	raises, err := b.raises(c)
+	if err != nil {
+		return record{}, err
+	}
+	if b.unpinned(c) || len(raises) > 0 {
 		t.step(StepResolve)
 		err := t.long(ctx, func(ctx context.Context) (err error) {
-			dir, err = b.retarget(ctx, c, dir)
+			dir, err = b.retarget(ctx, c, raises, dir)
 			return err
 		})
 		if err != nil {
@@ -267,7 +277,7 @@ func (c *counter) Write(p []byte) (int, error) {
 }
 
 // finish writes SBOM and manifest. The manifest comes last: it makes the bundle.
-func (b *builder) finish(r release.Release, records []*record) (*Bundle, error) {
+func (b *builder) finish(ctx context.Context, r release.Release, records []*record) (*Bundle, error) {
 	m := Manifest{Schema: Schema, Kubernetes: r.Kubernetes, OS: b.tools.goos, Arch: b.tools.goarch}
 	var kept sbomContent
 	if b.base != nil {
@@ -277,13 +287,11 @@ func (b *builder) finish(r release.Release, records []*record) (*Bundle, error) 
 		}
 		m = b.base.Manifest
 	}
-	for _, c := range r.Components {
-		m.Components = append(m.Components, Component{Name: c.Name, Version: c.Version})
-	}
+	b.recordChoices(&m)
 	for _, rec := range records {
 		m.Artifacts = append(m.Artifacts, rec.Artifact)
 	}
-	sbom, err := billOfMaterials(m, kept, records)
+	sbom, err := billOfMaterials(ctx, m, kept, records)
 	if err != nil {
 		return nil, fmt.Errorf("cannot generate the SBOM: %w", err)
 	}

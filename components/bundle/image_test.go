@@ -107,7 +107,7 @@ func TestBillOfMaterialsListsArtifactsAndModules(t *testing.T) {
 	for _, c := range bom.Components {
 		names[c.Name] = c.Version
 	}
-	if bom.BOMFormat != "CycloneDX" || bom.SpecVersion != "1.6" || names["fake"] != "v1.2.3" || names["fake-image"] != "v1.2.3" || !strings.HasPrefix(names["std"], "1.") {
+	if bom.BOMFormat != "CycloneDX" || bom.SpecVersion != "1.6" || names["fake"] != "v1.2.3" || names["fake-image"] != "v1.2.3" || !strings.HasPrefix(names["stdlib"], "1.") {
 		t.Errorf("bill of materials:\n%s", data)
 	}
 }

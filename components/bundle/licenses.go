@@ -14,7 +14,7 @@ import (
 // clusterctl release transports them.
 func withNotice(c cdx.Component, all []notices.Notice) cdx.Component {
 	for _, n := range all {
-		if n.Name == c.Name && n.Version == c.Version {
+		if (n.Name == c.Name || n.Name == notices.StandardLibrary && c.Name == stdlib) && n.Version == c.Version {
 			c.Evidence = &cdx.Evidence{Licenses: &cdx.Licenses{{License: &cdx.License{Name: "Licence files of " + n.Name, Text: &cdx.AttachedText{Content: n.Text}}}}}
 		}
 	}

@@ -21,6 +21,7 @@ type Manifest struct {
 	OS         string      `json:"os"`         // as GOOS
 	Arch       string      `json:"arch"`       // as GOARCH
 	Components []Component `json:"components"`
+	Libraries  []Component `json:"libraries,omitempty"` // Go modules that a user raised, with their lowest version
 	Artifacts  []Artifact  `json:"artifacts"`
 	SBOM       File        `json:"sbom"` // a file beside the manifest
 }
@@ -29,6 +30,7 @@ type Manifest struct {
 type Component struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
+	Pinned  string `json:"pinned,omitempty"` // the recipe's version, if a user selected another
 }
 
 // Artifact is one blob of a bundle.

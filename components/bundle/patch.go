@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -46,58 +47,75 @@ func (t toolchain) query(ctx context.Context, args ...string) (found upstream, e
 	return found, err
 }
 
-// lookUpPatch checks that a Kubernetes patch exists and that this toolchain can build it.
-func (t toolchain) lookUpPatch(ctx context.Context, r release.Release) (upstream, error) {
-	found, err := t.query(ctx, "list", "-m", "-json", release.KubernetesModule+"@"+r.Kubernetes)
+// patch is a version of a module that no recipe pins.
+type patch struct {
+	title, module, version string
+	pinned                 string // empty for a library, whose version differs between recipes
+}
+
+// lookUpPatch checks that a patch exists and that this toolchain can build it.
+func (t toolchain) lookUpPatch(ctx context.Context, p patch) (upstream, error) {
+	found, err := t.query(ctx, "list", "-m", "-json", p.module+"@"+p.version)
 	if err != nil {
-		return found, fmt.Errorf("the Kubernetes version %s does not exist or cannot be downloaded; %s\n%w", r.Kubernetes,
-			remedy.Textf("choose a published patch release, such as %s", r.Pinned), err)
+		do := remedy.Textf("choose a published patch release, such as %s", p.pinned)
+		if p.pinned == "" {
+			do = remedy.Textf("to list its versions: go list -m -versions %s", p.module)
+		}
+		return found, fmt.Errorf("the %s version %s does not exist or cannot be downloaded; %s\n%w", p.title, p.version, do, err)
 	}
 	text, err := os.ReadFile(found.GoMod) // go list omits the required Go version if it is too new
 	if err != nil {
-		return found, fmt.Errorf("cannot read the go.mod file of Kubernetes %s: %w", r.Kubernetes, err)
+		return found, fmt.Errorf("cannot read the go.mod file of %s %s: %w", p.title, p.version, err)
 	}
 	m, err := modfile.ParseLax(found.GoMod, text, nil)
 	if err != nil || m.Go == nil {
 		return found, err
 	}
-	return found, t.checkGo("Kubernetes "+r.Kubernetes, m.Go.Version)
+	return found, t.checkGo(p.title+" "+p.version, m.Go.Version)
 }
 
 // checkSumDB refuses to download a patch that neither a recipe's go.sum nor Go's checksum database would verify.
-func (t toolchain) checkSumDB(ctx context.Context, r release.Release) error {
+func (t toolchain) checkSumDB(ctx context.Context, p patch) error {
 	out, err := t.run(ctx, "/", "env", "GOSUMDB", "GONOSUMDB")
 	if err != nil {
 		return err
 	}
 	database, exempt, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
-	if database != "off" && !module.MatchPrefixPatterns(exempt, release.KubernetesModule) {
+	if database != "off" && !module.MatchPrefixPatterns(exempt, p.module) {
 		return nil
 	}
-	return remedy.With(fmt.Errorf("the sources of Kubernetes %s cannot be verified because Go's checksum database is disabled", r.Kubernetes),
-		"enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use Kubernetes %s, whose checksums are built in", r.Pinned)
+	return remedy.With(fmt.Errorf("the sources of %s %s cannot be verified because Go's checksum database is disabled", p.title, p.version),
+		"enable the database (check GOSUMDB, GONOSUMDB and GOPRIVATE), or use %s %s, whose checksums are built in", p.title, cmp.Or(p.pinned, "as pinned"))
 }
 
-// retarget returns a copy of a component's recipe that builds c.Version instead of the pinned patch.
+// retarget returns a copy of a component's recipe that builds c.Version instead of the pinned patch, with the raised libraries.
 // The copy stays in the store with its go.mod and go.sum, so later builds use the same dependencies.
-func (b *builder) retarget(ctx context.Context, c release.Component, recipe string) (string, error) {
+func (b *builder) retarget(ctx context.Context, c release.Component, raises []module.Version, recipe string) (string, error) {
 	sum := sha256.New()
 	if err := hashSources(sum, recipe); err != nil {
 		return "", err
 	}
+	for _, l := range raises {
+		_, _ = fmt.Fprintln(sum, l)
+	}
 	dir := filepath.Join(RecipeDir(string(b.store)), fmt.Sprintf("%s-%s-%.8x", c.Name, c.Version, sum.Sum(nil)))
 	return dir, recipes.CreateOnce(dir, func(pending string) error {
-		source, err := b.tools.query(ctx, "mod", "download", "-json", c.Module+"@"+c.Version)
-		if err != nil {
-			return err
-		}
 		if err := os.CopyFS(pending, os.DirFS(recipe)); err != nil {
 			return err
 		}
-		if err := rewriteModule(pending, source); err != nil {
+		if c.Module == release.KubernetesModule && b.unpinned(c) {
+			source, err := b.tools.query(ctx, "mod", "download", "-json", c.Module+"@"+c.Version)
+			if err != nil {
+				return err
+			}
+			if err := rewriteModule(pending, source); err != nil {
+				return err
+			}
+		}
+		if err := setVersions(pending, c, raises); err != nil {
 			return err
 		}
-		if _, err := b.tools.run(ctx, pending, "mod", "tidy"); err != nil {
+		if _, err := b.tools.run(ctx, pending, "mod", "tidy"); err != nil || c.Module == "" {
 			return err
 		}
 		// The linker sets the version that the binaries report, so running them would not reveal another source.
@@ -107,6 +125,59 @@ func (b *builder) retarget(ctx context.Context, c release.Component, recipe stri
 		}
 		return err
 	})
+}
+
+// setVersions makes the go.mod in dir require a component's version and at least the given libraries.
+func setVersions(dir string, c release.Component, raises []module.Version) error {
+	m, err := readModule(dir)
+	if err != nil {
+		return err
+	}
+	raises = slices.DeleteFunc(slices.Clone(raises), func(l module.Version) bool { return !older(libraryVersion(c, m, l.Path), l.Version) })
+	for _, r := range m.Require {
+		if c.Releases(r.Mod.Path) {
+			raises = append(raises, module.Version{Path: r.Mod.Path, Version: c.Version})
+		}
+	}
+	for _, l := range raises {
+		err = errors.Join(err, m.AddRequire(l.Path, l.Version))
+		if replacement(m, l.Path) != nil {
+			err = errors.Join(err, m.AddReplace(l.Path, "", l.Path, l.Version))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	m.Cleanup()
+	return os.WriteFile(filepath.Join(dir, "go.mod"), modfile.Format(m.Syntax), 0o644)
+}
+
+func replacement(m *modfile.File, path string) *modfile.Replace {
+	if i := slices.IndexFunc(m.Replace, func(r *modfile.Replace) bool { return r.Old.Path == path }); i >= 0 {
+		return m.Replace[i]
+	}
+	return nil
+}
+
+// libraryVersion returns the version of a library in a component's recipe, or "" if it cannot be raised there. That is
+// so for a fork, and for a module that is released with the component, such as Kubernetes' own k8s.io/client-go.
+func libraryVersion(c release.Component, m *modfile.File, path string) string {
+	i := slices.IndexFunc(m.Require, func(r *modfile.Require) bool { return r.Mod.Path == path })
+	r := replacement(m, path)
+	switch {
+	case i < 0 || c.Releases(path):
+		return ""
+	case r == nil:
+		return m.Require[i].Mod.Version
+	case r.New.Path != path || c.Module == release.KubernetesModule && IsStagingModule(path, r.New.Version, c.Version):
+		return ""
+	}
+	return r.New.Version
+}
+
+// IsStagingModule reports whether a module is published from the source tree of a Kubernetes version.
+func IsStagingModule(path, version, kubernetes string) bool {
+	return strings.HasPrefix(path, "k8s.io/") && SameMinor(version, "v0"+strings.TrimPrefix(kubernetes, "v1"))
 }
 
 // rewriteModule points the go.mod in dir at another Kubernetes patch, with that patch's staging modules and pins.

@@ -35,7 +35,7 @@ func TestPatchLookUp(t *testing.T) {
 	tools, err := findToolchain(t.Context(), "linux", runtime.GOARCH)
 	check(t, err)
 	lookUp := func(version string) (upstream, error) {
-		return tools.lookUpPatch(t.Context(), release.Release{Kubernetes: version, Pinned: "v1.37.3"})
+		return tools.lookUpPatch(t.Context(), patch{"Kubernetes", release.KubernetesModule, version, "v1.37.3"})
 	}
 	if found, err := lookUp("v1.37.50"); err != nil || found.Time != "2027-01-02T03:04:05Z" {
 		t.Errorf("found %+v, error %v", found, err)

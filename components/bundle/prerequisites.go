@@ -64,6 +64,9 @@ func newBuilder(ctx context.Context, r release.Release, o Options) (*builder, er
 			return !slices.Contains(o.With, c.Part) || slices.ContainsFunc(b.base.Components, func(have Component) bool { return have.Name == c.Name })
 		})
 	}
+	if err := b.choose(r); err != nil {
+		return nil, err
+	}
 	_, noEmulator := emulator(o.OS, o.Arch)
 	problems := []error{noGo, noEmulator}
 	var modules []string
@@ -75,7 +78,7 @@ func newBuilder(ctx context.Context, r release.Release, o Options) (*builder, er
 		}
 	}
 	if noGo == nil {
-		problems = append(problems, tools.checkModules("the bundle", modules...), b.checkPatch(ctx))
+		problems = append(problems, tools.checkModules("the bundle", modules...), b.checkPatches(ctx))
 	}
 	return b, errors.Join(problems...)
 }
@@ -92,22 +95,41 @@ func (b *builder) recipe(c release.Component) string {
 	return filepath.Join(b.options.Root, filepath.FromSlash(c.Dir))
 }
 
-// unpinned reports whether a component is built from another Kubernetes patch than its recipe pins.
-func (b *builder) unpinned(c release.Component) bool {
-	return c.Module == release.KubernetesModule && c.Version != b.release.Pinned
-}
+// unpinned reports whether a component is built from another patch than its recipe pins.
+func (b *builder) unpinned(c release.Component) bool { return c.Version != b.pins[c.Name] }
 
-// checkPatch checks an unpinned patch and records its release date.
-func (b *builder) checkPatch(ctx context.Context) error {
-	if !slices.ContainsFunc(b.release.Components, b.unpinned) {
-		return nil
+// checkPatches checks the unpinned patches and raised libraries, and records the release date of Kubernetes.
+func (b *builder) checkPatches(ctx context.Context) error {
+	var patches []patch
+	for _, c := range b.release.Components {
+		if title := c.Name; b.unpinned(c) {
+			if c.Module == release.KubernetesModule {
+				title = "Kubernetes"
+			}
+			patches = append(patches, patch{title, c.Module, c.Version, b.pins[c.Name]})
+		}
+		raises, err := b.raises(c)
+		if err != nil {
+			return err
+		}
+		for _, l := range raises {
+			patches = append(patches, patch{title: l.Path, module: l.Path, version: l.Version})
+		}
 	}
-	if err := b.tools.checkSumDB(ctx, b.release); err != nil {
-		return err
+	var problems []error
+	for i, p := range patches {
+		if slices.Contains(patches[:i], p) {
+			continue
+		}
+		if err := b.tools.checkSumDB(ctx, p); err != nil {
+			return err
+		}
+		found, err := b.tools.lookUpPatch(ctx, p)
+		if problems = append(problems, err); p.module == release.KubernetesModule {
+			b.release = b.release.WithDate(found.Time)
+		}
 	}
-	found, err := b.tools.lookUpPatch(ctx, b.release)
-	b.release = b.release.WithDate(found.Time)
-	return err
+	return errors.Join(problems...)
 }
 
 // checkModules checks the toolchain against the newest Go version that any of the modules requires.

@@ -3,6 +3,7 @@ package bundle
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"maps"
 	"runtime/debug"
 	"slices"
@@ -14,7 +15,7 @@ import (
 // billOfMaterials lists every artifact and every Go module and C library linked
 // into one, in CycloneDX 1.6 JSON. It has no serial number and no time: the same bundle has
 // the same bill. A module's checksum is the h1 sum of go.sum.
-func billOfMaterials(m Manifest, kept sbomContent, records []*record) ([]byte, error) {
+func billOfMaterials(ctx context.Context, m Manifest, kept sbomContent, records []*record) ([]byte, error) {
 	libraries := map[string]cdx.Component{}
 	dependencies := map[string][]string{}
 	var components []cdx.Component
@@ -38,7 +39,7 @@ func billOfMaterials(m Manifest, kept sbomContent, records []*record) ([]byte, e
 			linked = append(linked, moduleComponent(module))
 		}
 		for _, l := range r.Libraries {
-			linked = append(linked, libraryComponent(l))
+			linked = append(linked, libraryComponent(ctx, l, m.Arch))
 		}
 		for _, c := range linked {
 			libraries[c.BOMRef] = withNotice(c, r.Notices)
@@ -55,7 +56,7 @@ func billOfMaterials(m Manifest, kept sbomContent, records []*record) ([]byte, e
 	}
 	bom := cdx.NewBOM()
 	bom.SpecVersion, bom.JSONSchema = cdx.SpecVersion1_6, "http://cyclonedx.org/schema/bom-1.6.schema.json"
-	bom.Metadata = &cdx.Metadata{Component: &cdx.Component{Type: cdx.ComponentTypeApplication, BOMRef: root, Name: "clusterctl-bundle", Version: m.Kubernetes}}
+	bom.Metadata = &cdx.Metadata{Component: &cdx.Component{Type: cdx.ComponentTypeApplication, BOMRef: root, Name: "clusterctl-bundle", Version: m.Kubernetes}, Properties: choiceProperties(m)}
 	bom.Components, bom.Dependencies = &components, &list
 	var out bytes.Buffer
 	if err := cdx.NewBOMEncoder(&out, cdx.BOMFileFormatJSON).SetPretty(true).EncodeVersion(bom, cdx.SpecVersion1_6); err != nil {
@@ -78,18 +79,35 @@ func moduleComponent(m *debug.Module) cdx.Component {
 	used := cmp.Or(m.Replace, m)
 	purl := "pkg:golang/" + used.Path + "@" + used.Version
 	c := cdx.Component{Type: cdx.ComponentTypeLibrary, BOMRef: purl, Name: used.Path, Version: used.Version, PackageURL: purl}
+	if used.Path == stdlib {
+		c.CPE = "cpe:2.3:a:golang:go:" + used.Version + ":-:*:*:*:*:*:*"
+	}
 	if used.Sum != "" {
 		c.Properties = &[]cdx.Property{{Name: "go:h1", Value: used.Sum}}
 	}
 	return c
 }
 
-func libraryComponent(l library) cdx.Component {
-	purl := "pkg:generic/" + l.Name + "@" + l.Version
-	return cdx.Component{Type: cdx.ComponentTypeLibrary, BOMRef: purl, Name: l.Name, Version: l.Version, PackageURL: purl}
+// choiceProperties records the versions that a user selected. It is nil if there are none.
+func choiceProperties(m Manifest) *[]cdx.Property {
+	var out []cdx.Property
+	components, libraries := m.Choices()
+	for _, choice := range components {
+		out = append(out, cdx.Property{Name: "clusterctl:component", Value: choice})
+	}
+	for _, choice := range libraries {
+		out = append(out, cdx.Property{Name: "clusterctl:library", Value: choice})
+	}
+	if out == nil {
+		return nil
+	}
+	return &out
 }
+
+// stdlib is the name of Go's standard library in vulnerability databases.
+const stdlib = "stdlib"
 
 // standardLibrary is the part of a program that comes with the toolchain.
 func standardLibrary(version string) *debug.Module {
-	return &debug.Module{Path: "std", Version: strings.TrimPrefix(version, "go")}
+	return &debug.Module{Path: stdlib, Version: strings.TrimPrefix(version, "go")}
 }

@@ -1,8 +1,11 @@
 package bundle
 
 import (
+	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -41,13 +44,27 @@ func TestBillOfMaterialsListsLibrariesInC(t *testing.T) {
 	if want := []string{"go1.26.0", "12.2.0\nx86_64-linux-gnu", "2.5.4", "glibc 2.36"}; err != nil || !slices.Equal(inputs, want) {
 		t.Fatalf("inputs %q, %v; want %q", inputs, err, want)
 	}
-	bill, err := billOfMaterials(Manifest{Kubernetes: "v9.9.9"}, sbomContent{}, []*record{{Artifact: Artifact{Name: "runc"}, Go: "go1.26.0", Libraries: linked}})
+	bill, err := billOfMaterials(t.Context(), Manifest{Kubernetes: "v9.9.9"}, sbomContent{}, []*record{{Artifact: Artifact{Name: "runc"}, Go: "go1.26.0", Libraries: linked}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, purl := range []string{"pkg:generic/libseccomp@2.5.4", "pkg:generic/glibc@2.36", "pkg:golang/std@1.26.0"} {
-		if strings.Count(string(bill), `"`+purl+`"`) < 3 { // the component, its address, runc's dependency
+	for _, purl := range []string{"pkg:generic/libseccomp@2.5.4", "pkg:generic/glibc@2.36", "cpe:2.3:a:gnu:glibc:2.36:*:*:*:*:*:*:*", "pkg:golang/stdlib@1.26.0"} {
+		if !strings.Contains(string(bill), `"`+purl+`"`) {
 			t.Errorf("the bill lacks %s:\n%s", purl, bill)
+		}
+	}
+}
+
+func TestSBOMNamesDebianPackagesWithTheirSource(t *testing.T) {
+	installed, err := exec.CommandContext(t.Context(), "dpkg-query", "--show", "--showformat=${Version}", "libc6:"+runtime.GOARCH).Output()
+	if err != nil {
+		t.Skip("this machine has no libc6 package")
+	}
+	upstream, _, _ := strings.Cut(string(installed), "-")
+	want := regexp.MustCompile(`^pkg:deb/\w+/libc6@` + regexp.QuoteMeta(url.QueryEscape(string(installed))) + `\?arch=arm64&distro=\w+-[\w.]+&upstream=glibc$`)
+	for _, l := range []library{{"libc6", string(installed)}, {"glibc", upstream}} {
+		if got := libraryComponent(t.Context(), l, "arm64").PackageURL; !want.MatchString(got) {
+			t.Errorf("%v is %s, want %s", l, got, want)
 		}
 	}
 }

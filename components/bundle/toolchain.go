@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/bundle/notices"
 	"clusterctl/components/release"
 	"clusterctl/provision/remedy"
 )
@@ -101,7 +102,7 @@ func (t toolchain) upstreamGo(ctx context.Context, recipe string, c release.Comp
 func (b *Bundle) OldestGo() (oldest string) {
 	content, _ := b.readSBOM()
 	for _, c := range content.Components {
-		if used := "go" + c.Version; c.Name == standardLibrary("").Path && (oldest == "" || release.GoLacksFixes(used, oldest)) {
+		if used := "go" + c.Version; (c.Name == stdlib || c.Name == notices.StandardLibrary) && (oldest == "" || release.GoLacksFixes(used, oldest)) {
 			oldest = used
 		}
 	}

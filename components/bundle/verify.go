@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"clusterctl/components/release"
 )
@@ -57,15 +56,9 @@ func (b *Bundle) verifyArtifact(ctx context.Context, a Artifact, r release.Relea
 		return err
 	}
 	if a.Kind == release.Binary {
-		c, want, ok := findArtifact(r, a.Name)
+		c, want, ok := findArtifact(r, a)
 		if !ok || b.Runnable() != nil { // see Unchecked
 			return nil
-		}
-		want.Checks = slices.Clone(want.Checks)
-		for i, check := range want.Checks {
-			if prefix, isVersion := strings.CutSuffix(check.Want, strings.TrimPrefix(c.Version, "v")); isVersion {
-				want.Checks[i].Want = prefix + strings.TrimPrefix(a.Version, "v")
-			}
 		}
 		return checkProgram(ctx, c.Name, want, b.Path(a), b.OS, b.Arch)
 	}
@@ -82,10 +75,11 @@ func (b *Bundle) verifyArtifact(ctx context.Context, a Artifact, r release.Relea
 	return nil
 }
 
-func findArtifact(r release.Release, name string) (release.Component, release.Artifact, bool) {
+// findArtifact returns the description of a bundle's artifact, at the version that the bundle has.
+func findArtifact(r release.Release, have Artifact) (release.Component, release.Artifact, bool) {
 	for _, c := range r.Components {
-		for _, a := range c.Artifacts {
-			if a.Name == name {
+		for _, a := range c.At(have.Version).Artifacts {
+			if a.Name == have.Name {
 				return c, a, true
 			}
 		}
@@ -122,7 +116,7 @@ func Unchecked(b *Bundle) []Finding {
 	cannotRun := b.Runnable()
 	var out []Finding
 	for _, a := range b.Manifest.Artifacts {
-		switch _, _, known := findArtifact(r, a.Name); {
+		switch _, _, known := findArtifact(r, a); {
 		case a.Kind != release.Binary:
 		case cannotRun != nil:
 			out = append(out, Finding{a.Name, cannotRun.Error()})

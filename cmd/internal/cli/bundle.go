@@ -43,6 +43,8 @@ type bundleOptions struct {
 	kubernetes string
 	arch       string
 	with       []string
+	components map[string]string
+	libraries  map[string]string
 	parallel   int
 	format     view.Format
 }
@@ -52,15 +54,20 @@ func (o *bundleOptions) buildCommand() *cobra.Command {
 		Use:   "build",
 		Short: "Build a bundle from source",
 		Long: "Builds each component, checks the version that it reports, and stores the bundle in the local cache.\n" +
-			"Unchanged components are not rebuilt. The first build takes several minutes.",
+			"Unchanged components are not rebuilt. The first build takes several minutes.\n\n" +
+			"--component selects another patch of a component, and --library raises a Go module wherever it is\n" +
+			"older. Later builds keep both choices. The version \"pinned\" removes a choice.",
 		Example: "  clusterctl bundle build\n" +
 			"  clusterctl bundle build --with aws\n" +
+			"  clusterctl bundle build --component runc=v1.5.4 --library golang.org/x/net=v0.65.0\n" +
 			"  clusterctl bundle build --kubernetes " + release.Supported()[1] + " -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.build(cmd.Context()) },
 	}
 	o.addTarget(cmd)
 	o.addSource(cmd)
 	cmd.Flags().StringSliceVar(&o.with, "with", nil, "optional `parts` to add: "+strings.Join(release.Parts(), ", "))
+	cmd.Flags().StringToStringVar(&o.components, "component", nil, "build this patch of a component, as `NAME=VER`")
+	cmd.Flags().StringToStringVar(&o.libraries, "library", nil, "use at least this version of a Go module, as `PATH=VER`")
 	cmd.Flags().IntVar(&o.parallel, "parallel", 1, "number of components to build in parallel")
 	return cmd
 }
@@ -139,11 +146,14 @@ func (o *bundleOptions) build(ctx context.Context) error {
 	}
 	b, err := bundle.Build(ctx, bundle.Options{
 		Root: source, Dir: dir, Kubernetes: o.kubernetes, OS: "linux", Arch: o.arch,
-		With: o.with, Parallel: o.parallel, Progress: progressLines(o.streams),
+		With: o.with, Components: o.components, Libraries: o.libraries, Parallel: o.parallel, Progress: progressLines(o.streams),
 		Warn: func(text string) { fmt.Fprintln(o.streams.Err, "warning: "+text) },
 	})
 	if err != nil {
 		return err
+	}
+	if components, libraries := b.Choices(); len(components)+len(libraries) > 0 {
+		fmt.Fprintln(o.streams.Err, "selected versions, which are untested with this version of clusterctl: "+strings.Join(append(components, libraries...), ", "))
 	}
 	if o.format == view.JSON {
 		return view.NewOutput(o.streams.Out, o.format).JSON(b.Manifest)

@@ -51,7 +51,7 @@ func OfBinary(ctx context.Context, toolchain string, info *debug.BuildInfo) ([]N
 		return nil, fmt.Errorf("go env: %w", err)
 	}
 	std := readExisting(filepath.Join(env.GOROOT, "LICENSE"), filepath.Join(env.GOROOT, "PATENTS"))
-	all := []Notice{{"std", strings.TrimPrefix(info.GoVersion, "go"), cmp.Or(std, notFound)}}
+	all := []Notice{{StandardLibrary, strings.TrimPrefix(info.GoVersion, "go"), cmp.Or(std, notFound)}}
 	for _, m := range append([]*debug.Module{&info.Main}, info.Deps...) {
 		if m = cmp.Or(m.Replace, m); m.Sum == "" { // our own code
 			continue
@@ -135,3 +135,6 @@ func Render(all []Notice) string {
 	}
 	return out.String()
 }
+
+// StandardLibrary is the name of Go's own notice, and of the standard library in the SBOMs of earlier releases.
+const StandardLibrary = "std"
