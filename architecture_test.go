@@ -108,7 +108,7 @@ var layers = []struct {
 	{"phases/disruption", append(below, "phases/health", "phases/kube")},
 	{"phases/lock", append(below, "phases/state")},
 	{"phases/preflight", append(below, "phases/observe")},
-	{"phases/triage", append(below, "phases/drain")},
+	{"phases/triage", append(below, "phases/drain", "phases/kube")},
 	{"phases/upgrade", append(below, "phases/drain")},
 	{"phases/certs", append(below, "phases/cluster")},
 	{"phases/gate", append(below, "phases/access", "phases/cluster", "phases/dataplane", "phases/engine", "phases/health", "phases/kube", "phases/observe")},

@@ -71,6 +71,10 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options
 			if p.Unmanaged() {
 				f.Remedy = "delete the pod, or manage it with a controller; to let drains delete all blocking pods, with or without a PodDisruptionBudget, set spec.upgradePolicy.stuckBudget: delete"
 			}
+			if p.Obstacle == drain.Managed {
+				f.Severity, f.Remedy = finding.SeverityWarning, ""
+				f.Message = fmt.Sprintf("the drain waits until the operator of pod %s/%s allows its eviction, for example after a switchover: %s", p.Namespace, p.Name, p.Why)
+			}
 			if o.Stuck == drain.Delete {
 				f.Severity, f.Remedy = finding.SeverityWarning, ""
 				f.Message += "; the pod will be deleted after the drain timeout (spec.upgradePolicy.stuckBudget)"

@@ -141,3 +141,14 @@ func TestPodWithoutAControllerBlocksTheDrain(t *testing.T) {
 		t.Errorf("findings %v", found)
 	}
 }
+
+func TestBudgetOfAnOperatorOnlyWarns(t *testing.T) {
+	objects := stuckObjects()
+	for _, o := range objects {
+		o.(metav1.Object).SetOwnerReferences([]metav1.OwnerReference{{APIVersion: "postgresql.cnpg.io/v1", Kind: "Cluster", Name: "db", Controller: new(true)}})
+	}
+	found := foreseeStuck(t.Context(), fake.NewClientset(objects...), drain.Options{}, []string{"worker-1"})
+	if len(found) != 1 || found[0].Blocks() || !strings.Contains(found[0].Message, "waits until the operator of pod shop/db-0 allows its eviction") {
+		t.Errorf("findings %v", found)
+	}
+}

@@ -57,7 +57,11 @@ func keeps(p corev1.Pod, budgets []policyv1.PodDisruptionBudget) (reason, error)
 	}
 	for _, b := range Tight(over) {
 		if always := over[0].Spec.UnhealthyPodEvictionPolicy; b.Never && (ready(p) || always == nil || *always != policyv1.AlwaysAllow) {
-			return reason{fmt.Sprintf("PodDisruptionBudget %s/%s requires all of its pods to stay available", b.Namespace, b.Name), Protected}, nil
+			why := reason{fmt.Sprintf("PodDisruptionBudget %s/%s requires all of its pods to stay available", b.Namespace, b.Name), Protected}
+			if kube.CustomResource(metav1.GetControllerOf(&p)) && kube.CustomResource(metav1.GetControllerOf(&over[0])) {
+				why.obstacle = Managed
+			}
+			return why, nil
 		}
 	}
 	return reason{}, nil

@@ -20,6 +20,7 @@ const (
 	Shutdown                    // the kubelet has not stopped the containers or unmounted the volumes
 	Finalizer                   // a finalizer holds a pod that the kubelet is done with
 	Overlapping                 // several PodDisruptionBudgets match the pod
+	Managed                     // an operator's PodDisruptionBudget, which the operator may relax after the cordon
 )
 
 // Has reports whether an obstacle of this kind keeps any pod.

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -67,4 +68,9 @@ func DaemonPod(p *corev1.Pod) bool {
 // ToleratesCordon reports whether the scheduler may place a pod on a cordoned node.
 func ToleratesCordon(p *corev1.Pod) bool {
 	return toleration(p, corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}) != nil
+}
+
+// CustomResource reports whether an owner is an operator's resource. The groups of built-in workloads have no dot.
+func CustomResource(owner *metav1.OwnerReference) bool {
+	return owner != nil && strings.Contains(owner.APIVersion, ".")
 }

@@ -41,30 +41,44 @@ func (w Workload) String() string {
 
 // Distrusting returns the workloads with pods that began before their namespace had these authorities, or before a moment:
 // programs may read them only when they start. It is an error when a namespace does not have them yet.
-func (c *Client) Distrusting(ctx context.Context, authorities []byte, moment time.Time) ([]Workload, error) {
+func (c *Client) Distrusting(ctx context.Context, authorities []byte, moment time.Time) (out []Workload, err error) {
+	seen := map[Workload]bool{}
+	err = c.EachDistrusting(ctx, authorities, moment, func(w Workload, _ *corev1.Pod) {
+		if !seen[w] {
+			seen[w], out = true, append(out, w)
+		}
+	})
+	return out, err
+}
+
+// EachDistrusting calls visit for each pod that makes its workload a result of Distrusting.
+func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment time.Time, visit func(Workload, *corev1.Pod)) error {
 	since, err := c.trustedSince(ctx, authorities)
 	if err != nil {
-		return nil, err
-	}
-	pods, err := c.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
-	if err != nil {
-		return nil, fmt.Errorf("cannot list pods: %w", err)
+		return err
 	}
 	sets, err := c.AppsV1().ReplicaSets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("cannot list replica sets: %w", err)
+		return fmt.Errorf("cannot list replica sets: %w", err)
 	}
-	var out []Workload
-	for _, p := range pods.Items {
+	err = EachPod(ctx, c, metav1.NamespaceAll, metav1.ListOptions{FieldSelector: "status.phase=Running"}, func(p *corev1.Pod) {
 		late := since[p.Namespace]
 		if moment.After(late) {
 			late = moment
 		}
-		if w := workloadOf(p, sets.Items); readsTrust(p) && beganBefore(p, late.Add(lag)) && !slices.Contains(out, w) {
-			out = append(out, w)
+		if readsTrust(*p) && beganBefore(*p, late.Add(lag)) {
+			visit(workloadOf(*p, sets.Items), p)
 		}
+	})
+	if err != nil {
+		return fmt.Errorf("cannot list pods: %w", err)
 	}
-	return out, nil
+	return nil
+}
+
+// Restartable reports whether RestartPods can restart the workload.
+func (w Workload) Restartable() bool {
+	return w.Kind == "Deployment" || w.Kind == "DaemonSet" || w.Kind == "StatefulSet"
 }
 
 // trustedSince returns when each namespace got the authorities.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
@@ -65,6 +67,12 @@ func (o *Operation) rotator(last **Result) *rotation.Rotator {
 	return &rotation.Rotator{Spec: o.Spec, State: o.State, Inspect: o.withClients, Progress: o.Person.Progress,
 		BeforeRestart: func(ctx context.Context, clients *access.Clients, to event.Sink) error {
 			return o.guard(clients, to).Hold(ctx, "pods")
+		},
+		ReplacePods: func(ctx context.Context, pods map[string][]types.UID, to event.Sink) error {
+			return o.withCluster(ctx, func(e *engine.Env) error {
+				e.Guard = o.guard(e.Clients, to)
+				return e.ReplacePods(ctx, "pods", pods, to)
+			})
 		},
 		RestartFailed: o.recordStop,
 		Up: func(ctx context.Context, change cluster.KeyChange, confirmed bool) (err error) {

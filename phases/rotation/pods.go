@@ -4,8 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/phases/access"
 	"clusterctl/phases/health"
@@ -64,8 +69,17 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		if err := o.BeforeRestart(ctx, e, to); err != nil {
 			return err
 		}
-		if err := restartPods(ctx, e.Kube, left); err != nil {
+		evicted, others, err := podsToEvict(ctx, e.Kube, e.Cluster.Secrets.Chains(pki.ClusterCA), since)
+		if err != nil {
 			return err
+		}
+		if err := restartPods(ctx, e.Kube, others); err != nil {
+			return err
+		}
+		if len(evicted) > 0 {
+			if err := o.ReplacePods(ctx, evicted, to); err != nil {
+				return err
+			}
 		}
 		begun := health.Condition{Name: "pods restarted with the new CA", Timeout: podsTimeout, Every: time.Second, GiveUp: o.overtaken}
 		begun.Check = func(ctx context.Context) error {
@@ -76,6 +90,20 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		}
 		return onlyOvertaken(health.Wait(ctx, []health.Condition{begun}, "pods", to))
 	})
+}
+
+// podsToEvict returns, by node, the pods without the new CA whose controller recreates them but has no rolling restart,
+// such as an operator. It also returns the workloads of the other pods without the new CA.
+func podsToEvict(ctx context.Context, api *kube.Client, authorities []byte, since time.Time) (evicted map[string][]types.UID, others []kube.Workload, err error) {
+	evicted = map[string][]types.UID{}
+	err = api.EachDistrusting(ctx, authorities, since, func(w kube.Workload, p *corev1.Pod) {
+		if !w.Restartable() && metav1.GetControllerOfNoCopy(p) != nil && !kube.StaticPod(p) && !kube.RunsToCompletion(p) {
+			evicted[p.Spec.NodeName] = append(evicted[p.Spec.NodeName], p.UID)
+		} else if !slices.Contains(others, w) {
+			others = append(others, w)
+		}
+	})
+	return evicted, others, err
 }
 
 func unreplaced(spec string, left []kube.Workload) error {
@@ -122,7 +150,7 @@ func restartPods(ctx context.Context, api *kube.Client, all []kube.Workload) err
 	if len(alone) == 0 {
 		return nil
 	}
-	return remedy.Refuse("cannot automatically restart pods that are not part of a Deployment, DaemonSet or StatefulSet: %s; %s", listed(alone), remedy.Text("delete those pods or wait for them to finish, then run the same command again"))
+	return remedy.Refuse("cannot automatically restart pods that have no controller or run to completion: %s; %s", listed(alone), remedy.Text("delete those pods or wait for them to finish, then run the same command again"))
 }
 
 func listed(all []kube.Workload) string {

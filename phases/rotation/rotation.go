@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"clusterctl/components"
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
@@ -26,6 +28,8 @@ type Rotator struct {
 	Up func(ctx context.Context, change cluster.KeyChange, confirmed bool) error
 	// BeforeRestart returns when pods may be restarted.
 	BeforeRestart func(context.Context, *access.Clients, event.Sink) error
+	// ReplacePods evicts pods, which are listed by node, one node at a time.
+	ReplacePods func(context.Context, map[string][]types.UID, event.Sink) error
 	// RestartFailed records why the restart of pods stopped. That step runs between two runs of Up, without the lock.
 	RestartFailed func(context.Context, error)
 	// Inspect connects to the cluster with the stored keys.

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"clusterctl/phases/kube"
 	"clusterctl/provision/remedy"
 )
 
@@ -53,14 +54,15 @@ func (p *path) class(ctx context.Context) (string, error) {
 // hasServer looks for a ready pod of what a class names as its controller, such as traefik.io/ingress-controller: not
 // all of them write an address into the Ingress.
 func (p *path) hasServer(ctx context.Context, c networkingv1.IngressClass) (bool, error) {
-	pods, err := p.API.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	found := false
+	err := kube.EachPod(ctx, p.API, metav1.NamespaceAll, metav1.ListOptions{}, func(pod *corev1.Pod) {
+		name := cmp.Or(pod.Labels["app.kubernetes.io/name"], pod.Labels["app"])
+		found = found || name != "" && strings.Contains(c.Spec.Controller, name) && podReady(*pod)
+	})
 	if err != nil {
 		return false, fmt.Errorf("cannot list pods: %w", err)
 	}
-	return slices.ContainsFunc(pods.Items, func(pod corev1.Pod) bool {
-		name := cmp.Or(pod.Labels["app.kubernetes.io/name"], pod.Labels["app"])
-		return name != "" && strings.Contains(c.Spec.Controller, name) && podReady(pod)
-	}), nil
+	return found, nil
 }
 
 // backends: the Services of the Ingress exist, with the ports that it names.

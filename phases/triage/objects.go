@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/ptr"
+
+	"clusterctl/phases/kube"
 )
 
 // Objects are what is judged: of one namespace or of all, and what has none.
@@ -63,9 +65,17 @@ func list[L any](ctx context.Context, r *reader, what string,
 
 // Read reads the objects of a namespace, or of all of them (metav1.NamespaceAll).
 func Read(ctx context.Context, api kubernetes.Interface, namespace string) (Objects, error) {
+	var pods []corev1.Pod
+	err := kube.EachPod(ctx, api, namespace, metav1.ListOptions{}, func(p *corev1.Pod) {
+		p.ManagedFields = nil
+		pods = append(pods, *p)
+	})
+	if err != nil {
+		return Objects{}, fmt.Errorf("cannot list pods: %w", err)
+	}
 	r := &reader{}
 	out := Objects{
-		Pods:      list(ctx, r, "pods", api.CoreV1().Pods(namespace).List).Items,
+		Pods:      pods,
 		Services:  list(ctx, r, "services", api.CoreV1().Services(namespace).List).Items,
 		Ingresses: list(ctx, r, "ingresses", api.NetworkingV1().Ingresses(namespace).List).Items,
 		Claims:    list(ctx, r, "PVCs", api.CoreV1().PersistentVolumeClaims(namespace).List).Items,

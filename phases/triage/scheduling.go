@@ -16,6 +16,7 @@ import (
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 
+	"clusterctl/phases/kube"
 	"clusterctl/provision/remedy"
 )
 
@@ -271,7 +272,13 @@ func (p *path) cordoned() []string {
 
 // room returns how much of a resource a pod asks for, and the most that is left on a node that it may run on.
 func (p *path) room(ctx context.Context, pod corev1.Pod, name corev1.ResourceName) (asked, most string, err error) {
-	pods, err := p.API.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	used := map[string]resource.Quantity{} // by node
+	err = kube.EachPod(ctx, p.API, metav1.NamespaceAll, metav1.ListOptions{}, func(other *corev1.Pod) {
+		if sum := used[other.Spec.NodeName]; active(*other) {
+			sum.Add(requested(*other, name))
+			used[other.Spec.NodeName] = sum
+		}
+	})
 	if err != nil {
 		return "", "", fmt.Errorf("cannot list pods: %w", err)
 	}
@@ -281,11 +288,7 @@ func (p *path) room(ctx context.Context, pod corev1.Pod, name corev1.ResourceNam
 			continue
 		}
 		free := n.Status.Allocatable[name].DeepCopy()
-		for _, other := range pods.Items {
-			if other.Spec.NodeName == n.Name && active(other) {
-				free.Sub(requested(other, name))
-			}
-		}
+		free.Sub(used[n.Name])
 		if free.Cmp(left) > 0 {
 			left = free
 		}

@@ -33,7 +33,7 @@ func Survey(ctx context.Context, api kubernetes.Interface, spec string, parallel
 		return nil, err
 	}
 	colocated := all.colocated() // This includes cluster DNS.
-	stuck = slices.DeleteFunc(stuck, func(p drain.Pod) bool { return !theirs[p.Namespace] })
+	stuck = slices.DeleteFunc(stuck, func(p drain.Pod) bool { return !theirs[p.Namespace] || p.Obstacle == drain.Managed })
 	all.Pods = slices.DeleteFunc(all.Pods, func(p corev1.Pod) bool { return !theirs[p.Namespace] })
 	all.Workloads = slices.DeleteFunc(all.Workloads, func(w Workload) bool { return !theirs[w.Namespace] || w.Done })
 	all.Services = slices.DeleteFunc(all.Services, func(s corev1.Service) bool { return !theirs[s.Namespace] })
