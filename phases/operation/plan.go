@@ -21,6 +21,7 @@ type Plan struct {
 	Provider []provision.Change // without what stays
 	Phases   []PhaseSteps       // those that have steps
 	Notes    []string           // what a reader must know, such as what cannot be planned yet
+	Warnings []string           // of the checks
 	Errors   []string           // why up would refuse it, or could not do all of it
 	Whole    bool               // all of it is shown, also where many hosts have the same steps
 	// FullCommand lists every step. It is empty for runs that plan does not preview, such as a restore.
@@ -49,6 +50,11 @@ func (v View) Plan() Plan {
 	}
 	if err := errors.Join(v.Verdict(), v.Unsure()); err != nil {
 		out.Errors = strings.Split(err.Error(), "\n")
+	}
+	for _, f := range v.Findings {
+		if !f.Blocks() {
+			out.Warnings = append(out.Warnings, f.String())
+		}
 	}
 	for _, c := range v.Provider {
 		if c.Verb != provision.Keep {

@@ -25,6 +25,9 @@ func (o *clusterOptions) filteredPlan(p operation.Plan) view.Plan {
 	for _, note := range p.Notes {
 		shown.Notes = append(shown.Notes, filter(note))
 	}
+	for _, warning := range p.Warnings {
+		shown.Warnings = append(shown.Warnings, filter(warning))
+	}
 	for _, problem := range p.Errors {
 		shown.Errors = append(shown.Errors, filter(problem))
 	}

@@ -22,21 +22,28 @@ func (o Output) planMarkdown(p Plan) string {
 	s := p.Summary()
 	fmt.Fprintf(&b, "### Cluster %s: %s\n\n", markdownText(p.Cluster), markdownVerdict(s))
 	b.WriteString(impactMarkdown(p))
-	for i, text := range p.Errors {
-		if i == markdownErrors {
-			fmt.Fprintf(&b, "> and %d more\n\n", len(p.Errors)-i)
-			break
-		}
-		fmt.Fprintf(&b, "> **Error:** %s\n\n", markdownText(text))
-	}
+	b.WriteString(markdownQuotes("Error", p.Errors))
 	for _, note := range p.Notes {
 		fmt.Fprintf(&b, "> **Note:** %s\n\n", markdownText(note))
 	}
 	if s.Total == 0 {
 		return b.String()
 	}
+	b.WriteString(markdownQuotes("Warning", p.Warnings))
 	b.WriteString(markdownTable(p))
 	b.WriteString(markdownDetails(o.detailsText(p), markdownSize-b.Len()))
+	return b.String()
+}
+
+func markdownQuotes(label string, texts []string) string {
+	var b strings.Builder
+	for i, text := range texts {
+		if i == markdownErrors {
+			fmt.Fprintf(&b, "> and %d more\n\n", len(texts)-i)
+			break
+		}
+		fmt.Fprintf(&b, "> **%s:** %s\n\n", label, markdownText(text))
+	}
 	return b.String()
 }
 
