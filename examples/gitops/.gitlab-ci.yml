@@ -58,7 +58,7 @@ up:
   after_script: &save
     - PUSH_URL="https://clusterctl:$PUSH_TOKEN@$CI_SERVER_HOST/$CI_PROJECT_PATH.git" ci/pipeline.sh save-state
 
-# Create four pipeline schedules, with the variable JOB set to drift, backup, rotate and repair.
+# Create five pipeline schedules, with the variable JOB set to drift, backup, rotate, repair and audit.
 drift:
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "drift"
@@ -99,3 +99,9 @@ repair:
     - ci/pipeline.sh save-state
     - exit "$code"
   after_script: *save
+
+audit:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $JOB == "audit"
+  script:
+    - ci/pipeline.sh audit

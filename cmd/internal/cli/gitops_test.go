@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/phases/audit"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 
@@ -288,7 +289,7 @@ func TestPipelinesBackUpAndRotateEverySpec(t *testing.T) {
 		}
 	}
 	triggers := github["on"].(map[string]any)["schedule"].([]any)
-	for i, job := range []string{"drift", "backup", "rotate", "repair"} {
+	for i, job := range []string{"drift", "backup", "rotate", "repair", "audit"} {
 		want := "github.event.schedule == '" + triggers[i].(map[string]any)["cron"].(string) + "'"
 		if got := github["jobs"].(map[string]any)[job].(map[string]any)["if"]; got != want {
 			t.Errorf("%s runs if %s, want %s", job, got, want)
@@ -303,10 +304,22 @@ func TestPipelinesRepairAndSaveTheState(t *testing.T) {
 		for _, s := range scripts {
 			c.bash(t, 0, c.dir, s)
 		}
-		c.wantCalls(t, "replace --unhealthy --yes clusters/dev.yaml")
+		c.wantCalls(t, listSpecs, "replace --unhealthy --yes clusters/dev.yaml")
 		if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
 			t.Errorf("%s pushed\n%s", name, got)
 		}
+	}
+}
+
+func TestPipelinesAuditAndFailOnAdvisories(t *testing.T) {
+	github, gitlab := pipelines(t)
+	for _, script := range []string{githubScripts(t, github, "audit")[0], gitlabScript(gitlab, "audit")[0]} {
+		c := newCheckout(t, strconv.Itoa(exitAdvisories))
+		c.bash(t, exitAdvisories, c.dir, script)
+		c.wantCalls(t, listSpecs, "audit --ignore ci/audit-ignore.yaml clusters/dev.yaml")
+	}
+	if _, err := audit.ReadExceptions(repositoryRoot + "/examples/gitops/ci/audit-ignore.yaml"); err != nil {
+		t.Error(err)
 	}
 }
 

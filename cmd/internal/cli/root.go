@@ -17,6 +17,7 @@ import (
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/release"
+	"clusterctl/phases/audit"
 	"clusterctl/phases/redact"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
@@ -108,7 +109,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 			o.ctx = cmd.Context()
 		}
 	}
-	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newHistoryCommand(o()), newSupportBundleCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newAdoptCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
+	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newAuditCommand(o()), newHistoryCommand(o()), newSupportBundleCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newAdoptCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
 	group("Specs and bundles:", newSpecCommand(s, o()), newBundleCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }
@@ -239,6 +240,7 @@ const (
 	exitUsage       = 3
 	exitUnreachable = 4
 	exitLocked      = 5
+	exitAdvisories  = audit.ExitFindings
 	exitInterrupted = 130
 )
 
@@ -310,11 +312,12 @@ func exitCodesHelp() string {
 		{exitUsage, "invalid spec or command line"},
 		{exitUnreachable, "a host is unreachable or rejected the login"},
 		{exitLocked, "another clusterctl process holds the cluster lock or changed the cluster state"},
+		{exitAdvisories, "\"audit\" found an advisory in linked code"},
 		{exitInterrupted, "interrupted"},
 	} {
 		fmt.Fprintf(&b, "  %-4d %s\n", c.code, c.meaning)
 	}
-	b.WriteString("\nWith multiple specs, the worst result sets the exit code. From worst to best: 130, 3, 1, 4, 5, 2, 0.\n")
+	b.WriteString("\nWith multiple specs, the worst result sets the exit code. From worst to best: 130, 3, 1, 4, 5, 6, 2, 0.\n")
 	return strings.TrimRight(b.String(), "\n")
 }
 

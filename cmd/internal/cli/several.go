@@ -176,7 +176,7 @@ func clusterName(l spec.Loaded) string {
 }
 
 // severity orders exit codes from the worst.
-var severity = []int{exitInterrupted, exitUsage, exitFailed, exitUnreachable, exitLocked, exitChanges, exitDone}
+var severity = []int{exitInterrupted, exitUsage, exitFailed, exitUnreachable, exitLocked, exitAdvisories, exitChanges, exitDone}
 
 // severalError is how a command ended that worked on several clusters.
 type severalError struct {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs one CI job for all specs in clusters/. Start it in the root of the repository:
 #
-#   ci/pipeline.sh check|plan|up|drift|backup|rotate|repair|save-state
+#   ci/pipeline.sh check|plan|up|drift|backup|rotate|repair|audit|save-state
 set -euo pipefail
 
 # Set these to a release archive of clusterctl and its checksum from SHA256SUMS.
@@ -95,13 +95,13 @@ save_state() {
 job=${1:-}
 case $job in
 check) install_clusterctl ;;
-plan | up | drift | backup | rotate | repair)
+plan | up | drift | backup | rotate | repair | audit)
   install_clusterctl
   install_credentials
   ;;
 save-state) ;;
 *)
-  echo "usage: $0 check|plan|up|drift|backup|rotate|repair|save-state" >&2
+  echo "usage: $0 check|plan|up|drift|backup|rotate|repair|audit|save-state" >&2
   exit 3
   ;;
 esac
@@ -118,5 +118,6 @@ drift) clusterctl plan clusters/ --detailed-exitcode -o markdown >plan.md ;;
 backup) for_each_spec clusterctl etcd backup --prune ;;
 rotate) for_each_spec retry certs rotate --yes ;;
 repair) for_each_spec retry replace --unhealthy --yes ;;
+audit) for_each_spec clusterctl audit --ignore ci/audit-ignore.yaml ;;
 save-state) save_state ;;
 esac

@@ -18,6 +18,7 @@ on:
     - cron: "37 */6 * * *" # backup
     - cron: "47 3 1 * *" # rotate
     - cron: "7,27,47 * * * *" # repair
+    - cron: "53 5 * * *" # audit
 permissions:
   contents: read
 jobs:
@@ -179,3 +180,17 @@ jobs:
       - name: Save the state
         if: always()
         run: ci/pipeline.sh save-state
+
+  audit:
+    if: github.event.schedule == '53 5 * * *'
+    runs-on: {group: clusters}
+    environment: clusters
+    steps:
+      - uses: actions/checkout@v4
+      - name: List security advisories
+        env:
+          CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
+          SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
+          AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
+          AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+        run: ci/pipeline.sh audit

@@ -1,0 +1,137 @@
+package audit
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-version"
+
+	"clusterctl/components/bundle"
+	"clusterctl/components/release"
+	"clusterctl/provision/remedy"
+)
+
+type changeKind int
+
+const (
+	noChange changeKind = iota // no command installs the fix
+	rebuild                    // the recipes already have the fix
+	selectToolchain
+	selectKubernetes
+	selectComponent
+	raiseLibrary
+	restart
+)
+
+// change is what fixes a finding.
+type change struct {
+	kind                changeKind
+	name, version, arch string
+}
+
+func newest(a, b string) string {
+	x, errX := version.NewSemver(strings.TrimPrefix(a, "go"))
+	y, errY := version.NewSemver(strings.TrimPrefix(b, "go"))
+	if errX != nil || errY == nil && x.LessThan(y) {
+		return b
+	}
+	return a
+}
+
+func changeFor(r Request, b Binary, f Finding) change {
+	rel, _ := release.Nearest(r.Kubernetes)
+	c, _ := rel.Component(b.Component)
+	kubernetes := c.Module == release.KubernetesModule
+	patch := func(kind changeKind, pinned, fixed string) change {
+		if target := newest(pinned, fixed); bundle.SameMinor(pinned, target) {
+			return change{kind, c.Name, target, b.Arch}
+		}
+		return change{}
+	}
+	switch {
+	case b.Replaced:
+		return change{kind: restart}
+	case f.Fixed == "":
+		return change{}
+	case f.Module == "stdlib":
+		if fixed := "go" + strings.TrimPrefix(f.Fixed, "v"); release.GoLacksFixes(release.GoToolchain(), fixed) {
+			return change{selectToolchain, "", fixed, b.Arch}
+		}
+		return change{kind: rebuild, arch: b.Arch}
+	case kubernetes && f.Module == c.Module:
+		return patch(selectKubernetes, rel.Pinned, f.Fixed)
+	case kubernetes && bundle.IsStagingModule(f.Module, f.Version, r.Kubernetes):
+		return patch(selectKubernetes, rel.Pinned, "v1"+strings.TrimPrefix(f.Fixed, "v0"))
+	case c.Releases(f.Module) && c.Patchable():
+		return patch(selectComponent, c.Version, f.Fixed)
+	case c.Releases(f.Module):
+		return change{}
+	}
+	return change{raiseLibrary, f.Module, f.Fixed, b.Arch}
+}
+
+// command returns the command for changes that are all a restart, or all builds for one architecture.
+func command(r Request, changes ...change) string {
+	if changes[0].kind == noChange {
+		return ""
+	}
+	if changes[0].kind == restart {
+		return "clusterctl reboot " + remedy.Word(r.Spec)
+	}
+	toolchain, kubernetes, flags := "", r.Kubernetes, map[string]string{}
+	for _, c := range changes {
+		switch flag := map[changeKind]string{selectComponent: "--component ", raiseLibrary: "--library "}[c.kind] + c.name; c.kind {
+		case selectToolchain:
+			toolchain = newest(toolchain, c.version)
+		case selectKubernetes:
+			kubernetes = newest(kubernetes, c.version)
+		case selectComponent, raiseLibrary:
+			flags[flag] = newest(flags[flag], c.version)
+		}
+	}
+	words := []string{"clusterctl bundle build --kubernetes", remedy.Word(kubernetes), "--arch", remedy.Word(changes[0].arch)}
+	if toolchain != "" {
+		words = slices.Insert(words, 0, "GOTOOLCHAIN="+remedy.Word(toolchain))
+	}
+	for _, key := range slices.Sorted(maps.Keys(flags)) {
+		flag, name, _ := strings.Cut(key, " ")
+		words = append(words, flag, remedy.Word(name+"="+flags[key]))
+	}
+	return strings.Join(words, " ")
+}
+
+// commands returns the fewest commands that fix the open findings, in the order in which to run them.
+func commands(r Request, findings []Finding) []string {
+	builds, restarts, kubernetes := map[string][]change{}, false, ""
+	for _, f := range findings {
+		switch c := f.change; {
+		case !f.Open() || c.kind == noChange:
+		case c.kind == restart:
+			restarts = true
+		default:
+			builds[c.arch] = append(builds[c.arch], c)
+			if c.kind == selectKubernetes {
+				kubernetes = newest(kubernetes, c.version)
+			}
+		}
+	}
+	out := []string{}
+	for _, arch := range slices.Sorted(maps.Keys(builds)) {
+		same := r // All hosts need the same Kubernetes version.
+		same.Kubernetes = cmp.Or(kubernetes, r.Kubernetes)
+		out = append(out, command(same, builds[arch]...))
+	}
+	switch {
+	case r.Spec == "" || len(builds) == 0:
+	case kubernetes != "":
+		out = append(out, "clusterctl upgrade "+remedy.Word(r.Spec)+" --to "+remedy.Word(kubernetes))
+	default:
+		out = append(out, "clusterctl up "+remedy.Word(r.Spec))
+	}
+	if restarts {
+		out = append(out, command(r, change{kind: restart}))
+	}
+	return out
+}
