@@ -76,7 +76,7 @@ base-bundle: build ## Build the bundle that "make up" and "make test" use
 .PHONY: bundle
 bundle: build ## Build the bundles for "make long" and "make soak", reusing unchanged components
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,conformance
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER) --with storage
 
 .PHONY: pulumi
 pulumi: build ## Build the Pulumi CLI for the cloud providers
@@ -146,7 +146,7 @@ long: bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, exp
 .PHONY: soak
 soak: bundle pulumi ## Run the release tests (scaling, minor version rollback, recovery on new hosts, all clouds, interruptions), then "make bench"
 	@$(call TAGGED,soak,4h)
-	$(if $(value RUN),,go run ./e2e/bench)
+	$(if $(value RUN),,$(MAKE) bench)
 
 .PHONY: real-vm
 real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated Debian VM (as root; not part of CI)
@@ -154,8 +154,9 @@ real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated D
 	@KUBERNETES=$(KUBERNETES) e2e/realvm/run.sh
 
 .PHONY: bench
-bench: bundle pulumi ## Run the benchmarks
-	go run ./e2e/bench
+bench: bundle pulumi ## Run the benchmarks; ONLY=NAME,NAME selects some
+	@$(call INSTALL,mmdebstrap)
+	go run ./e2e/bench -only '$(ONLY)'
 
 .PHONY: conformance
 conformance: bundle ## Run the full Kubernetes conformance suite on five hosts

@@ -47,6 +47,9 @@ var measurements = []measurement{
 	{"rollout", "the same upgrade, compared with the last release that did not wait for workloads", measureRollout},
 	{"host-tests", "first up, no-op up and minor upgrade, compared with the last release that did not test changed hosts", measureHostTests},
 	{"tenant", "upgrade, rolling reboot and CA rotation of 3+3 hosts, while a client writes to an etcd StatefulSet", measureTenant},
+	{"postgres", "upgrade, reboots, CA rotation and replacement of 3+3 hosts, while a client commits rows to CloudNativePG", measurePostgres},
+	{"postgres-adoption", "adoption of a kubeadm cluster, while a client commits rows to CloudNativePG", measurePostgresAdoption},
+	{"pods", "plan, status, doctor and the plan of a reboot with 1,000 and 10,000 pods", measurePods},
 	{"slow-link", "first up of 2 SSH hosts over 100 Mbit/s", measureSlowLink},
 	{"fast-link", "first up of 2 SSH hosts over an unlimited link", measureFastLink},
 	{"bastion", "first up of 5 SSH hosts through a bastion, and no-op up with an 80 ms round trip", measureBastion},
@@ -93,7 +96,7 @@ func main() {
 func run(ctx context.Context) error {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError) // Pulumi's SDK has put its own into flag's
 	only := flags.String("only", "", "comma-separated `names` of the benchmarks to run: "+names())
-	limit := flags.Duration("timeout", 2*time.Hour, "give up after this `time`")
+	limit := flags.Duration("timeout", 3*time.Hour, "give up after this `time`")
 	verbose := flags.Bool("v", false, "show clusterctl's output")
 	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()), "random `seed` for the timing of faults")
 	cuts := flags.Int("cuts", 30, "`number` of link failures in the links benchmark")

@@ -1,0 +1,17 @@
+# Three PostgreSQL instances for CloudNativePG, each on its own node with a local volume.
+# A commit returns when one standby has it.
+apiVersion: postgresql.cnpg.io/v1
+kind: Cluster
+metadata:
+  name: db
+  namespace: default
+spec:
+  instances: 3
+  imageName: ghcr.io/cloudnative-pg/postgresql:15
+  postgresql:
+    synchronous: {method: any, number: 1}
+  affinity:
+    podAntiAffinityType: required
+  storage:
+    storageClass: local-path
+    size: 1Gi
