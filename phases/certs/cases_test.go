@@ -39,6 +39,15 @@ func TestWhatHostsRenewedByThemselvesIsAsItShouldBe(t *testing.T) {
 	}
 }
 
+func TestCertificateCheckIgnoresSecretHostFiles(t *testing.T) {
+	r := newRig(t, time.Now())
+	r.wants(text + "  host: {files: [{path: /etc/token, source: token, secret: true}]}\n")
+	for _, m := range r.machine {
+		m.write(t, "/etc/token", []byte("the content of the source"))
+	}
+	r.wantFindings(0)
+}
+
 // TestAHostWithoutTheNextCertificatesIsNamed: it would renew nothing.
 func TestAHostWithoutTheNextCertificatesIsNamed(t *testing.T) {
 	r := newRig(t, time.Now())

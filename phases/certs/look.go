@@ -18,6 +18,7 @@ import (
 	certutil "k8s.io/client-go/util/cert"
 
 	"clusterctl/components"
+	"clusterctl/components/kubernetes"
 	"clusterctl/components/network"
 	"clusterctl/components/renewal"
 	"clusterctl/components/resource"
@@ -74,7 +75,10 @@ func placesOf(in Input) (map[string][]place, error) {
 				p.leaf = r
 			}
 		}
-		out[f.Host] = append(out[f.Host], p)
+		// Other secret files come from files that the spec names, which this check does not read.
+		if p.leaf.Name != "" || strings.HasPrefix(f.Path, components.PKIDir+"/") || f.Path == kubernetes.EncryptionPath {
+			out[f.Host] = append(out[f.Host], p)
+		}
 	}
 	return out, nil
 }
