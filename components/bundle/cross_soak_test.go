@@ -43,7 +43,7 @@ func TestOtherPatchesAndTheOldestMinorResolve(t *testing.T) {
 			}
 			dir := b.recipe(c)
 			if b.unpinned(c) {
-				dir, err = b.retarget(t.Context(), c, dir)
+				dir, err = b.retarget(t.Context(), c, nil, dir)
 				check(t, err)
 			}
 			args := []string{"list", "-deps", "-f", "{{.Dir}}"}
