@@ -120,9 +120,15 @@ func applySteps(ctx context.Context, e *Env, phase, name string, steps []plan.St
 }
 
 func (e *Env) newLogin(h inventory.Host) health.Condition {
+	answered := false
 	return health.Condition{
 		Name: "new SSH login with root privileges", Host: h.Name, Timeout: loginTimeout, Every: 3 * time.Second,
-		Check: func(ctx context.Context) error { return e.logIn(ctx, h) },
+		Busy: func(context.Context) bool { return !answered }, // A slow host gets more time than one that refuses the login.
+		Check: func(ctx context.Context) error {
+			err := e.logIn(ctx, h)
+			answered = answered || ctx.Err() == nil
+			return err
+		},
 	}
 }
 

@@ -101,9 +101,10 @@ func (f function) failing(ctx context.Context) results {
 		limited, cancel := timescale.WithTimeout(ctx, baselineTimeout)
 		defer cancel()
 		r := f.test(limited, nil)
-		maps.DeleteFunc(r, func(_ string, err error) bool {
-			return err == nil || ctx.Err() != nil || errors.As(err, new(inconclusiveError))
-		})
+		if limited.Err() != nil { // Each test has a shorter limit, so the host was too slow to run them.
+			return nil
+		}
+		maps.DeleteFunc(r, func(_ string, err error) bool { return err == nil || errors.As(err, new(inconclusiveError)) })
 		return r
 	}
 	first := attempt()
