@@ -78,7 +78,7 @@ func command(r Request, changes ...change) string {
 		return ""
 	}
 	if changes[0].kind == restart {
-		return "clusterctl reboot " + remedy.Word(r.Spec)
+		return string(remedy.Textf("clusterctl reboot %s", remedy.Word(r.Spec)))
 	}
 	toolchain, kubernetes, flags := "", r.Kubernetes, map[string]string{}
 	for _, c := range changes {
@@ -91,7 +91,7 @@ func command(r Request, changes ...change) string {
 			flags[flag] = newest(flags[flag], c.version)
 		}
 	}
-	words := []string{"clusterctl bundle build --kubernetes", remedy.Word(kubernetes), "--arch", remedy.Word(changes[0].arch)}
+	words := []string{string(remedy.Textf("clusterctl bundle build --kubernetes %s --arch %s", remedy.Word(kubernetes), remedy.Word(changes[0].arch)))}
 	if toolchain != "" {
 		words = slices.Insert(words, 0, "GOTOOLCHAIN="+remedy.Word(toolchain))
 	}
@@ -126,9 +126,9 @@ func commands(r Request, findings []Finding) []string {
 	switch {
 	case r.Spec == "" || len(builds) == 0:
 	case kubernetes != "":
-		out = append(out, "clusterctl upgrade "+remedy.Word(r.Spec)+" --to "+remedy.Word(kubernetes))
+		out = append(out, string(remedy.Textf("clusterctl upgrade %s --to %s", remedy.Word(r.Spec), remedy.Word(kubernetes))))
 	default:
-		out = append(out, "clusterctl up "+remedy.Word(r.Spec))
+		out = append(out, string(remedy.Textf("clusterctl up %s", remedy.Word(r.Spec))))
 	}
 	if restarts {
 		out = append(out, command(r, change{kind: restart}))
