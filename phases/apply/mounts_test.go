@@ -60,6 +60,19 @@ func TestRemoveUnmountsVolumesByRealPath(t *testing.T) {
 	}
 }
 
+func TestRemoveCleansACustomKubeletDirectory(t *testing.T) {
+	claim, m := claimOf(t, "uid-1", ""), newMachine(t)
+	m.join(t, claim)
+	m.mountVolume(t, "/var/lib/data/pods/1/volumes/pv")
+	v := vacant(claim)
+	v.KubeletDir = "/var/lib/data"
+	if _, err := Remove(t.Context(), m, v); err != nil {
+		t.Error(err)
+	}
+	m.requireVolume(t)
+	m.sh(t, "! grep /pods/1/ /proc/self/mountinfo && test ! -e /var/lib/data/pods && test ! -e /var/lib/kubelet")
+}
+
 func TestRemoveStopsIfUnmountFails(t *testing.T) {
 	claim, m := claimOf(t, "uid-1", ""), newMachine(t)
 	m.join(t, claim)

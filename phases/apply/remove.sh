@@ -14,12 +14,12 @@ state=/var/lib/clusterctl
 mkdir -p $state && printf '%s' "$1" >$state/identity.new && sync $state/identity.new && mv $state/identity.new $state/identity.json || exit 1
 tab=$(printf '\t'); nl='
 '
-units= paths= devices= tables= chains= trees= points= routes=
+units= paths= devices= tables= chains= trees= points= routes= kubelet_dir=
 while IFS=$tab read -r kind name; do
   case $kind in
     unit) units="$units $name" ;; path) paths=$paths$name$nl ;;
     device) devices="$devices $name" ;; table) tables=$tables$name$nl ;; chain) chains=$chains${chains:+|}$name ;; tree) trees=$trees$name$nl ;;
-    mount) points=$points$name$nl ;; routes) routes=$routes$name$nl ;;
+    mount) points=$points$name$nl ;; routes) routes=$routes$name$nl ;; kubelet) kubelet_dir=$name ;;
   esac
 done
 # What an earlier spec had here and this one does not name: the record, units that start our
@@ -34,11 +34,15 @@ stop() { systemctl disable --no-reload --quiet "$1"; systemctl stop "$1"; } 2>/d
 shared() { [ -h "$1" ] || mounts_in "$(readlink -f "$1")" | grep -qxF -- "$(readlink -f "$1")"; }
 entries() ( # directory, patterns of known entries; prints real paths
   cd -P "$1" 2>/dev/null || exit 0
-  shared "$1" || set -- "$1" '*'
+  [ "$1" = "$kubelet_dir" ] || shared "$1" || set -- "$1" '*'
   unset IFS
   for e in $2; do [ ! -h "$e" ] && [ ! -e "$e" ] || printf '%s\n' "${PWD%/}/$e"; done
 )
-kubelet_data() { entries /var/lib/kubelet 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state graceful_node_shutdown_state'; }
+kubelet_data() { # A custom directory counts as shared. The default one still has the sockets of device plugins.
+  for root in /var/lib/kubelet $kubelet_dir; do
+    entries "$root" 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state graceful_node_shutdown_state'
+  done
+}
 # The runtime of an adopted host had its data before clusterctl, and other programs may use it.
 runtime_data() { [ -e $state/adopted ] || entries /var/lib/containerd 'io.containerd.* tmpmounts'; }
 # An adopted host can have snapshots and audit logs from before clusterctl.
@@ -107,7 +111,7 @@ fi
 IFS=$nl; set -f
 [ -z "$paths" ] || rm -f -- $paths # files and links alone: a record that was cut off may name a directory
 # A kubelet deletes the logs of pods that are not its own: where one ran, all are ours.
-[ ! -d /var/lib/kubelet/pods ] || discard /var/log/pods /var/log/containers
+[ ! -d "${kubelet_dir:-/var/lib/kubelet}/pods" ] || discard /var/log/pods /var/log/containers
 discard $(set +f; binaries; kubelet_data; runtime_data)
 set +f
 discard $trees

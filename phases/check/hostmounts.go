@@ -23,7 +23,7 @@ func dataDirs(inv inventory.Inventory, h inventory.Host) []string {
 		dirs = append(dirs, components.EtcdMemberDir+"/snap", components.EtcdMemberDir+"/wal")
 	}
 	if h.Role != inventory.Etcd {
-		dirs = append(dirs, "/var/lib/containerd", "/var/lib/kubelet/pods", "/etc/containerd", components.CNIBinDir, components.CNIConfDir, localVolumeDir)
+		dirs = append(dirs, "/var/lib/containerd", h.KubeletDir()+"/pods", "/etc/containerd", components.CNIBinDir, components.CNIConfDir, localVolumeDir)
 	}
 	return dirs
 }
