@@ -66,6 +66,8 @@ func PreflightChecks() []PreflightCheck {
 		{"budgets", "PodDisruptionBudgets allow nodes to be drained"},
 		{"certificates", "no certificate or CA expires within 30 days"},
 		{"cloud-settings", "the CNI, the network and the CSI driver have the settings that the cloud needs"},
+		{"component-versions", "the bundle has the components that were last applied"},
+		{"deprecated-settings", "the spec uses no deprecated kube-proxy mode"},
 		{"cloud-volumes", "the cloud's CSI driver is not removed while it has PersistentVolumes"},
 		{"cordons", "no node is left cordoned"},
 		{"deprecated-apis", "no client uses an API that the target version removes"},
