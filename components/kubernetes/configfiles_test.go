@@ -66,6 +66,7 @@ func TestAdmissionConfigValidation(t *testing.T) {
 		plugin("MutatingAdmissionPolicy", api+"MutatingAdmissionPolicyConfiguration, staticManifestsDir: a"):          "staticManifestsDir must be an absolute path",
 		plugin("ImagePolicyWebhook", "imagePolicy: {kubeConfigFile: /etc/a, allowTTL: 50, denyTTL: -1}"):              "",
 		plugin("ImagePolicyWebhook", "imagePolicy: {kubeConfigFile: /etc/a, allowTTL: 1801}"):                         "from -1 to 1800 seconds",
+
 		plugin("ImagePolicyWebhook", ""):                                                     "kubeConfigFile is required",
 		plugin("PodNodeSelector", "podNodeSelectorPluginConfig: {shop: tier=web}"):           "",
 		plugin("PodNodeSelector", "podNodeSelectorPluginConfig: {shop: tier}"):               "podNodeSelectorPluginConfig.shop: invalid selector",
