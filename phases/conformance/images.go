@@ -96,7 +96,7 @@ func (i Images) files() ([]host.File, error) {
 func (i Images) remove(ctx context.Context, h host.Host) error {
 	// An image that was pulled has three names in containerd; its CRI removes all of them.
 	const script = `command -v crictl >/dev/null || { echo "crictl is not installed" >&2; exit 1; }
-for i; do ! crictl inspecti "$i" >/dev/null 2>&1 || crictl rmi "$i" >/dev/null || exit 1; done`
+for i; do ! crictl inspecti "$i" >/dev/null 2>&1 || crictl --timeout 2m rmi "$i" >/dev/null || exit 1; done`
 	_, images := h.Run(ctx, host.Cmd{Args: append([]string{"sh", "-c", script, "sh"}, i.names...), Root: true})
 	_, files := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", components.TreeScript + `remove_tree "$@"`, "sh", filepath.Dir(placeOnHost), containerd.RegistriesDir + "/" + conformance.Registry}, Root: true})
 	return errors.Join(images, files)
