@@ -149,9 +149,13 @@ soak: bundle pulumi ## Run the release tests (scaling, minor version rollback, r
 	$(if $(value RUN),,$(MAKE) bench)
 
 .PHONY: real-vm
-real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated Debian VM (as root; not part of CI)
+real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64 (as root; not part of CI)
 	@$(call INSTALL,e2fsprogs mmdebstrap qemu-system-x86)
-	@KUBERNETES=$(KUBERNETES) e2e/realvm/run.sh
+ifeq ($(PROFILE),arm64)
+	@dpkg --print-foreign-architectures | grep -qx arm64 || dpkg --add-architecture arm64
+	@$(call INSTALL,device-tree-compiler gcc-aarch64-linux-gnu libc6-dev-arm64-cross libseccomp-dev:arm64 qemu-system-arm qemu-user-static)
+endif
+	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) e2e/realvm/run.sh
 
 .PHONY: bench
 bench: bundle pulumi ## Run the benchmarks; ONLY=NAME,NAME selects some

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -99,6 +100,7 @@ var layers = []struct {
 	{"phases/helm", append(below, "phases/health", "phases/kube")},
 	{"phases/apply", append(below, "phases/etcdapi", "phases/health", "phases/kube", "phases/observe", "phases/plan")},
 	{"phases/cluster", append(below, "phases/etcdapi", "phases/kube", "phases/observe", "phases/state", "phases/upgrade")},
+	{"phases/inputs", append(below, "phases/cluster", "phases/state")},
 	{"phases/access", append(below, "phases/apply", "phases/cluster", "phases/etcdapi", "phases/kube")},
 	{"phases/survey", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/helm", "phases/kube", "phases/observe")},
 	{"phases/engine", append(below, "phases/access", "phases/disruption", "phases/apply", "phases/cluster", "phases/drain", "phases/etcdapi", "phases/health", "phases/kube",
@@ -114,10 +116,10 @@ var layers = []struct {
 	{"phases/gate", append(below, "phases/access", "phases/cluster", "phases/dataplane", "phases/engine", "phases/health", "phases/kube", "phases/observe")},
 	{"phases/check", append(below, "phases/access", "phases/disruption", "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
 		"phases/gate", "phases/kube", "phases/observe", "phases/plan", "phases/state", "phases/triage", "phases/upgrade")},
-	{"phases/backup", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/observe", "phases/state")},
+	{"phases/backup", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/inputs", "phases/observe", "phases/state")},
 	{"phases/defrag", append(below, "phases/access", "phases/engine", "phases/etcdapi", "phases/gate")},
 	{"phases/reboot", append(below, "phases/access", "phases/disruption", "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube", "phases/lock", "phases/plan", "phases/state")},
-	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/kube", "phases/state")},
+	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/inputs", "phases/kube", "phases/state")},
 	{"phases/kubeadm", append(below, "phases/cluster", "phases/kube", "phases/observe", "phases/state")},
 	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
@@ -192,8 +194,8 @@ func TestEachJobIsDoneInOneWay(t *testing.T) {
 
 // pure are the parts that compute and touch nothing outside of them.
 var pure = []string{"components", "components/addon", "components/adoption", "components/balancer", "components/cni", "components/containerd", "components/coredns", "components/etcd",
-	"components/flannel", "components/kubernetes", "components/linux", "components/network", "components/optional", "components/release", "components/resource", "pki", "templates", "phases/plan",
-	"provision/inventory"}
+	"components/flannel", "components/kubernetes", "components/linux", "components/network", "components/optional", "components/release", "components/resource", "components/selinux", "pki", "templates", "phases/plan",
+	"phases/cluster", "provision/inventory"}
 
 func TestPurePackagesDoNoInputOrOutput(t *testing.T) {
 	// net.JoinHostPort puts brackets around IPv6 addresses and does no I/O.
@@ -276,5 +278,21 @@ func TestMakeBuildsInACheckoutOfSomebodyElse(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	if err != nil || !strings.HasSuffix(string(out), " -buildvcs=false\n") {
 		t.Errorf("GOFLAGS are %s, error %v", out, err)
+	}
+}
+
+func TestArchitectureDocumentListsEveryPackage(t *testing.T) {
+	text, err := os.ReadFile("docs/architecture.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range list(t) {
+		top, name, _ := strings.Cut(p.path(), "/")
+		if strings.Contains(name, "/") || !slices.Contains([]string{"components", "phases", "provision"}, top) || name == "" {
+			continue
+		}
+		if !regexp.MustCompile(`(?m)^\| .` + top + `/(\{([a-z]+,)*)?` + name + `\b`).Match(text) {
+			t.Errorf("the table of packages lacks %s", p.path())
+		}
 	}
 }

@@ -46,7 +46,7 @@ func TestModelIsWrittenOnlyByItsPackage(t *testing.T) {
 
 	const example = `package example
 import "clusterctl/phases/cluster"
-func f(p cluster.Prepared) {
+func f(p struct{ Cluster *cluster.Model }) {
 	p.Cluster = p.Cluster.Excluding("a")
 	p.Cluster.Etcd.Leader = "a"
 	p.Cluster.Hosts["a"] = cluster.HostStatus{}

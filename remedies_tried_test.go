@@ -17,9 +17,9 @@ import (
 	"clusterctl/provision/remedy/remedytest"
 )
 
-// TestRemediesWereTried lists every text that tells people what to do, with the tests in which the state came about
-// that it is for: those that look for it, or for a part that is its own, in what the program says.
-func TestRemediesWereTried(t *testing.T) {
+// TestRemediesAreQuotedInTests requires that a test file quotes each remedy, or a distinctive part of it. It does not
+// prove that the test runs or follows the advice.
+func TestRemediesAreQuotedInTests(t *testing.T) {
 	places, _ := remedytest.Texts(t, ".")
 	texts := slices.Sorted(maps.Keys(places))
 	said := adviceOf(texts)
@@ -31,7 +31,7 @@ func TestRemediesWereTried(t *testing.T) {
 	}
 	for _, a := range said {
 		if len(by[a.text]) == 0 {
-			t.Errorf("%s: no test has the state for: %s", strings.Join(places[a.text], ", "), a.text)
+			t.Errorf("%s: no test quotes: %s", strings.Join(places[a.text], ", "), a.text)
 			continue
 		}
 		slices.Sort(by[a.text])

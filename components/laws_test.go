@@ -378,7 +378,7 @@ func TestOneFunctionGivesTheClusterAddress(t *testing.T) {
 }
 
 func TestPauseImageIsOneConstantEverywhere(t *testing.T) {
-	for _, version := range release.Supported() {
+	for _, version := range release.Pinned() {
 		rel, err := release.For(version)
 		if err != nil {
 			t.Fatal(err)

@@ -105,6 +105,11 @@ type HostFacts struct {
 	LinkedTools    []string `json:"linkedTools,omitempty"`    // commands that are links to the bundle's netfilter tools
 	Firewalld      bool     `json:"firewalld,omitempty"`      // firewalld 0.9 or newer is running
 	NetworkManager bool     `json:"networkManager,omitempty"` // NetworkManager is running
+	Networkd       bool     `json:"networkd,omitempty"`       // systemd-networkd is running
+	UFW            bool     `json:"ufw,omitempty"`            // ufw is enabled
+
+	SELinuxTools    bool `json:"selinuxTools,omitempty"`    // SELinux is enabled, and the host can load a module and label files
+	ContainerPolicy bool `json:"containerPolicy,omitempty"` // the SELinux policy has domains for a runtime and its containers
 
 	FirewalldZones []FirewalldZone `json:"firewalldZones,omitempty"` // of a running firewalld
 

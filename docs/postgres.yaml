@@ -10,6 +10,11 @@ spec:
   imageName: ghcr.io/cloudnative-pg/postgresql:15
   postgresql:
     synchronous: {method: any, number: 1}
+    parameters:
+      wal_retrieve_retry_interval: 1s   # After a switchover, commits wait until a standby has reconnected.
+  primaryLease: {retryPeriodSeconds: 1}
+  probes:
+    readiness: {periodSeconds: 2, failureThreshold: 15}
   affinity:
     podAntiAffinityType: required
   storage:

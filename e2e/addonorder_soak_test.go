@@ -4,8 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -45,17 +43,6 @@ spec:
 
 func exampleObject(kind string) string {
 	return "apiVersion: example.com/v1\nkind: " + kind + "\nmetadata: {name: one}\n"
-}
-
-func writeBesideSpec(t *testing.T, c *harness.Cluster, name, text string) {
-	t.Helper()
-	path := filepath.Join(filepath.Dir(c.Spec), name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // TestAddonOrderOnACluster installs a chart and manifests that use each other's CRDs.

@@ -9,10 +9,18 @@ import (
 	"clusterctl/e2e/kubeadm"
 )
 
-func TestAdoptSingleControlPlane(t *testing.T) {
-	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
-	takeOver(t, a)
-	a.Reboot(t)
+func TestAdoptThreeControlPlanes(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3})
+	a.Adopt(t)
+	a.Adopt(t, "--finalize")
 	a.VerifyAdopted(t)
-	operateAdopted(t, a)
+	a.VerifyPodsKept(t)
+}
+
+func TestAdoptionOfALivedInClusterRollsBack(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
+	a.VerifyEditsNamed(t, a.Adopt(t))
+	a.VerifyAdopted(t)
+	a.Adopt(t, "--rollback")
+	a.VerifyRolledBack(t)
 }

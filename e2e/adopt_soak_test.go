@@ -13,7 +13,15 @@ import (
 	"clusterctl/phases/engine"
 )
 
-func TestAdoptThreeControlPlanes(t *testing.T) {
+func TestAdoptSingleControlPlane(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
+	takeOver(t, a)
+	a.Reboot(t)
+	a.VerifyAdopted(t)
+	operateAdopted(t, a)
+}
+
+func TestAdoptThreeControlPlanesUnderLoad(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1, Edits: kubeadm.LivedIn(0)})
 	if t.Run("takeover", func(t *testing.T) { takeOver(t, a) }) {
 		t.Run("operation", func(t *testing.T) { operateAdopted(t, a) })

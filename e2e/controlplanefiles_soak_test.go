@@ -4,12 +4,7 @@ package e2e
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
-	"io"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,33 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"k8s.io/client-go/util/cert"
-
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 )
-
-// startAuditWebhook serves a webhook on address. It sets received when an event names the pod "packed".
-func startAuditWebhook(t *testing.T, address string, received *atomic.Bool) (url string, ca []byte) {
-	t.Helper()
-	ca, key, err := cert.GenerateSelfSignedCertKey(address, nil, nil)
-	pair, invalid := tls.X509KeyPair(ca, key)
-	listener, busy := new(net.ListenConfig).Listen(t.Context(), "tcp", address+":0")
-	if err := errors.Join(err, invalid, busy); err != nil {
-		t.Fatal(err)
-	}
-	server := &httptest.Server{Listener: listener, TLS: &tls.Config{Certificates: []tls.Certificate{pair}}, Config: &http.Server{
-		ReadHeaderTimeout: time.Minute,
-		Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			if events, _ := io.ReadAll(r.Body); strings.Contains(string(events), `"name":"packed"`) {
-				received.Store(true)
-			}
-		}),
-	}}
-	server.StartTLS()
-	t.Cleanup(server.Close)
-	return server.URL, ca
-}
 
 // TestControlPlaneFilesAndLongNodeNames uses a scheduler profile, an admission plugin and an audit webhook on hosts
 // whose names have dots and the maximum length.

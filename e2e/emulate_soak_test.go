@@ -79,16 +79,3 @@ func emulates(t *testing.T, c *harness.Cluster, old string) {
 		t.Errorf("the API server says %s", got)
 	}
 }
-
-// versions are the programs that run on all hosts, a line each, with the version that they emulate.
-func versions(t *testing.T, c *harness.Cluster) string {
-	t.Helper()
-	const script = `for u in etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy; do
-  pid=$(systemctl show --property=MainPID --value $u)
-  [ "$pid" -gt 0 ] || continue
-  path=$(tr '\0' '\n' </proc/$pid/cmdline | head -n 1)
-  version=${path#/opt/clusterctl/*/}
-  echo "$(hostname)" $u ${version%/*} $(tr '\0' '\n' </proc/$pid/cmdline | grep -e --emulated-version)
-done`
-	return c.Shell(t, emulatePlane, script) + "\n" + c.Shell(t, emulateWorker, script) + "\n"
-}

@@ -59,13 +59,7 @@ spec:
 			}
 		}
 	}
-	pods := c.Pods(t, c.Client(t), "app=web")
-	for _, p := range pods {
-		if got := c.Exec(t, pods[0].Name, "get", "http://"+p.Status.PodIP+":8080/hostname"); got != p.Name {
-			t.Errorf("%s answered %q", p.Name, got)
-		}
-		c.Exec(t, p.Name, "get", "http://web.default.svc.cluster.local/hostname")
-	}
+	webPodsReachEachOther(t, c)
 	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "No changes")
 
 	kubelet := fmt.Sprintf("curl --silent --insecure --max-time 20 https://%s:10250", plane.Address)
@@ -82,5 +76,17 @@ spec:
 		if got := state(name); got != want {
 			t.Errorf("%s after down:\n%s\nwant:\n%s", name, got, want)
 		}
+	}
+}
+
+// webPodsReachEachOther connects to each pod of web.yaml by its address, and to the Service by its name.
+func webPodsReachEachOther(t *testing.T, c *harness.Cluster) {
+	t.Helper()
+	pods := c.Pods(t, c.Client(t), "app=web")
+	for _, p := range pods {
+		if got := c.Exec(t, pods[0].Name, "get", "http://"+p.Status.PodIP+":8080/hostname"); got != p.Name {
+			t.Errorf("%s answered %q", p.Name, got)
+		}
+		c.Exec(t, p.Name, "get", "http://web.default.svc.cluster.local/hostname")
 	}
 }

@@ -13,7 +13,6 @@ func TestHALong(t *testing.T) {
 	harness.RunOnHACluster(t, []harness.Scenario{
 		{Name: "KubernetesOwnTestsPass", Run: kubernetesOwnTestsPass},
 		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
-		{Name: "AfterTwoYearsOffOneCommandIsEnough", Run: twoYearsOff},
 		{Name: "LosingTheEtcdLeaderIsSurvived", Run: leaderIsLost},
 		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},
 		{Name: "LostControlPlanesComeBackFromABackup", Run: lostControlPlanesComeBack},

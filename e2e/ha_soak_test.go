@@ -10,6 +10,7 @@ import (
 
 func TestHASoak(t *testing.T) {
 	harness.RunOnHACluster(t, []harness.Scenario{
+		{Name: "AfterTwoYearsOffOneCommandIsEnough", Run: twoYearsOff},
 		{Name: "DNSSettingsOfPeopleStay", Run: dnsSettingsStay},
 		{Name: "StrangeKeysOfAControlPlaneAreReplaced", Run: strangeKeysAreReplaced},
 		{Name: "AWorkerThatIsLostOnTheWayIsSkipped", Run: workerIsLostOnTheWay},

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/load"
 	"clusterctl/e2e/tenant"
@@ -43,7 +45,7 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 		{name: "Sudoers", workers: true, says: "sudo", settings: `files: [{path: /etc/sudoers.d/zz-hardening, mode: "0440", content: "ops ALL=(ALL) !ALL\n"}]`},
 		{name: "MTU", workers: true, says: "full-size packets", settings: oneshot("ip link set eth0 mtu 1000")},
 		{name: "ScriptMountsOverEtcd", says: "etcd", settings: oneshot("mount --bind /srv /var/lib/etcd")},
-		{name: "RouteToControlPlane", workers: true, says: "a new pod cannot", settings: oneshot("ip route add blackhole " + c.hosts[0].Address.String())},
+		{name: "RouteToControlPlane", workers: true, says: "has not renewed its Lease", settings: oneshot("ip route add blackhole " + c.hosts[0].Address.String())},
 		noForwarding,
 		{name: "ResolvConf", says: "name servers do not respond", settings: `files: [{path: /etc/resolv.conf, content: "nameserver ` + c.hosts[1].Address.String() + `\n"}]`},
 		{name: "KubeletDropIn", workers: true, says: "a new pod does not start",
@@ -73,6 +75,7 @@ func TestHarmfulChanges(t *testing.T) {
 	}
 	run("NewNameServer", func(t *testing.T) { newNameServer(t, c) })
 	run("StatusSeesThatPodsCannotStart", func(t *testing.T) { podsCannotStart(t, c) })
+	run("StatusSeesThatTheKubeletCannotStartPods", func(t *testing.T) { kubeletCannotStartPods(t, c) })
 	run("HarmlessChanges", func(t *testing.T) { harmlessChanges(t, c, charts) })
 	run("SysctlWithoutTestPod", func(t *testing.T) {
 		defer c.forbidTestPod(t)()
@@ -221,4 +224,21 @@ func rerunDuringTrial(t *testing.T, c trialCluster, charts string) {
 	c.killDuring(t, `files: [{path: /etc/unconfirmed, content: a}]`, "test -e /etc/unconfirmed", charts)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "rolled back a change that an earlier run did not confirm")
 	c.verifyRecovery(t, began)
+}
+
+// kubeletCannotStartPods breaks a step of the kubelet that a sandbox started directly in containerd does not have.
+func kubeletCannotStartPods(t *testing.T, c trialCluster) {
+	worker := c.hosts[1].Name
+	c.Shell(t, worker, "mount -t tmpfs -o ro tmpfs /var/log/pods")
+	defer c.AwaitNoProblems(t)
+	defer c.Kubectl(t, "delete", "pod", "stuck", "--now")
+	defer c.Shell(t, worker, "umount /var/log/pods")
+	c.Kubectl(t, "run", "stuck", "--image="+release.NewFormat().ImageName(release.PauseImage), `--overrides={"spec":{"nodeName":"`+worker+`"}}`)
+	harness.Eventually(t, 3*time.Minute, "status names the cause", func(context.Context) error {
+		if r := c.CLI(t, "status", c.Spec); !strings.Contains(r.Stdout, "read-only file system") {
+			return errors.New(r.Stdout)
+		}
+		return nil
+	})
+	c.CLI(t, "doctor", c.Spec).Exits(t, 1).Says(t, "new pods cannot start", "read-only file system")
 }

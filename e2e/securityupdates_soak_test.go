@@ -72,7 +72,7 @@ spec:
 	require(matches(), "containerd "+affected+" replaced=false []")
 	cli("up", c.Spec, "--yes").Exits(t, 0)
 	require(matches(c.Spec), "containerd "+affected+" replaced=false ["+node+"]")
-	text := cli("audit", c.Spec, "--db", database, "--max-db-age", "100y", "--all").Exits(t, audit.ExitFindings).Says(t, advisory, "--component containerd=", "coredns")
+	text := cli("audit", c.Spec, "--db", database, "--max-db-age", "100y", "--all").Exits(t, audit.ExitFindings).Says(t, advisory, "--component containerd=", "metrics-server")
 	t.Log(text.Stdout)
 
 	cli("bundle", "build", "--component", "containerd=pinned").Exits(t, 0)

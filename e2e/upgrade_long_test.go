@@ -46,6 +46,7 @@ func TestUpgrade(t *testing.T) {
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	client := harness.StartClient(t, c.BalancedClient(t, upWorkers[1]), 50*time.Millisecond, time.Second)
 	c.Run(t, []harness.Scenario{
+		{Name: "MinorRollbackKeepsTheData", Run: minorRollbackKeepsTheData},
 		{Name: "UnknownArgumentsAreRefused", Run: unknownArguments},
 		{Name: "ABadAPIServerCostsOneHostAndIsPutBack", Needs: "UnknownArgumentsAreRefused", Run: badAPIServer},
 		{Name: "AnUpgradeThatIsKilledGoesOn", Needs: "ABadAPIServerCostsOneHostAndIsPutBack", Run: killedUpgrade},

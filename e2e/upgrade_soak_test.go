@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +11,7 @@ import (
 	"clusterctl/e2e/harness"
 )
 
-// TestUpgradesFromOtherVersions covers a patch that the recipes do not pin, and the oldest supported minor version.
+// TestUpgradesFromOtherVersions covers a patch that the recipes do not pin, and the minor version before those that CI tests.
 func TestUpgradesFromOtherVersions(t *testing.T) {
 	for from, to := range map[string]string{"v1.37.2": harness.KubernetesVersion, release.Supported()[2]: harness.FormerVersion} {
 		t.Run(from, func(t *testing.T) {
@@ -25,9 +24,7 @@ spec:
   controlPlane: {replicas: 3}
   workers: [{name: default, replicas: 1}]
 `)
-			if out, err := exec.CommandContext(t.Context(), harness.Paths.Program, "bundle", "build", "--kubernetes", from).CombinedOutput(); err != nil {
-				t.Fatalf("bundle build: %v\n%s", err, out)
-			}
+			buildBundle(t, from)
 			c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 			client := harness.StartClient(t, c.BalancedClient(t, "e2e-versions-default-1"), 50*time.Millisecond, time.Second)
 			c.Edit(t, from, to)

@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
@@ -107,9 +108,9 @@ func TestCloudControllerOfTheUsersIsReadFromItsFile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: phasetest.HostsOf(t, s), State: state.Open(s.File, "none"), Now: phasetest.Noon, Rand: strings.NewReader(strings.Repeat("x", 1<<20))})
+			p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: phasetest.HostsOf(t, s), State: state.Open(s.File, "none"), Now: phasetest.Noon, Rand: strings.NewReader(strings.Repeat("x", 1<<20))})
 			if c.says != "" {
-				if wrong, ok := errors.AsType[*cluster.ManifestError](err); !ok || !strings.Contains(wrong.Error(), c.says) || wrong.ExitCode() != 3 {
+				if wrong, ok := errors.AsType[*inputs.ManifestError](err); !ok || !strings.Contains(wrong.Error(), c.says) || wrong.ExitCode() != 3 {
 					t.Errorf("error %v, want %q", err, c.says)
 				}
 				return

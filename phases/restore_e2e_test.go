@@ -27,6 +27,7 @@ import (
 	"clusterctl/phases/defrag"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
@@ -220,7 +221,7 @@ func (m *etcdHosts) restore(dir *state.Dir, b cluster.Backup, first, cut int) er
 		inv.Hosts[i].Address = netip.AddrFrom4([4]byte{127, 0, m.network, byte(10 + first + i)})
 	}
 	b.Begun = time.Now()
-	p, err := cluster.Prepare(m.t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Now: phasetest.Noon, Rand: rand.Reader, Backup: &b})
+	p, err := inputs.Prepare(m.t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Now: phasetest.Noon, Rand: rand.Reader, Backup: &b})
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
@@ -127,11 +128,11 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 	for name, other := range map[string]*observe.Report{"": nil, "cp-2": {Evidence: observe.Evidence{EtcdClusterID: "5a"}}, "cp-3": {}} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 		s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
-		var p cluster.Prepared
+		var p inputs.Prepared
 		var ids []state.Identity
 		prepare := func(b *cluster.Backup) {
 			var err error
-			if p, err = cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader, Backup: b}); err != nil {
+			if p, err = inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader, Backup: b}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -172,7 +173,7 @@ func TestALaterRestoreContinuesAboveAnEarlierOne(t *testing.T) {
 	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 0, ""))
 	restore := func(sha string, begun time.Time) int64 {
 		backup := &cluster.Backup{SHA256: sha, Begun: begun}
-		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader, Backup: backup})
+		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: st, Now: phasetest.Noon, Rand: rand.Reader, Backup: backup})
 		if err == nil {
 			err = p.Save(st)
 		}

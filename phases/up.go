@@ -203,6 +203,9 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 			return nil, err
 		}
 		conflists = append(conflists, f)
+		if c.Hosts[h.Name].OtherNetwork { // The node is Ready at once, so its pods must already wait for the right network.
+			first = append(first, f)
+		}
 		if c.Hosts[h.Name].StaleBridge {
 			conflists = append(conflists, resource.Bridge{Host: h.Name})
 		}

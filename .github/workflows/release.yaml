@@ -25,8 +25,22 @@ jobs:
           path: dist
           if-no-files-found: error
 
+  # The tests start systemd containers as root, and outlast the time limit of a hosted runner.
+  soak:
+    runs-on: [self-hosted, linux, x64]
+    timeout-minutes: 720
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # The tests build earlier releases.
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: make test long
+      - run: make soak
+
   bundles:
-    needs: packages
+    needs: [packages, soak]
     strategy:
       max-parallel: 1 # Both architectures update the same tags.
       matrix:

@@ -23,7 +23,8 @@ var staticLibraries = map[string]struct{ pkg, cpe string }{
 // package. Without these, they can only match the upstream version by its CPE.
 func libraryComponent(ctx context.Context, l library, arch string) cdx.Component {
 	c := cdx.Component{Type: cdx.ComponentTypeLibrary, BOMRef: "library:" + l.Name + "@" + l.Version, Name: l.Name, Version: l.Version}
-	if c.PackageURL = debianURL(ctx, l, arch); c.PackageURL != "" {
+	if purl, version := debianPackage(ctx, l, arch); purl != "" {
+		c.PackageURL, c.Version = purl, version // Scanners compare the version field with the distribution's fixed versions.
 		return c
 	}
 	c.PackageURL = "pkg:generic/" + l.Name + "@" + l.Version
@@ -33,13 +34,13 @@ func libraryComponent(ctx context.Context, l library, arch string) cdx.Component
 	return c
 }
 
-// debianURL returns the package URL of a library that one of this machine's packages provides, or "".
-func debianURL(ctx context.Context, l library, arch string) string {
+// debianPackage returns the URL and version of this machine's package that provides a library. They are empty if there is none.
+func debianPackage(ctx context.Context, l library, arch string) (purl, version string) {
 	static, name := staticLibraries[l.Name].pkg != "", cmp.Or(staticLibraries[l.Name].pkg, l.Name)
 	out, err := exec.CommandContext(ctx, "dpkg-query", "--show", "--showformat=${Version} ${source:Package}\n", name).Output()
 	var installed, source string
 	if _, malformed := fmt.Sscan(string(out), &installed, &source); err != nil || malformed != nil {
-		return ""
+		return "", ""
 	}
 	release, _ := os.ReadFile("/etc/os-release")
 	field := func(key string) string {
@@ -49,7 +50,7 @@ func debianURL(ctx context.Context, l library, arch string) string {
 		return ""
 	}
 	if field("ID") == "" || static && !strings.HasPrefix(installed, l.Version+"-") {
-		return ""
+		return "", ""
 	}
 	if !static { // A cross build downloads its own version of the package.
 		installed = l.Version
@@ -58,5 +59,5 @@ func debianURL(ctx context.Context, l library, arch string) string {
 	if source != name {
 		qualifiers.Set("upstream", source)
 	}
-	return "pkg:deb/" + field("ID") + "/" + url.QueryEscape(name) + "@" + url.QueryEscape(installed) + "?" + qualifiers.Encode()
+	return "pkg:deb/" + field("ID") + "/" + url.QueryEscape(name) + "@" + url.QueryEscape(installed) + "?" + qualifiers.Encode(), installed
 }

@@ -63,8 +63,8 @@ func TestSBOMNamesDebianPackagesWithTheirSource(t *testing.T) {
 	upstream, _, _ := strings.Cut(string(installed), "-")
 	want := regexp.MustCompile(`^pkg:deb/\w+/libc6@` + regexp.QuoteMeta(url.QueryEscape(string(installed))) + `\?arch=arm64&distro=\w+-[\w.]+&upstream=glibc$`)
 	for _, l := range []library{{"libc6", string(installed)}, {"glibc", upstream}} {
-		if got := libraryComponent(t.Context(), l, "arm64").PackageURL; !want.MatchString(got) {
-			t.Errorf("%v is %s, want %s", l, got, want)
+		if got := libraryComponent(t.Context(), l, "arm64"); !want.MatchString(got.PackageURL) || got.Version != string(installed) {
+			t.Errorf("%v is %s with version %s, want %s with %s", l, got.PackageURL, got.Version, want, installed)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"clusterctl/components"
+	"clusterctl/components/release"
 	"clusterctl/provision/spec"
 )
 
@@ -28,7 +28,10 @@ const gceConfigDir = "/etc/cloud"
 // not newer.
 func gceImage(kubernetes string) string {
 	const repository = "registry.k8s.io/cloud-provider-gcp/cloud-controller-manager"
-	if strings.HasPrefix(kubernetes, "v1.35.") {
+	switch {
+	case release.Before(kubernetes, 35):
+		return repository + ":v34.0.0"
+	case release.Before(kubernetes, 36):
 		return repository + ":v35.0.0"
 	}
 	return repository + ":v36.0.7"

@@ -10,6 +10,7 @@ import (
 	"clusterctl/components/hostconfig"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
+	"clusterctl/components/selinux"
 	"clusterctl/provision/spec"
 	"clusterctl/templates"
 )
@@ -46,13 +47,13 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	}
 	text, err := templates.Render("containerd.toml.tmpl", struct {
 		Sandbox, CNIBinDir, CNIConfDir, ShimPath, RuncPath string
-		RestrictOOMScoreAdj, SystemdCgroup                 bool
+		RestrictOOMScoreAdj, SystemdCgroup, SELinux        bool
 		RegistriesDir                                      string
 		Runtimes                                           []spec.RuntimeClass
 	}{
 		Sandbox: n.Format.ImageName(release.PauseImage), CNIBinDir: components.CNIBinDir, CNIConfDir: components.CNIConfDir,
 		ShimPath: shim.Path, RuncPath: runc.Path,
-		RestrictOOMScoreAdj: !n.Facts.SysResource, SystemdCgroup: n.Facts.CgroupV2,
+		RestrictOOMScoreAdj: !n.Facts.SysResource, SystemdCgroup: n.Facts.CgroupV2, SELinux: selinux.ConfinesPods(n),
 		RegistriesDir: RegistriesDir, Runtimes: n.Spec.Spec.RuntimeClasses,
 	})
 	if err != nil {

@@ -3,13 +3,13 @@ package kubernetes
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/audit/policy"
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/components"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
 )
@@ -26,10 +26,10 @@ func CheckAuditPolicy(text []byte) error {
 	return nil
 }
 
-// checkAuditVersion refuses what CheckAuditPolicy accepts and the node's API server does not. The validation of Kubernetes 1.35
-// differs in one rule: it rejects the group "*" (k8s.io/apiserver, pkg/apis/audit/validation).
+// checkAuditVersion refuses what CheckAuditPolicy accepts and the node's API server does not. Before Kubernetes 1.36,
+// the validation differs in one rule: it rejects the group "*" (k8s.io/apiserver, pkg/apis/audit/validation).
 func checkAuditVersion(n components.Node, path string) error {
-	if !strings.HasPrefix(n.Release.Kubernetes, "v1.35.") {
+	if !release.Before(n.Release.Kubernetes, 36) {
 		return nil
 	}
 	var parsed auditv1.Policy

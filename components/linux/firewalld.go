@@ -1,16 +1,13 @@
 package linux
 
 import (
-	"cmp"
 	"fmt"
 	"html"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"clusterctl/components"
-	"clusterctl/components/network"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/inventory"
@@ -31,9 +28,9 @@ func Firewalld(n components.Node) []resource.Resource {
 	if !n.Facts.Firewalld || !ManagesFirewalld(n.Spec.Spec.Host, n.Format) {
 		return nil
 	}
-	ports, zones := clientPorts(n), n.Facts.FirewalldZones
+	ports, zones := portElements(clientPorts(n)), n.Facts.FirewalldZones
 	return firewallRules{
-		peers: peers(n), service: append(peerPorts(n), ports...), policy: inputPolicy(n),
+		peers: peers(n), service: append(portElements(peerPorts(n)), ports...), policy: inputPolicy(n),
 		zone: append(podSources(n), ports...), // A zone's ports precede the deny policy. Its target does not.
 		deny: denyPolicy(zones, ports), allow: allowPolicy(zones, ports),
 	}.resources(n.Host.Name)
@@ -73,27 +70,6 @@ func peers(n components.Node) []string {
 	return slices.Compact(out)
 }
 
-// peerPorts lists the ports that only the cluster's hosts may reach. A control plane keeps etcd's ports open, because its
-// member still runs while etcd moves to dedicated hosts.
-func peerPorts(n components.Node) []string {
-	out := []string{tcpPort(components.TransferPort)}
-	if n.Host.Role != inventory.Worker {
-		out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))
-		if n.Spec.Spec.ControlPlane.ExposeMetrics {
-			out = append(out, tcpPort(components.EtcdMetricsPort), tcpPort(components.ControllerManagerPort), tcpPort(components.SchedulerPort))
-		}
-	}
-	if n.Host.Role == inventory.Etcd {
-		return out
-	}
-	out = append(out, tcpPort(components.KubeletPort))
-	for _, p := range network.NodePeerPorts(n.Spec.Spec.Network, n.Spec.Spec.Addons) {
-		protocol, ports, _ := strings.Cut(p.String(), "/")
-		out = append(out, port(protocol, ports))
-	}
-	return out
-}
-
 // inputPolicy admits the peers to the service. It has the default priority, so it precedes the zones.
 func inputPolicy(n components.Node) []string {
 	family := "ipv4"
@@ -109,20 +85,6 @@ func inputPolicy(n components.Node) []string {
 	}
 	slices.Sort(secondary)
 	return append([]string{ingress("ANY"), toHost, `<rule family="` + family + `"><source ipset="clusterctl"/>` + accept}, slices.Compact(secondary)...)
-}
-
-// clientPorts lists the ports for clients outside the cluster. firewalld accepts NodePort and hostPort traffic by itself
-// after DNAT. IPVS does not use DNAT.
-func clientPorts(n components.Node) []string {
-	var out []string
-	if n.IsControlPlane() {
-		out = append(out, tcpPort(components.APIServerPort))
-	}
-	if n.Spec.Spec.Network.KubeProxy == "ipvs" && n.Host.Role != inventory.Etcd {
-		nodePorts := cmp.Or(n.Spec.Spec.Kubernetes.APIServerArgs["service-node-port-range"], "30000-32767")
-		out = append(out, port("tcp", nodePorts), port("udp", nodePorts))
-	}
-	return out
 }
 
 // podSources lists each pod range as its two halves. firewalld rejects a source that two zones name, and many hosts
@@ -143,8 +105,10 @@ func podSources(n components.Node) []string {
 	return out
 }
 
-func tcpPort(number int) string { return port("tcp", strconv.Itoa(number)) }
-
-func port(protocol, ports string) string {
-	return `<port protocol="` + protocol + `" port="` + html.EscapeString(ports) + `"/>`
+func portElements(ports []port) []string {
+	var out []string
+	for _, p := range ports {
+		out = append(out, `<port protocol="`+p.protocol+`" port="`+html.EscapeString(p.numbers)+`"/>`)
+	}
+	return out
 }

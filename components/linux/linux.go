@@ -12,6 +12,7 @@ import (
 	"clusterctl/components/network"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
+	"clusterctl/components/selinux"
 	"clusterctl/provision/inventory"
 )
 
@@ -38,13 +39,19 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		identity,
 		resource.Dir{Host: host, Path: components.PKIDir, Mode: 0o700, Owner: "root:root"},
 	}
+	if selinux.Labels(n) {
+		out = append(out, policyModule(host)...)
+	}
 	if n.Host.Role != inventory.Etcd { // no packet of a pod passes a host that is no node
 		out = slices.Concat(out, kernel(n), netfilter.Resources(n))
 		if n.Facts.NetworkManager {
 			out = append(out, networkManager(host, cniDevices(n)...)...)
 		}
+		if n.Facts.Networkd && n.Format.CreatedSince(release.Format6) && !network.Of(n.Spec.Spec.Network).Brought() {
+			out = append(out, networkd(host))
+		}
 	}
-	out = append(out, Firewalld(n)...)
+	out = append(out, Firewall(n)...)
 	if n.Spec.Spec.Host.Swap == "disable" {
 		out = append(out, resource.Swap{Host: host})
 	}
@@ -54,7 +61,12 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 // Candidates returns resources with the keys of all that only some hosts get. The first probe of a host includes them,
 // because their need is not known until it returns.
 func Candidates(host string) []resource.Resource {
-	return slices.Concat(netfilter.Candidates(host), networkManager(host), firewallRules{}.resources(host))
+	return slices.Concat(netfilter.Candidates(host), networkManager(host), firewallRules{}.resources(host), ufwFiles(host, "", nil),
+		[]resource.Resource{networkd(host)}, policyModule(host))
+}
+
+func policyModule(host string) []resource.Resource {
+	return reloaded(host, "selinux", selinux.Module(host))
 }
 
 // kernel gives the modules and settings that pods and services need, for now and for the next boot.

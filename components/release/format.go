@@ -14,10 +14,11 @@ const (
 	Format2 = 2
 	Format3 = 3 // a rollout stops if a workload does not recover
 	Format4 = 4 // the state has an adoption record; only clusters that were adopted from kubeadm have this format
-	Format5 = 5 // the cloud integration defaults to revision 2; only clusters that were created in a cloud have this format
+	Format5 = 5 // the cloud integration defaults to revision 2
+	Format6 = 6 // clusterctl configures ufw, SELinux and systemd-networkd
 
-	CurrentFormat = Format3 // of every cluster that this clusterctl creates or changes, at least
-	NewestFormat  = Format5 // that this clusterctl can change
+	CurrentFormat = Format3 // of every cluster that this clusterctl changes, at least
+	NewestFormat  = Format6 // of a cluster that this clusterctl creates; it cannot change a newer one
 )
 
 // Format is a cluster's format record, stored in its state and on each host. The zero value means Format1.
@@ -29,7 +30,12 @@ type Format struct {
 
 // NewFormat returns the record of a cluster that this clusterctl creates.
 func NewFormat() Format {
-	return Format{Version: CurrentFormat, Created: CurrentFormat, Tool: ToolVersion()}
+	return Format{Version: NewestFormat, Created: NewestFormat, Tool: ToolVersion()}
+}
+
+// AdoptedFormat returns the record of a cluster from kubeadm. Its workloads already run, so it lacks the later defaults.
+func AdoptedFormat() Format {
+	return Format{Version: Format4, Created: Format3, Tool: ToolVersion()}
 }
 
 // CreatedSince reports whether the cluster was created with the given format or a later one.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/go-version"
 )
@@ -15,22 +16,48 @@ const KubernetesModule = "k8s.io/kubernetes"
 type series struct {
 	pinned, date      string // the patch that the recipes pin, and its release time in RFC 3339
 	etcd, aws, ginkgo string
+	endOfLife         string // the day of upstream's last patch release; empty until upstream announces it
 }
 
-// allSeries lists the newest minor version first.
+// allSeries lists the newest minor version first. A row is never removed, because clusters may still run its version.
 var allSeries = []series{
-	{pinned: "v1.37.3", date: "2026-11-25T10:39:40Z", etcd: "v3.7.4", aws: "v1.37.1", ginkgo: "v2.32.0"},
-	{pinned: "v1.36.8", date: "2026-12-08T22:09:26Z", etcd: "v3.6.17", aws: "v1.36.2", ginkgo: "v2.28.1"},
-	{pinned: "v1.35.12", date: "2026-12-08T22:10:19Z", etcd: "v3.6.17", aws: "v1.35.3", ginkgo: "v2.27.2"},
+	// A cloud controller may be one minor version older than the API server.
+	{pinned: "v1.38.0-rc.0", date: "2026-12-04T13:48:51Z", etcd: "v3.7.4", aws: "v1.37.1", ginkgo: "v2.33.0"},
+	{pinned: "v1.37.3", date: "2026-11-25T10:39:40Z", etcd: "v3.7.4", aws: "v1.37.1", ginkgo: "v2.32.0", endOfLife: "2027-10-28"},
+	{pinned: "v1.36.8", date: "2026-12-08T22:09:26Z", etcd: "v3.6.17", aws: "v1.36.2", ginkgo: "v2.28.1", endOfLife: "2027-06-28"},
+	{pinned: "v1.35.12", date: "2026-12-08T22:10:19Z", etcd: "v3.6.17", aws: "v1.35.3", ginkgo: "v2.27.2", endOfLife: "2027-02-28"},
+	{pinned: "v1.34.4", date: "2026-02-10T12:53:36Z", etcd: "v3.6.17", aws: "v1.34.4", ginkgo: "v2.21.0", endOfLife: "2026-10-27"},
 }
 
-// Supported returns the pinned patch of each supported minor version, newest first. For accepts their other patches too.
-func Supported() []string {
+// Pinned returns the version that each minor version's recipes pin, newest first. The first may be a pre-release.
+func Pinned() []string {
 	var out []string
 	for _, s := range allSeries {
 		out = append(out, s.pinned)
 	}
 	return out
+}
+
+// Supported returns the pinned versions without pre-releases, so the first is the default. For accepts their other patches too.
+func Supported() []string { return slices.DeleteFunc(Pinned(), IsPrerelease) }
+
+// IsPrerelease reports whether a version is an alpha, a beta or a release candidate.
+func IsPrerelease(kubernetes string) bool { return strings.Contains(kubernetes, "-") }
+
+// EndOfLife returns the day on which upstream stopped patching a version's minor version, if that was before now.
+func EndOfLife(kubernetes string, now time.Time) (day string, passed bool) {
+	for _, s := range allSeries {
+		if strings.HasPrefix(kubernetes, "v"+minorName(s.pinned)+".") {
+			return s.endOfLife, s.endOfLife != "" && s.endOfLife < now.UTC().Format(time.DateOnly)
+		}
+	}
+	return "", false
+}
+
+// Before reports whether a Kubernetes version has an older minor version than 1.minor.
+func Before(kubernetes string, minor int) bool {
+	v, err := version.NewSemver(kubernetes)
+	return err == nil && Minor(v) < 1000+minor
 }
 
 // Minors returns the supported minor versions, such as 1.37, newest first.
@@ -80,7 +107,7 @@ func Nearest(kubernetes string) (Release, error) {
 
 func unsupported(kubernetes string) error {
 	return fmt.Errorf("unsupported Kubernetes version %q: use %s or another patch release of these minor versions",
-		kubernetes, strings.Join(Supported(), ", "))
+		kubernetes, strings.Join(Pinned(), ", "))
 }
 
 func minorName(text string) string {

@@ -10,14 +10,16 @@ import (
 
 func TestForKnowsEverySupportedVersion(t *testing.T) {
 	want := map[string]string{ // Kubernetes to etcd
-		"v1.37.3":  "v3.7.4",
-		"v1.36.8":  "v3.6.17",
-		"v1.35.12": "v3.6.17",
+		"v1.38.0-rc.0": "v3.7.4",
+		"v1.37.3":      "v3.7.4",
+		"v1.36.8":      "v3.6.17",
+		"v1.35.12":     "v3.6.17",
+		"v1.34.4":      "v3.6.17",
 	}
-	if len(Supported()) != len(want) {
-		t.Errorf("Supported() = %v", Supported())
+	if len(Pinned()) != len(want) {
+		t.Errorf("Pinned() = %v", Pinned())
 	}
-	for _, version := range Supported() {
+	for _, version := range Pinned() {
 		r, err := For(strings.TrimPrefix(version, "v"))
 		if err != nil {
 			t.Errorf("For(%q): %v", version, err)
@@ -36,7 +38,7 @@ func TestForKnowsEverySupportedVersion(t *testing.T) {
 }
 
 func TestUnknownVersionNamesTheSupportedOnes(t *testing.T) {
-	for _, version := range []string{"", "v1.37", "v1.34.1", "v1.99.0", "v1.37.01", "v1.37.1.2", "v1.37.1+x", "latest", "vv1.37.2"} {
+	for _, version := range []string{"", "v1.37", "v1.33.1", "v1.99.0", "v1.37.01", "v1.37.1.2", "v1.37.1+x", "latest", "vv1.37.2"} {
 		_, err := For(version)
 		if err == nil || !strings.Contains(err.Error(), "v1.37.3, v1.36.8") {
 			t.Errorf("For(%q): error %v", version, err)
@@ -53,7 +55,7 @@ func TestTheArchitectureOfAMachineComesFirst(t *testing.T) {
 }
 
 func TestEveryPatchOfASupportedMinorHasARelease(t *testing.T) {
-	for version, pinned := range map[string]string{"v1.37.0": "v1.37.3", "v1.37.0-rc.1": "v1.37.3", "v1.36.99": "v1.36.8", "v1.35.0": "v1.35.12"} {
+	for version, pinned := range map[string]string{"v1.38.0": "v1.38.0-rc.0", "v1.34.11": "v1.34.4", "v1.37.0": "v1.37.3", "v1.37.0-rc.1": "v1.37.3", "v1.36.99": "v1.36.8", "v1.35.0": "v1.35.12"} {
 		r, err := For(version)
 		if err != nil || r.Pinned != pinned || r.Version("kubernetes") != version || r.Version("conformance") != version || Tested(version) {
 			t.Errorf("%s: pinned %s, Kubernetes %s, tested %v, error %v", version, r.Pinned, r.Version("kubernetes"), Tested(version), err)
@@ -62,7 +64,7 @@ func TestEveryPatchOfASupportedMinorHasARelease(t *testing.T) {
 }
 
 func TestAnUnsupportedMinorIsDescribedByTheClosestOne(t *testing.T) {
-	for version, pinned := range map[string]string{"v1.30.2": "v1.35.12", "v1.99.0": "v1.37.3"} {
+	for version, pinned := range map[string]string{"v1.30.2": "v1.34.4", "v1.99.0": "v1.38.0-rc.0"} {
 		if r, err := Nearest(version); err != nil || r.Pinned != pinned || r.Version("kubernetes") != version {
 			t.Errorf("%s: pinned %s, error %v", version, r.Pinned, err)
 		}
@@ -71,7 +73,7 @@ func TestAnUnsupportedMinorIsDescribedByTheClosestOne(t *testing.T) {
 
 // each calls f for every artifact of every release.
 func each(t *testing.T, f func(t *testing.T, c Component, a Artifact)) {
-	for _, version := range Supported() {
+	for _, version := range Pinned() {
 		r, err := For(version)
 		if err != nil {
 			t.Fatal(err)
@@ -110,7 +112,7 @@ func TestEveryProgramMustAnswerItsVersion(t *testing.T) {
 }
 
 func TestNamesAreUniqueInARelease(t *testing.T) {
-	for _, version := range Supported() {
+	for _, version := range Pinned() {
 		r, err := For(version)
 		if err != nil {
 			t.Fatal(err)
@@ -171,12 +173,15 @@ func TestModulesRequireTheVersionsOfTheTable(t *testing.T) {
 
 // A cloud controller may not be newer than an API server, and one minor version older at most.
 func TestCloudControllerHasTheMinorVersionOfKubernetes(t *testing.T) {
-	for _, version := range Supported() {
+	for _, version := range Pinned() {
 		r, err := For(version)
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, want := majorMinor(version)
+		if IsPrerelease(version) { // The cloud controller of a minor version is released after Kubernetes.
+			_, want = majorMinor(Supported()[0])
+		}
 		if _, got := majorMinor(r.Version("aws-cloud-controller-manager")); got != want || r.PartOf("aws-cloud-controller-manager") != AWS {
 			t.Errorf("beside %s: minor version %s in part %q", version, got, r.PartOf("aws-cloud-controller-manager"))
 		}

@@ -32,11 +32,12 @@ func kubernetesOf(version, date string) Component {
 		checks = append(checks, Check{Args: []string{name, "--version"}, Pattern: `^Kubernetes (\S+)\n$`, Want: version})
 	}
 	client := []string{"kubectl", "version", "--client", "-o", "json"}
+	agent, _, _ := strings.Cut(version, "-") // client-go omits a pre-release suffix from its User-Agent.
 	checks = append(checks,
 		Check{Args: client, Pattern: `"gitVersion": "(.*)"`, Want: version},
 		Check{Args: client, Pattern: `"major": "(.*)"`, Want: major},
 		Check{Args: client, Pattern: `"minor": "(.*)"`, Want: minor},
-		Check{Args: []string{"kubectl", "--server", ServerArg, "get", "--raw", "/"}, Server: true, Pattern: `^kubectl/(\S+) `, Want: version})
+		Check{Args: []string{"kubectl", "--server", ServerArg, "get", "--raw", "/"}, Server: true, Pattern: `^kubectl/(\S+) `, Want: agent})
 	if date != "" {
 		checks = append(checks, Check{Args: client, Pattern: `"buildDate": "(.*)"`, Want: date})
 	}

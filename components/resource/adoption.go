@@ -20,9 +20,6 @@ const StaticPod = "static pod"
 // ForeignDir holds a copy of each file that a Record found on its host, under the file's own path.
 const ForeignDir = "/var/lib/clusterctl/foreign"
 
-// InAPI reports whether a kind belongs to a host, but is observed and changed through the Kubernetes API.
-func (k Kind) InAPI() bool { return k == KindSchedule || k == KindProxyPod }
-
 // Handback is a component that runs as kubeadm installed it.
 type Handback struct {
 	Host, Unit string

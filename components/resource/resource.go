@@ -95,9 +95,6 @@ const Touched = "touched"
 // replaced the command of the unit's own.
 const OtherProgram = "other program"
 
-// NotReloaded is the reason to start a unit whose file is not the one that systemd has in memory.
-const NotReloaded = "no restart: systemd only rereads the changed unit file"
-
 // Flushed is the drift of a unit that runs while a table of its rules is gone.
 const Flushed = "its packet filter rules were flushed"
 

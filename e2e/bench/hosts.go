@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/sim"
-	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshkey"
@@ -88,7 +88,7 @@ func (b *bench) simulate(ctx context.Context, simulated *sim.Cluster, path strin
 		return err
 	}
 	dir := state.Open(path, s.Metadata.Name)
-	p, err := cluster.Prepare(ctx, cluster.Sources{Spec: s, Inventory: inv, State: dir, Bundle: built, Now: time.Now(), Rand: rand.Reader})
+	p, err := inputs.Prepare(ctx, inputs.Sources{Spec: s, Inventory: inv, State: dir, Bundle: built, Now: time.Now(), Rand: rand.Reader})
 	if err != nil {
 		return err
 	}

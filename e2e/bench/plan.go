@@ -11,8 +11,8 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/spec"
@@ -41,7 +41,7 @@ func measurePlan(ctx context.Context, b *bench) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := cluster.Prepare(ctx, cluster.Sources{Spec: s, Inventory: inv, State: state.Open(path, "many"), Bundle: built, Now: time.Now(), Rand: rand.Reader})
+	p, err := inputs.Prepare(ctx, inputs.Sources{Spec: s, Inventory: inv, State: state.Open(path, "many"), Bundle: built, Now: time.Now(), Rand: rand.Reader})
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"clusterctl/components/release"
@@ -49,6 +50,7 @@ func measurePods(ctx context.Context, b *bench) (out []row, err error) {
 		return nil, err
 	}
 	config.QPS, config.ContentType = -1, "application/vnd.kubernetes.protobuf"
+	config.WarningHandler = rest.NoWarnings{} // Pod Security warns about each pod.
 	api, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"clusterctl/e2e/image"
 	"clusterctl/e2e/kubeadm"
 	"clusterctl/e2e/postgres"
@@ -126,8 +128,22 @@ func measurePostgres(ctx context.Context, b *bench) (out []row, err error) {
 				_, err := d.kubectl(ctx, "delete", "pvc", primary, "--wait=false")
 				return err
 			},
-			func() error { return run("replace", path, node, "--force") },
-			func() error { return importImages(node) },
+			func() error { // replace waits for the new instance, whose images no registry serves.
+				var group errgroup.Group
+				if err := b.shell(ctx, path, node, "touch /var/old-host"); err != nil { // A replaced local host keeps its Node and its IDs.
+					return err
+				}
+				group.Go(func() error { return run("replace", path, node, "--force") })
+				group.Go(func() error {
+					return await(ctx, "the new host has the images", func(ctx context.Context) error {
+						if err := b.shell(ctx, path, node, "test ! -e /var/old-host && crictl version"); err != nil {
+							return fmt.Errorf("the new host has no runtime: %w", err)
+						}
+						return importImages(node)
+					})
+				})
+				return group.Wait()
+			},
 		}},
 	} {
 		more, err := d.measure(ctx, operation.name, operation.replaced, operation.steps...)
@@ -221,6 +237,11 @@ func (d *database) importImages(ctx context.Context, hosts *host.Pool, names []s
 		}
 		return image.Import(ctx, h, d.Images)
 	})
+}
+
+// shell runs a script on a host of a cluster.
+func (b *bench) shell(ctx context.Context, path, name, script string) error {
+	return exec.CommandContext(ctx, b.program, "ssh", path, name, "--", script).Run()
 }
 
 // readyPods waits until all three instances are ready, and returns the IDs of their containers.

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
@@ -88,7 +89,7 @@ func (b *bench) windowCluster(ctx context.Context) (*cluster.Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := cluster.Prepare(ctx, cluster.Sources{Spec: s, Inventory: inv, State: state.Open(path, s.Metadata.Name), Bundle: built, Now: time.Now(), Rand: rand.Reader})
+	p, err := inputs.Prepare(ctx, inputs.Sources{Spec: s, Inventory: inv, State: state.Open(path, s.Metadata.Name), Bundle: built, Now: time.Now(), Rand: rand.Reader})
 	if err != nil {
 		return nil, err
 	}

@@ -254,7 +254,7 @@ func (a *Adoption) VerifyRolledBack(t *testing.T) {
 		}
 		return nil
 	})
-	a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "kubeadm certs check-expiration && kubeadm upgrade plan "+FormerVersion+
+	a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "kubeadm certs check-expiration && kubeadm upgrade plan $(kubeadm version --output=short)"+
 		" --ignore-preflight-errors=CoreDNSUnsupportedPlugins,CoreDNSMigration") // The bundle's CoreDNS is newer than kubeadm knows.
 	objects := a.Kubeadm.Kubectl(t, "get", "clusterrolebindings,configmaps,daemonsets,nodes", "--all-namespaces", "--output=yaml")
 	if strings.Contains(objects, "clusterctl:") || strings.Contains(objects, "clusterctl/") {

@@ -10,7 +10,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/bundle"
-	wanted "clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
@@ -120,7 +120,7 @@ func (c *Cluster) Node(t *testing.T, name string) components.Node {
 }
 
 // Prepared is the cluster's value as the program plans from it, without what the hosts say.
-func (c *Cluster) Prepared(t *testing.T) wanted.Prepared {
+func (c *Cluster) Prepared(t *testing.T) inputs.Prepared {
 	t.Helper()
 	s, err := spec.Load(c.Spec)
 	if err != nil {
@@ -130,7 +130,7 @@ func (c *Cluster) Prepared(t *testing.T) wanted.Prepared {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := wanted.Prepare(t.Context(), wanted.Sources{Spec: s, Inventory: c.Inventory(t), State: c.State(), Bundle: b, Now: time.Now(), Rand: rand.Reader})
+	p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: c.Inventory(t), State: c.State(), Bundle: b, Now: time.Now(), Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}

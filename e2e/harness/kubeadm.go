@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"os"
@@ -17,11 +18,11 @@ import (
 // Kubeadm is a cluster that kubeadm created. Its methods fail the test on an error; those of Cluster return it.
 type Kubeadm struct{ *kubeadm.Cluster }
 
-// NewKubeadm creates a cluster of FormerVersion and deletes it at the end of the test. It sets the options Dir, Cache,
-// Version and Log.
+// NewKubeadm creates a cluster and deletes it at the end of the test. It sets the options Dir, Cache and Log.
+// The default version is FormerVersion.
 func NewKubeadm(t *testing.T, o kubeadm.Options) Kubeadm {
 	t.Helper()
-	o.Dir, o.Cache, o.Version = filepath.Join(Paths.Work, o.Name+"-hosts"), Paths.Cache, FormerVersion
+	o.Dir, o.Cache, o.Version = filepath.Join(Paths.Work, o.Name+"-hosts"), Paths.Cache, cmp.Or(o.Version, FormerVersion)
 	o.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
 	c, err := kubeadm.New(t.Context(), o)
 	if err != nil {

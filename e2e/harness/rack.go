@@ -15,8 +15,8 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/netfilter"
 	"clusterctl/phases"
-	wanted "clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
@@ -127,7 +127,7 @@ func PreloadedProvider(t *testing.T, s *spec.Cluster) *local.Provider {
 	if err != nil {
 		t.Fatal(err)
 	}
-	prepared, err := wanted.Prepare(t.Context(), wanted.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "none"), Bundle: b, Now: time.Now(), Rand: rand.Reader})
+	prepared, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: state.Open(s.File, "none"), Bundle: b, Now: time.Now(), Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,40 @@ import (
 const imageDir = "/opt/images/"
 
 func (c *Cluster) createHosts(ctx context.Context) error {
+	create := c.createContainers
+	if c.options.Machine != nil {
+		create = c.uploadPrograms
+	}
+	if err := create(ctx); err != nil {
+		return err
+	}
+	kubectl, err := c.artifact("kubectl")
+	if err != nil {
+		return err
+	}
+	return os.Symlink(c.bundle.Path(kubectl), c.KubectlPath())
+}
+
+// uploadPrograms gives an existing machine the files that container hosts share.
+func (c *Cluster) uploadPrograms(ctx context.Context) error {
+	programs, err := c.programs(ctx)
+	if err != nil {
+		return err
+	}
+	var files []host.File
+	for _, p := range programs {
+		info, err := os.Stat(p.Source)
+		if err != nil {
+			return err
+		}
+		files = append(files, host.File{
+			Path: p.Path, Mode: p.Mode, Size: info.Size(), SHA256: p.SHA256, Open: func() (io.ReadCloser, error) { return os.Open(p.Source) },
+		})
+	}
+	return c.install(ctx, c.options.Machine.Name, files, "true")
+}
+
+func (c *Cluster) createContainers(ctx context.Context) error {
 	provider, err := c.provider()
 	if err != nil {
 		return err
@@ -38,14 +72,8 @@ func (c *Cluster) createHosts(ctx context.Context) error {
 	if err := errors.Join(err, <-shared); err != nil {
 		return err
 	}
-	if _, err := provider.WithPrograms(programs).Ensure(ctx, c.layout.spec, event.Discard); err != nil {
-		return err
-	}
-	kubectl, err := c.artifact("kubectl")
-	if err != nil {
-		return err
-	}
-	return os.Symlink(c.bundle.Path(kubectl), c.KubectlPath())
+	_, err = provider.WithPrograms(programs).Ensure(ctx, c.layout.spec, event.Discard)
+	return err
 }
 
 // programs returns the large files. The hosts share them in a file system layer, so nothing is uploaded.
@@ -98,9 +126,9 @@ func checksum(path string) (string, error) {
 	return hex.EncodeToString(sum.Sum(nil)), errors.Join(err, f.Close())
 }
 
-// waitForBoot also points the resolver at this machine, so that queries for outside names fail at once.
+// waitForBoot also points a container's resolver at this machine, so that queries for outside names fail at once.
 const waitForBoot = `systemctl is-system-running --wait || true
-echo "nameserver ${SSH_CONNECTION%% *}" >/etc/resolv.conf`
+[ -h /etc/resolv.conf ] || echo "nameserver ${SSH_CONNECTION%% *}" >/etc/resolv.conf`
 
 func (c *Cluster) configureHosts(ctx context.Context) error {
 	return fanout.Each(ctx, len(c.Inventory.Hosts), c.Inventory.Hosts, func(_ int, h inventory.Host) error {

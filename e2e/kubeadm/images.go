@@ -21,6 +21,9 @@ import (
 // and the health check of "kubeadm upgrade" use.
 const kubeadmPause = "registry.k8s.io/pause:3.10.2"
 
+// olderKubeadmPause is that alias for kubeadm 1.34 and 1.35.
+const olderKubeadmPause = "registry.k8s.io/pause:3.10.1"
+
 // imageNames holds the references and tags that follow from the bundle's versions.
 type imageNames struct {
 	Pause, Flannel      string

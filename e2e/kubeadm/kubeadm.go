@@ -40,6 +40,8 @@ type Options struct {
 	Files []host.File
 	// Edits make the cluster a lived-in one. They need stacked etcd.
 	Edits []Edit
+	// Machine is an existing host with containerd that becomes the only node. If it is nil, the hosts are containers.
+	Machine *inventory.Host
 }
 
 // Cluster is a cluster and its hosts. It is safe for concurrent use once Create has returned.
@@ -78,7 +80,9 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.Inventory, err = c.layout.inventory(ctx, provider); err != nil {
+	if o.Machine != nil {
+		c.Inventory.Hosts = []inventory.Host{*o.Machine}
+	} else if c.Inventory, err = c.layout.inventory(ctx, provider); err != nil {
 		return nil, err
 	}
 	first := c.Inventory.Hosts[0]

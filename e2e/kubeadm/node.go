@@ -29,7 +29,7 @@ func (c *Cluster) facts(ctx context.Context, name string) (facts, error) {
 
 const startNode = `sysctl --load /etc/sysctl.d/k8s.conf
 mkdir -p /etc/kubernetes/manifests /etc/cni/net.d
-systemctl disable --now haproxy
+systemctl disable --now haproxy || true
 systemctl enable kubelet
 systemctl restart containerd
 for archive in pause.tar coredns.tar %s; do ctr --namespace k8s.io images import %s$archive; done
@@ -62,5 +62,5 @@ func (c *Cluster) configureNode(ctx context.Context, h inventory.Host) error {
 	if h.Role == inventory.ControlPlane {
 		archive = controlPlaneArchive
 	}
-	return c.install(ctx, h.Name, files, fmt.Sprintf(startNode, archive, imageDir, names.Pause, kubeadmPause))
+	return c.install(ctx, h.Name, files, fmt.Sprintf(startNode, archive, imageDir, names.Pause, kubeadmPause+" "+olderKubeadmPause))
 }

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	_ "embed"
-	"strings"
 	"time"
 
 	"clusterctl/components/resource"
@@ -15,24 +14,6 @@ import (
 
 //go:embed adoption.sh
 var adoptionScript string
-
-// adoptionOperation returns the script's line for a step between kubeadm and clusterctl, or "" for any other step.
-func adoptionOperation(s plan.Step) string {
-	switch r := s.Want.(type) {
-	case resource.Unit:
-		if replacesPod(s) {
-			return fields("take-over", r.Name, r.Digest(), sums(r.Reads), r.Manifest+" "+r.Host)
-		}
-	case resource.Handback:
-		if r.Manifest == "" {
-			return fields("hand-back-kubelet", strings.Join(r.Paths, " "))
-		}
-		return fields("hand-back-pod", r.Unit, r.Manifest, strings.Join(r.Paths, " "))
-	case resource.Uninstall:
-		return fields("uninstall", r.KubeletDir, strings.Join(r.Directories, " "))
-	}
-	return ""
-}
 
 // replacesPod reports whether a step starts a unit in place of a static pod.
 func replacesPod(s plan.Step) bool { return isUnit(s) && s.Have.Digest == resource.StaticPod }

@@ -7,7 +7,7 @@ umask 077
 state=/var/lib/clusterctl
 tab='	' nl='
 '
-installed= paths=
+installed= paths= labeled=
 line=0
 die() { printf 'operation %s: %s\n' "$line" "$1" >&2; exit "${2:-1}"; }
 # A stamp that is cut off fits nothing, so its file or unit is looked at again: no rename is needed.
@@ -17,6 +17,7 @@ stamp() { # directory name text
 }
 remember() { # all artifacts since the last other operation, by one process
   [ -n "$installed" ] || return 0
+  relabel || die "label the installed files" # before their change time is recorded
   read -r boot </proc/sys/kernel/random/boot_id
   [ -d "$state/artifacts" ] || mkdir -p "$state/artifacts"
   seen=$(IFS=$nl; set -f; find $paths -maxdepth 0 -printf '%s %T@ %C@\n') || die "inspect the installed files"
@@ -52,6 +53,8 @@ keep_foreign() { # paths, separated by spaces
 # as_planned: a stamp says what a program read at its start, so each file must hold that then.
 as_planned() { # "SUM PATH SUM PATH ...", or "-" for no files
   read -r began _ </proc/uptime
+  [ "$labeled" ] || relabel || die "label the files of $a"
+  labeled=1
   [ -z "${1#-}" ] || printf '%s  %s\n' $1 | sha256sum --check --quiet --strict >&2 ||
     die "a file that $a reads was modified by another process during this run, so the unit was not started" 3
 }

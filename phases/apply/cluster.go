@@ -39,41 +39,47 @@ func Cluster(
 		return fmt.Errorf("cannot save the list of objects that are about to be applied: %w", err)
 	}
 	for _, s := range steps {
-		var err error
-		switch r := s.Want.(type) {
-		case resource.Manifest:
-			if err = served(ctx, api, r.Object, phase, to); err == nil {
-				err = manifest(ctx, api, r)
-			}
-			if err != nil && r.Source != "" {
-				err = fmt.Errorf("%s: %w", r.Source, err)
-			}
-			if o := r.Object; err == nil && s.Verb == plan.Create && o.GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("ServiceAccount") {
-				if err := api.RenewTokens(ctx, o.GetNamespace(), o.GetName()); err != nil {
-					return fmt.Errorf("cannot restart the workloads that need a new token for ServiceAccount %s/%s: %w", o.GetNamespace(), o.GetName(), err)
-				}
-			}
-		case resource.NoObject:
-			if err = released(ctx, api, r, phase, to); err != nil {
-				break
-			}
-			err = health.Wait(ctx, []health.Condition{{
-				Name: "deletion of " + r.Title(), Timeout: goneTimeout, Every: 250 * time.Millisecond,
-				Check: func(ctx context.Context) error { return api.RemoveObject(ctx, r) },
-			}}, phase, to)
-		case resource.DNSPods:
-			err = replaceDNSPods(ctx, api, r, phase, to)
-		case resource.Leftover:
-			err = api.RemoveLeftover(ctx, r)
-		case resource.Node:
-			err = api.SetNode(ctx, r)
-		default:
-			err = fmt.Errorf("internal error: unsupported resource kind %q", s.Key.Kind)
-		}
-		if err != nil {
-			return fmt.Errorf("cannot %s: %w", s.Describe(), err)
+		if err := applyObject(ctx, api, phase, s, to); err != nil {
+			return err
 		}
 		done(s)
+	}
+	return nil
+}
+
+func applyObject(ctx context.Context, api *kube.Client, phase string, s plan.Step, to event.Sink) (err error) {
+	switch r := s.Want.(type) {
+	case resource.Manifest:
+		if err = served(ctx, api, r.Object, phase, to); err == nil {
+			err = manifest(ctx, api, r)
+		}
+		if err != nil && r.Source != "" {
+			err = fmt.Errorf("%s: %w", r.Source, err)
+		}
+		if o := r.Object; err == nil && s.Verb == plan.Create && o.GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("ServiceAccount") {
+			if err := api.RenewTokens(ctx, o.GetNamespace(), o.GetName()); err != nil {
+				return fmt.Errorf("cannot restart the workloads that need a new token for ServiceAccount %s/%s: %w", o.GetNamespace(), o.GetName(), err)
+			}
+		}
+	case resource.NoObject:
+		if err = released(ctx, api, r, phase, to); err != nil {
+			break
+		}
+		err = health.Wait(ctx, []health.Condition{{
+			Name: "deletion of " + r.Title(), Timeout: goneTimeout, Every: 250 * time.Millisecond,
+			Check: func(ctx context.Context) error { return api.RemoveObject(ctx, r) },
+		}}, phase, to)
+	case resource.DNSPods:
+		err = replaceDNSPods(ctx, api, r, phase, to)
+	case resource.Leftover:
+		err = api.RemoveLeftover(ctx, r)
+	case resource.Node:
+		err = api.SetNode(ctx, r)
+	default:
+		err = unsupported(s.Key.Kind)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot %s: %w", s.Describe(), err)
 	}
 	return nil
 }

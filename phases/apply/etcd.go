@@ -32,15 +32,6 @@ const (
 	readyTimeout = 30 * time.Second // for members to know each other, and for a learner to catch up with what was written meanwhile
 )
 
-// IsEtcd tells whether a step changes etcd's member list.
-func IsEtcd(s plan.Step) bool {
-	switch s.Key.Kind {
-	case resource.KindMember, resource.KindVoter, resource.KindNoMember:
-		return true
-	}
-	return false
-}
-
 // Etcd does steps on the member list in order. Each looks at the list first, so that one that was
 // done already does nothing.
 func Etcd(ctx context.Context, api EtcdAPI, steps []plan.Step, done func(plan.Step)) error {
@@ -73,7 +64,7 @@ func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want res
 	case resource.NoMember:
 		return removeMember(ctx, api, list, r)
 	}
-	return fmt.Errorf("internal error: unsupported resource kind %q", want.Key().Kind)
+	return unsupported(want.Key().Kind)
 }
 
 func addMember(ctx context.Context, api EtcdAPI, list etcdapi.Members, want resource.Member) error {

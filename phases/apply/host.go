@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"clusterctl/components"
@@ -30,7 +29,7 @@ var (
 	applyScript string
 	//go:embed settings.sh
 	settingsScript string
-	script         = components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + adoptionScript + applyScript
+	script         = components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + observe.UFWScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + adoptionScript + applyScript
 )
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step
@@ -82,9 +81,7 @@ func run(steps []plan.Step, is func(plan.Step) bool) int {
 	return len(steps)
 }
 
-func isPut(s plan.Step) bool {
-	return slices.Contains([]resource.Kind{resource.KindFile, resource.KindArtifact, resource.KindSeed, resource.KindUpload}, s.Key.Kind)
-}
+func isPut(s plan.Step) bool { return s.Key.Kind.Executor() == resource.ByUpload }
 
 func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 	var files []host.File
@@ -100,6 +97,8 @@ func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 			installed = append(installed, r)
 		case resource.Upload:
 			files = append(files, host.File{Path: r.Path, Mode: 0o600, Size: r.Size, SHA256: r.SHA256, Open: r.Open})
+		default:
+			return unsupported(s.Key.Kind)
 		}
 	}
 	if err := saveOriginals(ctx, h, steps); err != nil {
@@ -247,61 +246,6 @@ func (e changedError) Error() string {
 }
 
 func (e changedError) Unwrap() error { return e.exit }
-
-func operation(s plan.Step) (string, error) {
-	if line := settingOperation(s) + adoptionOperation(s); line != "" {
-		return line, nil
-	}
-	switch r := s.Want.(type) {
-	case resource.Dir:
-		return fields("dir", r.Path, fmt.Sprintf("%04o", r.Mode.Perm()), r.Owner), nil
-	case resource.Link:
-		return fields("link", r.Path, r.Target), nil
-	case resource.Module:
-		return fields("module", r.Name), nil
-	case resource.Sysctl:
-		return fields("sysctl", r.Name, r.Value), nil
-	case resource.Swap:
-		return fields("swap", observe.SwapServices), nil
-	case resource.Reload:
-		return fields("daemon", r.Daemon, r.Digest()), nil
-	case resource.Bridge:
-		return fields("bridge"), nil
-	case resource.Record:
-		return fields("record", strings.Join(r.Paths, " ")), nil // none of ours has a space
-	case resource.NoUnit:
-		return fields("stop", r.Name), nil
-	case resource.NoFile:
-		return fields("remove", r.Path), nil
-	case resource.NoTree:
-		return fields("tree", r.Path), nil
-	case resource.Data:
-		return fields("data", r.Path, r.Next, r.Former, r.Unit), nil
-	case resource.Restored:
-		return fields("restored", r.Path, r.Backup, strings.Join(r.Member, " "), strconv.FormatInt(r.Revision, 10)), nil
-	case resource.Aside:
-		return fields("aside", r.Key().Name, "etcd.service"), nil
-	case resource.Image:
-		if r.Renamed {
-			return fields("image-as", r.Archive, r.Reference, r.ImageDigest), nil
-		}
-		return fields("image", r.Archive, r.Reference), nil
-	case resource.Unit:
-		verb := "start"
-		switch {
-		case s.Verb == plan.Restart:
-			verb = "restart"
-		case r.Detached:
-			verb = "begin"
-		}
-		line := fields(verb, r.Name, r.Digest(), sums(r.Reads))
-		if r.Wait > 0 {
-			line = fields(line, strconv.Itoa(int(r.Wait.Seconds())))
-		}
-		return line, nil
-	}
-	return "", fmt.Errorf("internal error: unsupported resource kind %q", s.Key.Kind)
-}
 
 // sums is what the script holds a unit's files to: "SUM PATH SUM PATH ..."; none of ours has a space.
 // It omits the files of the host settings that the shell would split or expand.

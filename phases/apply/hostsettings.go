@@ -5,7 +5,6 @@ import (
 	"context"
 	_ "embed"
 	"slices"
-	"strconv"
 	"strings"
 
 	"clusterctl/components"
@@ -38,34 +37,6 @@ func saveOriginals(ctx context.Context, h host.Host, steps []plan.Step) error {
 		return nil
 	}
 	return perform(ctx, h, &ops, "cannot save the original files")
-}
-
-// settingOperation returns the script's line for a step of the host settings, or "" if the usual one fits.
-func settingOperation(s plan.Step) string {
-	if resource.SettingOf(s.Want) == nil {
-		return ""
-	}
-	switch r := s.Want.(type) {
-	case resource.Package:
-		return fields("package", r.Name)
-	case resource.Sysctl:
-		return fields("set", r.Name, resource.EntryName(resource.KindSysctl, r.Name), r.Value)
-	case resource.NoUnit:
-		return fields("release", r.Name, resource.EntryName(resource.KindUnit, r.Name))
-	case resource.Original:
-		return fields("revert", r.Name, resource.EntryName(r.Of, r.Name))
-	case resource.Unit:
-		verb := "start"
-		switch s.Verb {
-		case plan.Restart:
-			verb = "restart"
-		case plan.Update:
-			verb = "reload"
-		}
-		words := []string{resource.EntryName(resource.KindUnit, r.Name), r.Digest(), observe.UnitFlags(r), strconv.Itoa(int(r.Wait.Seconds())), verb}
-		return fields("unit", r.Name, strings.Join(words, " "), sums(r.Reads))
-	}
-	return ""
 }
 
 func isPackage(s plan.Step) bool { return s.Key.Kind == resource.KindPackage }

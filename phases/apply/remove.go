@@ -21,7 +21,7 @@ import (
 var removeScript string
 
 // removeFunctions are the shell functions that removeScript calls.
-var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + settingsScript + originalsScript + adoptionScript
+var removeFunctions = observe.TracesScript + components.TreeScript + swapScript + observe.UFWScript + settingsScript + originalsScript + adoptionScript
 
 // ErrOther says that the machine belongs to another cluster, or is another host of this one.
 var ErrOther = errors.New("cannot reset this host")

@@ -135,7 +135,7 @@ unreverted=$(unset IFS; revert_all)
 discard $state/trial $state/trial.new $state/users $state/units $state/artifacts $state/former $state/swap /run/containerd /opt/containerd $audit_logs
 # Directories that nobody else uses, deepest first; never a parent such as /opt.
 config_files -type d -print | sort -r | while IFS= read -r d; do rmdir -- "$d"; done 2>/dev/null
-rmdir /etc/systemd/logind.conf.d /etc/containerd/certs.d/* /etc/containerd/certs.d 2>/dev/null
+rmdir /etc/systemd/logind.conf.d /etc/systemd/networkd.conf.d /etc/containerd/certs.d/* /etc/containerd/certs.d 2>/dev/null
 rmdir /etc/systemd/system/etcd.service.d /etc/kubernetes /etc/cni/net.d /etc/cni /etc/containerd /opt/clusterctl /opt/cni/bin /opt/cni /var/lib/etcd /var/lib/kubelet /var/lib/containerd 2>/dev/null
 (cd /usr/libexec 2>/dev/null && rmdir -p kubernetes/kubelet-plugins/volume/exec 2>/dev/null)
 systemctl daemon-reload

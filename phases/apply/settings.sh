@@ -13,19 +13,54 @@ save_settings() {
     printf '%s %s %s\n' "${s%=*}" "${s#*=}" "$was"
   done >"$state/sysctl"
 }
-# reload_daemon makes firewalld or NetworkManager read its configuration, and waits until it has.
+# load_ufw makes the rules with the comment "clusterctl" equal to the cluster's list, which down has removed.
+load_ufw() (
+  command -v ufw >/dev/null || exit 0
+  unset IFS
+  missing=$(missing_ufw_rules) && added=$(ufw show added) || exit 1
+  wanted=$(grep -s . /etc/ufw/clusterctl.rules)
+  printf '%s\n' "$missing" | grep . | while read -r rule; do
+    case $rule in *' app '*) ufw prepend $rule comment clusterctl ;; *) ufw $rule comment clusterctl ;; esac || exit 1
+  done || exit 1
+  printf '%s\n' "$added" | sed -n "s/^ufw \(.*\) comment 'clusterctl'\$/\1/p" | grep -vxF "$wanted" | while read -r rule; do
+    case $rule in route*) ufw route delete ${rule#route } ;; *) ufw delete $rule ;; esac || exit 1
+  done || exit 1
+  [ -z "$wanted" ] || { ufw app update clusterctl && ufw reload; }
+) </dev/null >&2
+# relabel gives the cluster's files the SELinux types of its module. It leaves the data of pods alone, which has their categories.
+relabel() {
+  [ -e /etc/selinux/clusterctl.cil ] || return 0
+  restorecon -Ri /opt/clusterctl /opt/cni /etc/kubernetes /etc/cni /etc/containerd /var/lib/etcd &&
+    restorecon -i /var/lib/kubelet /var/lib/containerd /var/log/kubernetes /var/log/pods /var/log/containers
+} >&2
+# load_selinux installs the cluster's policy module, or removes it after down has removed its source.
+load_selinux() (
+  if [ -e /etc/selinux/clusterctl.cil ]; then
+    copy=$(mktemp -d) || exit 1 # The policy lets semodule map temporary files, but not configuration files.
+    trap 'rm -r "$copy"' EXIT
+    cp /etc/selinux/clusterctl.cil "$copy" && semodule -i "$copy/clusterctl.cil" && relabel
+  elif semodule -l | grep -qx clusterctl; then semodule -r clusterctl
+  fi
+) >&2
+# reload_daemon makes a service of the host read the cluster's configuration, and waits until it has.
 reload_daemon() {
   case $1 in
     firewalld) firewall-cmd --reload >&2 ;;
+    ufw) load_ufw ;;
+    selinux) load_selinux ;;
     *) systemctl reload "$1" ;;
   esac
 }
 # restore_settings runs after the cluster's files and devices are removed. It prints what it could not restore.
 # A value that was changed again stays. So does forwarding if a bridge, such as podman's, may depend on it.
 restore_settings() {
-  for daemon in firewalld NetworkManager; do
+  for daemon in firewalld NetworkManager ufw selinux; do
     [ -e "$state/reloads/$daemon" ] || continue
-    if ! systemctl is-active --quiet $daemon || reload_daemon $daemon; then rm -f "$state/reloads/$daemon"
+    case $daemon in # ufw and SELinux store what they have loaded.
+      firewalld | NetworkManager) ! systemctl is-active --quiet $daemon || reload_daemon $daemon ;;
+      *) reload_daemon $daemon ;;
+    esac
+    if [ $? = 0 ]; then rm -f "$state/reloads/$daemon"
     else printf 'the configuration that %s has loaded, because its reload failed\n' $daemon; fi
   done
   rmdir "$state/reloads" 2>/dev/null

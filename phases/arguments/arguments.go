@@ -65,7 +65,9 @@ func check(ctx context.Context, v Vector) ([]string, error) {
 		return checkSchedulerConfig(ctx, v)
 	}
 	if whole == "" {
-		return unknownPlugins(ctx, v)
+		plugins, err := unknownPlugins(ctx, v)
+		apis, apiErr := unknownAPIs(ctx, v)
+		return append(plugins, apis...), errors.Join(err, apiErr)
 	}
 	var reasons []string
 	for _, arg := range v.Own {

@@ -33,6 +33,7 @@ type Request struct {
 	Unchecked  []error // why other binaries are missing
 	Kubernetes string
 	Spec       string // path of the cluster's spec; empty for a bundle
+	BundleDir  string // empty for the default
 
 	Database string        // URL or directory
 	MaxAge   time.Duration // of the database's last change

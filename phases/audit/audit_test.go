@@ -159,9 +159,11 @@ func TestAuditNamesTheCommandThatInstallsAFix(t *testing.T) {
 	}
 	findings = append(findings, Finding{Linked: true, change: changeFor(r, Binary{Replaced: true}, Finding{})})
 	want := []string{
-		"clusterctl bundle build --kubernetes v1.37.90 --arch arm64 --component containerd=v2.4.90 --component etcd=v3.7.90 --library golang.org/x/net=v0.100.0",
-		"clusterctl upgrade prod.yaml --to v1.37.90", "clusterctl reboot prod.yaml",
+		"clusterctl bundle build --kubernetes v1.37.90 --arch arm64 --component containerd=v2.4.90 --component etcd=v3.7.90 --bundle-dir b",
+		"clusterctl bundle build --kubernetes v1.37.90 --arch arm64 --library golang.org/x/net=v0.100.0 --bundle-dir b",
+		"clusterctl upgrade prod.yaml --to v1.37.90 --bundle-dir b", "clusterctl reboot prod.yaml",
 	}
+	r.BundleDir = "b"
 	if got := commands(r, findings); !slices.Equal(got, want) {
 		t.Errorf("commands %q, want %q", got, want)
 	}

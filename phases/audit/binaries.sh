@@ -20,10 +20,10 @@ report() {
   fi
 }
 
-# Older versions stay on disk for a rollback. A link or a unit refers to the current one.
+# Older versions stay on disk for a rollback. A link, a unit or containerd's configuration refers to the current one.
 {
   find /usr/local/bin /usr/local/sbin -maxdepth 1 -type l -exec readlink -f {} + || true
-  grep -rhoE "$install/[-A-Za-z0-9_./+]+" /etc/systemd/system || true
+  grep -rhoE "$install/[-A-Za-z0-9_./+]+" /etc/systemd/system /etc/containerd/config.toml || true
 } 2>/dev/null | sort -u | while read -r path; do
   case $path in "$install"/*) if [ -f "$path" ] && [ -x "$path" ]; then report installed "$path" "$path"; fi ;; esac
 done

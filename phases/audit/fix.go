@@ -99,10 +99,35 @@ func command(r Request, changes ...change) string {
 		flag, name, _ := strings.Cut(key, " ")
 		words = append(words, flag, remedy.Word(name+"="+flags[key]))
 	}
-	return strings.Join(words, " ")
+	return strings.Join(words, " ") + r.bundleDirFlag()
 }
 
-// commands returns the fewest commands that fix the open findings, in the order in which to run them.
+func (r Request) bundleDirFlag() string {
+	if r.BundleDir == "" {
+		return ""
+	}
+	return " --bundle-dir " + remedy.Word(r.BundleDir)
+}
+
+// buildCommands gives each library its own command, because a raised library may not compile. The bundle keeps what
+// an earlier command has selected, except for the toolchain.
+func buildCommands(r Request, changes []change) (out []string) {
+	groups := map[string][]change{}
+	for _, c := range changes {
+		library := ""
+		if c.kind == raiseLibrary {
+			library = c.name
+		}
+		groups[library] = append(groups[library], c)
+	}
+	toolchains := slices.DeleteFunc(slices.Clone(changes), func(c change) bool { return c.kind != selectToolchain })
+	for _, library := range slices.Sorted(maps.Keys(groups)) {
+		out = append(out, command(r, append(groups[library], toolchains...)...))
+	}
+	return out
+}
+
+// commands returns the commands that fix the open findings, in the order in which to run them.
 func commands(r Request, findings []Finding) []string {
 	builds, restarts, kubernetes := map[string][]change{}, false, ""
 	for _, f := range findings {
@@ -121,14 +146,14 @@ func commands(r Request, findings []Finding) []string {
 	for _, arch := range slices.Sorted(maps.Keys(builds)) {
 		same := r // All hosts need the same Kubernetes version.
 		same.Kubernetes = cmp.Or(kubernetes, r.Kubernetes)
-		out = append(out, command(same, builds[arch]...))
+		out = append(out, buildCommands(same, builds[arch])...)
 	}
 	switch {
 	case r.Spec == "" || len(builds) == 0:
 	case kubernetes != "":
-		out = append(out, string(remedy.Textf("clusterctl upgrade %s --to %s", remedy.Word(r.Spec), remedy.Word(kubernetes))))
+		out = append(out, string(remedy.Textf("clusterctl upgrade %s --to %s", remedy.Word(r.Spec), remedy.Word(kubernetes)))+r.bundleDirFlag())
 	default:
-		out = append(out, string(remedy.Textf("clusterctl up %s", remedy.Word(r.Spec))))
+		out = append(out, string(remedy.Textf("clusterctl up %s", remedy.Word(r.Spec)))+r.bundleDirFlag())
 	}
 	if restarts {
 		out = append(out, command(r, change{kind: restart}))

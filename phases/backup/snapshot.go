@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
@@ -22,12 +24,13 @@ import (
 type contents struct {
 	revision   int64            // the highest one stored
 	kubernetes bool             // it contains Kubernetes objects
-	keys       sets.Set[string] // names of the encryption keys that any stored revision uses
+	keys       sets.Set[string] // names of the encryption keys that the current objects use
 	storage    string           // version of etcd's data format, such as 3.6.0; empty: unknown
 
 	upgrade   string            // the value of etcdapi.VersionKey
 	heartbeat []byte            // the Lease that a control-plane component wrote last
 	nodes     map[string][]byte // by key
+	encrypted map[string]string // for each encrypted object, the name of its encryption key
 }
 
 // scan reads every revision in the "key" bucket of a snapshot or a member's database.
@@ -44,7 +47,7 @@ func scan(path string) (out contents, err error) {
 		return out, err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	out.keys, out.nodes = sets.New[string](), map[string][]byte{}
+	out.encrypted, out.nodes = map[string]string{}, map[string][]byte{}
 	err = db.View(func(tx *bolt.Tx) error {
 		if meta := tx.Bucket([]byte("meta")); meta != nil {
 			out.storage = string(meta.Get([]byte("storageVersion")))
@@ -58,6 +61,7 @@ func scan(path string) (out contents, err error) {
 		}
 		return revisions.ForEach(func(_, value []byte) error { return out.add(value) })
 	})
+	out.keys = sets.New(slices.Collect(maps.Values(out.encrypted))...)
 	return out, err
 }
 
@@ -81,9 +85,10 @@ func (c *contents) add(revision []byte) error {
 	case bytes.HasPrefix(kv.Key, []byte("/registry/leases/kube-system/")) && len(kv.Value) > 0:
 		c.heartbeat = kv.Value
 	}
+	delete(c.encrypted, string(kv.Key)) // A restore compacts the earlier revisions, so their keys are not needed.
 	if rest, encrypted := bytes.CutPrefix(kv.Value, []byte("k8s:enc:")); encrypted {
 		if fields := bytes.SplitN(rest, []byte(":"), 4); len(fields) == 4 {
-			c.keys.Insert(string(fields[2]))
+			c.encrypted[string(kv.Key)] = string(fields[2])
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
+	"clusterctl/phases/inputs"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )
@@ -41,10 +42,10 @@ func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
 
 // Keys refuses a backup that this cluster's keys do not fit, and returns what has its API servers read it. What was
 // written by etcdctl says nothing of its cluster.
-func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
+func (s Store) Keys(k Kept) (inputs.KeyChange, error) {
 	stored, _, err := s.State.Secrets()
 	if err != nil {
-		return cluster.KeyChange{}, err
+		return inputs.KeyChange{}, err
 	}
 	data, unreadable := scan(k.Path)
 	note := fmt.Sprintf("cannot check whether the cluster can decrypt the Secrets in %s, because the snapshot has no metadata file", k.Path)
@@ -53,13 +54,13 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 		err = s.fits(k.Path, r, stored)
 	}
 	if err != nil {
-		return cluster.KeyChange{}, err
+		return inputs.KeyChange{}, err
 	}
 	names, err := encryptedWith(k, data, unreadable, stored)
 	if err != nil {
-		return cluster.KeyChange{}, err
+		return inputs.KeyChange{}, err
 	}
-	recall := func(keys *pki.Secrets, _ cluster.Sources) error {
+	recall := func(keys *pki.Secrets, _ inputs.Sources) error {
 		for _, name := range names {
 			if err := keys.Recall(name); err != nil {
 				return remedy.Refuse("Secrets in %s cannot be read: %v; %s", k.Path, err, remedy.Textf(
@@ -68,10 +69,10 @@ func (s Store) Keys(k Kept) (cluster.KeyChange, error) {
 		}
 		return nil
 	}
-	if err := recall(stored, cluster.Sources{}); err != nil {
-		return cluster.KeyChange{}, err
+	if err := recall(stored, inputs.Sources{}); err != nil {
+		return inputs.KeyChange{}, err
 	}
-	return cluster.KeyChange{Apply: recall, Notes: []string{note}}, nil
+	return inputs.KeyChange{Apply: recall, Notes: []string{note}}, nil
 }
 
 // staleAfter is well above the interval at which Leases are renewed, plus a tolerable clock skew.

@@ -24,7 +24,7 @@ import (
 	"clusterctl/components/network"
 	"clusterctl/components/resource"
 	"clusterctl/phases/certs"
-	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
@@ -114,7 +114,7 @@ func (r *rig) save(s *pki.Secrets) {
 func (r *rig) wants(text string) {
 	r.t.Helper()
 	s, inv := r.parse(text)
-	p, err := cluster.Prepare(r.t.Context(), cluster.Sources{
+	p, err := inputs.Prepare(r.t.Context(), inputs.Sources{
 		Spec: s, Inventory: inv, State: r.state, Now: time.Unix(0, 0), Rand: rand.Reader,
 	})
 	if err != nil {

@@ -36,17 +36,14 @@ func TestEveryComponentsArgumentsAreAsked(t *testing.T) {
 	}
 }
 
-// TestAnAPIThatTheNewServerLacksIsRefusedBeforeEtcdMoves: the server itself would say so behind that.
-func TestAnAPIThatTheNewServerLacksIsRefusedBeforeEtcdMoves(t *testing.T) {
-	secrets := phasetest.NewSecrets(t)
-	for _, c := range []struct{ version, config, says string }{
-		{phasetest.NewVersion, "api/beta=false,scheduling.k8s.io/v1alpha2=true", "--runtime-config=scheduling.k8s.io/v1alpha2=true: unknown API version scheduling.k8s.io/v1alpha2"},
-		{phasetest.NewVersion, "api/all=true,scheduling.k8s.io/v1alpha3/podgroups=true,v1=true,example.test/v9=true", ""},
-		{phasetest.OldVersion, "scheduling.k8s.io/v1alpha2=true", ""},
-	} {
-		err := check.UnknownAPIs(phasetest.ClusterOf(t, phasetest.SSHSpec(c.version, 1, 0, "  kubernetes: {apiServerArgs: {runtime-config: '"+c.config+"'}}\n"), secrets))
-		if (err != nil) != (c.says != "") || err != nil && !strings.HasSuffix(err.Error(), c.says) {
-			t.Errorf("%s with %s: error %v", c.version, c.config, err)
-		}
+func TestFeatureGatesOfKubeletConfigAreAskedOfTheAPIServer(t *testing.T) {
+	c := phasetest.ClusterOf(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 1, "  kubernetes: {kubeletConfig: {featureGates: {B: false, A: true}}}\n"), phasetest.NewSecrets(t))
+	vectors, err := check.Vectors(c, map[string]string{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	last := vectors[len(vectors)-1]
+	if last.Component != "kube-apiserver" || last.Field != "kubeletConfig.featureGates" || !slices.Equal(last.Args, []string{"--feature-gates=A=true", "--feature-gates=B=false"}) {
+		t.Errorf("got %+v", last)
 	}
 }

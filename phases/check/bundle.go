@@ -8,14 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/kubernetes/scheme"
+	kubeletv1 "k8s.io/kubelet/config/v1beta1"
 
 	"clusterctl/components"
 	"clusterctl/components/bundle"
 	"clusterctl/components/etcd"
 	"clusterctl/components/kubernetes"
-	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/arguments"
 	"clusterctl/phases/cluster"
@@ -87,34 +85,28 @@ func componentVectors(c *cluster.Model, paths map[string]string) ([]arguments.Ve
 		{Component: "kubelet", Program: program, Version: version, Args: kubernetes.KubeletArgs(n), Own: own(k.KubeletArgs), Field: field + "kubeletArgs"},
 		{Component: "kube-proxy", Program: program, Version: version, Args: own(k.KubeProxyArgs), Own: own(k.KubeProxyArgs), Field: field + "kubeProxyArgs"},
 	}
+	if configured := configuredGates(c); len(configured) > 0 {
+		out = append(out, arguments.Vector{Component: "kubelet", Program: program, Version: version, Own: configured, Field: "kubeletConfig.featureGates"})
+	}
 	out = slices.DeleteFunc(out, func(v arguments.Vector) bool { return c.Release.Of(v.Component).Kubernetes != version }) // it stays as it is
 	return out, nil
 }
 
-// UnknownAPIs returns an *arguments.UnknownError where the spec switches versions of APIs that the new API server does not
-// have: it says so only when it starts, and etcd, which never goes back, is upgraded before. Only the newest release is
-// judged: its APIs are those that this program knows.
-func UnknownAPIs(c *cluster.Model) error {
-	if c.Release.Pinned != release.Supported()[0] {
-		return nil
+// configuredGates returns the feature gates in the kubeletConfig of all nodes, as one flag for each.
+func configuredGates(c *cluster.Model) []string {
+	pools := []string{""}
+	for _, p := range c.Spec.Spec.Workers {
+		pools = append(pools, p.Name)
 	}
-	var reasons []string
-	for one := range strings.SplitSeq(c.Spec.Spec.Kubernetes.APIServerArgs["runtime-config"], ",") {
-		name, _, _ := strings.Cut(strings.TrimSpace(one), "=")
-		parts := strings.Split(name, "/")
-		if len(parts) < 2 {
-			continue
-		}
-		api := schema.GroupVersion{Group: parts[0], Version: parts[1]}
-		if scheme.Scheme.IsGroupRegistered(api.Group) && !scheme.Scheme.IsVersionRegistered(api) { // as k8s.io/apiserver, pkg/server/resourceconfig
-			reasons = append(reasons, fmt.Sprintf("spec.kubernetes.apiServerArgs: kube-apiserver %s does not accept --runtime-config=%s: unknown API version %s",
-				c.Release.Kubernetes, one, api))
+	var out []string
+	for _, pool := range pools {
+		config, _ := c.Spec.KubeletLayers(pool).Over(kubeletv1.KubeletConfiguration{}) // Validation reports the error.
+		for name, enabled := range config.FeatureGates {
+			out = append(out, fmt.Sprintf("--feature-gates=%s=%t", name, enabled))
 		}
 	}
-	if len(reasons) == 0 {
-		return nil
-	}
-	return &arguments.UnknownError{Reasons: reasons}
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // own is arguments of the spec as they stand on a command line.
@@ -139,9 +131,6 @@ func gates(vectors []arguments.Vector) []arguments.Vector {
 
 // tryArguments has the new binaries parse the planned arguments. They run on this machine, so they must be built for it.
 func tryArguments(ctx context.Context, in Input) ([]finding.Finding, error) {
-	if err := UnknownAPIs(in.Cluster); err != nil {
-		return nil, err
-	}
 	b, err := in.OpenBundle(in.Cluster.Spec.Spec.Kubernetes.Version, runtime.GOARCH)
 	if _, missing := errors.AsType[*bundle.NotBuiltError](err); missing || runtime.GOOS != "linux" {
 		why := "no " + in.Cluster.Spec.Spec.Kubernetes.Version + " bundle was found for your machine's architecture (" + runtime.GOARCH + ")"

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
@@ -164,9 +165,9 @@ func TestCloudRevisionOfAnExistingClusterChangesOnlyOnRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir, inv := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev"), phasetest.HostsOf(t, s)
-	prepare := func(revised bool) cluster.Prepared {
+	prepare := func(revised bool) inputs.Prepared {
 		t.Helper()
-		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Now: phasetest.Noon, Rand: rand.Reader})
+		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Now: phasetest.Noon, Rand: rand.Reader})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -47,7 +47,9 @@ func startedArguments(ctx context.Context, in Input) ([]finding.Finding, error) 
 	}
 	for i, v := range vectors { // The other arguments hold addresses, which new cloud hosts do not have yet.
 		emulation := slices.DeleteFunc(slices.Clone(v.Args), func(a string) bool { return !strings.HasPrefix(a, "--emulated-version=") })
-		vectors[i].Args = append(emulation, v.Own...)
+		if v.Args != nil { // Gates of a configuration file are no arguments.
+			vectors[i].Args = append(emulation, v.Own...)
+		}
 	}
 	err = arguments.Check(ctx, append(vectors, gates(vectors)...))
 	if err == nil || ctx.Err() != nil {

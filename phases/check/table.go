@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"time"
 
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -78,8 +79,13 @@ func Checks() []Check {
 			Doc: "The bundle has the same components as the one that was last applied. Otherwise, the check names the old and new versions, and what running pods keep.",
 			Run: changedComponents},
 		{Code: "deprecated-settings", InPlan: changes,
-			Doc: "The spec uses no kube-proxy mode that Kubernetes has deprecated.",
+			Doc: "The spec uses no kube-proxy mode that Kubernetes has deprecated, and enables no API version that it has removed.",
 			Run: plain(deprecatedSettings)},
+		{Code: "end-of-life", InPlan: changes,
+			Doc: "Upstream still publishes patches for the spec's Kubernetes version.",
+			Run: plain(func(_ context.Context, in Input) []finding.Finding {
+				return endOfLife(in.Cluster.Release.Kubernetes, time.Now())
+			})},
 		{Code: "webhooks", Blocks: reconcile | Reboot, Unhealthy: true,
 			Doc: "Admission webhooks that fail closed have a ready endpoint.",
 			Run: plain(deadWebhooks)},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
@@ -71,7 +72,8 @@ func describeChanges(changes []artifactChange, path string) (out []finding.Findi
 
 // deprecatedSettings warns about settings that a later Kubernetes version removes.
 func deprecatedSettings(_ context.Context, in Input) []finding.Finding {
-	return deprecatedProxyMode(in.Cluster.Spec.Spec.Network.KubeProxy)
+	s := in.Cluster.Spec.Spec
+	return append(deprecatedProxyMode(s.Network.KubeProxy), unservedAPIs(s.Kubernetes.Version, s.Kubernetes.APIServerArgs["runtime-config"])...)
 }
 
 func deprecatedProxyMode(mode string) []finding.Finding {
@@ -81,4 +83,14 @@ func deprecatedProxyMode(mode string) []finding.Finding {
 	return []finding.Finding{{Check: "deprecated-settings", Severity: finding.SeverityWarning,
 		Message: "kube-proxy's ipvs mode is deprecated: Kubernetes plans to disable it in 1.40 and to remove it in 1.43",
 		Remedy:  "before Kubernetes 1.40, set spec.network.kubeProxy: nftables"}}
+}
+
+func endOfLife(kubernetes string, now time.Time) []finding.Finding {
+	day, passed := release.EndOfLife(kubernetes, now)
+	if !passed {
+		return nil
+	}
+	return []finding.Finding{{Check: "end-of-life", Severity: finding.SeverityWarning,
+		Message: fmt.Sprintf("Kubernetes %s gets no security fixes, because upstream's support for its minor version ended on %s", kubernetes, day),
+		Remedy:  "set spec.kubernetes.version to the next minor version"}}
 }

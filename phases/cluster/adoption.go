@@ -5,14 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/spec"
 )
 
 // AdoptionStep is what a run does with a cluster that comes from kubeadm.
@@ -32,10 +30,10 @@ type Import struct {
 	Record        state.Adoption
 }
 
-// adopted returns the identity of a new state for a cluster that already runs.
-func (i Import) adopted(id state.Identity) state.Identity {
+// Adopted returns the identity of a new state for a cluster that already runs.
+func (i Import) Adopted(id state.Identity) state.Identity {
 	id.EtcdClusterID, id.EtcdRan, id.Adoption = i.EtcdClusterID, true, &i.Record
-	id.Format.Version = release.Format4
+	id.Format = release.AdoptedFormat()
 	return id
 }
 
@@ -51,8 +49,8 @@ func (c *Model) StartsAdoption() bool {
 	})
 }
 
-// nextAdoption returns the record that a run stores before it changes a host.
-func (c *Model) nextAdoption() *state.Adoption {
+// NextAdoption returns the record that a run stores before it changes a host.
+func (c *Model) NextAdoption() *state.Adoption {
 	switch {
 	case c.Adoption == nil:
 		return nil
@@ -115,9 +113,4 @@ func (c *Model) Handbacks(names ...string) (out []resource.Resource, err error) 
 		}
 	}
 	return out, nil
-}
-
-// SpecFiles returns the content of the files that a spec names, without the secrets of the environment.
-func SpecFiles(s *spec.Cluster) (components.Texts, error) {
-	return textsOf(s, func(string) string { return "" }, true)
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"io"
 	"maps"
 	"slices"
 
@@ -15,16 +16,6 @@ import (
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
-
-// releaseOf returns the spec's release with the versions in its bundle. Without a bundle nothing is installed, so an
-// unsupported minor version is acceptable.
-func releaseOf(src Sources) (release.Release, error) {
-	if src.Bundle == nil {
-		return release.Nearest(src.Spec.Spec.Kubernetes.Version)
-	}
-	r, err := release.For(src.Spec.Spec.Kubernetes.Version)
-	return BundledRelease(r, Binaries(src.Bundle)), err
-}
 
 // BundledRelease returns r with the component versions of a bundle's artifacts.
 func BundledRelease(r release.Release, binaries map[string]components.Binary) release.Release {
@@ -58,7 +49,7 @@ func MissingArtifacts(s *spec.Cluster, b *bundle.Bundle) ([]string, error) {
 }
 
 // bundleRecords describes the bundles that the cluster is planned with.
-func (c *Model) bundleRecords() []state.BundleRecord {
+func (c *Model) BundleRecords() []state.BundleRecord {
 	var out []state.BundleRecord
 	add := func(kubernetes string, programs components.Programs) {
 		for _, arch := range release.Architectures() {
@@ -94,4 +85,28 @@ func RecordedManifest(id state.Identity, kubernetes, arch string) (bundle.Manife
 		return m, true
 	}
 	return m, false
+}
+
+// Unbuilt are the artifacts of a release as they are known without a bundle: enough to look at hosts, and
+// to take things off them.
+func Unbuilt(rel release.Release) map[string]components.Binary {
+	out := map[string]components.Binary{}
+	for _, c := range rel.Components {
+		for _, a := range c.Artifacts {
+			out[a.Name] = components.Binary{Name: a.Name, Version: c.Version, Reference: a.Image.Reference}
+		}
+	}
+	return out
+}
+
+// Binaries are the bundle's artifacts as components see them.
+func Binaries(b *bundle.Bundle) map[string]components.Binary {
+	out := map[string]components.Binary{}
+	for _, a := range b.Artifacts() {
+		out[a.Name] = components.Binary{
+			Name: a.Name, Version: a.Version, SHA256: a.SHA256, Size: a.Size, Reference: a.Reference, ImageDigest: a.ImageDigest,
+			Open: func() (io.ReadCloser, error) { return b.Open(a) },
+		}
+	}
+	return out
 }

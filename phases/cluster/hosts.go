@@ -24,7 +24,7 @@ func (c *Model) FirewallsWithoutLeavers() []resource.Resource {
 	for _, h := range c.InScope(c.Inventory.Hosts) {
 		n := c.Node(h)
 		n.Leaving = nil
-		out = append(out, linux.Firewalld(n)...)
+		out = append(out, linux.Firewall(n)...)
 	}
 	return out
 }

@@ -20,6 +20,7 @@ type HostStatus struct {
 
 	Unschedulable  bool // the node is unreachable, not Ready, or cordoned by a user
 	NetworkPending bool // the host lacks the CNI configuration, so its node has never been Ready
+	OtherNetwork   bool // the host has only other CNI configurations, such as podman's, which containerd would use for pods
 	RunsAgent      bool // the DaemonSet of a CNI other than flannel is installed and must be ready on this node
 	StaleNode      bool // the Node object belongs to a machine that no longer exists
 	StaleBridge    bool // the pod bridge needs repair

@@ -10,7 +10,7 @@ import (
 // nameImages makes the bundled add-ons refer to their images by the names that the nodes hold. Those depend on the
 // bundle's manifest and the cluster's format.
 func (c *Model) nameImages() error {
-	pinned, bundled := unbuilt(c.Release), c.Programs.For("")
+	pinned, bundled := Unbuilt(c.Release), c.Programs.For("")
 	onNodes := bundled
 	if c.Release.Former != nil {
 		onNodes = c.FormerPrograms.For("")

@@ -233,7 +233,7 @@ func (c *Model) found(out Snapshot) {
 	if c.Restore != nil || c.Identity.EtcdPrefix != "" {
 		return // they do, with the data of a backup; or an external etcd has it
 	}
-	now := founding(c.Identity.EtcdToken, c.Inventory)
+	now := Founding(c.Identity.EtcdToken, c.Inventory)
 	var unknown []string
 	for _, h := range c.Known().MayHoldEtcd() {
 		_, stays := c.Inventory.Get(h.Name)
@@ -255,24 +255,33 @@ func (c *Model) found(out Snapshot) {
 	}
 }
 
-// founding is the decision that an inventory's hosts of etcd found its cluster. An external one has no member of ours, and
+// Founding is the decision that an inventory's hosts of etcd found its cluster. An external one has no member of ours, and
 // no id that would be known before it answers.
-func founding(token string, inv inventory.Inventory) components.Identity {
+func Founding(token string, inv inventory.Inventory) components.Identity {
 	out := components.Identity{EtcdToken: token}
 	for _, h := range inv.Members() {
 		out.EtcdMembers = append(out.EtcdMembers, components.EtcdMember{Name: h.Name, PeerURL: PeerURL(h)})
 	}
 	if !inv.ExternalEtcd {
-		out.EtcdClusterID = state.EtcdClusterID(token, founders(out))
+		out.EtcdClusterID = state.EtcdClusterID(token, Founders(out))
 	}
 	return out
 }
 
-// founders are an identity's members as the state keeps them.
-func founders(id components.Identity) []state.Member {
+// Founders are an identity's members as the state keeps them.
+func Founders(id components.Identity) []state.Member {
 	var out []state.Member
 	for _, m := range id.EtcdMembers {
 		out = append(out, state.Member(m))
+	}
+	return out
+}
+
+// EtcdIdentity is what components see of the identity.
+func EtcdIdentity(id state.Identity) components.Identity {
+	out := components.Identity{EtcdToken: id.EtcdToken, EtcdClusterID: id.EtcdClusterID, EtcdPrefix: id.EtcdPrefix}
+	for _, m := range id.EtcdMembers {
+		out.EtcdMembers = append(out.EtcdMembers, components.EtcdMember(m))
 	}
 	return out
 }

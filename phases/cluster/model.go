@@ -1,5 +1,5 @@
 // Package cluster defines the inputs of a plan. Desired comes from the spec, the bundle and the state. Snapshot is what
-// a survey observed. Resolve combines both with a Request into a Model. No function of this package reaches a host.
+// a survey observed. Resolve combines both with a Request into a Model. No function of this package does I/O.
 package cluster
 
 import (

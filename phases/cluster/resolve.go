@@ -16,7 +16,7 @@ func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error
 	c.resolveIdentity(snapshot)
 	c.resolveMembership(snapshot)
 	c.resolveObjects(snapshot)
-	if err := c.nameImages(); err != nil {
+	if err := c.adaptAddons(); err != nil {
 		return nil, err
 	}
 	c.deriveFacts(snapshot)
@@ -29,7 +29,7 @@ func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error
 // the snapshot, which may be empty, and draws no conclusion from a missing fact. It is pure.
 func Provisional(desired Desired, snapshot Snapshot, request Request) (*Model, error) {
 	c := fromReports(desired, snapshot, request)
-	return c, c.nameImages()
+	return c, c.adaptAddons()
 }
 
 // fromReports returns a model with everything that follows from the state and from single hosts.
@@ -134,6 +134,7 @@ func (c *Model) resolveNodes(snapshot Snapshot) {
 		scheduling := c.Facts[resource.Scheduling{Host: h.Name}.Key()]
 		c.update(h.Name, func(s *HostStatus) {
 			s.NetworkPending = s.Reach == Reachable && !c.Facts[resource.Key{Host: h.Name, Kind: resource.KindFile, Name: config}].Exists
+			s.OtherNetwork = s.NetworkPending && hasCNIConfig(snapshot, h)
 			s.Unschedulable = s.Reach == Unreachable || scheduling.Exists && !scheduling.Active
 			s.StaleNode = c.staleNode(snapshot.Facts, h.Name)
 		})

@@ -28,26 +28,6 @@ type Restore struct {
 	state.Restore
 }
 
-// restoring is the identity of the etcd cluster that begins with a backup: its members are the spec's control planes.
-// One that was cut off is continued, unless the spec has other control planes since.
-func restoring(id state.Identity, src Sources, token string) state.Identity {
-	begun := id.Restore
-	if begun != nil && begun.SHA256 == src.Backup.SHA256 && slices.Equal(founders(founding(id.EtcdToken, src.Inventory)), id.EtcdMembers) {
-		return id
-	}
-	next := &state.Restore{
-		ID: src.Backup.Begun.UTC().Format("20060102T150405.000Z"), SHA256: src.Backup.SHA256, From: src.Backup.Path,
-		Revision: src.Backup.Begun.UnixMicro(), Former: []string{id.EtcdClusterID},
-		Token: id.EtcdToken, Members: id.EtcdMembers,
-	}
-	if begun != nil {
-		next.Former, next.Token, next.Members = append(next.Former, begun.Former...), begun.Token, begun.Members
-	}
-	now := founding(token+"-"+next.ID, src.Inventory) // another token than the former one: members of both never mix
-	id.EtcdToken, id.EtcdMembers, id.EtcdClusterID, id.Restore = now.EtcdToken, founders(now), now.EtcdClusterID, next
-	return id
-}
-
 // spared returns to the etcd cluster that a backup was to replace, where that has a quorum and each host that was to get the
 // backup's data has the former: the restore ended before it touched anything.
 func (c *Model) spared(reports map[string]observe.Report) {
@@ -59,18 +39,8 @@ func (c *Model) spared(reports map[string]observe.Report) {
 	if slices.ContainsFunc(c.Identity.EtcdMembers, func(m components.EtcdMember) bool { return reports[m.Name].EtcdClusterID != former }) {
 		return
 	}
-	c.Identity = etcdIdentity(state.Identity{EtcdToken: b.Token, EtcdMembers: b.Members, EtcdClusterID: former})
+	c.Identity = EtcdIdentity(state.Identity{EtcdToken: b.Token, EtcdMembers: b.Members, EtcdClusterID: former})
 	c.Begun = state.Restore{}
-}
-
-// Restored stores that every control plane has the data of the backup.
-func (p Prepared) Restored(dir *state.Dir) error {
-	id, _, err := dir.Identity()
-	if err != nil {
-		return err
-	}
-	id.Restore, id.RestoredAt = nil, p.Cluster.Restore.Begun
-	return dir.SaveIdentity(id)
 }
 
 // RestoredOn is how a control plane's member gets the data of the backup, as resources in order: the file, the member's

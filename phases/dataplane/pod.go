@@ -96,6 +96,20 @@ func AskClosedPort(ctx context.Context, h host.Host, pod netip.Addr) error {
 	return about(ctx, fmt.Sprintf("cannot reach %s from %s", pod, h.Name()), err)
 }
 
+// datagramScript sends a datagram that is larger than any MTU to a closed port, and succeeds if it is refused.
+const datagramScript = `exec 3<>"/dev/udp/$0/9" && dd if=/dev/zero bs=10000 count=1 2>/dev/null >&3 || exit
+case $(LC_ALL=C; read -r -t 3 -n 1 _ 2>&1 <&3) in *refused*) ;; *) exit 1 ;; esac`
+
+// AskFullPackets returns why a pod that listens on no port does not receive the fragments of a large UDP datagram. TCP cannot
+// show this, because new connections adapt their segment size and virtual devices merge segments.
+func AskFullPackets(ctx context.Context, h host.Host, pod netip.Addr) error {
+	_, err := h.Run(ctx, host.Cmd{Args: []string{"bash", "-c", datagramScript, pod.String()}, Root: true})
+	if _, lost := errors.AsType[*host.ExitError](err); lost || errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%s gets no response from %s; the MTU of the pod's host may be lower than that of the pod network", h.Name(), pod)
+	}
+	return err
+}
+
 // AskName queries a name server over UDP, as pods do. h must come from InNamespace. If want is invalid, a response that
 // the name does not exist is enough.
 func AskName(ctx context.Context, h host.Host, server netip.Addr, name string, want netip.Addr) error {

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -83,6 +82,8 @@ type drainer struct {
 	node string
 	to   event.Sink
 
+	holdEnds time.Time // see holdBack
+
 	mu         sync.Mutex
 	moving     map[podID]bool      // nil until the node's pods have been listed
 	lateOwners map[types.UID]bool  // controllers that had a pod added to moving after that
@@ -111,6 +112,7 @@ func Node(ctx context.Context, api kubernetes.Interface, node string, o Options,
 }
 
 func (d *drainer) evictAll(ctx context.Context) error {
+	d.holdEnds = time.Now().Add(min(longestHold, d.Timeout/2))
 	err := wait(ctx, d.node, d.Timeout, d.Phase, d.to, d.round)
 	stuck, ok := errors.AsType[*StuckError](err)
 	switch {
@@ -149,16 +151,13 @@ func (d *drainer) round(ctx context.Context) error {
 		return err
 	}
 	why := make([]reason, len(pods))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(8)
-	for i, p := range pods {
-		g.Go(func() (err error) {
-			why[i], err = evict(ctx, d.api, p)
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
+	if err := d.evictEach(ctx, pods, why, true); err != nil {
 		return err
+	}
+	if !d.holdBack(pods, why) {
+		if err := d.evictEach(ctx, pods, why, false); err != nil {
+			return err
+		}
 	}
 	return d.stuck(pods, why)
 }

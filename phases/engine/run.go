@@ -250,7 +250,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 		return e.evacuateAll(ctx, phase, steps, to, done)
 	case name == "" && steps[0].Key.Kind == resource.KindNoNode:
 		return e.removeNodes(ctx, phase, steps, to, done)
-	case name == "" && apply.IsEtcd(steps[0]):
+	case name == "" && steps[0].Key.Kind.Executor() == resource.ByEtcd:
 		return apply.Etcd(ctx, e.Etcd(), steps, done)
 	case name == "":
 		return e.applyObjects(ctx, phase, steps, to, done)

@@ -143,6 +143,9 @@ func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod
 		tests["other nodes cannot reach a new pod"] = fromHosts(e, others, func(ctx context.Context, other host.Host) error {
 			return dataplane.AskClosedPort(ctx, other, pod.address)
 		})
+		tests["full-size packets do not reach a new pod"] = fromHosts(e, others, func(ctx context.Context, other host.Host) error {
+			return dataplane.AskFullPackets(ctx, other, pod.address)
+		})
 	}
 	return ask(ctx, excused, tests)
 }

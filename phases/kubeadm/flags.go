@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/release"
 	"clusterctl/provision/inventory"
 )
 
@@ -142,7 +143,7 @@ func upstreamDefaults(component, version string, set flags) flags {
 
 // auditRetention returns upstream's defaults for the retention of audit logs. Before Kubernetes 1.36, it was unlimited.
 func auditRetention(version string) flags {
-	if strings.HasPrefix(version, "v1.35.") {
+	if release.Before(version, 36) {
 		return flags{"audit-log-maxage": "0", "audit-log-maxbackup": "0"}
 	}
 	return flags{"audit-log-maxage": "366", "audit-log-maxbackup": "100"}

@@ -42,6 +42,11 @@ stat -L -c '%n %a %u:%g' $k/pki /var/lib/etcd /var/lib/etcd/backups /var/log/kub
 for f in /var/lib/etcd/backups/etcd-????????T??????Z.db /var/lib/etcd/backups/ahead-etcd-*Z.db /var/log/kubernetes/audit-????-??-??T*.log*; do
   [ ! -e "$f" ] || echo "$f"
 done | emit prunable
+# Finalizing deletes these two directories. The names are those that kubeadm and the kubelet create.
+{
+  find /var/lib/kubelet/pki/ -mindepth 1 -maxdepth 1 ! -name kubelet.crt ! -name kubelet.key ! -name 'kubelet-client-*.pem' ! -name 'kubelet-server-*.pem'
+  find $k/tmp/ -mindepth 1 -maxdepth 1 ! -name 'kubeadm-*'
+} 2>/dev/null | emit unknown-files
 cat /proc/[0-9]*/cgroup 2>/dev/null | sed -nE 's#^[0-9]+:(|memory):/kubepods\.slice/.*#systemd#p; s#^[0-9]+:(|memory):/kubepods/.*#cgroupfs#p' | sort -u | emit pod-cgroups
 # On an overloaded host, a pod's container can start a second shim, which takes over the socket of the sandbox's shim.
 grep -las 'containerd-shim-runc-v[2]' /proc/[0-9]*/cmdline | while IFS= read -r f; do

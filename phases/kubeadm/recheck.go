@@ -83,6 +83,9 @@ func (m *Machine) BeforeFinalizing(n components.Node, record state.Adoption) []f
 	m.Node.Name = n.Host.Name
 	running, planned := m.runningRuntime(), m.plannedRuntime(n)
 	t := &translation{}
+	if files := strings.TrimSpace(m.text("unknown-files")); files != "" {
+		t.block(m, "move these files to another directory", "finalizing would delete files that kubeadm did not create: %s", firstOf(strings.Split(files, "\n")))
+	}
 	if record.Stage == state.Finalizing { // containerd may be clusterctl's, and some manifests may be deleted.
 		running, planned = running.of("static-pod"), planned.of("static-pod")
 		maps.DeleteFunc(planned, func(key, _ string) bool { return running[key] == "" })

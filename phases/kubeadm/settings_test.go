@@ -224,6 +224,7 @@ func TestFinalizingStopsAtChangesSinceTheImport(t *testing.T) {
 		for _, tc := range []findingCase{
 			{appended("w1", agentPod, "\n# edited"), "agent (changed)", copyIt},
 			{hostFile("w1", adoption.ManifestDir+"/new.yml", "kind: Pod"), "new (removed)", copyIt},
+			{hostFile("w1", "unknown-files", "/var/lib/kubelet/pki/my.key\n"), "did not create: /var/lib/kubelet/pki/my.key", "move these files to another directory"},
 		} {
 			requireFinding(t, finalize(record, tc.change), finding.SeverityError, tc)
 		}

@@ -107,7 +107,7 @@ func (r Result) specNodes(c *spec.Cluster, now time.Time) (nodes []components.No
 	}
 	for _, h := range inv.Hosts {
 		if m := r.read.machine(h.Name); m != nil {
-			nodes = append(nodes, components.Node{Spec: c, Inventory: inv, Host: h, Facts: m.Facts, Format: release.NewFormat(), Secrets: secrets, Texts: texts})
+			nodes = append(nodes, components.Node{Spec: c, Inventory: inv, Host: h, Facts: m.Facts, Format: release.AdoptedFormat(), Secrets: secrets, Texts: texts})
 		}
 	}
 	return nodes, nil

@@ -176,7 +176,7 @@ func TestImportReportsBlockers(t *testing.T) {
 		{onHosts("w1", func(m *Machine) { m.Node.Status.NodeInfo.OperatingSystem = "windows" }), "only Linux", "remove the Windows nodes from the cluster"},
 		{hostFile("w1", "hostname", "other"), "is node other", "correct the host's address in the spec"},
 		{appended("w1", "present", "/opt/clusterctl"), "files of clusterctl", "if the host is not part of another cluster, delete the directories \"/opt/clusterctl\" and \"/var/lib/clusterctl\""},
-		{withVersion("v1.32.4"), "v1.32.4 is not supported", "first upgrade with kubeadm to 1.33, then 1.34, then 1.35, and import the cluster again"},
+		{withVersion("v1.32.4"), "v1.32.4 is not supported", "first upgrade with kubeadm to 1.33, then 1.34, and import the cluster again"},
 		{withVersion("v1.99.0"), "v1.99.0 is not supported", "use a newer release of clusterctl"},
 		{withVersion("latest"), "cannot determine the Kubernetes version", "use an API server image whose tag is its version"},
 		{onHosts("w2", func(m *Machine) { m.Node.Status.NodeInfo.KubeletVersion = "v1.35.1" }), "kubelet is v1.35.1", "finish the kubeadm upgrade, so that all components have one version"},

@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -9,22 +8,15 @@ import (
 	"clusterctl/components/resource"
 )
 
-// adoptionRequest returns the probe's lines for a resource of a rollback to kubeadm, or "" for any other resource.
-func adoptionRequest(want resource.Resource) string {
-	var b strings.Builder
-	switch r := want.(type) {
-	case resource.Handback:
-		fmt.Fprintf(&b, "unit\t%s\n", r.Unit)
-		if r.Manifest != "" {
-			fmt.Fprintf(&b, "path\t%s\n", r.Manifest)
-		}
-		for _, path := range r.Paths {
-			fmt.Fprintf(&b, "file\t%s\nfile\t%s\n", path, resource.ForeignDir+path)
-		}
-	case resource.Uninstall:
-		fmt.Fprintf(&b, "tree\t%s/\n", components.StampDir)
+func handbackRequest(want resource.Handback) string {
+	lines := "unit\t" + want.Unit + "\n"
+	if want.Manifest != "" {
+		lines += "path\t" + want.Manifest + "\n"
 	}
-	return b.String()
+	for _, path := range want.Paths {
+		lines += "file\t" + path + "\nfile\t" + resource.ForeignDir + path + "\n"
+	}
+	return lines
 }
 
 // handback is as wanted if kubeadm's component is in place with its own files. Active means that the step interrupts it.

@@ -3,7 +3,6 @@ package observe
 import (
 	"cmp"
 	_ "embed"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -15,6 +14,11 @@ import (
 //
 //go:embed packages.sh
 var PackagesScript string
+
+// UFWScript has the function missing_ufw_rules.
+//
+//go:embed ufw.sh
+var UFWScript string
 
 //go:embed hostsettings.sh
 var settingsScript string
@@ -43,24 +47,6 @@ func UnitFlags(u resource.Unit) string {
 func joinFlags(flags map[string]bool) string {
 	maps.DeleteFunc(flags, func(_ string, set bool) bool { return !set })
 	return cmp.Or(strings.Join(slices.Sorted(maps.Keys(flags)), ","), "-")
-}
-
-// settingRequest returns the probe's request for a resource of the host settings, or "" if the usual one fits.
-func settingRequest(r resource.Resource) string {
-	if resource.SettingOf(r) == nil {
-		return ""
-	}
-	switch name := r.Key().Name; r.Key().Kind {
-	case resource.KindFile:
-		return fmt.Sprintf("file\t%s\nowner-id\t%[1]s\n", name)
-	case resource.KindUnit:
-		return fmt.Sprintf("other-unit\t%s\npath\t%s\npath\t%s\n", name, invocationPath(name), stampPath("units", name))
-	case resource.KindNoUnit: // Its entry says what to undo.
-		return fmt.Sprintf("path\t%s\n", resource.EntryPath(resource.KindUnit, name))
-	case resource.KindPackage:
-		return fmt.Sprintf("package\t%s\n", name)
-	}
-	return ""
 }
 
 // entry returns the fields of the entry at a path, or nil. phases/apply/originals.sh describes the format.

@@ -173,7 +173,7 @@ func (r raw) facts(want []resource.Resource) (facts resource.Facts, unsure []res
 		if !sure {
 			unsure = append(unsure, w)
 		}
-		if fact.Exists {
+		if fact.Exists || fact.Unknown {
 			facts[key] = fact
 		}
 	}
@@ -262,6 +262,11 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 			return resource.Fact{Exists: true, Digest: "off"}, true
 		}
 		return resource.Fact{Exists: true, Digest: "on", Detail: strings.Join(r.swap, "; ")}, true
+	case resource.KindBridge, resource.KindOriginal: // They are wanted only if the host's report shows them.
+	default:
+		if w.Key().Kind.OnHost() {
+			return resource.Unknown("the probe does not support its kind"), true
+		}
 	}
 	return resource.Fact{}, true
 }
@@ -335,6 +340,8 @@ func (r raw) reload(want resource.Reload) resource.Fact {
 	}
 	if onHost.Digest() != fact.Digest {
 		fact.Digest = resource.Touched
+	} else if slices.Contains(r.sections["unloaded"], want.Daemon) {
+		fact.Digest, fact.Detail = resource.Touched, "it has lost the cluster's rules or labels"
 	}
 	return fact
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/components"
 	"clusterctl/components/flannel"
 	"clusterctl/components/linux"
 	"clusterctl/components/resource"
@@ -23,7 +24,7 @@ var (
 	// TracesScript has the function traces, which names what of a cluster is at work on a host.
 	//go:embed traces.sh
 	TracesScript string
-	script       = TracesScript + flannel.StateScript + PackagesScript + settingsScript + probeScript
+	script       = TracesScript + flannel.StateScript + PackagesScript + UFWScript + settingsScript + probeScript
 )
 
 // Host asks a host for the facts of the resources in want and, with report, for a description of
@@ -80,19 +81,28 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 	var b bytes.Buffer
 	images, tables, owner := false, false, false
 	for _, r := range want {
-		name := r.Key().Name
-		if lines := settingRequest(r) + adoptionRequest(r); lines != "" {
-			b.WriteString(lines)
-			continue
-		}
+		name, setting := r.Key().Name, resource.SettingOf(r) != nil
 		switch r.Key().Kind {
 		case resource.KindFile:
 			fmt.Fprintf(&b, "file\t%s\n", name)
+			if setting {
+				fmt.Fprintf(&b, "owner-id\t%s\n", name)
+			}
+		case resource.KindPackage:
+			fmt.Fprintf(&b, "package\t%s\n", name)
+		case resource.KindHandback:
+			b.WriteString(handbackRequest(r.(resource.Handback)))
+		case resource.KindUninstall:
+			fmt.Fprintf(&b, "tree\t%s/\n", components.StampDir)
 		case resource.KindDir: // a link to a directory is as good as one
 			fmt.Fprintf(&b, "path\t%s\n", inside(name))
 		case resource.KindLink, resource.KindArtifact, resource.KindNoFile, resource.KindAside:
 			fmt.Fprintf(&b, "path\t%s\n", name)
 		case resource.KindUnit:
+			if setting {
+				fmt.Fprintf(&b, "other-unit\t%s\npath\t%s\npath\t%s\n", name, invocationPath(name), stampPath("units", name))
+				continue
+			}
 			fmt.Fprintf(&b, "unit\t%s\npath\t%s\npath\t%s\n", name, invocationPath(name), stampPath("units", name))
 			if manifest := r.(resource.Unit).Manifest; manifest != "" {
 				fmt.Fprintf(&b, "path\t%s\n", manifest)
@@ -101,6 +111,10 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 		case resource.KindNoTree:
 			fmt.Fprintf(&b, "tree\t%s/\n", name)
 		case resource.KindNoUnit:
+			if setting { // Its entry says what to undo.
+				fmt.Fprintf(&b, "path\t%s\n", resource.EntryPath(resource.KindUnit, name))
+				continue
+			}
 			fmt.Fprintf(&b, "unit\t%s\n", name)
 			if until := r.(resource.NoUnit).Until; until != "" {
 				fmt.Fprintf(&b, "path\t%s\n", until)

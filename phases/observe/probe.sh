@@ -191,7 +191,18 @@ dns_pods() {
   done 2>/dev/null
 }
 
+# selinux_parts asks the kernel whether its policy knows a runtime's type. The file "context" only validates.
+selinux_parts() {
+  [ -e /sys/fs/selinux/context ] || return 0
+  section selinux
+  command -v semodule >/dev/null && command -v restorecon >/dev/null && echo tools
+  for type in container_runtime_exec_t dockerd_exec_t; do
+    printf 'system_u:object_r:%s:s0' $type 2>/dev/null >/sys/fs/selinux/context && echo containers
+  done
+}
+
 machine() {
+  selinux_parts
   dns_pods
   section systemd; systemctl show --property=Version --property=Environment 2>/dev/null
   section arch; { read -r arch </proc/sys/kernel/arch; } 2>/dev/null && printf '%s\n' "$arch" || uname -m
@@ -263,7 +274,12 @@ facts() {
   IFS=$nl; set -f
   if [ "$paths" ]; then section path; find $paths -maxdepth 0 -printf '%p\t%y\t%m\t%u:%g\t%s\t%T@\t%C@\t%l\t%n\n' 2>/dev/null; fi
   if [ "$trees" ]; then section tree; find $trees -mindepth 1 -maxdepth 1 -printf '%H\n' 2>/dev/null; fi
-  if [ "$files" ]; then section sum; sha256sum -- $files 2>/dev/null; fi
+  set -- # The sha256sum of the Rust coreutils stops at the first file that it cannot open.
+  for f in $files; do [ ! -f "$f" ] || set -- "$@" "$f"; done
+  if [ $# -gt 0 ]; then
+    section sum
+    sha256sum -- "$@" 2>/dev/null || for f; do sha256sum -- "$f" 2>/dev/null; done
+  fi
   if [ "$units" ]; then
     section unit
     shown=$(systemctl show --property=Id,ActiveState,SubState,UnitFileState,NRestarts,MainPID,NeedDaemonReload,ExecReload -- $units 2>/dev/null)
@@ -281,6 +297,9 @@ facts() {
   set +f
   section file
   grep -as '' /dev/null /proc/sys/kernel/random/boot_id /proc/swaps /etc/fstab /proc/filesystems /var/lib/clusterctl/units/* /var/lib/clusterctl/reloads/* /var/lib/clusterctl/artifacts/* /var/lib/clusterctl/installed $reads
+  section unloaded # services that have lost the cluster's configuration
+  [ -z "$(missing_ufw_rules)" ] || echo ufw
+  [ ! -e /etc/selinux/clusterctl.cil ] || [ -z "$(restorecon -Rinv /opt/clusterctl /etc/kubernetes/pki 2>/dev/null)" ] || echo selinux
   setting_facts "$settings"
   boot_swap
   if [ "$images" ] && [ -S /run/containerd/containerd.sock ]; then section image; ctr --namespace k8s.io images list 2>/dev/null; fi
@@ -298,7 +317,7 @@ facts() {
 if [ "$report" ]; then
   search_domains
   configured
-  for u in systemd-timesyncd chrony chronyd ntp ntpd ntpsec openntpd firewalld ufw nftables NetworkManager; do units=$units$u.service$nl; done
+  for u in systemd-timesyncd chrony chronyd ntp ntpd ntpsec openntpd firewalld ufw nftables NetworkManager systemd-networkd; do units=$units$u.service$nl; done
   found=
   [ "$named" ] || found=nf_tables # where the cluster runs it is there; a built-in one takes time to find
   for m in overlay br_netfilter nf_conntrack vxlan $found; do

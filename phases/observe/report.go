@@ -30,6 +30,9 @@ type Report struct {
 
 	DNSPods map[string][]string `json:"-"` // the name servers of each pod of cluster DNS
 
+	SELinuxParts []string `json:",omitempty"` // what an enabled SELinux offers: "tools", "containers"
+	Networkd     bool     `json:",omitempty"` // systemd-networkd is running
+
 	Evidence
 	Host        string
 	UID         string
@@ -140,6 +143,8 @@ func (r raw) report(name string, before, after time.Time) Report {
 	rep.AppArmor, rep.FirewalldPolicies = r.first("/sys/module/apparmor/parameters/enabled") == "Y", r.section("firewalld") == "policies"
 	rep.FirewalldZones = firewalldZones(r.sections["firewalld-zones"])
 	rep.NetworkManager = r.units["NetworkManager.service"]["ActiveState"] == "active"
+	rep.SELinuxParts = r.sections["selinux"]
+	rep.Networkd = r.units["systemd-networkd.service"]["ActiveState"] == "active"
 	rep.Flannel = flannel.ParseState(r.sections["flannel"])
 	rep.Originals, rep.RebootPending = r.originals(name), r.section("reboot") != ""
 	rep.Trial = ParseTrial(r.section("trial"))
@@ -357,7 +362,8 @@ func (r Report) Facts() components.HostFacts {
 		MissingTools: r.missingTools(), LinkedTools: r.LinkedTools, Originals: r.Originals, RebootPending: r.RebootPending, Unconfirmed: r.Trial.State != "",
 		NameServers: PodServers(r.ResolvConf[file]), DNSPods: r.DNSPods,
 		Firewalld: r.Firewall == "firewalld" && r.FirewalldPolicies, FirewalldZones: r.FirewalldZones, NetworkManager: r.NetworkManager,
-		IPv6MTUs: r.ipv6MTUs(),
+		IPv6MTUs: r.ipv6MTUs(), UFW: r.Firewall == "ufw", Networkd: r.Networkd,
+		SELinuxTools: slices.Contains(r.SELinuxParts, "tools"), ContainerPolicy: slices.Contains(r.SELinuxParts, "containers"),
 	}
 }
 

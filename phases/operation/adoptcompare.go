@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/kubeadm"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
@@ -51,7 +52,7 @@ func (o *Operation) readKubeadm(ctx context.Context, run *Run) error {
 		return err
 	}
 	if run.Findings = result.Findings; finding.Verdict(run.Findings) == nil {
-		texts, err := cluster.SpecFiles(o.Spec)
+		texts, err := inputs.SpecFiles(o.Spec)
 		if err != nil {
 			return err
 		}

@@ -24,6 +24,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/phases/state/bucket"
 	"clusterctl/phases/upgrade"
@@ -513,7 +514,7 @@ func TestAKeyServiceThatABackupDoesNotNeedIsNotAskedAgain(t *testing.T) {
 		turn, err := o.backups().Keys(backup.Kept{Path: path, Record: &backup.Record{ClusterUID: stored.ClusterUID(), Encryption: []string{"vault"}}})
 		keys := stored.Clone()
 		if err == nil {
-			err = turn.Apply(keys, cluster.Sources{})
+			err = turn.Apply(keys, inputs.Sources{})
 		}
 		if err != nil || keys.Stage(pki.EncryptionKeys) != want {
 			t.Errorf("%s: %q, %v", text, keys.Stage(pki.EncryptionKeys), err)
@@ -542,7 +543,7 @@ func TestABackupOfWhichNothingIsSaidIsReadWithAFormerKey(t *testing.T) {
 	if err != nil || turn.Apply == nil {
 		t.Fatalf("nothing changes: %v", err)
 	}
-	if err := turn.Apply(stored, cluster.Sources{}); err != nil || len(stored.Encryption()) != 2 || stored.Encryption()[1].Name != former {
+	if err := turn.Apply(stored, inputs.Sources{}); err != nil || len(stored.Encryption()) != 2 || stored.Encryption()[1].Name != former {
 		t.Errorf("API servers have %d keys, %v", len(stored.Encryption()), err)
 	}
 }

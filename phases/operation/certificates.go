@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"clusterctl/phases/certs"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/health"
+	"clusterctl/phases/inputs"
 	"clusterctl/provision/host"
 )
 
@@ -38,7 +38,7 @@ func (o *Operation) inspector(ctx context.Context, warn time.Duration) (look fun
 	}
 	// At the beginning of time no certificate is due for renewal and no authority has ended: what is issued then is what
 	// the spec wants otherwise.
-	p, err := cluster.Prepare(ctx, cluster.Sources{
+	p, err := inputs.Prepare(ctx, inputs.Sources{
 		Spec: o.Spec, Inventory: inv, State: o.State, Now: time.Unix(0, 0), Rand: o.Rand,
 	})
 	if err != nil {

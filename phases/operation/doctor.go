@@ -11,7 +11,6 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/renewal"
-	"clusterctl/components/resource"
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -100,7 +99,7 @@ func causesFirst(found []finding.Finding) []finding.Finding {
 // renewalStopped reports whether a host's renewal timer is stopped or disabled, so that the cluster cannot run unattended.
 func (v View) renewalStopped() bool {
 	for s := range engine.Each(v.Planned) {
-		if s.Verb == plan.Start && s.Key.Name == (renewal.Component{}).Name()+".timer" && s.Why != resource.NotReloaded {
+		if s.Verb == plan.Start && s.Key.Name == (renewal.Component{}).Name()+".timer" && !s.OnlyRereads() {
 			return true
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
 )
@@ -31,7 +31,7 @@ func TestDoctorReportsNoDriftForStoppedHosts(t *testing.T) {
 		steps = append(steps, plan.Step{Key: r.Key(), Verb: plan.Delete, Want: r})
 	}
 	changes := []provision.Change{{Verb: provision.Start, Kind: "host", Name: "cp-1"}}
-	v := View{Prepared: cluster.Prepared{Cluster: controlPlanes(1, 0)}, Planned: inBatches(steps), Provider: changes, absent: absent(changes)}
+	v := View{Prepared: inputs.Prepared{Cluster: controlPlanes(1, 0)}, Planned: inBatches(steps), Provider: changes, absent: absent(changes)}
 	if got := v.drift("dev.yaml"); len(got) != 1 || !strings.HasSuffix(got[0].Message, "would start host cp-1") {
 		t.Errorf("findings: %v", got)
 	}

@@ -16,8 +16,8 @@ import (
 
 	"clusterctl/components/bundle"
 	"clusterctl/e2e/sim"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host/sshhost"
@@ -115,7 +115,7 @@ spec:
 	if err != nil {
 		t.Fatal(err)
 	}
-	prepared, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: built, Now: time.Now(), Rand: rand.Reader})
+	prepared, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: built, Now: time.Now(), Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
@@ -75,7 +76,7 @@ func TestAPIDowntimeFollowsTheOrderOfThePlan(t *testing.T) {
 
 func TestImpactIsIncompleteIfNoHostIsReachable(t *testing.T) {
 	c := controlPlanes(1, 1)
-	v := View{Prepared: cluster.Prepared{Cluster: c}, exists: true, Provider: []provision.Change{{Verb: provision.Create, Kind: "machine", Name: "bastion"}}}
+	v := View{Prepared: inputs.Prepared{Cluster: c}, exists: true, Provider: []provision.Change{{Verb: provision.Create, Kind: "machine", Name: "bastion"}}}
 	if v.impact().Incomplete {
 		t.Error("the impact is incomplete although all hosts responded")
 	}
@@ -97,7 +98,7 @@ func TestImpactNamesDeletedDataAndRequiredFlags(t *testing.T) {
 	} {
 		steps = append(steps, plan.Step{Key: r.Key(), Verb: plan.Delete, Want: r})
 	}
-	v := View{Prepared: cluster.Prepared{Cluster: c}, Planned: inBatches(steps), Provider: []provision.Change{{Verb: provision.Delete, Kind: "host", Name: "w-1"}}}
+	v := View{Prepared: inputs.Prepared{Cluster: c}, Planned: inBatches(steps), Provider: []provision.Change{{Verb: provision.Delete, Kind: "host", Name: "w-1"}}}
 	got := v.impact()
 	if want := []string{"Namespace shop (2 PVCs)", "the etcd data on cp-9", "machine w-1 and its local disks"}; !slices.Equal(got.DeletedData, want) {
 		t.Errorf("deleted data: %q", got.DeletedData)

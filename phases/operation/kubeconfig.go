@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -37,7 +38,7 @@ func (o *Operation) kubeconfig(ctx context.Context, user pki.Request, life time.
 		life = o.Spec.CertificateValidityPeriod()
 	}
 	if user.Name != "" {
-		cluster.Reach(ctx, o.Spec, secrets)
+		inputs.Reach(ctx, o.Spec, secrets)
 		if leaf, err = secrets.Sign(user, life, time.Now(), o.Rand); err != nil {
 			return nil, leaf, err
 		}
@@ -96,7 +97,7 @@ func (o *Operation) LoginKubeconfig(ctx context.Context, issuer string, scopes [
 	}
 	authority := []byte(chosen.CertificateAuthority)
 	if path := chosen.CAFile(); path != "" {
-		if authority, err = cluster.TextOf(o.Spec, spec.Elsewhere{Path: path}, o.Getenv); err != nil {
+		if authority, err = inputs.TextOf(o.Spec, spec.Elsewhere{Path: path}, o.Getenv); err != nil {
 			return nil, err
 		}
 	}

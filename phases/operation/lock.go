@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/lock"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
@@ -31,7 +31,7 @@ type lockedRun struct {
 // journal. An inventory without control planes is for hosts that do not exist yet: see lockedRun.hold.
 // The context that do is given ends when the lock is lost.
 func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do func(context.Context, *lockedRun) error) error {
-	if err := cluster.CheckFormat(o.State); err != nil {
+	if err := inputs.CheckFormat(o.State); err != nil {
 		return err
 	}
 	r := &lockedRun{Operation: o, id: newRunID()}

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/survey"
@@ -25,7 +26,7 @@ import (
 
 // View is a cluster as a command sees it before it changes anything.
 type View struct {
-	Prepared cluster.Prepared
+	Prepared inputs.Prepared
 	Provider []provision.Change
 	Planned  []engine.Planned
 	Findings []finding.Finding

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/lock"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
@@ -15,7 +15,7 @@ func (o *Operation) CheckState(ctx context.Context) error {
 	if err := o.State.CheckLocation(); err != nil {
 		return err
 	}
-	if err := cluster.CheckOwner(o.Spec, o.State); err != nil {
+	if err := inputs.CheckOwner(o.Spec, o.State); err != nil {
 		return err
 	}
 	if p, ok := o.Provider.(provision.StateMover); ok {
@@ -30,7 +30,7 @@ func (o *Operation) CheckOwner() error {
 	if local, _ := dir.Local().HasKeys(); local { // CheckOwner reports a directory that cannot be read.
 		dir = dir.Local()
 	}
-	return cluster.CheckOwner(o.Spec, dir)
+	return inputs.CheckOwner(o.Spec, dir)
 }
 
 // Migrated is the result of MigrateState.
@@ -49,7 +49,7 @@ func (o *Operation) MigrateState(ctx context.Context, from *state.Dir, keepDesti
 	if err != nil {
 		return Migrated{}, err
 	}
-	if err := errors.Join(cluster.CheckOwner(o.Spec, current.State), cluster.CheckFormat(current.State)); err != nil {
+	if err := errors.Join(inputs.CheckOwner(o.Spec, current.State), inputs.CheckFormat(current.State)); err != nil {
 		return Migrated{}, err
 	}
 	inv, _, err := current.lastHosts(ctx)

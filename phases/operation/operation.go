@@ -24,6 +24,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/redact"
 	"clusterctl/phases/state"
 	"clusterctl/phases/upgrade"
@@ -155,7 +156,7 @@ func (o *Operation) binaries(kubernetes, arch string) (map[string]components.Bin
 }
 
 // Prepare makes the cluster value for an inventory, in memory.
-func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventory) (cluster.Prepared, error) {
+func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventory) (inputs.Prepared, error) {
 	if o.SpecError != nil && !run.Bundle {
 		o.warn("spec", "the spec has errors, but they do not block this command; %v", o.SpecError)
 	}
@@ -163,18 +164,18 @@ func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventor
 	if run.Bundle { // else it may lack what the release has by now
 		var err error
 		if b, err = o.OpenBundle(); err != nil {
-			return cluster.Prepared{}, err
+			return inputs.Prepared{}, err
 		}
 	}
 	o.balance()
-	src := cluster.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: run.KeyChange.Apply, Backup: run.Backup, Getenv: o.Getenv,
+	src := inputs.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: run.KeyChange.Apply, Backup: run.Backup, Getenv: o.Getenv,
 		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, Request: o.request(run, inv), Bundles: run.bundles, Import: run.Import}
 	if o.OwnAddons != nil && run.Addons {
 		src.OwnAddons = func(ctx context.Context, c *spec.Cluster, before []addon.Addon) ([]addon.Addon, error) {
 			return o.OwnAddons(ctx, c, before, run.KeepChartSecrets) // charts may need passwords and a registry, which nothing else should
 		}
 	}
-	return cluster.Prepare(ctx, src)
+	return inputs.Prepare(ctx, src)
 }
 
 // balance names the load balancer that the provider made, as the last inventory found it, where the spec names no endpoint.

@@ -12,6 +12,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
 	"clusterctl/phases/upgrade"
@@ -81,7 +82,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	saysAt(t, o, err.Error(), "dev-cp-3; to confirm the removal: clusterctl up SPEC --allow-remove dev-cp-3; or set spec.allowRemove: [dev-cp-3]")
 	for name, confirmed := range map[string]bool{"dev-cp-2": false, "dev-cp-3": true} {
 		o.Spec.Spec.AllowRemove = []string{name}
-		if err := (View{Prepared: cluster.Prepared{Cluster: c}}).Unconfirmed(); (err == nil) != confirmed {
+		if err := (View{Prepared: inputs.Prepared{Cluster: c}}).Unconfirmed(); (err == nil) != confirmed {
 			t.Errorf("allowRemove: [%s]: error %v", name, err)
 		}
 	}
@@ -89,7 +90,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 	if err := (Removal{Allow: []string{"dev-cp-3"}}).allowed(c); err != nil {
 		t.Error(err)
 	}
-	v := View{Prepared: cluster.Prepared{Cluster: c}, Refusals: []finding.Finding{finding.Refusal("dev-cp-1", "etcd's data is gone", "")}}
+	v := View{Prepared: inputs.Prepared{Cluster: c}, Refusals: []finding.Finding{finding.Refusal("dev-cp-1", "etcd's data is gone", "")}}
 	if err := v.permitted(); err == nil || strings.Contains(err.Error(), "--allow-remove") {
 		t.Errorf("it may leave by name, though that is refused: %v", err)
 	}
@@ -102,7 +103,7 @@ func TestControlPlanesLeaveOnlyByName(t *testing.T) {
 
 func TestObjectsThatHoldDataStayAndAreNamed(t *testing.T) {
 	o := about(t, "local")
-	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: o.Spec},
+	v := View{Prepared: inputs.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: o.Spec},
 		Obsolete: []resource.NoObject{{Name: "Namespace//shop", Data: resource.HoldsData + "everything in the namespace"}}}}}
 	restore := View{Prepared: v.Prepared, run: Run{Operation: check.Restore}}
 	if restore.noteKept(); len(restore.Notes) > 0 {
@@ -151,7 +152,7 @@ func TestARunThatWasCutOffIsToldOf(t *testing.T) {
 func TestDoctorSaysWhatHelpsWhereAProgramDoesNotRun(t *testing.T) {
 	o := about(t, "local")
 	hosts := []inventory.Host{{Name: "a"}, {Name: "b"}}
-	v := View{Prepared: cluster.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Inventory: inventory.Inventory{Hosts: hosts}}}}}
+	v := View{Prepared: inputs.Prepared{Cluster: &cluster.Model{Desired: cluster.Desired{Inventory: inventory.Inventory{Hosts: hosts}}}}}
 	var seen status.Status
 	for _, h := range hosts {
 		seen.Problems = append(seen.Problems, finding.Finding{Host: h.Name, Message: h.Name + ": kubelet does not run"})

@@ -13,8 +13,8 @@ import (
 	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
@@ -75,7 +75,7 @@ func (o *Operation) rotator(last **Result) *rotation.Rotator {
 			})
 		},
 		RestartFailed: o.recordStop,
-		Up: func(ctx context.Context, change cluster.KeyChange, confirmed bool) (err error) {
+		Up: func(ctx context.Context, change inputs.KeyChange, confirmed bool) (err error) {
 			*last, err = o.Reconcile(ctx, o.rotationRun(change, confirmed))
 			return err
 		}}
@@ -88,7 +88,7 @@ func (o *Operation) rotateTo(ctx context.Context, rotator *rotation.Rotator, r r
 	}
 	switch {
 	case len(r.Materials) == 0:
-		err = rotator.Up(ctx, cluster.KeyChange{}, false)
+		err = rotator.Up(ctx, inputs.KeyChange{}, false)
 	case r.Back:
 		for i := 0; i < len(r.Materials) && err == nil; i++ {
 			err = rotator.Rollback(ctx, r.Materials[i])

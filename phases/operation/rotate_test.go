@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"clusterctl/phases/backup"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
 	"clusterctl/provision/spec"
@@ -30,7 +30,7 @@ func TestARotationThatIsCutOffIsContinued(t *testing.T) {
 			t.Fatal(err)
 		}
 		runs, stages := 0, []pki.Stage{}
-		up := func(change cluster.KeyChange) error {
+		up := func(change inputs.KeyChange) error {
 			runs++
 			p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 			if err == nil {
@@ -77,7 +77,7 @@ func TestSeveralKeysAreReplacedInTheSameRuns(t *testing.T) {
 	}
 	materials := []pki.Material{pki.Material(pki.ClusterCA), pki.Material(pki.EtcdCA), pki.Material(pki.FrontProxyCA), pki.ServiceAccountKeys}
 	var seen []string
-	up := func(change cluster.KeyChange) error {
+	up := func(change inputs.KeyChange) error {
 		p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 		var stages []string
 		for _, m := range materials {
@@ -107,7 +107,7 @@ func TestPodsThatAreReplacedGetTokensOfTheNewKey(t *testing.T) {
 	}
 	authority := pki.Material(pki.ClusterCA)
 	var seen []string
-	err = advance(t, o, rotation.Request{Materials: []pki.Material{authority, pki.ServiceAccountKeys}, AtOnce: true, RestartPods: true}, func(change cluster.KeyChange) error {
+	err = advance(t, o, rotation.Request{Materials: []pki.Material{authority, pki.ServiceAccountKeys}, AtOnce: true, RestartPods: true}, func(change inputs.KeyChange) error {
 		p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 		s := p.Cluster.Secrets
 		if seen = append(seen, string(s.Stage(authority)+" "+s.Stage(pki.ServiceAccountKeys))); s.Stage(authority) != pki.Idle {
@@ -184,7 +184,7 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 		t.Fatal(err)
 	}
 	const m = pki.Material(pki.ClusterCA)
-	up := func(change cluster.KeyChange) error {
+	up := func(change inputs.KeyChange) error {
 		p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 		if err == nil {
 			err = p.Save(o.State)
@@ -221,7 +221,7 @@ func TestPeopleAreToldThoughTheFirstRunWasCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	runs := 0
-	up := func(change cluster.KeyChange) error {
+	up := func(change inputs.KeyChange) error {
 		p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 		if err == nil {
 			err = p.Save(o.State)
@@ -259,7 +259,7 @@ func TestAnAuthorityThatHasEndedIsReplacedAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	var stages []pki.Stage
-	err = advance(t, o, rotation.Request{Materials: []pki.Material{m}}, func(change cluster.KeyChange) error {
+	err = advance(t, o, rotation.Request{Materials: []pki.Material{m}}, func(change inputs.KeyChange) error {
 		p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 		if err != nil {
 			return err
@@ -291,7 +291,7 @@ func TestOnlyWhatWasAskedForIsRotated(t *testing.T) {
 		}
 		var got []string
 		c.rotation.Materials = []pki.Material{pki.Leaves}
-		err = advance(t, o, c.rotation, func(change cluster.KeyChange) error {
+		err = advance(t, o, c.rotation, func(change inputs.KeyChange) error {
 			p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 			if err != nil {
 				return err
@@ -322,7 +322,7 @@ func TestARotationIsTakenBack(t *testing.T) {
 				t.Fatal(err)
 			}
 			runs, cut := 0, 0
-			up := func(change cluster.KeyChange) error {
+			up := func(change inputs.KeyChange) error {
 				p, err := o.Prepare(t.Context(), o.rotationRun(change, true), inv)
 				if err == nil {
 					err = p.Save(o.State)
@@ -421,13 +421,13 @@ func TestNoKeyIsRotatedWhileAnAPIServerOfAHostThatLeftServes(t *testing.T) {
 }
 
 // staged returns a Rotator that calls up instead of changing hosts.
-func staged(o *Operation, up func(cluster.KeyChange) error) *rotation.Rotator {
+func staged(o *Operation, up func(inputs.KeyChange) error) *rotation.Rotator {
 	r := o.rotator(nil)
-	r.Up = func(_ context.Context, change cluster.KeyChange, _ bool) error { return up(change) }
+	r.Up = func(_ context.Context, change inputs.KeyChange, _ bool) error { return up(change) }
 	return r
 }
 
-func advance(t *testing.T, o *Operation, r rotation.Request, up func(cluster.KeyChange) error) error {
+func advance(t *testing.T, o *Operation, r rotation.Request, up func(inputs.KeyChange) error) error {
 	return staged(o, up).Advance(t.Context(), r)
 }
 

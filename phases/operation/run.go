@@ -10,6 +10,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
@@ -19,7 +20,7 @@ import (
 type Run struct {
 	Operation check.Operation // selects the checks that block the run
 	Runbook   []engine.Phase
-	KeyChange cluster.KeyChange
+	KeyChange inputs.KeyChange
 	Backup    *cluster.Backup // replaces etcd's data; nil: none
 	Remove    Removal         // the removals that the user consented to
 	Replace   cluster.Replacement
@@ -70,7 +71,7 @@ func (o *Operation) replaceRun() Run {
 }
 
 // rotationRun applies one stage of a rotation.
-func (o *Operation) rotationRun(change cluster.KeyChange, confirmed bool) Run {
+func (o *Operation) rotationRun(change inputs.KeyChange, confirmed bool) Run {
 	run := o.upRun()
 	run.Operation, run.KeyChange, run.Confirmed, run.KeepPasswords = check.Rotate, change, confirmed, true
 	run.Remove.KeepWorkers = true
@@ -78,7 +79,7 @@ func (o *Operation) rotationRun(change cluster.KeyChange, confirmed bool) Run {
 }
 
 // restoreRun replaces etcd's data. The key change lets the API servers decrypt the Secrets in the backup.
-func (o *Operation) restoreRun(from *cluster.Backup, keys cluster.KeyChange) Run {
+func (o *Operation) restoreRun(from *cluster.Backup, keys inputs.KeyChange) Run {
 	return Run{
 		Operation: check.Restore, Runbook: phases.Restore(), KeyChange: keys, Backup: from,
 		Question: fmt.Sprintf("Overwrite the data of cluster %q with the backup?", o.Spec.Metadata.Name),

@@ -8,6 +8,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/survey"
@@ -32,7 +33,7 @@ func TestSecretHostFilesAreHiddenInPlanDiffs(t *testing.T) {
 		have := resource.Fact{Exists: true, Secret: c.wasSecret, Digest: resource.File{Content: []byte(c.live)}.Digest()}
 		batch := plan.Batch{Hosts: []string{"w-1"}, Steps: map[string][]plan.Step{"w-1": plan.Diff([]resource.Resource{file}, resource.Facts{file.Key(): have})}}
 		v := View{
-			Prepared: cluster.Prepared{Cluster: &cluster.Model{}}, contents: survey.Contents{resource.Sum([]byte(c.live)): []byte(c.live)},
+			Prepared: inputs.Prepared{Cluster: &cluster.Model{}}, contents: survey.Contents{resource.Sum([]byte(c.live)): []byte(c.live)},
 			Planned: []engine.Planned{{Waves: []engine.PlannedWave{{Batches: []plan.Batch{batch}}}}},
 		}
 		got := fmt.Sprint(v.changes()[file.Key()])

@@ -44,8 +44,15 @@ type Step struct {
 // Absent is why a resource is created.
 const Absent = "absent"
 
-// NeverStarted is why a unit is started for the first time.
-const NeverStarted = "not started yet"
+// FirstStart reports whether the step starts a unit that has never run.
+func (s Step) FirstStart() bool {
+	return s.Verb == Start && s.Key.Kind == resource.KindUnit && neverStarted(s.Have)
+}
+
+// OnlyRereads reports whether the step makes systemd read the file of a unit that keeps running.
+func (s Step) OnlyRereads() bool { return s.Verb == Start && s.Have.Active && s.Have.NeedsReload }
+
+func neverStarted(unit resource.Fact) bool { return !unit.Exists || unit.Digest == "" && !unit.Active }
 
 // Interrupts reports whether the step ends something that runs, if only for a moment. A timer waits, and does not run.
 func (s Step) Interrupts() bool {
@@ -108,8 +115,8 @@ func endingVerb(r resource.Resource, fact resource.Fact) Verb {
 
 func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	switch {
-	case !fact.Exists || fact.Digest == "" && !fact.Active:
-		return Start, NeverStarted
+	case neverStarted(fact):
+		return Start, "not started yet"
 	case !fact.Active:
 		return Start, "not running"
 	case fact.Digest != r.Digest() && reloads(r, fact):
@@ -125,7 +132,7 @@ func unitVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 	case fact.Drift != "":
 		return Restart, fact.Drift
 	case fact.NeedsReload:
-		return Start, resource.NotReloaded
+		return Start, "no restart: systemd only rereads the changed unit file"
 	case !fact.Enabled:
 		return Start, "not enabled at boot"
 	}
@@ -166,6 +173,9 @@ func adoptionVerb(r resource.Resource, fact resource.Fact) (Verb, string) {
 func difference(r resource.Resource, fact resource.Fact) string {
 	switch r.Key().Kind {
 	case resource.KindSysctl, resource.KindLink:
+		if r.Key().Kind == resource.KindLink && fact.Digest == "" {
+			return "is not a symlink"
+		}
 		return fmt.Sprintf("is %q", fact.Digest)
 	}
 	if fact.Detail != "" {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/components"
 	"clusterctl/provision/remedy"
 )
 
@@ -64,21 +63,6 @@ func diskSpeed(m machine) []Finding {
 
 func noexec(m machine) []Finding {
 	return mounted(m, "noexec", "remount the file system without noexec, and remove that option from /etc/fstab", slices.Compact([]string{"/opt", m.installDir(), "/var/lib"})...)
-}
-
-// selinux: files in /opt have a type from which the policy moves no service into a domain that may do what it must
-// (selinux-policy, unconfinedservice.te: corecmd_bin_entry_type). Programs that run may have been started before it was
-// enforced.
-func selinux(m machine) []Finding {
-	if !m.report.SELinux {
-		return nil
-	}
-	found := failure("run on the host: setenforce 0 && sed -i 's/^SELINUX=.*/SELINUX=permissive/' /etc/selinux/config",
-		"SELinux is enforcing, and its policy prevents systemd from running binaries in %s", components.InstallDir)
-	if len(m.report.Running) > 0 {
-		found[0].Severity = SeverityWarning
-	}
-	return found
 }
 
 func readOnly(m machine) []Finding {

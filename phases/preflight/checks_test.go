@@ -460,10 +460,6 @@ func TestCapacity(t *testing.T) {
 		{"slow disk of a worker", onW1(func(r *observe.Report) { r.DiskSync = 31 * time.Millisecond }), nil},
 		{"noexec", onW1(func(r *observe.Report) { r.Mounts = map[string]string{"/opt": "rw,nosuid,noexec"} }),
 			w1Error("noexec", "/opt", "remount the file system without noexec, and remove that option from /etc/fstab")},
-		{"SELinux", onW1(func(r *observe.Report) { r.SELinux = true }),
-			w1Error("selinux", "/opt/clusterctl", "run on the host: setenforce 0 && sed -i 's/^SELINUX=.*/SELINUX=permissive/' /etc/selinux/config")},
-		{"SELinux where programs run", onW1(func(r *observe.Report) { r.SELinux, r.Running = true, map[string]string{"kubelet": "v1.37.3"} }),
-			w1Warning("selinux")},
 		{"read-only", onW1(func(r *observe.Report) { r.Mounts = map[string]string{"/etc": "ro,relatime"} }),
 			w1Error("read-only", "/etc", "remount the file system read-write; if the root file system is read-only by design")},
 	})

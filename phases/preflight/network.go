@@ -127,22 +127,26 @@ func firewall(m machine) []Finding {
 	if m.node() {
 		out = forwarded(m)
 	}
-	manageable := m.report.Facts().Firewalld
-	managed := manageable && linux.ManagesFirewalld(m.spec().Host, m.in.Format)
-	if managed {
-		out = append(out, firewalldZones(m)...)
+	facts := m.report.Facts()
+	managed := managesUFW(m)
+	if facts.Firewalld && linux.ManagesFirewalld(m.spec().Host, m.in.Format) {
+		managed, out = true, append(out, firewalldZones(m)...)
 	}
 	switch {
 	case m.report.Firewall == "", managed && (!m.node() || len(network.Of(m.spec().Network).HostPorts) > 0):
 		return out
 	case managed:
-		return append(out, warning("open the ports of your CNI plugin between the nodes, or list them in spec.network.ports", "firewalld is active, and clusterctl opens only the Kubernetes and etcd ports")...)
+		return append(out, warning("open the ports of your CNI plugin between the nodes, or list them in spec.network.ports", "%s is active, and clusterctl opens only the Kubernetes and etcd ports", m.report.Firewall)...)
 	}
 	found := closedPorts(m)
-	if manageable {
-		found[0].Remedy = remedy.Textf("to configure firewalld automatically, set spec.host.firewalld: manage; or %s", found[0].Remedy)
+	if facts.Firewalld || facts.UFW {
+		found[0].Remedy = remedy.Textf("to configure %[1]s automatically, set spec.host.%[1]s: manage; or %[2]s", m.report.Firewall, found[0].Remedy)
 	}
 	return append(out, found...)
+}
+
+func managesUFW(m machine) bool {
+	return m.report.Facts().UFW && linux.ManagesUFW(m.spec().Host, m.in.Format)
 }
 
 // firewalldZones checks that the zones are known, because they decide which clients the API server's port is opened to.
@@ -194,7 +198,7 @@ func droppingChains(m machine, pods netip.Prefix) []Finding {
 	var out []Finding
 	for _, c := range m.report.Dropping {
 		passes := slices.ContainsFunc(c.Accepts, func(conditions string) bool { return holds(conditions, pods) })
-		if passes || c.Family != family && c.Family != "inet" {
+		if passes || managesUFW(m) && c.Table == "filter" && c.Chain == "FORWARD" || c.Family != family && c.Family != "inet" {
 			continue
 		}
 		const rule = "nft insert rule %[1]s %[2]s %[3]s %[4]s saddr %[5]s accept && nft insert rule %[1]s %[2]s %[3]s %[4]s daddr %[5]s accept"

@@ -29,6 +29,7 @@ var packages = map[string]packageNames{
 	"modprobe":   {"kmod", "kmod", "kmod"},
 	"mount":      {"mount", "util-linux", "util-linux"},
 	"nft":        {"nftables", "nftables", "nftables"},
+	"semodule":   {"policycoreutils", "policycoreutils", "policycoreutils"},
 	"sed":        {"sed", "sed", "sed"},
 	"swapoff":    {"mount", "util-linux", "util-linux"},
 	"systemctl":  {"systemd", "systemd", "systemd"},

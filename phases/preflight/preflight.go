@@ -137,7 +137,7 @@ func Checks() []Check {
 		{"disk", perHost(disk)},
 		{"disk-speed", perHost(diskSpeed)},
 		{"noexec", perHost(noexec)},
-		{"selinux", perHost(selinux)},
+		{"selinux", perHost(enforcingSELinux)},
 		{"read-only", perHost(readOnly)},
 		{"clock", clock},
 		{"time-sync", perHost(timeSync)},

@@ -18,7 +18,10 @@ needed() {
   for f in /run/reboot-required /run/reboot-needed; do
     [ ! -e $f ] || { echo "$f exists"; return; }
   done
-  if exits_with 1 needs-restarting -r; then echo "needs-restarting reports updates"; return; fi
+  # Minimal installations have only dnf's plugin. Its exit code for a needed reboot is that of any error.
+  if exits_with 1 needs-restarting -r || timeout 60 dnf --disablerepo='*' needs-restarting -r 2>/dev/null | grep -q '^Reboot is required'; then
+    echo "needs-restarting reports updates"; return
+  fi
   booted=$(sed -n 's/^btime //p' /proc/stat)
   for f in /boot/vmlinuz-*; do
     if [ -e "$f" ] && [ "$(stat -c %Z "$f")" -gt "$booted" ]; then echo "$f was installed after the last boot"; return; fi

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"clusterctl/phases/access"
-	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/provision/event"
 )
 
@@ -17,7 +17,7 @@ func (o *Rotator) keyServed() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	k := cluster.KMS(o.Spec)
+	k := inputs.KMS(o.Spec)
 	return k != nil && k.Name == s.Encryption()[0].Name, nil
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/access"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/health"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
@@ -25,7 +25,7 @@ type Rotator struct {
 	Spec  *spec.Cluster
 	State *state.Dir
 	// Up applies a key change to all hosts. It prompts unless confirmed is true.
-	Up func(ctx context.Context, change cluster.KeyChange, confirmed bool) error
+	Up func(ctx context.Context, change inputs.KeyChange, confirmed bool) error
 	// BeforeRestart returns when pods may be restarted.
 	BeforeRestart func(context.Context, *access.Clients, event.Sink) error
 	// ReplacePods evicts pods, which are listed by node, one node at a time.
@@ -79,7 +79,7 @@ func UsedByOthers(m pki.Material) bool {
 type course struct {
 	material pki.Material
 	stage    pki.Stage                   // what the last run has brought
-	turn     cluster.KeyChange           // what the next run changes
+	turn     inputs.KeyChange            // what the next run changes
 	drop     bool                        // also the trust in what people may still use
 	tells    bool                        // people must have new kubeconfigs before it goes on
 	waits    bool                        // for the new key of tokens to sign: pods are replaced on the way, and their tokens must outlive the former one
@@ -164,7 +164,7 @@ func (o *Rotator) course(ctx context.Context, m pki.Material, r Request) (*cours
 	}
 	c.turn = Changes(m)[stage]
 	if stage != pki.Idle && (!c.drop || stage != pki.Switched) {
-		c.turn = cluster.KeyChange{Notes: []string{fmt.Sprintf("%s: resuming the rotation", m.Title())}} // hosts may lack what the last stage brought
+		c.turn = inputs.KeyChange{Notes: []string{fmt.Sprintf("%s: resuming the rotation", m.Title())}} // hosts may lack what the last stage brought
 	}
 	if m == pki.Leaves {
 		c.turn.Apply = r.leaves // what was begun may have been fewer
@@ -244,7 +244,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			if !s.TakenBack(m) {
 				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("to finish the rotation, apply its last step to the hosts: clusterctl up %s", o.Spec.Path))
 			}
-			if err = o.Up(ctx, cluster.KeyChange{}, o.confirmed); err == nil {
+			if err = o.Up(ctx, inputs.KeyChange{}, o.confirmed); err == nil {
 				o.warnAlone(m)
 			}
 			return err
@@ -257,9 +257,9 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 				return err
 			}
 		}
-		var change cluster.KeyChange
+		var change inputs.KeyChange
 		if !first {
-			change = cluster.KeyChange{Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
+			change = inputs.KeyChange{Apply: func(s *pki.Secrets, _ inputs.Sources) error { return s.Back(m) }, Notes: []string{fmt.Sprintf(map[pki.Stage]string{
 				pki.Switched: "%s: switching back to the previous key; both keys stay trusted until the rollback finishes", pki.Introduced: "%s: rolling back the rotation; the new key will no longer be trusted",
 			}[stage], m.Title())}}
 		}
@@ -281,7 +281,7 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 }
 
 // leaves begins the rotation of those that were asked for.
-func (r Request) leaves(s *pki.Secrets, in cluster.Sources) error {
+func (r Request) leaves(s *pki.Secrets, in inputs.Sources) error {
 	found := map[string]bool{}
 	s.Renew(func(l pki.Leaf) bool {
 		found[l.Host], found[l.Name] = true, true
@@ -344,8 +344,8 @@ func (o *Rotator) passed(ctx context.Context, what string, long time.Duration) e
 
 // together is the turns of several materials as one. Who is ahead waits for the others: what was begun in one run ends in
 // one, and a rotation that was cut off has none of it that would begin again.
-func together(open []*course) cluster.KeyChange {
-	var all cluster.KeyChange
+func together(open []*course) inputs.KeyChange {
+	var all inputs.KeyChange
 	behind := slices.ContainsFunc(open, func(c *course) bool { return c.stage == pki.Introduced })
 	for _, c := range open {
 		if behind && c.stage == pki.Switched {
@@ -355,7 +355,7 @@ func together(open []*course) cluster.KeyChange {
 		if before, change := all.Apply, c.turn.Apply; before == nil {
 			all.Apply = change
 		} else if change != nil {
-			all.Apply = func(s *pki.Secrets, in cluster.Sources) error {
+			all.Apply = func(s *pki.Secrets, in inputs.Sources) error {
 				if err := before(s, in); err != nil {
 					return err
 				}
@@ -368,14 +368,14 @@ func together(open []*course) cluster.KeyChange {
 
 // Changes are the changes that lead on from each stage. What is at the last one is finished by any run of up that reaches
 // all hosts.
-func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
+func Changes(m pki.Material) map[pki.Stage]inputs.KeyChange {
 	issuing := fmt.Sprintf("%s: creating a new key, which becomes active after all hosts trust it", m.Title())
 	if m == pki.Leaves {
 		issuing = "reissuing certificates with new keys"
 	}
-	return map[pki.Stage]cluster.KeyChange{
+	return map[pki.Stage]inputs.KeyChange{
 		pki.Idle: {
-			Apply: func(s *pki.Secrets, in cluster.Sources) error {
+			Apply: func(s *pki.Secrets, in inputs.Sources) error {
 				if err := introduce(s, m, in); err != nil || !s.Ended(m, in.Now) && !s.Vouched(m) {
 					return err
 				}
@@ -384,19 +384,19 @@ func Changes(m pki.Material) map[pki.Stage]cluster.KeyChange {
 			Notes: []string{issuing},
 		},
 		pki.Introduced: {
-			Apply: func(s *pki.Secrets, in cluster.Sources) error { return s.Promote(m, in.Now) },
+			Apply: func(s *pki.Secrets, in inputs.Sources) error { return s.Promote(m, in.Now) },
 			Notes: []string{fmt.Sprintf("%s: switching to the new key; the previous key is still trusted", m.Title())},
 		},
 		pki.Switched: {
-			Apply: func(s *pki.Secrets, _ cluster.Sources) error { return s.Drop(m) },
+			Apply: func(s *pki.Secrets, _ inputs.Sources) error { return s.Drop(m) },
 			Notes: []string{fmt.Sprintf("%s: dropping the previous key", m.Title())},
 		},
 	}
 }
 
 // introduce makes the next generation of m, or reads it where the spec names one.
-func introduce(s *pki.Secrets, m pki.Material, in cluster.Sources) error {
-	own, err := cluster.Own(in.Spec, pki.Authority(m), in.Now)
+func introduce(s *pki.Secrets, m pki.Material, in inputs.Sources) error {
+	own, err := inputs.Own(in.Spec, pki.Authority(m), in.Now)
 	if err != nil {
 		return err
 	}
@@ -406,7 +406,7 @@ func introduce(s *pki.Secrets, m pki.Material, in cluster.Sources) error {
 		}
 		return remedy.With(err, "point the spec at the new CA's files, or remove spec.pki.authorities to generate a CA")
 	}
-	if k := cluster.KMS(in.Spec); k != nil && m == pki.EncryptionKeys {
+	if k := inputs.KMS(in.Spec); k != nil && m == pki.EncryptionKeys {
 		s.IntroduceKMS(*k)
 		return nil
 	}

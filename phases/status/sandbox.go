@@ -20,6 +20,9 @@ func (s *Status) readSandboxes(ctx context.Context, e *engine.Env, parallel int,
 	if len(s.Problems) > 0 || s.Adoption != nil {
 		return
 	}
+	if s.readStuckPods(ctx, e, note) {
+		return
+	}
 	err := fanout.Each(ctx, parallel, s.Hosts, func(_ int, h Host) error {
 		if !strings.HasPrefix(h.Node, "Ready") {
 			return nil

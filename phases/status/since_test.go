@@ -17,9 +17,9 @@ import (
 
 	"clusterctl/components/network"
 	"clusterctl/phases"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
@@ -134,7 +134,7 @@ func env(t *testing.T, h host.Host) *engine.Env {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: c, Inventory: inv, State: state.Open(c.File, c.Metadata.Name), Now: time.Now(), Rand: rand.Reader})
+	p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: c, Inventory: inv, State: state.Open(c.File, c.Metadata.Name), Now: time.Now(), Rand: rand.Reader})
 	if err != nil {
 		t.Fatal(err)
 	}

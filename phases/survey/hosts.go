@@ -16,7 +16,7 @@ import (
 )
 
 // observeHosts probes the hosts, and returns the wanted resources that only the API knows. It probes them a second time
-// if they need binaries of another architecture or of an emulated release.
+// if they need binaries of another architecture or of an emulated release, or if SELinux changes the add-ons.
 func (s *survey) observeHosts(ctx context.Context) ([]resource.Resource, error) {
 	objects, err := s.probe(ctx)
 	if err != nil {
@@ -24,7 +24,7 @@ func (s *survey) observeHosts(ctx context.Context) ([]resource.Resource, error) 
 	}
 	bundles, changed, err := s.loadBundles()
 	s.snapshot.Bundles = &bundles
-	if err != nil || !changed {
+	if err != nil || !changed && !s.Cluster.ConfinesPods() {
 		return objects, err
 	}
 	if err := s.updateModel(); err != nil {

@@ -78,6 +78,8 @@ var (
 	qualifiedUser = regexp.MustCompile(`^([-.\w]+@[-.A-Za-z0-9]+|[-.A-Za-z0-9]+\\[-.\w]+)$`)
 )
 
+var driverTag = regexp.MustCompile(`^\w[-.\w]{0,127}$`)
+
 func (v *validator) checkCloudStorage() {
 	path, s, p := at("addons", "cloudStorage"), v.c.Spec.Addons.CloudStorage, v.c.Spec.Provider
 	switch {
@@ -92,6 +94,9 @@ func (v *validator) checkCloudStorage() {
 	}
 	if s.Registry != "" && (!registryPrefix.MatchString(s.Registry) || !explicitRegistry.MatchString(s.Registry)) {
 		v.add(path.Child("registry"), fmt.Sprintf("must be a registry host with an optional path, such as registry.example.com/mirror, got %q", s.Registry), "")
+	}
+	if s.DriverVersion != "" && !driverTag.MatchString(s.DriverVersion) {
+		v.add(path.Child("driverVersion"), fmt.Sprintf("must be an image tag, such as v1.2.3, got %q", s.DriverVersion), "")
 	}
 	if s.Registry == "" && v.c.cannotPullFrom(v.c.storageRegistry()) {
 		v.add(path.Child("registry"), "is required with network.nat: none, because the bundle does not contain the CSI driver's images", "")

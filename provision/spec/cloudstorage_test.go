@@ -21,6 +21,7 @@ func TestCloudStorageValidation(t *testing.T) {
 		{provider: amazon + "}", addons: "registry: 'https://mirror'", problem: "must be a registry host"},
 		{provider: amazon + ", network: {nat: none}}", problem: "cloudStorage.registry: is required with network.nat: none"},
 		{provider: amazon + ", network: {nat: none}}", addons: "registry: 'mirror.example.com:5000/k8s'", diskType: "gp3"},
+		{provider: amazon + "}", addons: "driverVersion: a b", problem: "must be an image tag"},
 		{provider: amazon + "}", addons: "registry: mirror/k8s.io", problem: "must be a registry host"},
 		{provider: amazon + "}", addons: "registry: localhost/k8s", diskType: "gp3"},
 		{provider: google + ", network: {nat: none}, cloudController: {}}", addons: "registry: r.example.com", problem: "cloudController.image: is required with network.nat: none"},

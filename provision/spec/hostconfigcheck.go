@@ -57,6 +57,7 @@ func reservedPaths() []reservedPath {
 		{"/etc/modules-load.d/clusterctl*", "use the modules field"},
 		{"/etc/kubernetes/pki", ""}, {"/etc/kubernetes/kubelet-config.yaml", ""}, {"/etc/kubernetes/kubelet.conf", ""},
 		{"/etc/crictl.yaml", ""}, {"/etc/*/*clusterctl*.conf", ""}, {"/etc/*/*/*clusterctl*.conf", ""}, {"/etc/firewalld/*/*clusterctl*", ""},
+		{"/etc/ufw/clusterctl.rules", ""}, {"/etc/ufw/applications.d/clusterctl", ""}, {"/etc/selinux/clusterctl.cil", ""},
 		{"/opt/clusterctl", ""}, {"/var/lib/clusterctl", ""}, {"/var/lib/etcd", ""}, {"/var/lib/containerd", ""},
 		{"/var/lib/kubelet/pods", ""}, {"/var/log/kubernetes", ""},
 	}

@@ -277,7 +277,7 @@ type Network struct {
 	CNI string `json:"cni,omitempty" jsonschema:"enum=flannel,enum=cilium,enum=calico,enum=none,default=flannel"`
 	// With cni: cilium or calico, the chart's version, mirror and values.
 	Chart *NetworkChart `json:"chart,omitempty"`
-	// Additional ports that the CNI uses between nodes, such as udp/4789 or tcp/4240-4245. They are opened in firewalld and in cloud firewalls. Not valid with flannel.
+	// Additional ports that the CNI uses between nodes, such as udp/4789 or tcp/4240-4245. They are opened in firewalld, ufw and cloud firewalls. Not valid with flannel.
 	Ports []string `json:"ports,omitempty"`
 	// With cni: none, your CNI's DaemonSet as namespace/name, such as kube-system/cilium. If set, up waits until the DaemonSet and the nodes are ready. You can install the CNI through spec.addons.
 	DaemonSet string `json:"daemonSet,omitempty" jsonschema:"pattern=^[a-z0-9-]+/[a-z0-9.-]+$"`
@@ -377,6 +377,10 @@ type HostSettings struct {
 	TimeoutScale int `json:"timeoutScale,omitempty" jsonschema:"minimum=1,maximum=100"`
 	// manage opens the cluster's ports on hosts that run firewalld; ignore leaves firewalld unchanged. Default manage (clusters created with format 1: ignore).
 	Firewalld string `json:"firewalld,omitempty" jsonschema:"enum=manage,enum=ignore"`
+	// manage opens the cluster's ports and pod traffic on hosts with an enabled ufw; ignore leaves ufw unchanged. Default manage (clusters created before format 6: ignore).
+	UFW string `json:"ufw,omitempty" jsonschema:"enum=manage,enum=ignore"`
+	// manage labels the cluster's files and confines pods on hosts with SELinux and a container policy; ignore does neither. Default manage (clusters created before format 6: ignore).
+	SELinux string `json:"selinux,omitempty" jsonschema:"enum=manage,enum=ignore"`
 	// Names of preflight checks whose findings are warnings instead of errors.
 	IgnorePreflight []string `json:"ignorePreflight,omitempty"`
 

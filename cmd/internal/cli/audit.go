@@ -61,7 +61,7 @@ func (a *auditOptions) run(ctx context.Context, specs []string) error {
 	if err != nil {
 		return err
 	}
-	r := audit.Request{Database: cmp.Or(a.database, os.Getenv("GOVULNDB"), audit.PublicDatabase), MaxAge: time.Duration(a.maxAge), Now: time.Now()}
+	r := audit.Request{Database: cmp.Or(a.database, os.Getenv("GOVULNDB"), audit.PublicDatabase), MaxAge: time.Duration(a.maxAge), Now: time.Now(), BundleDir: a.bundleDir}
 	if a.ignore != "" {
 		if r.Ignore, err = audit.ReadExceptions(a.ignore); err != nil {
 			return err

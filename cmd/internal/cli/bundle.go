@@ -101,7 +101,8 @@ func (o *bundleOptions) addSource(cmd *cobra.Command) {
 }
 
 func (o *bundleOptions) addTarget(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.kubernetes, "kubernetes", o.kubernetes, "Kubernetes `version`: any patch of "+strings.Join(release.Minors(), ", "))
+	minors := release.Minors()
+	cmd.Flags().StringVar(&o.kubernetes, "kubernetes", o.kubernetes, "Kubernetes `version`: any patch of "+minors[len(minors)-1]+" to "+minors[0])
 	o.addArch(cmd)
 }
 
@@ -141,8 +142,8 @@ func (o *bundleOptions) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !release.Tested(o.tag()) {
-		fmt.Fprintln(o.streams.Err, untested(o.tag()))
+	if text := caveat(o.tag()); text != "" {
+		fmt.Fprintln(o.streams.Err, text)
 	}
 	b, err := bundle.Build(ctx, bundle.Options{
 		Root: source, Dir: dir, Kubernetes: o.kubernetes, OS: "linux", Arch: o.arch,
@@ -249,10 +250,13 @@ type bundleItem struct {
 	Support        string `json:"support"`
 }
 
-// support labels a Kubernetes version as tested, untested or unsupported.
+// support labels a Kubernetes version as tested, untested, pre-release or unsupported.
 func support(kubernetes string) string {
 	if _, err := release.For(kubernetes); err != nil {
 		return "unsupported"
+	}
+	if release.IsPrerelease(kubernetes) {
+		return "pre-release"
 	}
 	if release.Tested(kubernetes) {
 		return "tested"

@@ -69,7 +69,7 @@ func TestBundleUsageErrors(t *testing.T) {
 		args []string
 		want string
 	}{
-		"unknown version": {[]string{"build", "--kubernetes", "v1.2.3"}, "use v1.37.3, v1.36.8"},
+		"unknown version": {[]string{"build", "--kubernetes", "v1.2.3"}, "v1.37.3, v1.36.8"},
 		"other arch":      {[]string{"build", "--arch", "riscv64"}, "supported architectures are amd64 and arm64"},
 		"no source":       {[]string{"build", "--source", t.TempDir()}, "components/kubernetes/build"},
 	} {

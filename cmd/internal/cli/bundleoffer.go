@@ -15,6 +15,7 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -32,11 +33,11 @@ type pendingBuild struct {
 
 // buildMissing offers to build the bundles, parts and Pulumi CLI that the spec needs and this machine lacks.
 func (s *session) buildMissing(ctx context.Context) error {
-	if err := errors.Join(checkRelease(s.Spec), cluster.CheckFormat(s.State)); err != nil {
+	if err := errors.Join(checkRelease(s.Spec), inputs.CheckFormat(s.State)); err != nil {
 		return err
 	}
-	if version := s.Spec.Spec.Kubernetes.Version; !release.Tested(version) {
-		s.notice("", untested(version))
+	if text := caveat(s.Spec.Spec.Kubernetes.Version); text != "" {
+		s.notice("", text)
 	}
 	store, err := bundleDir(s.bundleDir)
 	if err != nil {
@@ -53,8 +54,15 @@ func (s *session) buildMissing(ctx context.Context) error {
 	return err
 }
 
-func untested(version string) string {
-	return "Kubernetes " + version + " is untested with this version of clusterctl"
+// caveat returns what a user must know before installing a Kubernetes version, or "".
+func caveat(version string) string {
+	switch {
+	case release.IsPrerelease(version):
+		return "Kubernetes " + version + " is a pre-release; upstream does not support it in production"
+	case !release.Tested(version):
+		return "Kubernetes " + version + " is untested with this version of clusterctl"
+	}
+	return ""
 }
 
 // offer checks all prerequisites, asks once, and builds.

@@ -19,6 +19,7 @@ import (
 	"clusterctl/components/bundle/transport"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/fetch"
+	"clusterctl/phases/inputs"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -114,7 +115,7 @@ func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string, g
 	}
 	trust := transport.Trust{Digest: digest.Digest(from.Digest)}
 	if from.KeyPath != "" {
-		text, err := cluster.TextOf(c, spec.Elsewhere{Path: from.KeyPath}, os.Getenv)
+		text, err := inputs.TextOf(c, spec.Elsewhere{Path: from.KeyPath}, os.Getenv)
 		if err == nil {
 			trust.Key, err = transport.ParsePublicKey(text)
 		}
@@ -183,7 +184,7 @@ func routeTo(c *spec.Cluster, registry string, authority []byte) (fetch.Way, err
 	if settings.ImageProxyCAPath == "" {
 		return out, nil
 	}
-	proxyCA, err := cluster.TextOf(c, spec.Elsewhere{Path: settings.ImageProxyCAPath}, os.Getenv)
+	proxyCA, err := inputs.TextOf(c, spec.Elsewhere{Path: settings.ImageProxyCAPath}, os.Getenv)
 	out.CA += "\n" + string(proxyCA)
 	return out, err
 }
@@ -201,7 +202,7 @@ func bundleAt(c *spec.Cluster, kubernetes string) (at transport.Place, authority
 	if path == "" {
 		return at, nil, nil
 	}
-	if authority, err = cluster.TextOf(c, spec.Elsewhere{Path: path}, os.Getenv); err == nil {
+	if authority, err = inputs.TextOf(c, spec.Elsewhere{Path: path}, os.Getenv); err == nil {
 		err = at.TrustAuthority(authority)
 	}
 	if err != nil {

@@ -26,8 +26,8 @@ import (
 	"clusterctl/e2e/golden"
 	"clusterctl/e2e/sim"
 	"clusterctl/phases"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/operation"
 	"clusterctl/provision/host/sshkey"
 	"clusterctl/provision/spec"
@@ -73,7 +73,7 @@ spec:
 	built, err := s.Bundle(version, "amd64")
 	noError(t, err)
 	created := time.Now().Add(-time.Minute) // A reissued certificate then always has other renewal dates.
-	prepared, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s.Spec, Inventory: inv, State: s.State, Bundle: built, Now: created, Rand: rand.Reader})
+	prepared, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s.Spec, Inventory: inv, State: s.State, Bundle: built, Now: created, Rand: rand.Reader})
 	noError(t, err)
 	machine, err := sim.Machine("../../..")
 	noError(t, err, prepared.Save(s.State), hosts.Become(t.Context(), prepared.Cluster, machine))

@@ -115,7 +115,7 @@ func TestSpecValidateShowsAllProblemsOfAllFiles(t *testing.T) {
 		t.Errorf("valid file: code %d, error %s", code, message)
 	}
 	unknown := writeSpec(t, "unknown.yaml", "version: v1.37.3", "version: v1.99.0")
-	want = unknown + `: spec.kubernetes.version: unsupported Kubernetes version "v1.99.0": use v1.37.3, v1.36.8, v1.35.12 or another patch release of these minor versions`
+	want = unknown + `: spec.kubernetes.version: unsupported Kubernetes version "v1.99.0": use v1.38.0-rc.0, v1.37.3, v1.36.8, v1.35.12, v1.34.4 or another patch release of these minor versions`
 	if code, out, message := runSpec(t, "validate", unknown); code != 3 || out != "" || message != want {
 		t.Errorf("version without a release: code %d, stdout %q, error %s", code, out, message)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"clusterctl/e2e/sim"
 	"clusterctl/e2e/standin/buckettest"
-	"clusterctl/phases/cluster"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshkey"
@@ -68,7 +68,7 @@ spec:
 	dev := c.state()
 	built, err := sim.WriteBundle(t.TempDir(), "v1.37.3", "amd64") // The state records it; the cache stays empty.
 	noError(t, err)
-	prepared, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: loaded, Inventory: inv, State: dev, Bundle: built, Now: time.Now(), Rand: rand.Reader})
+	prepared, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: loaded, Inventory: inv, State: dev, Bundle: built, Now: time.Now(), Rand: rand.Reader})
 	noError(t, err, prepared.Save(dev))
 	return c
 }

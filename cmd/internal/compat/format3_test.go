@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
@@ -37,7 +38,7 @@ func TestReleasedAdoptionStaysOpen(t *testing.T) {
 		inv, _, err := dir.Inventory()
 		must(t, err)
 		now := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
-		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
+		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
 		must(t, err)
 		if p.Fresh || !p.Cluster.Reversible() {
 			t.Fatalf("fresh %v, adoption %+v", p.Fresh, p.Cluster.Adoption)

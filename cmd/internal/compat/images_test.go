@@ -11,8 +11,8 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
@@ -33,7 +33,7 @@ func TestOnlyNewClustersUseTheProjectsImageNames(t *testing.T) {
 	must(t, err)
 	for registry, dir := range map[string]*state.Dir{"registry.k8s.io/": old, "clusterctl.local/": state.Open(t.TempDir()+"/new.yaml", "dev")} {
 		now := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
-		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
+		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
 		must(t, err)
 		wants, err := engine.Wants(p.Cluster, phases.Up())
 		must(t, err)

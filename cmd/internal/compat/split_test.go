@@ -10,8 +10,8 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/static"
@@ -26,14 +26,14 @@ func TestSplittingAReleasedSpecKeepsItsStateAndResources(t *testing.T) {
 			s, err := spec.Load("cluster.yaml")
 			must(t, err)
 			dir := state.Open(s.File, s.Metadata.Name)
-			must(t, cluster.CheckOwner(s, dir))
+			must(t, inputs.CheckOwner(s, dir))
 			inv, err := static.Plan(s)
 			must(t, err)
 			keepsAll(t, "plain/inventory.json", inv)
 			b, err := bundle.Open("bundles", s.Spec.Kubernetes.Version, "linux", "amd64")
 			must(t, err)
 			now := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
-			p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
+			p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
 			must(t, err)
 			if p.Fresh {
 				t.Fatal("the state was not found")

@@ -22,6 +22,7 @@ import (
 	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/inputs"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
 )
@@ -194,7 +195,7 @@ func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 		inv, _, err := dir.Inventory()
 		must(t, err)
 		now := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
-		p, err := cluster.Prepare(t.Context(), cluster.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
+		p, err := inputs.Prepare(t.Context(), inputs.Sources{Spec: s, Inventory: inv, State: dir, Bundle: b, Now: now, Rand: rand.Reader})
 		must(t, err)
 		if etcd, _ := b.Artifact("etcd"); p.Fresh || p.Cluster.Release.Version("etcd") != etcd.Version {
 			t.Errorf("fresh %v, etcd %s, want %s", p.Fresh, p.Cluster.Release.Version("etcd"), etcd.Version)

@@ -119,7 +119,7 @@ func TestPlanAsMarkdown(t *testing.T) {
 func TestMarkdownOfAHugePlanFitsAComment(t *testing.T) {
 	var steps []Step
 	for i := range 3000 {
-		steps = append(steps, Step{Create, "file", strings.Repeat("x", i%50), "", nil})
+		steps = append(steps, Step{Verb: Create, Kind: "file", Title: strings.Repeat("x", i%50)})
 	}
 	p := Plan{Cluster: "dev", Phases: []PhasePlan{{Name: "nodes", Hosts: []HostPlan{{"w", steps}}}}}
 	got := Output{}.planMarkdown(p)
@@ -133,7 +133,7 @@ func TestMarkdownOfSeveralHugePlansFitsAComment(t *testing.T) {
 	for i, steps := range []int{1, 2000, 2000, 2} {
 		host := HostPlan{Host: "w"}
 		for range steps {
-			host.Steps = append(host.Steps, Step{Create, "file", "/x", "", nil})
+			host.Steps = append(host.Steps, Step{Verb: Create, Kind: "file", Title: "/x"})
 		}
 		p := Plan{Cluster: fmt.Sprint("c", i), Phases: []PhasePlan{{Name: "nodes", Hosts: []HostPlan{host}}}}
 		results = append(results, ClusterResult{Text: Output{}.planMarkdown(p)})
@@ -159,7 +159,7 @@ func TestErrorsStandAboveAPlan(t *testing.T) {
 
 func TestMarkdownIsNoMarkupOfOthers(t *testing.T) {
 	evil := "a|b<img src=x>```\n@all [x](y)"
-	p := Plan{Cluster: evil, Notes: []string{evil}, Phases: []PhasePlan{{Name: evil, Hosts: []HostPlan{{evil, []Step{{Create, "file", evil, "", nil}}}}}}}
+	p := Plan{Cluster: evil, Notes: []string{evil}, Phases: []PhasePlan{{Name: evil, Hosts: []HostPlan{{evil, []Step{{Verb: Create, Kind: "file", Title: evil}}}}}}}
 	got := Output{}.planMarkdown(p)
 	head, details, _ := strings.Cut(got, "<details>")
 	if left := regexp.MustCompile(`\\.`).ReplaceAllString(head, ""); strings.ContainsAny(left, "<`[(@") {

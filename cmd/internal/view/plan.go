@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/components/resource"
 	"clusterctl/provision/remedy"
 )
 
@@ -67,6 +66,9 @@ type Step struct {
 	Why   string `json:"why,omitempty"` // the reason
 	// Changes is what an update changes, or the content of a new configuration file.
 	Changes []Difference `json:"changes,omitempty"`
+
+	FirstStart  bool `json:"-"` // see plan.Step
+	OnlyRereads bool `json:"-"`
 }
 
 // Summary counts a plan's changes, the provider's and the steps on hosts.
@@ -91,7 +93,7 @@ func (p Plan) Summary() Summary {
 			for _, step := range h.Steps {
 				s.Total++
 				s.Verbs[step.Verb]++
-				if step.Verb == Start && step.Why == resource.NotReloaded {
+				if step.OnlyRereads {
 					s.reloads++
 				}
 			}
@@ -164,7 +166,7 @@ func (o Output) planText(p Plan, much detail) string {
 	if len(p.Provider) > 0 && !first {
 		b.WriteString(paint.bold("provider") + "\n")
 		for _, c := range p.Provider {
-			b.WriteString("    " + stepLine(paint, c.Verb, c.Kind, c.Name, c.Detail) + "\n")
+			b.WriteString("    " + stepLine(paint, Step{Verb: c.Verb, Kind: c.Kind, Title: c.Name, Why: c.Detail}) + "\n")
 		}
 		b.WriteString("\n")
 	}
@@ -243,7 +245,7 @@ func phaseText(paint palette, phase PhasePlan, much detail) string {
 			steps = foldNodes(steps)
 		}
 		for _, s := range steps {
-			b.WriteString("    " + stepLine(paint, s.Verb, s.Kind, s.Title, s.Why) + "\n" + differences.of(s, hostNames(names)))
+			b.WriteString("    " + stepLine(paint, s) + "\n" + differences.of(s, hostNames(names)))
 		}
 	}
 	return b.String()

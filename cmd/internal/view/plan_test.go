@@ -11,9 +11,9 @@ import (
 
 func examplePlan() Plan {
 	etcd := []Step{
-		{Create, "directory", "/var/lib/etcd/", "", nil},
-		{Create, "file", "/etc/etcd/etcd.yaml", "missing", nil},
-		{Start, "unit", "etcd.service", "not running", nil},
+		{Verb: Create, Kind: "directory", Title: "/var/lib/etcd/"},
+		{Verb: Create, Kind: "file", Title: "/etc/etcd/etcd.yaml", Why: "missing"},
+		{Verb: Start, Kind: "unit", Title: "etcd.service", Why: "not running"},
 	}
 	return Plan{
 		Cluster: "dev",
@@ -28,10 +28,10 @@ func examplePlan() Plan {
 				{"cp-1", etcd}, {"cp-2", etcd}, {"cp-3", etcd[1:]},
 			}},
 			{Name: "addons", Doc: "what the cluster needs inside", Hosts: []HostPlan{
-				{"", []Step{{Update, "manifest", "Deployment kube-system/coredns", "image differs\nin 2 fields", nil}}},
+				{"", []Step{{Verb: Update, Kind: "manifest", Title: "Deployment kube-system/coredns", Why: "image differs\nin 2 fields"}}},
 			}},
 			{Name: "nodes", Hosts: []HostPlan{
-				{"worker-1", []Step{{Restart, "unit", "kubelet.service", "its inputs changed", nil}, {"drain", "node", "worker-1", "", nil}}},
+				{"worker-1", []Step{{Verb: Restart, Kind: "unit", Title: "kubelet.service", Why: "its inputs changed"}, {Verb: "drain", Kind: "node", Title: "worker-1"}}},
 			}},
 		},
 		Notes: []string{"the plan of worker-2 follows once it exists"},
@@ -54,9 +54,9 @@ func TestPlanFullShowsEveryHost(t *testing.T) {
 func TestThePlanOfANewClusterFitsAScreen(t *testing.T) {
 	var fresh, grown []Step
 	for i := range 40 {
-		fresh = append(fresh, Step{Create, []string{"file", "sysctl", "directory", "file"}[i%4], fmt.Sprint("/", i), "absent", nil})
+		fresh = append(fresh, Step{Verb: Create, Kind: []string{"file", "sysctl", "directory", "file"}[i%4], Title: fmt.Sprint("/", i), Why: "absent"})
 	}
-	grown = append(append(grown, fresh...), Step{Restart, "unit", "kubelet.service", "inputs changed", nil}, Step{Delete, "file", "/old", "not in the spec", nil})
+	grown = append(append(grown, fresh...), Step{Verb: Restart, Kind: "unit", Title: "kubelet.service", Why: "inputs changed"}, Step{Verb: Delete, Kind: "file", Title: "/old", Why: "not in the spec"})
 	p := Plan{Cluster: "dev", FullCommand: "clusterctl plan dev.yaml --full", Phases: []PhasePlan{
 		{Name: "os", Doc: "settings", Hosts: []HostPlan{{"cp-1", fresh}, {"cp-2", fresh}, {"cp-3", fresh}, {"w-1", fresh}}},
 		{Name: "etcd", Doc: "members", Hosts: []HostPlan{{"cp-1", fresh[:7]}}},
@@ -90,7 +90,7 @@ func TestEmptyPlanMentionsItsErrors(t *testing.T) {
 func TestPlanFoldsManyHosts(t *testing.T) {
 	var hosts []HostPlan
 	for _, name := range strings.Fields("w-1 w-2 w-3 w-4 w-5 w-6 w-7 w-8") {
-		hosts = append(hosts, HostPlan{name, []Step{{Create, "file", "/etc/a", "", nil}}})
+		hosts = append(hosts, HostPlan{name, []Step{{Verb: Create, Kind: "file", Title: "/etc/a"}}})
 	}
 	got := phaseText(false, PhasePlan{Name: "nodes", Hosts: hosts}, counted)
 	want := "nodes\n  w-1, w-2, w-3, w-4, w-5, and 3 more: 1 step each\n    + create file /etc/a\n"

@@ -17,7 +17,7 @@ func (o Output) firstPlanText(provider []Change, phases []PhasePlan) string {
 		if c.Verb == Create {
 			created[[2]string{oneLine(c.Kind), pluralNoun(oneLine(c.Kind))}]++
 		} else {
-			existing = append(existing, change{line: stepLine(paint, c.Verb, c.Kind, c.Name, c.Detail)})
+			existing = append(existing, change{line: stepLine(paint, Step{Verb: c.Verb, Kind: c.Kind, Title: c.Name, Why: c.Detail})})
 		}
 	}
 	var names []string
@@ -26,7 +26,7 @@ func (o Output) firstPlanText(provider []Change, phases []PhasePlan) string {
 		for _, h := range phase.Hosts {
 			_, rest := addedSteps(h.Steps)
 			for _, s := range rest {
-				existing = append(existing, change{stepLine(paint, s.Verb, s.Kind, s.Title, s.Why), h.Host})
+				existing = append(existing, change{stepLine(paint, s), h.Host})
 			}
 		}
 	}

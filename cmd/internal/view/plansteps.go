@@ -44,7 +44,7 @@ var countNouns = map[string][2]string{
 	"node":      {"set of node labels", "sets of node labels"},
 	"reboot":    {"reboot", "reboots"},
 	"record":    {"installation record", "installation records"},
-	"reload":    {"firewalld or NetworkManager reload", "firewalld and NetworkManager reloads"},
+	"reload":    {"reload of a host service", "reloads of host services"},
 	"data":      {"etcd data directory", "etcd data directories"},
 	"restored":  {"restored snapshot", "restored snapshots"},
 	"seed":      {"file", "files"},
@@ -64,7 +64,7 @@ func addedSteps(steps []Step) (text string, rest []Step) {
 		switch {
 		case s.Verb == Create:
 			counts[noun]++
-		case s.Verb == Start && s.Why == plan.NeverStarted:
+		case s.FirstStart:
 			started++
 		default:
 			rest = append(rest, s)
@@ -97,7 +97,8 @@ func countList(counts map[[2]string]int) string {
 }
 
 // stepLine is a change on one line: ~ restart unit kubelet.service (not running).
-func stepLine(paint palette, verb Verb, kind, title, why string) string {
+func stepLine(paint palette, s Step) string {
+	verb, kind, title, why := s.Verb, s.Kind, s.Title, s.Why
 	noun, ok := kindNouns[kind]
 	if !ok {
 		noun = strings.TrimPrefix(kind, "no-") // The verb already says that it is removed.
@@ -106,7 +107,7 @@ func stepLine(paint palette, verb Verb, kind, title, why string) string {
 		noun = ""
 	}
 	words := []string{plan.Verb(verb).Action(resource.Kind(kind)), noun, title}
-	if why == resource.NotReloaded { // The unit already runs.
+	if s.OnlyRereads {
 		words[0] = "update"
 	}
 	line := oneLine(strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " "))

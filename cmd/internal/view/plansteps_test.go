@@ -29,17 +29,17 @@ func TestStepLinesNameTheActionAndTheKindOnce(t *testing.T) {
 		{Delete, resource.NoTree{Path: "/a"}, "- delete directory /a/ and its contents"},
 		{Delete, resource.Aside{}, "- rename old etcd data directory /var/lib/etcd/member, keeping its contents"},
 	} {
-		if got := stepLine(false, c.verb, string(c.of.Key().Kind), c.of.Title(), plan.Absent); got != c.want {
+		if got := stepLine(false, Step{Verb: c.verb, Kind: string(c.of.Key().Kind), Title: c.of.Title(), Why: plan.Absent}); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
 }
 
 func TestUnitsAreCountedAsStarted(t *testing.T) {
-	unit := Step{Start, "unit", "etcd.service", plan.NeverStarted, nil}
+	unit := Step{Verb: Start, Kind: "unit", Title: "etcd.service", FirstStart: true}
 	for want, steps := range map[string][]Step{
 		"start 2 units":                  {unit, unit},
-		"add 1 symlink and start 1 unit": {unit, {Create, "link", "/a", plan.Absent, nil}},
+		"add 1 symlink and start 1 unit": {unit, {Verb: Create, Kind: "link", Title: "/a", Why: plan.Absent}},
 	} {
 		if got, rest := addedSteps(steps); got != want || len(rest) > 0 {
 			t.Errorf("got %q and %v, want %q", got, rest, want)

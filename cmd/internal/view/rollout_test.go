@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"clusterctl/components/resource"
 	"clusterctl/phases/status"
 )
 
@@ -16,7 +15,7 @@ func TestStatusReportsAStoppedRolloutOnce(t *testing.T) {
 }
 
 func TestPlanSummaryCountsAReloadAsAnUpdate(t *testing.T) {
-	s := Plan{Phases: []PhasePlan{{Hosts: []HostPlan{{Host: "w-1", Steps: []Step{{Verb: Start, Why: resource.NotReloaded}}}}}}}.Summary()
+	s := Plan{Phases: []PhasePlan{{Hosts: []HostPlan{{Host: "w-1", Steps: []Step{{Verb: Start, OnlyRereads: true}}}}}}}.Summary()
 	if got := s.text(); got != "1 to update on 1 host" || s.Verbs[Start] != 1 {
 		t.Errorf("text %q, JSON verbs %v", got, s.Verbs)
 	}

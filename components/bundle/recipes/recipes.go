@@ -30,7 +30,7 @@ func Embedded() []byte { return embedded }
 // Pack returns an archive of all build modules in a source checkout, without their tests. It is reproducible.
 func Pack(checkout fs.FS) ([]byte, error) {
 	dirs := []string{PulumiDir}
-	for _, version := range release.Supported() {
+	for _, version := range release.Pinned() {
 		r, err := release.For(version)
 		if err != nil {
 			return nil, err

@@ -43,7 +43,7 @@ func newer() ([]raise, error) {
 	var raises []raise
 	versions := map[string]string{} // by whom they are taken
 	seen := map[string]bool{}       // what is built in the directory of another component follows that one
-	for _, kubernetes := range release.Supported() {
+	for _, kubernetes := range release.Pinned() {
 		r, err := release.For(kubernetes)
 		if err != nil {
 			return nil, err

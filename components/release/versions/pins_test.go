@@ -11,7 +11,7 @@ import (
 
 func TestEveryMinorObeysUpstreamPins(t *testing.T) {
 	total := 0
-	for _, version := range release.Supported() {
+	for _, version := range release.Pinned() {
 		r, err := release.For(version)
 		if err != nil {
 			t.Fatal(err)

@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"strconv"
 
 	"clusterctl/e2e/kubeadm"
+	"clusterctl/provision/timescale"
 )
 
 func main() {
@@ -42,6 +44,10 @@ func run(ctx context.Context, args []string) error {
 		o.Edits = kubeadm.LivedIn(seed)
 		return err
 	})
+	flags.Func("machine", "use the existing host that this `JSON` describes, in the format of inventory.json, as the only node", func(text string) error {
+		return json.Unmarshal([]byte(text), &o.Machine)
+	})
+	scale := flags.Int("timeout-scale", 1, "`factor` for the time limits")
 	withTenant := flags.Bool("tenant", false, "deploy a StatefulSet on local volumes")
 	if len(args) < 2 || args[0] != "create" && args[0] != "destroy" {
 		flags.Usage()
@@ -53,6 +59,8 @@ func run(ctx context.Context, args []string) error {
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
+	ctx = timescale.NewContext(ctx)
+	timescale.Raise(ctx, *scale)
 	c, err := open(ctx, args[1], o)
 	if err != nil {
 		return err

@@ -12,6 +12,9 @@ sha256=0000000000000000000000000000000000000000000000000000000000000000
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+# GitHub passes a missing secret as an empty variable, which Pulumi would use as the passphrase.
+[ -n "${PULUMI_CONFIG_PASSPHRASE:-}" ] || unset PULUMI_CONFIG_PASSPHRASE
+
 install_clusterctl() {
   curl --silent --show-error --fail --location --retry 3 --output "$work/clusterctl.tar.gz" "$url"
   echo "$sha256  $work/clusterctl.tar.gz" | sha256sum --check --quiet

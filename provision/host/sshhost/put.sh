@@ -125,7 +125,7 @@ digests() {
 # each file is looked at alone, so that those before the bad one are installed.
 install_staged() {
 	[ "$count" -gt "$n" ] || return 0
-	i=$n
+	i=$n before=$n
 	set --
 	while [ "$i" -lt "$count" ]; do
 		i=$((i + 1))
@@ -147,6 +147,14 @@ install_staged() {
 		eval "mv -fT -- \"\$t_$i\" \"\$p_$i\"" || fail "$i" rename
 		n=$i
 	done
+	if [ -e /etc/selinux/clusterctl.cil ]; then # A staged file has the SELinux type of its directory.
+		set --
+		while [ "$i" -gt "$before" ]; do
+			eval "set -- \"\$@\" \"\$p_$i\""
+			i=$((i - 1))
+		done
+		restorecon -- "$@" >&2 || :
+	fi
 	bytes=0 sums='' odd=''
 }
 

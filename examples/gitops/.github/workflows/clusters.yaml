@@ -54,6 +54,7 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
         run: ci/pipeline.sh plan
       - name: Comment
         if: always() && hashFiles('plan.md') != ''
@@ -87,6 +88,7 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
         run: ci/pipeline.sh up
       - name: Save the state
         if: always() # A failed run can change the state too.
@@ -105,6 +107,7 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
         run: ci/pipeline.sh drift
       - name: Summarize
         if: always() && hashFiles('plan.md') != ''
@@ -123,6 +126,7 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
         run: ci/pipeline.sh backup
 
   rotate:
@@ -148,6 +152,7 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
         run: ci/pipeline.sh rotate
       - name: Save the state
         if: always()
@@ -176,6 +181,7 @@ jobs:
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
           REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
         run: ci/pipeline.sh repair
       - name: Save the state
         if: always()

@@ -1,0 +1,56 @@
+package linux
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/components"
+	"clusterctl/components/network"
+	"clusterctl/components/resource"
+	"clusterctl/provision/inventory"
+)
+
+// Firewall returns the configuration of the host's firewall, or nothing if the cluster does not manage it.
+func Firewall(n components.Node) []resource.Resource { return slices.Concat(Firewalld(n), ufw(n)) }
+
+// port is a port or a range, such as 30000-32767.
+type port struct{ protocol, numbers string }
+
+func tcpPort(number int) port { return port{"tcp", strconv.Itoa(number)} }
+
+// peerPorts lists the ports that only the cluster's hosts may reach. A control plane keeps etcd's ports open, because its
+// member still runs while etcd moves to dedicated hosts.
+func peerPorts(n components.Node) []port {
+	out := []port{tcpPort(components.TransferPort)}
+	if n.Host.Role != inventory.Worker {
+		out = append(out, tcpPort(components.EtcdClientPort), tcpPort(components.EtcdPeerPort))
+		if n.Spec.Spec.ControlPlane.ExposeMetrics {
+			out = append(out, tcpPort(components.EtcdMetricsPort), tcpPort(components.ControllerManagerPort), tcpPort(components.SchedulerPort))
+		}
+	}
+	if n.Host.Role == inventory.Etcd {
+		return out
+	}
+	out = append(out, tcpPort(components.KubeletPort))
+	for _, p := range network.NodePeerPorts(n.Spec.Spec.Network, n.Spec.Spec.Addons) {
+		protocol, numbers, _ := strings.Cut(p.String(), "/")
+		out = append(out, port{protocol, numbers})
+	}
+	return out
+}
+
+// clientPorts lists the ports for clients outside the cluster. NodePort and hostPort traffic is forwarded after DNAT, so
+// it needs no port. IPVS does not use DNAT.
+func clientPorts(n components.Node) []port {
+	var out []port
+	if n.IsControlPlane() {
+		out = append(out, tcpPort(components.APIServerPort))
+	}
+	if n.Spec.Spec.Network.KubeProxy == "ipvs" && n.Host.Role != inventory.Etcd {
+		nodePorts := cmp.Or(n.Spec.Spec.Kubernetes.APIServerArgs["service-node-port-range"], "30000-32767")
+		out = append(out, port{"tcp", nodePorts}, port{"udp", nodePorts})
+	}
+	return out
+}

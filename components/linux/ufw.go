@@ -1,0 +1,59 @@
+package linux
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"clusterctl/components"
+	"clusterctl/components/release"
+	"clusterctl/components/resource"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
+)
+
+// ManagesUFW reports whether up configures ufw on the hosts that have it enabled. An older cluster already has its
+// operator's rules, so it must opt in.
+func ManagesUFW(s spec.HostSettings, f release.Format) bool {
+	return s.UFW == "manage" || s.UFW == "" && f.CreatedSince(release.Format6)
+}
+
+// ufw returns an application profile with the host's ports, and the rules that the reload keeps in ufw. Each rule has
+// the form in which "ufw show added" prints it.
+func ufw(n components.Node) []resource.Resource {
+	if !n.Facts.UFW || !ManagesUFW(n.Spec.Spec.Host, n.Format) {
+		return nil
+	}
+	var rules, ports []string
+	for _, h := range slices.Concat(n.Inventory.Hosts, n.Leaving) {
+		for _, address := range []netip.Addr{h.Address, h.Secondary} {
+			if address.IsValid() {
+				rules = append(rules, "allow from "+address.WithZone("").String()+" to any app clusterctl")
+			}
+		}
+	}
+	slices.Sort(rules)
+	rules = slices.Compact(rules)
+	for _, p := range clientPorts(n) {
+		rules = append(rules, "allow "+ufwPort(p))
+	}
+	if n.Host.Role != inventory.Etcd {
+		for _, pods := range n.Spec.Spec.Network.PodCIDRs() {
+			cidr := pods.Masked().String()
+			rules = append(rules, "allow from "+cidr, "route allow from "+cidr, "route allow to "+cidr)
+		}
+	}
+	for _, p := range slices.Concat(peerPorts(n), clientPorts(n)) {
+		ports = append(ports, ufwPort(p))
+	}
+	return ufwFiles(n.Host.Name, strings.Join(ports, "|"), rules)
+}
+
+func ufwPort(p port) string { return strings.Replace(p.numbers, "-", ":", 1) + "/" + p.protocol }
+
+func ufwFiles(host, ports string, rules []string) []resource.Resource {
+	profile := "[clusterctl]\ntitle=Kubernetes\ndescription=Written by clusterctl.\nports=" + ports + "\n"
+	return reloaded(host, "ufw",
+		components.Public(host, "/etc/ufw/applications.d/clusterctl", []byte(profile)),
+		components.Public(host, "/etc/ufw/clusterctl.rules", []byte(strings.Join(rules, "\n")+"\n")))
+}

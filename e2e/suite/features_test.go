@@ -1,0 +1,93 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// featureTests lists the cluster tests in CI for each feature of the README, by a phrase of its line.
+var featureTests = map[string][]string{
+	"Highly available control planes": {"TestHALong/LosingTheEtcdLeaderIsSurvived", "TestEtcdHosts", "TestExternalEtcd", "TestVirtualIPAndReboot/HolderIsPoweredOff"},
+	"Scaling":                         {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted"},
+	"Adoption of kubeadm clusters":    {"TestAdoptThreeControlPlanes", "TestAdoptionOfALivedInClusterRollsBack"},
+	"dual stack":                      {"TestWhatIsSaidIsTrue/DualStackCarriesTraffic"},
+	"Files, packages, sysctls":        {"TestWhatIsSaidIsTrue/HostSettingsApplyAndRevert"},
+	"Each changed host is tested":     {"TestHarmfulChangesStopAtOneHost"},
+	"Scheduler profiles":              {"TestWhatIsSaidIsTrue/ControlPlaneFilesTakeEffect"},
+	"Rolling upgrades":                {"TestUpgrade/AnUpgradeThatIsKilledGoesOn", "TestUpgrade/MinorRollbackKeepsTheData", "TestRolloutsProtectWorkloads"},
+	"Rolling OS patching":             {"TestVirtualIPAndReboot/RebootRunsACommandThatReexecutesSystemd"},
+	"Drains that wait":                {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestRolloutsProtectWorkloads/RebootKeepsAReplicaReady"},
+	"Automatic certificate renewal":   {"TestHALong/AfterAYearOffEverythingComesBackByItself", "TestHALong/EveryKeyIsReplacedWhileTheClusterServes"},
+	"Hourly etcd backups":             {"TestHA/ABackupIsRestored", "TestWhatIsSaidIsTrue/OffSiteBackupRestoresALostControlPlane"},
+	"Hardened defaults":               {"TestAddons/AnAuditorFindsNothing", "TestAddons/ACompanysLoginAndRegistry", "TestAddons/PoliciesBlockAndOpen"},
+	"Helm charts and manifests":       {"TestAddons/ABrokenChartLeavesTheFormerPodsServing"},
+	"audit of security advisories":    {"TestWhatIsSaidIsTrue/AuditNamesAffectedHosts"},
+	"Signed bundles":                  {"TestWhatIsSaidIsTrue/SignedBundleServesTheCluster", "TestHA/NobodyOutsideWasAsked"},
+}
+
+func TestFeaturesOfTheREADMEHaveAClusterTestInCI(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(readme), "\n## Features\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for line := range strings.Lines(strings.TrimSpace(section)) {
+		listed := false
+		for phrase := range featureTests {
+			listed = listed || strings.Contains(line, phrase)
+		}
+		if !listed {
+			t.Errorf("featureTests has no test for this feature: %s", line)
+		}
+	}
+	inCI := clusterTests(t, "e2e", "long")
+	for phrase, tests := range featureTests {
+		if !strings.Contains(section, phrase) {
+			t.Errorf("no feature of the README contains %q", phrase)
+		}
+		for _, name := range tests {
+			if !slices.Contains(inCI, name) {
+				t.Errorf("%s: CI does not run %s", phrase, name)
+			}
+		}
+	}
+}
+
+var scenarioName = regexp.MustCompile(`\{Name: "(\w+)", (Needs|Run):`)
+
+// clusterTests returns the tests of package e2e that have one of the tags, and their scenarios as TEST/SCENARIO.
+func clusterTests(t *testing.T, tags ...string) (names []string) {
+	t.Helper()
+	files, err := filepath.Glob("../*_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var source []byte
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		source = append(source, text...)
+	}
+	for _, tag := range tags {
+		tests, err := taggedTests("..", tag)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, test := range tests {
+			_, body, _ := strings.Cut(string(source), "\nfunc "+test+"(")
+			body, _, _ = strings.Cut(body, "\n}\n")
+			names = append(names, test)
+			for _, match := range scenarioName.FindAllStringSubmatch(body, -1) {
+				names = append(names, test+"/"+match[1])
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,111 @@
+package inputs
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/util/cert"
+
+	"clusterctl/components"
+	"clusterctl/components/kubernetes"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
+)
+
+// textsOf reads what a spec needs and does not hold. A missing one is an error that names the field; passwords are none
+// where hosts may keep what they have.
+func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components.Texts, error) {
+	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
+		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
+	}
+	out := components.Texts{}
+	for e, field := range s.NeededTexts() {
+		if keep && e.Variable != "" && getenv(e.Variable) == "" {
+			continue
+		}
+		text, err := TextOf(s, e, getenv)
+		if err == nil {
+			err = serves(field.String(), text)
+		}
+		if err == nil {
+			err = s.CheckHostSource(field, text)
+		}
+		if err != nil {
+			return nil, remedy.Refuse("%s: %s: %v", s.Path, field, err)
+		}
+		out[e] = text
+	}
+	return out, nil
+}
+
+// serves holds a text to what its field is for: a program on a host would find out at its start, and end.
+func serves(field string, text []byte) error {
+	switch field[strings.LastIndex(field, ".")+1:] {
+	case "caPath", "imageProxyCAPath", "certificateAuthorityPath", "caFile":
+		if _, err := cert.ParseCertsPEM(text); err != nil {
+			return remedy.With(errors.New("there is no certificate in the file"), "specify a PEM file with the CA certificate")
+		}
+	case "auditPolicyPath":
+		return kubernetes.CheckAuditPolicy(text)
+	case "admissionConfigPath":
+		return kubernetes.CheckAdmissionConfig(text)
+	case "schedulerConfigPath":
+		return kubernetes.CheckSchedulerConfig(text)
+	case "configPath":
+		config, err := clientcmd.Load(text)
+		if err != nil {
+			return remedy.With(fmt.Errorf("not a valid kubeconfig: %w", err), "provide a kubeconfig that points to the webhook")
+		}
+		used := config.Contexts[config.CurrentContext]
+		if used == nil || config.Clusters[used.Cluster] == nil {
+			return remedy.With(errors.New("the kubeconfig has no current context with a valid cluster"), "set current-context to a context that references a cluster")
+		}
+		user := config.AuthInfos[used.AuthInfo]
+		if config.Clusters[used.Cluster].CertificateAuthority != "" || user != nil && user.ClientCertificate+user.ClientKey+user.TokenFile != "" {
+			return remedy.With(errors.New("the kubeconfig references local files that do not exist on the hosts"), "use a copy with the files embedded: kubectl config view --flatten --kubeconfig FILE > COPY")
+		}
+	}
+	return nil
+}
+
+// TextOf reads one text that a spec names.
+func TextOf(s *spec.Cluster, e spec.Elsewhere, getenv func(string) string) ([]byte, error) {
+	if e.Variable != "" {
+		if text := getenv(e.Variable); text != "" {
+			return []byte(text), nil
+		}
+		return nil, remedy.With(fmt.Errorf("environment variable %s is not set", e.Variable), "export %s", e.Variable)
+	}
+	text, err := os.ReadFile(s.Beside(e.Path))
+	if err != nil {
+		return nil, err
+	}
+	if len(bytes.TrimSpace(text)) == 0 {
+		return nil, errors.New(e.Path + " is empty")
+	}
+	return text, nil
+}
+
+// etcdTexts are those by which an external etcd is asked, also where nothing is installed. What cannot be read is omitted:
+// who asks says so.
+func etcdTexts(s *spec.Cluster) components.Texts {
+	out := components.Texts{}
+	if e := s.Spec.Etcd.External; e != nil {
+		for _, path := range []string{e.CAFile, e.CertFile, e.KeyFile} {
+			from := spec.Elsewhere{Path: path}
+			if text, err := TextOf(s, from, os.Getenv); err == nil {
+				out[from] = text
+			}
+		}
+	}
+	return out
+}
+
+// SpecFiles returns the content of the files that a spec names, without the secrets of the environment.
+func SpecFiles(s *spec.Cluster) (components.Texts, error) {
+	return textsOf(s, func(string) string { return "" }, true)
+}

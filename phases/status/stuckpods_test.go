@@ -1,0 +1,40 @@
+package status
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes/fake"
+)
+
+func TestStuckPodsCountUnlessTheNodeStartsOthers(t *testing.T) {
+	now := time.Now()
+	pod := func(name string, sandbox corev1.ConditionStatus, age time.Duration) *corev1.Pod {
+		return &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, UID: types.UID(name)}, Spec: corev1.PodSpec{NodeName: "w1"},
+			Status: corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReadyToStartContainers, Status: sandbox, LastTransitionTime: metav1.NewTime(now.Add(-age))}}},
+		}
+	}
+	failure := &corev1.Event{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web.1"}, InvolvedObject: corev1.ObjectReference{UID: "web"},
+		Reason: "FailedCreatePodSandBox", Message: "read-only file system", Source: corev1.EventSource{Host: "w1"},
+	}
+	stuck, older := pod("web", corev1.ConditionFalse, 5*time.Minute), pod("db", corev1.ConditionTrue, time.Hour)
+	for name, tt := range map[string]struct {
+		web, other *corev1.Pod
+		want       map[string]string
+	}{
+		"the pod is stuck":          {stuck, older, map[string]string{"w1": "pod default/web: read-only file system"}},
+		"another pod started later": {stuck, pod("db", corev1.ConditionTrue, time.Minute), nil},
+		"the pod has started since": {pod("web", corev1.ConditionTrue, 5*time.Minute), older, nil},
+		"the pod is new":            {pod("web", corev1.ConditionFalse, time.Second), older, nil},
+	} {
+		if got, err := stuckNodes(t.Context(), fake.NewClientset(failure, tt.web, tt.other), now); err != nil || !maps.Equal(got, tt.want) {
+			t.Errorf("%s: got %v and error %v, want %v", name, got, err, tt.want)
+		}
+	}
+}
