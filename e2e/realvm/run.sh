@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Runs the lifecycle of a cluster on a full VM, with a container host as its worker: "make real-vm".
-# Logs stay in $VM_DIR/run.
+# PROFILE names a file in profiles, which describes the VM and adds steps. Logs stay in $VM_DIR/run.
 # To continue a failed run on its disk, pass the remaining steps as arguments.
 set -euo pipefail
 cd "$(dirname "$0")"
-export VM_DIR=${VM_DIR:-${CLUSTERCTL_CACHE:-$HOME/.cache/clusterctl}/real-vm} VM_PORT=${VM_PORT:-2222}
+export PROFILE=${PROFILE:-debian}
+[ -f "profiles/$PROFILE.sh" ] || { echo "PROFILE must be one of:" $(basename -s .sh profiles/*.sh) >&2 && exit 2; }
+export VM_DIR=${VM_DIR:-${CLUSTERCTL_CACHE:-$HOME/.cache/clusterctl}/real-vm-$PROFILE} VM_PORT=${VM_PORT:-2222}
 cli=${CLUSTERCTL_BIN:-../../bin/clusterctl} work=$VM_DIR/run
 spec=$work/cluster.yaml peer_spec=$VM_DIR/peer/cluster.yaml
 
@@ -13,7 +15,18 @@ kubectl() { "$cli" kubectl "$spec" -- "$@"; }
 in_pod() { kubectl exec deployment/web -- /testpod "$@"; }
 
 echo_pod() { kubectl get pods --selector app=echo --field-selector "spec.nodeName=$1" --output "jsonpath={.items[0].$2}"; }
-image() { tar -C "$work" -c manifest.json config.json layer.tar; }
+
+# image ARCH prints an archive of the test image.
+image() (
+  mkdir -p "$work/$1"
+  GOARCH=$1 go build -ldflags '-s -w' -o "$work/$1" ../testpod ./fullpacket
+  cd "$work/$1"
+  tar -cf layer.tar testpod fullpacket
+  printf '{"os":"linux","architecture":"%s","config":{"Entrypoint":["/testpod"]},"rootfs":{"type":"layers","diff_ids":["sha256:%.64s"]}}' \
+    "$1" "$(sha256sum <layer.tar)" >config.json
+  echo '[{"Config":"config.json","RepoTags":["localhost/clusterctl-testpod:1"],"Layers":["layer.tar"]}]' >manifest.json
+  tar -c manifest.json config.json layer.tar
+)
 
 # stop ends the VM and deletes the container host.
 stop() {
@@ -41,6 +54,7 @@ host_state() {
     cat /etc/fstab; swapon --show=NAME --noheadings; ls /sys/class/net; find /opt /usr/local/bin /etc/sysctl.d /etc/modules-load.d | sort
     find /etc/systemd/system | grep -vE "iscsi|\.wants$" | sort # packages stay, and keep their units enabled
     find /var/lib /sys/fs/cgroup -maxdepth 1 -name "kube*" -o -name clusterctl'
+  profile_state
 }
 
 service_answers() {
@@ -53,13 +67,16 @@ host_settings_hold() {
     echo $(sysctl -n vm.max_map_count; systemctl is-active iscsid; systemctl is-enabled iscsid)'
 }
 
+step_prepare() { prepare; }
+
 step_boot() {
   ./vm.sh create
   ./vm.sh start
-  expect cgroup2fs guest 'stat -fc %T /sys/fs/cgroup'
+  expect cgroup2 guest 'findmnt --noheadings --output FSTYPE /sys/fs/cgroup'
   expect '' guest 'command -v nft || true'
   expect '*/dev/vdb*' guest 'cat /proc/swaps'
   guest 'test ! -e /sbin/iscsid -a ! -d /sys/module/iscsi_tcp -a ! -d /sys/module/nfs'
+  check_boot
   host_state >"$work/before"
 }
 
@@ -70,11 +87,11 @@ kind: Cluster
 metadata: {name: vm}
 spec:
   kubernetes:
-    version: ${KUBERNETES:?}
+    version: ${first_version:?}
     # The guest's slow clock already lengthens the leases.
     controllerManagerArgs: {leader-elect-renew-deadline: 10s}
     schedulerArgs: {leader-elect-renew-deadline: 10s}
-  addons: {metrics: none}
+  addons: {metrics: none, storage: $storage}
   host:
     timeoutScale: 10
     ignorePreflight: [clock] # The guest's clock runs slow.
@@ -95,17 +112,12 @@ END
 }
 
 step_workload() {
-  go build -ldflags '-s -w' -o "$work" ../testpod ./fullpacket
-  tar -C "$work" -cf "$work/layer.tar" testpod fullpacket
-  printf '{"os":"linux","architecture":"amd64","config":{"Entrypoint":["/testpod"]},"rootfs":{"type":"layers","diff_ids":["sha256:%.64s"]}}' \
-    "$(sha256sum <"$work/layer.tar")" >"$work/config.json"
-  echo '[{"Config":"config.json","RepoTags":["localhost/clusterctl-testpod:1"],"Layers":["layer.tar"]}]' >"$work/manifest.json"
-  image | guest 'ctr --namespace k8s.io images import -'
-  guest 'tar -C /srv -xm' <"$work/layer.tar"
+  image "$arch" | guest 'ctr --namespace k8s.io images import -'
+  guest 'tar -C /srv -xm' <"$work/$arch/layer.tar"
   kubectl apply --validate=false --filename - <workload.yaml
   kubectl rollout status deployment/web --timeout=20m
   expect $((64 << 20)) in_pod read /sys/fs/cgroup/memory.max
-  expect 'cri-containerd.apparmor.d (enforce)' in_pod read /proc/self/attr/current
+  check_pod
   service_answers
   eventually expect 10.0.2.53 in_pod resolve outside.test
 }
@@ -132,8 +144,9 @@ step_power_cut() {
   expect '' guest 'find /var/lib/cni/networks -name "10.*" -empty'
 }
 
-step_two_kernels() {
-  local peer switch from to
+# create_peer creates the container host, connects the VM to its network, and prints its entry for a spec.
+create_peer() {
+  local switch
   mkdir -p "${peer_spec%/*}"
   cat >"$peer_spec" <<END
 apiVersion: clusterctl/v1alpha1
@@ -144,14 +157,24 @@ spec:
   provider: {local: {subnet: 10.89.20.0/24}}
   controlPlane: {replicas: 1}
 END
-  peer=$(go run ./peer create "$peer_spec")
+  go run ./peer create "$peer_spec"
   # The namespace of the local network's bridge has the name of this machine's interface on that network.
   switch=$(ip -brief address show to 10.89.20.1 | grep -o '^[^@]*')
-  ip link set "vm$VM_PORT" netns "$switch"
+  [ ! -e "/sys/class/net/vm$VM_PORT" ] || ip link set "vm$VM_PORT" netns "$switch"
   ip -netns "$switch" link set "vm$VM_PORT" master br0 up
+}
+
+step_two_kernels() {
+  local peer
+  peer=$(create_peer)
   grep -q workers: "$spec" || echo "  workers: [{name: peer, hosts: [$peer]}]" >>"$spec"
   "$cli" up "$spec" --yes
-  image | "$cli" ssh "$spec" peer-1 -- ctr --namespace k8s.io images import -
+  pods_exchange_full_packets
+}
+
+pods_exchange_full_packets() {
+  local from to
+  image amd64 | "$cli" ssh "$spec" peer-1 -- ctr --namespace k8s.io images import -
   kubectl apply --validate=false --filename - <echo.yaml
   kubectl rollout status daemonset/echo --timeout=20m
   for from in vm-1 peer-1; do
@@ -168,10 +191,13 @@ step_down() {
 # Only the reboot can have run the hook: down stops the kubelet before the pods.
 step_pre_stop() { guest 'ls /srv/pre-stop'; }
 
+source profiles/debian.sh
+source "profiles/$PROFILE.sh"
+
 stop # what an interrupted run left
 if [ $# = 0 ]; then
   rm -rf "$work"
-  set -- boot up workload plan reboot power_cut two_kernels down pre_stop
+  set -- prepare boot "${steps[@]}"
 else
   ./vm.sh start
 fi
@@ -190,7 +216,7 @@ for step; do
   echo "FAIL $step; logs are in $work"
   tail -n 40 "$work/$step.log"
   guest 'journalctl --no-pager' >"$work/$step.journal" 2>&1 </dev/null
-  case $step in boot | up) break ;; esac
+  case $step in prepare | boot | "${steps[0]}") break ;; esac
 done
 echo "$result in $SECONDS s"
 [ $result = PASS ]

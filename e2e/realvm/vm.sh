@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Manages a Debian 12 VM under QEMU's software emulation. The VM has its own kernel, cgroup v2, AppArmor, swap in fstab,
+# Manages a Debian VM under QEMU's software emulation. The VM has its own kernel, cgroup v2, AppArmor, swap in fstab,
 # systemd-resolved and a sudo user. It has no route to the outside. Its second interface, 10.89.20.50, is the tap device vm$VM_PORT.
 #
 #   vm.sh create    create a new disk and SSH keys (the packages are downloaded once)
@@ -8,6 +8,7 @@
 #   vm.sh ssh CMD   run a shell command as root
 #
 #   VM_DIR    directory of the VM
+#   PROFILE   name of a file in profiles, which adds packages and settings (default debian)
 #   VM_PORT   SSH port on 127.0.0.1 (default 2222)
 #   VM_SLOW   factor by which the guest's clock runs slow (default 5), so that periodic work leaves the emulated CPU some time
 set -euo pipefail
@@ -15,10 +16,14 @@ dir=$(realpath -m "${VM_DIR:?}") port=${VM_PORT:-2222}
 tree=$dir/tree
 
 # A subset of Debian's cloud image, which has iptables but no nft. dnsmasq stands in for the network's name server.
-packages=apparmor,ca-certificates,dbus,dnsmasq-base,e2fsprogs,iproute2,iptables,libpam-systemd,linux-image-cloud-amd64,netbase
+packages=apparmor,ca-certificates,dbus,dnsmasq-base,e2fsprogs,iproute2,iptables,libpam-systemd,netbase
 packages+=,openssh-server,procps,sudo,systemd-resolved,systemd-sysv,udev
 # Not installed: apt finds these and their dependencies in a repository on the VM's disk.
 available=open-iscsi
+profile=$(dirname "$0")/profiles/${PROFILE:-debian}.sh
+source "${profile%/*}/debian.sh"
+source "$profile"
+packages+=,linux-image-cloud-$arch${more_packages:+,$more_packages}
 
 put() { mkdir -p "$tree${1%/*}" && cat >"$tree$1"; }
 running() { [ -s "$dir/pid" ] && grep -qsF "$dir/disk" "/proc/$(cat "$dir/pid")/cmdline"; }
@@ -41,16 +46,20 @@ index_packages() (
 
 bootstrap() {
   rm -rf --one-file-system "$tree" "$dir/packages"
-  unshare --mount mmdebstrap --quiet --variant=minbase --include="$packages" --dpkgopt=force-unsafe-io \
+  before_bootstrap
+  unshare --mount mmdebstrap --quiet --variant=minbase --architectures="$arch" --include="$packages" --dpkgopt=force-unsafe-io \
     --essential-hook='mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"' \
     --essential-hook='printf "MODULES=list\nRESUME=none\nFSTYPE=ext4\n" >"$1/etc/initramfs-tools/conf.d/vm"' \
     --essential-hook='printf "virtio_pci\nvirtio_blk\next4\n" >"$1/usr/share/initramfs-tools/modules.d/vm"' \
-    --customize-hook='mkdir -p "$1/srv/debs/partial"' \
+    --skip=essential/unlink --dpkgopt=path-exclude='/usr/share/doc/*' --aptopt='APT::Keep-Downloaded-Packages "true"' \
+    --customize-hook='cp -al "$1/var/cache/apt/archives" "$1/var/cache/vm" && mkdir -p "$1/srv/debs/partial"' \
     --customize-hook="APT_CONFIG=\$MMDEBSTRAP_APT_CONFIG apt-get -qq install --download-only -o Dir::Cache::Archives=\"\$1/srv/debs\" $available" \
-    bookworm "$tree"
-  index_packages
+    "$suite" "$tree"
   chroot "$tree" useradd --create-home --shell /bin/bash admin
-  echo "$packages $available" >"$dir/packages"
+  customize
+  rm -r "$tree/var/cache/vm" # the installed packages, which only customize reads
+  index_packages
+  echo "$suite $packages $available" >"$dir/packages"
 }
 
 configure() {
@@ -75,8 +84,10 @@ END
   put /etc/systemd/system/names.service <<END
 [Unit]
 Description=Name server that knows only outside.test
+StartLimitIntervalSec=0
 [Service]
-ExecStart=/usr/sbin/dnsmasq -k --no-resolv --no-hosts --bind-dynamic --listen-address=10.0.2.53 --host-record=outside.test,10.0.2.53 --address=/#/
+Restart=always
+ExecStart=/usr/sbin/dnsmasq -k --no-resolv --no-hosts --bind-interfaces --listen-address=10.0.2.53 --host-record=outside.test,10.0.2.53 --address=/#/
 [Install]
 WantedBy=multi-user.target
 END
@@ -93,8 +104,9 @@ create() {
   ! running || { echo "the VM in $dir is running" >&2; exit 1; }
   umask 022
   mkdir -p "$dir"
-  grep -qsxF "$packages $available" "$dir/packages" || bootstrap
+  grep -qsxF "$suite $packages $available" "$dir/packages" || bootstrap
   configure
+  finish
   rm -f "$dir/disk" "$dir/swap"
   (umask 077 && truncate -s 12G "$dir/disk" && truncate -s 512M "$dir/swap")
   mkfs.ext4 -q -d "$tree" "$dir/disk"
@@ -102,13 +114,13 @@ create() {
 }
 
 start() {
-  local khz fast='mitigations=off init_on_alloc=0 nowatchdog norandmaps highres=off preempt=none'
-  khz=$(awk -v slow="${VM_SLOW:-5}" '/^bogomips/ { printf "%d", $3 * 500 * slow; exit }' /proc/cpuinfo)
+  local machine boot_args fast='mitigations=off init_on_alloc=0 nowatchdog norandmaps highres=off preempt=none'
   ! running || return 0
-  qemu-system-x86_64 -accel tcg -machine q35 -cpu qemu64 -smp 1 -m 4096 \
+  select_machine "${VM_SLOW:-5}"
+  "${machine[@]}" -accel tcg -smp 1 -m 4096 \
     -nodefaults -display none -serial "file:$dir/console.log" -pidfile "$dir/pid" \
     -kernel "$tree"/boot/vmlinuz-* -initrd "$tree"/boot/initrd.img-* \
-    -append "root=/dev/vda ro console=ttyS0 quiet no_timer_check tsc=reliable tsc_early_khz=$khz $fast" \
+    -append "root=/dev/vda ro quiet $boot_args $fast $kernel_args" \
     -drive "file=$dir/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$dir/swap,format=raw,if=virtio,cache=unsafe" \
     -device virtio-rng-pci -device virtio-net-pci,netdev=net,mac=52:54:00:00:00:01,romfile= \
     -device virtio-net-pci,netdev=tap,mac=52:54:00:00:00:02,romfile= -netdev "tap,id=tap,ifname=vm$port,script=no,downscript=no" \

@@ -32,6 +32,8 @@ spec:
   containers:
     - name: hook
       image: localhost/clusterctl-testpod:1
+      securityContext:
+        seLinuxOptions: {type: spc_t}
       lifecycle:
         preStop:
           exec: {command: [/testpod, write, /srv/pre-stop]}
