@@ -42,6 +42,8 @@ func aYearOff(t *testing.T, c *harness.Cluster) {
 		return nil
 	})
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 2).Says(t, "renewal.json") // the next ones are issued
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.AwaitHealthy(t)
 }
 
 // twoYearsOff: what was in store has ended, too, and neither etcd nor the API comes up.
