@@ -14,8 +14,13 @@ func CloudAPIProxy(s spec.Spec) []corev1.EnvVar {
 	if cloud == nil || cloud.APIProxy == "" {
 		return nil
 	}
+	return []corev1.EnvVar{{Name: "HTTPS_PROXY", Value: cloud.APIProxy}, {Name: "NO_PROXY", Value: strings.Join(CloudAPIDirect(s), ",")}}
+}
+
+// CloudAPIDirect returns the destinations that bypass the proxy of CloudAPIProxy.
+func CloudAPIDirect(s spec.Spec) []string {
 	direct := []string{"localhost", "127.0.0.1", "169.254.169.254", "metadata.google.internal", s.Network.ServiceCIDR, ".svc", "." + s.Network.ClusterDomain}
-	return []corev1.EnvVar{{Name: "HTTPS_PROXY", Value: cloud.APIProxy}, {Name: "NO_PROXY", Value: strings.Join(append(direct, s.Host.NoProxy...), ",")}}
+	return append(direct, s.Host.NoProxy...)
 }
 
 // CloudAPIEnvironment is CloudAPIProxy for a unit. Without apiProxy, the unit keeps the host's proxy.

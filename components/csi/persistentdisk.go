@@ -15,6 +15,10 @@ import (
 const (
 	persistentDiskName = "pd.csi.storage.gke.io"
 	sigStorage         = "registry.k8s.io/sig-storage/"
+
+	persistentDiskPrefix = "csi-gce-pd"
+	// PersistentDiskController is the name of the driver's Deployment in kube-system.
+	PersistentDiskController = persistentDiskPrefix + "-controller"
 )
 
 // persistentDisk is gcp-compute-persistent-disk-csi-driver. Compute Engine encrypts every disk.
@@ -22,7 +26,7 @@ func persistentDisk(c *spec.Cluster) driver {
 	image := "registry.k8s.io/cloud-provider-gcp/gcp-compute-persistent-disk-csi-driver:" + cmp.Or(c.Spec.Addons.CloudStorage.DriverVersion, "v1.26.0")
 	labels, _ := VolumeTags(c)
 	return driver{
-		name: persistentDiskName, prefix: "csi-gce-pd", namespace: metav1.NamespaceSystem, fsGroup: storagev1.ReadWriteOnceWithFSTypeFSGroupPolicy,
+		name: persistentDiskName, prefix: persistentDiskPrefix, namespace: metav1.NamespaceSystem, fsGroup: storagev1.ReadWriteOnceWithFSTypeFSGroupPolicy,
 		class: c.VolumeType(), parameters: map[string]string{"type": c.VolumeType()},
 		provisioner: sigStorage + "csi-provisioner:v6.0.0", attacher: sigStorage + "csi-attacher:v4.8.1",
 		resizer: sigStorage + "csi-resizer:v2.0.0", registrar: sigStorage + "csi-node-driver-registrar:v2.13.0",

@@ -277,7 +277,7 @@ func Verify(e *engine.Env) []health.Condition {
 	out := append(append(Quorum(e), ControlPlane(e)...), hostGates(e, steadyGates)...)
 	out = append(append(out, writeGates(e)...), pathGate(e)...)
 	out = append(out, EachControlPlane(e, VirtualIP)...)
-	return slices.Concat(out, InitializedByAddon(e), bundledGates(e))
+	return slices.Concat(out, InitializedByAddon(e), bundledGates(e), EachControlPlane(e, computeEngineGates))
 }
 
 func EachControlPlane(e *engine.Env, gates func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
