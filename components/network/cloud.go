@@ -29,15 +29,20 @@ func Tunnels(n spec.Network) (name string, devices []string) {
 
 // cloudSettings returns the chart values that a preset needs in the spec's cloud.
 func cloudSettings(s spec.Spec) (out []setting) {
+	var requiredBy string
+	if g := s.Provider.GCP; g != nil && g.Revision != 0 { // Without the cluster's state, the spec may belong to a cluster with revision 1.
+		requiredBy = "provider.gcp"
+	}
 	if ServesProxyHealth(s) {
-		out = append(out, setting{path: "kubeProxyReplacementHealthzBindAddr", value: "0.0.0.0:" + strconv.Itoa(components.KubeProxyHealthPort)})
+		port := ":" + strconv.Itoa(components.KubeProxyHealthPort)
+		health := setting{path: "kubeProxyReplacementHealthzBindAddr", value: "0.0.0.0" + port, also: []any{"[::]" + port, port}}
+		if s.Provider.CloudControlled() { // Only Google's controller always probes this port.
+			health.field = requiredBy
+		}
+		out = append(out, health)
 	}
 	if s.Network.CNI == "cilium" && NeedsMetadataGuard(s) { // eBPF host routing bypasses netfilter, and with it the guard.
-		routing := setting{path: "bpf.hostLegacyRouting", value: true}
-		if s.Provider.GCP.Revision != 0 { // Without the cluster's state, the spec may belong to a cluster with revision 1.
-			routing.field = "provider.gcp"
-		}
-		out = append(out, routing)
+		out = append(out, setting{path: "bpf.hostLegacyRouting", value: true, field: requiredBy})
 	}
 	if s.Network.CNI == "calico" && s.Provider.VSphere != nil && s.Provider.HasCloudRevision(spec.CloudRevision2) {
 		out = append(out, // Felix detects the MTU only on interfaces with conventional names.

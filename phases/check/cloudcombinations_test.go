@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
@@ -83,7 +84,7 @@ spec:
 `, c.provider, settings, c.cni, c.kubeProxy, storage, registry))
 }
 
-// planText returns the files and objects in the plan of a first up, the values of the CNI's chart, and the warnings.
+// planText returns the files and objects in the plan of a first up, the values of the CNI's chart, the health checks and the warnings.
 func planText(t *testing.T, model *cluster.Model) string {
 	t.Helper()
 	s := model.Spec
@@ -107,6 +108,9 @@ func planText(t *testing.T, model *cluster.Model) string {
 		if err != nil || encoder.Encode(values) != nil {
 			t.Fatalf("chart values: %v", err)
 		}
+	}
+	for _, c := range gate.Verify(phasetest.StageOf(t, model).Env) {
+		text.WriteString(c.Name)
 	}
 	for _, f := range check.CloudSettings(s) {
 		text.WriteString(f.Text())
@@ -146,6 +150,7 @@ func TestCloudFeaturesWorkInEveryCombination(t *testing.T) {
 			"OriginalName=" + tunnel:                                vsphere && c.cni != "none",
 			`"mtuIfacePattern":"^nic0$"`:                            vsphere && c.cni == "calico",
 			`"path":"/healthz","port":19808`:                        c.storage,
+			"CSI driver reaches Compute Engine":                     c.storage && gcp && c.cni != "none",
 			`"ca.pem":"private CA"`:                                 c.storage && aws && c.nat,
 			`"ca.pem":"cHJpdmF0ZSBDQQ=="`:                           c.storage && vsphere,
 			"create a VPC endpoint for EC2 with private DNS":        c.storage && aws && !c.nat && !c.mirror,
@@ -172,7 +177,7 @@ func TestCloudRevisionOfAnExistingClusterChangesOnlyOnRequest(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := planText(t, phasetest.ValueOf(t, p.Cluster.Spec, inv, phasetest.NewSecrets(t)))
-		for _, property := range []string{"--guard=", "hostLegacyRouting", "0.0.0.0:10256", "19808", "team=shop"} {
+		for _, property := range []string{"--guard=", "hostLegacyRouting", "0.0.0.0:10256", "19808", "reaches Compute Engine", "team=shop"} {
 			if strings.Contains(text, property) != revised {
 				t.Errorf("format %+v: the plan has %s: %v", p.Cluster.Format, property, !revised)
 			}
@@ -190,6 +195,34 @@ func TestCloudRevisionOfAnExistingClusterChangesOnlyOnRequest(t *testing.T) {
 	prepare(false)
 	s.Spec.Provider.GCP.Revision = spec.CloudRevision2
 	prepare(true)
+}
+
+func TestCiliumValuesCannotUndoTheSettingsForGCP(t *testing.T) {
+	const health = "kubeProxyReplacementHealthzBindAddr"
+	routing := network.Values{"bpf": network.Values{"hostLegacyRouting": false}}
+	for _, c := range []struct {
+		provider string
+		revision int
+		values   network.Values
+		refused  bool
+	}{
+		{"gcp", 2, routing, true},
+		{"gcp", 2, network.Values{health: ""}, true},
+		{"gcp", 2, network.Values{health: "127.0.0.1:10256"}, true},
+		{"gcp", 2, network.Values{health: "[::]:10256"}, false},
+		{"gcp", 1, routing, false},
+		{"gcp", 1, network.Values{health: ""}, false},
+		{"aws", 2, network.Values{health: ""}, false},
+	} {
+		s, err := combination{c.provider, "cilium", "none", false, true, false}.parse()
+		if err != nil {
+			t.Fatal(err)
+		}
+		s = s.WithCloud(func(settings *spec.CloudSettings) { settings.Revision = c.revision })
+		if _, err := network.PresetValues(s, c.values); (err != nil) != c.refused {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
 }
 
 func TestVolumeTagsOmitKeysThatStopTheEBSDriver(t *testing.T) {
