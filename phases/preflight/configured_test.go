@@ -71,6 +71,8 @@ func TestPodNetwork(t *testing.T) {
 		{"one that is broken", has("flannel", observe.CNIConfig{Path: "/etc/cni/net.d/00.conf"}), w1Error("pod-network", "cannot be read")},
 		{"podman's", has("flannel", ours, podman), nil},
 		{"a network that the user brings", has("none", old), nil},
+		{"podman's before a preset", has("cilium", observe.CNIConfig{Path: "/etc/cni/net.d/05-cilium.conflist"}, podman),
+			w1Warning("pod-network", "before the DaemonSet kube-system/cilium", "run on the host: mv "+podman.Path)},
 	})
 }
 

@@ -314,6 +314,21 @@ func podNetwork(m machine) []Finding {
 		out = append(out, failure(do, "%s (%s) would override the cluster's CNI configuration %s, because containerd loads the first file alphabetically",
 			c.Path, calls, path.Base(pods.ConfigPath))...)
 	}
+	return append(out, earlierCNIConfigs(m)...)
+}
+
+// earlierCNIConfigs warns about a configuration that makes a new node Ready before the CNI's DaemonSet has run there.
+func earlierCNIConfigs(m machine) (out []Finding) {
+	n := m.spec().Network
+	if m.ours() || n.Agent() == "" || network.Of(n).Brought() {
+		return nil
+	}
+	for _, c := range m.report.CNIConfigs {
+		if !slices.Contains(network.ForeignOf(n).Leftovers.Paths, c.Path) {
+			out = append(out, warning(remedy.Textf("run on the host: mv %s %s.off", c.Path, c.Path),
+				"pods that start before the DaemonSet %s has configured this node would join the network of %s", n.Agent(), c.Path)...)
+		}
+	}
 	return out
 }
 
