@@ -2,7 +2,8 @@
 # A kubeadm node with the systemd cgroup driver, which clusterctl adopts.
 
 suite=trixie more_packages=conntrack,containerd,runc
-steps=(kubeadm workload adopt finalize plan reboot pre_stop)
+# The adopted kubelet keeps kubeadm's default of no graceful shutdown, so a reboot runs no preStop hook.
+steps=(kubeadm workload adopt finalize plan reboot)
 
 # kubeadm advertises the address that has the default route. Nothing answers at this gateway.
 finish() {
