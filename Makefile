@@ -153,7 +153,7 @@ real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated V
 	@$(call INSTALL,e2fsprogs mmdebstrap qemu-system-x86)
 ifeq ($(PROFILE),arm64)
 	@dpkg --print-foreign-architectures | grep -qx arm64 || dpkg --add-architecture arm64
-	@$(call INSTALL,device-tree-compiler gcc-aarch64-linux-gnu libc6-dev-arm64-cross libseccomp-dev:arm64 qemu-system-arm qemu-user-static)
+	@$(call INSTALL,arch-test device-tree-compiler gcc-aarch64-linux-gnu libc6-dev-arm64-cross libseccomp-dev:arm64 qemu-system-arm qemu-user-static)
 endif
 	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) e2e/realvm/run.sh
 

@@ -112,6 +112,11 @@ END
 }
 
 step_workload() {
+  run_workload
+  eventually expect 10.0.2.53 in_pod resolve outside.test
+}
+
+run_workload() {
   image "$arch" | guest 'ctr --namespace k8s.io images import -'
   guest 'tar -C /srv -xm' <"$work/$arch/layer.tar"
   kubectl apply --validate=false --filename - <workload.yaml
@@ -119,7 +124,6 @@ step_workload() {
   expect $((64 << 20)) in_pod read /sys/fs/cgroup/memory.max
   check_pod
   service_answers
-  eventually expect 10.0.2.53 in_pod resolve outside.test
 }
 
 step_plan() { expect '*No changes*' "$cli" plan "$spec"; }

@@ -30,7 +30,10 @@ apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: mixed}
 spec:
-  kubernetes: {version: $KUBERNETES}
+  kubernetes:
+    version: $KUBERNETES
+    # The VM renews its lease by its slow clock.
+    controllerManagerArgs: {node-monitor-grace-period: 5m}
   addons: {metrics: none}
   host: {swap: allow, timeoutScale: 10, ignorePreflight: [clock]}
   provider:
@@ -40,7 +43,7 @@ spec:
 END
   "$cli" up "$spec" --yes
   expect 'amd64 arm64' kubectl get nodes peer-1 vm-1 --output 'jsonpath={.items[*].status.nodeInfo.architecture}'
-  step_workload
+  run_workload
   pods_exchange_full_packets
   "$cli" down "$spec" --yes
 }
