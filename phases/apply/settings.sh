@@ -30,7 +30,7 @@ load_ufw() (
 # relabel gives the cluster's files the SELinux types of its module. It leaves the data of pods alone, which has their categories.
 relabel() {
   [ -e /etc/selinux/clusterctl.cil ] || return 0
-  restorecon -Ri /opt/clusterctl /opt/cni /etc/kubernetes /etc/cni /etc/containerd /var/lib/etcd &&
+  restorecon -Ri /opt/clusterctl /opt/cni /etc/kubernetes /etc/cni /etc/containerd /var/lib/cni /var/lib/etcd &&
     restorecon -i /var/lib/kubelet /var/lib/containerd /var/log/kubernetes /var/log/pods /var/log/containers
 } >&2
 # load_selinux installs the cluster's policy module, or removes it after down has removed its source.

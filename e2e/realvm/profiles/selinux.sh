@@ -28,7 +28,7 @@ check_pod() {
 
 # labels_hold verifies that a relabel would change none of the cluster's files, and the domains of its processes.
 labels_hold() {
-  expect '' guest 'restorecon -Rnv /opt/clusterctl /opt/cni /etc/kubernetes /etc/cni /etc/containerd /etc/systemd/system /var/lib/etcd
+  expect '' guest 'restorecon -Rnv /opt/clusterctl /opt/cni /etc/kubernetes /etc/cni /etc/containerd /etc/systemd/system /var/lib/cni /var/lib/etcd
     restorecon -nv /run/containerd /run/containerd/*.sock /var/lib/kubelet /var/lib/kubelet/* /var/lib/containerd /var/lib/containerd/*/snapshots /var/log/pods'
   expect 'dockerd_t initrc_t initrc_t' guest 'echo $(for unit in containerd kubelet etcd; do
     cut -d : -f 3 "/proc/$(systemctl show --property=MainPID --value $unit)/attr/current"; done)'
@@ -82,14 +82,15 @@ step_relabel() {
 }
 
 # step_denials accepts no denial for a component or a pod, except the one that step_volumes causes.
+# The denials before auditd starts are only in the kernel's log.
 step_denials() {
-  guest 'cat /var/log/audit/audit.log*' >"$work/audit.log"
+  guest 'cat /var/log/audit/audit.log*; journalctl --no-pager _TRANSPORT=kernel' >"$work/audit.log"
   grep -aq op=load_policy "$work/audit.log"
   expect '' cluster_denials
 }
 
 # cluster_denials omits the programs of the VM and semodule, which Debian's policy denies harmless calls.
 cluster_denials() {
-  grep -aE 'SELINUX_ERR|avc: *denied.*(scontext=[^ ]*:(init|initrc|dockerd|container|spc|iptables|mount|ifconfig|kmod)_t:|/opt/clusterctl)' "$work/audit.log" |
+  grep -aE 'SELINUX_ERR|avc: *denied.*(scontext=[^ ]*:(init|initrc|dockerd|container|spc|iptables|mount|ifconfig|kmod)_t:|tcontext=[^ ]*:(container|var_lib_t)|/opt/clusterctl)' "$work/audit.log" |
     grep -av 'comm="testpod".*tcontext=[^ ]*:container_file_t:s0:c' || true
 }

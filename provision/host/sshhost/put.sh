@@ -54,9 +54,17 @@ sweep() {
 	done
 }
 
+# create_directory creates $dir and its parents. They get the policy's SELinux types, which later files inherit.
+create_directory() (
+	top=$dir
+	while [ ! -d "${top%/*}/" ] && [ "${top%/*}" != "$top" ]; do top=${top%/*}; done
+	umask 022 && mkdir -p -- "$dir" || exit 1
+	[ ! -e /etc/selinux/clusterctl.cil ] || restorecon -R -- "$top" >&2 || :
+)
+
 # stage receives the next file to a temporary name in its own directory.
 stage() {
-	[ -d "$dir" ] || (umask 022 && mkdir -p -- "$dir") || refuse "mkdir $dir"
+	[ -d "$dir" ] || create_directory || refuse "mkdir $dir"
 	[ ! -d "$path" ] || refuse directory
 	sweep
 	[ "$size" -lt 67108864 ] || [ "$(free)" -ge "$size" ] || refuse "nospace $(free)"
