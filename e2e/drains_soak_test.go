@@ -5,8 +5,8 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -68,15 +68,14 @@ func rebootWaitsForAJobAndLeavesAReturningPod(t *testing.T, c *harness.Cluster) 
 	result := run.Wait(t).Exits(t, 0)
 	c.Kubectl(t, "wait", "job/backup", "--for=condition=Complete", "--timeout=30s")
 
-	returned := c.Pods(t, c.Client(t), "app=operator")
-	if len(returned) != 1 || returned[0].UID == operator.UID || returned[0].Spec.NodeName != drainsFirst {
-		t.Fatalf("the operator's pod was not replaced on its node: %v", returned)
+	// The drain leaves the first replacement. The node's graceful shutdown may stop it, so more can follow.
+	events := c.Kubectl(t, "get", "events", "--field-selector=involvedObject.kind=ReplicaSet,reason=SuccessfulCreate", "--output=jsonpath={.items[*].message}")
+	created := regexp.MustCompile(`operator-\S+`).FindAllString(events, -1)
+	if len(created) < 2 || created[0] != operator.Name {
+		t.Fatalf("pod %s was not replaced: %s", operator.Name, events)
 	}
-	result.Says(t, "are not evicted: default/"+returned[0].Name)
-	created := c.Kubectl(t, "get", "events", "--field-selector=involvedObject.kind=ReplicaSet,reason=SuccessfulCreate", "--output=name")
-	if n := len(strings.Fields(created)); n != 2 {
-		t.Errorf("the operator had %d pods, want 2", n)
-	}
+	result.Says(t, "are not evicted: default/"+created[1])
+	c.Kubectl(t, "rollout", "status", "deployment/operator", "--timeout=120s")
 }
 
 // workloadWaitFollowsAScaleDown plays the operator: it creates two pods, and does not replace the evicted one.

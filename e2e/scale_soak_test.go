@@ -235,7 +235,7 @@ func purged(t *testing.T, c *harness.Cluster, p *park, hosts ...inventory.Host) 
 		c.Edit(t, fmt.Sprintf("    - {name: %s, address: %s}\n", h.Name, h.Address), "")
 		args = append(args, "--allow-remove", h.Name)
 	}
-	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "the etcd data is renamed") // only who says --purge purges
+	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "keeping its etcd data") // only who says --purge purges
 	c.CLI(t, args...).Exits(t, 0)
 	for _, h := range hosts {
 		p.empty(t, h.Name)

@@ -295,7 +295,9 @@ func (b *bench) scales(t *testing.T) {
 	if plan := b.changes(two); !slices.Equal(plan, []string{"create host dev-web-2 " + b.of.addresses[2]}) {
 		t.Errorf("plan of a worker more: %q", plan)
 	}
-	if notes := b.Notes(); len(notes) != 1 || !strings.Contains(notes[0], "clusterctl replace "+two.Path+" HOST --force") {
+	// The mock provider has no vCenter for the preflight checks.
+	notes := slices.DeleteFunc(slices.Clone(b.Notes()), func(note string) bool { return strings.HasPrefix(note, "the vSphere preflight checks were skipped") })
+	if len(notes) != 1 || !strings.Contains(notes[0], "clusterctl replace "+two.Path+" HOST --force") {
 		t.Errorf("the plan says of the newer image: %q", notes)
 	}
 	b.ensure(two)
