@@ -144,8 +144,8 @@ long: bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, exp
 	@$(call TAGGED,long,80m)
 
 .PHONY: soak
-soak: bundle pulumi ## Run the release tests (scaling, minor version rollback, recovery on new hosts, all clouds, interruptions), then "make bench"
-	@$(call TAGGED,soak,4h)
+soak: bundle pulumi ## Run the release tests (more cases of each feature, recovery on new hosts, all clouds, interruptions), then "make bench"
+	@$(call TAGGED,soak,12h)
 	$(if $(value RUN),,$(MAKE) bench)
 
 .PHONY: real-vm

@@ -28,7 +28,7 @@ jobs:
   # The tests start systemd containers as root, and outlast the time limit of a hosted runner.
   soak:
     runs-on: [self-hosted, linux, x64]
-    timeout-minutes: 720
+    timeout-minutes: 1200
     steps:
       - uses: actions/checkout@v4
         with:
