@@ -18,11 +18,16 @@ type entry struct {
 	overtaken, first bool
 }
 
-func (e entry) read(ctx context.Context, files source.Reader) ([]resource.Resource, error) {
+func (e entry) read(ctx context.Context, files source.Reader) (objects []resource.Resource, err error) {
 	if e.Manifests != nil {
-		return files.Manifests(*e.Manifests)
+		objects, err = files.Manifests(*e.Manifests)
+	} else {
+		objects, err = files.Chart(ctx, *e.Chart)
 	}
-	return files.Chart(ctx, *e.Chart)
+	if err != nil {
+		return nil, &spec.AddonError{Entry: e.AddonEntry, Err: err}
+	}
+	return objects, nil
 }
 
 // installOrder returns the spec's add-ons, with those of the cloud controller and the pod network as early as possible.

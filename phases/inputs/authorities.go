@@ -31,7 +31,7 @@ func authorityOf(s *spec.Cluster, name pki.Authority) authority {
 
 // refuse says what is wrong with the spec's authority.
 func (a authority) refuse(s *spec.Cluster, err error) error {
-	return remedy.Refuse("%s: spec.pki.authorities.%s: %v", s.Path, a.field, err)
+	return s.Refuse("spec.pki.authorities."+a.field, err)
 }
 
 // Own reads the authority that the spec names, with its key; nil where it names none.
@@ -134,6 +134,6 @@ func keepsEncryption(s *spec.Cluster, secrets *pki.Secrets) error {
 	if have.Socket != "" {
 		by = "the KMS provider " + have.Name
 	}
-	return remedy.Refuse("%s: spec.kubernetes.kms: %v", s.Path, remedy.With(fmt.Errorf("the spec selects %s, but Secrets are still encrypted with %s", selected, by),
+	return s.Refuse("spec.kubernetes.kms", remedy.With(fmt.Errorf("the spec selects %s, but Secrets are still encrypted with %s", selected, by),
 		"to re-encrypt them: clusterctl certs rotate %s --encryption-key", s.Path))
 }

@@ -140,8 +140,11 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	}
 	if src.OwnAddons != nil {
 		own, err := src.OwnAddons(ctx, src.Spec, addons)
-		if _, ok := errors.AsType[*network.ValueError](err); ok {
-			return Prepared{}, remedy.Refuse("%s: %v", src.Spec.Path, err)
+		if value, ok := errors.AsType[*network.ValueError](err); ok {
+			return Prepared{}, remedy.Refuse("%s: %v", src.Spec.Origin(value.Field()), err)
+		}
+		if entry, ok := errors.AsType[*spec.AddonError](err); ok {
+			return Prepared{}, remedy.Refuse("%s: spec.addons: %v", src.Spec.Origin(entry.Field()), err)
 		}
 		if err != nil {
 			return Prepared{}, remedy.Refuse("%s: spec.addons: %v", src.Spec.Path, err)

@@ -20,7 +20,8 @@ import (
 // where hosts may keep what they have.
 func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components.Texts, error) {
 	if u := s.Spec.Etcd.BackupUpload; u != nil && u.AccessKeyID != "" && u.AccessKeyID == getenv("AWS_ACCESS_KEY_ID") {
-		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts; %s", s.Path, remedy.Text("create a separate key for uploads"))
+		return nil, remedy.Refuse("%s: spec.etcd.backupUpload.accessKeyID: must differ from your AWS_ACCESS_KEY_ID, because the upload key is stored on the hosts; %s",
+			s.Origin("spec.etcd.backupUpload.accessKeyID"), remedy.Text("create a separate key for uploads"))
 	}
 	out := components.Texts{}
 	for e, field := range s.NeededTexts() {
@@ -35,7 +36,7 @@ func textsOf(s *spec.Cluster, getenv func(string) string, keep bool) (components
 			err = s.CheckHostSource(field, text)
 		}
 		if err != nil {
-			return nil, remedy.Refuse("%s: %s: %v", s.Path, field, err)
+			return nil, s.Refuse(field.String(), err)
 		}
 		out[e] = text
 	}

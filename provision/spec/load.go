@@ -82,6 +82,7 @@ func (d *document) decode() (*validator, error) {
 	name := d.layers[len(d.layers)-1].path
 	c := &Cluster{File: name, Path: remedy.Word(name), Hash: d.hash()}
 	r.value(nil, root, reflect.ValueOf(c).Elem(), fieldInfo{})
+	c.Origins = r.origins(name)
 	problems = append(problems, explainFormat(r.problems, root)...)
 
 	c.normalize()

@@ -27,6 +27,7 @@ func TestWrongTypesSayWhatWasExpected(t *testing.T) {
 		"fraction":         {replicas("1.0"), []string{`7: spec.controlPlane.replicas: expected a whole number, found "1.0"`}},
 		"word":             {replicas("one"), []string{`7: spec.controlPlane.replicas: expected a whole number, found "one"`}},
 		"list for number":  {replicas("[1]"), []string{"7: spec.controlPlane.replicas: expected a whole number, found a list"}},
+		"hidden value":     {replicas("!hidden secret"), []string{"7: spec.controlPlane.replicas: the value is hidden; print the spec again with --show-secrets"}},
 		"tag":              {replicas("!!int 1"), []string{"7: spec.controlPlane.replicas: the explicit YAML tag !!int is not supported; write the plain value"}},
 		"yes":              {strings.Replace(local(""), "replicas: 1}\n", "replicas: 1, schedulable: yes}\n", 1), []string{`7: spec.controlPlane.schedulable: expected true or false, found "yes"; write true`}},
 		"text for list":    {local("  network: {upstreamDNS: 192.0.2.53}\n"), []string{`9: spec.network.upstreamDNS: expected a list, found "192.0.2.53"; write [192.0.2.53]`}},

@@ -27,6 +27,8 @@ type Cluster struct {
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`
+	// Origins has FILE:LINE by field path if the spec has bases.
+	Origins map[string]string `json:"-"`
 }
 
 // Metadata names the cluster.

@@ -89,6 +89,10 @@ func (r *reader) value(path *field.Path, n *yaml.Node, v reflect.Value, f fieldI
 	if n == nil || isNull(n) {
 		return
 	}
+	if n.Tag == hiddenTag {
+		r.reject(path, r.position(n), "the value is hidden", "print the spec again with --show-secrets")
+		return
+	}
 	if n.Style&yaml.TaggedStyle != 0 {
 		r.reject(path, r.position(n), fmt.Sprintf("the explicit YAML tag %s is not supported", n.Tag), "write the plain value")
 		return

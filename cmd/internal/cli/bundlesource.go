@@ -120,7 +120,7 @@ func (o *clusterOptions) fetchBundle(c *spec.Cluster, kubernetes, arch string, g
 			trust.Key, err = transport.ParsePublicKey(text)
 		}
 		if err != nil {
-			return nil, &UsageError{fmt.Errorf("%s: spec.bundle.keyPath: %w", c.Path, err)}
+			return nil, &UsageError{fmt.Errorf("%s: spec.bundle.keyPath: %w", c.Origin("spec.bundle.keyPath"), err)}
 		}
 	}
 	// A tag moves when a bundle for another architecture joins it; a digest does not.

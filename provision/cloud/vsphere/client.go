@@ -24,10 +24,10 @@ func Roots(s *spec.Cluster) ([]byte, error) {
 	}
 	pem, err := os.ReadFile(s.Beside(path))
 	if err != nil {
-		return nil, remedy.Refuse("%s: spec.provider.vsphere.caPath: %v", s.Path, err)
+		return nil, s.Refuse("spec.provider.vsphere.caPath", err)
 	}
 	if !x509.NewCertPool().AppendCertsFromPEM(pem) {
-		return nil, remedy.Refuse("%s: spec.provider.vsphere.caPath: %s contains no PEM certificate", s.Path, path)
+		return nil, s.Refuse("spec.provider.vsphere.caPath", fmt.Errorf("%s contains no PEM certificate", path))
 	}
 	return pem, nil
 }
