@@ -25,6 +25,7 @@ var featureTests = map[string][]string{
 	"Hourly etcd backups":             {"TestHA/ABackupIsRestored", "TestWhatIsSaidIsTrue/OffSiteBackupRestoresALostControlPlane"},
 	"Hardened defaults":               {"TestAddons/AnAuditorFindsNothing", "TestAddons/ACompanysLoginAndRegistry", "TestAddons/PoliciesBlockAndOpen"},
 	"Helm charts and manifests":       {"TestAddons/ABrokenChartLeavesTheFormerPodsServing"},
+	"cloud controller for SSH hosts":  {"TestSSHCloudController"},
 	"audit of security advisories":    {"TestWhatIsSaidIsTrue/AuditNamesAffectedHosts"},
 	"Signed bundles":                  {"TestWhatIsSaidIsTrue/SignedBundleServesTheCluster", "TestHA/NobodyOutsideWasAsked"},
 }
