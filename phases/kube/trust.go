@@ -23,8 +23,8 @@ const (
 	// (kubernetes, pkg/controller/certificates/rootcacertpublisher).
 	trustName = "kube-root-ca.crt"
 	trustKey  = "ca.crt"
-	// lag is how long a node may give a new pod the object as it was.
-	lag = 10 * time.Second
+	// TrustLag is how long a node may give a new pod the object as it was.
+	TrustLag = 10 * time.Second
 	// restartedAnnotation has a workload's controller replace its pods, as "kubectl rollout restart" does.
 	restartedAnnotation = "kubectl.kubernetes.io/restartedAt"
 	// extensionTrustName is the object in kube-system with the authorities that extension API servers trust
@@ -66,7 +66,7 @@ func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment
 		if moment.After(late) {
 			late = moment
 		}
-		if readsTrust(*p) && beganBefore(*p, late.Add(lag)) {
+		if readsTrust(*p) && beganBefore(*p, late.Add(TrustLag)) {
 			visit(workloadOf(*p, sets.Items), p)
 		}
 	})

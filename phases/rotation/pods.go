@@ -54,7 +54,8 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 			left, err = e.Kube.Distrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), since)
 			return err
 		}
-		published := health.Condition{Name: "new CA published to all namespaces", Timeout: publishTimeout, Every: time.Second, Check: look, GiveUp: o.overtaken}
+		published := health.Condition{Name: "new CA published to all namespaces", Timeout: publishTimeout, Every: time.Second, GiveUp: o.overtaken}
+		published.Check = afterTrustLag(look, func() bool { return len(left) > 0 })
 		if err := onlyOvertaken(health.Wait(ctx, []health.Condition{published}, "pods", to)); err != nil || len(left) == 0 {
 			return err
 		}
@@ -90,6 +91,24 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		}
 		return onlyOvertaken(health.Wait(ctx, []health.Condition{begun}, "pods", to))
 	})
+}
+
+// afterTrustLag extends the check that the CA is published. If pods must restart, it passes only after kube.TrustLag,
+// because an earlier replacement would count as an old pod, and nothing would restart it again.
+func afterTrustLag(published func(context.Context) error, mustRestart func() bool) func(context.Context) error {
+	var since time.Time
+	return func(ctx context.Context) error {
+		if err := published(ctx); err != nil {
+			return err
+		}
+		if since.IsZero() {
+			since = time.Now()
+		}
+		if mustRestart() && time.Since(since) < kube.TrustLag {
+			return errors.New("the kubelets may not have received the new CA yet")
+		}
+		return nil
+	}
 }
 
 // podsToEvict returns, by node, the pods without the new CA whose controller recreates them but has no rolling restart,
