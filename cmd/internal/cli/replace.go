@@ -26,7 +26,8 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 			"affected worker pool first gets one temporary worker.\n\n" +
 			"With --unhealthy, replaces each worker whose machine is gone or whose Node has not been Ready for\n" +
 			"--not-ready-for. It changes nothing if the spec has unapplied changes, the control plane is unhealthy\n" +
-			"or more than a third of the workers are affected. On SSH hosts, it only reports them.\n\n" +
+			"or more than a third of the workers are affected. One worker is always allowed. The machines are\n" +
+			"deleted without a drain. On SSH hosts, it only reports them.\n\n" +
 			"If the host's address changed, update the spec first. The command refuses to run if etcd would lose\n" +
 			"quorum. To resume after an interruption, run the same command again.",
 		Example: "  clusterctl replace cluster.yaml cp-2\n  clusterctl replace cluster.yaml worker-1 --yes\n  clusterctl replace cluster.yaml --outdated\n  clusterctl replace cluster.yaml --unhealthy --yes",

@@ -309,7 +309,7 @@ func exitCodesHelp() string {
 		{exitDone, "success"},
 		{exitFailed, "failure"},
 		{exitChanges, "\"plan --detailed-exitcode\" found changes, or \"certs check\" found only warnings"},
-		{exitUsage, "invalid spec or command line"},
+		{exitUsage, "invalid spec or command line, or a refused operation"},
 		{exitUnreachable, "a host is unreachable or rejected the login"},
 		{exitLocked, "another clusterctl process holds the cluster lock or changed the cluster state"},
 		{exitAdvisories, "\"audit\" found an advisory in linked code"},
