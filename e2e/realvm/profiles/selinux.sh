@@ -92,5 +92,5 @@ step_denials() {
 # cluster_denials omits the programs of the VM and semodule, which Debian's policy denies harmless calls.
 cluster_denials() {
   grep -aE 'SELINUX_ERR|avc: *denied.*(scontext=[^ ]*:(init|initrc|dockerd|container|spc|iptables|mount|ifconfig|kmod)_t:|tcontext=[^ ]*:(container|var_lib_t)|/opt/clusterctl)' "$work/audit.log" |
-    grep -av -e 'comm="semodule"' -e 'comm="testpod".*tcontext=[^ ]*:container_file_t:s0:c' || true
+    grep -av -e '{ search } .*comm="semodule"' -e 'comm="testpod".*tcontext=[^ ]*:container_file_t:s0:c' || true
 }
