@@ -95,6 +95,7 @@ func killedUpgrade(t *testing.T, c *harness.Cluster) {
 	c.ImportImage(t, upWorkers...)
 	c.Kubectl(t, "apply", "--filename", harness.Manifest(t, "web.yaml"), "--filename", harness.Manifest(t, "budget.yaml"))
 	c.Kubectl(t, "rollout", "status", "deployment/web", "--timeout=90s")
+	c.Kubectl(t, "delete", "configmap/coredns", "--namespace=kube-system") // Evicted DNS pods cannot start until up has restored it.
 	c.CLI(t, "upgrade", "plan", c.Spec).Exits(t, 0).Says(t, "kube-apiserver", harness.FormerVersion, "restart kubelet and kube-proxy on "+upWorkers[0]+", then "+upWorkers[1])
 
 	api := c.BalancedClient(t, upWorkers[1])

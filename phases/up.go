@@ -30,7 +30,7 @@ func Up() []engine.Phase {
 		{Name: "runtime", Doc: "set up the container runtime, images and the node-local API load balancer", Waves: runtimeWaves},
 		{Name: "controllers", Doc: "start or update controller managers and schedulers", Waves: controllerWaves},
 		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlane},
-		{Name: "objects", Doc: "apply RBAC for nodes and users", Waves: bootstrapObjects, Replan: true},
+		{Name: "objects", Doc: "apply RBAC for nodes and users, and repair the configuration of bundled add-ons", Waves: bootstrapObjects, Replan: true},
 		{Name: "nodes", Doc: "start or update kubelets, kube-proxy and the pod network", Waves: nodeWaves, Gates: gate.Nodes},
 		{Name: "renewal", Doc: "set up automatic certificate renewal", Waves: only(cluster.Everything, renewal.Component{}.Name())},
 		{Name: "gone", Doc: "remove unreachable hosts that are no longer in the spec", Waves: leaveWaves(cluster.Gone)},
@@ -148,7 +148,7 @@ func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 		return nil, err
 	}
 	metrics, err := kubernetes.MetricsObjects(c.Spec, c.Inventory)
-	return []engine.Wave{{Resources: slices.Concat(rs, cloud, metrics)}}, err
+	return []engine.Wave{{Resources: slices.Concat(rs, cloud, metrics, c.AddonRepairs())}}, err
 }
 
 // nodeWaves: the pod network's program begins and waits for its node, a kubelet registers it, then labels follow, and
