@@ -141,7 +141,7 @@ e2e: base-bundle ## Run the end-to-end tests of the main paths; RUN=TEST/SCENARI
 
 .PHONY: long
 long: bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, expired certificates, key rotation and simulated AWS
-	@$(call TAGGED,long,80m)
+	@$(call TAGGED,long,80m) -parallel 2
 
 .PHONY: soak
 soak: bundle pulumi ## Run the release tests (more cases of each feature, recovery on new hosts, all clouds, interruptions), then "make bench"

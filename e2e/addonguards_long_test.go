@@ -22,7 +22,7 @@ kind: Cluster
 metadata: {name: e2e-guards}
 spec:
   kubernetes: {version: ` + harness.KubernetesVersion + `}
-  provider: {local: {}}
+  provider: {local: {subnet: 10.89.87.0/24}}
   controlPlane: {replicas: 1, schedulable: true}
   addons:
     metrics: none
@@ -31,6 +31,7 @@ spec:
 
 // TestAddonGuardsOnACluster changes charts on a cluster with a garbage collector, volumes and webhook pods.
 func TestAddonGuardsOnACluster(t *testing.T) {
+	t.Parallel()
 	c := harness.NewCluster(t, "e2e-guards", guardsSpec, "PASSWORD=hunter2-S3cret")
 	charts := filepath.Join(filepath.Dir(c.Spec), "charts")
 	if err := errors.Join(os.RemoveAll(charts), os.CopyFS(charts, os.DirFS("testdata/guards"))); err != nil {

@@ -24,6 +24,7 @@ const ownAddons = "    manifests: [{name: store, path: store}]\n    charts: [{na
 
 // TestAddons uses what comes with a cluster as people do on its first day, and a chart of their own.
 func TestAddons(t *testing.T) {
+	t.Parallel()
 	example, err := os.ReadFile("../examples/local.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestAdoptThreeControlPlanes(t *testing.T) {
+	t.Parallel()
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3})
 	a.Adopt(t)
 	a.Adopt(t, "--finalize")
@@ -18,6 +19,7 @@ func TestAdoptThreeControlPlanes(t *testing.T) {
 }
 
 func TestAdoptionOfALivedInClusterRollsBack(t *testing.T) {
+	t.Parallel()
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
 	a.VerifyEditsNamed(t, a.Adopt(t))
 	a.VerifyAdopted(t)

@@ -27,16 +27,17 @@ kind: Cluster
 metadata: {name: NAME}
 spec:
   kubernetes: {version: ` + harness.KubernetesVersion + `}
-  provider: {local: {subnet: 10.89.203.0/24}}
+  provider: {local: {subnet: NETWORK.0/24}}
   controlPlane: {replicas: 1}
   addons: {metrics: none}
 `
 
 // TestEtcdHosts: etcd runs on a host of its own, and moves to the control plane with its data.
 func TestEtcdHosts(t *testing.T) {
+	t.Parallel()
 	const name, plane, host = "e2e-etcdhosts", "e2e-etcdhosts-cp-1", "e2e-etcdhosts-etcd-1"
 	const apart = "  etcd: {replicas: 1}\n"
-	c := harness.NewCluster(t, name, strings.Replace(etcdSpec, "NAME", name, 1)+apart)
+	c := harness.NewCluster(t, name, strings.NewReplacer("NAME", name, "NETWORK", "10.89.204").Replace(etcdSpec)+apart)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	if got := strings.TrimSpace(c.Kubectl(t, "get", "nodes", "--output", "name")); got != "node/"+plane {
@@ -59,8 +60,9 @@ func TestEtcdHosts(t *testing.T) {
 
 // TestExternalEtcd: a cluster keeps its data in an etcd of this machine, which others use, too.
 func TestExternalEtcd(t *testing.T) {
+	t.Parallel()
 	const name = "e2e-external"
-	c := harness.NewCluster(t, name, strings.Replace(etcdSpec, "NAME", name, 1)+`  etcd:
+	c := harness.NewCluster(t, name, strings.NewReplacer("NAME", name, "NETWORK", "10.89.203").Replace(etcdSpec)+`  etcd:
     external:
       endpoints: ["https://10.89.203.1:23790"]
       caFile: ca.pem

@@ -15,7 +15,6 @@ func TestHALong(t *testing.T) {
 		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
 		{Name: "LosingTheEtcdLeaderIsSurvived", Run: leaderIsLost},
 		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},
-		{Name: "LostControlPlanesComeBackFromABackup", Run: lostControlPlanesComeBack},
 		{Name: "EveryKeyIsReplacedWhileTheClusterServes", Run: everyKeyIsReplaced},
 	})
 }

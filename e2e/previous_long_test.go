@@ -30,6 +30,7 @@ func previousBinary(t *testing.T, commit string) string {
 
 // TestAClusterOfThePreviousReleaseContinues starts from the last release of each earlier cluster format.
 func TestAClusterOfThePreviousReleaseContinues(t *testing.T) {
+	t.Parallel()
 	for _, r := range []struct {
 		commit string
 		format int
@@ -89,6 +90,7 @@ spec:
 
 // TestUpdatingTheCLIRestartsNothing applies the spec of a cluster that the latest release created.
 func TestUpdatingTheCLIRestartsNothing(t *testing.T) {
+	t.Parallel()
 	previous := previousBinary(t, "3c9427d3")
 	c := harness.NewCluster(t, "e2e-latest", `apiVersion: clusterctl/v1alpha1
 kind: Cluster

@@ -53,6 +53,7 @@ spec:
 
 // TestSSHCloudController creates a cluster whose nodes an add-on initializes, and then adds a worker.
 func TestSSHCloudController(t *testing.T) {
+	t.Parallel()
 	rack := harness.NewRack(t, "hs-ccm-hosts")
 	inv := rack.Machines(t, "hs-ccm-cp")
 	plane, worker := inv.Hosts[0], inv.Hosts[1]

@@ -18,6 +18,7 @@ const (
 
 // TestWhatIsSaidIsTrue breaks what programs do not say of themselves, on the smallest cluster: each part leaves it whole.
 func TestWhatIsSaidIsTrue(t *testing.T) {
+	t.Parallel()
 	example, err := os.ReadFile("../examples/local.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -51,6 +51,7 @@ var tenantWorkers = []string{"e2e-tenant-a-1", "e2e-tenant-b-1"}
 
 // TestRolloutsProtectWorkloads reboots two workers that may be down at the same time, but share a slow StatefulSet.
 func TestRolloutsProtectWorkloads(t *testing.T) {
+	t.Parallel()
 	c := harness.NewCluster(t, "e2e-tenant", tenantSpec)
 	dir := filepath.Dir(c.Spec)
 	if err := os.WriteFile(filepath.Join(dir, "hook.sh"), []byte(tenantHook), 0o755); err != nil {

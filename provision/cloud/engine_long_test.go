@@ -27,6 +27,7 @@ func TestLifeOfACluster(t *testing.T) {
 // TestAccountWithTooFewPublicAddresses: machines that a failed run made stay with their image, though there is a newer one
 // when the account has more addresses, and those that it made for a spec that asked for more are reached at theirs.
 func TestAccountWithTooFewPublicAddresses(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, awsCase())
 	b.of.settings = strings.Replace(b.of.settings, "ssh: private", "ssh: public", 1)
 	fails := func(s *spec.Cluster, host string) {
@@ -123,6 +124,7 @@ func TestInterruptLetsTheMachineInFlightFinish(t *testing.T) {
 
 // Case 33: what is wrong with the state is said, and never leads to a second cluster.
 func TestStateThatCannotBeTrusted(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, awsCase())
 	s := b.cluster(1, 1, "")
 	b.ensure(s)
