@@ -65,7 +65,7 @@ func (r *renderer) decide(ctx context.Context) (c change, err error) {
 	if installed != nil {
 		c.operation, revision = upgrade, c.history.nextRevision()
 		if c.deployed, err = r.parse(installed.Manifest, installed.Hooks); err != nil {
-			return c, &ChartError{r.release.Source, err}
+			return c, &ChartError{r.release.Name, r.release.Source, err}
 		}
 	}
 	if c.why = c.history.outdated(r.release); c.why == "" {
@@ -102,7 +102,7 @@ func (r *renderer) decide(ctx context.Context) (c change, err error) {
 func (r *renderer) checkOwners(objects []resource.Manifest, live liveObjects) error {
 	for _, m := range objects {
 		if o := live[m.Key()]; o != nil && !kube.Owned(o) && kube.ReleaseOf(o) != "" && kube.ReleaseOf(o) != r.release.Title() {
-			return &ChartError{r.release.Source, remedy.With(fmt.Errorf("%s belongs to Helm release %s", m.Title(), kube.ReleaseOf(o)),
+			return &ChartError{r.release.Name, r.release.Source, remedy.With(fmt.Errorf("%s belongs to Helm release %s", m.Title(), kube.ReleaseOf(o)),
 				"to adopt that release, use its name and namespace in the spec")}
 		}
 	}

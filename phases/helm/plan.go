@@ -104,7 +104,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	}
 	if c.why != "" && !p.Unreachable {
 		if err := checkSize(r, c.target); err != nil {
-			return &ChartError{r.Source, err}
+			return &ChartError{r.Name, r.Source, err}
 		}
 	}
 	r.Sensitive, r.Changes = charts.release.Sensitive, valueChanges(c.history.installed(), r)
@@ -125,7 +125,7 @@ func (p *planner) expand(ctx context.Context, r resource.Release) error {
 	}
 	objects, err := p.objects(r, c)
 	if err != nil {
-		return &ChartError{r.Source, err}
+		return &ChartError{r.Name, r.Source, err}
 	}
 	before, after := c.operation.hookEvents()
 	p.add(r)

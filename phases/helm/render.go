@@ -31,8 +31,8 @@ import (
 
 // ChartError reports that a chart cannot be used with its values. It contains no secret value.
 type ChartError struct {
-	Chart string
-	Err   error
+	Release, Chart string
+	Err            error
 }
 
 func (e *ChartError) Error() string {
@@ -154,7 +154,7 @@ func (r *renderer) render(ctx context.Context, revision int, funcs template.Func
 		err = r.guardSecrets(ctx, revision, out, err)
 	}
 	if err != nil {
-		return out, &ChartError{r.release.Source, mask(source.Quiet(err), r.lookedUp)}
+		return out, &ChartError{r.release.Name, r.release.Source, mask(source.Quiet(err), r.lookedUp)}
 	}
 	return out, nil
 }

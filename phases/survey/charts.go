@@ -18,8 +18,8 @@ func (s *survey) planCharts(ctx context.Context, target helm.Target, want []reso
 	}
 	target.Kubernetes = s.Cluster.Spec.Spec.Kubernetes.Version
 	addons, facts, err := helm.Plan(ctx, target, s.Cluster.Addons)
-	if _, invalid := errors.AsType[*helm.ChartError](err); invalid {
-		return nil, remedy.Refuse("%s: spec.addons: %v", s.Cluster.Spec.Path, err)
+	if failure, invalid := errors.AsType[*helm.ChartError](err); invalid {
+		return nil, remedy.Refuse("%s: spec.addons: %v", s.Cluster.Spec.ChartOrigin(failure.Release), err)
 	}
 	if err != nil {
 		return nil, err

@@ -47,12 +47,13 @@ func backendRoots(s *spec.Cluster) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
+	origin := s.ProviderOrigin("backendCAPath")
 	pem, err := os.ReadFile(s.Beside(path))
 	if err != nil {
-		return nil, remedy.Refuse("%s: backendCAPath: %v", s.Path, err)
+		return nil, remedy.Refuse("%s: backendCAPath: %v", origin, err)
 	}
 	if !x509.NewCertPool().AppendCertsFromPEM(pem) {
-		return nil, remedy.Refuse("%s: backendCAPath: %s contains no PEM certificate", s.Path, path)
+		return nil, remedy.Refuse("%s: backendCAPath: %s contains no PEM certificate", origin, path)
 	}
 	return append(pem, '\n'), nil
 }

@@ -29,6 +29,21 @@ func (c *Cluster) Origin(field string) string {
 	return c.Path
 }
 
+// ChartOrigin returns the Origin of the chart with this release name.
+func (c *Cluster) ChartOrigin(name string) string {
+	for _, e := range c.addonEntries() {
+		if e.Chart != nil && e.Name == name {
+			return c.Origin(pathText(e.path))
+		}
+	}
+	return c.Path
+}
+
+// ProviderOrigin returns the Origin of a field of the spec's provider.
+func (c *Cluster) ProviderOrigin(field string) string {
+	return c.Origin(pathText(at("provider", c.Spec.Provider.names()[0], field)))
+}
+
 // Refuse reports a field that is valid but unusable, such as the path of a missing file.
 func (c *Cluster) Refuse(field string, err error) error {
 	return remedy.Refuse("%s: %s: %v", c.Origin(field), field, err)
