@@ -4,13 +4,9 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
-	"slices"
-	"strings"
 )
 
 func main() {
@@ -44,23 +40,4 @@ func printTests(packages []testPackage) {
 			fmt.Println(p.dir, name)
 		}
 	}
-}
-
-// runTests runs one package at a time, because local clusters share the machine. It continues after a failure.
-func runTests(packages []testPackage, tag string, flags []string) error {
-	var failed []string
-	for _, p := range packages {
-		cmd := exec.Command("go", slices.Concat([]string{"test", "-tags", tag, "-run", p.pattern()}, flags, []string{p.dir})...)
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-		var exit *exec.ExitError
-		if err := cmd.Run(); errors.As(err, &exit) && exit.Exited() {
-			failed = append(failed, p.dir)
-		} else if err != nil {
-			return err
-		}
-	}
-	if len(failed) > 0 {
-		return fmt.Errorf("%s tests failed in %s", tag, strings.Join(failed, ", "))
-	}
-	return nil
 }
