@@ -149,7 +149,7 @@ func TestUpstreamNetworkSuites(t *testing.T) {
 	} {
 		t.Run(suite.name, func(t *testing.T) {
 			results := filepath.Join(harness.Paths.Failures, "ds-up-"+suite.name)
-			r := c.CLI(t, "conformance", c.Spec, "--focus", suite.focus, "--processes", "12", "--results", results).Exits(t, 0)
+			r := c.Conformance(t, "--focus", suite.focus, "--processes", "12", "--results", results).Exits(t, 0)
 			t.Log(r.Stdout)
 			var passed int
 			if m := regexp.MustCompile(`(\d+) tests passed, 0 failed\.`).FindStringSubmatch(r.Stdout); m != nil {

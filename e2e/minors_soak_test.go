@@ -75,7 +75,7 @@ spec:
   workers: [{name: default, replicas: 2}]
 `)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "is a pre-release")
-	t.Log(c.CLI(t, "conformance", c.Spec, "--quick", "--results", filepath.Join(t.TempDir(), "results")).Exits(t, 0).Says(t, "tests passed, 0 failed").Stdout)
+	t.Log(c.Conformance(t, "--quick", "--results", filepath.Join(t.TempDir(), "results")).Exits(t, 0).Says(t, "tests passed, 0 failed").Stdout)
 }
 
 // TestAdoptOldestMinor adopts a kubeadm cluster of the oldest supported version, and upgrades it.

@@ -25,7 +25,7 @@ func TestNetworkPolicySuite(t *testing.T) {
 	c := harness.NewCluster(t, "e2e-netpol", harness.Replace(t, text, "\n      replicas: 1", "\n      replicas: 2")+"  addons: {metrics: none}\n")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	t.Run("NewPodsWaitForThePolicyUnit", func(t *testing.T) { newPodsWaitForPolicies(t, c) })
-	r := c.CLI(t, "conformance", c.Spec, "--focus", "Netpol", "--results", filepath.Join(t.TempDir(), "results")).Exits(t, 0)
+	r := c.Conformance(t, "--focus", "Netpol", "--results", filepath.Join(t.TempDir(), "results")).Exits(t, 0)
 	if !regexp.MustCompile(`\b[4-9]\d tests passed, 0 failed`).MatchString(r.Stdout) {
 		t.Errorf("want at least 40 passed tests:\n%s", r.Stdout)
 	}

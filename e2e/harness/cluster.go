@@ -77,6 +77,12 @@ func (c *Cluster) CLI(t *testing.T, args ...string) Result {
 	return Command{Args: args, Env: c.Env}.Run(t)
 }
 
+// Conformance runs upstream test suites, which can take longer than the default timeout on a busy machine.
+func (c *Cluster) Conformance(t *testing.T, flags ...string) Result {
+	t.Helper()
+	return Command{Args: append([]string{"conformance", c.Spec}, flags...), Env: c.Env, Timeout: 30 * time.Minute}.Run(t)
+}
+
 // Kubectl runs the bundle's kubectl as the administrator and gives what it printed.
 func (c *Cluster) Kubectl(t *testing.T, args ...string) string {
 	t.Helper()

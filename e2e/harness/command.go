@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// commandTime is more than any single command takes.
+// commandTime is the default timeout of a command.
 const commandTime = 10 * time.Minute
 
 // Command is one call of the program under test.
@@ -28,6 +28,7 @@ type Command struct {
 	Env     []string // NAME=value, beside the test's own environment
 	Stdin   string
 	User    uint32 // not 0: run as this user and group
+	Timeout time.Duration
 }
 
 // Result is how a command ended.
@@ -109,7 +110,7 @@ func (t *transcript) String() string {
 // Start starts a command; it is killed at the end of the test at the latest.
 func (c Command) Start(t *testing.T) *Process {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), commandTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), cmp.Or(c.Timeout, commandTime))
 	r := &Process{Cmd: exec.CommandContext(ctx, cmp.Or(c.Program, Paths.Program), c.Args...), began: time.Now(), ended: make(chan struct{})}
 	r.Cmd.Dir = Paths.Work
 	r.Cmd.Env = append(os.Environ(), c.Env...)
