@@ -204,7 +204,8 @@ func unplug(h *netlink.Handle, name string) error {
 	if err == nil {
 		err = h.LinkDel(link)
 	}
-	if err != nil {
+	// The kernel deletes the interfaces of a deleted namespace, and their peers, in the background.
+	if err != nil && !errors.Is(err, unix.ENODEV) {
 		return fmt.Errorf("cannot delete interface %s: %w", name, err)
 	}
 	return nil
