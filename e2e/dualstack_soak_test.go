@@ -40,7 +40,7 @@ const dualRanges = `podCIDR: "10.244.0.0/16,fd89:40:244::/56", serviceCIDR: "10.
 func TestDualStack(t *testing.T) {
 	c := newFamiliesCluster(t, "ds", harness.KubernetesVersion, "10.89.40.0/24,fd89:40:40::/64", 1, dualRanges+", vxlanPort: 4789",
 		`metrics: none, ingress: traefik, dns: {cache: node}, loadBalancer: {addresses: [10.89.40.200/31, "fd89:40:40::200/127"]}`)
-	c.CLI(t, "bundle", "build", "--kubernetes", harness.KubernetesVersion, "--with", "ingress,loadbalancer").Exits(t, 0)
+	buildBundle(t, harness.KubernetesVersion, "--with", "ingress,loadbalancer")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	deployWeb(t, c)

@@ -31,7 +31,7 @@ spec:
     metrics: none
     ingress: traefik
 `, harness.KubernetesVersion, workers, cni)+poolLine)
-	c.CLI(t, "bundle", "build", "--kubernetes", harness.KubernetesVersion, "--with", "ingress,loadbalancer").Exits(t, 0)
+	buildBundle(t, harness.KubernetesVersion, "--with", "ingress,loadbalancer")
 	return c
 }
 

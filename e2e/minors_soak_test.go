@@ -15,7 +15,7 @@ import (
 
 func buildBundle(t *testing.T, version string, flags ...string) {
 	t.Helper()
-	harness.Command{Args: append([]string{"bundle", "build", "--kubernetes", version}, flags...)}.Run(t).Exits(t, 0)
+	harness.Command{Args: append([]string{"bundle", "build", "--kubernetes", version}, flags...), Timeout: time.Hour}.Run(t).Exits(t, 0)
 }
 
 // TestNewestMinor emulates the default version with the newest one, rolls back, and then upgrades, all under load.
