@@ -73,6 +73,18 @@ func TestRemoveCleansACustomKubeletDirectory(t *testing.T) {
 	m.sh(t, "! grep /pods/1/ /proc/self/mountinfo && test ! -e /var/lib/data/pods && test ! -e /var/lib/kubelet")
 }
 
+func TestRemoveDeletesInterruptedKubeletCheckpoints(t *testing.T) {
+	claim, m := claimOf(t, "uid-1", ""), newMachine(t)
+	m.join(t, claim)
+	m.sh(t, "mkdir -p /var/lib/data/.1 && cd /var/lib/data && install -m 644 /dev/null .2 && umask 077 && touch .2647989424 .3-notes ../kubelet/.42")
+	v := vacant(claim)
+	v.KubeletDir = "/var/lib/data"
+	if _, err := Remove(t.Context(), m, v); err != nil {
+		t.Error(err)
+	}
+	m.sh(t, "cd /var/lib/data && test ! -e .2647989424 && test ! -e ../kubelet && ls -d .1 .2 .3-notes")
+}
+
 func TestRemoveStopsIfUnmountFails(t *testing.T) {
 	claim, m := claimOf(t, "uid-1", ""), newMachine(t)
 	m.join(t, claim)

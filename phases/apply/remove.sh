@@ -41,6 +41,8 @@ entries() ( # directory, patterns of known entries; prints real paths
 kubelet_data() { # A custom directory counts as shared. The default one still has the sockets of device plugins.
   for root in /var/lib/kubelet $kubelet_dir; do
     entries "$root" 'pods pods-api plugins plugins_registry pod-resources device-plugins checkpoints image_manager pinning *_manager_state* *_pods_state dra_health_state graceful_node_shutdown_state'
+    # An interrupted checkpoint write leaves a file that is named with a dot and a number (kubelet, util/store/filestore.go).
+    find "$(readlink -e "$root")" -maxdepth 1 -type f -perm 600 -name '.[0-9]*' ! -name '.*[!0-9]*' 2>/dev/null
   done
 }
 # The runtime of an adopted host had its data before clusterctl, and other programs may use it.
