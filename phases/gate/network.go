@@ -34,11 +34,15 @@ import (
 // networkTimeout is how long service rules and names may take to follow the last change.
 const networkTimeout = time.Minute
 
+// networkConcurrency limits how many hosts are checked at once. Each check makes several TLS handshakes on this machine,
+// and thousands of simultaneous handshakes time out on a healthy cluster. Eight rounds of timeouts still fit into one health check.
+func networkConcurrency(hosts int) int { return max(64, (hosts+7)/8) }
+
 // pathGate: the network that people's pods use works from every host. Programs that say that they are healthy prove
 // nothing about it: rules may have been flushed, and the way between two hosts may be closed.
 func pathGate(e *engine.Env) []health.Condition {
 	return []health.Condition{{Name: "cluster network healthy", Timeout: networkTimeout, Every: time.Second / 2, Check: func(ctx context.Context) error {
-		faults, err := AskNetwork(ctx, e, len(e.Cluster.Inventory.Hosts))
+		faults, err := AskNetwork(ctx, e, networkConcurrency(len(e.Cluster.Inventory.Hosts)))
 		if err != nil {
 			return err
 		}
