@@ -41,13 +41,16 @@ func networkConcurrency(hosts int) int { return max(64, (hosts+7)/8) }
 // pathGate: the network that people's pods use works from every host. Programs that say that they are healthy prove
 // nothing about it: rules may have been flushed, and the way between two hosts may be closed.
 func pathGate(e *engine.Env) []health.Condition {
+	// A retry skips the hosts that passed. In a large cluster, a different host can time out in every attempt.
+	passed := map[string]bool{}
 	return []health.Condition{{Name: "cluster network healthy", Timeout: networkTimeout, Every: time.Second / 2, Check: func(ctx context.Context) error {
-		faults, err := AskNetwork(ctx, e, networkConcurrency(len(e.Cluster.Inventory.Hosts)))
+		faults, err := askNetworkExcept(ctx, e, networkConcurrency(len(e.Cluster.Inventory.Hosts)), passed)
 		if err != nil {
 			return err
 		}
 		var errs []error
 		for _, h := range e.Cluster.Nodes() {
+			passed[h.Name] = len(faults[h.Name]) == 0
 			if err := errors.Join(faults[h.Name]...); err != nil && !e.SkipHost(h.Name, err) {
 				errs = append(errs, access.At(h.Name, err))
 			}
@@ -59,6 +62,11 @@ func pathGate(e *engine.Env) []health.Condition {
 // AskNetwork asks from every host that is reached, parallel at a time, for what its pods need, and for traefik at the
 // host's own ports; and from control planes for the kubelets. It returns by host an error for each thing that does not answer.
 func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]error, error) {
+	return askNetworkExcept(ctx, e, parallel, nil)
+}
+
+// askNetworkExcept makes no connections from the hosts that passed. They remain targets of the other hosts.
+func askNetworkExcept(ctx context.Context, e *engine.Env, parallel int, passed map[string]bool) (map[string][]error, error) {
 	hosts := slices.DeleteFunc(e.Cluster.Nodes(), func(h inventory.Host) bool { return e.Skipped(h.Name) })
 	target, err := networkTarget(ctx, e, hosts)
 	if err != nil {
@@ -70,6 +78,9 @@ func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]
 	}
 	faults := make([][]error, len(hosts))
 	err = fanout.Each(ctx, parallel, hosts, func(i int, h inventory.Host) error {
+		if passed[h.Name] {
+			return nil
+		}
 		handle, err := e.Hosts.Get(h.Name)
 		if err != nil {
 			return err
