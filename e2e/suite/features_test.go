@@ -1,6 +1,9 @@
 package main
 
 import (
+	"go/format"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -68,13 +71,16 @@ func clusterTests(t *testing.T, tags ...string) (names []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var source []byte
+	var source strings.Builder
 	for _, file := range files {
-		text, err := os.ReadFile(file)
+		positions := token.NewFileSet()
+		withoutComments, err := parser.ParseFile(positions, file, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
-		source = append(source, text...)
+		if err := format.Node(&source, positions, withoutComments); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, tag := range tags {
 		tests, err := taggedTests("..", tag)
@@ -82,7 +88,7 @@ func clusterTests(t *testing.T, tags ...string) (names []string) {
 			t.Fatal(err)
 		}
 		for _, test := range tests {
-			_, body, _ := strings.Cut(string(source), "\nfunc "+test+"(")
+			_, body, _ := strings.Cut(source.String(), "\nfunc "+test+"(")
 			body, _, _ = strings.Cut(body, "\n}\n")
 			names = append(names, test)
 			for _, match := range scenarioName.FindAllStringSubmatch(body, -1) {
