@@ -3,6 +3,7 @@ package standin
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -189,7 +190,7 @@ func (c *cloud) named(tok string, args map[string]any) (plugin.InvokeResponse, e
 		t, err = c.world.find(typ, arn)
 		ok = err == nil
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errGone) {
 		return plugin.InvokeResponse{}, err
 	}
 	if ok {
@@ -198,6 +199,8 @@ func (c *cloud) named(tok string, args map[string]any) (plugin.InvokeResponse, e
 		return answer(out)
 	}
 	switch {
+	case strings.HasPrefix(tok, "aws:"):
+		return plugin.InvokeResponse{}, fmt.Errorf("reading %s (%s): couldn't find resource", what, name)
 	case what == "Folder":
 	case what == "VirtualMachine" && args["folder"] == nil: // the template
 		return answer(map[string]any{"id": c.world.told("newest-image", "template-1"), "guestId": "debian12_64Guest", "networkInterfaceTypes": []any{"vmxnet3"}})

@@ -111,7 +111,7 @@ func (b *builder) nameOf(kind, name string) string {
 
 // missing tells whether a look-up failed because there is no such thing.
 func missing(err error) bool {
-	return slices.ContainsFunc([]string{"couldn't find resource", "empty result", "no matching", "not found", "NotFound", "NoSuchEntity"}, func(s string) bool {
+	return slices.ContainsFunc([]string{"couldn't find resource", "empty result", "no matching", "NotFound", "NoSuchEntity"}, func(s string) bool {
 		return strings.Contains(err.Error(), s)
 	})
 }
