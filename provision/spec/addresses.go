@@ -263,11 +263,14 @@ type Loaded struct {
 func LoadAll(paths []string) []Loaded {
 	out := make([]Loaded, len(paths))
 	files := make([]*validator, len(paths))
+	var documents []*document
 	for i, path := range paths {
 		out[i].Path = path
 		data, err := readFile(path)
 		if err == nil {
-			files[i], err = parse(path, data)
+			d := readDocument(path, data)
+			documents = append(documents, d)
+			files[i], err = d.decode()
 		}
 		out[i].Err = err
 	}
@@ -275,6 +278,7 @@ func LoadAll(paths []string) []Loaded {
 		if v == nil {
 			continue
 		}
+		v.checkNotExtended(documents)
 		for _, other := range files[:i] {
 			if other != nil {
 				v.checkTwin(other)

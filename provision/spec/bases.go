@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
 // WithoutBases returns paths without the files that have no cluster name and that another of the files extends.
@@ -23,6 +24,22 @@ func WithoutBases(paths []string) []string {
 		info, err := os.Stat(path)
 		return err == nil && slices.ContainsFunc(bases, (&layer{info: info}).is) && NameIn(path) == ""
 	})
+}
+
+// checkNotExtended refuses a cluster that another spec uses as a base. The file may be a base that kept its name, which must
+// not be created, or a cluster, which must not be skipped silently.
+func (v *validator) checkNotExtended(documents []*document) {
+	info, err := os.Stat(v.c.File)
+	if err != nil {
+		return
+	}
+	for _, d := range documents {
+		if own := len(d.layers) - 1; slices.ContainsFunc(d.layers[:own], (&layer{info: info}).is) {
+			v.add(field.NewPath("metadata", "name"), "must not be set in a base, and "+d.layers[own].path+" extends this file",
+				"move the shared settings to a file without a name, and extend that file")
+			return
+		}
+	}
 }
 
 // IsPartial reports whether a file can only be a base. A file that lacks only its name is not partial: it may be a cluster

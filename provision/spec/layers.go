@@ -36,6 +36,8 @@ type layer struct {
 	base bool
 	data []byte
 
+	levels int // length of the longest chain of bases below the file
+
 	root *yaml.Node          // without the fields of Layering, aliases and merge keys; nil if the file is invalid
 	at   map[string]position // of the fields of Layering
 }
@@ -55,13 +57,13 @@ type document struct {
 	root     *yaml.Node // nil if the files cannot be read or merged
 	layers   []*layer   // in the order of merging; the cluster's file is the last
 	origin   map[*yaml.Node]*layer
-	removed  map[string]bool
+	removed  map[string]position // of the last entry of remove for each path, by dottedPath
 	problems []Problem
 }
 
 // readDocument parses a spec file and merges it over its bases.
 func readDocument(name string, data []byte) *document {
-	d := &document{origin: map[*yaml.Node]*layer{}, removed: map[string]bool{}}
+	d := &document{origin: map[*yaml.Node]*layer{}, removed: map[string]position{}}
 	own := &layer{path: name, dir: ".", data: data}
 	root := d.parse(own)
 	if root == nil || valueOf(root, "extends") == nil && valueOf(root, "remove") == nil {
@@ -138,6 +140,10 @@ func (d *document) addBase(chain []*layer, i int) {
 		d.reportEntry(child, "extends", i, fmt.Sprintf("cannot read the base %s: %v", base.path, err), "write the path of a local file, relative to this file")
 		return
 	}
+	merged := slices.IndexFunc(d.layers, base.is)
+	if merged >= 0 {
+		base = d.layers[merged]
+	}
 	switch first := slices.IndexFunc(chain, base.is); {
 	case first >= 0:
 		var cycle []string
@@ -145,10 +151,13 @@ func (d *document) addBase(chain []*layer, i int) {
 			cycle = append(cycle, l.path)
 		}
 		d.reportEntry(child, "extends", i, "the files extend each other in a cycle: "+strings.Join(append(cycle, base.path), " -> "), "remove one of these references")
-	case len(chain) > maxLevels:
+	case len(chain)+base.levels > maxLevels:
 		d.reportEntry(child, "extends", i, fmt.Sprintf("the bases are nested more than %d levels deep", maxLevels), "list several bases in one extends field instead")
-	case !slices.ContainsFunc(d.layers, base.is):
-		d.add(base, d.parse(base), chain)
+	default:
+		if merged < 0 {
+			d.add(base, d.parse(base), chain)
+		}
+		child.levels = max(child.levels, base.levels+1)
 	}
 }
 

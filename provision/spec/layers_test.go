@@ -153,6 +153,13 @@ func nested(levels int) tree {
 	return f
 }
 
+// rejoined returns a nested cluster that extends the middle of its chain first.
+func rejoined(levels int) tree {
+	f := nested(levels)
+	f["dev.yaml"] = "metadata: {name: dev}\nextends: [5.yaml, 1.yaml]"
+	return f
+}
+
 func TestLayerProblemsNameTheirFileAndLine(t *testing.T) {
 	const pool = commonBase + "  workers: [{name: a, replicas: 1}]\n"
 	for _, tt := range []struct {
@@ -160,6 +167,8 @@ func TestLayerProblemsNameTheirFileAndLine(t *testing.T) {
 		want  string
 	}{
 		{nested(10), ""},
+		{rejoined(10), ""},
+		{rejoined(11), "4.yaml:1: extends[0]: the bases are nested more than 10 levels deep; list several bases in one extends field instead"},
 		{nested(11), "10.yaml:1: extends[0]: the bases are nested more than 10 levels deep; list several bases in one extends field instead"},
 		{tree{"base.yaml": "\nextends: sub/a.yaml", "sub/a.yaml": "extends:\n- ../base.yaml"},
 			"sub/a.yaml:2: extends[0]: the files extend each other in a cycle: base.yaml -> sub/a.yaml -> base.yaml; remove one of these references"},
@@ -178,6 +187,14 @@ func TestLayerProblemsNameTheirFileAndLine(t *testing.T) {
 		{tree{"base.yaml": "kind: ConfigMap", "dev.yaml": "extends: base.yaml\n" + flat("")}, `base.yaml:1: kind: must be "Cluster", found "ConfigMap"`},
 		{tree{"base.yaml": pool, "dev.yaml": dev("remove:\n- spec.workers[a]\n- spec.workers[b]\nspec: {workers: [{name: b, replicas: 1}]}")},
 			`dev.yaml:5: remove[1]: no base sets "spec.workers[b]"; correct the path or delete this entry; put list entries in brackets, as in spec.workers[gpu]`},
+		{tree{"base.yaml": pool, "dev.yaml": dev("remove: spec.kubernetes.version")}, "dev.yaml:3: spec.kubernetes.version: is required"},
+		{tree{"a.yaml": commonBase + "  addons: {manifests: [{name: m, path: m}]}", "base.yaml": "extends: a.yaml\nremove:\n- spec.addons.manifests[m].path"},
+			"base.yaml:3: spec.addons.manifests[0].path: is required"},
+		{tree{"base.yaml": pool, "dev.yaml": dev("remove: spec.controlPlane.replicas\nspec: {controlPlane: {replicas: x}}")},
+			`dev.yaml:4: spec.controlPlane.replicas: expected a whole number, found "x"`},
+		{tree{"base.yaml": commonBase, "dev.yaml": dev("spec: {provider: {ssh: {}}}")},
+			"dev.yaml:3: spec.provider: has spec.provider.local in base.yaml:5 and spec.provider.ssh in dev.yaml:3, but only one provider is allowed; " +
+				"to remove an inherited provider, list it in the top-level field remove"},
 		{tree{"base.yaml": pool, "dev.yaml": dev("spec: {workers: []}")},
 			"dev.yaml:3: spec.workers: an empty value does not remove what base.yaml sets; to remove it, list spec.workers in the top-level field remove"},
 		{tree{"base.yaml": pool, "dev.yaml": dev("spec: {workers: [{name: a, replicas: null}]}")},

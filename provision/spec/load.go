@@ -61,15 +61,12 @@ func NameIn(path string) string {
 // has defaults filled in and names, versions and addresses in one spelling, and passed every
 // check that needs nothing but the file and its bases, which are read relative to name.
 func Parse(name string, data []byte) (*Cluster, error) {
-	v, err := parse(name, data)
+	v, err := readDocument(name, data).decode()
 	if err != nil {
 		return nil, err
 	}
 	return v.c, nil
 }
-
-// parse gives the spec with what knows where in the file each field is.
-func parse(name string, data []byte) (*validator, error) { return readDocument(name, data).decode() }
 
 // decode reads, completes and validates the merged spec.
 func (d *document) decode() (*validator, error) {
@@ -92,6 +89,7 @@ func (d *document) decode() (*validator, error) {
 	problems = append(problems, v.validate()...)
 	c.Spec.ControlPlane.CertSANs = withoutRepeats(c.Spec.ControlPlane.CertSANs) // after validation, which reports by index
 	if len(problems) > 0 {
+		d.locateRemoved(problems, r)
 		invalid := d.invalid(problems)
 		if decoded {
 			invalid.cluster = c

@@ -71,10 +71,11 @@ func (d *document) mergeLayers() {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	for _, l := range d.layers {
 		for i, path := range l.Remove {
-			if !remove(root, cluster, "."+path) && !d.removed[path] {
+			if _, again := d.removed[dottedPath(path)]; !remove(root, cluster, "."+path) && !again {
 				d.reportEntry(l, "remove", i, fmt.Sprintf("no base sets %q", path), "correct the path or delete this entry; put list entries in brackets, as in spec.workers[gpu]")
 			}
-			d.removed[path] = true
+			entry := l.at[field.NewPath("remove").Index(i).String()]
+			d.removed[dottedPath(path)] = position{l.file(), entry.line, entry.column}
 		}
 		root = d.merge(nil, root, l.root, cluster)
 	}

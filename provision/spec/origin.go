@@ -3,6 +3,11 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
 
 	"clusterctl/provision/remedy"
 )
@@ -17,6 +22,35 @@ func (r *reader) origins(file string) map[string]string {
 		out[path] = fmt.Sprintf("%s:%d", cmp.Or(at.file, file), at.line)
 	}
 	return out
+}
+
+// locateRemoved moves each problem about a removed field to the entry of remove. The field's parent may be in a correct base.
+func (d *document) locateRemoved(problems []Problem, r *reader) {
+	for i := range problems {
+		p := &problems[i]
+		_, set := r.at[p.Field]
+		if at, removed := d.removed[d.namedPath(p.Field)]; removed && !set {
+			p.File, p.Line, p.Column = at.file, at.line, at.column
+		}
+	}
+}
+
+// dottedPath returns a path with dots instead of brackets. The field remove accepts both.
+func dottedPath(path string) string { return strings.NewReplacer("[", ".", "]", "").Replace(path) }
+
+// namedPath returns the dottedPath of a field of the merged spec, with the names of list entries instead of their indexes.
+func (d *document) namedPath(field string) string {
+	steps, n, s := strings.Split(dottedPath(field), "."), d.root, shapeOf(reflect.TypeFor[Cluster]())
+	for i, step := range steps {
+		if index, err := strconv.ParseUint(step, 10, 31); err == nil && n != nil && n.Kind == yaml.SequenceNode && int(index) < len(n.Content) {
+			n = n.Content[index]
+			steps[i] = entryName(n, s.entryKey())
+		} else {
+			n = valueOf(n, step)
+		}
+		s = s.child(step)
+	}
+	return strings.Join(steps, ".")
 }
 
 // Origin returns the file and line that set a field, or else its nearest parent. Without bases, it returns the spec's path.

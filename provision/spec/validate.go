@@ -187,6 +187,9 @@ func (v *validator) checkProvider() {
 	path := at("provider")
 	set := p.names()
 	switch {
+	case len(set) > 1 && len(v.read.origin) > 0:
+		v.add(path, fmt.Sprintf("has %s and %s, but only one provider is allowed", v.where(path.Child(set[0])), v.where(path.Child(set[1]))),
+			"to remove an inherited provider, list it in the top-level field remove")
 	case len(set) > 1:
 		v.add(path, fmt.Sprintf("has %s, but only one provider is allowed", strings.Join(set, " and ")), "remove all but one")
 	case len(set) == 0:

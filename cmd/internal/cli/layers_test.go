@@ -61,6 +61,18 @@ func TestBasesAreNotClusters(t *testing.T) {
 	}
 }
 
+func TestBaseWithANameIsNotPlannedAsACluster(t *testing.T) {
+	enterFiles(t, map[string]string{"base.yaml": sharedBase + "metadata: {name: base}", "prod.yaml": "extends: base.yaml\nmetadata: {name: prod}"})
+	t.Setenv("CLUSTERCTL_CACHE", t.TempDir())
+	const want = "base.yaml:7: metadata.name: must not be set in a base, and prod.yaml extends this file"
+	if code, out, message := run(t, "plan", "."); code != exitUsage || !strings.Contains(out+message, want) {
+		t.Errorf("exit code %d: %s%s", code, out, message)
+	}
+	if code, _, message := run(t, "spec", "validate", "base.yaml"); code != 0 {
+		t.Errorf("exit code %d for the file alone: %s", code, message)
+	}
+}
+
 func TestSpecValidateNamesTheBaseInJSON(t *testing.T) {
 	enterFiles(t, map[string]string{"base.yaml": sharedBase + "  network: {cni: weave}", "prod.yaml": "extends: base.yaml\nmetadata: {name: prod}"})
 	code, out, _ := run(t, "spec", "validate", ".", "-o", "json")
