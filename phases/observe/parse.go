@@ -312,8 +312,8 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 	if fact.Active && known && later(start.mtime, stamp.mtime) && slices.ContainsFunc(want.Reads, func(file resource.Read) bool {
 		p, there := r.paths[file.Path]
 		switch {
-		case !there:
-			return true
+		case !there: // If the inputs changed, the file may be a new one, and the unit restarts in any case.
+			return want.ReloadSuffices(fact.Digest)
 		case !later(p.ctime, stamp.mtime):
 			return false // as it was at the last good start
 		case p.linked && file.SHA256 == "" && !later(p.mtime, stamp.mtime):

@@ -65,6 +65,19 @@ func TestAUnitThatSomebodyElseStartedIsKnownByWhatItRead(t *testing.T) {
 	}
 }
 
+// A rollback stamps the unit with this digest.
+func TestUnitKeepsItsDigestAfterARebootWhenTheSpecAddsAFile(t *testing.T) {
+	unit := resource.Unit{Host: "h", Name: "x.service", Inputs: []string{"in"}}
+	started := unit.Digest()
+	unit.Inputs, unit.Reads = []string{"in", "added"}, []resource.Read{{Path: "/etc/added.conf"}}
+	facts, _ := parse("@\tunit\nId=x.service\nActiveState=active\nUnitFileState=enabled\n" +
+		"@\tpath\n" + at(stampPath("units", unit.Name), "30.5") + at(invocationPath(unit.Name), "50.0") +
+		"@\tfile\n" + stampPath("units", unit.Name) + ":" + started + "\n").facts([]resource.Resource{unit})
+	if got := facts[unit.Key()].Digest; got != started {
+		t.Errorf("got digest %s, want %s", got, started)
+	}
+}
+
 func TestAUnitFileThatSystemdHasNotReadIsSeen(t *testing.T) {
 	unit := resource.Unit{Host: "h", Name: "x.service"}
 	facts, _ := parse("@\tunit\nId=x.service\nActiveState=active\nUnitFileState=enabled\nNeedDaemonReload=yes\n").facts([]resource.Resource{unit})
