@@ -129,6 +129,8 @@ while IFS=$tab read -r op a b c d; do
     former) # unit digest: what was kept counts while the unit's last good start is the same
       f=$state/former/$a had=
       [ -r "$f/digest" ] && read -r had <"$f/digest"
+      # An interrupted run can leave the unit touched. Its stamp still identifies the last good start.
+      [ "$b" = touched ] && [ -r "$state/units/$a" ] && [ "$had" = "$(cat "$state/units/$a")" ] && b=$had
       [ -d "$f" ] && [ "$had" = "$b" ] || { remove_tree "$f" && mkdir -p "$f" && printf '%s\n' "$b" >"$f/digest"; } || die "create the rollback directory for $a" ;;
     keep) # unit path name: listed first and copied as a whole, so a run that is killed in between loses nothing
       f=$state/former/$a

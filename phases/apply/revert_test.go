@@ -105,6 +105,28 @@ func TestWhatWasReplacedComesBackAlsoAfterAKilledRun(t *testing.T) {
 	}
 }
 
+// After a reboot, a file that an interrupted run has written makes its unit Touched.
+func TestRollbackFilesSurviveAnInterruptedRunOnARebootedHost(t *testing.T) {
+	for stamp, want := range map[string]string{"good": "old", "of a later start": "new"} {
+		h, state, _ := scripted(t)
+		path, unit := filepath.Join(t.TempDir(), "x.conf"), resource.Unit{Host: "cp-1", Name: "x.service"}
+		restart := func(digest string) plan.Step {
+			return plan.Step{Key: unit.Key(), Verb: plan.Restart, Want: unit, Have: resource.Fact{Digest: digest}}
+		}
+		first, resumed := []plan.Step{step(resource.File{Host: "cp-1", Path: path}, plan.Update), restart("good")}, []plan.Step{restart(resource.Touched)}
+		if err := errors.Join(
+			os.WriteFile(path, []byte("old"), 0o600), Keep(t.Context(), h, first), os.WriteFile(path, []byte("new"), 0o600),
+			os.MkdirAll(filepath.Join(state, "units"), 0o700), os.WriteFile(filepath.Join(state, "units", unit.Name), []byte(stamp+"\n"), 0o600),
+			Keep(t.Context(), h, resumed), Revert(t.Context(), h, resumed),
+		); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(path); err != nil || string(got) != want {
+			t.Errorf("stamp %q: the file contains %q, want %q; %v", stamp, got, want, err)
+		}
+	}
+}
+
 // TestWhatWasKeptIsDroppedOnceTheUnitHadAGoodStart: the way back never leads two versions back.
 func TestWhatWasKeptIsDroppedOnceTheUnitHadAGoodStart(t *testing.T) {
 	h, state, _ := scripted(t)
