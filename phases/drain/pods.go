@@ -17,7 +17,7 @@ func (o Options) Moves(p *corev1.Pod) bool {
 	// The grace period drops to zero when the kubelet has unmounted the volumes. Only finalizers keep the pod after that.
 	cleanedUp := p.DeletionTimestamp == nil || p.DeletionGracePeriodSeconds != nil && *p.DeletionGracePeriodSeconds == 0
 	switch {
-	case kube.StaticPod(p), cleanedUp && kube.PodEnded(p):
+	case kube.StaticPod(p), kube.VolumeHelperPod(p), cleanedUp && kube.PodEnded(p):
 		return false
 	case o.Only != nil:
 		return o.Only(p)

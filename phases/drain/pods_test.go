@@ -197,3 +197,30 @@ func TestWaitForPodsExemptsPodsThatFinishFromTheForecast(t *testing.T) {
 		t.Errorf("blocking pods %v, error %v", got, err)
 	}
 }
+
+func TestVolumeHelperPodDoesNotBlockADrain(t *testing.T) {
+	for name, tt := range map[string]struct {
+		edit   func(*corev1.Pod)
+		blocks bool
+	}{
+		"helper":          {func(*corev1.Pod) {}, false},
+		"other namespace": {func(p *corev1.Pod) { p.Namespace = "default" }, true},
+		"other account":   {func(p *corev1.Pod) { p.Spec.ServiceAccountName = "default" }, true},
+		"keeps running":   {func(p *corev1.Pod) { p.Spec.RestartPolicy = corev1.RestartPolicyAlways }, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &corev1.Pod{
+				ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "volume-delete-pvc-1"},
+				Spec:       corev1.PodSpec{NodeName: "w1", ServiceAccountName: "local-path-provisioner", RestartPolicy: corev1.RestartPolicyNever},
+			}
+			tt.edit(p)
+			api, _ := cluster(nil, p)
+			blocking, err := drain.Foresee(t.Context(), api, "w1", nil, drain.Options{})
+			must(t, err)
+			err = drain.Node(t.Context(), api, "w1", drain.Options{Timeout: time.Second}, &messages{})
+			if (len(blocking) > 0) != tt.blocks || (err != nil) != tt.blocks {
+				t.Errorf("%s: blocking pods %v, drain error %v", name, blocking, err)
+			}
+		})
+	}
+}

@@ -65,6 +65,13 @@ func DaemonPod(p *corev1.Pod) bool {
 	return owner != nil && owner.Kind == "DaemonSet"
 }
 
+// VolumeHelperPod reports whether the local-path add-on runs a pod to create or delete a volume on the pod's node. Such a
+// pod has no owner. The provisioner deletes it within two minutes, and retries if it did not succeed.
+func VolumeHelperPod(p *corev1.Pod) bool {
+	return p.Namespace == metav1.NamespaceSystem && p.Spec.ServiceAccountName == "local-path-provisioner" &&
+		len(p.OwnerReferences) == 0 && RunsToCompletion(p)
+}
+
 // ToleratesCordon reports whether the scheduler may place a pod on a cordoned node.
 func ToleratesCordon(p *corev1.Pod) bool {
 	return toleration(p, corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}) != nil
