@@ -3,6 +3,8 @@ package gate
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,9 +27,9 @@ func StillHealthy(e *engine.Env, h inventory.Host) []health.Condition {
 	if c.Restore != nil {
 		return nil
 	}
-	var out []health.Condition
+	var member, out []health.Condition
 	if m, ok := c.Etcd.Members.Find(h.Name, cluster.PeerURL(h)); ok && m.Alive && c.Etcd.Leader != "" {
-		out = EtcdMember(e, h)
+		member = EtcdMember(e, h)
 	}
 	if c.Running[h.Name]["kube-apiserver"] != "" && c.WasReady(h.Name) {
 		out = append(out, APIServer(e, h)...)
@@ -36,7 +38,28 @@ func StillHealthy(e *engine.Env, h inventory.Host) []health.Condition {
 		out = append(out, e.HTTP(h.Name, "kubelet", "healthy", components.KubeletHealthPort, "/healthz"), leaseRenewed(e, h))
 		out = append(out, NodeRestarted(e, h)...)
 	}
-	return out
+	for i := range out {
+		out[i] = explainedBy(member, out[i])
+	}
+	return slices.Concat(member, out)
+}
+
+// explainedBy makes a condition that times out report a dependency that fails too. etcd can pass its own condition and
+// crash afterwards. Each dependency needs an Explain, and a Check that is safe for concurrent use.
+func explainedBy(dependencies []health.Condition, c health.Condition) health.Condition {
+	own := c.Explain
+	c.Explain = func(ctx context.Context) string {
+		for _, d := range dependencies {
+			if err := d.Check(ctx); err != nil {
+				return fmt.Sprintf("%q also fails: %v\n%s", d.Name, err, d.Explain(ctx))
+			}
+		}
+		if own == nil {
+			return ""
+		}
+		return own(ctx)
+	}
+	return c
 }
 
 // leaseRenewed holds when the kubelet has reached the API after the change. The Ready condition lags by most of a minute.
