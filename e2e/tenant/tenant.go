@@ -7,6 +7,7 @@ import (
 	"embed"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -49,6 +50,9 @@ func (v Values) yaml() string {
 
 // Prepare copies the chart into the directory of a spec, and calls PrepareNodes.
 func (v Values) Prepare(ctx context.Context, specDir, etcd string, hosts *host.Pool) error {
+	if err := os.RemoveAll(filepath.Join(specDir, "chart")); err != nil { // A failed test keeps its directory.
+		return err
+	}
 	if err := os.CopyFS(specDir, chart); err != nil {
 		return err
 	}
