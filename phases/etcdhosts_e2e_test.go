@@ -114,8 +114,7 @@ func (m *etcdHosts) look(planes int) (*engine.Env, resource.Facts) {
 		facts[resource.Aside{Host: h.Name}.Key()] = resource.Gone()
 		if m.open(h).hasData() {
 			facts[resource.Aside{Host: h.Name}.Key()] = resource.Present("data of an earlier life")
-			seed := resource.Seed{File: resource.File{Host: h.Name, Path: "/etc/kubernetes/etcd-start.env"}}
-			facts[seed.Key()] = resource.Fact{Exists: true, Digest: resource.SeedOver}
+			consumeSeeds(facts, h.Name)
 		}
 	}
 	env, err := engine.NewEnv(c, host.NewPool(c.Known(), func(h inventory.Host) host.Host { return m.open(h) }), phases.Up())

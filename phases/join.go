@@ -58,6 +58,7 @@ func join(c *cluster.Model, h inventory.Host, wants []resource.Resource) []engin
 	url := cluster.PeerURL(h)
 	member := resource.Member{Name: h.Name, PeerURL: url}
 	rollback := []resource.Resource{resource.NoMember{Name: h.Name, PeerURL: url, Learner: true}, resource.Aside{Host: h.Name}}
+	stop := []resource.Resource{resource.NoUnit{Host: h.Name, Name: "etcd.service", Running: true}}
 	var waves []engine.Wave
 	if !c.Learner(h) {
 		if _, there := c.Etcd.Members.Find(h.Name, url); there { // one that never started, lost its data, or is replaced
@@ -69,7 +70,7 @@ func join(c *cluster.Model, h inventory.Host, wants []resource.Resource) []engin
 			engine.Wave{Resources: []resource.Resource{member}, Entry: func(e *engine.Env) []health.Condition { return gate.PeersReachable(e, h) }})
 	}
 	return append(waves,
-		engine.Wave{Resources: wants, Gates: gate.CaughtUp, Rollback: rollback},
+		engine.Wave{Resources: wants, Gates: gate.CaughtUp, Rollback: append(stop, rollback...)},
 		engine.Wave{Resources: []resource.Resource{resource.Voter{Name: h.Name, PeerURL: url}}, Entry: func(e *engine.Env) []health.Condition { return gate.CaughtUp(e, h) }, Rollback: rollback},
 		engine.Wave{Resources: wants, Gates: gate.EtcdMember})
 }

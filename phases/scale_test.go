@@ -206,7 +206,7 @@ func (w *world) start(host string) {
 		}
 	}
 	w.facts[resource.Aside{Host: host}.Key()] = resource.Present("data of an earlier life")
-	w.facts[resource.Key{Host: host, Kind: resource.KindSeed, Name: "/etc/kubernetes/etcd-start.env"}] = resource.Fact{Exists: true, Digest: resource.SeedOver}
+	consumeSeeds(w.facts, host)
 	for _, h := range w.known {
 		if h.Name == host {
 			w.edit(host, "https://"+h.Address.String()+":2380", func(m *etcdapi.Entry) { m.Name, m.Started, m.Alive, m.Index = host, true, true, 1 })
@@ -402,7 +402,7 @@ func TestAReplacedMemberIsRemovedByItsEntryAndJoinsWithTheListThatIsLeft(t *test
 		t.Errorf("removed at %d, added at %d, votes at %d", gone, added, vote)
 	}
 	for _, s := range steps {
-		if seed, ok := s.Want.(resource.Seed); ok {
+		if seed, ok := s.Want.(resource.Seed); ok && seed.File.Path != etcd.PermitPath {
 			text := string(seed.File.Content)
 			if s.Key.Host != "cp-2" || !strings.Contains(text, "STATE=existing") ||
 				!strings.Contains(text, "ETCD_INITIAL_CLUSTER=cp-1=https://192.0.2.11:2380,cp-3=https://192.0.2.13:2380,cp-2=https://192.0.2.12:2380\n") {

@@ -57,7 +57,7 @@ func (Component) Resources(n components.Node) ([]res.Resource, error) {
 		res.Link{Host: host, Path: components.LinkDir + "/etcdutl", Target: program.Path},
 		ca, server, peer,
 		res.Dir{Host: host, Path: components.EtcdDataDir, Mode: 0o700, Owner: User + ":" + User},
-		res.Seed{File: components.Public(host, startPath, start(n)), Until: components.EtcdMemberDir},
+		res.Seed{File: components.Public(host, startPath, start(n)), Until: walDir},
 		components.Public(host, keysPath, []byte("name: "+strings.Join(n.Secrets.EncryptionNames(), "\nname: ")+"\n")),
 	}
 	if n.Host.Role == inventory.Etcd { // control planes have it for their API server
@@ -90,7 +90,7 @@ func (Component) Resources(n components.Node) ([]res.Resource, error) {
 	limit := n.Spec.Spec.Host.Scaled(startTimeout + Transfer(n.Spec.EtcdQuota()))
 	out = append(out, res.File{Host: host, Path: patiencePath, Mode: 0o600, Content: fmt.Appendf(nil, "[Service]\nTimeoutStartSec=%d\n", int(limit.Seconds()))})
 	kept, err := backups(n)
-	return slices.Concat(out, unit, kept), err
+	return slices.Concat(out, []res.Resource{guard(host), permit(host)}, unit, kept), err
 }
 
 // start is what a member without data reads: with which others it founds a cluster, or which it
@@ -185,7 +185,7 @@ func Left(host string) (stopped, gone []res.Resource) {
 	stopped = append(stopped, res.Aside{Host: host})
 	for _, path := range []string{
 		components.Certificates[pki.EtcdServer].Path, components.Certificates[pki.EtcdPeer].Path, startPath,
-		components.UnitDir + "/" + unitName + ".service", patiencePath,
+		components.UnitDir + "/" + unitName + ".service", patiencePath, guardPath, PermitPath,
 		components.UnitDir + "/" + backupUnit + ".service", components.UnitDir + "/" + backupUnit + ".timer", backupScript, BackupReport,
 		components.UnitDir + "/" + firstBackupUnit,
 		components.UnitDir + "/" + drillUnit + ".service", components.UnitDir + "/" + drillUnit + ".timer", drillScript, DrillReport, keysPath,

@@ -50,6 +50,7 @@ func (n NoTree) Key() Key       { return Key{n.Host, KindNoTree, n.Path} }
 func (n NoTree) Digest() string { return gone }
 func (n NoTree) Title() string  { return n.Path + "/ and its contents" }
 func (n NoTree) Ends() []Key    { return []Key{{n.Host, KindDir, n.Path}} }
+func (n NoTree) Clears() string { return n.Path }
 func (NoTree) resource()        {}
 
 // Data is a directory of data that another one replaces as a whole. Next, which holds all of it before, takes the

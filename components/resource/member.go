@@ -30,6 +30,13 @@ type Ending interface {
 	Ends() []Key
 }
 
+// Clearing is a resource that empties a directory. That invalidates the facts of all paths in the directory, and the
+// facts that have such a path as their Basis.
+type Clearing interface {
+	Resource
+	Clears() string
+}
+
 // Gone is the fact of an Ending that holds.
 func Gone() Fact { return Fact{Exists: true, Digest: gone} }
 
@@ -79,11 +86,7 @@ func (n NoMember) Key() Key       { return Key{"", KindNoMember, n.Name} }
 func (n NoMember) Digest() string { return gone }
 func (n NoMember) Title() string  { return "etcd member " + n.Name }
 func (n NoMember) Ends() []Key {
-	ends := []Key{Member{Name: n.Name}.Key(), Voter{Name: n.Name}.Key()}
-	if n.Learner {
-		ends = append(ends, Aside{n.Name}.Key()) // its process may just have begun to write
-	}
-	return ends
+	return []Key{Member{Name: n.Name}.Key(), Voter{Name: n.Name}.Key(), Aside{n.Name}.Key()} // Its process may just have begun to write.
 }
 func (NoMember) resource() {}
 
@@ -155,10 +158,14 @@ func (a Aside) Title() string {
 func (a Aside) Ends() []Key {
 	return []Key{{a.Host, KindUnit, "etcd.service"}}
 }
-func (Aside) resource() {}
+func (Aside) Clears() string { return clusterEtcdData }
+func (Aside) resource()      {}
 
 // SeedOver is the digest of a seed that counts no longer.
 const SeedOver = "over"
+
+// Consumed is the fact of a Seed or an Upload that is not needed while the path exists.
+func Consumed(path string) Fact { return Fact{Exists: true, Digest: SeedOver, Basis: path} }
 
 // Seed is a file that is read once, by the first start of a program, and counts for nothing as
 // soon as what that start makes is there.

@@ -42,6 +42,8 @@ type Fact struct {
 	Digest string // of what is there; for a unit, the inputs digest stamped at its last good start, Touched or OtherProgram
 	Active bool   // units: running; nodes: pods may come
 	Detail string // for people: version, mode, state
+	// Basis is a path on the host whose existence the fact was derived from; it may be empty. See Clearing.
+	Basis string
 	// Enabled is set for a unit that starts at boot.
 	Enabled bool
 	// Rehashed is set for an artifact whose digest was computed, because the host had none cached.

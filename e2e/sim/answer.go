@@ -73,6 +73,7 @@ func answer(machine string, h inventory.Host, wants []resource.Resource) string 
 			}
 		case resource.Seed:
 			path(r.Until, "d", 0o700, "root:root", 4096, "")
+			path(components.EtcdMemberDir, "d", 0o700, "root:root", 4096, "")
 		case resource.Record:
 			for _, p := range r.Paths {
 				fmt.Fprintf(&files, "%s:%s\n", name, p)

@@ -35,6 +35,13 @@ func (c *Model) founds(h inventory.Host) bool {
 	return slices.ContainsFunc(c.Identity.EtcdMembers, func(m components.EtcdMember) bool { return m.Name == h.Name && m.PeerURL == PeerURL(h) })
 }
 
+// Bootstraps reports whether a host is a founder of an etcd cluster that has never had a quorum.
+func (c *Model) Bootstraps(h inventory.Host) bool {
+	return c.founds(h) && !c.EtcdRan && c.Etcd.Members.Alive() == 0 && !slices.ContainsFunc(c.Known().MayHoldEtcd(), func(o inventory.Host) bool {
+		return c.Hosts[o.Name].EtcdData == HasData && !c.founds(o) || c.Running[o.Name]["kube-apiserver"] != ""
+	})
+}
+
 // Joiners are the hosts whose members have to be added, in order: one after the other.
 func (c *Model) Joiners() []inventory.Host {
 	return slices.DeleteFunc(c.InScope(c.Inventory.Members()), func(h inventory.Host) bool { return !c.Joins(h) })
@@ -190,7 +197,7 @@ func (c *Model) lostData() etcdapi.Members {
 	var out etcdapi.Members
 	for _, h := range c.Inventory.Members() {
 		m, ok := c.Etcd.Members.Find(h.Name, PeerURL(h))
-		if ok && m.Voter && m.Started && !m.Alive && c.Hosts[h.Name].EtcdData == NoData && c.Etcd.Replacing != h.Name {
+		if ok && m.Voter && m.Started && !m.Alive && (m.Split || c.Hosts[h.Name].EtcdData == NoData) && c.Etcd.Replacing != h.Name {
 			out = append(out, m)
 		}
 	}
@@ -210,9 +217,8 @@ func (c *Model) emptied() bool {
 // member answers: nothing could be copied from them. Founders may begin with nothing until the cluster has begun to run, which
 // data on any other host proves.
 func (c *Model) elsewhere() []string {
-	ran := c.EtcdRan || slices.ContainsFunc(c.Known().MayHoldEtcd(), func(h inventory.Host) bool { return c.Hosts[h.Name].EtcdData == HasData && !c.founds(h) })
 	begins := func(h inventory.Host) bool {
-		return c.Hosts[h.Name].EtcdData != NoData || !ran && c.founds(h) && c.Running.None()
+		return c.Hosts[h.Name].EtcdData != NoData || c.Bootstraps(h) && c.Running.None()
 	}
 	if c.Restore != nil || c.Etcd.Members != nil || slices.ContainsFunc(c.Inventory.Members(), begins) {
 		return nil

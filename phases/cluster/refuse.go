@@ -20,6 +20,9 @@ func Refusals(c *Model) []finding.Finding {
 	var out []finding.Finding
 	for _, m := range c.lostData() {
 		why := "this voting etcd member has lost its data and cannot safely restart"
+		if m.Split {
+			why = "this etcd member has lost its data and runs a separate etcd cluster; writes that it accepts do not reach the other members"
+		}
 		do := remedy.Textf("replace the host: clusterctl replace %s %s", c.Spec.Path, m.Name)
 		if c.Etcd.Members.MayRemove(m.ID) != nil {
 			why, do = "this etcd member has lost its data, and too few other members are reachable for a quorum", c.regainQuorum()

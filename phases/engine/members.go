@@ -1,18 +1,22 @@
 package engine
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"clusterctl/components"
+	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // spareMember refuses steps that take etcd's data on a host away, unless a quorum says that its member is not in the
@@ -42,4 +46,23 @@ func takesData(s plan.Step) bool {
 		return strings.HasPrefix(components.EtcdMemberDir+"/", r.Path+"/")
 	}
 	return false
+}
+
+// admitEmptyMember refuses steps that let etcd start without data, unless a quorum confirms that the member has never voted.
+// The plan cannot decide this if no member responded to the survey.
+func (e *Env) admitEmptyMember(ctx context.Context, name string, steps []plan.Step) error {
+	permit := resource.Key{Host: name, Kind: resource.KindSeed, Name: etcd.PermitPath}
+	if !slices.ContainsFunc(steps, func(s plan.Step) bool { return s.Key == permit }) {
+		return nil
+	}
+	h, _ := e.Cluster.Inventory.Get(name)
+	if e.Cluster.Restore != nil || e.Cluster.Bootstraps(h) {
+		return nil
+	}
+	list, err := e.Etcd().Agreed(ctx, access.EtcdPatience)
+	if m, listed := list.Find(name, cluster.PeerURL(h)); listed && (!m.Voter || !m.Started) {
+		return nil
+	}
+	return remedy.With(fmt.Errorf("%s: cannot start etcd without data in %s: %w", name, components.EtcdMemberDir, cmp.Or(err, errors.New("the host is not a new member"))),
+		"to find the repair: clusterctl doctor %s", e.Cluster.Spec.Path)
 }

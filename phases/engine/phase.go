@@ -134,10 +134,13 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 		}
 		planned := Planned{Phase: phase}
 		for _, w := range waves {
-			steps := plan.Diff(resource.Unique(w.Resources), model)
-			for i, s := range steps {
-				plan.Model(model, s)
-				steps[i].Guarded = w.Guarded && len(c.Running[s.Key.Host]) > 0
+			var steps []plan.Step
+			for one := range slices.Chunk(resource.Unique(w.Resources), 1) { // A step can invalidate the facts of the next one.
+				for _, s := range plan.Diff(one, model) {
+					plan.Model(model, s)
+					s.Guarded = w.Guarded && len(c.Running[s.Key.Host]) > 0
+					steps = append(steps, s)
+				}
 			}
 			planned.Waves = append(planned.Waves, PlannedWave{Wave: w, Batches: plan.Batches(steps, known, order(c, w, steps, limits))})
 		}

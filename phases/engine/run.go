@@ -257,7 +257,7 @@ func (e *Env) applyHost(ctx context.Context, phase, name string, steps []plan.St
 	}
 	h, err := e.Hosts.Get(name)
 	if err == nil {
-		err = e.spareMember(ctx, name, steps)
+		err = errors.Join(e.spareMember(ctx, name, steps), e.admitEmptyMember(ctx, name, steps))
 	}
 	if err != nil {
 		return err

@@ -24,6 +24,8 @@ type Endpoint struct {
 	Peer string // host:port where the others reach it
 	// Server is as in Credentials.
 	Server string
+
+	split bool // see Entry.Split
 }
 
 // Cluster asks and changes the member list through whichever member can.
@@ -47,10 +49,10 @@ func (c *Cluster) ordered() []Endpoint {
 }
 
 // prefer puts endpoints that answered before those that did not.
-func (c *Cluster) prefer(ends []Endpoint, answers []answer) {
+func (c *Cluster) prefer(ends []Endpoint, answers []answer, best answer) {
 	var good, bad []Endpoint
 	for i, a := range answers {
-		if a.agreed {
+		if ends[i].split = a.splitFrom(best); a.agreed && !ends[i].split {
 			good = append(good, ends[i])
 		} else {
 			bad = append(bad, ends[i])
@@ -98,24 +100,24 @@ func (c *Cluster) look(ctx context.Context, patience time.Duration) (list Member
 		answers[i] = c.ask(ctx, end)
 		return nil
 	})
-	c.prefer(ends, answers)
 	var best answer
 	var errs []error
 	for i, a := range answers {
-		if a.list != nil && (best.list == nil || a.agreed && !best.agreed) {
+		if a.outranks(best) {
 			best = a
 		}
 		if a.err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", ends[i].Name, a.err))
 		}
 	}
+	c.prefer(ends, answers, best)
 	if best.list == nil {
 		return nil, false, fmt.Errorf("cannot list etcd members: %w", errors.Join(append(errs, over)...))
 	}
-	return entries(best, answers), best.agreed, nil
+	return entries(best, ends, answers), best.agreed, nil
 }
 
-func entries(best answer, answers []answer) Members {
+func entries(best answer, ends []Endpoint, answers []answer) Members {
 	var out Members
 	for _, m := range best.list.Members {
 		e := Entry{
@@ -125,7 +127,11 @@ func entries(best answer, answers []answer) Members {
 		if len(m.PeerURLs) > 0 {
 			e.PeerURL = m.PeerURLs[0]
 		}
-		for _, a := range answers {
+		for i, a := range answers {
+			if a.splitFrom(best) {
+				e.Split = e.Split || ends[i].hosts(e)
+				continue
+			}
 			if a.status == nil || a.status.Header.MemberId != m.ID {
 				continue
 			}
@@ -245,6 +251,9 @@ func (e *attemptsError) Unwrap() error { return e.all }
 var ErrDisconnected = errors.New("a voting member is disconnected or has only just reconnected")
 
 func (c *Cluster) on(ctx context.Context, end Endpoint, do request) error {
+	if end.split {
+		return fmt.Errorf("%s is not a member of this etcd cluster", end.Name)
+	}
 	ctx, cancel := timescale.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	client, err := c.client(ctx, end)

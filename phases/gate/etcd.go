@@ -40,6 +40,8 @@ func CaughtUp(e *engine.Env, h inventory.Host) []health.Condition {
 		switch {
 		case !ok:
 			return fmt.Errorf("the host is not in the etcd member list")
+		case m.Split:
+			return health.Final(errors.New("the member started a separate etcd cluster instead of joining; any writes that it accepted are not in this cluster"))
 		case !m.Started || !m.Alive:
 			return fmt.Errorf("the member has not started or is not healthy")
 		case !led:

@@ -62,6 +62,13 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
+// Final marks an error of a check that ends the wait immediately.
+func Final(err error) error { return finalError{err} }
+
+type finalError struct{ error }
+
+func (e finalError) Unwrap() error { return e.error }
+
 // Wait waits for all conditions at the same time and joins what went wrong.
 func Wait(ctx context.Context, conditions []Condition, phase string, to event.Sink) error {
 	return fanout.Each(ctx, 64, conditions, func(_ int, c Condition) error { return wait(ctx, c, phase, to) })
@@ -123,7 +130,7 @@ func unanswered(err error) error {
 
 // over gives the reason to wait no longer for what did not hold because of err; nil to continue.
 func (c Condition) over(ctx context.Context, err error, doubted *time.Time, deadline time.Time) error {
-	if time.Now().After(deadline) {
+	if _, final := errors.AsType[finalError](err); final || time.Now().After(deadline) {
 		return err
 	}
 	if c.GiveUp == nil || time.Since(*doubted) < doubt {

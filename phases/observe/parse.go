@@ -204,13 +204,14 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 	case resource.KindUnit:
 		return r.unit(w.(resource.Unit)), true
 	case resource.KindSeed:
-		if _, over := r.paths[w.(resource.Seed).Until]; over {
-			return resource.Fact{Exists: true, Digest: resource.SeedOver}, true
+		if until := w.(resource.Seed).Until; r.has(until) {
+			return resource.Consumed(until), true
 		}
 		return resource.Fact{Exists: there, Digest: resource.FileDigest(r.sums[name], p.mode, p.owner)}, true
 	case resource.KindUpload:
-		if slices.ContainsFunc(w.(resource.Upload).Until, r.has) {
-			return resource.Fact{Exists: true, Digest: resource.SeedOver}, true
+		until := w.(resource.Upload).Until
+		if i := slices.IndexFunc(until, r.has); i >= 0 {
+			return resource.Consumed(until[i]), true
 		}
 		return resource.Fact{Exists: there, Digest: resource.FileDigest(r.sums[name], p.mode, p.owner)}, true
 	case resource.KindRestored:

@@ -18,7 +18,7 @@ func TestASeedCountsUntilWhatItsFirstStartMakesIsThere(t *testing.T) {
 	met := func() bool {
 		r, _ := ask(t, []resource.Resource{seed}, false)
 		facts, _ := r.facts([]resource.Resource{seed})
-		return facts[seed.Key()].Digest == resource.SeedOver
+		return facts[seed.Key()] == resource.Consumed(seed.Until)
 	}
 	if met() {
 		t.Error("another seed is taken for the wanted one before the first start")

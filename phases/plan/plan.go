@@ -210,6 +210,12 @@ func After(have resource.Facts, s Step) resource.Facts {
 
 // Model changes have into what a successful step leaves behind.
 func Model(have resource.Facts, s Step) {
+	if c, ok := s.Want.(resource.Clearing); ok {
+		cleared := func(path string) bool { return strings.HasPrefix(path+"/", c.Clears()+"/") }
+		maps.DeleteFunc(have, func(k resource.Key, f resource.Fact) bool {
+			return k.Host == s.Key.Host && f != resource.Gone() && (cleared(k.Name) || cleared(f.Basis))
+		})
+	}
 	have[s.Key] = Modelled(s)
 	if e, ok := s.Want.(resource.Ending); ok {
 		for _, k := range e.Ends() {
