@@ -4,31 +4,13 @@ package e2e
 
 import (
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 )
 
-// previousBinary builds a release from the Git history.
-func previousBinary(t *testing.T, commit string) string {
-	t.Helper()
-	dir := t.TempDir()
-	if out, err := exec.CommandContext(t.Context(), "git", "-C", "..", "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
-		t.Skipf("the Git history is unavailable: %v\n%s", err, out)
-	}
-	for _, args := range [][]string{{"tar", "-xf", "source.tar"}, {"go", "build", "-buildvcs=false", "-ldflags", "-s -w", "./cmd/clusterctl"}} {
-		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", args, err, out)
-		}
-	}
-	return filepath.Join(dir, "clusterctl")
-}
-
-// TestAClusterOfThePreviousReleaseContinues starts from the last release of each earlier cluster format.
+// TestAClusterOfThePreviousReleaseContinues starts from the last release of cluster formats 1 and 2.
 func TestAClusterOfThePreviousReleaseContinues(t *testing.T) {
 	t.Parallel()
 	for _, r := range []struct {
@@ -91,27 +73,5 @@ spec:
 // TestUpdatingTheCLIRestartsNothing applies the spec of a cluster that the latest release created.
 func TestUpdatingTheCLIRestartsNothing(t *testing.T) {
 	t.Parallel()
-	previous := previousBinary(t, "3c9427d3")
-	c := harness.NewCluster(t, "e2e-latest", `apiVersion: clusterctl/v1alpha1
-kind: Cluster
-metadata: {name: e2e-latest}
-spec:
-  kubernetes: {version: `+harness.KubernetesVersion+`}
-  provider: {local: {}}
-  controlPlane: {replicas: 1}
-  host:
-    files: [{path: /etc/private.conf, mode: "0600", content: "a", restart: [idle]}]
-    units: [{name: idle, content: "[Service]\nExecStart=/bin/sleep infinity\n"}]
-`)
-	harness.Command{Program: previous, Args: []string{"up", c.Spec, "--yes"}}.Run(t).Exits(t, 0)
-	running := func() string {
-		return c.Shell(t, "e2e-latest-cp-1", "systemctl show --property Id,InvocationID etcd containerd kubelet 'kube-*.service' idle | sort") +
-			c.Kubectl(t, "get", "pods", "--all-namespaces", "--output=jsonpath={..containerID}")
-	}
-	before := running()
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-	if after := running(); after != before {
-		t.Errorf("services or pods were restarted:\n%s\nthen\n%s", before, after)
-	}
-	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+	updateRestartsNothing(t, previousBinary(t, "44ac0d1c"))
 }

@@ -7,5 +7,7 @@
 // manifest. Since cluster format 2, it also holds reboot progress, a Helm revision and encrypted off-site backups.
 // Since format 3, it also holds run history, an unfinished replacement, state migrations, rollout records, a host with
 // the originals of its settings, and a second cluster with an open adoption (format 4).
+// Since format 6, it also holds specs with a base, a bundle with chosen versions, a finalized adoption and a host with a
+// change on trial, but no Helm revision.
 // The keys belong to no real cluster. The snapshots and the artifact digests are placeholders.
 package compat

@@ -127,7 +127,10 @@ func helmStorage(t *testing.T) *kube.Client {
 }
 
 func TestReleasedHelmRevisionIsUpToDate(t *testing.T) {
-	eachFormat2Release(t, func(t *testing.T) {
+	eachRelease(t, func(t *testing.T, name string) {
+		if name != "427cb431" && name != "3c9427d3" { // 44ac0d1c stores revisions with the same code as 3c9427d3.
+			return
+		}
 		s, err := spec.Load("helm/cluster.yaml")
 		must(t, err)
 		version := s.Spec.Kubernetes.Version

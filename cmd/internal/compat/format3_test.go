@@ -126,6 +126,7 @@ func TestReleasedReplacementMatchesItsSpec(t *testing.T) {
 			if err != nil || begun.Host != "cp-1" || begun.Spec != s.Hash {
 				t.Errorf("%s: replacement %+v, error %v, want the spec digest %s", form, begun, err, s.Hash)
 			}
+			keepsAll(t, "plain/replacement.json", begun)
 		}
 	})
 }

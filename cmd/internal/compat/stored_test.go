@@ -35,7 +35,7 @@ func read(t *testing.T, path string) []byte {
 }
 
 // createdFormat is the format of the clusters that each release created.
-var createdFormat = map[string]int{"9df3ef0": release.Format1, "4abefdb": release.Format1, "427cb431": release.Format2, "3c9427d3": release.Format3}
+var createdFormat = map[string]int{"9df3ef0": release.Format1, "4abefdb": release.Format1, "427cb431": release.Format2, "3c9427d3": release.Format3, "44ac0d1c": release.Format6}
 
 // eachRelease runs test in a writable copy of each release's fixtures.
 func eachRelease(t *testing.T, test func(t *testing.T, name string)) {
@@ -207,7 +207,7 @@ func TestAReleasedClusterKeepsItsBundleAndDefaults(t *testing.T) {
 		must(t, p.Save(dir))
 		id, _, err := dir.Identity()
 		must(t, err)
-		if id.Format.Version != release.CurrentFormat || id.Format.Created != createdFormat[name] {
+		if id.Format.Version != max(release.CurrentFormat, createdFormat[name]) || id.Format.Created != createdFormat[name] {
 			t.Errorf("format %+v", id.Format)
 		}
 		if recorded, _ := cluster.RecordedManifest(id, b.Kubernetes, b.Arch); len(recorded.Artifacts) != len(b.Artifacts()) {
