@@ -14,6 +14,9 @@ import (
 	"clusterctl/provision/spec"
 )
 
+// AccessTitle is the title of the add-on with the bindings of spec.access.
+const AccessTitle = "access"
+
 // Access returns the bindings of the spec's roles, and nil where it has none: one object for each role and namespace,
 // whoever has it, so that entries may be written in any order. Namespaces that no add-on in before has are made where they are
 // missing.
@@ -53,7 +56,7 @@ func Access(c *spec.Cluster, before []Addon) ([]Addon, error) {
 		return nil, nil
 	}
 	objects, err := resource.Manifests(out...)
-	return []Addon{{Title: "access", Objects: objects, Last: true}}, err
+	return []Addon{{Title: AccessTitle, Objects: objects, Last: true}}, err
 }
 
 // binding is a role in a namespace; empty: in the whole cluster.

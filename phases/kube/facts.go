@@ -125,6 +125,9 @@ func (c *Client) manifestFact(ctx context.Context, m resource.Manifest, defined 
 		fact = &resource.Fact{Exists: true, Digest: m.Digest(), Note: m.Title() + " differs from the copy in a chart's crds/ directory and will be left unchanged, because " + why}
 	}
 	fact.Foreign = !made(live)
+	if fact.Digest != m.Digest() {
+		fact.Grant = resource.GrantOf(live)
+	}
 	return fact
 }
 

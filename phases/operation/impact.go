@@ -27,6 +27,7 @@ type Impact struct {
 	Evictions                []Eviction
 	Restarts, Stops          []Interruption
 	APIDowntime              []string // the reasons; empty if the API stays available
+	Grants                   []resource.Grant
 	DeletedData              []string
 	RequiredFlags            []string // that "up" needs to apply the plan
 	Incomplete               bool     // some resources could not be inspected, so the impact may be larger
@@ -66,6 +67,7 @@ func (v View) impact() *Impact {
 	v.addVersions(out)
 	v.addHosts(out)
 	out.Evictions = v.evictions()
+	out.Grants = newGrants(c.OurAddons(), v.Planned)
 	purges := false
 	for s := range engine.Each(v.Planned) {
 		out.addInterruption(s)

@@ -142,8 +142,8 @@ type AccessWebhook struct {
 	Timeout string `json:"timeout,omitempty" jsonschema:"default=3s"`
 	// Result if the webhook fails: NoOpinion continues with the next authorizer, and Deny rejects the request. Default NoOpinion.
 	FailurePolicy string `json:"failurePolicy,omitempty" jsonschema:"enum=NoOpinion,enum=Deny,default=NoOpinion"`
-	// CEL expressions that must all be true for the webhook to be called. By default, cluster components are excluded. Cluster administrators are always excluded.
-	MatchConditions []string `json:"matchConditions,omitempty"`
+	// CEL expressions that must all be true for the webhook to be called. By default, cluster components are excluded. Cluster administrators are always excluded. Must not be empty if set.
+	MatchConditions []string `json:"matchConditions,omitempty" omitted:"call the webhook for all users except cluster components"`
 }
 
 // Access binds a ClusterRole to users and groups.
@@ -154,8 +154,8 @@ type Access struct {
 	Users []string `json:"users,omitempty"`
 	// Groups to bind to the role.
 	Groups []string `json:"groups,omitempty"`
-	// Namespaces in which to grant the role. Missing namespaces are created. Default: cluster-wide.
-	Namespaces []string `json:"namespaces,omitempty"`
+	// Namespaces in which to grant the role. Missing namespaces are created. Default: cluster-wide. Must not be empty if set.
+	Namespaces []string `json:"namespaces,omitempty" omitted:"grant the role in the whole cluster"`
 }
 
 // checkAuthentication has the rules of Kubernetes (k8s.io/apiserver/pkg/apis/apiserver/validation) but for the

@@ -44,8 +44,8 @@ type CloudAccess struct {
 	SSH string `json:"ssh,omitempty" jsonschema:"enum=bastion,enum=public,enum=private,default=bastion"`
 	// Address ranges that SSH is allowed from.
 	SSHFrom []string `json:"sshFrom"`
-	// Address ranges that may connect to the API load balancer. Default: sshFrom.
-	APIFrom []string `json:"apiFrom,omitempty"`
+	// Address ranges that may connect to the API load balancer. Default: sshFrom. Must not be empty if set.
+	APIFrom []string `json:"apiFrom,omitempty" omitted:"allow the ranges in sshFrom"`
 	// Address ranges that node ports (30000-32767) are open to. Default: none.
 	NodePortsFrom []string `json:"nodePortsFrom,omitempty"`
 	// Ports to open between nodes for your own CNI plugin, such as udp/4789 or tcp/4240-4245. Requires network.cni: none.

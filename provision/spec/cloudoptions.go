@@ -19,8 +19,8 @@ type FirewallRule struct {
 	Ports []string `json:"ports"`
 	// Source IPv4 ranges.
 	From []string `json:"from"`
-	// Destination hosts: controlPlane, etcd or workers. Default: controlPlane and workers.
-	To []string `json:"to,omitempty"`
+	// Destination hosts: controlPlane, etcd or workers. Default: controlPlane and workers. Must not be empty if set.
+	To []string `json:"to,omitempty" omitted:"open the ports on all control-plane hosts and workers"`
 }
 
 // AWSBastion is the size of the bastion.

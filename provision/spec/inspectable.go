@@ -13,8 +13,12 @@ var appliedOnly = regexp.MustCompile(`^spec\.(kubernetes\.\w+Args|etcd\.args|add
 // Otherwise it returns nil.
 func Inspectable(err error) *Cluster {
 	invalid, ok := errors.AsType[*Error](err)
-	if !ok || slices.ContainsFunc(invalid.Problems, func(p Problem) bool { return !appliedOnly.MatchString(p.Field) }) {
+	if !ok || slices.ContainsFunc(invalid.Problems, invalid.preventsInspection) {
 		return nil
 	}
 	return invalid.cluster
+}
+
+func (e *Error) preventsInspection(p Problem) bool {
+	return !appliedOnly.MatchString(p.Field) && !slices.ContainsFunc(e.emptyScopes, func(s emptyScope) bool { return s.path.String() == p.Field })
 }

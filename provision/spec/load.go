@@ -92,7 +92,7 @@ func (d *document) decode() (*validator, error) {
 		d.locateRemoved(problems, r)
 		invalid := d.invalid(problems)
 		if decoded {
-			invalid.cluster = c
+			invalid.cluster, invalid.emptyScopes = c, r.emptyScopes
 		}
 		return nil, invalid
 	}

@@ -45,7 +45,8 @@ type Error struct {
 	Path     string
 	Problems []Problem
 
-	cluster *Cluster // the decoded spec, if only its validation failed
+	cluster     *Cluster // the decoded spec, if only its validation failed
+	emptyScopes []emptyScope
 }
 
 // Error has one line per problem: file:line: field: message; suggestion.

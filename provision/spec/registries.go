@@ -53,8 +53,8 @@ type RuntimeClass struct {
 	Type string `json:"type,omitempty" jsonschema:"default=io.containerd.runc.v2"`
 	// Binary to run instead of runc, such as /usr/bin/nvidia-container-runtime.
 	BinaryPath string `json:"binaryPath,omitempty" jsonschema:"pattern=^/[^ ]+$"`
-	// Labels of the nodes that provide this runtime. Pods of this class are scheduled only there.
-	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
+	// Labels of the nodes that provide this runtime. Pods of this class are scheduled only there. Must not be empty if set.
+	NodeSelector map[string]string `json:"nodeSelector,omitempty" omitted:"schedule the pods on any node"`
 }
 
 // Elsewhere is a text that the spec needs and does not hold: in a file, or in an environment variable.

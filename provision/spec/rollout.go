@@ -33,20 +33,20 @@ type ObjectSelection struct {
 	APIVersion string `json:"apiVersion"`
 	// Kind, such as StatefulSet.
 	Kind string `json:"kind"`
-	// Namespace. Default: all namespaces.
-	Namespace string `json:"namespace,omitempty"`
-	// Object name. Default: all names.
-	Name string `json:"name,omitempty"`
-	// Label selector, as for kubectl get --selector.
-	Selector string `json:"selector,omitempty"`
+	// Namespace. Default: all namespaces. Must not be empty if set.
+	Namespace string `json:"namespace,omitempty" omitted:"select all namespaces"`
+	// Object name. Default: all names. Must not be empty if set.
+	Name string `json:"name,omitempty" omitted:"select all names"`
+	// Label selector, as for kubectl get --selector. Must not be empty if set.
+	Selector string `json:"selector,omitempty" omitted:"select objects with any labels"`
 }
 
 // PodWait selects pods that a drain waits for, such as those of a backup Job. Set namespace, selector or both.
 type PodWait struct {
-	// Namespace. Default: all namespaces.
-	Namespace string `json:"namespace,omitempty"`
-	// Label selector, as for kubectl get --selector. Default: all pods of the namespace.
-	Selector string `json:"selector,omitempty"`
+	// Namespace. Default: all namespaces. Must not be empty if set.
+	Namespace string `json:"namespace,omitempty" omitted:"select all namespaces"`
+	// Label selector, as for kubectl get --selector. Default: all pods of the namespace. Must not be empty if set.
+	Selector string `json:"selector,omitempty" omitted:"select all pods of the namespace"`
 	// How long to wait on each node. At the limit, the drain continues and evicts the pods. Default 10m.
 	Timeout string `json:"timeout,omitempty" jsonschema:"default=10m"`
 }

@@ -411,8 +411,8 @@ type UpgradePolicy struct {
 
 // State configures storage for the cluster's keys, certificates and journal.
 type State struct {
-	// Encrypt the state's secrets with age for these recipients: X25519 keys (age1...) or SSH public keys (ssh-ed25519, ssh-rsa). Decryption requires a matching private key in CLUSTERCTL_AGE_IDENTITY.
-	AgeRecipients []string `json:"ageRecipients,omitempty"`
+	// Encrypt the state's secrets with age for these recipients: X25519 keys (age1...) or SSH public keys (ssh-ed25519, ssh-rsa). Decryption requires a matching private key in CLUSTERCTL_AGE_IDENTITY. Must not be empty if set.
+	AgeRecipients []string `json:"ageRecipients,omitempty" omitted:"store the keys unencrypted"`
 	// Store the state in an S3-compatible bucket, to share it between operators and CI jobs.
 	S3 *Bucket `json:"s3,omitempty"`
 	// Allow a new cluster's keys to be stored in the bucket unencrypted. Read access to the bucket then gives full control of the cluster.

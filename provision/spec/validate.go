@@ -46,6 +46,7 @@ func (v *validator) validate() []Problem {
 	v.checkAddons()
 	v.checkAuthentication()
 	v.checkRoles()
+	v.checkScopes()
 	v.checkBundleSource()
 	v.checkRegistries()
 	v.checkRuntimeClasses()

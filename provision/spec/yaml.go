@@ -39,6 +39,8 @@ type reader struct {
 	// origin has the file of each node of a merged spec.
 	origin map[*yaml.Node]*layer
 
+	emptyScopes []emptyScope
+
 	fields map[reflect.Type][]fieldInfo
 	homes  map[string][]string // made for the first unknown field
 	active map[*yaml.Node]bool // aliases on the way from the root to here
@@ -164,6 +166,9 @@ func (r *reader) object(path *field.Path, n *yaml.Node, v reflect.Value) {
 		}
 		target := v.FieldByIndex(f.index)
 		r.value(p, e.value, target, f)
+		if f.omitted != "" && isBlank(target) {
+			r.emptyScopes = append(r.emptyScopes, emptyScope{p, f.omitted})
+		}
 		set[f.name] = r.unread[pathText(p)] || target.Kind() == reflect.Struct && !r.null(e.value) || !target.IsZero()
 	}
 	for _, f := range known {
@@ -392,6 +397,7 @@ type fieldInfo struct {
 	enum     []string
 	fallback string // the default, for plain values
 	min, max int    // for numbers; 0, 0: no limit
+	omitted  string // see emptyScope
 
 	multiline bool // text may have several lines
 	absolute  bool // text is a path on the hosts
@@ -414,7 +420,7 @@ func fieldsOf(t reflect.Type) []fieldInfo {
 			}
 			continue
 		}
-		f := fieldInfo{name: name, index: []int{i}, typ: sf.Type, required: options != "omitempty"}
+		f := fieldInfo{name: name, index: []int{i}, typ: sf.Type, required: options != "omitempty", omitted: sf.Tag.Get("omitted")}
 		f.readRules(sf.Tag.Get("jsonschema"))
 		out = append(out, f)
 	}

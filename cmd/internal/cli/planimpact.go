@@ -15,7 +15,7 @@ func shownImpact(i *operation.Impact) *view.Impact {
 		NewCluster: i.NewCluster, Version: i.Version, PreviousVersions: i.PreviousVersions,
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
 		Drains: i.Drains, Evictions: shownEvictions(i.Evictions), Restarts: shownInterruptions(i.Restarts), Stops: shownInterruptions(i.Stops),
-		APIDowntime: i.APIDowntime, DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
+		APIDowntime: i.APIDowntime, Grants: shownGrants(i.Grants), DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
 	}
 }
 
@@ -34,6 +34,14 @@ func shownEvictions(all []operation.Eviction) []view.Eviction {
 	out := make([]view.Eviction, len(all))
 	for i, e := range all {
 		out[i] = view.Eviction(e)
+	}
+	return out
+}
+
+func shownGrants(all []resource.Grant) []view.Grant {
+	out := make([]view.Grant, len(all))
+	for i, g := range all {
+		out[i] = view.Grant(g)
 	}
 	return out
 }

@@ -19,6 +19,7 @@ type Impact struct {
 	Restarts         []Interruption `json:"restarts"`
 	Stops            []Interruption `json:"stops"`
 	APIDowntime      []string       `json:"apiDowntime"` // the reasons; empty if the API stays available
+	Grants           []Grant        `json:"grants"`
 	DeletedData      []string       `json:"deletedData"`
 	RequiredFlags    []string       `json:"requiredFlags"`
 	Incomplete       bool           `json:"incomplete"` // some resources could not be inspected
@@ -45,12 +46,32 @@ type Interruption struct {
 	Hosts     []string `json:"hosts"`
 }
 
+// Grant is a role that a run gives to new subjects.
+type Grant struct {
+	Role      string   `json:"role"`
+	Namespace string   `json:"namespace,omitempty"` // empty for the whole cluster
+	Subjects  []string `json:"subjects"`
+}
+
+// grantItems starts with the cluster-wide grants, because a long list is truncated.
+func grantItems(grants []Grant) []string {
+	var wide, namespaced []string
+	for _, g := range grants {
+		if to := " to " + strings.Join(g.Subjects, ", "); g.Namespace == "" {
+			wide = append(wide, g.Role+" in the whole cluster"+to)
+		} else {
+			namespaced = append(namespaced, g.Role+" in namespace "+g.Namespace+to)
+		}
+	}
+	return append(wide, namespaced...)
+}
+
 // complete replaces nil lists, for JSON.
 func (i Impact) complete() *Impact {
 	i.Added, i.Removed, i.Replaced = orEmpty(i.Added), orEmpty(i.Removed), orEmpty(i.Replaced)
 	i.Evictions, i.Restarts, i.Stops = orEmpty(i.Evictions), orEmpty(i.Restarts), orEmpty(i.Stops)
 	i.PreviousVersions, i.Drains, i.APIDowntime = orEmpty(i.PreviousVersions), orEmpty(i.Drains), orEmpty(i.APIDowntime)
-	i.DeletedData, i.RequiredFlags = orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
+	i.Grants, i.DeletedData, i.RequiredFlags = orEmpty(i.Grants), orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
 	return &i
 }
 
@@ -99,6 +120,7 @@ func (i Impact) rows(much detail) []impactRow {
 		{"Restarts", restarts},
 		{"Stops", interruptions(i.Stops, names)},
 		{"API downtime", downtime},
+		{"Access granted", grantItems(i.Grants)},
 		{"Data deleted", i.DeletedData},
 		{"Required flags", flags},
 	}, func(r impactRow) bool { return len(r.items) == 0 })

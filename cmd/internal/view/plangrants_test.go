@@ -1,0 +1,17 @@
+package view
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestGrantsAreShownWithTheirScope(t *testing.T) {
+	rows := Impact{Grants: []Grant{
+		{Role: "ClusterRole edit", Namespace: "shop", Subjects: []string{"Group shop", "User jo"}},
+		{Role: "ClusterRole admin", Subjects: []string{"Group ops"}},
+	}}.rows(grouped)
+	want := []string{"ClusterRole admin in the whole cluster to Group ops", "ClusterRole edit in namespace shop to Group shop, User jo"}
+	if got := rows[len(rows)-1]; got.label != "Access granted" || !slices.Equal(got.items, want) {
+		t.Errorf("got %q", got)
+	}
+}
