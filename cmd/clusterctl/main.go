@@ -17,6 +17,7 @@ import (
 )
 
 func main() {
+	abortOnCrash()
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler))       // Kubernetes' clients return what goes wrong, and log it beside
 	log.SetOutput(io.Discard)                               // so does Helm
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a reader that is gone is an error of the write, and ends no run

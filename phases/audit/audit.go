@@ -114,7 +114,7 @@ func Run(ctx context.Context, r Request) (Report, error) {
 	for _, err := range unchecked {
 		report.Unchecked = append(report.Unchecked, err.Error())
 	}
-	report.Commands, report.Warnings = commands(r, report.Findings), expired(r.Ignore, r.Now)
+	report.Commands, report.Warnings = commands(r, report.Findings), unused(r.Ignore, report.Findings, r.Now)
 	report.Complete, report.incomplete = len(unchecked) == 0, errors.Join(unchecked...)
 	return report, nil
 }

@@ -182,7 +182,7 @@ func Read(path string) (Kept, error) {
 		return Kept{}, fmt.Errorf("backup: %w", err)
 	}
 	out := Kept{Path: path, Size: info.Size()}
-	about, err := os.ReadFile(path + ".json")
+	about, err := spec.ReadText(path + ".json")
 	if errors.Is(err, fs.ErrNotExist) {
 		return out, nil
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -109,7 +108,7 @@ func (s Store) Locate(from string) (string, error) {
 	case from == Latest:
 		return s.newest(s.State.Path(), s.rankLocal)
 	case !strings.HasPrefix(from, s3):
-		return from, nil
+		return from, spec.CheckRegular(from)
 	case s.Copies == nil:
 		return "", remedy.Refuse("--from %s: no backup bucket is configured; %s", from, remedy.Text("set spec.etcd.backupBucket"))
 	case from == s3+Latest:
@@ -168,7 +167,7 @@ func (s Store) UnpackState(from string) error {
 	if found && !s.State.Unpacked() || err != nil {
 		return err
 	}
-	sealed, err := os.ReadFile(from + state.PackedSuffix)
+	sealed, err := spec.ReadFile(from+state.PackedSuffix, spec.MaxDataSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

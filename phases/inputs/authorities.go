@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto"
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -40,7 +39,7 @@ func Own(s *spec.Cluster, name pki.Authority, now time.Time) (*pki.CA, error) {
 	if a.files == nil {
 		return nil, nil
 	}
-	cert, err := os.ReadFile(s.Beside(a.files.CertPath))
+	cert, err := spec.ReadText(s.Beside(a.files.CertPath))
 	if err != nil {
 		return nil, a.refuse(s, err)
 	}
@@ -49,7 +48,7 @@ func Own(s *spec.Cluster, name pki.Authority, now time.Time) (*pki.CA, error) {
 		ca, err = pki.RemoteCA(name, cert, now)
 	} else {
 		var key []byte
-		if key, err = os.ReadFile(s.Beside(a.files.KeyPath)); err == nil {
+		if key, err = spec.ReadText(s.Beside(a.files.KeyPath)); err == nil {
 			ca, err = pki.OwnCA(name, cert, key, now)
 		}
 	}
@@ -98,7 +97,7 @@ func keepsAuthorities(s *spec.Cluster, secrets *pki.Secrets) error {
 		if a.files == nil || secrets.Stage(pki.Material(name)) != pki.Idle {
 			continue
 		}
-		cert, err := os.ReadFile(s.Beside(a.files.CertPath))
+		cert, err := spec.ReadText(s.Beside(a.files.CertPath))
 		if now := secrets.Signer(name); err == nil && (!now.Is(cert) || now.Remote() != (len(a.files.SignCommand) > 0)) {
 			return a.refuse(s, remedy.With(fmt.Errorf("the CA in the spec differs from the one the cluster uses"), "to switch to the CA in the spec: clusterctl certs rotate %s --ca %s", s.Path, a.flag))
 		}

@@ -81,7 +81,7 @@ func TextOf(s *spec.Cluster, e spec.Elsewhere, getenv func(string) string) ([]by
 		}
 		return nil, remedy.With(fmt.Errorf("environment variable %s is not set", e.Variable), "export %s", e.Variable)
 	}
-	text, err := os.ReadFile(s.Beside(e.Path))
+	text, err := s.ReadNamed(e.Path)
 	if err != nil {
 		return nil, err
 	}

@@ -79,6 +79,19 @@ func (f *Filter) Message(text string) string {
 	return text
 }
 
+// Result filters a command's result, or one string of a JSON result. It does not guess secrets from the names before them. A
+// single word keeps known secrets, because it is a name, path or address that scripts use, and a secret file may contain it too.
+func (f *Filter) Result(text string) string {
+	if strings.ContainsAny(text, " \n") {
+		_, odd := f.replacers()
+		text = odd.Replace(text)
+	}
+	for _, pattern := range shapes {
+		text = pattern.ReplaceAllString(text, "${1}"+Mark+"${2}")
+	}
+	return text
+}
+
 func (f *Filter) replacers() (all, odd *strings.Replacer) {
 	if f == nil {
 		f = new(Filter)

@@ -42,7 +42,7 @@ func OfSpec(c *spec.Cluster, environ []string) []string {
 		if info, err := os.Stat(c.Beside(path)); path == "" || err != nil || !info.Mode().IsRegular() || info.Size() > largestFile {
 			return ""
 		}
-		if text, err := os.ReadFile(c.Beside(path)); err == nil && utf8.Valid(text) {
+		if text, err := spec.ReadText(c.Beside(path)); err == nil && utf8.Valid(text) {
 			return string(text)
 		}
 		return ""
@@ -87,7 +87,7 @@ func OfHostFiles(c *spec.Cluster) []string {
 			if !f.Secret {
 				continue
 			}
-			source, _ := os.ReadFile(c.Beside(f.Source)) // Inline content has no source.
+			source, _ := c.ReadNamed(f.Source) // Inline content has no source.
 			for line := range strings.Lines(f.Content + string(source)) {
 				if i := strings.IndexAny(line, "=: \t"); i >= 0 {
 					out = append(out, strings.Trim(line[i:], "=: \t\r\n\"',"))

@@ -42,7 +42,7 @@ func (p *Provider) publicKey(s *spec.Cluster, founded bool) (string, error) {
 		}
 		path = filepath.Join(home, rest)
 	}
-	data, err := os.ReadFile(path)
+	data, err := spec.ReadText(path)
 	if errors.Is(err, fs.ErrNotExist) && s.Spec.Provider.Cloud().KeyPath == "" {
 		if founded {
 			return "", remedy.With(fmt.Errorf("the SSH private key %s is missing, and it is required to log in to the hosts", path), "restore it from a backup")
@@ -65,7 +65,7 @@ func publicHalf(path string, data []byte) (string, error) {
 		return line(signer.PublicKey()), nil
 	}
 	_, encrypted := errors.AsType[*ssh.PassphraseMissingError](err)
-	beside, err := os.ReadFile(path + ".pub")
+	beside, err := spec.ReadText(path + ".pub")
 	if err != nil && encrypted {
 		return "", fmt.Errorf("SSH key %s is encrypted, so clusterctl needs its .pub file: %w", path, err)
 	}

@@ -48,7 +48,7 @@ func backendRoots(s *spec.Cluster) ([]byte, error) {
 		return nil, nil
 	}
 	origin := s.ProviderOrigin("backendCAPath")
-	pem, err := os.ReadFile(s.Beside(path))
+	pem, err := spec.ReadText(s.Beside(path))
 	if err != nil {
 		return nil, remedy.Refuse("%s: backendCAPath: %v", origin, err)
 	}

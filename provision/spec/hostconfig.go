@@ -262,6 +262,16 @@ func (c *Cluster) hostSources() []namedText {
 	return out
 }
 
+// ReadNamed reads a file that the spec names. The sources of host settings keep their bytes, and any other file is text.
+func (c *Cluster) ReadNamed(path string) ([]byte, error) {
+	for _, content := range c.hostContents() {
+		if content.Source == path {
+			return ReadFile(c.Beside(path), MaxDataSize)
+		}
+	}
+	return ReadText(c.Beside(path))
+}
+
 // CheckHostSource validates the text of the file that a source field of the host settings names. It accepts any other field.
 func (c *Cluster) CheckHostSource(source *field.Path, text []byte) error {
 	for _, content := range c.hostContents() {

@@ -54,6 +54,7 @@ func (l *layer) is(other *layer) bool { return os.SameFile(l.info, other.info) }
 
 // document is a cluster's file, merged over its bases.
 type document struct {
+	dir      string     // of the cluster's file
 	root     *yaml.Node // nil if the files cannot be read or merged
 	layers   []*layer   // in the order of merging; the cluster's file is the last
 	origin   map[*yaml.Node]*layer
@@ -63,7 +64,10 @@ type document struct {
 
 // readDocument parses a spec file and merges it over its bases.
 func readDocument(name string, data []byte) *document {
-	d := &document{origin: map[*yaml.Node]*layer{}, removed: map[string]position{}}
+	if resolved := cleanPath(name); resolved != filepath.Clean(name) {
+		name = resolved
+	}
+	d := &document{dir: filepath.Dir(name), origin: map[*yaml.Node]*layer{}, removed: map[string]position{}}
 	own := &layer{path: name, dir: ".", data: data}
 	root := d.parse(own)
 	if root == nil || valueOf(root, "extends") == nil && valueOf(root, "remove") == nil {
@@ -107,6 +111,9 @@ func (d *document) parse(l *layer) *yaml.Node {
 	}
 	root, problems := parseDocument(l.data)
 	if root == nil {
+		if roots, err := parseAll(l.data); l.base && err == nil && len(slices.DeleteFunc(roots, isNull)) == 0 {
+			return &yaml.Node{Kind: yaml.MappingNode} // A base may have only comments.
+		}
 		if causes := typos(l.data); len(causes) > 0 { // the parser often blames a neighboring line
 			problems = causes
 		}
@@ -135,7 +142,7 @@ func (d *document) addBase(chain []*layer, i int) {
 		d.reportEntry(child, "extends", i, "the list entry is empty", "fill it in or remove it")
 		return
 	}
-	base := &layer{path: below(filepath.Dir(child.path), name), dir: filepath.Dir(below(child.dir, name)), base: true}
+	base := &layer{path: JoinPath(filepath.Dir(child.path), name), dir: filepath.Dir(d.fromCluster(child, name)), base: true}
 	if err := base.read(); err != nil {
 		d.reportEntry(child, "extends", i, fmt.Sprintf("cannot read the base %s: %v", base.path, err), "write the path of a local file, relative to this file")
 		return
@@ -165,7 +172,7 @@ func (l *layer) read() (err error) {
 	switch l.info, err = os.Stat(l.path); {
 	case err != nil:
 	case !l.info.Mode().IsRegular():
-		return errors.New("not a regular file")
+		return errNotRegular
 	default:
 		l.data, err = readFile(l.path)
 	}
@@ -175,20 +182,12 @@ func (l *layer) read() (err error) {
 	return err
 }
 
-// below resolves a path against a directory.
-func below(dir, path string) string {
-	if filepath.IsAbs(path) {
-		return path
-	}
-	return filepath.Join(dir, path)
-}
-
 // split separates the fields of Layering from the content of a file.
 func (d *document) split(l *layer, root *yaml.Node) {
 	r := newReader()
 	root = d.expand(r, l, nil, root)
 	if root.Kind != yaml.MappingNode {
-		r.report(nil, r.position(root), "expected a mapping of fields, found "+describe(root), "")
+		r.report(nil, r.position(root), "expected a mapping of fields, found "+kindOf(root), "")
 	}
 	if len(r.problems) > 0 {
 		d.report(l, r.problems...)
@@ -259,6 +258,7 @@ func (d *document) invalid(problems []Problem) *Error {
 		}
 		for _, p := range found {
 			p.File = l.file()
+			p.Message, p.Suggestion = withoutPasswords(p.Message), withoutPasswords(p.Suggestion)
 			out.Problems = append(out.Problems, p)
 		}
 	}

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"io"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,12 +34,7 @@ func Load(path string) (*Cluster, error) {
 }
 
 func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, &ReadError{err}
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, MaxSize+1))
+	data, err := readPrefix(path, MaxSize+1)
 	if err != nil {
 		return nil, &ReadError{err}
 	}
@@ -79,14 +74,14 @@ func (d *document) decode() (*validator, error) {
 	name := d.layers[len(d.layers)-1].path
 	c := &Cluster{File: name, Path: remedy.Word(name), Hash: d.hash()}
 	r.value(nil, root, reflect.ValueOf(c).Elem(), fieldInfo{})
-	c.Origins = r.origins(name)
+	c.Origins, c.Warnings = r.origins(name), r.warnings
 	problems = append(problems, explainFormat(r.problems, root)...)
 
 	c.normalize()
 	c.setDefaults()
 	v := &validator{c: c, read: r}
 	decoded := len(problems) == 0
-	problems = append(problems, v.validate()...)
+	problems = slices.Concat(problems, r.ambiguous, v.validate())
 	c.Spec.ControlPlane.CertSANs = withoutRepeats(c.Spec.ControlPlane.CertSANs) // after validation, which reports by index
 	if len(problems) > 0 {
 		d.locateRemoved(problems, r)
@@ -121,6 +116,9 @@ func parseDocument(data []byte) (*yaml.Node, []Problem) {
 	root := rootOf(&first)
 	if isNull(root) {
 		return nil, []Problem{emptyFile(max(root.Line, 1))}
+	}
+	if problems := checkAliases(root); len(problems) > 0 {
+		return nil, problems
 	}
 	return root, secondDocument(dec, data)
 }
@@ -163,13 +161,17 @@ func isNull(n *yaml.Node) bool {
 // message about an unknown anchor has none: it is the line that names the alias first.
 func syntaxProblem(err error, data []byte) Problem {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
-	line := 1
+	line, data := 1, toUTF8(data)
+	if p, found := encodingProblem(data); found {
+		return p
+	}
 	if m := regexp.MustCompile(`^line (\d+): `).FindStringSubmatch(text); m != nil {
 		line, _ = strconv.Atoi(m[1])
 		text = text[len(m[0]):]
 	} else if m := regexp.MustCompile(`^unknown anchor '(.*)'`).FindStringSubmatch(text); m != nil {
 		before, _, _ := bytes.Cut(data, []byte("*"+m[1]))
-		line = bytes.Count(before, []byte("\n")) + 1
+		return Problem{Line: bytes.Count(before, []byte("\n")) + 1, Message: "invalid YAML: an alias refers to an unknown anchor",
+			Suggestion: "quote a value that starts with an asterisk"} // The name may be a password.
 	}
 	return Problem{Line: line, Message: "invalid YAML: " + text}
 }
@@ -263,5 +265,5 @@ func (c *Cluster) Beside(path string) string {
 	if path == "" || path[0] == '~' || filepath.IsAbs(path) {
 		return path
 	}
-	return filepath.Join(filepath.Dir(c.File), path)
+	return JoinPath(filepath.Dir(c.File), path)
 }

@@ -72,7 +72,8 @@ func (d *document) mergeLayers() {
 	for _, l := range d.layers {
 		for i, path := range l.Remove {
 			if _, again := d.removed[dottedPath(path)]; !remove(root, cluster, "."+path) && !again {
-				d.reportEntry(l, "remove", i, fmt.Sprintf("no base sets %q", path), "correct the path or delete this entry; put list entries in brackets, as in spec.workers[gpu]")
+				message, suggestion := whyNotRemoved(cluster, path)
+				d.reportEntry(l, "remove", i, message, suggestion)
 			}
 			entry := l.at[field.NewPath("remove").Index(i).String()]
 			d.removed[dottedPath(path)] = position{l.file(), entry.line, entry.column}
@@ -174,4 +175,15 @@ func remove(n *yaml.Node, s shape, path string) bool {
 		}
 	}
 	return false
+}
+
+// whyNotRemoved explains an entry of remove that matches nothing.
+func whyNotRemoved(s shape, path string) (string, remedy.Text) {
+	steps := strings.Split(dottedPath(path), ".")
+	for _, step := range steps[:len(steps)-1] {
+		if s = s.child(step); s.is(reflect.Slice) && s.child("").is(reflect.Struct) && s.entryKey() == "" {
+			return fmt.Sprintf("cannot remove %q: the entries of %s have no names", path, step), "set the whole list in this file, which replaces the inherited one"
+		}
+	}
+	return fmt.Sprintf("no base sets %q", path), "correct the path or delete this entry; put list entries in brackets, as in spec.workers[gpu]"
 }

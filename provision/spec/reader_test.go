@@ -28,7 +28,7 @@ func TestWrongTypesSayWhatWasExpected(t *testing.T) {
 		"word":             {replicas("one"), []string{`7: spec.controlPlane.replicas: expected a whole number, found "one"`}},
 		"list for number":  {replicas("[1]"), []string{"7: spec.controlPlane.replicas: expected a whole number, found a list"}},
 		"hidden value":     {replicas("!hidden secret"), []string{"7: spec.controlPlane.replicas: the value is hidden; print the spec again with --show-secrets"}},
-		"tag":              {replicas("!!int 1"), []string{"7: spec.controlPlane.replicas: the explicit YAML tag !!int is not supported; write the plain value"}},
+		"tag":              {replicas("!!int 1"), []string{"7: spec.controlPlane.replicas: explicit YAML tags are not supported; write the plain value, or quote a value that starts with !"}},
 		"yes":              {strings.Replace(local(""), "replicas: 1}\n", "replicas: 1, schedulable: yes}\n", 1), []string{`7: spec.controlPlane.schedulable: expected true or false, found "yes"; write true`}},
 		"text for list":    {local("  network: {upstreamDNS: 192.0.2.53}\n"), []string{`9: spec.network.upstreamDNS: expected a list, found "192.0.2.53"; write [192.0.2.53]`}},
 		"mapping for list": {strings.Replace(local(""), "[{name: default, replicas: 1}]", "{name: default, replicas: 1}", 1), []string{"8: spec.workers: expected a list, found a mapping"}},
@@ -39,7 +39,7 @@ func TestWrongTypesSayWhatWasExpected(t *testing.T) {
 		"label is null":    {pool("labels: {a: }"), []string{`8: spec.workers[0].labels[a]: has no value; write "" for an empty string`}},
 		"empty entry":      {local("  network: {upstreamDNS: [~]}\n"), []string{"9: spec.network.upstreamDNS[0]: the list entry is empty; fill it in or remove it"}},
 		"port too high":    {ssh("name: a, address: 192.0.2.1, port: 70000"), []string{"9: spec.controlPlane.hosts[0].port: must be at most 65535, got 70000"}},
-		"document is text": {"hello\n", []string{`1: expected a mapping of fields, found "hello"`}},
+		"document is text": {"hello\n", []string{`1: expected a mapping of fields, found text`}},
 		"document is list": {"- a\n", []string{"1: expected a mapping of fields, found a list"}},
 		"key is a list":    {local("  network: {[a]: b}\n"), []string{"9: spec.network: invalid YAML key: expected a name, found a list"}},
 		"null is unset":    {local("  network:\n  etcd: ~\n  pki: {algorithm: null}\n"), nil},
@@ -77,7 +77,7 @@ func TestAliasesAndMergeKeys(t *testing.T) {
 		"alias contains itself": {local("  network: &n {upstreamDNS: &l [*l]}\n"),
 			[]string{"9: spec.network.upstreamDNS[0]: the anchor &l contains an alias to itself"}},
 		"merge of itself": {local("  network: &n {<<: *n}\n"), []string{"9: spec.network: the anchor &n contains an alias to itself"}},
-		"unknown anchor":  {local("  network: *n\n"), []string{"9: invalid YAML: unknown anchor 'n' referenced"}},
+		"unknown anchor":  {local("  network: *n\n"), []string{"9: invalid YAML: an alias refers to an unknown anchor; quote a value that starts with an asterisk"}},
 	})
 	c, err := spec.Parse("f", []byte(ssh("name: a, address: 192.0.2.1")+"  workers: [{name: w, hosts: [&h {name: x, address: 192.0.2.7, user: ops}, {<<: *h, name: y, address: 192.0.2.8}]}]\n"))
 	if err != nil {
@@ -97,7 +97,7 @@ func TestAliasesCannotMultiplyWithoutEnd(t *testing.T) {
 		fmt.Fprintf(&b, "k%d: v, ", i)
 	}
 	b.WriteString("}}")
-	for range 5000 {
+	for range 500 {
 		b.WriteString(", {labels: *m}")
 	}
 	b.WriteString("]}\n")

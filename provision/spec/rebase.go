@@ -53,7 +53,7 @@ func (d *document) rebase(n *yaml.Node, s shape) {
 func (d *document) rebasePath(n *yaml.Node) {
 	dir := d.origin[n].dir
 	if path := textOf(n); dir != "." && path != "" && path[0] != '~' && !filepath.IsAbs(path) && n.Style&yaml.TaggedStyle == 0 {
-		n.Value, n.Tag = filepath.Join(dir, path), "!!str"
+		n.Value, n.Tag = d.fromCluster(d.origin[n], path), "!!str"
 	}
 }
 

@@ -141,7 +141,9 @@ func (v *validator) checkBundleSource() {
 		return
 	}
 	place, ok := strings.CutPrefix(b.Registry, "oci://")
-	if _, name, named := strings.Cut(place, "/"); !ok || !named || name == "" || strings.ContainsAny(name, "@: ") {
+	if hasCredentials(b.Registry) {
+		v.add(at("bundle", "registry"), "must not contain credentials", "remove the part before the @, and log in with \"docker login\"")
+	} else if _, name, named := strings.Cut(place, "/"); !ok || !named || name == "" || strings.ContainsAny(name, "@: ") {
 		v.add(at("bundle", "registry"), fmt.Sprintf("must be oci://registry/name, got %q", b.Registry), "use a value such as oci://registry.example.com/bundles, without a tag (the tag is always the Kubernetes version)")
 	}
 	if (b.KeyPath == "") == (b.Digest == "") {
@@ -188,13 +190,20 @@ func (v *validator) checkRegistries() {
 func (v *validator) checkURL(path *field.Path, text string, schemes ...string) {
 	u, err := url.Parse(text)
 	switch {
+	case err == nil && (u.User != nil || strings.Contains(u.Fragment, "@")), err != nil && hasCredentials(text):
+		v.add(path, "must not contain credentials", "remove the part before the @")
+	case err != nil && slices.Contains(schemes, strings.Split(text, "://")[0]):
+		v.add(path, "must be a URL with a valid host, port and path", "")
 	case err != nil || u.Hostname() == "" || !slices.Contains(schemes, u.Scheme):
 		v.add(path, "must be a URL that begins with "+strings.Join(schemes, ":// or ")+"://", "")
-	case u.User != nil:
-		v.add(path, "must not contain credentials", "remove the part before the @")
 	case u.RawQuery != "" || u.Fragment != "":
 		v.add(path, "must not have a query or fragment", "remove everything from the first ? or #")
 	}
+}
+
+// hasCredentials reports whether an address has an @ that does not introduce a digest.
+func hasCredentials(address string) bool {
+	return strings.Count(address, "@") > strings.Count(address, "@sha256:")
 }
 
 func (v *validator) checkCredentials(path *field.Path, c Credentials) {

@@ -49,6 +49,8 @@ func generateSchema(t *testing.T) []byte {
 			}
 		}
 	}
+	mode, _ := s.Definitions["HostFile"].Properties.Get("mode")
+	mode.Type, mode.AnyOf = "", []*generate.Schema{{Type: "string"}, {Type: "integer", Minimum: "0", Maximum: "777"}}
 	allowLayers(r, s)
 	var out bytes.Buffer
 	enc := json.NewEncoder(&out)
@@ -171,6 +173,7 @@ func TestSchemaAcceptsWhatLoadAccepts(t *testing.T) {
 		}
 	}
 	texts["unquoted arguments"] = []byte(edit(t, "version: v1.37.3", "version: v1.37.3\n    kubeletArgs: {v: 4, serialize-image-pulls: false}"))
+	texts["unquoted modes"] = []byte(local("  host: {files: [{path: /etc/a, content: a, mode: 0644}, {path: /etc/b, content: b, mode: 644}]}\n"))
 	for name, text := range texts {
 		if _, err := spec.Parse(name, text); err != nil {
 			t.Errorf("load: %v", err)

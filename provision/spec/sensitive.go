@@ -3,6 +3,7 @@ package spec
 import (
 	"errors"
 	"reflect"
+	"regexp"
 	"strings"
 )
 
@@ -73,4 +74,17 @@ func withoutDetails(check func([]byte) error) func([]byte) error {
 		}
 		return err
 	}
+}
+
+// userinfo matches the credentials in an address, even without a scheme or with characters that a URL would escape.
+var userinfo = regexp.MustCompile(`((?:\w+://)?[^\s"/:@]+:(?://)?)\S+@(sha256:)?`)
+
+// withoutPasswords hides the passwords in the invalid values that a message quotes.
+func withoutPasswords[T ~string](message T) T {
+	return T(userinfo.ReplaceAllStringFunc(string(message), func(match string) string {
+		if strings.Count(match, "@") == 1 && strings.HasSuffix(match, "@sha256:") { // an image's tag and digest
+			return match
+		}
+		return userinfo.ReplaceAllString(match, "${1}REDACTED@${2}")
+	}))
 }

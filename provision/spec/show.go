@@ -13,6 +13,7 @@ import (
 // ShowOptions select what Show prints.
 type ShowOptions struct {
 	Sources bool // add the file and line of each value as a comment
+	JSON    bool // print JSON instead of YAML
 	Secrets bool // print the inline content of secret host files
 }
 
@@ -41,6 +42,9 @@ func Show(path string, options ShowOptions) ([]byte, error) {
 		p.hidden[content.field.Child("content").String()] = content.secret && !options.Secrets
 	}
 	p.format(nil, d.root)
+	if options.JSON {
+		return showJSON(d.root)
+	}
 	sortTopLevel(d.root)
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)

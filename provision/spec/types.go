@@ -29,6 +29,8 @@ type Cluster struct {
 	Hash string `json:"-"`
 	// Origins has FILE:LINE by field path if the spec has bases.
 	Origins map[string]string `json:"-"`
+	// Warnings lists valid chart values that may not mean what their author meant.
+	Warnings []Problem `json:"-"`
 }
 
 // Metadata names the cluster.

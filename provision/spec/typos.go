@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/runenames"
 )
@@ -20,7 +21,7 @@ var blockScalar = regexp.MustCompile(`[:-] +[|>][-+0-9]*\s*(#.*)?$`)
 func typos(data []byte) []Problem {
 	var out []Problem
 	block := -1 // indentation of the key of the current block scalar
-	for i, line := range strings.Split(strings.TrimPrefix(string(data), "\ufeff"), "\n") {
+	for i, line := range strings.Split(string(toUTF8(data)), "\n") {
 		indent := len(line) - len(strings.TrimLeft(line, " "))
 		if strings.Trim(line, " \r") == "" || block >= 0 && indent > block {
 			continue
@@ -72,4 +73,18 @@ func withTypos(problems []Problem, data []byte) []Problem {
 		}
 	}
 	return sortProblems(out)
+}
+
+// encodingProblem finds the first line with a character that YAML forbids. The parser reports no position for it.
+func encodingProblem(text []byte) (Problem, bool) {
+	forbidden := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\u0085", r) }
+	for i, line := range strings.Split(string(text), "\n") {
+		if !utf8.ValidString(line) || strings.Contains(line, "\x00") {
+			return Problem{Line: i + 1, Message: "invalid YAML: the line is not UTF-8 text", Suggestion: "save the file as UTF-8 text"}, true
+		}
+		if strings.ContainsFunc(line, forbidden) {
+			return Problem{Line: i + 1, Message: "invalid YAML: control characters are not allowed"}, true
+		}
+	}
+	return Problem{}, false
 }

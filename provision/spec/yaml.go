@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
@@ -40,6 +41,9 @@ type reader struct {
 	origin map[*yaml.Node]*layer
 
 	emptyScopes []emptyScope
+	ambiguous   []Problem // values that were read, but must not be applied
+	warnings    []Problem
+	auxiliary   bool // see LoadDocuments
 
 	fields map[reflect.Type][]fieldInfo
 	homes  map[string][]string // made for the first unknown field
@@ -96,7 +100,7 @@ func (r *reader) value(path *field.Path, n *yaml.Node, v reflect.Value, f fieldI
 		return
 	}
 	if n.Style&yaml.TaggedStyle != 0 {
-		r.reject(path, r.position(n), fmt.Sprintf("the explicit YAML tag %s is not supported", n.Tag), "write the plain value")
+		r.reject(path, r.position(n), "explicit YAML tags are not supported", "write the plain value, or quote a value that starts with !") // The tag may be a password.
 		return
 	}
 	if v.Kind() == reflect.Pointer {
@@ -107,10 +111,10 @@ func (r *reader) value(path *field.Path, n *yaml.Node, v reflect.Value, f fieldI
 	case reflect.Struct:
 		r.object(path, n, v)
 	case reflect.Slice:
-		r.list(path, n, v)
+		r.list(path, n, v, f)
 	case reflect.Map:
 		if v.Type().Elem().Kind() == reflect.Interface {
-			r.free(path, n, v)
+			r.free(path, n, v, f)
 			return
 		}
 		r.texts(path, n, v)
@@ -146,7 +150,7 @@ func (r *reader) enter(path *field.Path, n *yaml.Node) (node *yaml.Node, leave f
 // object reads a mapping with known field names into a struct.
 func (r *reader) object(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		r.reject(path, r.position(n), "expected a mapping of fields, found "+describe(n), "")
+		r.reject(path, r.position(n), "expected a mapping of fields, found "+kindOf(n), "")
 		return
 	}
 	known, ok := r.fields[v.Type()]
@@ -157,6 +161,12 @@ func (r *reader) object(path *field.Path, n *yaml.Node, v reflect.Value) {
 	set := map[string]bool{}
 	at := func(name string) *field.Path { return child(path, name) }
 	for _, e := range r.entries(path, n, at) {
+		if r.auxiliary {
+			e.name = strings.ToLower(e.name)
+		}
+		if end := strings.IndexAny(e.name, ":= "); end >= 0 && v.Type() == reflect.TypeFor[Credentials]() { // as in {user:password}
+			e.name = e.name[:end+1] + "..."
+		}
 		p := at(e.name)
 		r.at[pathText(p)] = r.position(e.key)
 		f, ok := find(known, e.name)
@@ -201,7 +211,7 @@ func (r *reader) reportUnknown(path *field.Path, e entry, known []fieldInfo) {
 	if r.homes == nil {
 		r.homes = fieldHomes()
 	}
-	if path.Root() == path {
+	if path.Root() == path && !r.auxiliary {
 		known = slices.Concat(known, fieldsOf(reflect.TypeFor[Layering]()))
 	}
 	r.reject(path, r.position(e.key), unknownField, suggestField(e.name, known, r.homes))
@@ -224,13 +234,14 @@ func (r *reader) missing(path *field.Path, parent *yaml.Node, f fieldInfo) {
 }
 
 // list reads a sequence into a slice.
-func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value) {
+func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value, f fieldInfo) {
 	if n.Kind != yaml.SequenceNode {
 		var suggestion remedy.Text
-		if n.Kind == yaml.ScalarNode {
-			suggestion = remedy.Textf("write [%s]", n.Value)
+		found := kindOf(n)
+		if quotable(n) && !f.sensitive && elem(v.Type()) == nil {
+			found, suggestion = describe(n), remedy.Textf("write [%s]", n.Value)
 		}
-		r.reject(path, r.position(n), "expected a list, found "+describe(n), suggestion)
+		r.reject(path, r.position(n), "expected a list, found "+found, suggestion)
 		return
 	}
 	v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
@@ -248,7 +259,7 @@ func (r *reader) list(path *field.Path, n *yaml.Node, v reflect.Value) {
 // texts reads a mapping with free keys and text values.
 func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		r.reject(path, r.position(n), "expected a mapping of strings, found "+describe(n), "")
+		r.reject(path, r.position(n), "expected a mapping of strings, found "+kindOf(n), "")
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
@@ -266,11 +277,17 @@ func (r *reader) texts(path *field.Path, n *yaml.Node, v reflect.Value) {
 }
 
 // free reads a mapping whose content is somebody else's, as YAML has it.
-func (r *reader) free(path *field.Path, n *yaml.Node, v reflect.Value) {
-	switch err := n.Decode(v.Addr().Interface()); {
+func (r *reader) free(path *field.Path, n *yaml.Node, v reflect.Value, f fieldInfo) {
+	content := n
+	if f.name == chartValuesField {
+		content = r.asHelmReads(path, n)
+	}
+	switch err := content.Decode(v.Addr().Interface()); {
+	case err == nil && f.name != chartValuesField:
+		r.refuseOctal(path, n)
 	case err == nil:
 	case n.Kind != yaml.MappingNode:
-		r.reject(path, r.position(n), "expected a mapping, found "+describe(n), "")
+		r.reject(path, r.position(n), "expected a mapping, found "+kindOf(n), "")
 	case strings.Contains(err.Error(), "excessive aliasing"): // the YAML library has no error type for it
 		r.reject(path, r.position(n), "YAML aliases (*name) expand to too much data", "use fewer aliases")
 	default:
@@ -305,6 +322,12 @@ func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 	if len(f.enum) > 0 && n.Value != "" && !slices.Contains(f.enum, n.Value) {
 		r.reject(path, r.position(n), fmt.Sprintf("must be %s, got %q", oneOf(quoteAll(f.enum)), n.Value), suggestValue(n.Value, f.enum))
 		return
+	}
+	if f.date {
+		if _, err := time.Parse(time.DateOnly, n.Value); err != nil {
+			r.reject(path, r.position(n), "expected a date such as 2030-01-31, found "+describe(n), "")
+			return
+		}
 	}
 	v.SetString(n.Value)
 }
@@ -367,25 +390,33 @@ func (r *reader) boolean(path *field.Path, n *yaml.Node, v reflect.Value) {
 	r.reject(path, r.position(n), "expected true or false, found "+describe(n), suggestion)
 }
 
-// describe says what kind of thing a node is, with its text when it is short.
-func describe(n *yaml.Node) string {
-	switch n.Kind {
-	case yaml.MappingNode:
-		return "a mapping"
-	case yaml.SequenceNode:
-		return "a list"
-	}
-	text := n.Value
-	if r := []rune(text); len(r) > 40 {
-		text = string(r[:40]) + "..."
-	}
+// kindOf describes a node without its text, which may be a secret in the wrong place.
+func kindOf(n *yaml.Node) string {
 	switch {
-	case n.Style != 0:
-		return fmt.Sprintf("the text %q", text)
+	case n.Kind == yaml.MappingNode:
+		return "a mapping"
+	case n.Kind == yaml.SequenceNode:
+		return "a list"
 	case isNull(n):
 		return "nothing"
 	}
-	return fmt.Sprintf("%q", text)
+	return "text"
+}
+
+// quotable reports whether a node is short text without credentials. Truncated text would escape the filter for secrets.
+func quotable(n *yaml.Node) bool {
+	return n.Kind == yaml.ScalarNode && !isNull(n) && len(n.Value) <= 64 && !userinfo.MatchString(n.Value)
+}
+
+// describe says what kind of thing a node is, with its text when it is short.
+func describe(n *yaml.Node) string {
+	switch {
+	case !quotable(n):
+		return kindOf(n)
+	case n.Style != 0:
+		return fmt.Sprintf("the text %q", n.Value)
+	}
+	return fmt.Sprintf("%q", n.Value)
 }
 
 // fieldInfo is one field of a spec type, as its tags describe it.
@@ -399,6 +430,8 @@ type fieldInfo struct {
 	min, max int    // for numbers; 0, 0: no limit
 	omitted  string // see emptyScope
 
+	sensitive bool // see Sensitivity
+	date      bool // text is a date such as 2030-01-31
 	multiline bool // text may have several lines
 	absolute  bool // text is a path on the hosts
 }
@@ -420,7 +453,7 @@ func fieldsOf(t reflect.Type) []fieldInfo {
 			}
 			continue
 		}
-		f := fieldInfo{name: name, index: []int{i}, typ: sf.Type, required: options != "omitempty", omitted: sf.Tag.Get("omitted")}
+		f := fieldInfo{name: name, index: []int{i}, typ: sf.Type, required: options != "omitempty", omitted: sf.Tag.Get("omitted"), sensitive: sf.Tag.Get("sensitive") != ""}
 		f.readRules(sf.Tag.Get("jsonschema"))
 		out = append(out, f)
 	}
@@ -437,7 +470,7 @@ func (f *fieldInfo) readRules(tag string) {
 		case "default":
 			f.fallback = value
 		case "format":
-			f.multiline = value == "multiline"
+			f.multiline, f.date = value == "multiline", value == "date"
 		case "pattern":
 			f.absolute = strings.HasPrefix(value, "^/")
 		case "minimum":

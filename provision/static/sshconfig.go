@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // sshConfig is a user's OpenSSH configuration (ssh_config(5)). nil says nothing.
@@ -44,7 +44,7 @@ func readConfigFile(home, path string, depth int) ([]configLine, error) {
 	if depth > maxIncludes {
 		return nil, fmt.Errorf("read %s: Include is nested more than %d levels deep", path, maxIncludes)
 	}
-	text, err := os.ReadFile(path)
+	text, err := spec.ReadText(path)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the SSH configuration: %w", err)
 	}

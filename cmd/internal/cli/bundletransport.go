@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"clusterctl/components/bundle"
 	"clusterctl/components/bundle/transport"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 func (o *bundleOptions) pushCommand() *cobra.Command {
@@ -95,6 +95,9 @@ func (o *bundleOptions) importCommand() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.take(key, transport.Trust{}, func(trust transport.Trust, dir string) (*bundle.Bundle, error) {
+				if err := spec.CheckRegular(args[0]); err != nil {
+					return nil, &UsageError{err}
+				}
 				return transport.Import(cmd.Context(), args[0], transport.Wanted{Arch: o.arch}, trust, dir)
 			})
 		},
@@ -157,7 +160,7 @@ func (o *bundleOptions) outgoing(keyPath string) (*bundle.Bundle, crypto.Signer,
 	if keyPath == "" {
 		return b, nil, nil
 	}
-	text, err := os.ReadFile(keyPath)
+	text, err := spec.ReadText(keyPath)
 	if err != nil {
 		return nil, nil, &UsageError{err}
 	}
@@ -177,7 +180,7 @@ func (o *bundleOptions) take(keyPath string, trust transport.Trust, fetch func(t
 		return usagef("--key is required to verify the bundle's signature")
 	}
 	if keyPath != "" {
-		text, err := os.ReadFile(keyPath)
+		text, err := spec.ReadText(keyPath)
 		if err != nil {
 			return &UsageError{err}
 		}

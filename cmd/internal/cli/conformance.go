@@ -192,6 +192,6 @@ func (s *session) showResults(run conformance.Run) error {
 		notRun = fmt.Sprintf(", %d not run", len(results.NotRun))
 	}
 	fmt.Fprintf(&text, "%d tests passed, %d failed%s. The logs and the JUnit report are in %s/\n", results.Passed, len(results.Failed), notRun, shorten(run.Results))
-	_, err = io.WriteString(s.streams.Out, text.String())
+	_, err = io.WriteString(s.streams.Out, s.filter.Result(text.String()))
 	return errors.Join(err, results.Verdict())
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
+	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/operation"
 	"clusterctl/pki"
@@ -58,7 +59,7 @@ func (s *session) kubectl(ctx context.Context, args []string) error {
 		c := exec.CommandContext(ctx, kubectl, append([]string{"--server=https://" + address}, args...)...)
 		c.Args[0] = "kubectl"
 		c.Env = append(c.Environ(), "KUBECONFIG="+kubeconfig)
-		c.Stdin, c.Stdout, c.Stderr = s.streams.In, s.streams.Out, s.streams.Err
+		c.Stdin, c.Stdout, c.Stderr = s.streams.In, view.Unfiltered(s.streams.Out), s.streams.Err
 		return c
 	})
 	return kubectlError(err, s.Spec.Path)

@@ -19,6 +19,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/phases/audit"
 	"clusterctl/phases/redact"
+	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
@@ -28,6 +29,7 @@ import (
 // When ctx is cancelled the command finishes the step in progress and stops.
 func Execute(ctx context.Context, args []string, s Streams) int {
 	s.filter = new(redact.Filter)
+	s.Out = view.Filtered{Writer: s.Out, Filter: s.filter.Result}
 	root := newRootCommand(s)
 	if args == nil {
 		args = []string{} // cobra reads os.Args when it is given nil
@@ -232,6 +234,13 @@ type Streams struct {
 // IsTerminal says whether a person can be asked: In and Err are both terminals.
 func (s Streams) IsTerminal() bool { return view.IsTerminal(s.In) && view.IsTerminal(s.Err) }
 
+// notes returns a function that prints a note to standard error.
+func (s Streams) notes(format view.Format) func(string) {
+	return func(text string) {
+		view.Notes(s.Err, format).Emit(event.Event{Kind: event.Note, Text: s.filter.Message(text)})
+	}
+}
+
 // The exit codes, part of the command contract.
 const (
 	exitDone        = 0
@@ -242,6 +251,7 @@ const (
 	exitLocked      = 5
 	exitAdvisories  = audit.ExitFindings
 	exitInterrupted = 130
+	exitCrashed     = 134 // how shells report SIGABRT
 )
 
 // ErrChanges is what plan --detailed-exitcode returns when the plan is not empty. It is an
@@ -314,6 +324,7 @@ func exitCodesHelp() string {
 		{exitLocked, "another clusterctl process holds the cluster lock or changed the cluster state"},
 		{exitAdvisories, "\"audit\" found an advisory in linked code"},
 		{exitInterrupted, "interrupted"},
+		{exitCrashed, "clusterctl crashed (SIGABRT)"},
 	} {
 		fmt.Fprintf(&b, "  %-4d %s\n", c.code, c.meaning)
 	}

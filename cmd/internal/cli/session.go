@@ -162,7 +162,7 @@ func (o *clusterOptions) ownAddons(ctx context.Context, c *spec.Cluster, before 
 func (o *clusterOptions) ssh() sshhost.Options {
 	return sshhost.Options{
 		Log: o.log, AgentSocket: os.Getenv("SSH_AUTH_SOCK"), SudoPassword: o.sudoPassword, Passphrase: o.passphrase,
-		Answer: o.secondFactor, Notice: o.notice,
+		Answer: o.secondFactor, Notice: o.notice, ReadFile: spec.ReadText,
 	}
 }
 
@@ -220,7 +220,7 @@ func (o *clusterOptions) ShowPlan(p operation.Plan) error {
 	if o.yes && o.format == view.JSON {
 		return nil
 	}
-	return view.NewOutput(o.streams.Err, view.Text).Plan(o.filteredPlan(p), p.Whole)
+	return view.NewOutput(view.Filtered{Writer: o.streams.Err, Filter: o.filter.Result}, view.Text).Plan(o.filteredPlan(p), p.Whole)
 }
 
 // ShowFindings writes findings to standard error.

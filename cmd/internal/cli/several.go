@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,15 +22,9 @@ import (
 	"clusterctl/provision/spec"
 )
 
-// specFile begins a line of every spec file, and of no other YAML in a directory.
-var specFile = regexp.MustCompile(`(?m)^["']?apiVersion["']?\s*:\s*["']?clusterctl/`)
-
-// A spec that extends a base can inherit its apiVersion.
-var extendsLine, metadataLine = regexp.MustCompile(`(?m)^["']?extends["']?\s*:`), regexp.MustCompile(`(?m)^["']?metadata["']?\s*:`)
-
 // specPaths lists the spec files that arguments name: files as they are, of directories those YAML
 // files that are specs. The order is that of the arguments, in a directory that of the names. Bases are omitted.
-func specPaths(args []string) ([]string, error) {
+func specPaths(args []string, note func(string)) ([]string, error) {
 	var out []string
 	for _, arg := range args {
 		info, err := os.Stat(arg)
@@ -39,18 +32,16 @@ func specPaths(args []string) ([]string, error) {
 			out = append(out, arg) // what is wrong with it is said when it is read
 			continue
 		}
-		found, err := specsIn(arg)
-		if err != nil {
+		found, err := specsIn(arg, note)
+		switch {
+		case err != nil:
 			return nil, err
-		}
-		if len(found) == 0 {
-			return nil, usagef("directory %s has no spec file: none of its YAML files contains \"apiVersion: %s\"", arg, spec.APIVersion)
-		}
-		found = slices.DeleteFunc(spec.WithoutBases(found), spec.IsPartial)
-		if len(found) == 0 {
+		case len(found.Specs) == 0 && found.HasBases:
 			return nil, usagef("directory %s has only bases: none of its spec files sets metadata.name", arg)
+		case len(found.Specs) == 0:
+			return nil, usagef("directory %s has no spec file: none of its YAML or JSON files contains \"apiVersion: %s\"", arg, spec.APIVersion)
 		}
-		out = append(out, found...)
+		out = append(out, found.Specs...)
 	}
 	sorted := slices.Sorted(slices.Values(out))
 	for i := 1; i < len(sorted); i++ {
@@ -64,27 +55,16 @@ func specPaths(args []string) ([]string, error) {
 	return out, nil
 }
 
-func specsIn(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
+// specsIn searches a directory, and warns about the files that it skips.
+func specsIn(dir string, note func(string)) (spec.Directory, error) {
+	found, err := spec.Find(dir)
 	if err != nil {
-		return nil, &UsageError{fmt.Errorf("cannot read specs: %w", err)}
+		return found, usagef("cannot read specs: %w", err)
 	}
-	var out []string
-	for _, e := range entries {
-		ext := filepath.Ext(e.Name())
-		if e.IsDir() || ext != ".yaml" && ext != ".yml" {
-			continue
-		}
-		path := filepath.Join(dir, e.Name())
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return nil, &UsageError{fmt.Errorf("cannot read specs: %w", err)}
-		}
-		if specFile.Match(text) || extendsLine.Match(text) && metadataLine.Match(text) {
-			out = append(out, path)
-		}
+	for _, s := range found.Skipped {
+		note("warning: skipping " + s.Path + ": " + s.Reason)
 	}
-	return out, nil
+	return found, nil
 }
 
 // severalUsage is the part of the help of commands that take several specs.
@@ -102,7 +82,7 @@ func (o *clusterOptions) addClustersFlag(cmd *cobra.Command) {
 // each does the work of a command for all specs that args name: for one as it stands, for several
 // side by side with one table at the end.
 func (o *clusterOptions) each(ctx context.Context, args []string, table view.ClusterTable, do work) error {
-	paths, err := specPaths(args)
+	paths, err := specPaths(args, o.streams.notes(o.format))
 	if err != nil {
 		return o.notPlanned(strings.Join(args, " "), err)
 	}

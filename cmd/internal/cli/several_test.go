@@ -43,13 +43,13 @@ func clustersDir(t *testing.T) string {
 
 func TestDirectoryStandsForItsSpecs(t *testing.T) {
 	dir := clustersDir(t)
-	got, err := specPaths([]string{dir})
+	got, err := specPaths([]string{dir}, func(note string) { t.Error(note) })
 	want := []string{filepath.Join(dir, "a.yaml"), filepath.Join(dir, "b.yaml"), filepath.Join(dir, "c.yaml")}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v; want %v", got, err, want)
 	}
 	for _, args := range [][]string{{t.TempDir()}, {dir, filepath.Join(dir, "./b.yaml")}} {
-		if _, err := specPaths(args); exitCode(t.Context(), err) != exitUsage {
+		if _, err := specPaths(args, func(note string) { t.Error(note) }); exitCode(t.Context(), err) != exitUsage {
 			t.Errorf("%v: error %v, want wrong usage", args, err)
 		}
 	}

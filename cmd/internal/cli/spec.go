@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,8 @@ import (
 	"strings"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/redact"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 
 	"github.com/spf13/cobra"
@@ -118,14 +121,24 @@ func newSpecValidateCommand(streams Streams) *cobra.Command {
 
 // validateSpecs shows the answer for all files, then gives the problems of all as one error.
 func validateSpecs(streams Streams, format view.Format, args []string) error {
-	paths, err := specPaths(args)
+	paths, err := specPaths(args, streams.notes(format))
 	if err != nil {
 		return err
 	}
 	answer := SpecCheck{Schema: "v1", Valid: true, Files: []SpecFileCheck{}}
 	var errs []error
 	for _, loaded := range spec.LoadAll(paths) {
+		if c := cmp.Or(loaded.Cluster, spec.Inspectable(loaded.Err)); c != nil {
+			streams.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
+			for _, p := range c.Warnings {
+				streams.notes(format)(fmt.Sprintf("warning: %s:%d: %s", cmp.Or(p.File, c.File), p.Line, p))
+			}
+		}
 		check, err := checkSpec(loaded)
+		for i := range check.Problems {
+			p := &check.Problems[i]
+			p.Message, p.Suggestion = streams.filter.Message(p.Message), remedy.Text(streams.filter.Message(string(p.Suggestion)))
+		}
 		answer.Files = append(answer.Files, check)
 		if err != nil {
 			answer.Valid = false
@@ -180,6 +193,7 @@ func showSpecCheck(w io.Writer, format view.Format, answer SpecCheck) error {
 
 func newSpecShowCommand(streams Streams) *cobra.Command {
 	var options spec.ShowOptions
+	var format view.Format
 	cmd := &cobra.Command{
 		Use:   "show SPEC",
 		Short: "Print a spec merged with its bases",
@@ -188,6 +202,9 @@ func newSpecShowCommand(streams Streams) *cobra.Command {
 		Example: "  clusterctl spec show prod.yaml\n  clusterctl spec show prod.yaml --sources",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if options.JSON = format == view.JSON; options.JSON && options.Sources {
+				return usagef("--sources cannot be used with JSON output")
+			}
 			text, err := spec.Show(args[0], options)
 			if err != nil {
 				return err
@@ -196,6 +213,7 @@ func newSpecShowCommand(streams Streams) *cobra.Command {
 			return err
 		},
 	}
+	addOutputFlag(cmd, &format)
 	cmd.Flags().BoolVar(&options.Sources, "sources", false, "add the file and line of each value as a comment")
 	cmd.Flags().BoolVar(&options.Secrets, "show-secrets", false, "print the inline content of secret host files and units")
 	return cmd
@@ -215,7 +233,7 @@ func newSpecListCommand(streams Streams) *cobra.Command {
 					return &spec.ReadError{Err: err}
 				}
 			}
-			paths, err := specPaths(args)
+			paths, err := specPaths(args, streams.notes(view.Text))
 			if err != nil {
 				return err
 			}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strings"
 
+	"clusterctl/cmd/internal/view"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
@@ -79,7 +80,7 @@ func (e *commandError) ExitCode() int { return e.code }
 // shell hands the terminal to ssh; host keys are checked against the same file.
 func shell(s *session, h inventory.Host) error {
 	c := exec.Command("ssh", sshhost.OpenSSH(h.SSH)...)
-	c.Stdin, c.Stdout, c.Stderr = os.Stdin, s.streams.Out, s.streams.Err
+	c.Stdin, c.Stdout, c.Stderr = os.Stdin, view.Unfiltered(s.streams.Out), s.streams.Err
 	if err := c.Run(); err != nil {
 		err = fmt.Errorf("ssh %s: %w", h.Name, err)
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok {

@@ -65,7 +65,7 @@ func (o *clusterOptions) openCopies(c *spec.Cluster) (backup.Copies, error) {
 }
 
 func placeOf(c *spec.Cluster, b *spec.Bucket) bucket.Place {
-	p := bucket.Place{Endpoint: b.Endpoint, Region: b.Region, Bucket: b.Bucket, Prefix: b.Prefix}
+	p := bucket.Place{Endpoint: b.Endpoint, Region: b.Region, Bucket: b.Bucket, Prefix: b.Prefix, ReadFile: spec.ReadText}
 	if b.CAPath != "" {
 		p.CAPath = c.Beside(b.CAPath)
 	}
@@ -81,7 +81,7 @@ func (o *clusterOptions) identities() ([]age.Identity, error) {
 	text, from := []byte(value), ageVariable
 	if !strings.HasPrefix(value, "AGE-SECRET-KEY-") && !strings.HasPrefix(value, "-----BEGIN ") && !strings.HasPrefix(value, "#") {
 		var err error
-		if text, err = os.ReadFile(value); err != nil {
+		if text, err = spec.ReadText(value); err != nil {
 			return nil, fmt.Errorf("%s: %w", ageVariable, err)
 		}
 		from = value

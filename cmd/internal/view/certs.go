@@ -39,7 +39,7 @@ type CommonFile struct {
 // Certificates writes c: a table and the findings, the fields of [Certificates], or metrics.
 func (o Output) Certificates(c Certificates) error {
 	if o.Format == Prometheus {
-		return c.gauges().write(o.W)
+		return c.gauges().write(o)
 	}
 	c.At, c.Certificates = c.At.UTC(), orEmptyCopy(c.Certificates)
 	c.Common, c.Findings = orEmpty(c.Common), orEmpty(c.Findings)

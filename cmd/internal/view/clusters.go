@@ -31,8 +31,7 @@ type ClusterTable struct {
 // {"schema":"v1","clusters":[...]}; as Markdown one after the other.
 func (o Output) Clusters(t ClusterTable, results []ClusterResult) error {
 	if o.Format == Markdown {
-		_, err := io.WriteString(o.W, clustersMarkdown(results))
-		return err
+		return o.print(clustersMarkdown(results))
 	}
 	answer := struct {
 		Schema   string          `json:"schema"`

@@ -130,7 +130,7 @@ func (s EtcdStatus) gauges() *gauges {
 // EtcdStatus writes the members and the findings, or metrics.
 func (o Output) EtcdStatus(s EtcdStatus) error {
 	if o.Format == Prometheus {
-		return s.gauges().write(o.W)
+		return s.gauges().write(o)
 	}
 	s.Members, s.Findings = orEmptyCopy(s.Members), orEmpty(s.Findings)
 	for i := range s.Members {

@@ -1,7 +1,7 @@
 package view
 
 import (
-	"io"
+	"strings"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
@@ -41,14 +41,15 @@ func (g *gauges) findings(name, help string, all []Finding) {
 }
 
 // write gives a file that Prometheus' node exporter collects.
-func (g *gauges) write(w io.Writer) error {
+func (g *gauges) write(o Output) error {
+	var text strings.Builder
 	for _, f := range g.families {
 		if len(f.Metric) == 0 {
 			continue
 		}
-		if _, err := expfmt.MetricFamilyToText(w, f); err != nil {
+		if _, err := expfmt.MetricFamilyToText(&text, f); err != nil {
 			return err
 		}
 	}
-	return nil
+	return o.print(text.String())
 }

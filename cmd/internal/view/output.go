@@ -8,6 +8,7 @@
 package view
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -25,11 +26,15 @@ type Output struct {
 	Width  int    // of the terminal in cells; 0 means do not cut or wrap
 	Color  bool   // paint text
 	Spec   string // path of the spec file, which replaces SPEC in the suggested commands of text output
+
+	filter func(string) string // see Filtered
 }
 
 // NewOutput fits the output to what w is: on a terminal its width is known and colour is used.
 func NewOutput(w io.Writer, format Format) Output {
-	o := Output{W: w, Format: format, Color: wantsColor(w)}
+	filtered, _ := w.(Filtered)
+	w = Unfiltered(w)
+	o := Output{W: w, Format: format, filter: filtered.Filter, Color: wantsColor(w)}
 	if IsTerminal(w) {
 		o.Width = sizeOf(w).width
 	}
@@ -39,8 +44,7 @@ func NewOutput(w io.Writer, format Format) Output {
 // write writes v as JSON or text, as the format says.
 func (o Output) write(v any, text func() string) error {
 	if o.Format != JSON {
-		_, err := io.WriteString(o.W, text())
-		return err
+		return o.print(text())
 	}
 	return o.JSON(v)
 }
@@ -48,10 +52,14 @@ func (o Output) write(v any, text func() string) error {
 // JSON writes v as indented JSON whatever the format is. Results that have a method of their
 // own (Plan, Status, ...) need not be written with it.
 func (o Output) JSON(v any) error {
-	enc := json.NewEncoder(o.W)
+	var document bytes.Buffer
+	enc := json.NewEncoder(&document)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	return enc.Encode(v)
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	return o.printJSON(document.Bytes())
 }
 
 // orEmpty makes a list that JSON writes as [] and not as null.

@@ -2,7 +2,6 @@ package view
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -110,8 +109,7 @@ func (p Plan) Summary() Summary {
 // shown together, and what is only new is counted, unless full is set. JSON is never folded; its fields are those of [Plan] and "summary", a [Summary].
 func (o Output) Plan(p Plan, full bool) error {
 	if o.Format == Markdown {
-		_, err := io.WriteString(o.W, o.planMarkdown(p))
-		return err
+		return o.print(o.planMarkdown(p))
 	}
 	answer := struct {
 		Schema string `json:"schema"`

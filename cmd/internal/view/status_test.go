@@ -93,7 +93,7 @@ func TestUncheckedComponentsAreShownAsUnknown(t *testing.T) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 	var metrics strings.Builder
-	err = EtcdStatus{Cluster: "dev", Members: []EtcdHealth{{Name: "cp-1", Role: "unreachable"}}}.gauges().write(&metrics)
+	err = EtcdStatus{Cluster: "dev", Members: []EtcdHealth{{Name: "cp-1", Role: "unreachable"}}}.gauges().write(Output{W: &metrics})
 	if got := metrics.String(); err != nil || !strings.Contains(got, `clusterctl_etcd_member_checked{cluster="dev",member="cp-1"} 0`) || strings.Contains(got, "member_leads") {
 		t.Errorf("metrics: %s, %v", got, err)
 	}

@@ -20,8 +20,7 @@ const (
 // shortened with … until a row fits.
 func Table(w io.Writer, header []string, rows [][]string) error {
 	o := NewOutput(w, Text)
-	_, err := io.WriteString(w, o.table(header, rows))
-	return err
+	return o.print(o.table(header, rows))
 }
 
 // table is the text of a table. A cell is one line; cells that are missing are empty.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 
@@ -91,7 +92,7 @@ func (r Reader) installable(c spec.Chart, loaded *chart.Chart, valuesJSON []byte
 	}
 	if len(missing) > 0 {
 		return remedy.With(fmt.Errorf("dependencies are missing from the chart's charts/ subdirectory: %s", strings.Join(missing, ", ")),
-			"download them: helm dependency build %s", beside(r.Dir, c.Chart))
+			"download them: helm dependency build %s", spec.JoinPath(r.Dir, c.Chart))
 	}
 	return nil
 }
@@ -104,7 +105,11 @@ func (r Reader) open(ctx context.Context, c spec.Chart) (*chart.Chart, error) {
 		}
 		return loader.LoadArchive(bytes.NewReader(archive))
 	}
-	out, err := loader.Load(beside(r.Dir, c.Chart))
+	path := spec.JoinPath(r.Dir, c.Chart)
+	if info, err := os.Stat(path); err == nil && !info.IsDir() && !info.Mode().IsRegular() { // Helm checks the files in a directory.
+		return nil, spec.CheckRegular(path)
+	}
+	out, err := loader.Load(path)
 	if missing, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrNotExist) {
 		err = remedy.With(fmt.Errorf("the local path %q does not exist", missing.Path), "for a chart in a repository, set the fields \"repo\" (repository URL), \"chart\" (chart name) and \"version\"")
 	}

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 func isKustomization(name string) bool {
@@ -63,13 +64,13 @@ type disk struct {
 }
 
 func (d *disk) ReadFile(path string) ([]byte, error) {
-	text, err := d.FileSystem.ReadFile(path)
+	text, err := spec.ReadFile(path, spec.MaxTextSize)
 	var k types.Kustomization
 	if err != nil || !isKustomization(filepath.Base(path)) || yaml.Unmarshal(text, &k) != nil {
 		return text, err // kustomize says what is wrong with a broken one
 	}
 	for _, name := range sources(k) {
-		if strings.Contains(name, "\n") || d.Exists(beside(filepath.Dir(path), name)) {
+		if strings.Contains(name, "\n") || d.Exists(spec.JoinPath(filepath.Dir(path), name)) {
 			continue // it is written out, or a file
 		}
 		d.refusal = remedy.With(fmt.Errorf("%s: %s %w", path, name, errNotLocal),

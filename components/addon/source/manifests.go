@@ -15,7 +15,7 @@ import (
 // Manifests returns the objects of a file, of the files of a folder without those of folders in it, or what the
 // kustomization of a folder gives.
 func (r Reader) Manifests(m spec.Manifests) ([]resource.Resource, error) {
-	path := beside(r.Dir, m.Path)
+	path := spec.JoinPath(r.Dir, m.Path)
 	objects, err := manifests(path)
 	if err == nil {
 		err = validate(objects)
@@ -31,7 +31,7 @@ func (r Reader) Manifests(m spec.Manifests) ([]resource.Resource, error) {
 
 // Check reports invalid content in the files of m. It ignores missing files, which a pipeline may generate before it plans.
 func (r Reader) Check(m spec.Manifests) error {
-	objects, err := manifests(beside(r.Dir, m.Path))
+	objects, err := manifests(spec.JoinPath(r.Dir, m.Path))
 	if err == nil {
 		err = validate(objects)
 	}
@@ -39,14 +39,6 @@ func (r Reader) Check(m spec.Manifests) error {
 		return nil
 	}
 	return Quiet(err)
-}
-
-// beside returns the path that a file in dir names.
-func beside(dir, name string) string {
-	if filepath.IsAbs(name) {
-		return name
-	}
-	return filepath.Join(dir, name)
 }
 
 func manifests(path string) ([]object, error) {
@@ -72,7 +64,7 @@ func manifests(path string) ([]object, error) {
 		if info.IsDir() && !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(dir, name))
+		text, err := spec.ReadYAML(filepath.Join(dir, name))
 		if err != nil {
 			return nil, err
 		}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 
 	"helm.sh/helm/v4/pkg/registry"
@@ -44,7 +43,7 @@ func (r Reader) server(c spec.Chart, transport *http.Transport) (server, error) 
 	}
 	out.username = c.Credentials.Username
 	if path := c.Credentials.PasswordPath; path != "" {
-		text, err := os.ReadFile(beside(r.Dir, path))
+		text, err := spec.ReadText(spec.JoinPath(r.Dir, path))
 		out.password = strings.TrimRight(string(text), "\r\n")
 		return out, err
 	}
@@ -60,8 +59,8 @@ func (r Reader) transport(c spec.Chart) (*http.Transport, error) {
 	if c.CAPath == "" {
 		return transport, nil
 	}
-	path := beside(r.Dir, c.CAPath)
-	text, err := os.ReadFile(path)
+	path := spec.JoinPath(r.Dir, c.CAPath)
+	text, err := spec.ReadText(path)
 	if err != nil {
 		return nil, fmt.Errorf("caPath: %w", err)
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
@@ -50,8 +49,8 @@ func (r Reader) values(c spec.Chart, secret func(variable string) string) ([]byt
 		return nil
 	}
 	for _, name := range c.ValuesFiles {
-		text, err := os.ReadFile(beside(r.Dir, name))
-		if err := merge(beside(r.Dir, name), text, err); err != nil {
+		text, err := spec.ReadYAML(spec.JoinPath(r.Dir, name))
+		if err := merge(spec.JoinPath(r.Dir, name), text, err); err != nil {
 			return nil, err
 		}
 	}

@@ -32,6 +32,9 @@ const Scheme = "oci://"
 // At reads oci://registry/name, with a tag or a digest behind it or with the tag that is given. Logins are those of
 // "docker login" and its like; on this machine's loopback a registry may speak HTTP.
 func At(text, tag string) (Place, error) {
+	if at := strings.Index(text, "@"); at >= 0 && strings.Contains(text[at:], "/") { // The errors below would quote the password.
+		return Place{}, errors.New("a registry reference must not contain credentials: they come from \"docker login\"")
+	}
 	bare, ok := strings.CutPrefix(text, Scheme)
 	if !ok {
 		return Place{}, fmt.Errorf("%q: a registry reference must begin with %s", text, Scheme)

@@ -32,6 +32,8 @@ type Place struct {
 	Bucket   string
 	Prefix   string // of all object names, without a slash at the end
 	CAPath   string // PEM file with additional CAs; empty: none
+
+	ReadFile func(path string) ([]byte, error) // reads the CA; nil: os.ReadFile
 }
 
 // Store is a state.Store for one command, whose context ends its requests. It is safe for concurrent use.

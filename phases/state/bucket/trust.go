@@ -26,7 +26,10 @@ func transport(p Place, secure bool) (http.RoundTripper, error) {
 	refuse := func(err error) error {
 		return remedy.With(err, "set %s to a PEM file with the CA certificate", setting)
 	}
-	text, err := os.ReadFile(path)
+	if p.ReadFile == nil {
+		p.ReadFile = os.ReadFile
+	}
+	text, err := p.ReadFile(path)
 	if err != nil {
 		return nil, refuse(fmt.Errorf("cannot read the CA certificate: %w", err))
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/url"
-	"os"
 
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -22,7 +21,7 @@ func Roots(s *spec.Cluster) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	pem, err := os.ReadFile(s.Beside(path))
+	pem, err := spec.ReadText(s.Beside(path))
 	if err != nil {
 		return nil, s.Refuse("spec.provider.vsphere.caPath", err)
 	}

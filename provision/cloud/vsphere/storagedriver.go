@@ -4,10 +4,10 @@ import (
 	"context"
 	"crypto/x509"
 	"net/url"
-	"os"
 	"strings"
 
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 
 	"github.com/vmware/govmomi/session"
 	"github.com/vmware/govmomi/vim25"
@@ -37,7 +37,7 @@ func (p *preflight) checkStorageDriver(ctx context.Context, getenv func(string) 
 	}
 	password := getenv(credentials.PasswordVariable)
 	if credentials.PasswordPath != "" {
-		text, _ := os.ReadFile(s.Beside(credentials.PasswordPath))
+		text, _ := spec.ReadText(s.Beside(credentials.PasswordPath))
 		password = string(text)
 	}
 	if password == "" {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -35,7 +34,7 @@ func (c *certificate) SignWithAlgorithm(rand io.Reader, data []byte, algorithm s
 func (r *keyring) certified(key ssh.Signer, files []string, held []ssh.Signer) []ssh.Signer {
 	var out []ssh.Signer
 	for _, file := range files {
-		content, err := os.ReadFile(r.o.expand(file))
+		content, err := r.o.readFile(r.o.expand(file))
 		if err != nil {
 			continue
 		}

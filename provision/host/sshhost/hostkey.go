@@ -79,7 +79,7 @@ func (h *Host) hostKeyCheck(remote net.Addr) (*hostKeyCheck, error) {
 		c.callback = func(string, net.Addr, ssh.PublicKey) error { c.passed = true; return nil }
 		return c, nil
 	}
-	db, err := knownhosts.NewDB(h.knownHostsFiles()...)
+	db, err := h.knownHosts()
 	if err != nil {
 		return nil, &advisedError{err: fmt.Errorf("cannot read known hosts: %w", err), next: "check the permissions and contents of that file on this machine"}
 	}
@@ -113,6 +113,14 @@ func (h *Host) knownHostsFiles() []string {
 		_, err := os.Stat(f)
 		return errors.Is(err, fs.ErrNotExist)
 	})
+}
+
+// knownHosts checks the user's file first, because the library reads it without a limit.
+func (h *Host) knownHosts() (*knownhosts.HostKeyDB, error) {
+	if _, err := h.o.readFile(h.knownHostsFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return knownhosts.NewDB(h.knownHostsFiles()...)
 }
 
 func (h *Host) knownHostsFile() string {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -90,9 +89,9 @@ func (r *keyring) named(path string, certificates []string, held []ssh.Signer, a
 }
 
 func (r *keyring) key(path, full string, held []ssh.Signer, agentErr error) (ssh.Signer, error) {
-	content, err := os.ReadFile(full)
+	content, err := r.o.readFile(full)
 	if err != nil {
-		if pub := publicHalf(full); pub != nil && errors.Is(err, fs.ErrNotExist) {
+		if pub := r.publicHalf(full); pub != nil && errors.Is(err, fs.ErrNotExist) {
 			return agents(path, pub, held, agentErr) // the private half is in a token, or was moved into the agent
 		}
 		reason := err
@@ -125,7 +124,7 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	if err == nil {
 		return key, nil
 	}
-	pub := publicHalf(full) // old PEM formats hold no public part in clear
+	pub := r.publicHalf(full) // old PEM formats hold no public part in clear
 	locked, isLocked := errors.AsType[*ssh.PassphraseMissingError](err)
 	if isLocked && locked.PublicKey != nil {
 		pub = locked.PublicKey
@@ -160,8 +159,8 @@ func because(agentErr error) string {
 }
 
 // publicHalf reads the .pub file beside a private one; nil when there is none.
-func publicHalf(path string) ssh.PublicKey {
-	content, err := os.ReadFile(path + ".pub")
+func (r *keyring) publicHalf(path string) ssh.PublicKey {
+	content, err := r.o.readFile(path + ".pub")
 	if err != nil {
 		return nil
 	}

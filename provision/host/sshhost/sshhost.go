@@ -36,6 +36,8 @@ type Options struct {
 	Answer func(host, question string) (string, error)
 	// Notice tells a person what the login to a host waits for. nil: nobody listens.
 	Notice func(host, text string)
+	// ReadFile reads keys, certificates and known hosts. nil: os.ReadFile.
+	ReadFile func(path string) ([]byte, error)
 	// AgentSocket is where the SSH agent listens, usually $SSH_AUTH_SOCK. Empty: no agent.
 	AgentSocket string
 	// Home is what ~ stands for and where .ssh is. Empty: the user's home directory.
@@ -184,4 +186,11 @@ func (h *Host) Close() error {
 		return h.jump.Close()
 	}
 	return nil
+}
+
+func (o Options) readFile(path string) ([]byte, error) {
+	if o.ReadFile == nil {
+		return os.ReadFile(path)
+	}
+	return o.ReadFile(path)
 }

@@ -1,0 +1,98 @@
+package spec_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"clusterctl/provision/spec"
+)
+
+func succeed(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func inUTF16(text string) string {
+	out, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
+	return out
+}
+
+func TestNamedFilesAreCheckedBeforeTheyAreParsed(t *testing.T) {
+	bomb := "a: &a " + strings.Repeat("x", 500_000) + "\nb: [" + strings.Repeat("*a, ", 200) + "]"
+	tree{"huge": "", "bomb": bomb, "no-mark": inUTF16("secret")[2:]}.enter(t)
+	succeed(t, syscall.Mkfifo("fifo", 0o600), os.Truncate("huge", spec.MaxTextSize+1))
+	for path, want := range map[string]string{
+		"/dev/zero": "not a regular file", ".": "not a regular file", "fifo": "not a regular file", "huge": "is larger than",
+		"bomb": "bomb:2: YAML aliases (*name) expand to too much data", "no-mark": "; save the file as UTF-8 text",
+	} {
+		_, asValues := spec.ReadYAML(path)
+		_, asSpec := spec.Load(path)
+		if !strings.Contains(fmt.Sprint(asValues), want) || !strings.Contains(fmt.Sprint(asSpec), want) {
+			t.Errorf("%s: got %v and %v, want %s", path, asValues, asSpec, want)
+		}
+	}
+}
+
+func TestPasswordFilesAreTextAndHostFilesAreBytes(t *testing.T) {
+	tree{"bom": "\ufeffsecret", "utf16": inUTF16("secret"), "host": inUTF16("secret")}.enter(t)
+	r, w, err := os.Pipe()
+	succeed(t, err)
+	_, err = w.WriteString("secret")
+	succeed(t, err, w.Close())
+	c, err := spec.Parse("c.yaml", []byte(local("  host: {files: [{path: /etc/a, source: host}]}\n")))
+	succeed(t, err)
+	for path, want := range map[string]string{"bom": "secret", "utf16": "secret", fmt.Sprint("/dev/fd/", r.Fd()): "secret", os.DevNull: "", "host": inUTF16("secret")} {
+		if got, err := c.ReadNamed(path); err != nil || string(got) != want {
+			t.Errorf("%s: got %q, error %v", path, got, err)
+		}
+	}
+	succeed(t, r.Close())
+}
+
+func TestPathsDoNotDependOnTheWorkingDirectory(t *testing.T) {
+	tree{
+		"infra/envs/prod/c.yaml": "extends: [../base.yaml, lib/more.yaml]\nmetadata: {name: prod}\nspec: {host: {files: [{path: /etc/c, source: ../motd}]}}",
+		"infra/envs/base.yaml":   commonBase + "  host: {files: [{path: /etc/a, source: motd}]}",
+		"shared/lib/more.yaml":   "spec: {host: {files: [{path: /etc/b, source: ../motd}]}}",
+		"infra/envs/motd":        "right", "shared/motd": "right", "work/base.yaml": "wrong", "work/motd": "wrong", "infra/envs/prod/motd": "wrong",
+	}.enter(t)
+	root, err := os.Getwd()
+	succeed(t, err, os.Symlink("../infra/envs/prod", "work/prod"), os.Symlink(root+"/shared/lib", "infra/envs/prod/lib"))
+	for dir, path := range map[string]string{"": "work/prod/c.yaml", "work/prod": "c.yaml", "work": "prod/../prod/c.yaml", "infra": "envs/prod/c.yaml", "shared": root + "/work/prod/c.yaml"} {
+		t.Chdir(filepath.Join(root, dir))
+		c, err := spec.Load(path)
+		if err != nil || len(c.Spec.Host.Files) != 3 {
+			t.Fatalf("%s: %+v, error %v", path, c, err)
+		}
+		for _, f := range c.Spec.Host.Files {
+			source, _ := filepath.Abs(c.Beside(f.Source)) // as Helm and kustomize do
+			if text, err := os.ReadFile(source); string(text) != "right" {
+				t.Errorf("%s: %s comes from %s, error %v", path, f.Path, source, err)
+			}
+		}
+	}
+}
+
+func TestBasesNameTheCauseOfAProblem(t *testing.T) {
+	for _, tt := range []struct{ base, more, want string }{
+		{"# nothing yet\n", "", "<nil>"},
+		{"---\n# nothing yet\n", "", "<nil>"},
+		{strings.Repeat("\n", 21) + "# caf\xe9\n", "", "base.yaml:22: invalid YAML: the line is not UTF-8 text"},
+		{"spec: {access: [{role: view, users: [jo]}]}", "remove: ['spec.access[view]']", "the entries of access have no names; set the whole list in this file, which replaces the inherited one"},
+		{"spec:\n  kubernetes: {kubeletConfig: {maxPods: 0110}}", "", "base.yaml:2: spec.kubernetes.kubeletConfig.maxPods: YAML reads 0110 as an octal number; write the number without leading zeros"},
+	} {
+		tree{"base.yaml": tt.base, "c.yaml": local("extends: base.yaml\n" + tt.more)}.enter(t)
+		if _, err := spec.Load("c.yaml"); !strings.Contains(fmt.Sprint(err), tt.want) {
+			t.Errorf("got %v, want %s", err, tt.want)
+		}
+	}
+}
