@@ -312,6 +312,10 @@ func TestCgroups(t *testing.T) {
 		{"v1 accepted aloud", at("1.37.3", "cgroup"), w1Warning("cgroup", "1.37.3")},
 		{"v1 in a container", onW1(func(r *observe.Report) { v1(r); r.Container = "oci" }),
 			w1Warning("cgroup", "cgroup v1", "no action needed for testing; production hosts should use")},
+		{"v1 in a container that is installed", onW1(func(r *observe.Report) {
+			v1(r)
+			r.Container, r.Identity, r.IdentityText = "oci", linux.IdentityFile{Cluster: "dev", UID: "uid-1", Host: "w1", EtcdClusterID: "abc"}, "{...}"
+		}), nil},
 		{"no memory controller", onW1(func(r *observe.Report) { r.Controllers = []string{"cpu", "cpuset", "pids"} }),
 			w1Error("cgroup", "missing: memory", "enable them on the kernel command line (for example, cgroup_enable=memory) and reboot")},
 		{"no memory controller in a container", onW1(func(r *observe.Report) {

@@ -182,7 +182,7 @@ func cgroup(m machine) []Finding {
 }
 
 func cgroupVersion(m machine) []Finding {
-	if m.report.CgroupV2 {
+	if m.report.CgroupV2 || m.container() && m.ours() { // A container's warning needs no action, so it ends with the installation.
 		return nil
 	}
 	kubernetes := m.spec().Kubernetes.Version

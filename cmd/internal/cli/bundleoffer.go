@@ -47,6 +47,11 @@ func (s *session) buildMissing(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if p, ok := s.Provider.(interface{ CheckPrerequisites() error }); ok && len(bundles) > 0 {
+		if err := p.CheckPrerequisites(); err != nil {
+			return err
+		}
+	}
 	pulumi, err := s.pendingPulumi(ctx)
 	if pending := append(bundles, pulumi...); err == nil && len(pending) > 0 {
 		return s.offer(ctx, store, pending)
@@ -174,11 +179,7 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 		title: title, missing: missing,
 		check: func(root string) (time.Duration, error) {
 			options.Root = root
-			estimate, err := bundle.CheckBuild(ctx, options)
-			if p, ok := s.Provider.(interface{ CheckPrerequisites() error }); ok {
-				err = errors.Join(err, p.CheckPrerequisites())
-			}
-			return estimate, err
+			return bundle.CheckBuild(ctx, options)
 		},
 		run: func(root string) error {
 			options.Root = root

@@ -35,6 +35,7 @@ var completions = map[string]map[string]candidates{
 	"history":        {"[RUN]": runCandidates},
 	"certs rotate":   {"--only": either(hostCandidates, certificateCandidates), "--ca": fixed(append(slices.Sorted(maps.Keys(authorities)), "all")...)},
 	"certs revoke":   {"--leaked": fixed(slices.Sorted(maps.Keys(leaks))...)},
+	"spec init":      {"--provider": fixed(spec.ExampleKinds()...)},
 	"etcd restore":   {"--from": backupCandidates},
 }
 
@@ -72,7 +73,7 @@ func completeArguments(placeholders []string, own map[string]candidates) cobra.C
 		if !known {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		return matching(list(specOf(args)), typed, args[1:]), cobra.ShellCompDirectiveNoFileComp
+		return matching(list(specOf(cmd, args)), typed, args[1:]), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
@@ -83,7 +84,7 @@ func completeFlag(flag string, list candidates) cobra.CompletionFunc {
 		if cmd.Flag(flag).Value.Type() == "stringSlice" {
 			before = typed[:strings.LastIndex(typed, ",")+1]
 		}
-		found := matching(list(specOf(args)), typed[len(before):], strings.Split(before, ","))
+		found := matching(list(specOf(cmd, args)), typed[len(before):], strings.Split(before, ","))
 		for i := range found {
 			found[i] = before + found[i]
 		}
@@ -98,9 +99,10 @@ func matching(values []string, prefix string, taken []string) []string {
 	return slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !strings.HasPrefix(v, prefix) || slices.Contains(taken, v) })
 }
 
-func specOf(args []string) *spec.Cluster {
+func specOf(cmd *cobra.Command, args []string) *spec.Cluster {
 	if len(args) == 0 {
-		return nil
+		path, _ := defaultSpec(cmd.Root(), func(string) {}) // Without one, Load fails.
+		args = []string{path}
 	}
 	c, err := spec.Load(args[0])
 	return cmp.Or(c, spec.Inspectable(err))
@@ -185,30 +187,4 @@ func backupCandidates(c *spec.Cluster) []string {
 		sources = append(sources, shorten(path))
 	}
 	return sources
-}
-
-// synonyms are the names that other tools use for our commands.
-var synonyms = map[string][]string{
-	"up":      {"apply", "create", "install", "deploy"},
-	"down":    {"destroy", "delete", "reset"},
-	"plan":    {"diff", "preview"},
-	"history": {"log", "audit"},
-}
-
-// addSuggestions makes the root command suggest ours for a synonym, even if flags follow it.
-func addSuggestions(root *cobra.Command) {
-	for _, cmd := range root.Commands() {
-		cmd.SuggestFor = synonyms[cmd.Name()]
-	}
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		if unknownSubcommandIn(cmd) {
-			return knownSubcommand(cmd, cmd.Flags().Args())
-		}
-		return err
-	})
-}
-
-// unknownSubcommandIn reports whether a command that only groups others was given an argument.
-func unknownSubcommandIn(cmd *cobra.Command) bool {
-	return cmd.HasSubCommands() && cmd.Use == cmd.Name() && cmd.Flags().NArg() > 0
 }

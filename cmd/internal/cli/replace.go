@@ -47,6 +47,8 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 				return cobra.ExactArgs(1)(cmd, args)
 			case roll.NoSurge:
 				return errors.New("--no-surge requires --outdated")
+			case len(args) == 1:
+				return errors.New("missing HOST, --outdated or --unhealthy")
 			}
 			return cobra.ExactArgs(2)(cmd, args)
 		},

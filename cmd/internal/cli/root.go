@@ -57,7 +57,9 @@ func newRootCommand(s Streams) *cobra.Command {
 		Use:   "clusterctl",
 		Short: "Create and manage Kubernetes clusters from a spec file",
 		Long: "clusterctl creates and manages Kubernetes clusters from a declarative spec file.\n" +
-			"Edit the spec and run \"clusterctl up\" to apply the changes.\n\n" +
+			"To start, run \"clusterctl spec init dev.yaml\". Edit the spec and run \"clusterctl up\" to apply it.\n\n" +
+			"SPEC defaults to $CLUSTERCTL_SPEC, or else to the only spec in the working directory. \"down\" and\n" +
+			"commands with --yes never use the working directory.\n\n" +
 			exitCodesHelp(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -71,7 +73,10 @@ func newRootCommand(s Streams) *cobra.Command {
 	root.InitDefaultHelpCmd()
 	strict(root)
 	addCompletions(root)
-	addSuggestions(root)
+	explainArguments(root)
+	makeSpecOptional(root, s)
+	root.SetFlagErrorFunc(explainFlag)
+	arrangeHelp(root)
 	addVersionFlag(root)
 	return root
 }
@@ -111,7 +116,11 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 			o.ctx = cmd.Context()
 		}
 	}
-	group("Clusters:", newUpCommand(o()), newPlanCommand(o()), newUpgradeCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newAuditCommand(o()), newHistoryCommand(o()), newSupportBundleCommand(o()), newReplaceCommand(o()), newRebootCommand(o()), newAdoptCommand(o()), newDownCommand(o()), newUnlockCommand(o()), newStateCommand(o()), newKubeconfigCommand(o()), newCertsCommand(o()), newEtcdCommand(o()), newSSHCommand(o()), newKubectlCommand(o()), newConformanceCommand(o()))
+	group("Daily use:", newPlanCommand(o()), newUpCommand(o()), newStatusCommand(o()), newDoctorCommand(o()), newKubectlCommand(o()))
+	group("Lifecycle:", newUpgradeCommand(o()), newRebootCommand(o()), newReplaceCommand(o()), newAdoptCommand(o()), newDownCommand(o()))
+	group("Access and security:", newKubeconfigCommand(o()), newSSHCommand(o()), newCertsCommand(o()), newAuditCommand(o()))
+	group("Backups and state:", newEtcdCommand(o()), newStateCommand(o()), newUnlockCommand(o()))
+	group("Diagnostics:", newHistoryCommand(o()), newSupportBundleCommand(o()), newConformanceCommand(o()))
 	group("Specs and bundles:", newSpecCommand(s, o()), newBundleCommand(s))
 	root.AddCommand(newVersionCommand(s, release.Supported))
 }
@@ -151,8 +160,7 @@ func knownSubcommand(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	err := fmt.Errorf("unknown command %q for %q", args[0], cmd.CommandPath())
-	cmd.SuggestionsMinimumDistance = 2 // cobra's own default, set only on its own path
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+	if near := suggestCommands(cmd, args[0]); len(near) > 0 {
 		err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(near, " or "))
 	}
 	return err
@@ -213,7 +221,7 @@ func report(s Streams, cmd *cobra.Command, err error, code int) {
 			hint = remedy.Textf("run \"%s --help\" for usage", cmd.CommandPath())
 		}
 	}
-	err = s.filter.Error(withSpecPath(err, cmd.Flags().Arg(0)))
+	err = s.filter.Error(withSpecPath(withStateOwner(err), cmd.Flags().Arg(0)))
 	if f := cmd.Flags().Lookup("output"); f != nil && f.Value.String() == string(view.JSON) {
 		view.ErrorLine(s.Err, err, hint, code)
 		return

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 
 	"clusterctl/cmd/internal/view"
@@ -51,13 +53,14 @@ func newSpecInitCommand(streams Streams) *cobra.Command {
 	}
 	kinds := strings.Join(spec.ExampleKinds(), " or ")
 	cmd.Flags().StringVar(&o.provider, "provider", spec.ExampleKinds()[0], "host provider: `"+kinds+"`")
-	cmd.Flags().StringVar(&o.name, "name", "", "the cluster's `name` (default dev)")
+	cmd.Flags().StringVar(&o.name, "name", "", "the cluster's `name` (default: FILE without its extension, or dev)")
 	cmd.Flags().StringVar(&o.kubernetes, "kubernetes", "", "the Kubernetes `version`, as x.y.z")
 	return cmd
 }
 
 func (o specInitOptions) run(streams Streams) error {
-	text, err := spec.New(o.provider, o.name, o.kubernetes)
+	name := cmp.Or(o.name, o.nameOfFile())
+	text, err := spec.New(o.provider, name, o.kubernetes)
 	if err != nil {
 		return &UsageError{err}
 	}
@@ -65,7 +68,24 @@ func (o specInitOptions) run(streams Streams) error {
 		_, err := streams.Out.Write(text)
 		return err
 	}
-	return createFile(o.file, text)
+	if err := createFile(o.file, text); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(streams.Err, "Wrote the spec of cluster %s to %s.\nNext, %s\n", spec.NameIn(o.file), o.file,
+		remedy.Textf("review the file, then create the cluster: clusterctl up %s", remedy.Word(o.file)))
+	return err
+}
+
+// nameOfFile returns the longest valid cluster name that the file's name starts with, or "".
+func (o specInitOptions) nameOfFile() string {
+	stem := strings.ToLower(strings.TrimSuffix(filepath.Base(o.file), filepath.Ext(o.file)))
+	name := strings.Trim(regexp.MustCompile(`[^a-z0-9]+`).ReplaceAllString(stem, "-"), "-")
+	for ; name != ""; name = name[:len(name)-1] {
+		if _, err := spec.New(o.provider, name, ""); err == nil {
+			break
+		}
+	}
+	return name
 }
 
 // createFile writes a new file and refuses to touch one that exists.

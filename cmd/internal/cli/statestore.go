@@ -6,6 +6,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -136,4 +137,12 @@ func hideKey(err error) error {
 		text = strings.TrimRight(text[:i], ": ")
 	}
 	return errors.New(strings.NewReplacer("error at line", "line", ": unknown identity type", " is not a recognized key").Replace(text))
+}
+
+// withStateOwner adds a remedy if err is about a state directory of another user.
+func withStateOwner(err error) error {
+	if denied, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(denied, fs.ErrPermission) && strings.Contains("/"+denied.Path+"/", "/.clusterctl/") {
+		return remedy.With(err, "run the command as the user who owns the state directory, which is root for a local cluster")
+	}
+	return err
 }

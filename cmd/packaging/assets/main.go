@@ -9,7 +9,9 @@ import (
 	"log"
 	"os"
 	"path/filepath"
+	"regexp"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
 	"clusterctl/cmd/internal/cli"
@@ -37,6 +39,7 @@ func write(ctx context.Context, prefix string) error {
 	}
 	root := cli.Commands()
 	root.DisableAutoGenTag = true
+	fenceTables(root)
 	for name, generate := range map[string]func(path string) error{
 		"bash-completion/completions/clusterctl":    func(path string) error { return root.GenBashCompletionFileV2(path, true) },
 		"zsh/site-functions/_clusterctl":            root.GenZshCompletionFile,
@@ -52,6 +55,16 @@ func write(ctx context.Context, prefix string) error {
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o755), generate(path))
 	}
 	return err
+}
+
+var indentedLines = regexp.MustCompile(`(\n  .*)+`)
+
+// fenceTables keeps the indented lines of descriptions from being refilled. Man pages are generated from them as Markdown.
+func fenceTables(cmd *cobra.Command) {
+	cmd.Long = indentedLines.ReplaceAllString(cmd.Long, "\n\n```${0}\n```\n")
+	for _, sub := range cmd.Commands() {
+		fenceTables(sub)
+	}
 }
 
 // embedded is third-party data in the binary that no module's licence file covers.

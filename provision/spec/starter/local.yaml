@@ -12,7 +12,7 @@ metadata:
   name: dev
 spec:
   kubernetes:
-    # Always x.y.z. Change it and run "clusterctl upgrade FILE" to move to another version.
+    # Always x.y.z. Change it and run "clusterctl up FILE" to upgrade.
     version: v1.37.3
 
   # Local hosts are containers with systemd and sshd; creating them requires root.

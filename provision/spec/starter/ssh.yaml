@@ -13,7 +13,7 @@ metadata:
   name: dev
 spec:
   kubernetes:
-    # Always x.y.z. Change it and run "clusterctl upgrade FILE" to move to another version.
+    # Always x.y.z. Change it and run "clusterctl up FILE" to upgrade.
     version: v1.37.3
 
   # Default SSH settings. Each host can override them.
