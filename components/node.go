@@ -75,6 +75,7 @@ type Binary struct {
 	Size          int64
 	Reference     string // images: full name
 	ImageDigest   string // images: digest of the manifest
+	Publisher     string // the repository of the release that it was pulled from by default, or ""
 	Open          func() (io.ReadCloser, error)
 }
 

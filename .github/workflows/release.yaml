@@ -9,16 +9,43 @@ defaults:
   run:
     shell: bash
 jobs:
+  # A separate job, so that the build never sees the private key.
+  publisher:
+    runs-on: ubuntu-latest
+    environment: release
+    outputs:
+      repository: ${{ steps.describe.outputs.repository }}
+    steps:
+      - id: describe
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+        run: |
+          openssl pkey -in <(printf '%s\n' "$SIGNING_KEY") -pubout -out release.pub
+          # Each release has its own repository, so that it never changes the bundle of a running cluster.
+          echo "repository=oci://ghcr.io/${GITHUB_REPOSITORY,,}/bundle-${GITHUB_REF_NAME,,}" >>"$GITHUB_OUTPUT"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: key
+          path: release.pub
+          if-no-files-found: error
+
   packages:
+    needs: publisher
     runs-on: ubuntu-latest
     container: debian:12
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make openssl
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod # This Go only downloads the toolchain that the Makefile selects.
-      - run: make deps dist VERSION="$GITHUB_REF_NAME"
+      - uses: actions/download-artifact@v4
+        with:
+          name: key
+          path: bin
+      - run: make deps dist VERSION="$GITHUB_REF_NAME" BUNDLE_KEY=bin/release.pub
+        env:
+          BUNDLE_REPOSITORY: ${{ needs.publisher.outputs.repository }}
       - uses: actions/upload-artifact@v4
         with:
           name: dist
@@ -84,9 +111,9 @@ jobs:
           export DOCKER_CONFIG=$RUNNER_TEMP
           jq -n '{auths: {"ghcr.io": {auth: "\(env.GITHUB_ACTOR):\(env.TOKEN)" | @base64}}}' >"$DOCKER_CONFIG/config.json"
           printf '%s\n' "$SIGNING_KEY" >"$RUNNER_TEMP/key.pem"
-          # Each release has its own repository, so that it never changes the bundle of a running cluster.
+          repository=$(clusterctl version -o json | jq -er .bundles)
           while read -r version; do
-            clusterctl bundle push "oci://ghcr.io/${GITHUB_REPOSITORY,,}/bundle-${GITHUB_REF_NAME,,}" --kubernetes "$version" --key "$RUNNER_TEMP/key.pem" </dev/null
+            clusterctl bundle push "$repository" --kubernetes "$version" --key "$RUNNER_TEMP/key.pem" </dev/null
           done <versions
 
   publish:
@@ -107,6 +134,10 @@ jobs:
           openssl pkey -in <(printf '%s\n' "$SIGNING_KEY") -pubout -out dist/release.pub
           openssl dgst -sha256 -sign <(printf '%s\n' "$SIGNING_KEY") -out dist/SHA256SUMS.sig dist/SHA256SUMS
           openssl dgst -sha256 -verify dist/release.pub -signature dist/SHA256SUMS.sig dist/SHA256SUMS
+      - name: Pull a bundle without a login, as users do
+        run: | # If this fails, make the package public and run the job again.
+          tar -xzf "dist/clusterctl-$GITHUB_REF_NAME-linux-amd64.tar.gz" bin/clusterctl
+          bin/clusterctl bundle pull "$(bin/clusterctl version -o json | jq -er .bundles)" --key dist/release.pub
       - name: Create the release
         env:
           GH_TOKEN: ${{ github.token }}

@@ -29,7 +29,21 @@ func (b *Bundle) Origin() string {
 
 // ComesFrom remembers under which digest a bundle was received.
 func (b *Bundle) ComesFrom(digest string) error {
-	return writeFile(b.store.origin(b.digest), []byte(digest))
+	return errors.Join(writeFile(b.store.origin(b.digest), []byte(digest)), b.SetPublisher(""))
+}
+
+// Publisher returns the repository from which a release pulled the bundle by default, or "" if a user chose the bundle.
+func (b *Bundle) Publisher() string {
+	text, _ := os.ReadFile(b.store.origin(b.digest + ".publisher"))
+	return string(text)
+}
+
+// SetPublisher stores the value of Publisher. ComesFrom resets it.
+func (b *Bundle) SetPublisher(repository string) error {
+	if repository == b.Publisher() {
+		return nil
+	}
+	return writeFile(b.store.origin(b.digest+".publisher"), []byte(repository))
 }
 
 // Receive stores a bundle that was built elsewhere: its two files as they were written there, and each artifact that the

@@ -53,12 +53,13 @@ func (c *Model) BundleRecords() []state.BundleRecord {
 	var out []state.BundleRecord
 	add := func(kubernetes string, programs components.Programs) {
 		for _, arch := range release.Architectures() {
-			artifacts := map[string]state.ArtifactRecord{}
+			artifacts, publisher := map[string]state.ArtifactRecord{}, ""
 			for name, b := range programs[arch] {
+				publisher = b.Publisher
 				artifacts[name] = state.ArtifactRecord{Version: b.Version, SHA256: b.SHA256, Size: b.Size, Reference: b.Reference, ImageDigest: b.ImageDigest}
 			}
 			if len(artifacts) > 0 {
-				out = append(out, state.BundleRecord{Kubernetes: kubernetes, Arch: arch, Artifacts: artifacts})
+				out = append(out, state.BundleRecord{Kubernetes: kubernetes, Arch: arch, Artifacts: artifacts, Publisher: publisher})
 			}
 		}
 	}
@@ -101,11 +102,11 @@ func Unbuilt(rel release.Release) map[string]components.Binary {
 
 // Binaries are the bundle's artifacts as components see them.
 func Binaries(b *bundle.Bundle) map[string]components.Binary {
-	out := map[string]components.Binary{}
+	out, publisher := map[string]components.Binary{}, b.Publisher()
 	for _, a := range b.Artifacts() {
 		out[a.Name] = components.Binary{
 			Name: a.Name, Version: a.Version, SHA256: a.SHA256, Size: a.Size, Reference: a.Reference, ImageDigest: a.ImageDigest,
-			Open: func() (io.ReadCloser, error) { return b.Open(a) },
+			Publisher: publisher, Open: func() (io.ReadCloser, error) { return b.Open(a) },
 		}
 	}
 	return out

@@ -5,6 +5,8 @@ type BundleRecord struct {
 	Kubernetes string                    `json:"kubernetes"`
 	Arch       string                    `json:"arch"`
 	Artifacts  map[string]ArtifactRecord `json:"artifacts"`
+	// Publisher is the repository from which a release pulled the bundle by default.
+	Publisher string `json:"publisher,omitempty"`
 }
 
 // ArtifactRecord identifies one binary or image of a bundle.

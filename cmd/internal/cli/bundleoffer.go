@@ -77,6 +77,9 @@ func (o *clusterOptions) offer(ctx context.Context, store string, pending []pend
 	for _, p := range pending {
 		titles, missing = append(titles, p.title), errors.Join(missing, p.missing)
 	}
+	if o.publisher.Repository != "" { // The user expects a download.
+		o.notice("", "warning: "+missing.Error())
+	}
 	root, err := sourceRoot("", store)
 	if err != nil {
 		return fmt.Errorf("%w\n%v", missing, err) // not a usage error of this command
@@ -148,13 +151,18 @@ func (s *session) pendingBundle(ctx context.Context, store, arch string) (*pendi
 	if err != nil {
 		return nil, err
 	}
-	b, missing := bundle.Open(store, r.Kubernetes, "linux", arch)
+	b, missing := s.orPublished(s.localBundle, false)(r.Kubernetes, arch)
 	if _, absent := errors.AsType[*bundle.NotBuiltError](missing); missing != nil && !absent {
 		return nil, missing
 	}
 	artifacts, err := cluster.MissingArtifacts(s.Spec, b)
 	if err != nil || len(artifacts) == 0 {
 		return nil, err
+	}
+	if b != nil && b.Remote() { // Only a local bundle can be extended.
+		if b, err = s.Bundle(r.Kubernetes, arch); err != nil {
+			return nil, err
+		}
 	}
 	options := bundle.Options{Dir: store, Kubernetes: r.Kubernetes, OS: "linux", Arch: arch, Extend: b != nil, Progress: s.buildProgress}
 	options.Warn = func(text string) { s.notice("", "warning: "+text) }

@@ -51,7 +51,7 @@ func (o *clusterOptions) bundlesOf(c *spec.Cluster, get getBundle) func(kubernet
 		if invalid != nil {
 			return nil, invalid
 		}
-		if len(lacks) == 0 && (c.Spec.Bundle.Digest == "" || b.Origin() == c.Spec.Bundle.Digest) {
+		if len(lacks) == 0 && (c.Spec.Bundle.Digest == "" && b.Publisher() == "" || b.Origin() == c.Spec.Bundle.Digest) {
 			return b, nil
 		}
 		fetched, why := o.fetchBundle(c, kubernetes, arch, get)
@@ -86,7 +86,7 @@ func (e *fetchError) As(target any) bool { return errors.As(e.missing, target) }
 // allowRecordedBundle lets a command that installs nothing compare hosts with the digests in the registry's manifest,
 // or else in the state, if this machine lacks the bundle.
 func (s *session) allowRecordedBundle() {
-	open := s.bundlesOf(s.Spec, transport.Describe)
+	open := s.orPublished(s.bundlesOf(s.Spec, transport.Describe), false)
 	s.Bundle = func(kubernetes, arch string) (*bundle.Bundle, error) {
 		b, err := open(kubernetes, arch)
 		missing, ok := errors.AsType[*bundle.NotBuiltError](err)

@@ -107,7 +107,7 @@ func addCommands(root *cobra.Command, s Streams, log *slog.Logger) {
 	}
 	var all []*clusterOptions
 	o := func() *clusterOptions {
-		all = append(all, &clusterOptions{streams: s, log: log, filter: s.filter})
+		all = append(all, &clusterOptions{streams: s, log: log, filter: s.filter, publisher: release.Published()})
 		return all[len(all)-1]
 	}
 	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) {
@@ -361,6 +361,7 @@ func currentVersion(supported func() []string) view.Version {
 	info, _ := debug.ReadBuildInfo() // nil in a binary built without module support
 	v := versionOf(info)
 	v.Version, v.Format = cmp.Or(release.ToolVersion(), v.Version), release.NewestFormat
+	v.Bundles = release.Published().Repository
 	v.Kubernetes, v.Untested = supported(), slices.DeleteFunc(supported(), release.Tested)
 	return v
 }

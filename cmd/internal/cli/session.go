@@ -41,6 +41,7 @@ type clusterOptions struct {
 	log        *slog.Logger
 	filter     *redact.Filter
 	bundleDir  string
+	publisher  release.Publisher
 	parallel   int // hosts
 	clusters   int
 	format     view.Format
@@ -133,6 +134,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 		SkipChecks: o.skipChecks, Resume: o.resume, Tunnel: throughTunnel,
 		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
+	s.Bundle = s.orPublished(s.Bundle, true)
 	return s, s.chooseProvider()
 }
 

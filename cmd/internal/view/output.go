@@ -130,6 +130,7 @@ type Version struct {
 	Kubernetes []string `json:"kubernetes"`         // the pinned patch of each supported minor version
 	Untested   []string `json:"untested,omitempty"` // pinned patches that were not tested
 	Format     int      `json:"format,omitempty"`   // newest cluster format that this version can change
+	Bundles    string   `json:"bundles,omitempty"`  // default repository of bundles
 }
 
 // Version writes v.
@@ -151,6 +152,9 @@ func (o Output) Version(v Version) error {
 		fmt.Fprintf(&b, "\nGo         %s\nKubernetes %s\n", v.Go, strings.Join(v.Kubernetes, ", "))
 		if len(v.Untested) > 0 {
 			fmt.Fprintf(&b, "Untested   %s\n", strings.Join(v.Untested, ", "))
+		}
+		if v.Bundles != "" {
+			fmt.Fprintf(&b, "Bundles    %s\n", v.Bundles)
 		}
 		if v.Format > 0 {
 			fmt.Fprintf(&b, "Format     %d\n", v.Format)
