@@ -136,7 +136,7 @@ while IFS=$tab read -r op a b c d; do
       f=$state/former/$a
       if [ ! -e "$f/$c" ] && [ ! -h "$f/$c" ] && [ ! -e "$f/$c.absent" ]; then
         printf '%s\t%s\n' "$c" "$b" >>"$f/paths" &&
-          if [ -e "$b" ] || [ -h "$b" ]; then cp -a --remove-destination -- "$b" "$f/$c.part" && mv -T -- "$f/$c.part" "$f/$c"; else : >"$f/$c.absent"; fi || die "save $b for rollback"
+          if [ -e "$b" ] || [ -h "$b" ]; then cp -a --remove-destination -- "$b" "$f/$c.part" && mv -T -- "$f/$c.part" "$f/$c"; else missing_part "$b" >"$f/$c.absent"; fi || die "save $b for rollback"
       fi ;;
     kept) # on disk before anything is replaced
       set -- "$state/former/$a"
@@ -146,7 +146,7 @@ while IFS=$tab read -r op a b c d; do
       f=$state/former/$a
       if [ -r "$f/paths" ]; then
         while IFS=$tab read -r name path; do
-          if [ -e "$f/$name.absent" ]; then rm -f -- "$path" && { [ ! -d "${path%/*}/" ] || sync -- "${path%/*}/"; }
+          if [ -e "$f/$name.absent" ]; then rm -f -- "$path" && clean_up_after "$path" "$(cat "$f/$name.absent")"
           elif [ -e "$f/$name" ] || [ -h "$f/$name" ]; then copy_durably "$f/$name" "$path"
           fi || die "roll $path back" # without a copy it was never replaced
         done <"$f/paths"

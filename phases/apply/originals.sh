@@ -41,6 +41,22 @@ copy_durably() { # from to
     mv -fT -- "$staged" "$2" && sync -- "${2%/*}/"
 }
 
+# missing_part prints the topmost part of a missing file's path that does not exist.
+missing_part() {
+  while [ ! -e "${1%/*}/" ]; do set -- "${1%/*}"; done
+  printf '%s\n' "$1"
+}
+
+# clean_up_after follows the removal of a file. It deletes the file's temporary copies, and the empty directories that were created for it.
+clean_up_after() { # path missing-part
+  rm -f -- "${1%/*}/.${1##*/}.former" "${1%/*}/.${1##*/}".clusterctl-[0-9]* # of an interrupted rollback or upload
+  [ ! -d "${1%/*}/" ] || sync -- "${1%/*}/" || return 1
+  while [ "$2" ] && [ "${#1}" -gt "${#2}" ]; do
+    set -- "${1%/*}" "$2"
+    rmdir -- "$1" 2>/dev/null || :
+  done
+}
+
 save_file() ( # path id flags checksum
   current=$(fingerprint "$1")
   if read_entry "$2"; then
@@ -50,8 +66,7 @@ save_file() ( # path id flags checksum
     was=copy ours=$4
     begin_entry && copy_durably "$1" "$entry.copy" || exit 1
   else
-    was=$1 ours=$4
-    while [ ! -e "${was%/*}/" ]; do was=${was%/*}; done
+    was=$(missing_part "$1") ours=$4
     for other in "$state"/originals/*.entry; do # A directory that was created for another file goes with the last one.
       { [ -e "$other" ] && IFS=$tab read -r _ _ _ created _ <"$other"; } || continue
       case $was in "$created"/*) [ "${created#/}" = "$created" ] || was=$created ;; esac
@@ -76,13 +91,8 @@ revert_file() {
     copy_durably "$entry.copy" "$name"
     return
   fi
-  rm -f -- "${name%/*}/.${name##*/}.former" "${name%/*}/.${name##*/}".clusterctl-[0-9]* # of an interrupted rollback or upload
   [ -z "$current" ] || rm -f -- "$name" || return 1
-  [ ! -d "${name%/*}/" ] || sync -- "${name%/*}/" || return 1
-  while [ "${#name}" -gt "${#was}" ]; do
-    name=${name%/*}
-    rmdir -- "$name" 2>/dev/null || :
-  done
+  clean_up_after "$name" "$was"
 }
 
 sysctl_path() { printf '/proc/sys/%s' "$(printf %s "$1" | tr ./ /.)"; }

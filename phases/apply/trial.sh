@@ -3,6 +3,7 @@
 #
 # $trial has this script, apply.sh, and the operations that undo and confirm the change. One of three files gives the state:
 # armed, undoing or confirmed. A rename moves it, so a confirmation and a rollback cannot both succeed.
+# The directory is created first, as $trial.new, and deleted last. While it exists, the probe reports the trial as pending.
 record=$state/unconfirmed-change
 units=/etc/systemd/system
 same_boot=/run/clusterctl-trial
@@ -24,10 +25,11 @@ perform() (
 
 # disarm deletes the timer before the script that it starts.
 disarm() {
-  systemctl stop clusterctl-trial.timer 2>/dev/null
-  rm -f "$units"/*.target.wants/clusterctl-trial.timer "$units/clusterctl-trial.timer" "$units/clusterctl-trial.service" "$same_boot" "$attended"
+  systemctl stop clusterctl-trial.timer 2>/dev/null || ! systemctl is-active --quiet clusterctl-trial.timer || return 1
+  rm -f "$units"/*.target.wants/clusterctl-trial.timer "$units/clusterctl-trial.timer" "$units/clusterctl-trial.service" "$same_boot" "$attended" \
+    "$trial/confirmed" || return 1
   rmdir "$units/emergency.target.wants" "$units/sysinit.target.wants" 2>/dev/null
-  systemctl daemon-reload && remove_tree "$trial"
+  systemctl daemon-reload && remove_tree "$trial.new" "$trial"
 }
 
 arm() { # change, the cluster's units
@@ -84,12 +86,15 @@ case $1 in
   renew) [ -e "$trial/armed" ] && systemctl restart clusterctl-trial.timer ;;
   confirm) advance armed confirmed || { echo "the host has already rolled the change back" >&2; exit 1; }; finish ;;
   expire) # clusterctl-trial.service runs this.
-    if advance armed undoing || [ -e "$trial/undoing" ]; then roll_back; else finish; fi ;;
+    if advance armed undoing || [ -e "$trial/undoing" ]; then roll_back
+    elif [ -e "$trial/armed" ]; then systemctl restart clusterctl-trial.timer; exit 1 # The rename failed, so the timer tries again.
+    else finish; fi ;;
   abort) # The service survives the loss of this connection.
     if [ -e "$trial/armed" ] || [ -e "$trial/undoing" ]; then : >"$attended" && systemctl start --no-block clusterctl-trial.service; fi ;;
   state)
     case $(systemctl is-active clusterctl-trial.service) in activating) echo pending; exit ;; esac
-    if [ -e "$record" ] && [ ! -e "$trial/armed" ] && [ ! -e "$trial/undoing" ]; then finish || exit 1; fi
+    if [ -e "$trial/armed" ] || [ -e "$trial/undoing" ]; then echo pending; exit; fi
+    finish || exit 1
     [ ! -e "$record" ] || cat "$record" ;;
   acknowledge) rm -f "$record" ;;
   *) exit 2 ;;

@@ -1,10 +1,22 @@
 # shellcheck shell=sh disable=SC2154 # probe.sh sets tab.
+# trial_facts prints the record of an unconfirmed change. A trial whose setup or cleanup was interrupted is still pending.
+trial_facts() (
+  record=/var/lib/clusterctl/unconfirmed-change
+  for dir in /var/lib/clusterctl/trial /var/lib/clusterctl/trial.new; do
+    [ -d $dir ] || continue
+    section trial
+    printf 'pending\t%s\n' "$(cut -f 2- $record 2>/dev/null || date -u -r $dir '+%Y-%m-%dT%H:%M:%SZ%thost settings')"
+    exit
+  done
+  [ ! -e $record ] || { section trial; cat $record; }
+)
+
 # setting_facts answers the requests for the spec's host settings, and lists what earlier settings have changed.
 setting_facts() ( # requests, one on each line
   set +f
   section file
   [ ! -d /var/lib/clusterctl/originals ] || grep -as '' /dev/null /var/lib/clusterctl/originals/*.entry
-  [ ! -e /var/lib/clusterctl/unconfirmed-change ] || { section trial; cat /var/lib/clusterctl/unconfirmed-change; }
+  trial_facts
   [ ! -e /run/clusterctl-reboot-required ] || { section reboot; echo required; }
   [ "$1" ] || exit 0
   printf %s "$1" | {
