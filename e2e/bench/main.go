@@ -1,5 +1,5 @@
 // Command bench measures what the project promises about speed and size, and prints one table:
-// figure, measured, target. It is no test: a busy machine only makes it slower.
+// figure, measured, target. It exits with code 1 if a measurement fails, and 3 if one misses its target.
 //
 //	go run ./e2e/bench                 everything
 //	go run ./e2e/bench -only plan,cli  some of it
@@ -89,7 +89,7 @@ func main() {
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
+		os.Exit(exitCode(err))
 	}
 }
 
@@ -140,7 +140,7 @@ func run(ctx context.Context) error {
 	if b.maxRSS > 0 {
 		rows = append(rows, figure("peak memory of all runs (in "+b.maxRun+")", float64(b.maxRSS)/1e6, "MB", 150))
 	}
-	return errors.Join(append(errs, printTable(rows))...)
+	return cmp.Or(errors.Join(append(errs, printTable(rows))...), checkTargets(rows))
 }
 
 func names() string {
