@@ -181,16 +181,16 @@ func TestNoPlanShowsASecret(t *testing.T) {
 
 func TestResourceKeysAreUniqueInAPlan(t *testing.T) {
 	for name, c := range examples(t) {
-		wants, err := engine.Wants(c, phases.Up())
-		if err != nil {
-			t.Fatal(err)
-		}
-		seen := map[resource.Key]bool{}
-		for _, w := range wants {
-			if seen[w.Key()] {
-				t.Errorf("%s: %s twice", name, w.Key())
+		digests := map[resource.Key]string{} // Several waves may name a resource, but they must agree on it.
+		for _, p := range phasetest.PlanOf(t, c, phases.Up(), nil) {
+			for _, w := range p.Waves {
+				for _, r := range w.Wave.Resources {
+					if earlier, seen := digests[r.Key()]; seen && earlier != r.Digest() {
+						t.Errorf("%s: phase %s has a conflicting %s", name, p.Phase.Name, r.Key())
+					}
+					digests[r.Key()] = r.Digest()
+				}
 			}
-			seen[w.Key()] = true
 		}
 		done := map[resource.Key]bool{}
 		for _, s := range phasetest.StepsOf(phasetest.PlanOf(t, c, phases.Up(), nil)) {

@@ -33,6 +33,11 @@ var featureTests = map[string][]string{
 	"Signed bundles":                  {"TestWhatIsSaidIsTrue/SignedBundleServesTheCluster", "TestHA/NobodyOutsideWasAsked"},
 }
 
+// soakFeatureTests lists the parts of those lines that no cluster test in CI covers.
+var soakFeatureTests = map[string][]string{
+	"database operators": {"TestDrains/WorkloadWaitFollowsAScaleDown"}, // a simulated operator; make bench has a real one
+}
+
 func TestFeaturesOfTheREADMEHaveAClusterTestInCI(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	if err != nil {
@@ -49,14 +54,21 @@ func TestFeaturesOfTheREADMEHaveAClusterTestInCI(t *testing.T) {
 			t.Errorf("featureTests has no test for this feature: %s", line)
 		}
 	}
-	inCI := clusterTests(t, "e2e", "long")
-	for phrase, tests := range featureTests {
+	requireTests(t, section, featureTests, "e2e", "long")
+	requireTests(t, section, soakFeatureTests, "soak")
+}
+
+// requireTests requires that the section has each phrase, and that its tests exist with one of the tags.
+func requireTests(t *testing.T, section string, features map[string][]string, tags ...string) {
+	t.Helper()
+	existing := clusterTests(t, tags...)
+	for phrase, tests := range features {
 		if !strings.Contains(section, phrase) {
 			t.Errorf("no feature of the README contains %q", phrase)
 		}
 		for _, name := range tests {
-			if !slices.Contains(inCI, name) {
-				t.Errorf("%s: CI does not run %s", phrase, name)
+			if !slices.Contains(existing, name) {
+				t.Errorf("%s: %s does not exist with the tags %v", phrase, name, tags)
 			}
 		}
 	}
