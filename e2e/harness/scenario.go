@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"clusterctl/e2e/suite/resume"
 )
 
 // Scenario is a subtest on a shared cluster. Unless another scenario needs its result, it leaves the cluster as it
@@ -21,14 +23,18 @@ func With[Fixture any](fixture Fixture, run func(*testing.T, Fixture, *Cluster))
 }
 
 // Run runs the scenarios in order. If one fails, Run saves the hosts' logs, repairs the cluster and continues.
-// It skips only the scenarios that need the failed one.
+// It skips only the scenarios that need the failed one. If none needs another, a soak run can stop and resume between them.
 func (c *Cluster) Run(t *testing.T, scenarios []Scenario) {
 	t.Helper()
 	passed := map[string]bool{} // has an entry for each scenario that -run has selected
 	var repairTo *checkpoint
 	var beyondRepair bool
+	run := resume.Run
+	if slices.ContainsFunc(scenarios, func(s Scenario) bool { return s.Needs != "" }) {
+		run = (*testing.T).Run
+	}
 	for _, s := range scenarios {
-		t.Run(s.Name, func(t *testing.T) {
+		run(t, s.Name, func(t *testing.T) {
 			ok, selected := passed[s.Needs]
 			passed[s.Name] = false
 			switch {
