@@ -1,0 +1,59 @@
+package faults
+
+import (
+	"testing"
+
+	"clusterctl/components/adoption"
+	"clusterctl/e2e/sandbox"
+	"clusterctl/phases"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/phasetest"
+	"clusterctl/phases/state"
+)
+
+// kubeadmHost returns the only control-plane host of a kubeadm cluster, and the commands that convert it and roll it back.
+func kubeadmHost(t *testing.T) (s scenario, adopt, rollBack command) {
+	desired := desiredState(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 0, "  network: {cni: none}\n"), phasetest.NewSecrets(t))
+	desired.Adoption = &state.Adoption{Stage: state.Converting}
+	const kubelet = sandbox.PackageUnitDir + "/kubelet.service"
+	s = scenario{host: "cp-1", files: sandbox.Files{
+		kubelet:                           sandbox.Text("[Service]\nExecStart=/usr/bin/kubelet\n" + installSection),
+		kubelet + ".d/" + adoption.DropIn: sandbox.Text("[Service]\nExecStart=\nExecStart=/usr/bin/kubelet --kubeconfig=/etc/kubernetes/kubelet.conf\n"),
+		memberData:                        sandbox.Text("data"),
+
+		"/etc/systemd/system/multi-user.target.wants/kubelet.service": sandbox.Link(kubelet),
+	}}
+	for _, name := range []string{"kubelet.conf", "scheduler.conf", "controller-manager.conf", "pki/sa.key", "pki/apiserver.crt"} {
+		s.files["/etc/kubernetes/"+name] = sandbox.Text("kubeadm's " + name)
+	}
+	for _, name := range adoption.StaticPods() {
+		s.files[adoption.Manifest(name)] = sandbox.Text("kubeadm's " + name)
+	}
+	return s, command{desired, cluster.Request{AdoptionStep: cluster.Convert}, phases.Adopt()},
+		command{desired, cluster.Request{AdoptionStep: cluster.RollBack}, phases.RollBack()}
+}
+
+func adoptionResumed(t *testing.T) scenario {
+	s, adopt, _ := kubeadmHost(t)
+	s.interrupted, s.next = adopt, adopt
+	return s
+}
+
+func adoptionAbandoned(t *testing.T) scenario {
+	s, adopt, rollBack := kubeadmHost(t)
+	s.interrupted, s.next = adopt, rollBack
+	return s
+}
+
+func adoptionRollback(t *testing.T) scenario {
+	s, adopt, rollBack := kubeadmHost(t)
+	s.interrupted, s.next = rollBack, rollBack
+	return s.after(t, adopt)
+}
+
+func TestAdoptionRollbackRestoresEveryFile(t *testing.T) {
+	r := adoptionAbandoned(t).reference(t)
+	if left := r.final.differences(r.before); len(left) > 0 {
+		t.Errorf("the host differs from kubeadm's: %v", left)
+	}
+}
