@@ -3,12 +3,12 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/kubeadm"
+	"clusterctl/e2e/suite/resume"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 )
@@ -29,21 +29,19 @@ func TestAdoptThreeControlPlanesUnderLoad(t *testing.T) {
 }
 
 func TestAdoptLivedInClusters(t *testing.T) {
-	for seed := uint64(1); seed <= 10; seed++ {
-		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-lived", Workers: int(seed / 9), Edits: kubeadm.LivedIn(seed)})
-			a.VerifyEditsNamed(t, a.Adopt(t))
-			upAndBackUp(t, a)
-			a.Adopt(t, "--rollback")
-			a.VerifyRolledBack(t)
-			a.Adopt(t)
-			a.VerifyStaticPodsKept(t)
-			a.Adopt(t, "--finalize")
-			a.VerifyPodsKept(t)
-			a.Reboot(t)
-			a.VerifyAdopted(t)
-		})
-	}
+	resume.EachSeed(t, func(t *testing.T, seed uint64) {
+		a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-lived", Workers: int(seed % 2), Edits: kubeadm.LivedIn(seed)})
+		a.VerifyEditsNamed(t, a.Adopt(t))
+		upAndBackUp(t, a)
+		a.Adopt(t, "--rollback")
+		a.VerifyRolledBack(t)
+		a.Adopt(t)
+		a.VerifyStaticPodsKept(t)
+		a.Adopt(t, "--finalize")
+		a.VerifyPodsKept(t)
+		a.Reboot(t)
+		a.VerifyAdopted(t)
+	})
 }
 
 func TestAdoptExternalEtcd(t *testing.T) {

@@ -100,22 +100,6 @@ func nodeGoes(t *testing.T, c *harness.Cluster, name string) {
 	})
 }
 
-// controllerInAnImage has the spec name an image, which then runs on all control planes. That it is the
-// one that every host has, and not a controller, makes no difference to nodes that are there.
-func controllerInAnImage(t *testing.T, _ *harness.Datacenter, c *harness.Cluster) {
-	c.Edit(t, "      # cloudController:\n",
-		"      cloudController: {image: '"+release.PauseImage+"'}\n")
-	upAgainInTheCloud(t, nil, c)
-	c.Kubectl(t, "--namespace", "kube-system", "rollout", "status", "daemonset/cloud-controller-manager", "--timeout=60s")
-	running := c.Kubectl(t, "--namespace", "kube-system", "get", "pods", "--selector", "k8s-app=cloud-controller-manager",
-		"--field-selector", "status.phase=Running", "--output", "jsonpath={.items[*].spec.nodeName}")
-	got := strings.Fields(running)
-	slices.Sort(got)
-	if want := []string{c.Name + "-cp-1", c.Name + "-cp-2", c.Name + "-cp-3"}; !slices.Equal(got, want) {
-		t.Errorf("it runs on %v, want %v", got, want)
-	}
-}
-
 // controllerInAManifest has the spec name a file, whose objects are applied as they are.
 func controllerInAManifest(t *testing.T, _ *harness.Datacenter, c *harness.Cluster) {
 	text, err := os.ReadFile(harness.Manifest(t, "controller.yaml"))

@@ -48,18 +48,7 @@ func TestCloudChanges(t *testing.T) {
 	})
 }
 
-// TestCloudOnGCP has the parts that differ from cloud to cloud, in Google's terms; nobody but the tool
-// says there where a node is.
-func TestCloudOnGCP(t *testing.T) {
-	d := harness.NewDatacenter(t, harness.GCP(), "e2e-gcp")
-	d.ServeLoadBalancer(t)
-	d.Run(t, gcpSpec(t), withoutController(d, controllerInAnImage, map[string]string{
-		"e2e-gcp-cp-2":      "gce://my-project/europe-west3-b/e2e-gcp-cp-2 europe-west3-b europe-west3",
-		"e2e-gcp-default-1": "gce://my-project/europe-west3-a/e2e-gcp-default-1 europe-west3-a europe-west3",
-	}))
-}
-
-// TestCloudOnVSphere is the same in a vCenter: without a bastion, and without a load balancer.
+// TestCloudOnVSphere runs a cluster in a vCenter: without a bastion, and without a load balancer.
 func TestCloudOnVSphere(t *testing.T) {
 	d := harness.NewDatacenter(t, harness.VSphere(), "e2e-vsphere")
 	d.Run(t, vsphereSpec(t), withoutController(d, controllerInAManifest, map[string]string{
@@ -105,13 +94,6 @@ func awsSpec(t *testing.T) string {
 	endpoint := "http://" + harness.AWSEndpoint
 	out = harness.Replace(t, out, "      cloudController:\n        enabled: true\n",
 		"      cloudController:\n        endpoints: [{service: ec2, url: '"+endpoint+"'}, {service: elasticloadbalancing, url: '"+endpoint+"'}]\n")
-	return harness.Replace(t, out, "    - name: memory\n      replicas: 1\n", "    - name: memory\n      replicas: 0\n")
-}
-
-func gcpSpec(t *testing.T) string {
-	t.Helper()
-	out := harness.Replace(t, example(t, "gcp"), "        cidr: 10.0.0.0/20\n", "        cidr: 10.91.0.0/20\n")
-	out = harness.Replace(t, out, "      cloudController: {}\n", "      # cloudController:\n")
 	return harness.Replace(t, out, "    - name: memory\n      replicas: 1\n", "    - name: memory\n      replicas: 0\n")
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/harness"
+	"clusterctl/e2e/suite/resume"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
@@ -147,7 +148,7 @@ func TestUpstreamNetworkSuites(t *testing.T) {
 		{"DualStack", `\[Feature:IPv6DualStack\]`, 20},
 		{"ConntrackGranularChecksAndPortForwarding", `\[sig-network\] (Conntrack|Networking Granular Checks)|Kubectl Port forwarding`, 35},
 	} {
-		t.Run(suite.name, func(t *testing.T) {
+		resume.Run(t, suite.name, func(t *testing.T) {
 			results := filepath.Join(harness.Paths.Failures, "ds-up-"+suite.name)
 			r := c.Conformance(t, "--focus", suite.focus, "--processes", "12", "--results", results).Exits(t, 0)
 			t.Log(r.Stdout)

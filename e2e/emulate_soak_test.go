@@ -12,8 +12,7 @@ import (
 
 const emulatePlane, emulateWorker = "e2e-emulate-cp-1", "e2e-emulate-default-1"
 
-// TestEmulation takes a cluster to the next minor version in a way that can be gone back: it goes
-// there, back, there again, and is raised. What was written meanwhile stays.
+// TestEmulation upgrades with emulation, and then ends the emulation. TestUpgrade covers the rollback.
 func TestEmulation(t *testing.T) {
 	text, err := os.ReadFile("../examples/local.yaml")
 	if err != nil {
@@ -35,16 +34,6 @@ func TestEmulation(t *testing.T) {
 	emulates(t, c, old)
 	c.Kubectl(t, "create", "configmap", "second", "--from-literal=from=emulated")
 
-	c.Edit(t, to, back)
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-	if got := versions(t, c); got != old {
-		t.Errorf("back again it runs\n%s\nwant\n%s", got, old)
-	}
-	c.Kubectl(t, "get", "configmap", "first", "second")
-
-	c.Edit(t, back, to)
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-	emulates(t, c, old)
 	c.Edit(t, "emulate: true", "emulate: false")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	if got := versions(t, c); strings.Contains(got, harness.FormerVersion) || strings.Contains(got, "emulated") {

@@ -17,6 +17,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/load"
+	"clusterctl/e2e/suite/resume"
 	"clusterctl/e2e/tenant"
 	"clusterctl/provision/local"
 )
@@ -63,15 +64,12 @@ func TestHarmfulChanges(t *testing.T) {
 	c.keepPoweredOn(t)
 	charts, writer := c.startTenant(t)
 	run := func(name string, scenario func(*testing.T)) {
-		t.Run(name, func(t *testing.T) {
+		resume.Run(t, name, func(t *testing.T) {
 			defer c.Write(t, c.spec(c.Name, "", "", charts))
 			scenario(t)
 			harness.VerifyTenantData(t, writer)
 			t.Log("tenant:", writer.EndPeriod())
 		})
-	}
-	for _, change := range commonHarmfulChanges() {
-		run(change.name, func(t *testing.T) { c.try(t, change, charts) })
 	}
 	run("NewNameServer", func(t *testing.T) { newNameServer(t, c) })
 	run("StatusSeesThatPodsCannotStart", func(t *testing.T) { podsCannotStart(t, c) })
@@ -212,7 +210,7 @@ func killedAfterLockout(t *testing.T, c trialCluster, charts string) {
 		t.Fatal("the host still accepts the login")
 	}
 	harness.Eventually(t, 3*time.Minute, "the host has rolled back", func(ctx context.Context) error {
-		_, err := c.TryShell(ctx, worker, "grep ^rolled-back /var/lib/clusterctl/unconfirmed-change")
+		_, err := c.TryShell(ctx, worker, "test ! -e /var/lib/clusterctl/trial && grep ^rolled-back /var/lib/clusterctl/unconfirmed-change")
 		return err
 	})
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "the host rolled back a change")

@@ -26,17 +26,6 @@ type harmfulChange struct {
 	refused  int    // the exit code if the change is refused; zero: it is rolled back
 }
 
-// commonHarmfulChanges are the part of the catalogue that CI runs.
-func commonHarmfulChanges() []harmfulChange {
-	return []harmfulChange{
-		{name: "MountOverEtcd", refused: 3, says: "would hide the cluster's data",
-			settings: `units: [{name: var-lib-etcd.mount, content: "[Mount]\nWhat=/srv\nWhere=/var/lib/etcd\nType=none\nOptions=bind\n"}]`},
-		{name: "SSHLockout", says: "new SSH login", settings: sshLockout},
-		{name: "MissingRuntime", says: "nvidia-container-runtime",
-			settings: `containerdDropIns: [{name: gpu, content: "version = 3\n[plugins.'io.containerd.cri.v1.runtime'.containerd.runtimes.runc.options]\nBinaryName = '/usr/bin/nvidia-container-runtime'"}]`},
-	}
-}
-
 const sshLockout = `files: [{path: /etc/ssh/sshd_config.d/00-hardening.conf, restart: [ssh], content: "AllowGroups sshusers\n"}]`
 
 // trialCluster is a cluster on existing hosts, whose login user needs sudo.

@@ -3,15 +3,13 @@
 package e2e
 
 import (
-	"cmp"
-	"fmt"
 	"math/rand/v2"
-	"os"
 	"testing"
 	"time"
 
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/kill"
+	"clusterctl/e2e/suite/resume"
 	"clusterctl/e2e/tenant"
 )
 
@@ -24,25 +22,16 @@ const outage = 10 * time.Second
 // sequence, one up must repair the cluster, and the tenant must have every acknowledged write.
 // CLUSTERCTL_SEEDS=FIRST-LAST selects the seeds. Each has a new cluster, so any seed can be replayed alone.
 func TestSeededHistories(t *testing.T) {
-	var first, last uint64
-	if _, err := fmt.Sscanf(cmp.Or(os.Getenv("CLUSTERCTL_SEEDS"), "1-20"), "%d-%d", &first, &last); err != nil || first > last {
-		t.Fatal("CLUSTERCTL_SEEDS must be FIRST-LAST, such as 1-20 or 7-7")
-	}
-	for seed := first; seed <= last; seed++ {
-		passed := t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			h := &seededHistory{History: harness.NewTenantHistory(t), random: rand.New(rand.NewPCG(seed, 0))}
-			for range eventsPerHistory {
-				h.event(t)
-			}
-			h.repair(t)
-			t.Logf("result: %d writes acknowledged, none lost; longest gap in %d rollouts on a healthy cluster: %v",
-				h.writes, h.rollouts, h.longestGap.Round(time.Millisecond))
-			h.Down(t)
-		})
-		if !passed {
-			t.Logf("replay with CLUSTERCTL_SEEDS=%d-%[1]d", seed)
+	resume.EachSeed(t, func(t *testing.T, seed uint64) {
+		h := &seededHistory{History: harness.NewTenantHistory(t), random: rand.New(rand.NewPCG(seed, 0))}
+		for range eventsPerHistory {
+			h.event(t)
 		}
-	}
+		h.repair(t)
+		t.Logf("result: %d writes acknowledged, none lost; longest gap in %d rollouts on a healthy cluster: %v",
+			h.writes, h.rollouts, h.longestGap.Round(time.Millisecond))
+		h.Down(t)
+	})
 }
 
 type seededHistory struct {

@@ -9,12 +9,13 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
+	"clusterctl/e2e/suite/resume"
 )
 
 // TestUpgradesFromOtherVersions covers a patch that the recipes do not pin, and the minor version before those that CI tests.
 func TestUpgradesFromOtherVersions(t *testing.T) {
 	for from, to := range map[string]string{"v1.37.2": harness.KubernetesVersion, release.Supported()[2]: harness.FormerVersion} {
-		t.Run(from, func(t *testing.T) {
+		resume.Run(t, from, func(t *testing.T) {
 			c := harness.NewCluster(t, "e2e-versions", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
 metadata: {name: e2e-versions}

@@ -3,13 +3,11 @@ package harness
 import (
 	"encoding/base64"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
 	"clusterctl/e2e/standin"
 	"clusterctl/provision/cloud/aws"
-	"clusterctl/provision/cloud/gcp"
 	"clusterctl/provision/cloud/vsphere"
 )
 
@@ -71,31 +69,6 @@ func AWS() Cloud {
 			return out, err
 		},
 		targets: func(th standin.Thing) []string { return strings.Fields(text(th.Inputs, "targetId")) },
-	}
-}
-
-func GCP() Cloud {
-	return Cloud{
-		pkg: "gcp", version: gcp.Version, MachineType: gcp.MachineType, tokens: slices.Concat(gcp.Types(), gcp.Functions()),
-		private: func(th standin.Thing) string { return text(th.Inputs, "networkInterfaces", 0, "networkIp") },
-		public: func(th standin.Thing, _ []standin.Thing) string {
-			return text(th.Inputs, "networkInterfaces", 0, "accessConfigs", 0, "natIp")
-		},
-		first: func(th standin.Thing, _ []standin.Thing) (firstBoot, error) {
-			user, key, ok := strings.Cut(text(th.Inputs, "metadata", "ssh-keys"), ":")
-			if !ok {
-				return firstBoot{}, fmt.Errorf("no ssh-keys in the metadata")
-			}
-			script := base64.StdEncoding.EncodeToString([]byte(text(th.Inputs, "metadata", "startup-script")))
-			return firstBoot{user: user, key: key, commands: []string{"echo " + script + " | base64 -d | sh"}}, nil
-		},
-		targets: func(th standin.Thing) (out []string) {
-			members, _ := th.Inputs["instances"].([]any)
-			for _, link := range members {
-				out = append(out, path.Base(fmt.Sprint(link)))
-			}
-			return out
-		},
 	}
 }
 
