@@ -34,7 +34,7 @@ COUNTED := awk 'NF == 1 && /^[^:]+$$/ { if (++n % 500 == 0) print n " packages c
 
 .PHONY: help
 help: ## Show this text
-	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 # Thousands of compilers are started, and with small pages a third of the time goes into giving each its memory. Debian's
 # kernel gives large ones to every program, others do when they are asked.
@@ -103,7 +103,7 @@ down: build ## Remove SPEC's cluster and its hosts
 check: vet lint unit ## Check formatting, vet, lint and run the unit tests
 
 .PHONY: test
-test: check e2e ## Run "make check" and the end-to-end tests (as root)
+test: check race e2e ## Run "make check", "make race" and the end-to-end tests (as root)
 
 .PHONY: vet
 vet: deps toolchain ## Check formatting and run go vet
@@ -122,15 +122,32 @@ lint: deps ## Run shellcheck and golangci-lint on all files that .ci/*-exempt do
 
 # The vet target covers the main module. Vetting it again in go test would analyze every dependency a second time.
 .PHONY: unit
-unit: deps ## Run the unit tests
+unit: deps host-programs ## Run the unit tests
 	@$(WITH_HUGE_PAGES) go test -vet=off ./...
-	go test -C components/balancer/build/1 ./...
-	go test -C components/renewal/build/1 ./...
-	go test -C components/policies/build/1 $(AS_NAMESPACE_ROOT) ./...
-	go test -C components/fetch/build/1 ./...
-	go test -C components/vip/build/1 ./...
-	go test -C components/offsite/build/1 ./...
-	go test -C components/conformance/build/tools ./...
+
+# The nested modules that have tests. "go test ./..." does not enter them.
+TESTED_MODULES = $(foreach module,$(dir $(wildcard components/*/build/*/go.mod)),$(if $(shell find $(module) -name '*_test.go'),$(module)))
+
+.PHONY: host-programs
+host-programs: deps ## Run the unit tests of the programs that run on hosts
+	$(foreach module,$(TESTED_MODULES),go test -C $(module) $(if $(findstring /policies/,$(module)),$(AS_NAMESPACE_ROOT)) ./... &&) true
+
+.PHONY: quick
+quick: toolchain ## Test the planner, engine, spec and PKI; needs only Go
+	go test -vet=off ./phases ./phases/cluster ./phases/engine ./phases/plan ./pki ./provision/spec
+
+# The race detector needs cgo and compiles every dependency again, so no package here may import the Pulumi SDKs.
+RACE_PACKAGES := $(addprefix ./phases/,disruption drain engine etcdapi fetch gate health lock operation reboot survey) \
+	$(addprefix ./provision/,event fanout host host/sshhost)
+
+.PHONY: race
+race: deps toolchain ## Test the concurrent packages with the race detector
+	@$(WITH_HUGE_PAGES) CGO_ENABLED=1 go test -race -vet=off $(RACE_PACKAGES)
+	CGO_ENABLED=1 go test -C components/balancer/build/1 -race -vet=off ./...
+
+.PHONY: race-cli
+race-cli: recipes ## Build bin/clusterctl-race with the race detector
+	@$(WITH_HUGE_PAGES) CGO_ENABLED=1 go build -race $(BUILD_FLAGS) -o $(CLI)-race ./cmd/clusterctl
 
 # Runs the tests of a build tag, without the unit tests of their packages. RUN selects tests, like go test -run.
 TAGGED = go run ./e2e/suite -run '$(value RUN)' $(1) -vet=off -count=1 -v -timeout $(2)
@@ -143,10 +160,17 @@ e2e: base-bundle ## Run the end-to-end tests of the main paths; RUN=TEST/SCENARI
 long: bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, expired certificates, key rotation and simulated AWS
 	@$(call TAGGED,long,80m) -parallel 2
 
+RECORD ?= $(TOOLS_DIR)soak-record
+RESUME ?= $(if $(value RUN),false,true)
+SOAK    = -record "$(RECORD)" $(if $(SHARD),-shard $(SHARD))
+
 .PHONY: soak
-soak: bundle pulumi ## Run the release tests (more cases of each feature, recovery on new hosts, all clouds, interruptions), then "make bench"
-	@$(call TAGGED,soak,12h)
-	$(if $(value RUN),,$(MAKE) bench)
+soak: bundle pulumi ## Run the release tests that have not passed on this source; BUDGET=1h, SHARD=1/3 and RUN limit the run
+	@$(call TAGGED,$(SOAK) -resume=$(RESUME) $(if $(BUDGET),-budget $(BUDGET)) soak,12h)
+
+.PHONY: soak-status
+soak-status: toolchain ## List the release tests that have not passed on this source
+	@go run ./e2e/suite $(SOAK) -status soak
 
 .PHONY: real-vm
 real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64 (as root; not part of CI)
