@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -19,10 +21,16 @@ var scripts = map[string]func(*Cluster, int, hosttest.Session) int{
 	"apply":            (*Cluster).apply,
 	"remove":           (*Cluster).remove,
 	"contents":         (*Cluster).contents,
+	"probe":            (*Cluster).probe,
+	"starts":           (*Cluster).probe,
+	"versions":         (*Cluster).probe,
+	"authorities":      (*Cluster).emptyList,
+	"backups":          (*Cluster).emptyList,
+	"certificates":     (*Cluster).emptyList,
 }
 
 // script finds the name with which a script is called, as sshhost quotes arguments.
-var script = regexp.MustCompile(`\\0047 \\0047(clusterctl-lock|clusterctl-owner|apply|remove|contents)\\0047`)
+var script = regexp.MustCompile(`\\0047 \\0047(` + strings.Join(slices.Sorted(maps.Keys(scripts)), "|") + `)\\0047`)
 
 // lines are those of a command's own input: the first one only shows that nobody read it before.
 func lines(s hosttest.Session) *bufio.Scanner {
@@ -31,13 +39,27 @@ func lines(s hosttest.Session) *bufio.Scanner {
 	return in
 }
 
-// exec plays a script; what it does not know is taken for the probe.
+// exec plays a script. Any other command fails.
 func (c *Cluster) exec(i int, s hosttest.Session) int {
 	s.Begin()
 	whole := strings.ReplaceAll(s.Command, "' '", "") // it travels in words of a limited length
 	if m := script.FindAllStringSubmatch(whole, -1); m != nil {
 		return scripts[m[len(m)-1][1]](c, i, s)
 	}
+	fmt.Fprintln(s.Stderr, "the simulated host does not know this command")
+	return 127
+}
+
+// emptyList plays a script that lists things of which a simulated host has none, such as backups.
+func (*Cluster) emptyList(_ int, s hosttest.Session) int {
+	if _, err := io.Copy(io.Discard, s.Stdin); err != nil {
+		return 1
+	}
+	return 0
+}
+
+// probe prints all facts of a host. They include what the scripts "starts" and "versions" print.
+func (c *Cluster) probe(i int, s hosttest.Session) int {
 	if _, err := io.Copy(io.Discard, s.Stdin); err != nil {
 		return 1
 	}
