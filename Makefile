@@ -137,8 +137,8 @@ quick: toolchain ## Test the planner, engine, spec and PKI; needs only Go
 	go test -vet=off ./phases ./phases/cluster ./phases/engine ./phases/plan ./pki ./provision/spec
 
 # The race detector needs cgo and compiles every dependency again, so no package here may import the Pulumi SDKs.
-RACE_PACKAGES := $(addprefix ./phases/,disruption drain engine health lock) \
-	$(addprefix ./provision/,fanout host)
+# TestRaceDetectorOnSlowPackages in soak has the packages that take a minute or more.
+RACE_PACKAGES := $(addprefix ./phases/,disruption drain engine etcdapi gate health lock reboot survey) ./provision/fanout ./provision/host
 
 .PHONY: race
 race: deps toolchain ## Test the concurrent packages with the race detector

@@ -10,6 +10,12 @@ import (
 	"clusterctl/e2e/harness"
 )
 
+func TestRaceDetectorOnSlowPackages(t *testing.T) {
+	if out, err := exec.CommandContext(t.Context(), "make", "-C", "..", "race", "RACE_PACKAGES=./phases/operation ./provision/host/sshhost").CombinedOutput(); err != nil {
+		t.Fatalf("make race: %v\n%s", err, out)
+	}
+}
+
 // TestRaceDetectorOnACluster creates, changes and deletes a cluster with a CLI that exits at its first data race.
 func TestRaceDetectorOnACluster(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "clusterctl")

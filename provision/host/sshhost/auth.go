@@ -193,10 +193,16 @@ func (k *offeredKey) PublicKey() ssh.PublicKey {
 // SignWithAlgorithm may take long: a token wants to be touched, an agent asks.
 func (k *offeredKey) SignWithAlgorithm(rand io.Reader, data []byte, algorithm string) (*ssh.Signature, error) {
 	name := describe(k.Signer.PublicKey())
+	shown := make(chan struct{})
 	notice := time.AfterFunc(noticeAfter, func() {
+		defer close(shown)
 		k.creds.notice("waiting for a signature with key " + name + ": touch the security key or approve the request in your SSH agent")
 	})
-	defer notice.Stop()
+	defer func() {
+		if !notice.Stop() {
+			<-shown
+		}
+	}()
 	k.creds.waitForPerson()
 	sig, err := sign(k.Signer, rand, data, algorithm)
 	if err != nil {
