@@ -19,13 +19,16 @@ var (
 	// unitState matches whether a unit runs and is enabled.
 	unitState = regexp.MustCompile(`^unit |\.wants/`)
 	timestamp = regexp.MustCompile(`\d{8}T\d{6}Z`)
+	// entryHistory matches the fields of an original's entry that depend on the earlier runs and are not restored: the checksums
+	// of all contents that were written, and the state of a unit that is only restarted.
+	entryHistory = regexp.MustCompile(`^(file\t.*\t|unit\t\S+\tpassive\S*\t).*`)
 )
 
 func (h *target) state() hostState {
 	s := hostState{}
 	for path, f := range h.Files() {
 		if !f.Mode.IsDir() {
-			s[timestamp.ReplaceAllString(path, "TIME")] = fmt.Sprint(f.Mode, " ", f.Content)
+			s[timestamp.ReplaceAllString(path, "TIME")] = fmt.Sprint(f.Mode, " ", entryHistory.ReplaceAllString(f.Content, "$1"))
 		}
 	}
 	for name, inputs := range h.Running() {

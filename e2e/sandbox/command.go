@@ -67,6 +67,9 @@ func (m *Machine) reply(command string) string {
 	query := args[0] == "systemctl" && (args[1] == "show" || strings.HasPrefix(args[1], "is-"))
 	switch {
 	case !query && m.strikes(command):
+		if m.fault == Fail && strings.HasPrefix(command, "systemctl restart") && !strings.Contains(command, "--no-block") {
+			m.unit(args[len(args)-1]).state = "failed"
+		}
 		return "1"
 	case args[0] == "systemctl":
 		output, code := m.systemctl(args[1], args[2:])

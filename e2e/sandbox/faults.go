@@ -7,7 +7,7 @@ type Fault string
 
 // Values of Fault.
 const (
-	Fail   Fault = "Fail"   // the command exits with code 1
+	Fail   Fault = "Fail"   // the command exits with code 1; a restart leaves its unit failed
 	Cut    Fault = "Cut"    // the script and clusterctl are killed
 	Reboot Fault = "Reboot" // the same, and the machine reboots
 )

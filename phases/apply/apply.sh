@@ -195,7 +195,7 @@ while IFS=$tab read -r op a b c d; do
     revert) revert_entry "$b" || die "revert $a" ;;
     hold) hold_state "$state/former/$a" "$b" "$c" || die "save the state of $c for rollback" ;;
     undo-starts) undo_starts "$state/former/$a" || die "stop the new units" ;;
-    undo-rest) systemctl daemon-reload && undo_rest "$state/former/$a" || die "restart the units" ;;
+    undo-rest) undo_rest "$state/former/$a" || die "restart the units" ;;
     take-over) as_planned "$c"
       stop_static_pod $d </dev/null || die "stop the static pod of $a"
       systemctl restart --no-block "$a" && stamp units "$a" "$b" || die "start $a" ;;

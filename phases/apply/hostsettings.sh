@@ -108,6 +108,7 @@ undo_starts() ( # directory
 # undo_rest runs after a rollback has restored the files.
 undo_rest() ( # directory
   status=0
+  systemctl daemon-reload || status=1
   for held in "$1"/sysctl.*; do
     [ ! -e "$held" ] || reset_sysctl "$(printf %s "${held#"$1"/sysctl.}" | tr + /)" "$(cat "$held")"
   done
@@ -119,6 +120,7 @@ undo_rest() ( # directory
     systemctl reset-failed -- "$unit" 2>/dev/null
     case $was in enabled*) enable_unit "$unit" || status=1 ;; esac
     case $was in *" active") systemctl $verb -- "$unit" || status=1 ;; esac
+    [ $status = 0 ] || rm -f -- "$state/units/$unit" # Without its stamp, the next run restarts the unit.
   done
   exit $status
 )
