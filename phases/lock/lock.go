@@ -112,28 +112,10 @@ func Take(ctx context.Context, hosts []host.Host, who state.Holder, o Options) (
 		return nil, nil, fmt.Errorf("cannot lock: %w", err)
 	}
 	work, cancel := context.WithCancelCause(ctx)
-	held := &Held{need: o.Need, cancel: cancel, hosts: hosts, who: string(text), options: o}
-	var away []error
-	for _, h := range hosts {
-		one, err := takeNext(ctx, h, string(text), o)
-		if _, unreachable := errors.AsType[*host.UnreachableError](err); unreachable && ctx.Err() == nil {
-			away = append(away, err)
-			continue
-		}
-		if err != nil {
-			held.Release()
-			return nil, nil, err
-		}
-		held.holds = append(held.holds, one)
-	}
-	if len(held.holds) < o.Need {
+	held := &Held{cancel: cancel, who: string(text), options: o}
+	if err := held.acquire(ctx, hosts, o.Need); err != nil {
 		held.Release()
-		return nil, nil, fmt.Errorf("cannot lock the cluster: too few control-plane hosts are reachable (%d of %d, need %d); these hosts are unreachable:\n%w",
-			len(held.holds), len(hosts), o.Need, errors.Join(away...))
-	}
-	held.alive = len(held.holds)
-	for _, one := range held.holds {
-		go one.watch(o, held.lost)
+		return nil, nil, err
 	}
 	return work, held, nil
 }

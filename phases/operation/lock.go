@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/lock"
 	"clusterctl/phases/state"
@@ -23,7 +24,8 @@ type lockedRun struct {
 	*Operation
 	id      string
 	journal *state.Journal
-	held    *lock.Held // the cluster's lock; nil: there is no host yet
+	held    *lock.Held   // the cluster's lock; nil: there is no host yet
+	pools   []*host.Pool // the connections of that lock
 }
 
 // exclusively does the work of a command that changes the cluster: under the lock of this machine
@@ -31,6 +33,11 @@ type lockedRun struct {
 // journal. An inventory without control planes is for hosts that do not exist yet: see lockedRun.hold.
 // The context that do is given ends when the lock is lost.
 func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do func(context.Context, *lockedRun) error) error {
+	return o.exclusivelyWith(ctx, inv, lock.Options{}, do)
+}
+
+// exclusivelyWith is exclusively with options for the cluster's lock.
+func (o *Operation) exclusivelyWith(ctx context.Context, inv inventory.Inventory, options lock.Options, do func(context.Context, *lockedRun) error) error {
 	if err := inputs.CheckFormat(o.State); err != nil {
 		return err
 	}
@@ -40,7 +47,7 @@ func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do
 		return err
 	}
 	defer unlock()
-	return r.hold(ctx, inv, lock.Options{}, func(ctx context.Context) error { return r.journalled(ctx, do) })
+	return r.hold(ctx, inv, options, func(ctx context.Context) error { return r.journalled(ctx, do) })
 }
 
 // holder says who holds the lock and what for.
@@ -52,6 +59,7 @@ func (o *Operation) holder() state.Holder {
 
 // hold does work under the cluster's lock: the one that runs on other machines meet. It refuses where one of
 // them has changed the state since this run planned by it. An error that is owed to the lock's loss says so.
+// If the run holds the lock already, hold extends it to the control planes of inv.
 func (r *lockedRun) hold(ctx context.Context, inv inventory.Inventory, options lock.Options, do func(context.Context) error) error {
 	work := func(ctx context.Context) error {
 		if err := r.State.Unchanged(); err != nil {
@@ -60,12 +68,20 @@ func (r *lockedRun) hold(ctx context.Context, inv inventory.Inventory, options l
 		return do(ctx)
 	}
 	pool := host.NewPool(inv, r.Login) // connections of its own: they live as long as the lock
-	defer pool.Close()
+	if r.pools = append(r.pools, pool); r.held == nil {
+		defer r.closePools()
+	}
 	hosts, err := Planes(pool, inv)
 	if err != nil {
 		return err
 	}
 	if len(hosts) == 0 {
+		return work(ctx)
+	}
+	if r.held != nil {
+		if err := r.held.Extend(ctx, hosts); err != nil {
+			return err
+		}
 		return work(ctx)
 	}
 	options.Notice = r.Notice
@@ -79,6 +95,33 @@ func (r *lockedRun) hold(ctx context.Context, inv inventory.Inventory, options l
 		r.held = nil // a run that made hosts ends after that, and no host answers for a lock that was given back
 	}()
 	return r.blame(locked, work(locked))
+}
+
+func (r *lockedRun) closePools() {
+	for _, pool := range r.pools {
+		_ = pool.Close()
+	}
+	r.pools = nil
+}
+
+// firstLock returns where a run takes the cluster lock before its first change. If the run creates or recreates machines,
+// these are the control planes that have responded and that stay. They may be fewer than a majority.
+func (v View) firstLock() (inventory.Inventory, lock.Options) {
+	c := v.Prepared.Cluster
+	deleted := c.MachineToDelete()
+	switch {
+	case !v.Changes():
+		return inventory.Inventory{}, lock.Options{}
+	case v.exists && deleted == "":
+		return c.Inventory, lock.Options{}
+	}
+	inv, majority := c.Inventory, len(c.Inventory.ControlPlanes())/2+1
+	inv.Hosts = c.Where(inv.ControlPlanes(), func(s cluster.HostStatus) bool { return s.Reach == cluster.Reachable })
+	staying := running(inv, map[string]bool{deleted: true})
+	if len(staying.Hosts) < majority {
+		return inv, lock.Options{Need: lock.Any}
+	}
+	return staying, lock.Options{Need: majority}
 }
 
 // blame gives the loss of the cluster's lock as the cause of err, where that is so.

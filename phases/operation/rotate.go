@@ -71,7 +71,7 @@ func (o *Operation) rotator(last **Result) *rotation.Rotator {
 		ReplacePods: func(ctx context.Context, pods map[string][]types.UID, to event.Sink) error {
 			return o.withCluster(ctx, func(e *engine.Env) error {
 				e.Guard = o.guard(e.Clients, to)
-				return e.ReplacePods(ctx, "pods", pods, to)
+				return o.exclusively(ctx, e.Cluster.Inventory, func(ctx context.Context, _ *lockedRun) error { return e.ReplacePods(ctx, "pods", pods, to) })
 			})
 		},
 		RestartFailed: o.recordStop,

@@ -16,7 +16,6 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
-	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -70,11 +69,8 @@ func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err e
 			return nil, err
 		}
 	}
-	var there inventory.Inventory
-	if v.exists && v.Changes() && v.run.Replace.Host == "" {
-		there = v.Prepared.Cluster.Inventory // locked before anything is made or stored
-	}
-	err = o.exclusively(ctx, there, func(ctx context.Context, r *lockedRun) (err error) {
+	there, options := v.firstLock()
+	err = o.exclusivelyWith(ctx, there, options, func(ctx context.Context, r *lockedRun) (err error) {
 		result, err = r.up(ctx, v)
 		return err
 	})
@@ -118,7 +114,7 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 		}
 		return errors.Join(append(v.left, v.ailing)...)
 	}
-	if !v.exists || v.run.Replace.Host != "" { // they answer now
+	if !v.exists { // they answer now
 		err = r.hold(ctx, v.Prepared.Cluster.Inventory, lock.Options{}, work)
 	} else {
 		err = work(ctx)
