@@ -31,6 +31,16 @@ header=$(get || get) || { current=false header=$(get --consistency=s); }
 field() { printf '%s\n' "$header" | sed -n "s/^\"$1\" : //p"; }
 ETCDCTL snapshot save "$name.new" >&2
 etcdutl snapshot status "$name.new" >&2 # it opens, and its keys can be read
+# Hashes are comparable only between members with the same compaction revision. A member that does not respond is not counted.
+if $current && ETCDCTL endpoint hashkv --cluster --rev "$(field Revision)" --command-timeout=60s --write-out=json | sed 's/"Endpoint"/\n/g' |
+  awk -v own="$(field MemberID)" '
+    function value(key) { return match($0, "\"" key "\":-?[0-9]+") ? substr($0, RSTART + length(key) + 3, RLENGTH - length(key) - 3) : "" }
+    /"member_id"/ { n++; compacted[n] = value("compact_revision"); hash[n] = value("hash"); votes[compacted[n], hash[n]]++; if (value("member_id") == own "") me = n }
+    END { for (i = 1; me && i <= n; i++) if (compacted[i] == compacted[me] && hash[i] != hash[me] && 2 * votes[compacted[i], hash[i]] > n) exit 0; exit 1 }'; then
+  rm -f -- "$name.new"
+  echo "fatal: no backup was saved, because the data of this etcd member differs from the majority; run clusterctl doctor" >&2
+  exit 1
+fi
 printf '%x %s\n' "$(field ClusterID)" "$(field Revision)" >"$name.revision"
 sync "$name.new" "$name.revision"
 mv "$name.new" "$name"

@@ -3,6 +3,7 @@ package etcd
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,7 +143,11 @@ func Args(n components.Node) ([]string, error) {
 	if n.Spec.Spec.ControlPlane.ExposeMetrics {
 		own["listen-metrics-urls"] += "," + components.URL("http", addr, components.EtcdMetricsPort)
 	}
-	return components.Flags(own, n.Spec.Spec.Etcd.Args), nil
+	maps.Copy(own, n.Spec.Spec.Etcd.Args)
+	if gates := FeatureGates(own, n.Format); gates != "" {
+		own["feature-gates"] = gates
+	}
+	return components.Flags(own, nil), nil
 }
 
 // Login is how clients on a node know the members, by their authority, and the certificate with its key that they show.

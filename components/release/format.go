@@ -16,9 +16,10 @@ const (
 	Format4 = 4 // the state has an adoption record; only clusters that were adopted from kubeadm have this format
 	Format5 = 5 // the cloud integration defaults to revision 2
 	Format6 = 6 // clusterctl configures ufw, SELinux and systemd-networkd
+	Format7 = 7 // etcd runs its corruption checks
 
 	CurrentFormat = Format3 // of every cluster that this clusterctl changes, at least
-	NewestFormat  = Format6 // of a cluster that this clusterctl creates; it cannot change a newer one
+	NewestFormat  = Format7 // of a cluster that this clusterctl creates; it cannot change a newer one
 )
 
 // Format is a cluster's format record, stored in its state and on each host. The zero value means Format1.

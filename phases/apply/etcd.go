@@ -23,6 +23,7 @@ type EtcdAPI interface {
 	Update(ctx context.Context, id uint64, peerURL string) error
 	Lead(ctx context.Context, to uint64) error
 	Corrupt(ctx context.Context) ([]uint64, error)
+	DisarmCorrupt(ctx context.Context, id uint64) error
 }
 
 var _ EtcdAPI = (*etcdapi.Cluster)(nil)
@@ -40,12 +41,31 @@ func Etcd(ctx context.Context, api EtcdAPI, steps []plan.Step, done func(plan.St
 		if err == nil {
 			err = changeList(ctx, api, list, s.Want)
 		}
+		if err == nil && list.Frozen() {
+			err = disarmRemoved(ctx, api)
+		}
 		if err != nil {
 			return fmt.Errorf("cannot %s: %w", s.Describe(), err)
 		}
 		done(s)
 	}
 	return nil
+}
+
+// disarmRemoved ends the CORRUPT alarms of removed members. etcd keeps them, and rejects writes until then. An alarm with
+// the ID 0 concerns the whole cluster.
+func disarmRemoved(ctx context.Context, api EtcdAPI) error {
+	list, err := api.Agreed(ctx, patience)
+	if err != nil {
+		return err
+	}
+	alarms, err := api.Corrupt(ctx)
+	for _, id := range alarms {
+		if id != 0 && len(list.Without(id)) == len(list) {
+			err = errors.Join(err, api.DisarmCorrupt(ctx, id))
+		}
+	}
+	return err
 }
 
 func changeList(ctx context.Context, api EtcdAPI, list etcdapi.Members, want resource.Resource) error {

@@ -23,6 +23,7 @@ import (
 	"clusterctl/pki"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 	"clusterctl/provision/timescale"
 )
@@ -55,7 +56,7 @@ func Take(ctx context.Context, e *access.Clients, dir *state.Dir, to event.Sink)
 	ctx, cancel := timescale.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	var errs []error
-	for _, name := range followersFirst(ctx, e) {
+	for _, name := range sources(ctx, e, to) {
 		path, err := backUp(ctx, e, dir, name, began.UTC())
 		if err == nil {
 			return path, nil
@@ -95,9 +96,32 @@ func Objects(ctx context.Context, e *access.Clients) map[string]sets.Set[string]
 
 // followersFirst returns the members' names.
 func followersFirst(ctx context.Context, e *access.Clients) []string {
-	members := e.EtcdNames()
-	list, err := e.Etcd().List(ctx, access.EtcdPatience)
-	if leader, ok := list.Leader(); err == nil && ok {
+	list, _ := e.Etcd().List(ctx, access.EtcdPatience)
+	return leaderLast(e.EtcdNames(), list)
+}
+
+// sources is followersFirst without the members whose data is known to be wrong.
+func sources(ctx context.Context, e *access.Clients, to event.Sink) []string {
+	list, _ := e.Etcd().List(ctx, access.EtcdPatience)
+	d := e.CompareEtcd(ctx, list)
+	warn := func(text string) {
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: fmt.Sprintf("%s; %s", text, remedy.Textf("to find the repair: clusterctl doctor %s", e.Cluster.Spec.Path))})
+	}
+	if len(d.Suspects) > 0 && len(d.Majority) == 0 {
+		warn("the snapshot may have corrupt data, because these etcd members differ and none has a majority: " + strings.Join(d.Suspects, ", "))
+	}
+	return slices.DeleteFunc(leaderLast(e.EtcdNames(), list), func(name string) bool {
+		m, _ := list.Find(name, "")
+		wrong := m.Split || m.Corrupt && len(list) > 1 || len(d.Majority) > 0 && slices.Contains(d.Suspects, name)
+		if wrong {
+			warn("the snapshot is not taken from " + name + ", because its etcd data differs from the majority")
+		}
+		return wrong
+	})
+}
+
+func leaderLast(members []string, list etcdapi.Members) []string {
+	if leader, ok := list.Leader(); ok {
 		if i := slices.Index(members, leader.Name); i >= 0 {
 			members = append(slices.Delete(members, i, i+1), leader.Name)
 		}

@@ -28,30 +28,41 @@ const (
 	codeMissing  = 4
 )
 
-var errNoDatabase = errors.New("the member has no database")
+var (
+	errNoDatabase      = errors.New("has no etcd data")
+	errDamagedDatabase = errors.New("has a damaged etcd database")
+	errOutvoted        = errors.New("has etcd data that differs from the majority")
+)
 
 // FromMembers saves the member database with the highest revision as a backup and returns its path. It needs no quorum,
-// but it must read every member: the one that is missing could have the latest writes. It reports members without data to empty.
-func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, empty func(member string)) (string, error) {
+// but it must read every member: the one that is missing could have the latest writes. It reports to skip
+// each member whose data is missing, is damaged or differs from the majority.
+func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, skip func(member string, why error)) (string, error) {
 	keys := e.Cluster.Secrets
 	record := Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: keys.ClusterUID(), Taken: time.Now().UTC(), Encryption: keys.EncryptionNames(), Turns: keys.Turns()}
-	var newest *state.Backup
+	var copies []memberCopy
 	for _, member := range e.Cluster.Inventory.Members() {
 		b, err := dir.NewBackup(record.Taken.Format("etcd-20060102T150405Z-") + spec.ShortHostName(member.Name) + ".db")
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = b.Cleanup() }() // no effect after Commit
-		revision, err := readMember(ctx, e, member, b)
-		if errors.Is(err, errNoDatabase) {
-			empty(member.Name)
+		data, err := readMember(ctx, e, member, b)
+		if errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedDatabase) {
+			skip(member.Name, err)
 			continue
 		}
 		if err != nil {
 			return "", fmt.Errorf("cannot read the etcd database of %s: %w", member.Name, err)
 		}
-		if revision > record.Revision {
-			newest, record.Revision = b, revision
+		copies = append(copies, memberCopy{member.Name, b, data})
+	}
+	var newest *state.Backup
+	for _, c := range copies {
+		if c.outvoted(copies) {
+			skip(c.member, errOutvoted)
+		} else if c.revision > record.Revision {
+			newest, record.Revision = c.file, c.revision
 		}
 	}
 	if newest == nil {
@@ -60,24 +71,50 @@ func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, empty f
 	return newest.Commit(record)
 }
 
-// readMember copies a member's database and returns its revision.
-func readMember(ctx context.Context, e *access.Clients, member inventory.Host, to *state.Backup) (int64, error) {
+// memberCopy is a local copy of a member's database.
+type memberCopy struct {
+	member string
+	file   *state.Backup
+	contents
+}
+
+// outvoted reports whether most of the copies store another value for one of this copy's revisions.
+func (c memberCopy) outvoted(all []memberCopy) bool {
+	for revision, own := range c.checksums {
+		against := 0
+		for _, other := range all {
+			if sum, stored := other.checksums[revision]; stored && sum != own {
+				against++
+			}
+		}
+		if 2*against > len(all) {
+			return true
+		}
+	}
+	return false
+}
+
+// readMember copies a member's database and returns its contents.
+func readMember(ctx context.Context, e *access.Clients, member inventory.Host, to *state.Backup) (contents, error) {
 	h, err := e.Hosts.Get(member.Name)
 	if err != nil {
-		return 0, err
+		return contents{}, err
 	}
 	evidence, err := observe.Whose(ctx, h)
 	if err != nil {
-		return 0, err
+		return contents{}, err
 	}
 	if evidence.Owner(e.Cluster.Node(member).Claim()) != observe.Ours {
-		return 0, remedy.Refuse("the host does not belong to this cluster")
+		return contents{}, remedy.Refuse("the host does not belong to this cluster")
 	}
 	if err := copyDatabase(ctx, h, to); err != nil {
-		return 0, err
+		return contents{}, err
 	}
 	data, err := scan(to.Name())
-	return data.revision, err
+	if err != nil {
+		return contents{}, fmt.Errorf("%w (%w)", errDamagedDatabase, err)
+	}
+	return data, nil
 }
 
 // copyDatabase writes a member's database followed by its SHA-256, which is the format of an etcd snapshot.

@@ -35,3 +35,15 @@ func TestDatabaseThatChangesDuringCopyIsRefused(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestRestoreFromMembersSkipsAnOutvotedMember(t *testing.T) {
+	var copies []memberCopy
+	for _, sums := range []map[string]uint32{{"1": 7}, {"1": 7, "2": 8}, {"1": 6, "2": 8, "3": 9}} {
+		copies = append(copies, memberCopy{contents: contents{checksums: sums}})
+	}
+	for i, c := range copies {
+		if c.outvoted(copies) != (i == 2) || c.outvoted(copies[1:]) {
+			t.Errorf("copy %d is outvoted: %v", i, c.outvoted(copies))
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"runtime/debug"
 	"slices"
@@ -31,6 +32,7 @@ type contents struct {
 	heartbeat []byte            // the Lease that a control-plane component wrote last
 	nodes     map[string][]byte // by key
 	encrypted map[string]string // for each encrypted object, the name of its encryption key
+	checksums map[string]uint32 // of each stored revision
 }
 
 // scan reads every revision in the "key" bucket of a snapshot or a member's database.
@@ -48,6 +50,7 @@ func scan(path string) (out contents, err error) {
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	out.encrypted, out.nodes = map[string]string{}, map[string][]byte{}
+	out.checksums = map[string]uint32{}
 	err = db.View(func(tx *bolt.Tx) error {
 		if meta := tx.Bucket([]byte("meta")); meta != nil {
 			out.storage = string(meta.Get([]byte("storageVersion")))
@@ -59,7 +62,10 @@ func scan(path string) (out contents, err error) {
 		if last, _ := revisions.Cursor().Last(); len(last) >= 8 { // keys start with the revision
 			out.revision = int64(binary.BigEndian.Uint64(last))
 		}
-		return revisions.ForEach(func(_, value []byte) error { return out.add(value) })
+		return revisions.ForEach(func(key, value []byte) error {
+			out.checksums[string(key)] = crc32.ChecksumIEEE(value)
+			return out.add(value)
+		})
 	})
 	out.keys = sets.New(slices.Collect(maps.Values(out.encrypted))...)
 	return out, err

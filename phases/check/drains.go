@@ -92,7 +92,7 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options
 // RunsPods tells whether a node works and its pods have another to go to: then it is drained before it
 // is taken away.
 func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
-	if !slices.ContainsFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return h.Name != name && e.Cluster.Hosts[h.Name].Online() }) {
+	if e.Cluster.Etcd.Members.Unreliable() || !slices.ContainsFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return h.Name != name && e.Cluster.Hosts[h.Name].Online() }) {
 		return false, nil
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)

@@ -124,6 +124,7 @@ func entries(best answer, ends []Endpoint, answers []answer) Members {
 			ID: m.ID, Name: m.Name, Voter: !m.IsLearner, Started: len(m.ClientURLs) > 0,
 			Leader: best.status.Leader == m.ID,
 		}
+		e.frozen, e.Corrupt = corruptIn(best.status.Errors, m.ID)
 		if len(m.PeerURLs) > 0 {
 			e.PeerURL = m.PeerURLs[0]
 		}
@@ -137,6 +138,7 @@ func entries(best answer, ends []Endpoint, answers []answer) Members {
 			}
 			e.Alive = a.status.Leader != 0
 			e.Index, e.Bytes = a.status.RaftIndex, a.status.DbSize
+			e.Endpoint, e.Revision = ends[i].Name, a.status.Header.Revision
 		}
 		out = append(out, e)
 	}

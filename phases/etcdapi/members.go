@@ -19,6 +19,11 @@ type Entry struct {
 	Leader  bool
 	Index   uint64 // of the last entry of the log that it knows to be committed; 0 when it does not answer
 	Bytes   int64  // of its database file; 0 when it does not answer
+
+	Endpoint string // the name of the endpoint at which it responded
+	Revision int64  // of its data
+	Corrupt  bool   // a CORRUPT alarm names it
+	frozen   bool   // see Members.Frozen
 }
 
 // Title names the entry for people.

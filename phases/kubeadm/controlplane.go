@@ -140,10 +140,13 @@ func (t *translation) stackedEtcd(p, api *pod) {
 	}
 	t.checkEtcdDir(p)
 	maps.DeleteFunc(f, func(name, _ string) bool { return strings.HasPrefix(name, "initial-cluster") })
+	if on, _ := strconv.ParseBool(f.take("experimental-initial-corrupt-check")); on && !strings.Contains(f["feature-gates"], "InitialCorruptCheck") {
+		f["feature-gates"] = strings.TrimPrefix(f["feature-gates"]+",InitialCorruptCheck=true", ",") // etcd 3.7 has only the feature gate.
+	}
 	f.omit(map[string][]string{
 		"advertise-client-urls": {client}, "cert-file": pkiFile("etcd/server.crt"), "client-cert-auth": {"true"},
-		"experimental-initial-corrupt-check": {"true"}, "experimental-watch-progress-notify-interval": {"5s"}, "feature-gates": {"InitialCorruptCheck=true"},
-		"initial-advertise-peer-urls": {peer}, "key-file": pkiFile("etcd/server.key"),
+		"experimental-watch-progress-notify-interval": {"5s"},
+		"initial-advertise-peer-urls":                 {peer}, "key-file": pkiFile("etcd/server.key"),
 		"listen-client-urls":  {loopbacks[0] + "," + client, loopbacks[1] + "," + client, at("0.0.0.0", components.EtcdClientPort)},
 		"listen-metrics-urls": {"http://127.0.0.1:2381", "http://[::1]:2381"}, "listen-peer-urls": {peer, at("0.0.0.0", components.EtcdPeerPort)},
 		"peer-cert-file": pkiFile("etcd/peer.crt"), "peer-client-cert-auth": {"true"}, "peer-key-file": pkiFile("etcd/peer.key"),

@@ -78,7 +78,7 @@ var standard = sync.OnceValue(func() []pattern {
 		when(`kube-apiserver --etcd-servers`, `https://127\.0\.0\.1:2379`, anything),
 		when(`kube-apiserver --kubelet-preferred-address-types`, `InternalIP,ExternalIP,Hostname`, anything),
 		when(`kube-controller-manager --controllers`, `\*,bootstrapsigner,tokencleaner`, unset),
-		when(`etcd --(quota-backend-bytes|feature-gates|watch-progress-notify-interval)`, `2147483648|InitialCorruptCheck=true|5s`, anything),
+		when(`etcd --(quota-backend-bytes|watch-progress-notify-interval)`, `2147483648|5s`, anything),
 		when(`containerd .*\.(enable_unprivileged_(ports|icmp)|enable_cdi)`, `false`, `true`),
 	}
 })

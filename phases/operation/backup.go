@@ -274,8 +274,8 @@ func (o *Operation) choose(ctx context.Context, from string) (backup.Kept, error
 	_, missing := os.Stat(from)
 	if from == backup.Members && missing != nil {
 		err := o.withCluster(ctx, func(e *engine.Env) (err error) {
-			from, err = backup.FromMembers(ctx, e.Clients, o.State, func(member string) {
-				o.warn("backup", "%s has no etcd data; restoring from the other members, which might lack the most recent writes", member)
+			from, err = backup.FromMembers(ctx, e.Clients, o.State, func(member string, why error) {
+				o.warn("backup", "%s %v; restoring from the other members, which might lack the most recent writes", member, why)
 			})
 			return err
 		})

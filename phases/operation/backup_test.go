@@ -255,14 +255,6 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 			t.Errorf("%s: findings %+v", want, found)
 		}
 	}
-	differs := judgeDigests("dev.yaml", []digest{{"cp-1", 5, 1}, {"cp-2", 6, 2}, {"cp-3", 5, 3}})
-	if len(differs) != 1 || differs[0].Host != "cp-3" || differs[0].Remedy != "check the etcd logs on both hosts for corruption, then replace the damaged member: clusterctl replace dev.yaml HOST --force" {
-		t.Errorf("findings %+v", differs)
-	}
-	differs = judgeDigests("dev.yaml", []digest{{"cp-1", 5, 1}, {"cp-2", 5, 2}, {"cp-3", 5, 2}})
-	if len(differs) != 1 || differs[0].Host != "cp-1" || differs[0].Remedy != "replace this etcd member: clusterctl replace dev.yaml cp-1 --force" {
-		t.Errorf("findings %+v", differs)
-	}
 	if found := judgeMember("dev.yaml", etcdapi.Health{Name: cp, Bytes: 10, Quota: 100, SyncSeconds: 0.008, LeaderChanges: 1}, nil); len(found) > 0 {
 		t.Errorf("findings of a healthy member: %+v", found)
 	}

@@ -30,6 +30,8 @@ type Etcd struct {
 	Quorum   string // in words
 	Members  []etcdapi.Health
 	Findings []finding.Finding
+
+	list etcdapi.Members
 }
 
 // Verdict is nil when there are no findings but warnings, else a *status.Problem.
@@ -48,7 +50,7 @@ func (o *Operation) Etcd(ctx context.Context) (out Etcd, err error) {
 	err = o.withCluster(ctx, func(e *engine.Env) error {
 		out, err = o.members(ctx, e)
 		if err == nil {
-			out.Findings = append(out.Findings, judgeDigests(o.Spec.Path, digests(ctx, e, out.Members))...)
+			out.Findings = append(out.Findings, check.JudgeEtcdData(o.Spec.Path, out.list, e.CompareEtcd(ctx, out.list))...)
 		}
 		return err
 	})
@@ -103,7 +105,7 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 	if err != nil {
 		return out, remedy.With(err, "%s", o.revive())
 	}
-	out.Quorum = quorum(list)
+	out.Quorum, out.list = quorum(list), list
 	if list.Lost() {
 		out.Findings = append(out.Findings, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError, Message: "the quorum is lost", Remedy: o.revive()})
 	}
@@ -215,68 +217,6 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 		note("etcd-space", finding.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "the database uses %.0f%% of its quota; etcd rejects writes when the quota is full", used*100)
 	}
 	return append(out, check.EtcdLatency(m)...)
-}
-
-// digest is what a member holds at a revision.
-type digest struct {
-	member string
-	from   int64 // where its history begins
-	hash   uint32
-}
-
-// digests asks what the members hold at a revision that all of them have.
-func digests(ctx context.Context, e *engine.Env, members []etcdapi.Health) []digest {
-	alive := slices.DeleteFunc(slices.Clone(members), func(m etcdapi.Health) bool { return m.Role == etcdapi.Unreachable })
-	if len(alive) < 2 {
-		return nil
-	}
-	common := slices.MinFunc(alive, func(a, b etcdapi.Health) int { return cmp.Compare(a.Revision, b.Revision) }).Revision
-	var out []digest
-	for _, m := range alive {
-		if hash, from, err := hashOf(ctx, e, m.Name, common); err == nil { // one that does not answer any more is seen the next time
-			out = append(out, digest{m.Name, from, hash})
-		}
-	}
-	return out
-}
-
-// judgeDigests finds a member that holds other data than another one with the same history. Those whose histories begin
-// elsewhere cannot be compared, and are left to etcd's own checks.
-func judgeDigests(spec string, seen []digest) []finding.Finding {
-	holders := map[digest][]string{}
-	for _, d := range seen {
-		data := digest{from: d.from, hash: d.hash}
-		holders[data] = append(holders[data], d.member)
-	}
-	for data, names := range holders {
-		for _, d := range seen {
-			if 2*len(names) > len(seen) && d.from == data.from && d.hash != data.hash {
-				return []finding.Finding{{Host: d.member, Check: "etcd-members", Severity: finding.SeverityError,
-					Message: fmt.Sprintf("the etcd data on %s differs from the majority (%s)", d.member, strings.Join(names, ", ")),
-					Remedy:  remedy.Textf("replace this etcd member: clusterctl replace %s %s --force", spec, d.member)}}
-			}
-		}
-	}
-	for i, a := range seen {
-		for _, b := range seen[:i] {
-			if a.from == b.from && a.hash != b.hash {
-				return []finding.Finding{{Host: a.member, Check: "etcd-members", Severity: finding.SeverityError,
-					Message: fmt.Sprintf("%s and %s hold different etcd data, and clusterctl cannot tell which is correct", b.member, a.member),
-					Remedy:  remedy.Textf("check the etcd logs on both hosts for corruption, then replace the damaged member: clusterctl replace %s HOST --force", spec)}}
-			}
-		}
-	}
-	return nil
-}
-
-func hashOf(ctx context.Context, e *engine.Env, name string, revision int64) (hash uint32, from int64, err error) {
-	ctx, cancel := timescale.WithTimeout(ctx, memberWait)
-	defer cancel()
-	dial, cred, err := e.EtcdOn(name)
-	if err != nil {
-		return 0, 0, err
-	}
-	return etcdapi.Hash(ctx, dial, cred, revision)
 }
 
 // claimExternalEtcd writes down in an external etcd whose the keys below the cluster's prefix are, before there are any, and in

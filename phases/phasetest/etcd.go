@@ -86,3 +86,7 @@ func (f *FakeEtcd) Lead(_ context.Context, to uint64) error {
 }
 
 func (f *FakeEtcd) Corrupt(context.Context) ([]uint64, error) { return nil, nil }
+
+func (f *FakeEtcd) DisarmCorrupt(context.Context, uint64) error {
+	return errors.New("no alarm is raised")
+}

@@ -1,0 +1,47 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"clusterctl/phases/access"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/etcdapi"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
+)
+
+func TestEtcdDivergenceNamesTheMinority(t *testing.T) {
+	for want, hashes := range map[string][3][2]uint32{
+		"cp-1 differs from the majority (cp-2, cp-3); replace this etcd member: clusterctl replace dev.yaml cp-1 --force":                                                                                                   {{5, 1}, {5, 2}, {5, 2}},
+		"cp-1 and cp-3 hold different etcd data, and clusterctl cannot tell which is correct; check the etcd logs on these hosts for corruption, then replace the damaged member: clusterctl replace dev.yaml HOST --force": {{5, 1}, {6, 2}, {5, 3}},
+		"": {{5, 1}, {6, 2}, {5, 1}},
+	} {
+		var digests []etcdapi.Digest
+		for i, h := range hashes {
+			digests = append(digests, etcdapi.Digest{Member: fmt.Sprint("cp-", i+1), Compacted: int64(h[0]), Hash: h[1]})
+		}
+		found := JudgeEtcdData("dev.yaml", nil, etcdapi.Compare(digests))
+		if len(found) != min(len(want), 1) || want != "" && !strings.HasSuffix(found[0].Text(), want) {
+			t.Errorf("got %v, want %q", found, want)
+		}
+	}
+}
+
+func TestCorruptionChecksAreOfferedToOlderClusters(t *testing.T) {
+	c := &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}}}
+	c.Inventory.Hosts = slices.Repeat([]inventory.Host{{Role: inventory.ControlPlane}}, 3)
+	in := Input{Env: &engine.Env{Clients: &access.Clients{Cluster: c}}}
+	const gates = "InitialCorruptCheck=true,CompactHashCheck=true"
+	found := corruptionChecks(t.Context(), in)
+	if len(found) != 1 || found[0].Remedy != `to turn them on with a rolling restart of etcd, set spec.etcd.args: {feature-gates: "`+gates+`"}` {
+		t.Errorf("findings %v", found)
+	}
+	c.Spec.Spec.Etcd.Args = map[string]string{"feature-gates": gates}
+	if found := corruptionChecks(t.Context(), in); len(found) > 0 {
+		t.Errorf("after the remedy: %v", found)
+	}
+}
