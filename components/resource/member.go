@@ -124,6 +124,8 @@ type Vacant struct {
 	Owned   []Resource // what the cluster may have put there
 	Purge   bool       // etcd's data is deleted; else it is renamed
 	Any     bool       // also where the machine is another host of the cluster: all of them end
+	// Reinstall keeps the host in the cluster, with its identity, its host settings and its etcd data.
+	Reinstall bool
 	// Agent is the DaemonSet of a CNI other than flannel, whose leftovers are removed too. It may be empty.
 	Agent    string
 	PodCIDRs []netip.Prefix
@@ -136,6 +138,8 @@ func (v Vacant) Digest() string { return gone }
 func (v Vacant) Title() string {
 	etcd := slices.ContainsFunc(v.Owned, func(r Resource) bool { return r.Key().Kind == KindUnit && r.Key().Name == "etcd.service" })
 	switch {
+	case v.Reinstall:
+		return "Kubernetes components, pods and container images on " + v.Host
 	case !etcd:
 		return "Kubernetes components and pods on " + v.Host
 	case v.Purge:

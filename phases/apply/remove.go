@@ -54,6 +54,8 @@ func Remove(ctx context.Context, h host.Host, v resource.Vacant) (foreign []stri
 	data := "keep"
 	if v.Purge {
 		data = "purge"
+	} else if v.Reinstall {
+		data = "reinstall"
 	}
 	args := []string{"sh", "-c", removeFunctions + removeScript, "remove", string(identity.Content), data}
 	out, err := h.Run(ctx, host.Cmd{Args: args, Stdin: owned(v), Root: true})

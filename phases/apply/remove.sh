@@ -2,7 +2,8 @@
 # "path<TAB>path" lines, stops and removes what they name, then pods, rules and data; and what networks leave:
 # "device", "table" of nftables, "chain" as the begin of iptables chains' names, "tree" as a path with all in it,
 # "mount" as a mount point in such a tree, "routes" as an address range and the protocol of the routes in it. May be
-# run again. Arguments: the text of the identity file; "keep" where etcd's data is renamed instead of deleted.
+# run again. Arguments: the text of the identity file; "keep" where etcd's data is renamed instead of deleted,
+# or "reinstall" to keep that data, the identity and the host settings.
 # Then looks at the host: prints "left<TAB>what" for all that is still there and "foreign<TAB>path" for files of
 # others beside ours, which stay; "clean" where nothing of ours is. If a volume cannot be unmounted, it prints
 # "mounted<TAB>path" and stops before it deletes any file.
@@ -117,6 +118,19 @@ IFS=$nl; set -f
 discard $(set +f; binaries; kubelet_data; runtime_data)
 set +f
 discard $trees
+if [ "${2:-}" = reinstall ]; then
+  discard /run/containerd $state/artifacts
+  for u in $(unset IFS; printf '%s\n' $units); do discard "$state/units/$u" "$state/former/$u"; systemctl reset-failed "${u%.*}.service" 2>/dev/null; done
+  if [ -e $state/adopted ]; then # Other programs may have data in the runtime, so it is renamed.
+    old=/var/lib/containerd/replaced.$(date -u +%Y%m%dT%H%M%SZ)
+    mkdir -p "$old" && mv /var/lib/containerd/io.containerd.* "$old" 2>/dev/null && printf 'foreign\t%s\n' "$old"
+  fi
+  systemctl daemon-reload
+  sync -f /var/lib
+  left=$(binaries; ls -d /var/lib/containerd/io.containerd.metadata.*/* 2>/dev/null; for p in $(pods) $(programs); do echo "process $p"; done)
+  if [ "$left" ]; then printf '%s\n' "$left" | sed "s/^/left$tab/"; else echo clean; fi
+  exit 0
+fi
 unrestored=$(restore_settings)
 stuck=$stuck${unrestored:+$unrestored$nl}
 # Half of a file that was on its way here, or back.

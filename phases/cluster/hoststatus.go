@@ -18,6 +18,7 @@ type HostStatus struct {
 	Facts   *components.HostFacts // nil unless the host is Reachable
 	Pinning string                // how the running kubelet pins pods to CPUs and memory
 
+	NodeReady      bool // the API reports the node as Ready
 	Unschedulable  bool // the node is unreachable, not Ready, or cordoned by a user
 	NetworkPending bool // the host lacks the CNI configuration, so its node has never been Ready
 	OtherNetwork   bool // the host has only other CNI configurations, such as podman's, which containerd would use for pods

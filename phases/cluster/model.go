@@ -61,6 +61,8 @@ type Replacement struct {
 	Force bool // replace the host even if it is healthy
 	// CanDeleteMachine is set if the provider can recreate the machine and has not deleted it yet.
 	CanDeleteMachine bool
+	// Reinstall is set if the provider cannot recreate the machine, until the run has reset the host.
+	Reinstall bool
 	// MemberReplaced is set after the run has replaced the host's etcd member.
 	MemberReplaced bool
 }

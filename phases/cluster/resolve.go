@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/phases/kube"
 	"clusterctl/pki"
 )
 
@@ -93,6 +94,9 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 	if m, ok := c.Etcd.Members.Find(c.Etcd.Replacing, ""); c.Etcd.Members != nil && (!ok || !m.Voter || m.Alive && !c.Replace.Force) {
 		c.Etcd.Replacing = "" // The member is already removed, or it is healthy.
 	}
+	if c.resumesReinstall(snapshot.Facts) {
+		c.Etcd.Replacing = ""
+	}
 	for _, name := range c.Untouched {
 		c.update(name, func(s *HostStatus) { s.Scope = Untouched })
 	}
@@ -129,13 +133,19 @@ func (c *Model) deriveFacts(snapshot Snapshot) {
 
 // resolveNodes completes each host's status with the condition of its node.
 func (c *Model) resolveNodes(snapshot Snapshot) {
-	config := c.Network().ConfigPath
+	config, ready := c.Network().ConfigPath, map[string]bool{}
+	if snapshot.Nodes != nil {
+		for _, n := range snapshot.Nodes.Items {
+			ready[n.Name] = kube.NodeReady(&n) == nil
+		}
+	}
 	for _, h := range c.Inventory.Nodes() {
 		scheduling := c.Facts[resource.Scheduling{Host: h.Name}.Key()]
 		c.update(h.Name, func(s *HostStatus) {
 			s.NetworkPending = s.Reach == Reachable && !c.Facts[resource.Key{Host: h.Name, Kind: resource.KindFile, Name: config}].Exists
 			s.OtherNetwork = s.NetworkPending && hasCNIConfig(snapshot, h)
 			s.Unschedulable = s.Reach == Unreachable || scheduling.Exists && !scheduling.Active
+			s.NodeReady = ready[h.Name]
 			s.StaleNode = c.staleNode(snapshot.Facts, h.Name)
 		})
 	}

@@ -248,7 +248,7 @@ func (e *Env) vacate(ctx context.Context, h host.Host, v resource.Vacant, phase 
 	for _, path := range foreign {
 		warn(path+" was kept: this cluster did not install it", nil)
 	}
-	if h, _ := e.Cluster.Known().Get(v.Host); err == nil && e.Cluster.Spec.Spec.Provider.SSH != nil && h.Role != inventory.Etcd && !e.Cluster.Network().Brought() {
+	if h, _ := e.Cluster.Known().Get(v.Host); err == nil && !v.Reinstall && e.Cluster.Spec.Spec.Provider.SSH != nil && h.Role != inventory.Etcd && !e.Cluster.Network().Brought() {
 		warn("the CNI may have left eBPF programs, IP sets or routing rules in the kernel; "+string(remedy.Text("reboot the host before you reuse it")), nil)
 	}
 	if _, named := e.Cluster.Inventory.Get(v.Host); !named && errors.Is(err, apply.ErrOther) {

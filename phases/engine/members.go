@@ -40,8 +40,10 @@ func (e *Env) spareMember(ctx context.Context, name string, steps []plan.Step) e
 
 func takesData(s plan.Step) bool {
 	switch r := s.Want.(type) {
-	case resource.Aside, resource.Vacant:
+	case resource.Aside:
 		return true
+	case resource.Vacant:
+		return !r.Reinstall
 	case resource.NoTree:
 		return strings.HasPrefix(components.EtcdMemberDir+"/", r.Path+"/")
 	}

@@ -25,6 +25,8 @@ type Phase struct {
 	Gates func(e *Env) []health.Condition
 	// Replan makes the run observe and plan again before this phase if the API or etcd could not be queried for the plan.
 	Replan bool
+	// Resets marks a phase that invalidates the facts of a host. The run observes and plans again after it.
+	Resets bool
 	// NeedsAPI marks a phase whose steps cannot be determined or checked without querying the API.
 	NeedsAPI bool
 }

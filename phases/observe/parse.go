@@ -385,6 +385,9 @@ func (r raw) vacancy(want resource.Vacant) resource.Fact {
 	if owner == Nobody || owner == Other || !want.Any && seen.Successor(want.Cluster.UID, want.Host) != "" {
 		return resource.Gone()
 	}
+	if want.Reinstall {
+		return resource.Present("the host is reinstalled")
+	}
 	if want.Any {
 		return resource.Present("the cluster is being deleted")
 	}

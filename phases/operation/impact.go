@@ -64,6 +64,10 @@ func (v View) evictions() []Eviction {
 func (v View) impact() *Impact {
 	c := v.Prepared.Cluster
 	out := &Impact{NewCluster: v.fresh && c.Restore == nil, Version: c.Release.Kubernetes, Incomplete: v.unreached || v.Unsure() != nil, APIDowntime: apiDowntime(c, v.Planned)}
+	if h, _ := c.Inventory.Get(c.Replace.Host); c.Replace.Reinstall &&
+		(h.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(h) && len(c.Inventory.Members()) == 1) {
+		out.APIDowntime = append(out.APIDowntime, h.Name+" is reinstalled")
+	}
 	v.addVersions(out)
 	v.addHosts(out)
 	out.Evictions = v.evictions()
@@ -175,6 +179,9 @@ func deletedData(c *cluster.Model, s plan.Step) string {
 			return fmt.Sprintf("%s (%s)", want.Title(), strings.TrimPrefix(want.Data, resource.HoldsData))
 		}
 	case resource.Vacant:
+		if want.Reinstall {
+			return "the containers, images, pod logs and emptyDir volumes on " + want.Host
+		}
 		if h, _ := c.Known().Get(want.Host); want.Purge && h.Role != inventory.Worker && !c.Inventory.ExternalEtcd {
 			return "the etcd data on " + want.Host
 		}

@@ -257,6 +257,7 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		ClusterUID:    uid,
 		ClusterCA:     string(c.Secrets.Known(pki.ClusterCA)),
 		EtcdClusterID: c.Identity.EtcdClusterID,
+		Replaced:      c.Replace.Host,
 		EtcdReplaced:  c.Begun.Former,
 		Need:          cluster.InstallSize(c),
 		Installed:     cluster.Installed(c, c.Facts),

@@ -56,6 +56,9 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	if v.alive(name) {
 		return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace", name)
 	}
+	if slices.Contains(check.Emptied(v.Planned), name) {
+		v.Notes = append(v.Notes, "after the reset, all components are installed on "+name+" again; its PersistentVolumes, hostPath volumes and host settings are kept")
+	}
 	if p, ok := o.Provider.(provision.ReplacementChecker); ok && v.Prepared.Cluster.MachineToDelete() != "" {
 		notes, err := p.CheckReplacement(ctx, o.Spec, name)
 		if err != nil {
@@ -81,7 +84,7 @@ func (v View) alive(name string) bool {
 		return false
 	}
 	todo := false
-	for s := range engine.Each(v.Planned) {
+	for s := range engine.Each(slices.DeleteFunc(slices.Clone(v.Planned), func(p engine.Planned) bool { return p.Phase.Resets })) {
 		todo = todo || s.Key.Host == name || s.Key.Host == "" && s.Key.Name == name
 	}
 	return !todo

@@ -65,7 +65,8 @@ func (o *Operation) upRun() Run {
 func (o *Operation) replaceRun() Run {
 	run := o.upRun()
 	_, canDelete := o.Provider.(provision.Discarder)
-	run.Replace = cluster.Replacement{Host: o.Replace.Host, Force: o.Replace.Force, CanDeleteMachine: canDelete}
+	run.Replace = cluster.Replacement{Host: o.Replace.Host, Force: o.Replace.Force, CanDeleteMachine: canDelete, Reinstall: !canDelete}
+	run.Runbook = phases.Replace()
 	run.Question = fmt.Sprintf("Replace %s in cluster %q?", o.Replace.Host, o.Spec.Metadata.Name)
 	return run
 }

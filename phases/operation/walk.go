@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"clusterctl/phases/check"
@@ -15,6 +16,11 @@ import (
 func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	for i := 0; i < len(v.Planned); i++ {
 		phase := v.Planned[i].Phase
+		if phase.Resets && v.run.Replace.Reinstall {
+			if err := r.reset(ctx, v, e, v.Planned[:i+1], to); err != nil {
+				return err
+			}
+		}
 		if phase.Replan && (v.observed.APIError != nil || v.observed.EtcdError != nil || len(e.Cluster.OutgoingAPIHosts()) > 0) {
 			if err := r.applyPhases(ctx, v, e, v.Planned[:i], to); err != nil {
 				return err
@@ -31,6 +37,20 @@ func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen
 		}
 	}
 	return r.applyPhases(ctx, v, e, v.Planned, to)
+}
+
+// reset applies the phases up to the reset of a host, and plans the installation of that host.
+func (r *lockedRun) reset(ctx context.Context, v *View, e *engine.Env, planned []engine.Planned, to *screen) error {
+	if err := errors.Join(r.applyPhases(ctx, v, e, planned, to), e.Left()); err != nil {
+		return err
+	}
+	v.run.Replace.Reinstall, v.run.Replace.MemberReplaced = false, true
+	v.absent = map[string]bool{v.run.Replace.Host: true} // The user has confirmed its installation.
+	v.use(e, e.Cluster.WithReplacement(v.run.Replace))
+	if err := e.Reconnect(); err != nil {
+		return err
+	}
+	return r.check(ctx, v, e, to)
 }
 
 // applyPhases records workers that were skipped in the view instead of failing.

@@ -41,10 +41,33 @@ func identity(m machine) []Finding {
 		return failure(do, "the machine at this address is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
+		if m.in.etcdMajority() {
+			return otherEtcdData(m)
+		}
 		return failure("restore the state directory that matches the etcd data on the host; nothing was changed",
 			"the host holds data of etcd cluster %s, but the cluster state records etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
+}
+
+// etcdMajority reports whether most etcd hosts hold data of the etcd cluster that the state records.
+func (in Input) etcdMajority() bool {
+	members, matching := in.Inventory.Members(), 0
+	for _, h := range members {
+		if in.Reports[h.Name].EtcdClusterID == in.EtcdClusterID {
+			matching++
+		}
+	}
+	return 2*matching > len(members)
+}
+
+// otherEtcdData is for one member with the wrong data, such as a machine that returned to a snapshot from before a restore.
+func otherEtcdData(m machine) []Finding {
+	if m.in.Replaced == m.host.Name {
+		return nil
+	}
+	return failure(remedy.Textf("replace the host: clusterctl replace %s %s", m.in.Spec.Path, m.host.Name),
+		"the host holds data of etcd cluster %s, but the other members belong to etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 }
 
 func stranger(m machine, id linux.IdentityFile) []Finding {

@@ -21,6 +21,8 @@ func newReplaceCommand(o *clusterOptions) *cobra.Command {
 		Long: "Replaces a host that failed, was reinstalled or lost its disk. Removes its etcd member, moves any\n" +
 			"old etcd data to a backup directory, adds the host back to the cluster and then runs \"up\". An\n" +
 			"unreachable host is recreated if clusterctl created it.\n\n" +
+			"An SSH host is reinstalled. Its components, containers and images are deleted. Its PersistentVolumes\n" +
+			"and hostPath volumes are kept.\n\n" +
 			"With --force, drains and recreates a healthy host, for example to apply a new image or machine type.\n\n" +
 			"With --outdated, replaces every cloud host whose machine differs from the spec, one at a time. Each\n" +
 			"affected worker pool first gets one temporary worker.\n\n" +
