@@ -147,6 +147,13 @@ func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 	if err != nil {
 		return nil, err
 	}
+	if hosts := c.StillUncleaned(); hosts != nil {
+		policy, err := kubernetes.Quarantine(inventory.Inventory{Hosts: hosts}.Names())
+		if err != nil {
+			return nil, err
+		}
+		rs = append(rs, policy...)
+	}
 	metrics, err := kubernetes.MetricsObjects(c.Spec, c.Inventory)
 	return []engine.Wave{{Resources: slices.Concat(rs, cloud, metrics, c.AddonRepairs())}}, err
 }

@@ -52,6 +52,11 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 				do = remedy.Textf("shut down that machine, then delete its node: clusterctl kubectl %s -- delete node %s", e.Cluster.Spec.Path, n.Name)
 			}
 		}
+		for _, h := range e.Cluster.Uncleaned {
+			if h.Address.String() == address {
+				do = UnlistedNode(e.Cluster, h.Name).Remedy
+			}
+		}
 		out = append(out, &remedy.Error{Err: fmt.Errorf("an API server at %s is serving this cluster, but its host is not in the spec", address), Remedy: do})
 	}
 	return out, nil

@@ -43,12 +43,14 @@ type Recorded struct {
 	Begun      state.Restore       // an unfinished restore; zero if there is none
 	RestoredAt time.Time           // see state.Identity
 	Adoption   *state.Adoption     // nil unless an adoption is open
+	Uncleaned  []inventory.Host    // see state.Identity
 }
 
 // Request is what a run was asked to do in addition to applying the spec.
 type Request struct {
 	Replace   Replacement
 	Untouched []string // workers that the run leaves unchanged
+	Clean     []string // the hosts named with --allow-remove
 	Purge     bool     // delete the data of removed hosts and objects
 	Teardown  bool     // remove the whole cluster
 

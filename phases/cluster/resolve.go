@@ -39,7 +39,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 	if b := snapshot.Bundles; b != nil {
 		c.Programs, c.Release.Former, c.FormerPrograms = b.Programs, b.Former, b.FormerPrograms
 	}
-	c.Leaving = Leavers(c.Inventory, c.Before.Hosts)
+	c.Leaving = Leavers(c.Inventory, slices.Concat(c.Before.Hosts, c.toClean()))
 	for i, l := range c.Leaving {
 		c.Leaving[i].Host.SSH = loginNow(l.Host.SSH, c.Before, c.Inventory)
 	}

@@ -38,6 +38,10 @@ type Identity struct {
 	Adoption *Adoption `json:"adoption,omitempty"` // nil unless an adoption is open
 
 	AdoptionFinalized bool `json:"adoptionFinalized,omitempty"` // see Finalized
+
+	// Uncleaned lists the removed hosts that were unreachable. An empty list is stored, because the admission policy for
+	// these hosts stays once it exists: a run updates objects before it starts nodes, but deletes them only at its end.
+	Uncleaned []inventory.Host `json:"uncleanedHosts,omitzero"`
 }
 
 // Restore is a backup whose data was to take the place of etcd's, until it has on every control plane. The identity is

@@ -479,7 +479,7 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 	for _, n := range nodes.Items {
 		i := slices.IndexFunc(s.Hosts, func(h Host) bool { return h.Name == n.Name })
 		if i < 0 {
-			note(faultf("", "node %s is not in the spec", n.Name))
+			note(check.UnlistedNode(e.Cluster, n.Name))
 			continue
 		}
 		s.Hosts[i].Node, s.Hosts[i].since = readiness(n)
