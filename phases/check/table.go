@@ -18,6 +18,11 @@ func Checks() []Check {
 		{Code: "stale-state", Blocks: always,
 			Doc: "Every Node and etcd member of the running cluster is listed in the spec or in clusterctl's saved state.",
 			Run: plain(staleState)},
+		{Code: "revocation", InPlan: func(in Input) bool { return in.Cluster.Revokes == "" }, Unhealthy: true,
+			Doc: "No revocation of a leaked credential is unfinished.",
+			Run: plain(func(_ context.Context, in Input) []finding.Finding {
+				return OpenRevocations(in.Cluster.Spec.Path, in.Cluster.Leaked)
+			})},
 		{Code: "unlisted-nodes", InPlan: anyRun, Unhealthy: true,
 			Doc: "No host outside the spec has registered a Node, such as a removed host that was powered on again.",
 			Run: plain(unlistedNodes)},

@@ -43,6 +43,7 @@ type Recorded struct {
 	Begun      state.Restore       // an unfinished restore; zero if there is none
 	RestoredAt time.Time           // see state.Identity
 	Adoption   *state.Adoption     // nil unless an adoption is open
+	Leaked     []string            // see state.Identity
 	Uncleaned  []inventory.Host    // see state.Identity
 }
 
@@ -51,6 +52,7 @@ type Request struct {
 	Replace   Replacement
 	Untouched []string // workers that the run leaves unchanged
 	Clean     []string // the hosts named with --allow-remove
+	Revokes   string   // the leaked credential that the run revokes; may be empty
 	Purge     bool     // delete the data of removed hosts and objects
 	Teardown  bool     // remove the whole cluster
 

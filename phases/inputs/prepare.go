@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"clusterctl/components"
@@ -175,7 +176,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	c, err := cluster.Provisional(cluster.Desired{
 		Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: cluster.EtcdIdentity(id),
 		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
-		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned},
+		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked},
 	}, cluster.Snapshot{Bundles: src.Bundles}, src.Request)
 	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id}, err
 }
@@ -208,6 +209,9 @@ func (p Prepared) Save(dir *state.Dir) error {
 	id.AdoptionFinalized = id.Finalized() // before the format can change
 	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.NextAdoption()
 	id.Uncleaned = p.Cluster.StillUncleaned()
+	if what := p.Cluster.Revokes; what != "" && !slices.Contains(id.Leaked, what) {
+		id.Leaked = append(slices.Clone(id.Leaked), what)
+	}
 	if records := p.Cluster.BundleRecords(); records != nil {
 		id.Bundles = records
 	}

@@ -61,12 +61,16 @@ func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment
 	if err != nil {
 		return fmt.Errorf("cannot list replica sets: %w", err)
 	}
+	down, err := SilentNodes(ctx, c)
+	if err != nil {
+		return err
+	}
 	err = EachPod(ctx, c, metav1.NamespaceAll, metav1.ListOptions{FieldSelector: "status.phase=Running"}, func(p *corev1.Pod) {
 		late := since[p.Namespace]
 		if moment.After(late) {
 			late = moment
 		}
-		if readsTrust(*p) && beganBefore(*p, late.Add(TrustLag)) {
+		if !down[p.Spec.NodeName] && readsTrust(*p) && beganBefore(*p, late.Add(TrustLag)) {
 			visit(workloadOf(*p, sets.Items), p)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/phases/certs"
+	"clusterctl/phases/check"
 	"clusterctl/phases/health"
 	"clusterctl/phases/inputs"
 	"clusterctl/provision/host"
@@ -20,7 +21,13 @@ func (o *Operation) Certificates(ctx context.Context, warn time.Duration) (certs
 		return certs.Report{}, err
 	}
 	defer func() { _ = end() }()
-	return look(ctx)
+	id, _, err := o.State.Identity()
+	if err != nil {
+		return certs.Report{}, err
+	}
+	report, err := look(ctx)
+	report.Findings = append(check.OpenRevocations(o.Spec.Path, id.Leaked), report.Findings...)
+	return report, err
 }
 
 // inspector returns what looks at every certificate, as often as it is called over the same connections, and what ends them.
@@ -85,6 +92,9 @@ func (o *Operation) taken(ctx context.Context) error {
 	}}, "certificates", to)
 	if failed != nil {
 		return failed
+	}
+	if o.excuses(report.Verdict()) {
+		return late
 	}
 	return cmp.Or(report.Verdict(), late)
 }

@@ -99,6 +99,10 @@ type Request struct {
 	Policy     upgrade.Request           // what is allowed beside the version
 	Replace    Replacement
 	Remove     Removal
+
+	revokes string // see cluster.Request
+	// lostWorkers collects the unreachable workers of a command that completes without them. If it is nil, they are an error.
+	lostWorkers map[string]bool
 }
 
 // openHosts are hosts that are logged in to.

@@ -120,26 +120,3 @@ func (o *Operation) alone(ctx context.Context) error {
 
 // strangersTimeout is for the API to say who serves it.
 const strangersTimeout = 20 * time.Second
-
-// Revoke ends the trust in what the materials have signed. Pods get new tokens and trust the new authority first. A
-// rotation that was begun before would only drop the key before the leaked one, so it comes to its end beforehand.
-func (o *Operation) Revoke(ctx context.Context, materials []pki.Material) (result *Result, err error) {
-	stored, err := o.keys()
-	if err != nil {
-		return nil, err
-	}
-	rotator := o.rotator(&result)
-	begun := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return stored.Stage(m) == pki.Idle })
-	for _, some := range [][]pki.Material{begun, materials} {
-		used := slices.DeleteFunc(slices.Clone(some), func(m pki.Material) bool { return !rotation.UsedByOthers(m) })
-		for _, r := range []rotation.Request{{Materials: some, RestartPods: true, AtOnce: true}, {Materials: used, DropFormer: true, AtOnce: true}} {
-			if len(r.Materials) == 0 {
-				continue
-			}
-			if err = o.rotateTo(ctx, rotator, r); err != nil {
-				return result, cmp.Or(err, o.saveKeys(ctx))
-			}
-		}
-	}
-	return result, o.saveKeys(ctx)
-}

@@ -200,7 +200,8 @@ func (r *lockedRun) settle(ctx context.Context, v *View, e *engine.Env, to event
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if c := e.Cluster; len(v.left) > 0 || len(c.InScope(c.Inventory.Hosts)) < len(c.Inventory.Hosts) {
+	v.left = slices.DeleteFunc(v.left, r.excuses)
+	if c := e.Cluster; len(v.left) > 0 || r.lostWorkers == nil && len(c.InScope(c.Inventory.Hosts)) < len(c.Inventory.Hosts) {
 		return nil
 	}
 	if err := gate.ExtensionsTrust(ctx, e, to); err != nil {
@@ -285,7 +286,7 @@ func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) 
 // finish writes the administrator's kubeconfig and says how the run ended.
 func (o *Operation) finish(ctx context.Context, v View) (*Result, error) {
 	c := v.Prepared.Cluster
-	out := &Result{Hosts: len(c.Inventory.Hosts), Skipped: v.skipped(), Former: c.Release.FormerVersion(), LoadBalancer: o.loadBalancer(), Inside: inside(c)}
+	out := &Result{Hosts: len(c.Inventory.Hosts), Skipped: v.skipped() + len(o.lostWorkers), Former: c.Release.FormerVersion(), LoadBalancer: o.loadBalancer(), Inside: inside(c)}
 	if o.Only != "" || o.PauseAfter != "" {
 		return out, nil
 	}

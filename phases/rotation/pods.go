@@ -1,6 +1,7 @@
 package rotation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,11 +84,18 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 			}
 		}
 		begun := health.Condition{Name: "pods restarted with the new CA", Timeout: podsTimeout, Every: time.Second, GiveUp: o.overtaken}
+		roller := daemonRoller{}
 		begun.Check = func(ctx context.Context) error {
 			if err := look(ctx); err != nil || len(left) == 0 {
 				return err
 			}
-			return unreplaced(o.Spec.Path, left)
+			daemons := map[kube.Workload]string{}
+			err := e.Kube.EachDistrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), since, func(w kube.Workload, p *corev1.Pod) {
+				if kube.DaemonPod(p) {
+					daemons[w] = p.Name
+				}
+			})
+			return cmp.Or(err, roller.advance(ctx, e.Kube, daemons), unreplaced(o.Spec.Path, left))
 		}
 		return onlyOvertaken(health.Wait(ctx, []health.Condition{begun}, "pods", to))
 	})

@@ -42,6 +42,8 @@ type Identity struct {
 	// Uncleaned lists the removed hosts that were unreachable. An empty list is stored, because the admission policy for
 	// these hosts stays once it exists: a run updates objects before it starts nodes, but deletes them only at its end.
 	Uncleaned []inventory.Host `json:"uncleanedHosts,omitzero"`
+	// Leaked lists the credentials whose revocation has started and not finished, as --leaked names them.
+	Leaked []string `json:"leaked,omitempty"`
 }
 
 // Restore is a backup whose data was to take the place of etcd's, until it has on every control plane. The identity is

@@ -52,6 +52,7 @@ type Status struct {
 	Verified      time.Time // when the last run ended, an up that saw everything answer; zero: it was another one
 	Unattended    time.Time // until then hosts renew their certificates with nobody there
 	Rotations     []string  // of keys, that were begun and not ended
+	Leaked        []string  // see state.Identity
 	Proven        Proof     // the last backup of etcd that a host has restored and read; zero: none
 	Hosts         []Host
 	Etcd          []Member
@@ -147,7 +148,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	for _, m := range stored.Unfinished() {
 		s.Rotations = append(s.Rotations, string(m))
 	}
-	s.Adoption = adoptionOf(c)
+	s.Adoption, s.Leaked = adoptionOf(c), c.Leaked
 	s.Hosts = make([]Host, len(c.Inventory.Hosts))
 	planes, members := c.Inventory.ControlPlanes(), memberNames(e)
 	s.Etcd, s.API = make([]Member, len(members)), make([]Server, len(planes))
@@ -187,6 +188,9 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		if !h.CertEnd.IsZero() && h.CertEnd.Before(s.Unattended) {
 			s.Unattended = h.CertEnd
 		}
+	}
+	for _, f := range check.OpenRevocations(c.Spec.Path, c.Leaked) {
+		note(f)
 	}
 	s.readProofs(c.Spec.Path, note)
 	s.readComponents(c, note)

@@ -134,7 +134,8 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 		Short: "Replace compromised CAs and keys",
 		Long: "Kubernetes does not support certificate revocation, so this command replaces the signing CA and all\n" +
 			"its certificates. Pods are restarted, and all previously issued kubeconfigs stop working. To resume\n" +
-			"after an interruption, run the same command again.",
+			"after an interruption, run the same command again. The leaked credential works until the command\n" +
+			"succeeds. An unreachable worker is skipped, and needs \"up\" when it is back.",
 		Example: "  clusterctl certs revoke cluster.yaml --leaked kubeconfig\n  clusterctl certs revoke cluster.yaml --leaked state --yes",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -144,7 +145,7 @@ func newCertsRevokeCommand(o *clusterOptions) *cobra.Command {
 			}
 			return o.on(args[0], func(s *session) error {
 				s.Request = operation.Request{Command: "certs revoke"}
-				return s.rotate(rotation.Request{Materials: materials}, func() (*operation.Result, error) { return s.Revoke(cmd.Context(), materials) })
+				return s.rotate(rotation.Request{Materials: materials}, func() (*operation.Result, error) { return s.Revoke(cmd.Context(), leaked, materials) })
 			})
 		},
 	}

@@ -28,6 +28,8 @@ type Status struct {
 	Adoption *status.Adoption `json:"adoption,omitempty"`
 	// Rotations are of keys that were begun and not ended: the former one is trusted, too.
 	Rotations []string `json:"rotations,omitempty"`
+	// Leaked lists the credentials that still work, because their revocation has not finished.
+	Leaked []string `json:"leaked,omitempty"`
 	// ProvenRestore is of the last backup of etcd that a control plane has restored and read; omitted: none was.
 	ProvenRestore *ProvenRestore `json:"provenRestore,omitempty"`
 	Hosts         []HostStatus   `json:"hosts"`
@@ -148,7 +150,9 @@ func (o Output) statusText(s Status) string {
 	b.WriteString(unattended(s.UnattendedUntil))
 	for _, name := range s.Rotations {
 		fmt.Fprintf(&b, "%s %s\n", paint.yellow("unfinished rotation:"), cmp.Or(rotationTitles[name], name))
-		b.WriteString(o.steps("  ", string(continues[name])))
+		if len(s.Leaked) == 0 { // Otherwise a problem names the command.
+			b.WriteString(o.steps("  ", string(continues[name])))
+		}
 	}
 	if !s.OffSiteBackup.IsZero() {
 		fmt.Fprintf(&b, "Newest off-site backup: %s.\n", humanDate(s.OffSiteBackup, s.At))

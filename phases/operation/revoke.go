@@ -1,0 +1,81 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"clusterctl/phases/check"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/rotation"
+	"clusterctl/pki"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+)
+
+// Revoke replaces the materials behind a leaked credential. It completes without unreachable workers. Until it has
+// completed, the state records that the credential still works.
+func (o *Operation) Revoke(ctx context.Context, leaked string, materials []pki.Material) (*Result, error) {
+	stored, err := o.keys()
+	if err != nil {
+		return nil, err
+	}
+	o.revokes, o.lostWorkers = leaked, map[string]bool{}
+	result, err := o.revoke(ctx, stored, materials)
+	if err != nil {
+		err = errors.Join(err, errors.New(check.OpenRevocations(o.Spec.Path, []string{leaked})[0].Text()))
+	} else {
+		err = o.closeRevocation()
+		for _, name := range slices.Sorted(maps.Keys(o.lostWorkers)) {
+			o.warn("certificates", "%s was unreachable, and cannot rejoin the cluster with its old certificates; %s", name, remedy.Textf("when the host is back, run: clusterctl up %s", o.Spec.Path))
+		}
+	}
+	return result, cmp.Or(err, o.saveKeys(ctx))
+}
+
+func (o *Operation) closeRevocation() error {
+	id, _, err := o.State.Identity()
+	if err != nil {
+		return err
+	}
+	id.Leaked = slices.DeleteFunc(id.Leaked, func(what string) bool { return what == o.revokes })
+	return o.State.SaveIdentity(id)
+}
+
+// excuses reports whether the command completes despite err, because err only says that a worker is unreachable.
+func (o *Operation) excuses(err error) bool {
+	if several, ok := errors.AsType[*engine.LeftError](err); ok {
+		return !slices.ContainsFunc(several.Unwrap(), func(err error) bool { return !o.excuses(err) })
+	}
+	away, ok := errors.AsType[*host.UnreachableError](err)
+	if !ok || o.lostWorkers == nil {
+		return false
+	}
+	inv, _, _ := o.State.Inventory() // Without it, no host counts as a worker.
+	if h, _ := inv.Get(away.Host); h.Role == inventory.Worker {
+		o.lostWorkers[h.Name] = true
+	}
+	return o.lostWorkers[away.Host]
+}
+
+// revoke ends the trust in what the materials have signed. Pods get new tokens and trust the new authority first. A
+// rotation that was begun before would only drop the key before the leaked one, so it comes to its end beforehand.
+func (o *Operation) revoke(ctx context.Context, stored *pki.Secrets, materials []pki.Material) (result *Result, err error) {
+	rotator := o.rotator(&result)
+	begun := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return stored.Stage(m) == pki.Idle })
+	for _, some := range [][]pki.Material{begun, materials} {
+		used := slices.DeleteFunc(slices.Clone(some), func(m pki.Material) bool { return !rotation.UsedByOthers(m) })
+		for _, r := range []rotation.Request{{Materials: some, RestartPods: true, AtOnce: true}, {Materials: used, DropFormer: true, AtOnce: true}} {
+			if len(r.Materials) == 0 {
+				continue
+			}
+			if err = o.rotateTo(ctx, rotator, r); err != nil {
+				return result, err
+			}
+		}
+	}
+	return result, nil
+}
