@@ -119,7 +119,7 @@ func readCA(name Authority, certPEM []byte, keyPEM Secret) (CA, error) {
 	if !cert.IsCA {
 		return CA{}, fmt.Errorf("%s: not a CA certificate", name)
 	}
-	if ca := (CA{Name: name, CertPEM: certPEM, KeyPEM: keyPEM, cert: cert}); keyPEM.Empty() || ca.Remote() {
+	if ca := (CA{Name: name, CertPEM: certPEM, KeyPEM: keyPEM, cert: cert}); keyPEM.Empty() || ca.Remote() || ca.Lost() {
 		return ca, nil
 	}
 	key, err := decodeKey(keyPEM)

@@ -100,6 +100,9 @@ func (s *Secrets) changeFor(r Request, now time.Time) *Change {
 		return c
 	}
 	ca := s.Signer(r.CA)
+	if ca.Lost() {
+		return nil
+	}
 	reasons, detail := differences(r, leaf, ca)
 	if leaf.renew {
 		reasons = append(reasons, "rotation of all certificates")
@@ -242,7 +245,7 @@ func (s *Secrets) stock(reqs []Request, rand io.Reader) error {
 		var begins []time.Time
 		for _, r := range reqs {
 			l := s.leaves[leafKey{r.Host, r.Name}]
-			if r.Host == "" || len(l.next) >= r.Successors {
+			if r.Host == "" || len(l.next) >= r.Successors || s.Signer(r.CA).Lost() {
 				continue
 			}
 			last := l.last()

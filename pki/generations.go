@@ -327,6 +327,8 @@ func (s *Secrets) Back(m Material) error {
 	switch stage := r.stage(); {
 	case stage == Idle || m == Leaves:
 		return notRotated(m)
+	case g != nil && slices.ContainsFunc(g.trusted(), CA.Lost):
+		return fmt.Errorf("cannot roll back the rotation: the key of the previous %s is lost", m.Title())
 	case stage == Dropped:
 		return fmt.Errorf("cannot roll back the rotation: the previous %s is no longer trusted", m.Title())
 	case m == Material(ClusterCA) && s.announced:

@@ -20,8 +20,9 @@ const (
 	// DropIn is the name of the kubelet's drop-in in kubeadm's packages.
 	DropIn = "10-kubeadm.conf"
 
-	maskPath   = components.UnitDir + "/kubelet.service.d/" + DropIn
-	markerPath = components.StampDir + "/adopted"
+	maskPath = components.UnitDir + "/kubelet.service.d/" + DropIn
+	// MarkerPath exists on every adopted host.
+	MarkerPath = components.StampDir + "/adopted"
 )
 
 // StaticPods returns the components that kubeadm runs as static pods.
@@ -41,7 +42,7 @@ func Manifest(component string) string {
 func Open(host, component string, rs []resource.Resource) []resource.Resource {
 	switch component {
 	case "os":
-		return append(rs, components.Public(host, markerPath, []byte("This host had a container runtime before clusterctl adopted it.\n")))
+		return append(rs, components.Public(host, MarkerPath, []byte("This host had a container runtime before clusterctl adopted it.\n")))
 	case "containerd": // An older containerd may not read the metadata of ours, so the host keeps its own.
 		return slices.DeleteFunc(rs, func(r resource.Resource) bool {
 			key := r.Key()

@@ -57,8 +57,11 @@ func rootPath(n components.Node) string {
 	if bytes.Equal(n.Secrets.Trusted(pki.ClusterCA), n.Secrets.Chains(pki.ClusterCA)) {
 		return components.ClusterCAPath
 	}
-	return components.PKIDir + "/root-ca.crt"
+	return ChainsPath
 }
+
+// ChainsPath has the cluster CA with its issuers, if it is an intermediate CA.
+const ChainsPath = components.PKIDir + "/root-ca.crt"
 
 // signingCertPath is the file of the authority that signs what people ask the API for. Where several are trusted it is one of its
 // own: the controller manager refuses a file with more than one certificate (pkg/controller/certificates/signer).

@@ -3,6 +3,7 @@
 package renewal
 
 import (
+	"encoding/json"
 	"iter"
 	"maps"
 	"slices"
@@ -79,6 +80,22 @@ func Store(n components.Node) (resource.File, error) {
 	file, err := components.JSON(n.Host.Name, StorePath, out)
 	file.Mode, file.Secret = 0o600, true
 	return file, err
+}
+
+// Salvage returns the certificates in the content of a host's StorePath, or nil if the file is missing or damaged.
+func Salvage(host string, content []byte) (out []pki.SalvagedLeaf) {
+	var in store
+	if json.Unmarshal(content, &in) != nil {
+		return nil
+	}
+	for _, c := range in.Certificates {
+		leaf := pki.SalvagedLeaf{Host: host, Name: c.Name}
+		for _, t := range c.Turns {
+			leaf.Bundles = append(leaf.Bundles, pki.NewSecret(t.PEM))
+		}
+		out = append(out, leaf)
+	}
+	return out
 }
 
 // dates are the lines of a timer for when each certificate takes its place.

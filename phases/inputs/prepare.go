@@ -15,6 +15,7 @@ import (
 	"clusterctl/components/network"
 	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/salvage"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
@@ -39,6 +40,7 @@ type Sources struct {
 	Request cluster.Request
 	Bundles *cluster.Bundles // that an earlier survey of the same run loaded; may be nil
 	Import  *cluster.Import  // the running cluster that a new state describes; nil for a new cluster
+	Salvage *salvage.Cluster // the running cluster whose lost state is rebuilt; may be nil
 
 	// StoredKeys uses the keys in the state even if the spec asks for other CAs or another KMS plugin.
 	StoredKeys bool
@@ -86,6 +88,11 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		}
 		if src.Import != nil {
 			secrets.Import(src.Import.Keys)
+		}
+		if src.Salvage != nil {
+			if err := secrets.Recover(src.Salvage.Keys); err != nil {
+				return Prepared{}, err
+			}
 		}
 	}
 	if src.Turn == nil && !src.StoredKeys {
@@ -274,6 +281,9 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 	}
 	if src.Import != nil {
 		id = src.Import.Adopted(id)
+	}
+	if s := src.Salvage; s != nil {
+		id.EtcdClusterID, id.EtcdRan, id.Format, id.AdoptionFinalized = s.Identity.EtcdClusterID, true, s.Identity.Format, s.Adopted
 	}
 	return id, nil
 }

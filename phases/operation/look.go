@@ -77,7 +77,7 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
 		return View{}, err
 	}
-	v.fresh = v.Prepared.Fresh && run.Import == nil
+	v.fresh = v.Prepared.Fresh && run.Import == nil && run.Salvage == nil
 	if !v.exists {
 		v.Notes = append(v.Notes, "the plan assumes that nothing is installed on these hosts, which are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}
@@ -207,7 +207,7 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 		return err
 	}
 	v.Notes = slices.Concat(v.Notes, v.run.Notes, v.run.KeyChange.Notes)
-	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil {
+	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil && v.run.Salvage == nil {
 		var titles []string
 		for _, m := range under {
 			titles = append(titles, m.Title())

@@ -173,7 +173,7 @@ func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventor
 	}
 	o.balance()
 	src := inputs.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: run.KeyChange.Apply, Backup: run.Backup, Getenv: o.Getenv,
-		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, Request: o.request(run, inv), Bundles: run.bundles, Import: run.Import}
+		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, Request: o.request(run, inv), Bundles: run.bundles, Import: run.Import, Salvage: run.Salvage}
 	if o.OwnAddons != nil && run.Addons {
 		src.OwnAddons = func(ctx context.Context, c *spec.Cluster, before []addon.Addon) ([]addon.Addon, error) {
 			return o.OwnAddons(ctx, c, before, run.KeepChartSecrets) // charts may need passwords and a registry, which nothing else should
@@ -221,7 +221,7 @@ type NoStateError struct{ Cluster, State, Spec string }
 
 func (e *NoStateError) Error() string {
 	return fmt.Sprintf("cluster %q has no state in %s; %s", e.Cluster, e.State,
-		remedy.Textf("if the cluster exists, restore the state from a copy; otherwise run: clusterctl up %s", e.Spec))
+		remedy.Textf("if the cluster exists, restore the state from a copy or rebuild it: clusterctl state recover %[1]s; otherwise run: clusterctl up %[1]s", e.Spec))
 }
 
 // keys returns the cluster's keys, or a *NoStateError where there are none: the directory may hold backups alone.

@@ -81,7 +81,7 @@ func stranger(m machine, id linux.IdentityFile) []Finding {
 		return failure(otherRemedy, "the host belongs to another cluster: %s", of)
 	case m.in.ClusterUID == "":
 		return failure(remedy.Textf("restore the state directory (%s) from a copy or from the machine that last ran \"up\"; "+
-			"an existing cluster cannot be managed without its state", path.Join(stateDir(m.in.Spec.File), name)),
+			"if there is no copy, rebuild the state from the hosts: clusterctl state recover %s", path.Join(stateDir(m.in.Spec.File), name), m.in.Spec.Path),
 			"the cluster state is missing, but the host already belongs to %s", of)
 	}
 	return failure(otherRemedy, "the host belongs to another cluster with the same name; the other cluster has uid %s, and yours has uid %s", id.UID, m.in.ClusterUID)

@@ -12,7 +12,7 @@ import (
 
 func newStateCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{Use: "state", Short: "Manage the cluster state"}
-	cmd.AddCommand(newStateMigrateCommand(o))
+	cmd.AddCommand(newStateMigrateCommand(o), newStateRecoverCommand(o))
 	return cmd
 }
 

@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"clusterctl/phases/operation"
+)
+
+func newStateRecoverCommand(o *clusterOptions) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "recover SPEC",
+		Short: "Rebuild a lost cluster state from the hosts",
+		Long: "Reads the cluster's identity, keys and certificates from its hosts over SSH. No host has the keys of\n" +
+			"the etcd CA and the front-proxy CA, so the command replaces both with rolling restarts. Existing\n" +
+			"kubeconfigs keep working. All control-plane and etcd hosts must be reachable.\n\n" +
+			"It cannot recover a cloud's Pulumi state, generated SSH keys, the run history or local backups.\n\n" +
+			"The command refuses to run if a state exists. To resume after an interruption, run it again.",
+		Example: "  clusterctl state recover cluster.yaml",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return o.on(args[0], func(s *session) error {
+				s.Request = operation.Request{Command: "state recover"}
+				result, err := s.RecoverState(cmd.Context())
+				return s.toldAs(fmt.Sprintf("Recovered the state of cluster %s.", s.Spec.Metadata.Name), result, err)
+			})
+		},
+	}
+	o.addFlags(cmd)
+	o.addYesFlag(cmd)
+	o.addRolloutFlags(cmd)
+	return cmd
+}

@@ -1,0 +1,79 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"clusterctl/phases/inputs"
+	"clusterctl/phases/rotation"
+	"clusterctl/phases/salvage"
+	"clusterctl/phases/state"
+	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
+)
+
+// RecoverState rebuilds a lost state from the hosts, and replaces the CAs whose keys no host has. It refuses to run if a
+// state exists, unless that state belongs to an unfinished recovery.
+func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error) {
+	stored, hasKeys, err := o.State.Secrets()
+	if err != nil {
+		return nil, err
+	}
+	_, hasIdentity, err := o.State.Identity()
+	if err != nil {
+		return nil, err
+	}
+	o.lostWorkers = map[string]bool{} // Workers use neither of these CAs.
+	switch {
+	case !hasKeys || !hasIdentity:
+		if result, err = o.rebuildState(ctx); err != nil {
+			return result, err
+		}
+		if stored, err = o.keys(); err != nil {
+			return result, err
+		}
+	case len(stored.LostAuthorities()) == 0 && !o.repeatsUnfinishedRun():
+		return nil, remedy.Refuse("cluster %s already has a state in %v, which this command never overwrites", o.Spec.Metadata.Name, o.State)
+	}
+	err = o.rotateTo(ctx, o.rotator(&result), rotation.Request{Materials: stored.LostAuthorities()})
+	return result, cmp.Or(err, o.saveKeys(ctx))
+}
+
+// rebuildState is the run that stores the state and makes the hosts trust the new CAs.
+func (o *Operation) rebuildState(ctx context.Context) (*Result, error) {
+	if o.Spec.Spec.Provider.MakesHosts() {
+		changes, err := o.Provider.Preview(ctx, o.Spec)
+		if err == nil && len(absent(changes)) > 0 {
+			err = errors.New("the provider would create or start machines")
+		}
+		if err != nil {
+			return nil, remedy.Refuse("cannot find the cluster's machines: %v; the hosts have no copy of the Pulumi state or of generated SSH keys; %s", err,
+				remedy.Text("restore these first, or list the machines in a spec with the ssh provider; see docs/guides/disaster-recovery.md"))
+		}
+	}
+	inv, err := o.Provider.Inventory(ctx, o.Spec)
+	if err != nil {
+		return nil, err
+	}
+	pool := host.NewPool(inv, o.Login)
+	defer func() { _ = pool.Close() }()
+	run := o.rotationRun(inputs.KeyChange{}, false)
+	if run.Salvage, err = salvage.Read(ctx, o.Spec.Metadata.Name, inv, pool, o.Parallel); err != nil {
+		return nil, fmt.Errorf("cannot recover the state: %w", err)
+	}
+	run.Question = fmt.Sprintf("Rebuild the state of cluster %q, and replace the CAs whose keys are lost?", o.Spec.Metadata.Name)
+	run.Notes = run.Salvage.Notes
+	return o.Reconcile(ctx, run)
+}
+
+// repeatsUnfinishedRun reports whether the last run was of the same command, and did not succeed.
+func (o *Operation) repeatsUnfinishedRun() bool {
+	journal, err := o.State.Journal()
+	if err != nil {
+		return false
+	}
+	last, _, _ := journal.LastRun() // An unreadable journal has no such run.
+	return last.Command == o.Command && last.Result != state.Done
+}
