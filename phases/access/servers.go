@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -12,24 +11,8 @@ import (
 	"clusterctl/components"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
-	"clusterctl/provision/host"
 	"clusterctl/provision/timescale"
 )
-
-// LastLines gives the end of a unit's log.
-func (e *Clients) LastLines(name, unit string) func(context.Context) string {
-	return func(ctx context.Context) string {
-		h, err := e.Hosts.Get(name)
-		if err != nil {
-			return ""
-		}
-		out, err := h.Run(ctx, host.Cmd{Args: []string{"journalctl", "--unit", unit, "--lines", "20", "--no-pager", "--output", "cat"}, Root: true})
-		if err != nil {
-			return "" // the condition's own error is what counts
-		}
-		return "last lines of the " + unit + " log on " + name + ":\n" + strings.TrimSpace(string(out.Stdout))
-	}
-}
 
 // Node returns the node object of a host.
 func (e *Clients) Node(ctx context.Context, name string) (*corev1.Node, error) {

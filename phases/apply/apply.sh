@@ -79,7 +79,10 @@ has_user() { # name home
 unit_failed() {
   printf 'unit %s did not start. Last log lines:\n' "$1" >&2
   read -r now _ </proc/uptime
-  journalctl --unit "$1" --since "-$((${now%.*} - ${began%.*} + 1))s" --no-pager --output cat 2>/dev/null | tail -n 20 >&2
+  journalctl --unit "$1" --since "-$((${now%.*} - ${began%.*} + 1))s" --no-pager --output cat 2>/dev/null | (
+    log=$(cat) # The cause of a crash comes before its stack.
+    { printf '%s\n' "$log" | grep -E "$fatal_pattern" || printf '%s\n' "$log"; } | uniq | tail -n 20
+  ) >&2
   systemctl show --property=Result,ExecMainStatus "$1" >&2 2>/dev/null
   exit 1
 }

@@ -29,7 +29,7 @@ var (
 	applyScript string
 	//go:embed settings.sh
 	settingsScript string
-	script         = components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + observe.UFWScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + adoptionScript + applyScript
+	script         = "fatal_pattern='" + observe.FatalPattern + "'\n" + components.TreeScript + flannel.StateScript + observe.BusyScript + swapScript + observe.UFWScript + settingsScript + observe.PackagesScript + originalsScript + hostSettingsScript + adoptionScript + applyScript
 )
 
 // Host does steps on h in order. done is told of each step that is over; an error names the step

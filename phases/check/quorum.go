@@ -2,14 +2,13 @@ package check
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/inventory"
@@ -35,6 +34,10 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	}
 	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, restore a backup: clusterctl etcd restore %[1]s --from %[2]s",
 		c.Spec.Path, c.Spec.LatestBackup(append(reachable, "HOST")...))
+	members := c.Inventory.Members()
+	if len(members) > 1 && len(reachable) == len(members) && len(c.Where(members, func(s cluster.HostStatus) bool { return s.EtcdData == cluster.HasData })) > 0 {
+		do = remedy.Textf("fix the cause and run: clusterctl up %[1]s; if too many members have lost their data, rebuild etcd from the others: clusterctl etcd restore %[1]s --from members", c.Spec.Path)
+	}
 	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	var stopped, running []finding.Finding
@@ -53,23 +56,11 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 			running = append(running, f)
 			continue
 		default:
-			f.Message += "etcd.service is not running" + fatalEntry(in.LastLines(h.Name, "etcd")(ctx))
+			f.Message += "etcd.service is not running" + in.LastError(ctx, h.Name, "etcd")
 		}
 		stopped = append(stopped, f)
 	}
 	return append(stopped, running...)
-}
-
-// fatalEntry describes the last fatal entry of etcd's JSON log, or returns "".
-func fatalEntry(log string) string {
-	last := ""
-	for line := range strings.Lines(log) {
-		var entry struct{ Level, Msg, Error string }
-		if json.Unmarshal([]byte(line), &entry) == nil && (entry.Level == "fatal" || entry.Level == "panic") {
-			last = "; its last error was: " + strings.TrimSuffix(entry.Msg+": "+entry.Error, ": ")
-		}
-	}
-	return last
 }
 
 // zoneMajority warns if a cluster spans several zones and the loss of one zone would end etcd's quorum.

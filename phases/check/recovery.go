@@ -8,6 +8,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -50,4 +51,13 @@ func invalidSettings(_ context.Context, in Input) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{finding.Refusal(in.Cluster.Spec.Path, in.SpecError.Error(), "")}
+}
+
+// defaultRBAC names the cause of the permission errors that follow the deletion of a default role or binding.
+func defaultRBAC(_ context.Context, in Input) []finding.Finding {
+	if in.Observed.MissingRBAC == "" {
+		return nil
+	}
+	return []finding.Finding{{Check: "api", Severity: finding.SeverityError, Message: "the default " + in.Observed.MissingRBAC + " is missing",
+		Remedy: remedy.Textf("restart an API server, which recreates the default roles and bindings: clusterctl up %s", in.Cluster.Spec.Path)}}
 }

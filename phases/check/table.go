@@ -18,6 +18,9 @@ func Checks() []Check {
 		{Code: "stale-state", Blocks: always,
 			Doc: "Every Node and etcd member of the running cluster is listed in the spec or in clusterctl's saved state.",
 			Run: plain(staleState)},
+		{Code: "default-rbac",
+			Doc: "The default roles and bindings that the control plane needs exist.",
+			Run: plain(defaultRBAC)},
 		{Code: "revocation", InPlan: func(in Input) bool { return in.Cluster.Revokes == "" }, Unhealthy: true,
 			Doc: "No revocation of a leaked credential is unfinished.",
 			Run: plain(func(_ context.Context, in Input) []finding.Finding {

@@ -14,7 +14,7 @@ import (
 
 // UnlistedNode reports a Node whose host is not in the spec.
 func UnlistedNode(c *cluster.Model, name string) finding.Finding {
-	f := finding.Finding{Host: name, Check: "unlisted-nodes", Code: "unlisted-nodes", Severity: finding.SeverityWarning, Message: "node " + name + " is not in the spec",
+	f := finding.Finding{Host: name, Check: finding.Status, Code: "unlisted-nodes", Severity: finding.SeverityWarning, Message: "node " + name + " is not in the spec",
 		Remedy: remedy.Textf("keep new pods away from it: clusterctl kubectl %s -- cordon %s; to clean up its host, add the host to the spec, run \"up\", and remove it again", c.Spec.Path, name)}
 	if slices.ContainsFunc(c.Uncleaned, func(h inventory.Host) bool { return h.Name == name }) {
 		f.Message += "; its host was removed while it was unreachable, and has returned; the node gets no pods"

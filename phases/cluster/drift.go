@@ -12,15 +12,18 @@ import (
 // startupDrift marks running units that must restart because something that they write only at startup is lost or stale,
 // for example after an etcd restore. It also finds the pod bridges that need repair.
 func (c *Model) startupDrift(seen Snapshot) {
-	if seen.Nodes == nil {
-		return
-	}
 	restart := func(host, unit, why string) {
 		key := resource.Unit{Host: host, Name: unit}.Key()
 		if fact := c.Facts[key]; fact.Active {
 			fact.Drift = cmp.Or(fact.Drift, why)
 			c.Facts[key] = fact
 		}
+	}
+	if planes := c.Planes(); seen.MissingRBAC != "" && len(planes) > 0 {
+		restart(planes[0].Name, "kube-apiserver.service", "the default "+seen.MissingRBAC+" is missing, and an API server recreates it at startup")
+	}
+	if seen.Nodes == nil {
+		return
 	}
 	for _, n := range seen.Nodes.Items {
 		if n.Labels[corev1.LabelHostname] == "" {

@@ -33,6 +33,8 @@ type Snapshot struct {
 	Rendered []addon.Addon           // see Model
 	APIError error                   // why API objects are unknown
 
+	MissingRBAC string // a default role or binding that was deleted; empty if there is none
+
 	Displaced map[string]kube.Displacement // the nodes that would lose pods by getting the spec's labels and taints
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -252,6 +253,10 @@ func get(ctx context.Context, tr *http.Transport, url string) error {
 
 // lastLine is what a health endpoint says at the end; where it lists its checks, those that fail (/readyz marks them).
 func lastLine(b []byte) string {
+	var refusal metav1.Status
+	if json.Unmarshal(b, &refusal) == nil && refusal.Message != "" {
+		return refusal.Message
+	}
 	var bad []string
 	for line := range strings.Lines(string(b)) {
 		if strings.HasPrefix(line, "[-]") {

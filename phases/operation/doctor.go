@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -77,7 +78,10 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	if v.renewalStopped() {
 		seen.Unattended = time.Time{}
 	}
-	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(causesFirst(slices.Concat(checks, drift, o.problems(v, seen, drift)))))}, nil
+	problems := o.problems(v, seen, drift)
+	causes := slices.DeleteFunc(slices.Clone(problems), func(f finding.Finding) bool { return !status.IsCause(f) })
+	found := slices.Concat(checks, causes, drift, slices.DeleteFunc(problems, status.IsCause))
+	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(causesFirst(found)))}, nil
 }
 
 // errorsFirst moves warnings to the end. The order is otherwise kept, so causes on hosts precede their effects.
@@ -111,7 +115,11 @@ func (o *Operation) cutOffRun(ctx context.Context, seen status.Status, there ope
 	if err := o.lastRun(ctx, &seen, there); err != nil || seen.UnfinishedRun == "" {
 		return nil // a journal that cannot be read is told of by status
 	}
-	return []finding.Finding{{Check: "status", Severity: finding.SeverityWarning, Message: "unfinished run: " + seen.UnfinishedRun}}
+	f := finding.Finding{Check: "status", Severity: finding.SeverityWarning, Message: "unfinished run: " + seen.UnfinishedRun}
+	if what, repeat := strings.CutSuffix(f.Message, "; "+string(again)); repeat && seen.Rollout != nil && seen.Interrupted {
+		f.Message, f.Remedy = what, remedy.Textf("%s: %s", again, seen.Rollout.Resume)
+	}
+	return []finding.Finding{f}
 }
 
 // checks returns the findings of the host and cluster checks. A worker that up would skip is an error for doctor,
@@ -208,14 +216,16 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 	var out []finding.Finding
 	for _, p := range slices.Concat(s.Problems, s.Warnings) {
 		if slices.ContainsFunc(v.Findings, func(f finding.Finding) bool {
-			return f.Host == p.Host && f.Check == p.Code && (f.Blocks() || v.leftOut(f.Host))
+			return f.Host == p.Host && (f.Check == p.Code || f.StableCode() == p.Code) && (f.Blocks() || v.leftOut(f.Host))
 		}) {
 			continue
 		}
 		f := p
 		f.Message = strings.TrimPrefix(p.Message, p.Host+": ") // Doctor prints the host separately.
 		_, there := v.Prepared.Cluster.Inventory.Get(p.Host)
-		switch {
+		switch unit, crashed := strings.CutPrefix(f.Code, status.CrashCode); {
+		case crashed:
+			f.Remedy = cmp.Or(v.crashRepair(f.Host, unit), f.Remedy)
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
 			f.Remedy = remedy.Textf("to rule out drift as the cause, apply the pending changes: clusterctl up %s", o.Spec.Path)

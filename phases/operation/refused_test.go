@@ -47,7 +47,7 @@ func TestKubeconfigOfAClusterThatNeverCameUp(t *testing.T) {
 	if err == nil {
 		t.Fatal("there is a kubeconfig without keys")
 	}
-	saysAt(t, o, err.Error(), "; if the cluster exists, restore the state from a copy; otherwise run: clusterctl up SPEC")
+	saysAt(t, o, err.Error(), "; if the cluster exists, restore the state from a copy or rebuild it: clusterctl state recover SPEC; otherwise run: clusterctl up SPEC")
 	keys, err := pki.New(pki.Options{Cluster: "dev"}, time.Now(), rand.Reader)
 	if err == nil {
 		err = o.State.SaveSecrets(keys)

@@ -74,18 +74,23 @@ func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there open
 		return err
 	}
 	last, found, err := journal.LastRun()
-	if err != nil || !found {
+	if err != nil {
 		return err
 	}
-	if !last.Finished() {
-		if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
-			seen.UnfinishedRun = fmt.Sprintf("%q is still running (started %s by %s@%s, PID %d)", "clusterctl "+last.Command, last.Started.Format("2006-01-02 15:04:05"), by.Holder.User, by.Holder.Machine, by.Holder.PID)
-			return nil
+	if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
+		command, started := by.Holder.Command, by.Holder.Since // A run on another machine can have its own journal.
+		if found && !last.Finished() {
+			command, started = last.Command, last.Started
 		}
+		seen.UnfinishedRun = fmt.Sprintf("%q is still running (started %s by %s@%s, PID %d)", "clusterctl "+command, started.Format("2006-01-02 15:04:05"), by.Holder.User, by.Holder.Machine, by.Holder.PID)
+		return nil
+	}
+	if !found {
+		return nil
 	}
 	switch seen.Rollout = o.pendingRollout(last); {
 	case last.Result != state.Done:
-		seen.UnfinishedRun = o.unfinished(last)
+		seen.UnfinishedRun, seen.Interrupted = o.unfinished(last), last.Result != state.Failed
 	case last.Command == "up":
 		seen.Verified = last.Ended
 	}

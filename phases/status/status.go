@@ -47,6 +47,7 @@ type Status struct {
 	Kubernetes    string // version in the spec
 	Former        string // version that the control plane emulates, and that the cluster may go back to; empty: none
 	UnfinishedRun string
+	Interrupted   bool      // the unfinished run was stopped from outside, and did not fail
 	Rollout       *Rollout  // nil unless one is paused or stopped
 	Adoption      *Adoption // nil unless one is open
 	Verified      time.Time // when the last run ended, an up that saw everything answer; zero: it was another one
@@ -207,7 +208,8 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	}
 	s.judge(c.Spec.Path, !c.Inventory.ExternalEtcd, note)
 	s.readSandboxes(ctx, e, parallel, note)
-	slices.SortFunc(s.Problems, func(a, b finding.Finding) int { return cmp.Compare(a.Message, b.Message) })
+	s.blameOldCAs(c.Spec.Path, stored.Trusted(pki.ClusterCA), note)
+	slices.SortFunc(s.Problems, byCause)
 	return s, nil
 }
 
@@ -254,11 +256,11 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 	for _, f := range slices.Concat(etcdDisk(h.Name, out.answer), problems(h, e.Cluster.Network(), out.answer), failed(e.Cluster.Spec.Path, h.Name, out.answer)) {
 		note(f)
 	}
-	if err := engine.Restless(observe.ReadStarts(out.answer)); err != nil {
-		note(faultf(h.Name, "%s: %v", h.Name, err))
-		return out, nil
+	unstable := crashes(ctx, e, out)
+	if len(unstable) == 0 {
+		unstable = unsteady(e.Cluster.Spec.Path, h.Name, out.answer)
 	}
-	for _, f := range unsteady(e.Cluster.Spec.Path, h.Name, out.answer) {
+	for _, f := range unstable {
 		note(f)
 	}
 	return out, nil
@@ -318,7 +320,8 @@ func failed(spec, host, answer string) []finding.Finding {
 	var out []finding.Finding
 	for line := range strings.Lines(answer) {
 		if unit, ok := strings.CutPrefix(strings.TrimSpace(line), "failed "); ok {
-			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s has failed", host, unit), Remedy: journal(spec, host, unit)})
+			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s has failed", host, unit),
+				Remedy: remedy.Textf("%s; then run the unit again: clusterctl ssh %s %s --root -- systemctl start %s", journal(spec, host, unit), spec, host, unit)})
 		}
 	}
 	return out

@@ -97,6 +97,10 @@ func (s *survey) queryAPI(ctx context.Context, want []resource.Resource) error {
 		dead, err = kube.DeadWebhooks(brief, s.Kube, kube.AffectedResources(want))
 		return err
 	})
+	others.Go(func() (err error) {
+		s.snapshot.MissingRBAC, err = s.Kube.MissingDefaultRBAC(brief)
+		return err
+	})
 	if namespace, name, ok := strings.Cut(s.Cluster.Spec.Spec.Network.Agent(), "/"); ok {
 		others.Go(func() error {
 			d, err := s.Kube.AppsV1().DaemonSets(namespace).Get(brief, name, metav1.GetOptions{})

@@ -117,11 +117,11 @@ func (o Output) checkupText(c Checkup) string {
 	for _, h := range c.Hosts {
 		rows = append(rows, []string{h.Name, offsetCell(h), timeSyncCell(h)})
 	}
-	text := palette(o.Color).bold("Cluster "+oneLine(c.Cluster)) + "\n" + unattended(c.UnattendedUntil) + "\n"
+	text := palette(o.Color).bold("Cluster "+oneLine(c.Cluster)) + "\n" + o.findingsText(c.Findings)
 	if len(rows) > 0 {
-		text += o.table([]string{"HOST", "CLOCK", "TIME SYNC"}, rows) + "\n"
+		text += "\n" + o.table([]string{"HOST", "CLOCK", "TIME SYNC"}, rows)
 	}
-	return text + o.findingsText(c.Findings)
+	return text + unattended(c.UnattendedUntil)
 }
 
 func timeSyncCell(h HostClock) string {

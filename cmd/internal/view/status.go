@@ -143,6 +143,7 @@ func orEmptyCopy[T any](list []T) []T { return append([]T{}, list...) }
 func (o Output) statusText(s Status) string {
 	paint := palette(o.Color)
 	var b strings.Builder
+	b.WriteString(o.lastRun(s.UnfinishedRun, s.Rollout))
 	fmt.Fprintf(&b, "%s Kubernetes %s\n", paint.bold("Cluster "+oneLine(s.Cluster)+":"), oneLine(s.KubernetesVersion))
 	if s.Former != "" {
 		b.WriteString(soaks(s.Former))
@@ -166,7 +167,6 @@ func (o Output) statusText(s Status) string {
 	if a := s.Adoption; a != nil {
 		b.WriteString(o.message(paint.yellow("adoption:")+" ", oneLine(a.Message+"; "+string(a.Remedy))))
 	}
-	b.WriteString(o.lastRun(s.UnfinishedRun, s.Rollout))
 	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
 		if part != "" {
 			b.WriteString("\n" + part)
@@ -194,6 +194,9 @@ func (o Output) statusText(s Status) string {
 		return b.String()
 	}
 	b.WriteString("\n" + paint.bold("PROBLEMS") + "\n")
+	if s.UnfinishedRun != "" {
+		b.WriteString("The unfinished run (shown above) may be the cause.\n")
+	}
 	for _, problem := range s.Problems {
 		b.WriteString(o.message(paint.red("!")+" ", oneLine(problem)))
 	}

@@ -1,0 +1,50 @@
+package access
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"clusterctl/phases/observe"
+	"clusterctl/provision/host"
+)
+
+// journal returns the end of a unit's log, or "" if it cannot be read. The stack dump of a crash can fill most of it.
+func (e *Clients) journal(ctx context.Context, name, unit string) string {
+	h, err := e.Hosts.Get(name)
+	if err != nil {
+		return ""
+	}
+	var out strings.Builder
+	if _, err := h.Run(ctx, host.Cmd{Args: []string{"journalctl", "--unit", unit, "--lines", "2000", "--boot", "--no-pager", "--output", "cat"}, Stdout: &out, Root: true}); err != nil {
+		return ""
+	}
+	return strings.TrimSpace(out.String())
+}
+
+// LastError returns a clause that says why a unit crashed last, or "".
+func (e *Clients) LastError(ctx context.Context, name, unit string) string {
+	if cause := observe.FatalLine(e.journal(ctx, name, unit)); cause != "" {
+		return "; its last error was: " + cause
+	}
+	return ""
+}
+
+// LastLines returns a function that quotes a unit's last fatal error and the end of its log, without stack frames.
+func (e *Clients) LastLines(name, unit string) func(context.Context) string {
+	return func(ctx context.Context) string {
+		log := e.journal(ctx, name, unit)
+		if log == "" {
+			return ""
+		}
+		lines := slices.DeleteFunc(strings.Split(log, "\n"), stackFrame.MatchString)
+		text := "last lines of the " + unit + " log on " + name + ":\n" + strings.Join(lines[max(0, len(lines)-20):], "\n")
+		if cause := observe.FatalLine(log); cause != "" {
+			return "last fatal error of " + unit + ": " + cause + "\n" + text
+		}
+		return text
+	}
+}
+
+var stackFrame = regexp.MustCompile(`^(\s.*\.(go|s):\d+|goroutine \d+ |created by |\S+\(.*\)$|$)`)
