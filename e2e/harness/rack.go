@@ -94,6 +94,22 @@ func (r *Rack) Destroy(t *testing.T, name string) {
 	}
 }
 
+// PowerOff cuts a machine's power.
+func (r *Rack) PowerOff(t *testing.T, name string) {
+	t.Helper()
+	if err := local.New(r.Options).Stop(t.Context(), &r.Layout, name); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// PowerOn boots a machine.
+func (r *Rack) PowerOn(t *testing.T, name string) {
+	t.Helper()
+	if err := local.New(r.Options).PowerOn(t.Context(), &r.Layout, name); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // Spec is a spec of the machines.
 func (r *Rack) Spec(name string, inv inventory.Inventory) string {
 	var planes, workers strings.Builder

@@ -1,0 +1,257 @@
+//go:build soak
+
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+
+	"clusterctl/components"
+	"clusterctl/components/release"
+	"clusterctl/e2e/harness"
+	"clusterctl/pki"
+)
+
+// TestDamageOfAGrownCluster runs each control-plane case on every member of a cluster that grew from one to three.
+func TestDamageOfAGrownCluster(t *testing.T) {
+	s := newDamageSite(t, "e2e-grown", 1)
+	scenarios := []harness.Scenario{s.scenario(secondEtcd, "OnTheFounder", s.planes[0])}
+	for i, role := range []string{"OnTheFounder", "OnTheMiddleMember", "OnTheLastMember"} {
+		for _, d := range controlPlaneDamage {
+			scenarios = append(scenarios, s.scenario(d, role, s.planes[i]))
+		}
+	}
+	s.Run(t, scenarios)
+}
+
+// TestDamageOfAClusterWithThreeFounders runs the whole catalogue.
+func TestDamageOfAClusterWithThreeFounders(t *testing.T) {
+	s := newDamageSite(t, "e2e-damage", 3)
+	var scenarios []harness.Scenario
+	for _, d := range slices.Concat(controlPlaneDamage, clusterDamage) {
+		scenarios = append(scenarios, s.scenario(d, "", s.planes[1]))
+	}
+	for _, d := range workerDamage {
+		scenarios = append(scenarios, s.scenario(d, "", s.workers[1]))
+	}
+	s.Run(t, scenarios)
+}
+
+const (
+	loseData     = "systemctl stop etcd && rm -r /var/lib/etcd/member && systemctl start --no-block etcd"
+	restoreLoses = "all changes to API objects since the backup"
+)
+
+// secondEtcd is the founder of a cluster that an earlier release created, after a start without its data.
+var secondEtcd = damage{name: "SecondEtcdCluster", diagnosis: []string{"runs a separate etcd cluster"}, loss: "writes that it accepts do not reach the other members",
+	inflict: onTarget("rm /etc/systemd/system/etcd.service.d/require-data.conf && systemctl daemon-reload && " + loseData)}
+
+var controlPlaneDamage = []damage{
+	divergedData, lostDataDisk,
+	{name: "CorruptEtcdDatabase", diagnosis: []string{"etcd is in a crash loop", "its last error was: "},
+		inflict: onTarget("systemctl stop etcd && " + shred("/var/lib/etcd/member/snap/db") + " && systemctl start --no-block etcd")},
+	{name: "DeletedWriteAheadLog", diagnosis: []string{"the etcd data is missing"},
+		inflict: onTarget("systemctl stop etcd && rm /var/lib/etcd/member/wal/* && systemctl start --no-block etcd")},
+	{name: "CorruptAlarm", diagnosis: []string{"has found corrupt data"}, inflict: func(t *testing.T, s *damageSite, target string) {
+		s.raise(t, etcdserverpb.AlarmType_CORRUPT, s.memberID(t, target))
+	}},
+	{name: "RemovedMember", diagnosis: []string{"etcd member"}, inflict: func(t *testing.T, s *damageSite, target string) {
+		other := s.planes[(slices.Index(s.planes, target)+1)%len(s.planes)]
+		s.Shell(t, other, fmt.Sprintf("%s member remove %x", components.Etcdctl, s.memberID(t, target)))
+	}},
+	{name: "NewOperatingSystem", diagnosis: []string{"has lost its data"}, inflict: func(t *testing.T, s *damageSite, target string) {
+		_ = s.Host(target).Close()
+		s.rack.Destroy(t, target)
+		s.rack.Machines(t, s.planes...)
+	}},
+	{name: "DeletedCertificates", diagnosis: []string{"undo the host's drift from the spec: clusterctl up "}, inflict: func(t *testing.T, s *damageSite, target string) {
+		s.Shell(t, target, "rm -r /etc/kubernetes/pki")
+		s.reboot(t, target)
+	}},
+}
+
+var clusterDamage = []damage{
+	{name: "DeletedDefaultBindings", diagnosis: []string{"restart an API server, which recreates the default roles and bindings: clusterctl up "},
+		inflict: withKubectl("delete", "--raw", "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings")},
+	{name: "DeletedClusterDNS", diagnosis: []string{"coredns"}, inflict: withKubectl("delete", "--namespace=kube-system", "deployment/coredns", "configmap/coredns")},
+	{name: "FullEtcd", diagnosis: []string{"NOSPACE"}, inflict: func(t *testing.T, s *damageSite, target string) {
+		s.raise(t, etcdserverpb.AlarmType_NOSPACE, s.memberID(t, target))
+	}},
+	{name: "AlarmOfARemovedMember", diagnosis: []string{"clear the alarm: clusterctl ssh ", " alarm disarm"}, inflict: func(t *testing.T, s *damageSite, _ string) {
+		s.raise(t, etcdserverpb.AlarmType_CORRUPT, 1)
+	}},
+	{name: "StoppedMajority", diagnosis: []string{"etcd has no quorum"}, inflict: onPlanes(2, "systemctl disable --now etcd")},
+	{name: "LostState", diagnosis: []string{"has no state"}, inflict: loseState},
+	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members have lost their data, rebuild etcd from the others: clusterctl etcd restore "}, loss: restoreLoses,
+		inflict: onPlanes(2, loseData)},
+	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd data is missing on every"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
+		s.CLI(t, "etcd", "backup", s.Spec).Exits(t, 0)
+		onPlanes(3, loseData)(t, s, target)
+	}},
+	{name: "InterruptedReplacement", diagnosis: []string{`"clusterctl replace" was interrupted`}, inflict: func(t *testing.T, s *damageSite, target string) {
+		s.killWhen(t, target, "! test -e /etc/systemd/system/etcd.service", "replace", s.Spec, target, "--force", "--yes")
+	}},
+}
+
+var workerDamage = []damage{
+	corruptRuntime,
+	{name: "CorruptKubeletCheckpoint", diagnosis: []string{"kubelet is in a crash loop", "its last error was: "},
+		inflict: onTarget("systemctl stop kubelet && echo garbage >/var/lib/kubelet/allocated_pods_state && systemctl start --no-block kubelet")},
+	{name: "TruncatedBinary", diagnosis: []string{"containerd"},
+		inflict: onTarget("systemctl stop containerd && truncate --size 4096 /opt/clusterctl/containerd/*/containerd && systemctl start --no-block containerd")},
+	{name: "FlushedPacketFilter", diagnosis: []string{"differs from the spec"}, inflict: onTarget("nft flush ruleset")},
+	{name: "DeletedNode", diagnosis: []string{"not registered"}, inflict: func(t *testing.T, s *damageSite, target string) { s.Kubectl(t, "delete", "node", target) }},
+	{name: "WorkerOffDuringARevocation", diagnosis: []string{"install the current certificates: clusterctl up "}, inflict: revokeWithout},
+	{name: "RemovedWorkerReturns", diagnosis: []string{"clean up the host and delete the node: clusterctl up "}, inflict: removeAndReturn}, // It must be last.
+}
+
+func onTarget(script string) func(*testing.T, *damageSite, string) {
+	return func(t *testing.T, s *damageSite, target string) { s.Shell(t, target, script) }
+}
+
+func onPlanes(count int, script string) func(*testing.T, *damageSite, string) {
+	return func(t *testing.T, s *damageSite, _ string) {
+		for _, plane := range s.planes[:count] {
+			s.Shell(t, plane, script)
+		}
+	}
+}
+
+func withKubectl(args ...string) func(*testing.T, *damageSite, string) {
+	return func(t *testing.T, s *damageSite, _ string) { s.Kubectl(t, args...) }
+}
+
+func (s *damageSite) memberID(t *testing.T, name string) uint64 {
+	t.Helper()
+	id, err := strconv.ParseUint(s.Shell(t, name, components.Etcdctl+" endpoint status | cut -d, -f2"), 16, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+// raise activates an alarm, as etcd's own checks do.
+func (s *damageSite) raise(t *testing.T, alarm etcdserverpb.AlarmType, member uint64) {
+	t.Helper()
+	plane, secrets, roots := s.Inventory(t).ControlPlanes()[0], s.Secrets(t), x509.NewCertPool()
+	roots.AppendCertsFromPEM(secrets.Trusted(pki.EtcdCA))
+	leaf, _ := secrets.Leaf(plane.Name, pki.APIServerEtcdClient)
+	pair, err := tls.X509KeyPair(leaf.CertPEM, leaf.KeyPEM.Reveal())
+	if err != nil {
+		t.Fatal(err)
+	}
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{components.URL("https", plane.Address.String(), components.EtcdClientPort)},
+		TLS: &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: roots}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = client.Close() }()
+	request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_ACTIVATE, Alarm: alarm, MemberID: member}
+	if _, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Alarm(t.Context(), request); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// killWhen runs a command and kills it when a script succeeds on a host.
+func (s *damageSite) killWhen(t *testing.T, name, script string, args ...string) {
+	t.Helper()
+	run := harness.Command{Args: args}.Start(t)
+	harness.Eventually(t, 3*time.Minute, script, func(ctx context.Context) error {
+		_, err := s.TryShell(ctx, name, script)
+		return err
+	})
+	run.Signal(t, syscall.SIGKILL)
+	run.Wait(t)
+}
+
+func loseState(t *testing.T, s *damageSite, _ string) {
+	s.CLI(t, "state", "recover", s.Spec, "--yes").Exits(t, 3).Says(t, "already has a state")
+	s.Kubectl(t, "create", "secret", "generic", "before-recovery", "--from-literal=key=value")
+	before, earlier := s.Secrets(t), s.Client(t)
+	if err := os.RemoveAll(s.StateDir()); err != nil {
+		t.Fatal(err)
+	}
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 1).Says(t, "if there is no copy, rebuild the state from the hosts: clusterctl state recover ")
+	t.Cleanup(func() {
+		secret, err := earlier.CoreV1().Secrets("default").Get(context.WithoutCancel(t.Context()), "before-recovery", metav1.GetOptions{})
+		if err != nil || string(secret.Data["key"]) != "value" {
+			t.Errorf("an earlier kubeconfig cannot read an earlier Secret: %v", err)
+		}
+		for _, ca := range pki.Authorities() {
+			if kept := bytes.Contains(s.Secrets(t).Trusted(ca), before.Trusted(ca)); kept != (ca == pki.ClusterCA) {
+				t.Errorf("the previous %s is trusted: %v", ca, kept)
+			}
+		}
+	})
+}
+
+// everywhere runs a pod that reads the cluster CA on every node, whatever its taints.
+func (s *damageSite) everywhere(t *testing.T) {
+	t.Helper()
+	harness.Command{Args: []string{"kubectl", s.Spec, "--", "apply", "-f", "-"}, Stdin: `apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: everywhere}
+spec:
+  selector: {matchLabels: {app: everywhere}}
+  template:
+    metadata: {labels: {app: everywhere}}
+    spec: {automountServiceAccountToken: true, tolerations: [{operator: Exists}], containers: [{name: pause, image: "` + release.PauseImage + `"}]}
+`}.Run(t).Exits(t, 0)
+}
+
+func revokeWithout(t *testing.T, s *damageSite, worker string) {
+	s.everywhere(t)
+	s.Kubectl(t, "rollout", "status", "daemonset/everywhere", "--timeout=2m")
+	leaked, _ := s.Secrets(t).Leaf("", pki.Admin)
+	s.rack.PowerOff(t, worker)
+	s.CLI(t, "certs", "revoke", s.Spec, "--leaked", "kubeconfig", "--yes").Exits(t, 0).Says(t, "when the host is back, run: clusterctl up ")
+	for _, plane := range s.Inventory(t).ControlPlanes() {
+		api := kubernetes.NewForConfigOrDie(&rest.Config{Host: components.URL("https", plane.Address.String(), components.APIServerPort),
+			TLSClientConfig: rest.TLSClientConfig{CAData: s.Secrets(t).Trusted(pki.ClusterCA), CertData: leaked.CertPEM, KeyData: leaked.KeyPEM.Reveal()}})
+		if _, err := api.CoreV1().Secrets("").List(t.Context(), metav1.ListOptions{}); !apierrors.IsUnauthorized(err) {
+			t.Errorf("%s does not reject the leaked certificate: %v", plane.Name, err)
+		}
+	}
+	s.Kubectl(t, "delete", "daemonset/everywhere")
+	s.powerOn(t, worker)
+}
+
+func removeAndReturn(t *testing.T, s *damageSite, worker string) {
+	h, _ := s.Inventory(t).Get(worker)
+	s.rack.PowerOff(t, worker)
+	s.Edit(t, fmt.Sprintf("{name: %s, address: %s}, ", h.Name, h.Address), "")
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
+	s.rack.PowerOn(t, worker)
+	s.Kubectl(t, "wait", "--for=create", "node/"+worker, "--timeout=2m")
+	s.Kubectl(t, "wait", "--for=condition=Ready", "node/"+worker, "--timeout=2m")
+	s.everywhere(t)
+	harness.Eventually(t, time.Minute, "a pod is refused", func(context.Context) error {
+		if pods := s.Kubectl(t, "get", "pods", "--output=jsonpath={..message}"); !strings.Contains(pods, "was removed from the cluster") {
+			return errors.New(pods)
+		}
+		return nil
+	})
+	s.Kubectl(t, "delete", "daemonset/everywhere")
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0).Says(t, "node "+worker+" is not in the spec")
+	if taints := s.Kubectl(t, "get", "node/"+worker, "--output=jsonpath={.spec.taints}"); !strings.Contains(taints, "NoSchedule") {
+		t.Errorf("taints %q", taints)
+	}
+}

@@ -1,0 +1,141 @@
+//go:build long || soak
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/components"
+	"clusterctl/e2e/harness"
+	"clusterctl/provision/inventory"
+)
+
+// damageSite is a cluster of three control planes and two workers on SSH hosts.
+type damageSite struct {
+	*harness.Cluster
+	rack            *harness.Rack
+	planes, workers []string
+	startFiles      map[string]string // the member list with which each etcd member first started
+}
+
+// damage is one case of the catalogue.
+type damage struct {
+	name      string
+	inflict   func(t *testing.T, s *damageSite, target string)
+	diagnosis []string // what doctor must print
+	loss      string   // the announcement that permits the loss of acknowledged writes; empty if none may be lost
+}
+
+const (
+	startFile  = "/etc/kubernetes/etcd-start.env"
+	volumeFile = "/srv/volume/data"
+)
+
+// newDamageSite creates the cluster with the given number of control planes, and then adds the others.
+func newDamageSite(t *testing.T, name string, founders int) *damageSite {
+	t.Helper()
+	s := &damageSite{rack: harness.NewRack(t, name+"-rack"), planes: []string{"cp-1", "cp-2", "cp-3"}, startFiles: map[string]string{}}
+	s.rack.Layout.Spec.Workers[0].Replicas = 2
+	all := s.rack.Machines(t, s.planes...)
+	s.workers = inventory.Inventory{Hosts: all.Workers()}.Names()
+	if err := os.RemoveAll(filepath.Join(harness.Paths.Work, name)); err != nil { // The machines are new.
+		t.Fatal(err)
+	}
+	dns := "  network: {upstreamDNS: [" + all.Hosts[0].Address.String() + "]}\n" // No query leaves the rack.
+	s.Cluster = harness.NewCluster(t, name, s.rack.Spec(name, inventory.Inventory{Hosts: append(all.ControlPlanes()[:founders], all.Workers()...)})+dns)
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
+	s.Write(t, s.rack.Spec(name, all)+dns)
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
+	for _, plane := range s.planes {
+		s.startFiles[plane] = s.Shell(t, plane, "cat "+startFile)
+	}
+	return s
+}
+
+// scenario damages the cluster while clients write to it, and follows doctor.
+func (s *damageSite) scenario(d damage, role, target string) harness.Scenario {
+	return harness.Scenario{Name: d.name + role, Run: func(t *testing.T, _ *harness.Cluster) {
+		for plane, content := range s.startFiles { // An earlier case may have replaced the member.
+			s.ShellInput(t, plane, "cat >"+startFile, content+"\n")
+		}
+		ledger := s.StartLedger(t)
+		d.inflict(t, s, target)
+		said := s.FollowDoctor(t, d.diagnosis...)
+		acknowledged, lost := ledger.Close(t)
+		t.Logf("%d of %d acknowledged writes were lost", lost, acknowledged)
+		if lost > 0 && (d.loss == "" || !strings.Contains(said, d.loss)) {
+			t.Errorf("the loss was not announced:\n%s", said)
+		}
+	}}
+}
+
+// reboot cuts a host's power and restores it.
+func (s *damageSite) reboot(t *testing.T, name string) {
+	t.Helper()
+	s.Shell(t, name, "sync -f /var/lib")
+	s.rack.PowerOff(t, name)
+	s.powerOn(t, name)
+}
+
+func (s *damageSite) powerOn(t *testing.T, name string) {
+	t.Helper()
+	s.rack.PowerOn(t, name)
+	_ = s.Host(name).Close() // The connection is from before the boot.
+	harness.Eventually(t, time.Minute, name+" has booted", func(ctx context.Context) error {
+		_, err := s.TryShell(ctx, name, "true")
+		return err
+	})
+}
+
+// shred returns a command that overwrites a bbolt database, except for its two meta pages.
+func shred(database string) string {
+	return "tr '\\0' x </dev/zero | dd of=" + database + " bs=4096 seek=2 count=$(($(stat -c %s " + database + ") / 4096 - 2)) conv=notrunc iflag=fullblock status=none"
+}
+
+var (
+	divergedData = damage{name: "DivergedData", inflict: divergeMember, diagnosis: []string{"replace this etcd member: clusterctl replace "}}
+
+	lostDataDisk = damage{name: "LostDataDisk", diagnosis: []string{"has lost its data and cannot safely restart", "the etcd data is missing from /var/lib/etcd/member"},
+		inflict: func(t *testing.T, s *damageSite, target string) {
+			s.Shell(t, target, "systemctl stop etcd && rm -r /var/lib/etcd/member")
+			s.reboot(t, target)
+		}}
+
+	corruptRuntime = damage{name: "CorruptContainerdDatabase", diagnosis: []string{"containerd is in a crash loop", "its last error was: ", "if that error points to damaged data in /var/lib/containerd, replace the host: clusterctl replace "},
+		inflict: func(t *testing.T, s *damageSite, target string) {
+			// The volume is mounted where the kubelet mounts those of pods.
+			const mount = "/var/lib/kubelet/plugins/test/volume"
+			s.Shell(t, target, "systemctl stop containerd && "+shred("/var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db"))
+			s.reboot(t, target)
+			s.Shell(t, target, "mkdir -p /srv/volume "+mount+" && echo kept >"+volumeFile+" && mount --bind /srv/volume "+mount)
+			t.Cleanup(func() {
+				if got, err := s.TryShell(context.WithoutCancel(t.Context()), target, "cat "+volumeFile); got != "kept" {
+					t.Errorf("the volume has %q: %v", got, err)
+				}
+			})
+		}}
+)
+
+// divergeMember changes four bytes of a value in the database of a running member. No backup may then come from it.
+func divergeMember(t *testing.T, s *damageSite, target string) {
+	value := fmt.Sprintf("good-%d", time.Now().UnixNano())
+	s.Shell(t, target, components.Etcdctl+" put /damage "+value)
+	harness.Eventually(t, time.Minute, "the member returns a wrong value", func(ctx context.Context) error {
+		_, err := s.TryShell(ctx, target, `db=/var/lib/etcd/member/snap/db; systemctl kill --signal STOP etcd
+			for at in $(grep -abo `+value+` $db | cut -d: -f1); do printf evil | dd of=$db bs=1 seek=$at conv=notrunc status=none; done
+			systemctl kill --signal CONT etcd; `+components.Etcdctl+" put /flush '' && ! grep -aq "+value+" $db && "+components.Etcdctl+" get /damage | grep evil")
+		return err
+	})
+	s.CLI(t, "etcd", "backup", s.Spec).Exits(t, 0).Says(t, "the snapshot is not taken from "+target)
+	for _, plane := range s.planes {
+		if _, err := s.TryShell(t.Context(), plane, "systemctl start etcd-backup.service"); (err != nil) != (plane == target) {
+			t.Errorf("automatic backup on %s: error %v", plane, err)
+		}
+	}
+}
