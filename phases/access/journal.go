@@ -16,11 +16,11 @@ func (e *Clients) journal(ctx context.Context, name, unit string) string {
 	if err != nil {
 		return ""
 	}
-	var out strings.Builder
-	if _, err := h.Run(ctx, host.Cmd{Args: []string{"journalctl", "--unit", unit, "--lines", "2000", "--boot", "--no-pager", "--output", "cat"}, Stdout: &out, Root: true}); err != nil {
+	out, err := h.Run(ctx, host.Cmd{Args: []string{"journalctl", "--unit", unit, "--lines", "2000", "--boot", "--no-pager", "--output", "cat"}, Root: true})
+	if err != nil {
 		return ""
 	}
-	return strings.TrimSpace(out.String())
+	return strings.TrimSpace(string(out.Stdout))
 }
 
 // LastError returns a clause that says why a unit crashed last, or "".

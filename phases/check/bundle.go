@@ -31,9 +31,15 @@ const BundleCheck = "bundle"
 func Unsendable(planned []engine.Planned, bundles ...*bundle.Bundle) []finding.Finding {
 	sent, certain := map[string]bool{}, map[string]bool{}
 	for s := range engine.Each(planned) {
-		if a, ok := s.Want.(resource.Artifact); ok {
-			sent[a.SHA256] = true
-			certain[a.SHA256] = certain[a.SHA256] || s.Verb != plan.Check
+		wanted := []resource.Resource{s.Want}
+		if reset, ok := s.Want.(resource.Vacant); ok && reset.Reinstall { // The run installs them again.
+			wanted = reset.Owned
+		}
+		for _, r := range wanted {
+			if a, ok := r.(resource.Artifact); ok {
+				sent[a.SHA256] = true
+				certain[a.SHA256] = certain[a.SHA256] || s.Verb != plan.Check
+			}
 		}
 	}
 	var out []finding.Finding

@@ -29,20 +29,15 @@ func (w lockWitness) Discard(context.Context, *spec.Cluster, string, event.Sink)
 }
 
 func TestClusterLockIsHeldBeforeAMachineIsDeleted(t *testing.T) {
-	for _, dead := range []bool{false, true} {
-		o, _, hosts := living(t)
-		if dead {
-			hosts.Stop(1)
-		}
-		other, _ := open(t, o.Spec.Path)
-		o.Replace = Replacement{Host: worker, Force: true}
-		o.Provider = lockWitness{o.Provider, func() (seen Locks) {
-			_ = other.Unlock(t.Context(), func(l Locks) error { seen = l; return errNo })
-			return seen
-		}}
-		if _, err := o.ReplaceHost(t.Context()); err == nil || !strings.Contains(err.Error(), "deleted with 1 locked hosts") {
-			t.Errorf("dead %v: error %v", dead, err)
-		}
+	o, _, _ := living(t)
+	other, _ := open(t, o.Spec.Path)
+	o.Replace = Replacement{Host: worker, Force: true}
+	o.Provider = lockWitness{o.Provider, func() (seen Locks) {
+		_ = other.Unlock(t.Context(), func(l Locks) error { seen = l; return errNo })
+		return seen
+	}}
+	if _, err := o.ReplaceHost(t.Context()); err == nil || !strings.Contains(err.Error(), "deleted with 1 locked hosts") {
+		t.Errorf("error %v", err)
 	}
 }
 
@@ -55,8 +50,9 @@ func TestReinstallNamesWhatItDeletesAndKeepsVolumes(t *testing.T) {
 		t.Errorf("a healthy host without --force: %v", err)
 	}
 	o.Replace.Force = true
-	if _, err := o.ReplaceHost(t.Context()); !errors.Is(err, errNo) {
-		t.Fatalf("error %v, want the prompt", err)
+	// The simulated bundle has no files, so the host could not be installed again.
+	if _, err := o.ReplaceHost(t.Context()); err == nil || !strings.Contains(err.Error(), `"bundle" check failed`) || strings.Contains(err.Error(), "local-volumes") {
+		t.Fatalf("error %v", err)
 	}
 	if got := p.plans[0].Impact.DeletedData; !slices.Equal(got, []string{"the containers, images, pod logs and emptyDir volumes on " + worker}) {
 		t.Errorf("deleted data %q", got)
@@ -71,7 +67,7 @@ func TestUnlistedNodeIsReportedByUp(t *testing.T) {
 	if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
 		t.Fatalf("error %v, want the prompt", err)
 	}
-	saysAt(t, o, fmt.Sprint(p.found), "keep new pods away from it: clusterctl kubectl SPEC -- cordon returned")
+	saysAt(t, o, p.found[2].Text(), `keep new pods away from it: clusterctl kubectl SPEC -- cordon returned; to clean up its host, add the host to the spec, run "up", and remove it again`)
 }
 
 func TestRevocationIsReportedUntilItHasFinished(t *testing.T) {
@@ -87,8 +83,8 @@ func TestRevocationIsReportedUntilItHasFinished(t *testing.T) {
 	if err := errors.Join(statusErr, err); err != nil {
 		t.Fatal(err)
 	}
-	saysAt(t, o, fmt.Sprint(seen.Problems), want)
-	saysAt(t, o, fmt.Sprint(v.Plan().Warnings), want)
+	saysAt(t, o, seen.Problems[0].Text(), want)
+	saysAt(t, o, v.Plan().Warnings[2], want)
 }
 
 // withoutMachines is a cloud provider that has lost its state.

@@ -130,7 +130,8 @@ func TestAHostKnowsBestHowLongItsCertificatesLast(t *testing.T) {
 			t.Errorf("%s ends %v, want %+v", h.CertName, h.CertEnd, want)
 		}
 	}
-	want := []string{"cp-1: clusterctl-renewal.service has failed; read the unit's log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit clusterctl-renewal.service"}
+	want := []string{"cp-1: clusterctl-renewal.service has failed; read the unit's log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit clusterctl-renewal.service" +
+		"; then run the unit again: clusterctl ssh dev.yaml cp-1 --root -- systemctl start clusterctl-renewal.service"}
 	if got := lines(failed("dev.yaml", "cp-1", string(out))); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -168,12 +168,13 @@ func TestAHostIsAskedOnceHowItIs(t *testing.T) {
 	e := env(t, h)
 	h.Handle(hosttest.Print("running kubelet /opt/clusterctl/kubernetes/v1.37.3/kubernetes\nId=kubelet.service\nActiveState=active\nNRestarts=5\n\n"+
 		"invocation:kubelet.service=1796158221.5\nnow=1796158223.5\n"), "sh")
+	h.Handle(hosttest.Print("panic: bad checkpoint\nmain.main()\n"), "journalctl")
 	var told []finding.Finding
 	got, err := readHost(t.Context(), e, e.Cluster.Secrets, e.Cluster.Inventory.Hosts[0], func(f finding.Finding) { told = append(told, f) })
-	if err != nil || got.Running != "v1.37.3" || len(told) != 1 || !strings.Contains(told[0].Message, "kubelet is in a crash loop") {
+	if err != nil || got.Running != "v1.37.3" || len(told) != 1 || !strings.Contains(told[0].Message, "kubelet is in a crash loop: systemd has restarted it 5 times; its last error was: panic: bad checkpoint") {
 		t.Errorf("%+v, %q, %v", got, told, err)
 	}
-	if n := len(h.Commands()); n != 1 {
-		t.Errorf("%d questions, want one", n)
+	if n := len(h.Commands()); n != 2 {
+		t.Errorf("%d questions, want one and the log of the crashed unit", n)
 	}
 }
