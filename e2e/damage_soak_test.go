@@ -32,7 +32,7 @@ import (
 
 // TestDamageOfAGrownCluster runs each control-plane case on every member of a cluster that grew from one to three.
 func TestDamageOfAGrownCluster(t *testing.T) {
-	s := newDamageSite(t, "e2e-grown", 1)
+	s := newDamageSite(t, "e2e-grown", 1, 1)
 	scenarios := []harness.Scenario{s.scenario(secondEtcd, "OnTheFounder", s.planes[0])}
 	for i, role := range []string{"OnTheFounder", "OnTheMiddleMember", "OnTheLastMember"} {
 		for _, d := range controlPlaneDamage {
@@ -44,7 +44,7 @@ func TestDamageOfAGrownCluster(t *testing.T) {
 
 // TestDamageOfAClusterWithThreeFounders runs the whole catalogue.
 func TestDamageOfAClusterWithThreeFounders(t *testing.T) {
-	s := newDamageSite(t, "e2e-damage", 3)
+	s := newDamageSite(t, "e2e-damage", 3, 2)
 	var scenarios []harness.Scenario
 	for _, d := range slices.Concat(controlPlaneDamage, clusterDamage) {
 		scenarios = append(scenarios, s.scenario(d, "", s.planes[1]))
@@ -102,8 +102,8 @@ var clusterDamage = []damage{
 	{name: "LostState", diagnosis: []string{"has no state"}, inflict: loseState},
 	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members have lost their data, rebuild etcd from the others: clusterctl etcd restore "}, loss: restoreLoses,
 		inflict: onPlanes(2, loseData)},
-	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd data is missing on every"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
-		s.CLI(t, "etcd", "backup", s.Spec).Exits(t, 0)
+	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd data is missing on every", "--from cp-1:latest"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
+		onPlanes(3, "systemctl start etcd-backup.service")(t, s, target)
 		onPlanes(3, loseData)(t, s, target)
 	}},
 	{name: "InterruptedReplacement", diagnosis: []string{`"clusterctl replace" was interrupted`}, inflict: func(t *testing.T, s *damageSite, target string) {

@@ -16,7 +16,7 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// damageSite is a cluster of three control planes and two workers on SSH hosts.
+// damageSite is a cluster of three control planes on SSH hosts.
 type damageSite struct {
 	*harness.Cluster
 	rack            *harness.Rack
@@ -38,19 +38,19 @@ const (
 )
 
 // newDamageSite creates the cluster with the given number of control planes, and then adds the others.
-func newDamageSite(t *testing.T, name string, founders int) *damageSite {
+func newDamageSite(t *testing.T, name string, founders, workers int) *damageSite {
 	t.Helper()
 	s := &damageSite{rack: harness.NewRack(t, name+"-rack"), planes: []string{"cp-1", "cp-2", "cp-3"}, startFiles: map[string]string{}}
-	s.rack.Layout.Spec.Workers[0].Replicas = 2
+	s.rack.Layout.Spec.Workers[0].Replicas = workers
 	all := s.rack.Machines(t, s.planes...)
 	s.workers = inventory.Inventory{Hosts: all.Workers()}.Names()
 	if err := os.RemoveAll(filepath.Join(harness.Paths.Work, name)); err != nil { // The machines are new.
 		t.Fatal(err)
 	}
-	dns := "  network: {upstreamDNS: [" + all.Hosts[0].Address.String() + "]}\n" // No query leaves the rack.
-	s.Cluster = harness.NewCluster(t, name, s.rack.Spec(name, inventory.Inventory{Hosts: append(all.ControlPlanes()[:founders], all.Workers()...)})+dns)
+	settings := "  addons: {metrics: none}\n  network: {upstreamDNS: [" + all.Hosts[0].Address.String() + "]}\n" // No DNS query leaves the rack.
+	s.Cluster = harness.NewCluster(t, name, s.rack.Spec(name, inventory.Inventory{Hosts: append(all.ControlPlanes()[:founders], all.Workers()...)})+settings)
 	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
-	s.Write(t, s.rack.Spec(name, all)+dns)
+	s.Write(t, s.rack.Spec(name, all)+settings)
 	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
 	for _, plane := range s.planes {
 		s.startFiles[plane] = s.Shell(t, plane, "cat "+startFile)

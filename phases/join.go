@@ -63,10 +63,10 @@ func join(c *cluster.Model, h inventory.Host, wants []resource.Resource) []engin
 	if !c.Learner(h) {
 		if _, there := c.Etcd.Members.Find(h.Name, url); there { // one that never started, lost its data, or is replaced
 			none := resource.NoMember{Name: h.Name, PeerURL: url, Learner: c.Etcd.Replacing != h.Name}
-			waves = append(waves, engine.Wave{Resources: []resource.Resource{none}})
+			waves = append(waves, engine.Wave{Resources: []resource.Resource{none}, Why: "the host joins as a new member"})
 		}
 		waves = append(waves,
-			engine.Wave{Resources: []resource.Resource{resource.Aside{Host: h.Name}}},
+			engine.Wave{Resources: []resource.Resource{resource.Aside{Host: h.Name}}, Why: "stale etcd data"},
 			engine.Wave{Resources: []resource.Resource{member}, Entry: func(e *engine.Env) []health.Condition { return gate.PeersReachable(e, h) }})
 	}
 	return append(waves,

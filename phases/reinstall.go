@@ -29,6 +29,9 @@ func resetWaves(c *cluster.Model) (waves []engine.Wave, _ error) {
 	if c.Etcd.Replacing == h.Name {
 		waves = append(waves, withoutMember(h), engine.Wave{Resources: []resource.Resource{resource.Aside{Host: h.Name}}})
 	}
+	for i := range waves {
+		waves[i].Why = "the host is reinstalled"
+	}
 	reset := c.Vacant(h, false)
 	reset.Reinstall = true
 	return append(waves, engine.Wave{Resources: []resource.Resource{reset}, Entry: func(e *engine.Env) (gates []health.Condition) {

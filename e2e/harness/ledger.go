@@ -43,7 +43,7 @@ func (c *Cluster) StartLedger(t *testing.T) *Ledger {
 		}
 		Eventually(t, time.Minute, server.Name+" accepts writes", func(ctx context.Context) error { return l.write(ctx, api) })
 		writers.Go(func() {
-			for range time.Tick(500 * time.Millisecond) {
+			for range time.Tick(time.Second) {
 				if ctx.Err() != nil {
 					return
 				}
@@ -100,6 +100,6 @@ func (l *Ledger) Close(t *testing.T) (acknowledged, lost int) {
 		}
 		missing = missing.Union(lacks)
 	}
-	l.cluster.Kubectl(t, "delete", "--raw", "/api/v1/namespaces/default/configmaps?labelSelector="+ledgerLabel)
+	l.cluster.Shell(t, l.servers[0].Name, components.Etcdctl+" del --prefix /registry/configmaps/default/ledger-") // The API would delete them one by one.
 	return len(l.acknowledged), len(missing)
 }

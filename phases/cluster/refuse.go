@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/resource"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
@@ -112,7 +113,7 @@ func (c *Model) backup() string {
 		switch {
 		case c.Running[h.Name]["etcd"] != "":
 			run = append(run, h.Name)
-		case c.Hosts[h.Name].EtcdData == HasData:
+		case c.Hosts[h.Name].EtcdData == HasData, c.Facts[backupsOn(h.Name).Key()] == resource.Present(""):
 			hold = append(hold, h.Name)
 		}
 	}

@@ -3,6 +3,7 @@
 package engine
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -34,6 +35,8 @@ type Phase struct {
 // Wave is resources that hosts may get at the same time.
 type Wave struct {
 	Resources []resource.Resource
+	// Why replaces the reason of each step in the plan. It may be empty.
+	Why string
 	// Gates must hold for each host of a batch before the next batch. May be nil.
 	Gates func(e *Env, h inventory.Host) []health.Condition
 	// Before must hold for each host of a batch that restarts or stops something, before it does. May be nil.
@@ -140,6 +143,7 @@ func Plan(c *cluster.Model, runbook []Phase, facts resource.Facts) ([]Planned, e
 			for one := range slices.Chunk(resource.Unique(w.Resources), 1) { // A step can invalidate the facts of the next one.
 				for _, s := range plan.Diff(one, model) {
 					plan.Model(model, s)
+					s.Why = cmp.Or(w.Why, s.Why)
 					s.Guarded = w.Guarded && len(c.Running[s.Key.Host]) > 0
 					steps = append(steps, s)
 				}
