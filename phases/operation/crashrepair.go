@@ -33,7 +33,8 @@ func (v View) crashRepair(name, unit string) remedy.Text {
 	if unit == "etcd.service" || onlyMember {
 		flag = ""
 	}
-	if dir == "" || c.Adoption != nil || onlyMember && c.Spec.Spec.Provider.MakesHosts() {
+	noQuorum := !c.Inventory.ExternalEtcd && c.Etcd.Members.Alive() == 0
+	if dir == "" || noQuorum || c.Adoption != nil || onlyMember && c.Spec.Spec.Provider.MakesHosts() {
 		return ""
 	}
 	return remedy.Textf("if that error points to damaged data in %s, replace the host: clusterctl replace %s %s%s", dir, c.Spec.Path, name, flag)
