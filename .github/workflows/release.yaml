@@ -64,6 +64,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: make test long
+      - run: make real-clouds
       - run: make soak
 
   bundles:

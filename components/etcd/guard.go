@@ -3,6 +3,7 @@ package etcd
 import (
 	"clusterctl/components"
 	res "clusterctl/components/resource"
+	"clusterctl/provision/remedy"
 )
 
 const (
@@ -16,7 +17,9 @@ const (
 
 // guardScript fails unless the directory $0 has a log file or the permit $1 exists.
 const guardScript = `for f in "$0"/*.wal; do [ ! -e "$f" ] || exec rm -f "$1"; done; [ -e "$1" ] || ` +
-	`{ echo "fatal: the etcd data is missing from ${0%/*}; mount its disk, or run clusterctl doctor" >&2; exit 1; }`
+	`{ echo "fatal: the etcd data is missing from ${0%/*}; ` + string(guardAdvice) + `" >&2; exit 1; }`
+
+const guardAdvice remedy.Text = "mount its disk, or run clusterctl doctor"
 
 // guard returns the drop-in that keeps a member from starting with an empty data directory. Such a member would create a
 // second cluster, or vote without the writes that it has acknowledged. Adding the drop-in does not restart etcd.

@@ -28,7 +28,7 @@ func TestStartGuardRequiresDataOrAPermit(t *testing.T) {
 			}
 		}
 		out, err := exec.CommandContext(t.Context(), "sh", "-c", guardScript, dir+"/member/wal", dir+"/permit").CombinedOutput()
-		if (err == nil) != c.starts || !c.starts && !strings.Contains(string(out), "missing from "+dir+"/member;") {
+		if (err == nil) != c.starts || !c.starts && !strings.Contains(string(out), "missing from "+dir+"/member; mount its disk, or run clusterctl doctor") {
 			t.Errorf("%s: error %v, output %q", name, err, out)
 		}
 		if _, err := os.Stat(dir + "/permit"); (err == nil) != c.keepsPermit {

@@ -67,7 +67,7 @@ func TestUnlistedNodeIsReportedByUp(t *testing.T) {
 	if _, err := o.Up(t.Context()); !errors.Is(err, errNo) {
 		t.Fatalf("error %v, want the prompt", err)
 	}
-	saysAt(t, o, p.found[2].Text(), `keep new pods away from it: clusterctl kubectl SPEC -- cordon returned; to clean up its host, add the host to the spec, run "up", and remove it again`)
+	saysAt(t, o, p.found[len(p.found)-1].Text(), `keep new pods away from it: clusterctl kubectl SPEC -- cordon returned; to clean up its host, add the host to the spec, run "up", and remove it again`)
 }
 
 func TestRevocationIsReportedUntilItHasFinished(t *testing.T) {
@@ -84,7 +84,7 @@ func TestRevocationIsReportedUntilItHasFinished(t *testing.T) {
 		t.Fatal(err)
 	}
 	saysAt(t, o, seen.Problems[0].Text(), want)
-	saysAt(t, o, v.Plan().Warnings[2], want)
+	saysAt(t, o, strings.Join(v.Plan().Warnings, "\n"), want)
 }
 
 // withoutMachines is a cloud provider that has lost its state.

@@ -7,32 +7,34 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/phases/kube"
 )
 
 // daemonRoller replaces the old pods of DaemonSets while a node is down. The pod on that node uses up the DaemonSet's
-// maxUnavailable, so its rolling update stalls. The map has the most pods that each DaemonSet has had on live nodes.
-type daemonRoller map[kube.Workload]int
+// maxUnavailable, so its rolling update stalls. The map has the nodes on which each DaemonSet has had a pod.
+type daemonRoller map[kube.Workload]sets.Set[string]
 
 // advance evicts one old pod of each DaemonSet whose pods on live nodes are all ready.
-func (most daemonRoller) advance(ctx context.Context, api kubernetes.Interface, old map[kube.Workload]string) error {
+func (nodes daemonRoller) advance(ctx context.Context, api kubernetes.Interface, old map[kube.Workload]string) error {
 	down, err := kube.SilentNodes(ctx, api)
 	if err != nil || len(down) == 0 {
 		return err
 	}
 	for w, name := range old {
-		all, ready := 0, 0
+		settled := sets.KeySet(down)
+		nodes[w] = nodes[w].Clone()
 		err := kube.EachPod(ctx, api, w.Namespace, metav1.ListOptions{}, func(p *corev1.Pod) {
-			if !kube.DaemonPod(p) || metav1.GetControllerOfNoCopy(p).Name != w.Name || down[p.Spec.NodeName] {
+			if !kube.DaemonPod(p) || metav1.GetControllerOfNoCopy(p).Name != w.Name || p.Spec.NodeName == "" {
 				return
 			}
-			if all++; p.DeletionTimestamp == nil && kube.PodReady(p) {
-				ready++
+			if nodes[w].Insert(p.Spec.NodeName); kube.PodReady(p) {
+				settled.Insert(p.Spec.NodeName)
 			}
 		})
-		if most[w] = max(most[w], all); err == nil && ready == most[w] {
+		if err == nil && settled.IsSuperset(nodes[w]) {
 			err = api.CoreV1().Pods(w.Namespace).EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name}})
 		}
 		if err != nil {
