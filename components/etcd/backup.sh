@@ -38,7 +38,7 @@ if $current && ETCDCTL endpoint hashkv --cluster --rev "$(field Revision)" --com
     /"member_id"/ { n++; compacted[n] = value("compact_revision"); hash[n] = value("hash"); votes[compacted[n], hash[n]]++; if (value("member_id") == own "") me = n }
     END { for (i = 1; me && i <= n; i++) if (compacted[i] == compacted[me] && hash[i] != hash[me] && 2 * votes[compacted[i], hash[i]] > n) exit 0; exit 1 }'; then
   rm -f -- "$name.new"
-  echo "fatal: no backup was saved, because the data of this etcd member differs from the majority; run clusterctl doctor" >&2
+  echo "fatal: no backup was saved, because the data of this etcd member differs from the majority" >&2
   exit 1
 fi
 printf '%x %s\n' "$(field ClusterID)" "$(field Revision)" >"$name.revision"

@@ -1,6 +1,8 @@
 package etcd
 
 import (
+	"fmt"
+
 	"clusterctl/components"
 	res "clusterctl/components/resource"
 	"clusterctl/provision/remedy"
@@ -16,8 +18,8 @@ const (
 )
 
 // guardScript fails unless the directory $0 has a log file or the permit $1 exists.
-const guardScript = `for f in "$0"/*.wal; do [ ! -e "$f" ] || exec rm -f "$1"; done; [ -e "$1" ] || ` +
-	`{ echo "fatal: the etcd data is missing from ${0%/*}; ` + string(guardAdvice) + `" >&2; exit 1; }`
+var guardScript = `for f in "$0"/*.wal; do [ ! -e "$f" ] || exec rm -f "$1"; done; [ -e "$1" ] || ` +
+	fmt.Sprintf(`{ echo "fatal: the etcd data is missing from ${0%%/*}; %s" >&2; exit 1; }`, guardAdvice)
 
 const guardAdvice remedy.Text = "mount its disk, or run clusterctl doctor"
 

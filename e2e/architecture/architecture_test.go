@@ -121,6 +121,7 @@ var layers = []struct {
 	{"phases/reboot", append(below, "phases/access", "phases/disruption", "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube", "phases/lock", "phases/plan", "phases/state")},
 	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/inputs", "phases/kube", "phases/state")},
 	{"phases/kubeadm", append(below, "phases/cluster", "phases/kube", "phases/observe", "phases/state")},
+	{"phases/salvage", append(below, "phases/cluster")},
 	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
 	{"phases/status", append(below, "phases/access", "phases/disruption", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe", "phases/state")},

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"clusterctl/phases/observe"
 	"clusterctl/provision/host"
 )
 
@@ -25,7 +24,7 @@ func (e *Clients) journal(ctx context.Context, name, unit string) string {
 
 // LastError returns a clause that says why a unit crashed last, or "".
 func (e *Clients) LastError(ctx context.Context, name, unit string) string {
-	if cause := observe.FatalLine(e.journal(ctx, name, unit)); cause != "" {
+	if cause := fatalCause(e.journal(ctx, name, unit)); cause != "" {
 		return "; its last error was: " + cause
 	}
 	return ""
@@ -40,7 +39,7 @@ func (e *Clients) LastLines(name, unit string) func(context.Context) string {
 		}
 		lines := slices.DeleteFunc(strings.Split(log, "\n"), stackFrame.MatchString)
 		text := "last lines of the " + unit + " log on " + name + ":\n" + strings.Join(lines[max(0, len(lines)-20):], "\n")
-		if cause := observe.FatalLine(log); cause != "" {
+		if cause := fatalCause(log); cause != "" {
 			return "last fatal error of " + unit + ": " + cause + "\n" + text
 		}
 		return text

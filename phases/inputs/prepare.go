@@ -15,7 +15,6 @@ import (
 	"clusterctl/components/network"
 	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
-	"clusterctl/phases/salvage"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
@@ -40,7 +39,7 @@ type Sources struct {
 	Request cluster.Request
 	Bundles *cluster.Bundles // that an earlier survey of the same run loaded; may be nil
 	Import  *cluster.Import  // the running cluster that a new state describes; nil for a new cluster
-	Salvage *salvage.Cluster // the running cluster whose lost state is rebuilt; may be nil
+	Salvage *cluster.Salvage // the running cluster whose lost state is rebuilt; may be nil
 
 	// StoredKeys uses the keys in the state even if the spec asks for other CAs or another KMS plugin.
 	StoredKeys bool

@@ -116,7 +116,7 @@ func (o *Operation) cutOffRun(ctx context.Context, seen status.Status, there ope
 		return nil // a journal that cannot be read is told of by status
 	}
 	f := finding.Finding{Check: "status", Severity: finding.SeverityWarning, Message: "unfinished run: " + seen.UnfinishedRun}
-	if what, repeat := strings.CutSuffix(f.Message, "; "+string(again)); repeat && seen.Rollout != nil && seen.Interrupted {
+	if what, repeat := strings.CutSuffix(f.Message, fmt.Sprintf("; %s", again)); repeat && seen.Rollout != nil && seen.Interrupted {
 		f.Message, f.Remedy = what, remedy.Textf("%s: %s", again, seen.Rollout.Resume)
 	}
 	return []finding.Finding{f}

@@ -11,7 +11,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
-	"clusterctl/phases/salvage"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
@@ -29,7 +28,7 @@ type Run struct {
 
 	Adoption cluster.AdoptionStep
 	Import   *cluster.Import   // the running cluster, for the first run of an adoption
-	Salvage  *salvage.Cluster  // the running cluster, for the first run of a state recovery
+	Salvage  *cluster.Salvage  // the running cluster, for the first run of a state recovery
 	Findings []finding.Finding // from before the run, shown with its plan
 	Notes    []string          // for the plan
 

@@ -9,8 +9,8 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/kubernetes"
-	"clusterctl/components/linux"
 	"clusterctl/components/renewal"
+	"clusterctl/phases/cluster"
 	"clusterctl/pki"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -18,17 +18,9 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Cluster is what the hosts know about their cluster.
-type Cluster struct {
-	Keys     pki.Salvage
-	Identity linux.IdentityFile
-	Adopted  bool     // the cluster came from kubeadm
-	Notes    []string // what could not be recovered
-}
-
 // Read reads all hosts. It needs every control-plane and etcd host, because their certificates cannot be reissued until
 // the lost CAs are replaced.
-func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.Pool, parallel int) (*Cluster, error) {
+func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.Pool, parallel int) (*cluster.Salvage, error) {
 	machines := make([]machine, len(inv.Hosts))
 	err := fanout.Each(ctx, parallel, inv.Hosts, func(i int, h inventory.Host) error {
 		handle, err := pool.Get(h.Name)
@@ -46,10 +38,10 @@ func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.
 	return combine(machines, inv.ExternalEtcd)
 }
 
-func combine(machines []machine, externalEtcd bool) (*Cluster, error) {
+func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
 	planes := slices.DeleteFunc(slices.Clone(machines), func(m machine) bool { return m.Role != inventory.ControlPlane })
 	first := planes[0]
-	out := &Cluster{Identity: first.identity, Adopted: len(first.files[adoption.MarkerPath]) > 0}
+	out := &cluster.Salvage{Identity: first.identity, Adopted: len(first.files[adoption.MarkerPath]) > 0}
 	out.Keys = pki.Salvage{ClusterUID: first.identity.UID, Trusted: map[pki.Authority][]byte{}, Chains: first.files[kubernetes.ChainsPath],
 		ServiceAccount: pki.NewSecret(first.files[components.ServiceKeyPath])}
 	for _, m := range planes {

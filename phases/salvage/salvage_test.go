@@ -24,7 +24,7 @@ import (
 )
 
 // read runs Read on hosts that have the files of a model. On cp-2, one file is empty.
-func read(t *testing.T, c *cluster.Model, emptied string) (*salvage.Cluster, error) {
+func read(t *testing.T, c *cluster.Model, emptied string) (*cluster.Salvage, error) {
 	t.Helper()
 	all, err := c.Resources(nil, cluster.Everything)
 	if err != nil {

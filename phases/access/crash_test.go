@@ -1,4 +1,4 @@
-package observe
+package access
 
 import (
 	"strings"
@@ -13,7 +13,7 @@ func TestFatalLineIsFoundAboveTheStack(t *testing.T) {
 		`E0102 run.go:72] "command failed" err="bad flag"` + "\n":                    `E0102 run.go:72] "command failed" err="bad flag"`,
 		"panic: repaired since\nStopping etcd.service - etcd...\n":                   "",
 	} {
-		if got := FatalLine(log); got != want {
+		if got := fatalCause(log); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -1,0 +1,14 @@
+package cluster
+
+import (
+	"clusterctl/components/linux"
+	"clusterctl/pki"
+)
+
+// Salvage is what the hosts know about a cluster whose state is lost.
+type Salvage struct {
+	Keys     pki.Salvage
+	Identity linux.IdentityFile
+	Adopted  bool     // the cluster came from kubeadm
+	Notes    []string // what could not be recovered
+}
