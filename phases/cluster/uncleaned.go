@@ -16,7 +16,8 @@ func (c *Model) StillUncleaned() []inventory.Host {
 		return now.SSH.Address != ""
 	})
 	for _, l := range c.Leaving {
-		if l.Away && l.Host.SSH.Address != "" && !c.Spec.Spec.Provider.MakesHosts() {
+		reassigned := slices.ContainsFunc(c.Inventory.Hosts, func(h inventory.Host) bool { return takes(h, l.Host) })
+		if l.Away && !reassigned && l.Host.SSH.Address != "" && !c.Spec.Spec.Provider.MakesHosts() {
 			out = append(out, l.Host)
 		}
 	}

@@ -208,9 +208,7 @@ func TestAHostThatStaysIsNotEmptiedForOneThatLeaves(t *testing.T) {
 		t.Fatal(err)
 	}
 	for s := range engine.Each(v.Planned) {
-		if !strings.HasSuffix(s.Key.Name, "/clusterctl-removed-hosts") { // The removed machine may still run elsewhere.
-			t.Errorf("%s %s", s.Verb, s.Key)
-		}
+		t.Errorf("%s %s", s.Verb, s.Key)
 	}
 	if want := "its address was reassigned to " + worker + "; if the removed machine is still running, shut it down"; !slices.ContainsFunc(v.Notes, func(n string) bool { return strings.HasSuffix(n, want) }) {
 		t.Errorf("notes %q, want one that ends in %q", v.Notes, want)
