@@ -155,7 +155,7 @@ type Access struct {
 	// Groups to bind to the role.
 	Groups []string `json:"groups,omitempty"`
 	// Namespaces in which to grant the role. Missing namespaces are created. Default: cluster-wide. Must not be empty if set.
-	Namespaces []string `json:"namespaces,omitempty" omitted:"grant the role in the whole cluster"`
+	Namespaces []string `json:"namespaces,omitempty" omitted:"grant the role in the whole cluster; to revoke the role, remove the entry"`
 }
 
 // checkAuthentication has the rules of Kubernetes (k8s.io/apiserver/pkg/apis/apiserver/validation) but for the

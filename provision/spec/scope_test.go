@@ -88,7 +88,7 @@ spec:
 	}
 	for file, text := range map[string]string{"c.yaml": team, base: "extends: " + base + "\n"} {
 		_, err := Parse("c.yaml", []byte(text+"metadata: {name: dev}\n"))
-		want := file + ":10: spec.access[0].namespaces: must not be empty; fill it in, or omit the field to grant the role in the whole cluster"
+		want := file + ":10: spec.access[0].namespaces: must not be empty; fill it in, or omit the field to grant the role in the whole cluster; to revoke the role, remove the entry"
 		if invalid, ok := errors.AsType[*Error](err); !ok || invalid.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
