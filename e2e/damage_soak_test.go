@@ -60,9 +60,10 @@ const (
 	restoreLoses = "all changes to API objects since the backup"
 )
 
-// secondEtcd is the founder of a cluster that an earlier release created, after a start without its data.
+// secondEtcd is the founder of a cluster that an earlier release created, after a start without its data. Its start file
+// has another token, as it does after a restore. With the same token, etcd panics when the real leader reaches it.
 var secondEtcd = damage{name: "SecondEtcdCluster", diagnosis: []string{"runs a separate etcd cluster"}, loss: "writes that it accepts do not reach the other members",
-	inflict: onTarget("rm /etc/systemd/system/etcd.service.d/require-data.conf && systemctl daemon-reload && " + loseData)}
+	inflict: onTarget("sed -i s/TOKEN=/TOKEN=old-/ " + startFile + " && rm /etc/systemd/system/etcd.service.d/require-data.conf && systemctl daemon-reload && " + loseData)}
 
 var controlPlaneDamage = []damage{
 	divergedData, lostDataDisk,
