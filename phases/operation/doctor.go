@@ -81,6 +81,11 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	problems := o.problems(v, seen, drift)
 	causes := slices.DeleteFunc(slices.Clone(problems), func(f finding.Finding) bool { return !status.IsCause(f) })
 	found := slices.Concat(checks, causes, drift, slices.DeleteFunc(problems, status.IsCause))
+	for i, f := range found {
+		if strings.HasPrefix(f.Code, status.CrashCode) || f.Code == "unlisted-nodes" {
+			found[i].Code = "" // Scripts know these findings by the code "status".
+		}
+	}
 	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(causesFirst(found)))}, nil
 }
 
