@@ -35,8 +35,8 @@ type contents struct {
 	checksums map[string]uint32 // of each stored revision
 }
 
-// scan reads every revision in the "key" bucket of a snapshot or a member's database.
-func scan(path string) (out contents, err error) {
+// viewDatabase reads a snapshot or a member's database, which may be damaged.
+func viewDatabase(path string, read func(*bolt.Tx) error) (err error) {
 	// bbolt panics on a damaged page, and its memory map faults on a truncated file.
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -46,12 +46,17 @@ func scan(path string) (out contents, err error) {
 	}()
 	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
-		return out, err
+		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	return db.View(read)
+}
+
+// scan reads every revision in the "key" bucket of a snapshot or a member's database.
+func scan(path string) (out contents, err error) {
 	out.encrypted, out.nodes = map[string]string{}, map[string][]byte{}
 	out.checksums = map[string]uint32{}
-	err = db.View(func(tx *bolt.Tx) error {
+	err = viewDatabase(path, func(tx *bolt.Tx) error {
 		if meta := tx.Bucket([]byte("meta")); meta != nil {
 			out.storage = string(meta.Get([]byte("storageVersion")))
 		}
@@ -71,8 +76,7 @@ func scan(path string) (out contents, err error) {
 	return out, err
 }
 
-// add records one revision. An encrypted value starts with "k8s:enc:PROVIDER:VERSION:KEY:" (k8s.io/apiserver,
-// pkg/server/options/encryptionconfig).
+// add records one revision.
 func (c *contents) add(revision []byte) error {
 	var kv mvccpb.KeyValue
 	if err := proto.Unmarshal(revision, &kv); err != nil {
@@ -92,10 +96,8 @@ func (c *contents) add(revision []byte) error {
 		c.heartbeat = kv.Value
 	}
 	delete(c.encrypted, string(kv.Key)) // A restore compacts the earlier revisions, so their keys are not needed.
-	if rest, encrypted := bytes.CutPrefix(kv.Value, []byte("k8s:enc:")); encrypted {
-		if fields := bytes.SplitN(rest, []byte(":"), 4); len(fields) == 4 {
-			c.encrypted[string(kv.Key)] = string(fields[2])
-		}
+	if value, encrypted := parseCiphertext(kv.Value); encrypted {
+		c.encrypted[string(kv.Key)] = value.key
 	}
 	return nil
 }

@@ -40,6 +40,15 @@ func (s Store) Verify(k Kept, bare bool) (*cluster.Backup, error) {
 	return &cluster.Backup{Path: k.Path, SHA256: sha, Size: size, Open: open, Begun: time.Now()}, nil
 }
 
+// VerifyToOpen is Verify for a backup that is only read. Its errors never suggest a restore.
+func (s Store) VerifyToOpen(k Kept, bare bool) error {
+	b, err := s.Verify(k, true)
+	if err == nil && b.Bare && !bare {
+		return remedy.Refuse("%s is not a valid etcd snapshot: %v; %s", k.Path, etcdapi.ErrBare, remedy.Text("to open a raw database file, add --database"))
+	}
+	return err
+}
+
 // Keys refuses a backup that this cluster's keys do not fit, and returns what has its API servers read it. What was
 // written by etcdctl says nothing of its cluster.
 func (s Store) Keys(k Kept) (inputs.KeyChange, error) {
@@ -63,8 +72,7 @@ func (s Store) Keys(k Kept) (inputs.KeyChange, error) {
 	recall := func(keys *pki.Secrets, _ inputs.Sources) error {
 		for _, name := range names {
 			if err := keys.Recall(name); err != nil {
-				return remedy.Refuse("Secrets in %s cannot be read: %v; %s", k.Path, err, remedy.Textf(
-					"use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
+				return s.undecryptable(k.Path, err)
 			}
 		}
 		return nil
@@ -91,11 +99,23 @@ func describeAge(r *Record, lastWrite, now time.Time) string {
 	return fmt.Sprintf("the backup of cluster %s was taken at %s: all later changes will be lost", r.Cluster, at(r.Taken))
 }
 
-// fits refuses a backup of another cluster, and one of a newer Kubernetes.
-func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
+func (s Store) undecryptable(path string, err error) error {
+	return remedy.Refuse("Secrets in %s cannot be read: %v; %s", path, err, remedy.Textf(
+		"use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
+}
+
+func (s Store) sameCluster(path string, r *Record, stored *pki.Secrets) error {
 	if r.ClusterUID != stored.ClusterUID() {
 		return remedy.Refuse("%s is a backup of a different cluster; the backup is from cluster %s with uid %s; your cluster has uid %s; %s", path, r.Cluster, r.ClusterUID, stored.ClusterUID(),
 			remedy.Textf("to restore this backup, use the spec and state of the cluster that it came from; or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
+	}
+	return nil
+}
+
+// fits refuses a backup of another cluster, and one of a newer Kubernetes.
+func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
+	if err := s.sameCluster(path, r, stored); err != nil {
+		return err
 	}
 	wrote, unknown := version.NewSemver(r.Kubernetes)
 	if reads, err := version.NewSemver(s.Spec.Spec.Kubernetes.Version); err == nil && unknown == nil && wrote.GreaterThan(reads) {
