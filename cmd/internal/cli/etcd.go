@@ -16,7 +16,7 @@ import (
 
 func newEtcdCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{Use: "etcd", Short: "Inspect, back up and restore etcd"}
-	cmd.AddCommand(newEtcdStatusCommand(o), newEtcdBackupCommand(o), newEtcdBackupsCommand(o), newEtcdRestoreCommand(o), newEtcdDefragCommand(o))
+	cmd.AddCommand(newEtcdStatusCommand(o), newEtcdBackupCommand(o), newEtcdBackupsCommand(o), newEtcdExtractCommand(o), newEtcdRestoreCommand(o), newEtcdDefragCommand(o))
 	return cmd
 }
 
@@ -202,8 +202,9 @@ func newEtcdRestoreCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore SPEC --from FILE",
 		Short: "Restore etcd from a snapshot",
-		Long: "Restores etcd after quorum loss, data loss or an accidental deletion. All changes since the snapshot\n" +
-			"are lost, and the API is briefly unavailable. Pods that exist in the snapshot keep running.\n\n" +
+		Long: "Restores etcd after quorum loss or data loss. All changes since the snapshot are lost, and the API\n" +
+			"is briefly unavailable. Pods that exist in the snapshot keep running. To recover only some deleted\n" +
+			"objects, use \"etcd extract\" instead.\n\n" +
 			"If a control-plane host is permanently lost, first edit the spec to list its replacement.\n\n" +
 			"To undo a minor upgrade, set spec.kubernetes.version to the snapshot's version first.\n\n" +
 			"Each etcd host verifies the snapshot before anything is stopped, and keeps its previous data\n" +

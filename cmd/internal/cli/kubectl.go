@@ -22,20 +22,30 @@ import (
 )
 
 func newKubectlCommand(o *clusterOptions) *cobra.Command {
-	return &cobra.Command{
+	var source operation.BackupSource
+	cmd := &cobra.Command{
 		Use:   "kubectl SPEC [-- ARGUMENTS...]",
 		Short: "Run the bundled kubectl as cluster administrator",
 		Long: "Runs the kubectl that matches the cluster's version with the admin kubeconfig. Connections are\n" +
-			"tunneled over SSH through a control-plane host, so the API does not need to be directly reachable.",
+			"tunneled over SSH through a control-plane host, so the API does not need to be directly reachable.\n\n" +
+			"With --from, kubectl reads a backup instead, with its Secrets decrypted. The backup is served by an\n" +
+			"isolated, read-only API server on this machine, so the cluster can be down. This requires Linux.",
 		Example: "  clusterctl kubectl cluster.yaml -- get nodes -o wide\n" +
-			"  clusterctl kubectl cluster.yaml -- apply -f app.yaml",
+			"  clusterctl kubectl cluster.yaml -- apply -f app.yaml\n" +
+			"  clusterctl kubectl cluster.yaml --from latest -- get deployments --all-namespaces",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
+				if cmd.Flags().Changed("from") || source.Database {
+					return s.kubectlOnBackup(cmd.Context(), source, args[1:])
+				}
 				return s.kubectl(cmd.Context(), args[1:])
 			})
 		},
 	}
+	addBackupFlags(cmd, &source)
+	o.addBundleDirFlag(cmd)
+	return cmd
 }
 
 func (s *session) kubectl(ctx context.Context, args []string) error {
@@ -56,13 +66,17 @@ func (s *session) kubectl(ctx context.Context, args []string) error {
 		args = append([]string{"--tls-server-name=" + pki.ServerName}, args...)
 	}
 	err = throughTunnel(ctx, e.DialAPI, func(ctx context.Context, address string) *exec.Cmd {
-		c := exec.CommandContext(ctx, kubectl, append([]string{"--server=https://" + address}, args...)...)
-		c.Args[0] = "kubectl"
-		c.Env = append(c.Environ(), "KUBECONFIG="+kubeconfig)
-		c.Stdin, c.Stdout, c.Stderr = s.streams.In, view.Unfiltered(s.streams.Out), s.streams.Err
-		return c
+		return s.kubectlCommand(ctx, kubectl, kubeconfig, address, args)
 	})
 	return kubectlError(err, s.Spec.Path)
+}
+
+func (s *session) kubectlCommand(ctx context.Context, kubectl, kubeconfig, address string, args []string) *exec.Cmd {
+	c := exec.CommandContext(ctx, kubectl, append([]string{"--server=https://" + address}, args...)...)
+	c.Args[0] = "kubectl"
+	c.Env = append(c.Environ(), "KUBECONFIG="+kubeconfig)
+	c.Stdin, c.Stdout, c.Stderr = s.streams.In, view.Unfiltered(s.streams.Out), s.streams.Err
+	return c
 }
 
 // reach returns the hands for a program that is run against the API, and installs nothing. The pool must be closed.

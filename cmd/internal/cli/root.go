@@ -19,6 +19,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/phases/audit"
 	"clusterctl/phases/redact"
+	"clusterctl/phases/rehearsal"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
@@ -258,6 +259,7 @@ const (
 	exitUnreachable = 4
 	exitLocked      = 5
 	exitAdvisories  = audit.ExitFindings
+	exitRehearsal   = rehearsal.ExitFindings
 	exitInterrupted = 130
 	exitCrashed     = 134 // how shells report SIGABRT
 )
@@ -331,6 +333,7 @@ func exitCodesHelp() string {
 		{exitUnreachable, "a host is unreachable or rejected the login"},
 		{exitLocked, "another clusterctl process holds the cluster lock or changed the cluster state"},
 		{exitAdvisories, "\"audit\" found an advisory in linked code"},
+		{exitRehearsal, "\"upgrade plan --rehearse\" found a problem"},
 		{exitInterrupted, "interrupted"},
 		{exitCrashed, "clusterctl crashed (SIGABRT)"},
 	} {

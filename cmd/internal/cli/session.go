@@ -60,8 +60,12 @@ func (o *clusterOptions) addYesFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "skip the confirmation prompt")
 }
 
-func (o *clusterOptions) addFlags(cmd *cobra.Command, formats ...view.Format) {
+func (o *clusterOptions) addBundleDirFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.bundleDir, "bundle-dir", "", "bundle directory (default $CLUSTERCTL_CACHE/bundles or the user cache)")
+}
+
+func (o *clusterOptions) addFlags(cmd *cobra.Command, formats ...view.Format) {
+	o.addBundleDirFlag(cmd)
 	cmd.Flags().IntVar(&o.parallel, "parallel", 16, "`number` of hosts to process in parallel")
 	addOutputFlag(cmd, &o.format, formats...)
 }

@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -63,33 +65,59 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 }
 
 func newUpgradePlanCommand(o *clusterOptions, f *upgradeFlags) *cobra.Command {
+	var rehearse bool
 	cmd := &cobra.Command{
 		Use:   "plan SPEC",
 		Short: "Show the upgrade path, order, disruption and blockers",
 		Long: "Checks the hosts, etcd, the API and the new binaries without changing the cluster. Exits with 3 if\n" +
 			"the upgrade path is unsupported or the new binaries reject the spec's flags, and with 1 if another\n" +
-			"check blocks the upgrade.",
-		Example: "  clusterctl upgrade plan cluster.yaml\n  clusterctl upgrade plan cluster.yaml --to v1.37.3 -o json",
-		Args:    cobra.ExactArgs(1),
+			"check blocks the upgrade.\n\n" +
+			"With --rehearse, also runs the current and the target control plane on isolated copies of a new etcd\n" +
+			"snapshot. Reports components that fail, objects that become unreadable and workloads that would\n" +
+			"restart, and then exits with 7. This requires Linux and the bundles of both versions.",
+		Example: "  clusterctl upgrade plan cluster.yaml\n  clusterctl upgrade plan cluster.yaml --to v1.37.3 -o json\n" +
+			"  clusterctl upgrade plan cluster.yaml --rehearse -o markdown",
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := o.openUpgrade(args[0], f, f.to)
 			if err != nil {
 				return err
 			}
 			defer s.Close()
-			v, err := s.Look(cmd.Context())
-			if err != nil {
-				return err
-			}
-			if err := view.NewOutput(o.streams.Out, o.format).Upgrade(shownUpgrade(v)); err != nil {
-				return err
-			}
-			return o.saidOnce(errors.Join(o.ShowFindings(v.Findings), v.Verdict()), v.Findings)
+			return s.planUpgrade(cmd.Context(), rehearse)
 		},
 	}
-	o.addFlags(cmd)
+	o.addFlags(cmd, view.Markdown)
 	f.add(cmd)
+	cmd.Flags().BoolVar(&rehearse, "rehearse", false, "test the target version on an isolated copy of the cluster's data")
 	return cmd
+}
+
+func (s *session) planUpgrade(ctx context.Context, rehearse bool) error {
+	if err := requireLinux("--rehearse", runtime.GOOS); rehearse && err != nil {
+		return err
+	}
+	v, err := s.Look(ctx)
+	if err != nil {
+		return err
+	}
+	shown := shownUpgrade(v)
+	if rehearse {
+		shown.Rehearsal, err = s.Rehearse(ctx, v)
+	}
+	if shown.Rehearsal != nil {
+		for i, f := range shown.Rehearsal.Findings { // A component's error can quote its arguments.
+			shown.Rehearsal.Findings[i].Message = s.filter.Message(f.Message)
+		}
+	}
+	blocked := errors.Join(v.Verdict(), err)
+	if blocked != nil {
+		shown.Errors = strings.Split(s.filter.Message(blocked.Error()), "\n")
+	}
+	if err := view.NewOutput(s.streams.Out, s.format).Upgrade(shown); err != nil {
+		return err
+	}
+	return s.saidOnce(errors.Join(s.ShowFindings(v.Findings), cmp.Or(blocked, shown.Rehearsal.Verdict())), v.Findings)
 }
 
 func (f *upgradeFlags) add(cmd *cobra.Command) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"clusterctl/phases/rehearsal"
 	"clusterctl/provision/remedy"
 )
 
@@ -15,6 +16,9 @@ type Upgrade struct {
 	Components []ComponentChange `json:"components"`       // in the order in which they move
 	Stages     []Stage           `json:"stages"`           // what is restarted, in order
 	Disruption []string          `json:"disruption"`       // what users of the cluster may notice
+
+	Rehearsal *rehearsal.Report `json:"rehearsal,omitempty"`
+	Errors    []string          `json:"-"` // for Markdown, whose readers do not see standard error
 }
 
 // ComponentChange is one component's way.
@@ -35,11 +39,19 @@ type Stage struct {
 // Upgrade writes u.
 func (o Output) Upgrade(u Upgrade) error {
 	u.Versions, u.Components, u.Stages, u.Disruption = orEmpty(u.Versions), orEmpty(u.Components), orEmpty(u.Stages), orEmpty(u.Disruption)
+	if o.Format == Markdown {
+		return o.print(upgradeMarkdown(u))
+	}
+	if u.Rehearsal != nil {
+		r := *u.Rehearsal
+		r.Findings, r.Existing = orEmpty(r.Findings), orEmpty(r.Existing)
+		u.Rehearsal = &r
+	}
 	answer := struct {
 		Schema string `json:"schema"`
 		Upgrade
 	}{schema, u}
-	return o.write(answer, func() string { return o.upgradeText(u) })
+	return o.write(answer, func() string { return o.upgradeText(u) + o.rehearsalText(u.Rehearsal) })
 }
 
 func (o Output) upgradeText(u Upgrade) string {

@@ -1,0 +1,69 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"clusterctl/phases/extract"
+	"clusterctl/provision/remedy"
+)
+
+// Extracted is the result of "etcd extract".
+type Extracted struct {
+	Cluster string `json:"cluster"`
+	Path    string `json:"path"` // of the manifests
+	Spec    string `json:"-"`    // path
+	extract.Result
+}
+
+// Extracted writes e.
+func (o Output) Extracted(e Extracted) error {
+	e.Omitted, e.Unreadable, e.Volumes, e.Notes = orEmpty(e.Omitted), orEmpty(e.Unreadable), orEmpty(e.Volumes), orEmpty(e.Notes)
+	answer := struct {
+		Schema string `json:"schema"`
+		Extracted
+	}{schema, e}
+	return o.write(answer, func() string { return o.extractedText(e) })
+}
+
+func (o Output) extractedText(e Extracted) string {
+	var b strings.Builder
+	b.WriteString(o.table([]string{"KIND", "OBJECTS", "LEFT OUT BECAUSE"}, countByKind(slices.Concat(e.Objects, e.Omitted))) + "\n")
+	for _, u := range e.Unreadable {
+		fmt.Fprintf(&b, "Unreadable: %s: %s\n", oneLine(u.String()), oneLine(u.Reason))
+	}
+	for _, note := range e.Notes {
+		fmt.Fprintf(&b, "Note: %s\n", oneLine(note))
+	}
+	word := func(text string) string { return remedy.Word(oneLine(text)) }
+	fmt.Fprintf(&b, "Wrote %s. The cluster is unchanged. To create the objects:\n  %s\n", oneLine(e.Path),
+		remedy.Textf("clusterctl kubectl %s -- apply --server-side -f %s", word(e.Spec), word(e.Path)))
+	for _, v := range e.Volumes {
+		claim, again := oneLine(v.Namespace+"/"+v.Claim), remedy.Textf("extract the volume and its claim first, with --object %s", word("ns/"+v.Namespace+",pv/"+v.Name+",pvc/"+v.Claim))
+		if !v.Retained {
+			fmt.Fprintf(&b, "\nClaim %s gets a new, empty volume, because %s was not retained.\nIf its data still exists, %s\n", claim, oneLine(v.Name), again)
+			continue
+		}
+		fmt.Fprintf(&b, "\nClaim %s stays Pending while its retained volume is Released. To bind them again:\n  %s\nIf the PersistentVolume object was deleted too, %s\n", claim,
+			remedy.Textf("clusterctl kubectl %s -- patch pv %s --type=json --patch %s", word(e.Spec), word(v.Name), word(v.Patch)), again)
+	}
+	return b.String()
+}
+
+// countByKind returns a row for each kind and reason, in order of appearance.
+func countByKind(entries []extract.Entry) (rows [][]string) {
+	counts := map[[2]string]int{}
+	for _, e := range entries {
+		key := [2]string{e.Kind, cmp.Or(e.Reason, "-")}
+		if counts[key]++; counts[key] == 1 {
+			rows = append(rows, []string{key[0], "", key[1]})
+		}
+	}
+	for _, row := range rows {
+		row[1] = strconv.Itoa(counts[[2]string{row[0], row[2]}])
+	}
+	return rows
+}
