@@ -55,6 +55,7 @@ var measurements = []measurement{
 	{"bastion", "first up of 5 SSH hosts through a bastion, and no-op up with an 80 ms round trip", measureBastion},
 	{"rotation", "new certificates and keys on examples/local-ha.yaml, under writes", measureRotation},
 	{"backup", "save and restore of a gigabyte on examples/local-ha.yaml, under writes", measureBackup},
+	{"open-backup", "first answer of kubectl from a small and a 1 GB snapshot", measureOpenBackup},
 	{"vip", "rolling reboot and virtual IP failover on examples/local-ha.yaml, under writes", measureVirtualIP},
 	{"resume", "up of examples/local.yaml, killed twenty times", measureResume},
 	{"links", "growth from 1 to 3 to 5 control planes and back, with the operator's link cut at random moments", measureLinks},

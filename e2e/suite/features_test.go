@@ -26,6 +26,7 @@ var featureTests = map[string][]string{
 	"Drains that wait":                {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestRolloutsProtectWorkloads/RebootKeepsAReplicaReady"},
 	"Automatic certificate renewal":   {"TestHALong/AfterAYearOffEverythingComesBackByItself", "TestHALong/EveryKeyIsReplacedWhileTheClusterServes"},
 	"Hourly etcd backups":             {"TestHA/ABackupIsRestored", "TestWhatIsSaidIsTrue/OffSiteBackupRestoresALostControlPlane"},
+	"Backups that open with kubectl":  {"TestBackupCopy/KubectlOnlyReads", "TestBackupCopy/ExtractRecoversANamespace", "TestBackupCopy/RehearsalNamesARemovedAPI"},
 	"Hardened defaults":               {"TestAddons/AnAuditorFindsNothing", "TestAddons/ACompanysLoginAndRegistry", "TestAddons/PoliciesBlockAndOpen"},
 	"Helm charts and manifests":       {"TestAddons/ABrokenChartLeavesTheFormerPodsServing"},
 	"cloud controller for SSH hosts":  {"TestSSHCloudController"},
