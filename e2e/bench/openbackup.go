@@ -29,9 +29,12 @@ func measureOpenBackup(ctx context.Context, b *bench) (out []row, err error) {
 		if _, err := b.clusterctl(ctx, "etcd", "backup", path); err != nil {
 			return err
 		}
+		// The memory target is for clusterctl alone, and this run includes etcd and an API server.
+		defer func(rss int64, run string) { b.maxRSS, b.maxRun = rss, run }(b.maxRSS, b.maxRun)
+		b.maxRSS = 0
 		took, err := b.clusterctl(ctx, "kubectl", path, "--from", "latest", "--", "get", "namespace", "default")
 		if err == nil {
-			out = append(out, figure("kubectl --from, "+size+" snapshot", took.Seconds(), "s", target))
+			out = append(out, figure("kubectl --from, "+size+" snapshot", took.Seconds(), "s", target), figure("its largest process", float64(b.maxRSS)/1e6, "MB", 0))
 		}
 		return err
 	}

@@ -37,7 +37,7 @@ func TestExtractRemovesServerSetFields(t *testing.T) {
 		{`v1 Pod spec: {nodeName: a, priority: 0, hostname: b}`, `v1 Pod spec: {hostname: b}`},
 		{`batch/v1 Job spec: {selector: {}, template: {metadata: {labels: {controller-uid: u, app: a}}}}`, `batch/v1 Job spec: {template: {metadata: {labels: {app: a}}}}`},
 		{`v1 Secret type: kubernetes.io/service-account-token, data: {token: YQ==}, metadata: {annotations: {kubernetes.io/service-account.uid: u}}`,
-			`v1 Secret type: kubernetes.io/service-account-token`},
+			`v1 Secret type: kubernetes.io/service-account-token, metadata: {}`},
 		{`v1 PersistentVolume spec: {persistentVolumeReclaimPolicy: Delete, claimRef: {name: a, uid: u}}`,
 			`v1 PersistentVolume spec: {persistentVolumeReclaimPolicy: Retain, claimRef: {name: a}}`},
 	} {

@@ -25,7 +25,7 @@ func omit(objects []*object, named sets.Set[identity]) (kept []*object, omitted 
 		switch {
 		case named.Has(id):
 		case finished(u):
-			reason = "finished, and would run again"
+			reason = "already finished"
 		case managedEndpoints.Has(id), owner != nil && byUID[owner.UID] != nil && recreates(byUID[owner.UID], u):
 			reason = "recreated by the owner"
 		case generated(u):

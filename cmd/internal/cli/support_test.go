@@ -19,8 +19,8 @@ import (
 	"clusterctl/provision/host/hosttest"
 )
 
-// extract returns the files of a support bundle by their path below its root directory.
-func extract(t *testing.T, path string) map[string]string {
+// readSupportBundle returns the files of a support bundle by their path below its root directory.
+func readSupportBundle(t *testing.T, path string) map[string]string {
 	t.Helper()
 	f, err := os.Open(path)
 	noError(t, err)
@@ -89,7 +89,7 @@ func TestSupportBundleHasNoSecretAndSurvivesMissingHosts(t *testing.T) {
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, error %v", info, err)
 	}
-	files := extract(t, path)
+	files := readSupportBundle(t, path)
 	for name, want := range map[string]string{
 		"version.txt": "Kubernetes v1.37.3", "spec.yaml": "dsn: REDACTED", "history.json": `"id": "r1"`, "last-run.txt": "saw REDACTED", "status.txt": "cp-1",
 		"hosts/web-1/facts.txt": "saw REDACTED", "hosts/web-1/kubelet.log": "saw REDACTED", "hosts/web-1/kernel.log": "saw REDACTED", "missing.txt": "doctor.txt: ",
