@@ -151,6 +151,9 @@ func kubeletConfiguration(n components.Node) kubeletv1.KubeletConfiguration {
 // nameServers are what pods ask, in this order: the cache of their own host, where there is one, is passed by when it does
 // not answer.
 func nameServers(n components.Node) []string {
+	if servers := n.Spec.Spec.Addons.DNS.NameServers; len(servers) > 0 {
+		return slices.Clone(servers)
+	}
 	out := []string{n.Spec.DNSAddress().String()}
 	if n.Spec.Spec.Addons.DNS.Cache == "node" {
 		out = append([]string{n.Address()}, out...)

@@ -35,10 +35,14 @@ type Addons struct {
 
 // DNS configures name resolution for pods.
 type DNS struct {
-	// coredns runs CoreDNS as cluster DNS. With none, you run the Service kube-system/kube-dns yourself, on the tenth address of the Service range. Default coredns.
+	// coredns runs CoreDNS as cluster DNS. With none, you run the Service kube-system/kube-dns yourself, on the address of cluster DNS. Default coredns.
 	Server string `json:"server,omitempty" jsonschema:"enum=coredns,enum=none,default=coredns"`
 	// node runs a DNS cache on each node; none sends every query to cluster DNS. Default none.
 	Cache string `json:"cache,omitempty" jsonschema:"enum=node,enum=none,default=none"`
+	// Cluster IP of the DNS Service, in the first Service range. Default: the tenth address of that range.
+	Address string `json:"address,omitempty"`
+	// Name servers that the kubelets give to new pods, such as the address of your own node-local cache. At most three. Not valid with cache: node. Default: the address of cluster DNS.
+	NameServers []string `json:"nameServers,omitempty"`
 	// DNS servers for custom zones, such as corp.example: [192.0.2.53].
 	Zones map[string][]string `json:"zones,omitempty"`
 }

@@ -216,14 +216,22 @@ const dnsIndex = 10
 // service kubernetes.default.
 func (c *Cluster) APIServiceAddress() netip.Addr { return c.serviceAddress(1) }
 
-// DNSAddress is the tenth address of the service range, which cluster DNS has.
-func (c *Cluster) DNSAddress() netip.Addr { return c.serviceAddress(dnsIndex) }
+// DNSAddress returns the cluster IP of the DNS Service.
+func (c *Cluster) DNSAddress() netip.Addr {
+	if a, err := netip.ParseAddr(c.Spec.Addons.DNS.Address); err == nil {
+		return a
+	}
+	return c.serviceAddress(dnsIndex)
+}
 
 // DNSAddresses returns the address of cluster DNS in each Service range.
 func (c *Cluster) DNSAddresses() []netip.Addr {
 	var out []netip.Addr
 	for _, p := range c.Spec.Network.ServiceCIDRs() {
 		out = append(out, NthAddress(p, dnsIndex))
+	}
+	if len(out) > 0 {
+		out[0] = c.DNSAddress()
 	}
 	return out
 }

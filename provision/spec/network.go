@@ -59,6 +59,8 @@ func (v *validator) checkNetwork() {
 	}
 	v.checkDomain()
 	v.checkUpstreams()
+	v.checkDNSAddress()
+	v.checkNameServers()
 }
 
 // checkRange reads an address range; ok is false when it is none. Host bits are refused, because
