@@ -2,6 +2,7 @@ package phases
 
 import (
 	"slices"
+	"strings"
 
 	"clusterctl/components"
 	"clusterctl/components/adoption"
@@ -9,6 +10,8 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
+	"clusterctl/phases/health"
+	"clusterctl/provision/inventory"
 )
 
 // Adopt is the runbook that takes a running cluster over from kubeadm. It has the phases of Up in another order.
@@ -21,6 +24,7 @@ func Adopt() []engine.Phase {
 	return []engine.Phase{
 		{Name: "os", Doc: "configure kernel modules, sysctls and swap, and mark hosts as part of this cluster", Waves: baseWaves},
 		named(up, "bundle"),
+		{Name: "images", Doc: "pin the images that a rollback needs", Waves: pinWaves},
 		{Name: "settings", Doc: "apply the host settings", Waves: func(c *cluster.Model) ([]engine.Wave, error) { return hostSettingWaves(c), nil }},
 		{Name: "resume", Doc: "start the components whose static pods an interrupted run has stopped", Waves: stoppedWaves, Gates: gate.Serving},
 		named(up, "objects"), named(up, "runtime"),
@@ -39,17 +43,23 @@ func RollBack() []engine.Phase {
 		{Name: "apiserver", Doc: "return the API servers to static pods",
 			Waves: handback(engine.Wave{Before: gate.OtherAPIServers, Gates: gate.SteadyAPIServer}, "kube-apiserver"), Gates: gate.Serving},
 		{Name: "controllers", Doc: "return the controller managers and schedulers to static pods",
-			Waves: handback(engine.Wave{Gates: gate.ControllerPods}, "kube-controller-manager", "kube-scheduler"), Replan: true},
+			Waves: handback(engine.Wave{Gates: gate.ControllersInEitherForm}, "kube-controller-manager", "kube-scheduler"), Replan: true},
 		{Name: "nodes", Doc: "restore kubeadm's kubelets and kube-proxy pods", Waves: kubeadmNodeWaves},
 		{Name: "uninstall", Doc: "remove clusterctl's files and services", Waves: uninstallWaves},
 		{Name: "verify", Doc: "run all health checks", Waves: none, Gates: gate.Kubeadm},
 	}
 }
 
-// Finalize is the runbook that ends an adoption. It is Up, which now also replaces containerd, with two more phases.
+// Finalize is the runbook that ends an adoption. It is Up, which now also replaces containerd.
+// kubeadm's files are hidden while its phases restart each component, and deleted only when the cluster is healthy without them.
 func Finalize() []engine.Phase {
 	up := Up()
 	up = slices.Insert(up, index(up, "nodes"), engine.Phase{Name: "kubeadm-objects", Doc: "delete the API objects that only kubeadm uses", Waves: leftoverObjects})
+	up = slices.Insert(up, index(up, "etcd"), engine.Phase{Name: "hide", Doc: "hide kubeadm's files, so that the components restart without them", Waves: hideWaves})
+	for i := index(up, "hide"); i < index(up, "verify"); i++ {
+		up[i] = unhiding(up[i])
+	}
+	up = slices.Insert(up, 0, engine.Phase{Name: "resume", Doc: "restore the files that an interrupted run has hidden", Waves: unhideWaves})
 	return slices.Insert(up, index(up, "verify"), engine.Phase{Name: "kubeadm-files", Doc: "delete kubeadm's files and the copies for a rollback", Waves: leftoverFiles})
 }
 
@@ -117,12 +127,13 @@ func stoppedHandbacks(c *cluster.Model) ([]engine.Wave, error) {
 	return []engine.Wave{{Resources: rs, NoRevert: true}}, err
 }
 
-// handback is one wave with the given gates that returns the named components to kubeadm.
+// handback is one wave with the given gates that returns the named components to kubeadm. If a pod does not
+// become healthy, the engine starts its unit again.
 func handback(wave engine.Wave, names ...string) func(*cluster.Model) ([]engine.Wave, error) {
 	return func(c *cluster.Model) ([]engine.Wave, error) {
 		rs, err := c.Handbacks(names...)
 		w := wave
-		w.Resources, w.NoRevert = rs, true
+		w.Resources, w.Gates = rs, gate.WithPodLogs(w.Gates)
 		return []engine.Wave{w}, err
 	}
 }
@@ -130,11 +141,14 @@ func handback(wave engine.Wave, names ...string) func(*cluster.Model) ([]engine.
 // etcdHandbacks takes the only API server along with the only member. While that API server runs without etcd, the
 // kubelet's requests hang, which delays the start of the etcd pod.
 func etcdHandbacks(c *cluster.Model) ([]engine.Wave, error) {
-	names := []string{"etcd"}
+	names, gates := []string{"etcd"}, gate.EtcdMember
 	if len(c.Inventory.Members()) == 1 {
 		names = []string{"kube-apiserver", "etcd"}
+		gates = func(e *engine.Env, h inventory.Host) []health.Condition {
+			return append(gate.EtcdMember(e, h), gate.APIServer(e, h)...)
+		}
 	}
-	return handback(engine.Wave{Before: gate.EtcdCanSpare, Gates: gate.EtcdMember}, names...)(c)
+	return handback(engine.Wave{Before: gate.EtcdCanSpare, Gates: gates}, names...)(c)
 }
 
 func kubeadmNodeWaves(c *cluster.Model) ([]engine.Wave, error) {
@@ -145,7 +159,7 @@ func kubeadmNodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 		}
 		rs = append(rs, resource.Scheduling{Host: h.Name})
 	}
-	return []engine.Wave{{Resources: rs, Gates: gate.Kubelet, Restarted: gate.NodeRestarted, DisruptsNodes: true, NoRevert: true}}, err
+	return []engine.Wave{{Resources: rs, Gates: gate.Kubelet, Restarted: gate.NodeRestarted, DisruptsNodes: true}}, err
 }
 
 func uninstallWaves(c *cluster.Model) ([]engine.Wave, error) {
@@ -170,6 +184,51 @@ func leftoverFiles(c *cluster.Model) ([]engine.Wave, error) {
 	var rs []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Nodes()) {
 		rs = append(rs, adoption.LeftoverFiles(c.Node(h))...)
+	}
+	return []engine.Wave{{Resources: retired(c, resource.Deleted), Entry: gate.ControlPlane}, {Resources: rs, Why: "left from kubeadm"}}, nil
+}
+
+func retired(c *cluster.Model, state resource.RetiredState) (rs []resource.Resource) {
+	for _, h := range c.InScope(c.Inventory.Nodes()) {
+		rs = append(rs, adoption.Retired(c.Node(h), state))
+	}
+	return rs
+}
+
+// unhideWaves lets a component start that an interrupted run has left without a file.
+func unhideWaves(c *cluster.Model) ([]engine.Wave, error) {
+	return []engine.Wave{{Resources: retired(c, resource.InPlace)}}, nil
+}
+
+// hideWaves makes the following phases restart every component.
+func hideWaves(c *cluster.Model) ([]engine.Wave, error) {
+	unpin, err := pinWaves(c)
+	return append(unpin, engine.Wave{Resources: retired(c, resource.Hidden)}), err
+}
+
+// unhiding returns a phase whose waves restore the hidden files of all hosts if they fail.
+func unhiding(phase engine.Phase) engine.Phase {
+	inner := phase.Waves
+	phase.Waves = func(c *cluster.Model) ([]engine.Wave, error) {
+		waves, err := inner(c)
+		restore := retired(c, resource.InPlace)
+		for i := range waves {
+			waves[i].Rollback = slices.Concat(waves[i].Rollback, restore)
+		}
+		return waves, err
+	}
+	return phase
+}
+
+// pinWaves pins kubeadm's images while a rollback is possible, and unpins them otherwise.
+func pinWaves(c *cluster.Model) ([]engine.Wave, error) {
+	var rs []resource.Resource
+	for _, h := range c.InScope(c.Inventory.Nodes()) {
+		pin := resource.Pin{Host: h.Name}
+		if record := c.Adoption.Host(h.Name); c.Reversible() {
+			pin.Images = slices.Concat(record.Images, strings.Fields(record.SandboxImage))
+		}
+		rs = append(rs, pin)
 	}
 	return []engine.Wave{{Resources: rs}}, nil
 }

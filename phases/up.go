@@ -154,7 +154,7 @@ func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 		}
 		rs = append(rs, policy...)
 	}
-	metrics, err := kubernetes.MetricsObjects(c.Spec, c.Inventory)
+	metrics, _, err := c.MetricsObjects()
 	return []engine.Wave{{Resources: slices.Concat(rs, cloud, metrics, c.AddonRepairs())}}, err
 }
 

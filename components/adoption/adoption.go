@@ -20,7 +20,6 @@ const (
 	// DropIn is the name of the kubelet's drop-in in kubeadm's packages.
 	DropIn = "10-kubeadm.conf"
 
-	maskPath = components.UnitDir + "/kubelet.service.d/" + DropIn
 	// MarkerPath exists on every adopted host.
 	MarkerPath = components.StampDir + "/adopted"
 )
@@ -49,7 +48,7 @@ func Open(host, component string, rs []resource.Resource) []resource.Resource {
 			return key.Kind != resource.KindArtifact && !strings.HasPrefix(path.Base(key.Name), "crictl")
 		})
 	case "kubelet":
-		mask := components.Public(host, maskPath, []byte("# Written by clusterctl. This file hides the drop-in of kubeadm's package.\n"))
+		mask := components.Public(host, MaskPath("kubelet.service.d/"+DropIn), []byte("# Written by clusterctl. This file hides the drop-in of kubeadm's package.\n"))
 		return append([]resource.Resource{mask}, rs...)
 	}
 	for i, r := range rs {

@@ -1,6 +1,7 @@
 package resource
 
 import (
+	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -12,6 +13,8 @@ const (
 	KindProxyPod  Kind = "proxy-pod"
 	KindUninstall Kind = "uninstall"
 	KindLeftover  Kind = "leftover"
+	KindPin       Kind = "pin"
+	KindRetired   Kind = "retired-files"
 )
 
 // StaticPod is the digest of a unit whose component still runs as a static pod.
@@ -25,6 +28,7 @@ type Handback struct {
 	Host, Unit string
 	Manifest   string   // of its static pod; empty for the kubelet
 	Paths      []string // files that only the component reads; each is as it was before the adoption
+	DataOwner  string   // of etcd's data, as UID:GID; empty means root
 }
 
 func (h Handback) Key() Key       { return Key{h.Host, KindHandback, h.Unit} }
@@ -81,3 +85,48 @@ func (l Leftover) Object() *unstructured.Unstructured {
 	o.SetName(l.Name)
 	return o
 }
+
+// PinnedPath exists on a host while kubeadm's images are pinned.
+const PinnedPath = "/var/lib/clusterctl/pinned-images"
+
+// Pin protects kubeadm's images from garbage collection and pruning. Without images, it removes that protection.
+type Pin struct {
+	Host   string
+	Images []string
+}
+
+func (p Pin) Key() Key       { return Key{p.Host, KindPin, "images"} }
+func (p Pin) Digest() string { return strconv.FormatBool(len(p.Images) > 0) }
+func (p Pin) Title() string  { return "pins of kubeadm's images" }
+func (Pin) resource()        {}
+
+// RetiredPath lists the paths that are hidden on a host.
+const RetiredPath = "/var/lib/clusterctl/retired"
+
+// RetiredState is the progress of Retired.
+type RetiredState string
+
+// Values of RetiredState.
+const (
+	InPlace RetiredState = "in place"
+	Hidden  RetiredState = "hidden"
+	Deleted RetiredState = "deleted"
+)
+
+// Retired is the files of kubeadm that finalizing removes. They are hidden until the components have restarted without them.
+type Retired struct {
+	Host  string
+	Paths []string // a path that ends in a slash stands for the entries of that directory
+	Units []string // must restart after the files are hidden
+	State RetiredState
+}
+
+func (r Retired) Key() Key       { return Key{r.Host, KindRetired, RetiredPath} }
+func (r Retired) Digest() string { return string(r.State) }
+func (r Retired) Title() string {
+	if r.State == Hidden {
+		return "names of kubeadm's files"
+	}
+	return "hidden files of kubeadm"
+}
+func (Retired) resource() {}

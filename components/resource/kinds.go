@@ -38,6 +38,8 @@ var kinds = map[Kind]traits{
 	KindNoUnit:    {ByScript, ""},
 	KindOriginal:  {ByScript, "revert"},
 	KindPackage:   {ByScript, "install"},
+	KindPin:       {ByScript, ""},
+	KindRetired:   {ByScript, ""},
 	KindRecord:    {ByScript, ""},
 	KindReload:    {ByScript, "reload"},
 	KindRestored:  {ByScript, "restore"},

@@ -73,6 +73,8 @@ type Fact struct {
 	Unknown bool
 	// Foreign is set for an object of the API that was there before we applied it, or that people have made theirs.
 	Foreign bool
+	// TakenOver is set for a Foreign object that differs, and in which clusterctl already manages fields.
+	TakenOver bool
 	// Grant is what a live role binding grants, if the binding differs from the desired one.
 	Grant *Grant
 }

@@ -13,13 +13,17 @@ import (
 
 // kubeadmHost returns the only control-plane host of a kubeadm cluster, and the commands that convert it and roll it back.
 func kubeadmHost(t *testing.T) (s scenario, adopt, rollBack command) {
+	const dropIn, timer = "/etc/systemd/system/kubelet.service.d/20-site.conf", "/etc/systemd/system/etcd-backup.timer"
 	desired := desiredState(t, phasetest.SSHSpec(phasetest.NewVersion, 1, 0, "  network: {cni: none}\n"), phasetest.NewSecrets(t))
-	desired.Adoption = &state.Adoption{Stage: state.Converting}
+	desired.Adoption = &state.Adoption{Stage: state.Converting, Hosts: map[string]state.AdoptedHost{"cp-1": {Masks: []string{dropIn}}}}
 	const kubelet = sandbox.PackageUnitDir + "/kubelet.service"
 	s = scenario{host: "cp-1", files: sandbox.Files{
 		kubelet:                           sandbox.Text("[Service]\nExecStart=/usr/bin/kubelet\n" + installSection),
 		kubelet + ".d/" + adoption.DropIn: sandbox.Text("[Service]\nExecStart=\nExecStart=/usr/bin/kubelet --kubeconfig=/etc/kubernetes/kubelet.conf\n"),
-		memberData:                        sandbox.Text("data"),
+		dropIn:                            sandbox.Text("[Service]\nExecStart=\nExecStart=/usr/bin/kubelet --max-pods=200\n"),
+		timer:                             sandbox.Text("[Timer]\nOnCalendar=daily\n[Install]\nWantedBy=timers.target\n"),
+		"/etc/systemd/system/timers.target.wants/etcd-backup.timer": sandbox.Link(timer),
+		memberData: sandbox.Text("data"),
 
 		"/etc/systemd/system/multi-user.target.wants/kubelet.service": sandbox.Link(kubelet),
 	}}
@@ -48,6 +52,14 @@ func adoptionAbandoned(t *testing.T) scenario {
 func adoptionRollback(t *testing.T) scenario {
 	s, adopt, rollBack := kubeadmHost(t)
 	s.interrupted, s.next = rollBack, rollBack
+	return s.after(t, adopt)
+}
+
+func adoptionFinalized(t *testing.T) scenario {
+	s, adopt, _ := kubeadmHost(t)
+	s.files["/var/lib/kubelet/pki/kubelet.key"] = sandbox.Text("key")
+	s.interrupted = command{adopt.desired, cluster.Request{AdoptionStep: cluster.Finalize}, phases.Finalize()}
+	s.next = s.interrupted
 	return s.after(t, adopt)
 }
 

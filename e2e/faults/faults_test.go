@@ -16,6 +16,7 @@ var scenarios = []struct {
 	{"AdoptionResumed", adoptionResumed, 90},
 	{"AdoptionAbandoned", adoptionAbandoned, 90},
 	{"AdoptionRollback", adoptionRollback, 90},
+	{"AdoptionFinalized", adoptionFinalized, 90},
 }
 
 func TestFaultsAtSampledOperations(t *testing.T) {

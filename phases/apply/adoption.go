@@ -8,12 +8,30 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/event"
 )
 
-//go:embed adoption.sh
-var adoptionScript string
+var (
+	//go:embed adoption.sh
+	handoverScript string
+	//go:embed adoptionfiles.sh
+	hidingScript string
+	//go:embed adoptionimages.sh
+	pinningScript string
+
+	adoptionScript = handoverScript + hidingScript + pinningScript
+)
+
+// handedBack returns the unit of a handback with the files that it needs to start again.
+func handedBack(s plan.Step) reader {
+	out := reader{unit: s}
+	for _, path := range s.Want.(resource.Handback).Paths {
+		out.paths = append(out.paths, keptFile{path, observe.StampName(path)})
+	}
+	return out
+}
 
 // replacesPod reports whether a step starts a unit in place of a static pod.
 func replacesPod(s plan.Step) bool { return isUnit(s) && s.Have.Digest == resource.StaticPod }

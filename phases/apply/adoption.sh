@@ -39,13 +39,40 @@ stop_unit() { # name
   rm -f "$state/units/$1"
 }
 
-hand_back_pod() { # unit manifest paths...
-  unit=$1 manifest=$2 saved=$saved_manifests/${2##*/}
-  shift 2
+hand_back_pod() { # unit manifest data-owner paths...
+  unit=$1 manifest=$2 data_owner=$3 saved=$saved_manifests/${2##*/}
+  shift 3
   [ -e "$manifest" ] || [ -e "$saved" ] || refuse "$saved is missing, so $unit keeps running"
   stop_unit "$unit" && give_back "$@" && systemctl daemon-reload || return 1
-  [ "$unit" != etcd.service ] || { chown root:root /var/lib/etcd/. && chown -R root:root /var/lib/etcd/member; } || return 1
+  [ "$unit" != etcd.service ] || { chown "$data_owner" /var/lib/etcd/. && chown -R "$data_owner" /var/lib/etcd/member; } || return 1
   [ -e "$manifest" ] || copy_durably "$saved" "$manifest"
+}
+
+# take_back prepares the start of a unit whose static pod has failed.
+take_back() { # manifest node
+  stop_static_pod "$1" "$2" && { [ "${1##*/}" != etcd.yaml ] || chown etcd:etcd /var/lib/etcd/.; }
+}
+
+# save_unit_state records whether a unit was enabled and active before clusterctl replaces or hides its file.
+save_unit_state() { # path
+  case $1 in /etc/systemd/system/*.service | /etc/systemd/system/*.timer) set -- "${1##*/}" ;; *) return 0 ;; esac
+  for directory in /etc /usr/local/lib /usr/lib /lib; do
+    [ -f "$directory/systemd/system/$1" ] || continue
+    stamp foreign-units "$1" "$(unit_property "$1" ActiveState) $(unit_property "$1" UnitFileState)" && sync -f "$state/foreign-units"
+    return
+  done
+}
+
+# restore_unit_states follows the restoration of the units' files. The kubelet and containerd keep their running state.
+restore_unit_states() {
+  for saved in "$state"/foreign-units/*; do
+    [ -f "$saved" ] || continue
+    unit=${saved##*/}
+    [ "$(unit_property "$unit" LoadState)" = loaded ] || continue
+    IFS=' ' read -r was_active was_enabled <"$saved"
+    case $was_enabled in enabled | disabled) systemctl "${was_enabled%d}" --quiet "$unit" || return 1 ;; esac
+    case $unit:$was_active in kubelet.* | containerd.*) ;; *:active) systemctl start --no-block "$unit" || return 1 ;; esac
+  done
 }
 
 hand_back_kubelet() { # paths
@@ -89,7 +116,8 @@ uninstall() { # kubelet-directory directories...
     swap_on
     # shellcheck disable=SC2086 # No recorded path has a space.
     give_back $recorded && systemctl reenable --quiet kubelet.service && systemctl daemon-reload || return 1
-    unrestored=$(restore_settings)
+    restore_unit_states && unpin_images || return 1
+    unrestored=$(restore_settings rollback)
     [ -z "$unrestored" ] || refuse "cannot restore $unrestored"
     remove_own_snapshots && restore_directories "$@" && sync && rm -f "$state/installed" && sync -- "$state" || return 1
   fi

@@ -45,6 +45,7 @@ keep_foreign() { # paths, separated by spaces
   if [ -f "$state/installed" ]; then known=$nl$(cat "$state/installed")$nl; elif [ -e /opt/clusterctl ]; then return 0; fi
   for path in $1; do
     case $known in *"$nl$path$nl"*) continue ;; esac
+    save_unit_state "$path" || return 1
     [ -f "$path" ] || [ -h "$path" ] || continue
     copy=$state/foreign$path
     mkdir -p "${copy%/*}" && cp -a --remove-destination -- "$path" "$copy" && sync -f "${copy%/*}" || return 1
@@ -146,6 +147,7 @@ while IFS=$tab read -r op a b c d; do
       for f in "$state/former/$a"/*; do [ -h "$f" ] || set -- "$@" "$f"; done
       sync -- "$@" || die "sync the rollback files of $a" ;;
     restore)
+      end_hiding unhide_file || die "restore kubeadm's files"
       f=$state/former/$a
       if [ -r "$f/paths" ]; then
         while IFS=$tab read -r name path; do
@@ -202,7 +204,13 @@ while IFS=$tab read -r op a b c d; do
     take-over) as_planned "$c"
       stop_static_pod $d </dev/null || die "stop the static pod of $a"
       systemctl restart --no-block "$a" && stamp units "$a" "$b" || die "start $a" ;;
-    hand-back-pod) hand_back_pod "$a" "$b" $c </dev/null || die "restore $b" ;;
+    hand-back-pod) hand_back_pod "$a" "$b" "$c" $d </dev/null || die "restore $b" ;;
+    take-back) take_back "$a" "$b" </dev/null || die "stop the static pod of $a" ;;
+    pin) pin_images $a </dev/null || die "pin kubeadm's images" ;;
+    unpin) unpin_images </dev/null || die "unpin kubeadm's images" ;;
+    hide) hide_files $a || die "hide kubeadm's files" ;;
+    unhide) end_hiding unhide_file || die "restore kubeadm's files" ;;
+    delete-hidden) end_hiding remove_tree || die "delete kubeadm's files" ;;
     hand-back-kubelet) hand_back_kubelet $a </dev/null || die "restore kubeadm's kubelet" ;;
     uninstall) uninstall "$a" $b </dev/null || die "remove clusterctl's files" ;;
     *) die "unknown operation $op" ;;

@@ -66,6 +66,8 @@ func kindSamples(t *testing.T) []kindSample {
 		{want: resource.Restored{Host: h, Path: "/a", Backup: "/b"}, text: "restore b to a new etcd data directory", probe: "path\t/a"},
 		{want: resource.Swap{Host: h}, text: "turn swap off"},
 		{want: resource.Sysctl{Host: h, Name: "a.b", Value: "1", Setting: setting}, text: "set a.b = 1", probe: "sysctl\ta.b", revert: resource.EntryPath(resource.KindSysctl, "a.b")},
+		{want: resource.Pin{Host: h, Images: []string{"etcd"}}, text: "create pins of kubeadm's images", probe: "path\t" + resource.PinnedPath},
+		{want: resource.Retired{Host: h, Paths: []string{"/a"}, State: resource.Hidden}, text: "update names of kubeadm's files", probe: "path\t/a"},
 		{want: resource.Uninstall{Host: h}, have: there, text: "delete clusterctl's files and services", probe: "tree\t/var/lib/clusterctl/"},
 		{want: resource.Unit{Host: h, Name: "a.service"}, text: "start a.service", probe: "unit\ta.service"},
 		{want: resource.ProxyPod{Host: h}, text: "stop kube-proxy pod of kubeadm"},

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -28,7 +29,15 @@ func operation(s plan.Step) (string, error) {
 		if r.Manifest == "" {
 			return fields("hand-back-kubelet", strings.Join(r.Paths, " ")), nil
 		}
-		return fields("hand-back-pod", r.Unit, r.Manifest, strings.Join(r.Paths, " ")), nil
+		return fields("hand-back-pod", r.Unit, r.Manifest, cmp.Or(r.DataOwner, "0:0"), strings.Join(r.Paths, " ")), nil
+	case resource.Pin:
+		if len(r.Images) == 0 {
+			return fields("unpin"), nil
+		}
+		return fields("pin", strings.Join(r.Images, " ")), nil
+	case resource.Retired:
+		verb := map[resource.RetiredState]string{resource.InPlace: "unhide", resource.Hidden: "hide", resource.Deleted: "delete-hidden"}[r.State]
+		return fields(verb, strings.Join(r.Paths, " ")), nil
 	case resource.Uninstall:
 		return fields("uninstall", r.KubeletDir, strings.Join(r.Directories, " ")), nil
 	case resource.Sysctl:

@@ -179,6 +179,11 @@ umask 022
   mkdir -p "${f%/*}" && cp -a --remove-destination -- "$state/foreign$f" "$f" || printf 'left\t%s, which must be restored from %s\n' "$f" "$state/foreign$f"
 done)
 [ -z "$left" ] || { printf '%s\n' "$left"; exit 0; }
+rm -f $state/foreign-units/kubelet.service $state/foreign-units/containerd.service # They stay disabled.
+rmdir $state/foreign-units 2>/dev/null
+[ ! -d $state/foreign-units ] || { systemctl daemon-reload && restore_unit_states; } ||
+  { printf 'left\tthe state of the units that %s lists\n' $state/foreign-units; exit 0; }
+discard $state/foreign-units
 rm -f $state/installed $state/packages.log $state/*.new $state/*.prom
 discard $state/identity.json $state/foreign $state/adopted # in this order: a removal that is cut off before needs both
 rmdir $state 2>/dev/null

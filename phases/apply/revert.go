@@ -70,6 +70,9 @@ func undoOperations(steps []plan.Step) *bytes.Buffer {
 		if replacesPod(u.unit) { // The restored manifest starts the component again.
 			ops.WriteString(fields("stop", u.unit.Key.Name) + "\n")
 		}
+		if back, ok := u.unit.Want.(resource.Handback); ok && back.Manifest != "" {
+			ops.WriteString(fields("take-back", back.Manifest, back.Host) + "\n")
+		}
 		ops.WriteString(fields("restore", u.unit.Key.Name) + "\n")
 	}
 	units = slices.DeleteFunc(units, func(u reader) bool { return replacesPod(u.unit) })
@@ -103,7 +106,9 @@ func interrupted(steps []plan.Step) []reader {
 			paths = append(paths, settingFiles(s)...)
 		case s.Key.Kind == resource.KindFile, s.Key.Kind == resource.KindLink, s.Key.Kind == resource.KindNoFile:
 			paths = append(paths, keptFile{s.Key.Name, observe.StampName(s.Key.Name)})
-		case s.Key.Kind.InAPI(), s.Key.Kind == resource.KindHandback:
+		case s.Key.Kind.InAPI():
+		case s.Key.Kind == resource.KindHandback && s.Interrupts(): // In reverse order, etcd starts before its API server.
+			out = slices.Insert(out, 0, handedBack(s))
 		case replacesPod(s):
 			manifest := s.Want.(resource.Unit).Manifest
 			out, paths = append(out, reader{s, append(paths, keptFile{manifest, observe.StampName(manifest)})}), nil

@@ -1,6 +1,9 @@
 # The kernel settings that clusterctl and the kubelet change, with the values that they set.
 kernel_settings='net/ipv4/ip_forward=1
 net/ipv6/conf/all/forwarding=1
+net/bridge/bridge-nf-call-iptables=1
+net/bridge/bridge-nf-call-ip6tables=1
+net/bridge/bridge-nf-call-arptables=1
 kernel/panic=10
 kernel/panic_on_oops=1
 vm/overcommit_memory=1
@@ -9,7 +12,8 @@ vm/panic_on_oom=0'
 save_settings() {
   [ ! -e "$state/installed" ] && [ ! -d "$state/units" ] || return 0
   for s in $kernel_settings; do
-    was=$(cat "/proc/sys/${s%=*}" 2>/dev/null) && [ "$was" != "${s#*=}" ] || continue
+    was=$(cat "/proc/sys/${s%=*}" 2>/dev/null) || case $s in net/bridge/*) was=0 ;; *) continue ;; esac # br_netfilter is not loaded.
+    [ "$was" != "${s#*=}" ] || continue
     printf '%s %s %s\n' "${s%=*}" "${s#*=}" "$was"
   done >"$state/sysctl"
 }
@@ -53,7 +57,7 @@ reload_daemon() {
 }
 # restore_settings runs after the cluster's files and devices are removed. It prints what it could not restore.
 # A value that was changed again stays. So does forwarding if a bridge, such as podman's, may depend on it.
-restore_settings() {
+restore_settings() { # "rollback" if the host returns to kubeadm
   for daemon in firewalld NetworkManager ufw selinux; do
     [ -e "$state/reloads/$daemon" ] || continue
     case $daemon in # ufw and SELinux store what they have loaded.
@@ -66,8 +70,8 @@ restore_settings() {
   rmdir "$state/reloads" 2>/dev/null
   [ -f "$state/sysctl" ] || return 0
   while IFS=' ' read -r name ours was; do
-    case $name in net/*) ! ls -d /sys/class/net/*/bridge >/dev/null 2>&1 || continue ;; esac
-    [ "$(cat "/proc/sys/$name")" != "$ours" ] || echo "$was" >"/proc/sys/$name"
+    case ${1:-}:$name in rollback:net/bridge/*) ;; *:net/bridge/*) continue ;; *:net/*) ! ls -d /sys/class/net/*/bridge >/dev/null 2>&1 || continue ;; esac
+    [ "$(cat "/proc/sys/$name" 2>/dev/null)" != "$ours" ] || echo "$was" >"/proc/sys/$name"
   done <"$state/sysctl"
   rm -f "$state/sysctl"
 }

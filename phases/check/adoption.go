@@ -5,21 +5,18 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
-	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"clusterctl/components"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/state"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
-	"clusterctl/provision/timescale"
 )
 
 // CloseAdoption returns the commands that continue an open adoption.
@@ -28,7 +25,7 @@ func CloseAdoption(a state.Adoption, spec string) remedy.Text {
 	case state.Converting:
 		return remedy.Textf("to resume the adoption: clusterctl adopt %[1]s; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
 	case state.RollingBack:
-		return remedy.Textf("to finish the rollback: clusterctl adopt %s --rollback", spec)
+		return remedy.Textf("to finish the rollback: clusterctl adopt %[1]s --rollback; to keep the cluster with clusterctl: clusterctl adopt %[1]s", spec)
 	case state.Finalizing:
 		return remedy.Textf("to finish finalizing: clusterctl adopt %s --finalize", spec)
 	}
@@ -70,10 +67,6 @@ func openAdoption(_ context.Context, in Input) []finding.Finding {
 				remedy.Textf("revert the change until the adoption is closed; %s", CloseAdoption(record, c.Spec.Path))))
 		}
 	}
-	if step == cluster.RollBack && record.Stage != state.RollingBack && !record.Expires.IsZero() && time.Now().After(record.Expires) {
-		out = append(out, finding.Refusal(c.Spec.Path, "cannot roll back: the first of kubeadm's certificates expired on "+record.Expires.Format(time.DateOnly),
-			remedy.Textf("keep the cluster with clusterctl: clusterctl adopt %s --finalize", c.Spec.Path)))
-	}
 	return out
 }
 
@@ -114,35 +107,27 @@ func adoptionHealth(_ context.Context, in Input) []finding.Finding {
 	return out
 }
 
-// kubeadmMounts warns about workloads such as etcd backup jobs, which use kubeadm's certificates from the host.
-func kubeadmMounts(ctx context.Context, in Input) []finding.Finding {
-	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
-	defer cancel()
-	pods, err := in.Kube.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return unchecked("", "the volumes of pods", err)
-	}
-	jobs, err := in.Kube.BatchV1().CronJobs(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return unchecked("", "the volumes of CronJobs", err)
-	}
-	var out []finding.Finding
-	inspect := func(kind string, meta metav1.ObjectMeta, pod corev1.PodSpec) {
-		if slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool {
-			return v.HostPath != nil && (strings.HasPrefix(v.HostPath.Path, components.PKIDir) || path.Clean(v.HostPath.Path) == components.KubernetesDir)
-		}) {
-			out = append(out, finding.Finding{Check: "workloads", Severity: finding.SeverityWarning,
-				Message: fmt.Sprintf("%s %s/%s mounts %s, from which kubeadm's certificates will be deleted", kind, meta.Namespace, meta.Name, components.PKIDir),
-				Remedy:  "point it at clusterctl's certificates, which docs/guides/kubeadm.md lists"})
+// onNodes runs a check on each reachable node in the run's scope.
+func onNodes(ctx context.Context, in Input, check func(inventory.Host, host.Host) ([]finding.Finding, error)) ([]finding.Finding, error) {
+	nodes := in.Cluster.Where(in.Cluster.Inventory.Nodes(), func(s cluster.HostStatus) bool { return s.InScope() && s.Reach == cluster.Reachable })
+	found := make([][]finding.Finding, len(nodes))
+	err := fanout.Each(ctx, max(in.Parallel, 1), nodes, func(i int, h inventory.Host) error {
+		handle, err := in.Hosts.Get(h.Name)
+		if err == nil {
+			found[i], err = check(h, handle)
 		}
-	}
-	for _, p := range pods.Items {
-		if _, mirror := p.Annotations[corev1.MirrorPodAnnotationKey]; !mirror || p.Labels["tier"] != "control-plane" {
-			inspect("pod", p.ObjectMeta, p.Spec)
+		for j := range found[i] {
+			found[i][j].Host = h.Name
 		}
-	}
-	for _, j := range jobs.Items {
-		inspect("CronJob", j.ObjectMeta, j.Spec.JobTemplate.Spec.Template.Spec)
-	}
-	return out
+		return err
+	})
+	return slices.Concat(found...), err
+}
+
+// WithoutBundle is Plan without the checks that need binaries.
+func WithoutBundle(ctx context.Context, op Operation, in Input) ([]finding.Finding, error) {
+	in.Operation = op
+	return run(ctx, in, func(c Check) bool {
+		return (c.Blocks&op != 0 || c.Code == SpecFiles) && !slices.Contains([]string{"arguments", "bundle", "upgrade-arguments"}, c.Code)
+	})
 }

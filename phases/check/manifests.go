@@ -16,7 +16,38 @@ import (
 // rejectedManifests reports the objects of manifests and charts that the API server rejected in a dry run. A rejection is
 // an error only if the run is certain to fail on it, and repairs nothing before it gets there.
 func rejectedManifests(_ context.Context, in Input) []finding.Finding {
-	return rejections(in.Planned, in.Cluster.Spec.Path)
+	return append(rejections(in.Planned, in.Cluster.Spec.Path), rejectedBuiltIns(in)...)
+}
+
+// rejectedBuiltIns reports the rejections of clusterctl's own objects that no earlier step resolves: all at the start
+// or the end of an adoption, and otherwise that of another address for cluster DNS.
+func rejectedBuiltIns(in Input) (out []finding.Finding) {
+	for s := range engine.Each(in.Planned) {
+		m, ok := s.Want.(resource.Manifest)
+		if !ok || !s.Have.Rejected || fromSpec(m) {
+			continue
+		}
+		f := finding.Finding{Check: "manifests", Severity: finding.SeverityError, Message: m.Describe() + ": " + s.Have.Detail}
+		switch {
+		case m.Key().Name == "Service/kube-system/kube-dns" && s.Have.Cause != resource.Denied && s.Have.Cause != resource.Dependent && restartsKubelet(in):
+			f.Remedy = "set spec.addons.dns.address to the cluster IP of the Service; to move cluster DNS to a free address, delete the Service, and recreate all pods after the run"
+		case startsAdoptionStep(in):
+			f.Remedy = "exempt the object from the rule that rejects it, or remove the object that conflicts with it"
+		default:
+			continue
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+func restartsKubelet(in Input) bool {
+	for s := range engine.Each(in.Planned) {
+		if s.Key.Name == "kubelet.service" && s.Interrupts() {
+			return true
+		}
+	}
+	return false
 }
 
 func rejections(planned []engine.Planned, specPath string) []finding.Finding {

@@ -2,15 +2,19 @@ package cluster
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
+	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
+	"clusterctl/phases/observe"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
 )
 
 // AdoptionStep is what a run does with a cluster that comes from kubeadm.
@@ -58,6 +62,8 @@ func (c *Model) NextAdoption() *state.Adoption {
 		return c.Adoption.At(state.RollingBack)
 	case c.AdoptionStep == Finalize:
 		return c.Adoption.At(state.Finalizing)
+	case c.AdoptionStep == Convert && c.Adoption.Stage == state.RollingBack:
+		return c.Adoption.At(state.Converting)
 	}
 	return c.Adoption
 }
@@ -82,11 +88,14 @@ func (c *Model) kubeadmComponents(h inventory.Host) []string {
 }
 
 // countKubeadm adds kubeadm's components to those that run. The adoption has checked that their versions fit the spec.
-func (c *Model) countKubeadm(facts resource.Facts) {
+func (c *Model) countKubeadm(seen Snapshot) {
 	for _, r := range KubeadmUnits(c) {
 		key := r.Key()
-		name, fact := strings.TrimSuffix(key.Name, ".service"), facts[key]
+		name, fact := strings.TrimSuffix(key.Name, ".service"), seen.Facts[key]
 		if !fact.Active || fact.Digest != resource.StaticPod && fact.Digest != resource.OtherProgram {
+			continue
+		}
+		if c.AdoptionStep == Convert && podIsDown(name, seen.Reports[key.Host]) {
 			continue
 		}
 		running := map[string]string{name: c.Release.Kubernetes} // The host's map belongs to the snapshot.
@@ -96,6 +105,15 @@ func (c *Model) countKubeadm(facts resource.Facts) {
 		maps.Copy(running, c.Running[key.Host])
 		c.Running[key.Host] = running
 	}
+}
+
+// podIsDown reports whether a static pod does not listen on a host that an earlier run has changed.
+func podIsDown(component string, r observe.Report) bool {
+	port, isPod := map[string]uint16{
+		spec.EtcdMember: components.EtcdPeerPort, spec.APIServer: components.APIServerPort,
+		spec.ControllerManager: components.ControllerManagerPort, spec.Scheduler: components.SchedulerPort,
+	}[component]
+	return isPod && len(r.Recorded) > 0 && len(r.Listening) > 0 && !slices.ContainsFunc(r.Listening, func(a netip.AddrPort) bool { return a.Port() == port })
 }
 
 // Handbacks returns the resources that give the named components back to kubeadm, on every host in the run's scope.
@@ -109,7 +127,13 @@ func (c *Model) Handbacks(names ...string) (out []resource.Resource, err error) 
 			if err != nil {
 				return nil, err
 			}
-			out = append(out, adoption.Handback(h.Name, name, rs))
+			back := adoption.Handback(h.Name, name, rs)
+			for _, d := range c.Adoption.Host(h.Name).Directories { // Earlier releases recorded only the outer directory.
+				if d.Path == components.EtcdDataDir || d.Path == components.EtcdMemberDir {
+					back.DataOwner = d.Owner
+				}
+			}
+			out = append(out, back)
 		}
 	}
 	return out, nil

@@ -19,6 +19,7 @@ func AdoptionSettings(c *spec.Cluster) map[string]string {
 		"network.nodeMaskIPv6": fmt.Sprint(n.NodeMaskIPv6), "network.clusterDomain": n.ClusterDomain, "network.kubeProxy": n.KubeProxy,
 		"controlPlane.endpoint": cp.Endpoint, "controlPlane.virtualIP": cp.VirtualIP,
 		"addons.dns.server": a.DNS.Server, "addons.dns.cache": a.DNS.Cache, "addons.metrics": a.Metrics, "addons.storage": a.Storage, "addons.ingress": a.Ingress,
+		"addons.dns.address": a.DNS.Address, "addons.dns.nameServers": strings.Join(a.DNS.NameServers, ","),
 	}
 	if k.KMS != nil {
 		out["kubernetes.kms"] = k.KMS.Name + " at " + k.KMS.SocketPath

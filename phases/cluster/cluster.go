@@ -191,6 +191,7 @@ func (c *Model) of(comp components.Component, n components.Node) ([]resource.Res
 	if err != nil {
 		return nil, fmt.Errorf("%s on %s: %w", comp.Name(), n.Host.Name, err)
 	}
+	rs = slices.Insert(rs, 0, adoption.Masks(n.Host.Name, comp.Name(), c.Adoption.Host(n.Host.Name).Masks)...)
 	if n.Reversible {
 		rs = adoption.Open(n.Host.Name, comp.Name(), rs)
 	} else if comp.Name() == "containerd" {

@@ -14,6 +14,7 @@ import (
 // Resolve returns the model of an observed cluster. It is pure and does not change its inputs.
 func Resolve(desired Desired, snapshot Snapshot, request Request) (*Model, error) {
 	c := fromReports(desired, snapshot, request)
+	snapshot.Facts = c.withoutForeign(snapshot)
 	c.resolveIdentity(snapshot)
 	c.resolveMembership(snapshot)
 	c.resolveObjects(snapshot)
@@ -63,7 +64,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces, NodeMaskIPv6: max(r.NodeMaskIPv6, c.Live.NodeMaskIPv6),
 		}
 	}
-	c.countKubeadm(snapshot.Facts)
+	c.countKubeadm(snapshot)
 	return c
 }
 

@@ -159,7 +159,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		addons = append(addons, own...)
 	}
 	var texts components.Texts
-	if src.Bundle != nil {
+	if src.Bundle != nil || src.Import != nil {
 		roles, err := addon.Access(src.Spec, addons)
 		if err != nil {
 			return Prepared{}, err

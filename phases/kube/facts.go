@@ -127,6 +127,7 @@ func (c *Client) manifestFact(ctx context.Context, m resource.Manifest, defined 
 	fact.Foreign = !made(live)
 	if fact.Digest != m.Digest() {
 		fact.Grant = resource.GrantOf(live)
+		fact.TakenOver = fact.Foreign && slices.ContainsFunc(live.GetManagedFields(), func(f metav1.ManagedFieldsEntry) bool { return f.Manager == FieldManager })
 	}
 	return fact
 }

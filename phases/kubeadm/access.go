@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -112,12 +113,15 @@ func (t *translation) webhookConfig(p *pod, flag string) []byte {
 		embed(&c.CertificateAuthority, &c.CertificateAuthorityData)
 	}
 	for _, user := range config.AuthInfos {
+		if file := beside(name, user.ClientCertificate); !Expiration(p.file(file)).IsZero() {
+			t.warn(nil, "replace the copy before it expires", "the spec has a copy of %s for --%s, which nothing renews; it expires on %s", p.onHost(file), flag, Expiration(p.file(file)).Format(time.DateOnly))
+		}
 		embed(&user.ClientCertificate, &user.ClientCertificateData)
 		embed(&user.ClientKey, &user.ClientKeyData)
 	}
 	text, err = clientcmd.Write(*config)
 	t.unsupported(p, flag, err)
-	return text
+	return []byte(t.toHost(p, string(text)))
 }
 
 func admissionConfig(text []byte) (config apiserverv1.AdmissionConfiguration, err error) {
@@ -170,7 +174,7 @@ func (t *translation) admission(p *pod) {
 		config.APIVersion, config.Plugins = apiserverv1.SchemeGroupVersion.String(), others
 		text, err := yaml.Marshal(config)
 		t.unsupported(p, flag, cmp.Or(err, kubernetes.CheckAdmissionConfig(text)))
-		t.out.Kubernetes.AdmissionConfigPath = t.save("admission.yaml", text)
+		t.out.Kubernetes.AdmissionConfigPath = t.save("admission.yaml", []byte(t.toHost(p, string(text))))
 	}
 }
 

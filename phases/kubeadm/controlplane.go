@@ -240,5 +240,5 @@ func (t *translation) scheduler(p *pod) {
 		text, err = yaml.Marshal(config)
 	}
 	t.unsupported(p, "config", cmp.Or(err, kubernetes.CheckSchedulerConfig(text)))
-	t.out.Kubernetes.SchedulerConfigPath = t.save("scheduler.yaml", text)
+	t.out.Kubernetes.SchedulerConfigPath = t.save("scheduler.yaml", []byte(t.toHost(p, string(text))))
 }

@@ -49,9 +49,9 @@ func topField(name string) string {
 
 func (m *Machine) runningKubeletFields() map[string]string {
 	if live := m.liveKubeletConfig(); live != nil {
-		return kubeletFields(live)
+		return m.resolveKubeletLinks(kubeletFields(live))
 	}
-	return kubeletFields(m.kubeletConfig())
+	return m.resolveKubeletLinks(kubeletFields(m.kubeletConfig()))
 }
 
 func (m *Machine) runningKubelet() settings {

@@ -1,7 +1,6 @@
 package kubeadm
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"clusterctl/components/adoption"
 	etcdcomponent "clusterctl/components/etcd"
 	"clusterctl/components/kubernetes"
+	"clusterctl/phases/fileuse"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
@@ -60,7 +60,7 @@ func (m *Machine) runningControlPlane() settings {
 	for _, name := range adoption.StaticPods() {
 		p := m.pod(name)
 		for flag, value := range p.flags {
-			p.flags[flag] = cmp.Or(p.onHost(value), value)
+			p.flags[flag] = fileuse.ReplacePaths(value, p.onHost)
 		}
 		if len(p.flags) == 0 {
 			p.flags = parseFlags(m.commandLine(name + "-command"))

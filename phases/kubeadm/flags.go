@@ -6,6 +6,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"clusterctl/components/release"
@@ -21,6 +22,10 @@ var listFlag = regexp.MustCompile(`^((en|dis)able-admission-plugins|allowed-unsa
 	`(kube|qos|system)-reserved|kubelet-preferred-address-types|node-labels|oidc-(required-claim|signing-algs)|\w+-manager-policy-options|` +
 	`requestheader-(allowed-names|extra-headers-prefix|\w+-headers)|runtime-config|service-account-(issuer|key-file)|tls-cipher-suites|watch-cache-sizes)$`)
 
+// booleanFlag matches flags for which 1, 0, t and f are booleans.
+var booleanFlag = regexp.MustCompile(`^(enable-.*|.*-(auth|automatic-reload|check|profiling|auto-tls)|allocate-node-cidrs|allow-privileged|authentication-token-webhook|auto-tls|` +
+	`cgroups-per-qos|configure-cloud-routes|fail-swap-on|leader-elect|profiling|rotate-.*|service-account-(extend-token-expiration|lookup)|shutdown-send-retry-after|use-service-account-credentials)$`)
+
 // eachFlag yields the names and values of a command line.
 func eachFlag(args []string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
@@ -35,7 +40,11 @@ func eachFlag(args []string) iter.Seq2[string, string] {
 					value = args[i+1]
 				}
 			}
-			if !yield(strings.ReplaceAll(name, "_", "-"), value) {
+			name = strings.ReplaceAll(name, "_", "-")
+			if on, err := strconv.ParseBool(value); err == nil && (booleanFlag.MatchString(name) || len(value) > 1 && !strings.HasPrefix(name, "oidc-")) {
+				value = strconv.FormatBool(on)
+			}
+			if !yield(name, value) {
 				return
 			}
 		}

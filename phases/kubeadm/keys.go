@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/components"
+	"clusterctl/components/adoption"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -116,16 +117,13 @@ func sans(chain []*x509.Certificate) (names []string) {
 // expiry finds the first expiration among the certificates that kubeadm's components need after a rollback.
 func (t *translation) expiry(m *Machine) {
 	record := &t.Import.Record
-	for name, content := range m.Files {
-		if strings.HasSuffix(name, ".conf") {
-			_, user := kubeconfig(content)
-			content = user.ClientCertificateData
-		} else if name != "kubelet-certificate" && (!strings.HasPrefix(name, components.PKIDir) || !strings.HasSuffix(name, ".crt")) {
-			continue
-		}
-		certs, _ := certutil.ParseCertsPEM(content)
-		if len(certs) > 0 && certs[0].NotAfter.After(t.Now) && (record.Expires.IsZero() || certs[0].NotAfter.Before(record.Expires)) {
-			record.Expires = certs[0].NotAfter.UTC()
+	files := adoption.Credentials(m.isControlPlane(), m.Files[adoption.Manifest(etcd)] != nil)
+	if _, user := kubeconfig(m.Files[components.KubernetesDir+"/kubelet.conf"]); user.ClientCertificate == adoption.KubeletCertificate {
+		files = append(files, "kubelet-certificate")
+	}
+	for _, file := range files {
+		if expires := Expiration(m.Files[file]); expires.After(t.Now) && (record.Expires.IsZero() || expires.Before(record.Expires)) {
+			record.Expires = expires
 		}
 	}
 	_, admin := kubeconfig(m.Files[adminConf])

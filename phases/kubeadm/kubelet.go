@@ -12,7 +12,6 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/containerd"
-	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -36,6 +35,11 @@ func (m *Machine) kubeletConfig() map[string]any {
 		}
 	}
 	return config
+}
+
+// staticPodPath returns the directory from which the kubelet runs static pods, or "".
+func (m *Machine) staticPodPath() string {
+	return cmp.Or(m.kubeletFlags()["pod-manifest-path"], m.runningKubeletFields()["staticPodPath"])
 }
 
 func (t *translation) clusterDomain() string {
@@ -62,12 +66,7 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 	if setting("failSwapOn", "fail-swap-on", "true") == "false" {
 		t.out.Host.Swap = "allow"
 	}
-	if ranges := spec.ParseCIDRs(t.out.Network.ServiceCIDR); len(ranges) > 0 {
-		if have, want := setting("clusterDNS", "cluster-dns", "none"), spec.NthAddress(ranges[0], 10).String(); have != want {
-			t.block(m, remedy.Textf("serve cluster DNS on %s, and point the kubelets there; spec.addons.dns.cache can replace a node-local cache later", want),
-				"the kubelet gives pods the name server %s, but clusterctl uses the tenth address of the Service range", have)
-		}
-	}
+	t.nameServers(m, setting("clusterDNS", "cluster-dns", ""))
 	setting("readOnlyPort", "read-only-port", "0") // The comparison reports that the port closes.
 	t.externalCloud = args.take("cloud-provider") == "external" || t.externalCloud
 	labels = args.take("node-labels")
@@ -79,14 +78,21 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 		"register-with-taints", "root-dir", "rotate-certificates", "rotate-server-certificates", "runtime-cgroups"} {
 		delete(args, name)
 	}
-	resolver, hasResolver := t.takeResolver(m, config, args)
-	args.omit(map[string][]string{"kubeconfig": {components.KubernetesDir + "/kubelet.conf"}})
+	resolver, hasResolver := takeResolver(config, args)
+	for name, usual := range map[string]string{
+		"anonymous-auth": "false", "authentication-token-webhook": "true", "authorization-mode": "Webhook", "client-ca-file": components.ClusterCAPath,
+		"kubeconfig": components.KubernetesDir + "/kubelet.conf", "pod-manifest-path": adoption.ManifestDir,
+	} {
+		if args[name] == "" || m.canonical(args[name]) == usual {
+			delete(args, name)
+		}
+	}
 	t.refuseOwnedKubeletSettings(m, config, args, map[string][]string{
-		"address": {"0.0.0.0", "::"}, "authentication.anonymous.enabled": {"false"}, "authentication.webhook.cacheTTL": {"0s", "2m", "2m0s"},
+		"address": {"0.0.0.0", "::", m.address()}, "authentication.anonymous.enabled": {"false"}, "authentication.webhook.cacheTTL": {"0s", "2m", "2m0s"},
 		"authentication.webhook.enabled": {"true"}, "authentication.x509.clientCAFile": {components.ClusterCAPath}, "authorization.mode": {"Webhook"},
 		"authorization.webhook.cacheAuthorizedTTL": {"0s", "5m", "5m0s"}, "authorization.webhook.cacheUnauthorizedTTL": {"0s", "30s"},
 		"cgroupsPerQOS": {"true"}, "clusterDomain": {t.clusterDomain()}, "healthzBindAddress": {"127.0.0.1", "::1"}, "healthzPort": {"10248"},
-		"port": {"10250"}, "staticPodPath": {adoption.ManifestDir},
+		"port": {"10250"}, "staticPodPath": {adoption.ManifestDir, ""},
 	})
 	keepKubeletDefaults(config, args)
 	if hasResolver {
@@ -97,7 +103,7 @@ func (t *translation) kubelet(m *Machine) (config map[string]any, args flags, la
 
 // takeResolver removes the kubelet's resolvConf from its settings, and reports whether the spec must set it. An empty
 // value gives pods none of the host's name servers.
-func (t *translation) takeResolver(m *Machine, config map[string]any, args flags) (file string, custom bool) {
+func takeResolver(config map[string]any, args flags) (file string, custom bool) {
 	file, custom = config["resolvConf"].(string)
 	if flag, ok := args["resolv-conf"]; ok {
 		file, custom = flag, true
@@ -106,9 +112,6 @@ func (t *translation) takeResolver(m *Machine, config map[string]any, args flags
 	delete(args, "resolv-conf")
 	if !custom || file == "/etc/resolv.conf" || file == "/run/systemd/resolve/resolv.conf" { // clusterctl selects one of these.
 		return "", false
-	}
-	if file != "" {
-		t.warn(m, "to give new hosts that file, add it to spec.host.files", "the kubelet's resolvConf %s stays on the host, but the spec does not have its content", file)
 	}
 	return file, true
 }
@@ -152,7 +155,7 @@ func (t *translation) refuseOwnedKubeletSettings(m *Machine, config map[string]a
 		}
 		return spec.OwnsKubeletField(name)
 	})
-	left := flags(flatten(owned))
+	left := flags(m.resolveKubeletLinks(flatten(owned)))
 	left.omit(usual)
 	for name := range args {
 		if spec.OwnsArg(spec.Kubelet, name) {

@@ -46,10 +46,11 @@ func (m *Machine) pod(name string) *pod {
 		p.mounts[at] = ""
 		for _, v := range p.manifest.Spec.Volumes {
 			if v.Name == mount.Name && v.HostPath != nil {
-				p.mounts[at] = path.Join(v.HostPath.Path, mount.SubPath)
+				p.mounts[at] = m.canonical(path.Join(v.HostPath.Path, mount.SubPath))
 			}
 		}
 	}
+	p.resolveLinks()
 	return p
 }
 
@@ -74,7 +75,7 @@ func (p *pod) onHost(inside string) string {
 	for dir := path.Clean(inside); strings.HasPrefix(dir, "/") && dir != "/"; dir = path.Dir(dir) {
 		if outside := p.mounts[dir]; outside != "" {
 			p.used[dir] = true
-			return outside + strings.TrimPrefix(path.Clean(inside), dir)
+			return p.machine.canonical(outside + strings.TrimPrefix(path.Clean(inside), dir))
 		}
 	}
 	return ""
@@ -85,17 +86,20 @@ func (p *pod) file(inside string) []byte { return p.machine.Files[p.onHost(insid
 
 // referenced returns the host paths of the configuration files that the translation reads.
 func (m *Machine) referenced() []string {
-	api, sched := m.pod(apiServer), m.pod(scheduler)
-	paths := []string{m.kubeletFlags()["config"], sched.onHost(sched.flags["config"]), components.EtcdDataDir, m.pod(etcd).dataDir()}
+	api := m.pod(apiServer)
+	paths := append(m.linkCandidates(), m.kubeletFlags()["config"], components.EtcdDataDir, m.pod(etcd).dataDir())
 	paths = append(paths, m.environmentFiles()...)
 	if dir := m.kubeletFlags()["config-dir"]; dir != "" {
 		paths = append(paths, path.Clean(dir)+"/")
 	}
-	for _, name := range []string{
-		"admission-control-config-file", "audit-policy-file", "audit-webhook-config-file", "authentication-config",
-		"authentication-token-webhook-config-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "oidc-ca-file",
-	} {
-		paths = append(paths, api.onHost(api.flags[name]))
+	for _, name := range adoption.StaticPods() {
+		p := m.pod(name)
+		paths = append(paths, p.inputs()...)
+		for flag, value := range p.flags {
+			if strings.HasSuffix(flag, "file") && !strings.Contains(flag, "log-") || strings.HasSuffix(flag, "config") { // The path may have any character.
+				paths = append(paths, p.onHost(value))
+			}
+		}
 	}
 	admission := api.flags["admission-control-config-file"]
 	config, _ := admissionConfig(api.file(admission)) // The translation reports the error.
@@ -124,7 +128,7 @@ func stockMounts() []string {
 	return []string{
 		components.PKIDir, components.PKIDir + "/etcd",
 		components.KubernetesDir + "/controller-manager.conf", components.KubernetesDir + "/scheduler.conf",
-		"/etc/ssl/certs", "/etc/ca-certificates", "/etc/pki", "/etc/pki/ca-trust", "/etc/pki/tls/certs", "/usr/share/ca-certificates",
+		"/etc/ssl/certs", "/etc/ca-certificates", "/etc/pki", "/etc/pki/ca-trust", "/etc/pki/tls", "/etc/pki/tls/certs", "/etc/ssl", "/usr/share/ca-certificates",
 		"/usr/local/share/ca-certificates", "/usr/libexec/kubernetes/kubelet-plugins/volume/exec", "/etc/localtime",
 	}
 }
@@ -137,13 +141,12 @@ func (t *translation) carry(p *pod) map[string]string {
 		if spec.OwnsArg(p.name, name) {
 			t.block(p.machine, cmp.Or(relocation(p.name, name), remedy.Textf("restore kubeadm's default for the flag in %s on every control-plane host", manifest)),
 				"%s runs with --%s=%s, which the spec cannot express", p.name, name, p.flags.take(name))
-		} else if outside := p.onHost(value); outside != "" {
-			p.flags[name] = outside
-			t.warn(nil, "to manage the file, add it to spec.controlPlane.host.files", "--%s of %s refers to %s, which new control-plane hosts will not have", name, p.name, outside)
+		} else {
+			p.flags[name] = t.toHost(p, value)
 		}
 	}
 	for _, at := range slices.Sorted(maps.Keys(p.mounts)) {
-		if stock := slices.Contains(stockMounts(), at); stock && p.mounts[at] != at || !stock && !p.used[at] {
+		if stock := slices.Contains(stockMounts(), p.machine.canonical(at)); stock && p.mounts[at] != p.machine.canonical(at) || !stock && !p.used[at] {
 			t.block(p.machine, remedy.Textf("remove the volume from %s, because the component will run on the host", manifest),
 				"%s mounts %s at %s, and clusterctl cannot tell what depends on it", p.name, cmp.Or(p.mounts[at], "a volume"), at)
 		}

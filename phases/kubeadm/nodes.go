@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,13 @@ const (
 	controlPlaneRole = "node-role.kubernetes.io/control-plane"
 	// WorkerRole is a label that clusterctl adds to workers.
 	WorkerRole = "node-role.kubernetes.io/worker"
+)
+
+var (
+	// transientTaint matches the keys of the taints that controllers add and remove.
+	transientTaint = regexp.MustCompile(`^node\.((cloudprovider\.)?kubernetes\.io|cilium\.io|cluster\.x-k8s\.io)/|ClusterAutoscaler$`)
+	// automaticLabel matches the keys of the labels that kubeadm, the kubelet or Node Feature Discovery sets.
+	automaticLabel = regexp.MustCompile(`^((beta\.)?kubernetes\.io/(arch|os|hostname)$|feature\.node\.kubernetes\.io/|node\.kubernetes\.io/exclude-from-external-load-balancers$)`)
 )
 
 // profile is what the nodes of a pool have in common.
@@ -117,7 +125,7 @@ func (t *translation) checkControlPlaneTaints(m *Machine, taints []spec.Taint) {
 func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 	h = m.specHost(t.out.Network.IsDualStack())
 	for _, taint := range m.Node.Spec.Taints {
-		if domain, _, _ := strings.Cut(taint.Key, "/"); !strings.HasPrefix(domain, "node.") && !strings.HasSuffix(taint.Key, "ClusterAutoscaler") {
+		if !transientTaint.MatchString(taint.Key) {
 			p.Taints = append(p.Taints, spec.Taint{Key: taint.Key, Value: taint.Value, Effect: string(taint.Effect)})
 		}
 	}
@@ -130,6 +138,7 @@ func (t *translation) node(m *Machine) (p profile, h spec.Host) {
 	}
 	config, args, labels := t.kubelet(m)
 	p.Kubelet, p.StaticPods, h.Labels = config, t.staticPods(m), m.ownLabels(labels)
+	t.checkOtherLabels(m, h.Labels)
 	p.Containerd, p.Variables, h.KubeletDir = t.containerd(m), m.environments(), m.customKubeletDir()
 	first := t.cluster.Machines[0]
 	if m == first {
@@ -166,6 +175,18 @@ func (m *Machine) ownLabels(flag string) map[string]string {
 		return !byUser
 	})
 	return labels
+}
+
+// checkOtherLabels reports the labels that the spec omits, because a controller may maintain them.
+func (t *translation) checkOtherLabels(m *Machine, carried map[string]string) {
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(m.Node.Labels)), func(key string) bool {
+		_, inSpec := carried[key]
+		return inSpec || key == m.role() || automaticLabel.MatchString(key)
+	})
+	if len(keys) > 0 {
+		t.warn(m, "unless a controller maintains them, add them to the labels of the pool or host",
+			"the node keeps labels that the spec does not have, so new hosts will lack them: %s", strings.Join(keys, ", "))
+	}
 }
 
 // extractLabels removes the labels that all hosts have in common, and returns them.
@@ -206,6 +227,10 @@ func (m *Machine) ownStaticPods() (paths []string) {
 
 func (t *translation) staticPods(m *Machine) map[string]string {
 	out := map[string]string{}
+	if files := m.ownStaticPods(); len(files) > 0 && m.staticPodPath() == "" {
+		t.block(m, "move these files to another directory", "the kubelet has no staticPodPath, so the adoption would start pods that do not run now: %s", strings.Join(files, ", "))
+		return out
+	}
 	for _, file := range m.ownStaticPods() {
 		copied := slices.ContainsFunc(adoption.StaticPods(), func(name string) bool { return bytes.Contains(m.Files[file], []byte("component: "+name+"\n")) })
 		name, listable := staticPodName(file)

@@ -49,6 +49,7 @@ type Cluster struct {
 	DaemonSets      []appsv1.DaemonSet
 	ProxyConfig     string   // kube-proxy's configuration file
 	PodIPs          []string // of pods outside the host network; read only if a Node has no pod CIDR
+	DNSAddress      string   // the cluster IP of the DNS Service; empty if there is none
 	BootstrapTokens int
 	Components      []corev1.Pod // the mirror pods of the control plane and etcd
 }
@@ -163,7 +164,7 @@ func (m *Machine) readAllFiles(ctx context.Context, h host.Host) error {
 	}
 	asked := map[string]bool{}
 	for { // A file that a flag names can name further files.
-		paths := slices.DeleteFunc(m.referenced(), func(path string) bool { return asked[path] })
+		paths := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(m.referenced()))), func(path string) bool { return asked[path] })
 		if len(paths) == 0 {
 			return nil
 		}
@@ -258,6 +259,11 @@ func (c *Cluster) readObjects(ctx context.Context, api *kube.Client) ([]corev1.N
 	if err != nil {
 		return nil, err
 	}
+	services, err := api.CoreV1().Services(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	c.DNSAddress = dnsAddress(services.Items)
 	c.DaemonSets, c.BootstrapTokens, c.ProxyConfig, c.Components = sets.Items, len(tokens.Items), proxy.Data["config.conf"], mirrors.Items
 	if !slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return n.Spec.PodCIDR == "" }) {
 		return nodes.Items, nil

@@ -17,7 +17,7 @@ modified_since_start() { # unit file
 config_flag() { tr '\0' '\n' <"/proc/$pid/cmdline" | sed -n '/^\(--config\|-c\)$/{n;p;}; s/^--config=//p' | tail -n 1; }
 
 if [ $# -gt 0 ]; then
-  files "$@"
+  find -L "$@" -maxdepth 0 -type f -size -4096k 2>/dev/null | listed_files # A setting can also name a program.
   for d; do
     [ -d "$d" ] || continue
     case $d in
@@ -38,7 +38,7 @@ for f in /sys/fs/cgroup/cgroup.controllers /opt/clusterctl /var/lib/clusterctl $
   [ ! -e "$f" ] || echo "$f"
 done | emit present
 for unit in docker etcd firewalld; do ! systemctl is-active --quiet $unit 2>/dev/null || echo $unit; done | emit active
-stat -L -c '%n %a %u:%g' $k/pki /var/lib/etcd /var/lib/etcd/backups /var/log/kubernetes 2>/dev/null | emit directories
+stat -L -c '%n %a %u:%g' $k/pki /var/lib/etcd /var/lib/etcd/member /var/lib/etcd/backups /var/log/kubernetes 2>/dev/null | emit directories
 for f in /var/lib/etcd/backups/etcd-????????T??????Z.db /var/lib/etcd/backups/ahead-etcd-*Z.db /var/log/kubernetes/audit-????-??-??T*.log*; do
   [ ! -e "$f" ] || echo "$f"
 done | emit prunable
@@ -46,7 +46,7 @@ done | emit prunable
 {
   find /var/lib/kubelet/pki/ -mindepth 1 -maxdepth 1 ! -name kubelet.crt ! -name kubelet.key ! -name 'kubelet-client-*.pem' ! -name 'kubelet-server-*.pem'
   find $k/tmp/ -mindepth 1 -maxdepth 1 ! -name 'kubeadm-*'
-} 2>/dev/null | emit unknown-files
+} 2>/dev/null | grep -v '/\.[^/]*\.retired$' | emit unknown-files
 cat /proc/[0-9]*/cgroup 2>/dev/null | sed -nE 's#^[0-9]+:(|memory):/kubepods\.slice/.*#systemd#p; s#^[0-9]+:(|memory):/kubepods/.*#cgroupfs#p' | sort -u | emit pod-cgroups
 # On an overloaded host, a pod's container can start a second shim, which takes over the socket of the sandbox's shim.
 grep -las 'containerd-shim-runc-v[2]' /proc/[0-9]*/cmdline | while IFS= read -r f; do

@@ -10,10 +10,24 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/state"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
+
+// Plannable reports whether the spec is valid, and all hosts and keys were read.
+func (r Result) Plannable() bool {
+	return r.spec != nil && r.hasKeys && r.read.APIError == nil && !slices.ContainsFunc(r.read.Machines, func(m *Machine) bool { return m.Err != nil })
+}
+
+// ImportFor returns the keys and the record with which the adoption of a spec starts.
+func (r Result) ImportFor(c *spec.Cluster, inv inventory.Inventory) *cluster.Import {
+	out := r.Import
+	out.Record.Stage, out.Record.Settings, out.Record.Hosts = state.Converting, cluster.AdoptionSettings(c), r.Hosts(c, inv)
+	return &out
+}
 
 // Hosts returns what a rollback restores and what finalizing checks, for the hosts of a spec.
 func (r Result) Hosts(c *spec.Cluster, inv inventory.Inventory) map[string]state.AdoptedHost {
@@ -32,6 +46,7 @@ func (r Result) Hosts(c *spec.Cluster, inv inventory.Inventory) map[string]state
 		for _, taint := range kubernetes.RegistrationTaints(n) {
 			record.Managed = append(record.Managed, taint.Key+":"+string(taint.Effect))
 		}
+		r.read.recordNeeds(m, &record)
 		out[h.Name] = record
 	}
 	return out
@@ -48,8 +63,8 @@ func (m *Machine) directories() (out []state.Directory) {
 }
 
 // RestoreNode gives back the labels and taints that clusterctl has managed on a Node. owned lists those that it manages
-// now, in the form of state.AdoptedHost.Managed.
-func RestoreNode(n *corev1.Node, owned []string, record state.Adoption) {
+// now, in the form of state.AdoptedHost.Managed. One of those that differs from want was changed by someone else, and stays.
+func RestoreNode(n *corev1.Node, owned []string, want resource.Node, record state.Adoption) {
 	before, recorded := record.Hosts[n.Name]
 	if !recorded { // An earlier release opened the adoption.
 		delete(n.Labels, "clusterctl/pool")
@@ -58,7 +73,11 @@ func RestoreNode(n *corev1.Node, owned []string, record state.Adoption) {
 		}
 		return
 	}
-	managed := slices.Concat(owned, before.Managed)
+	live, applied := nodeSettings(n.Labels, n.Spec.Taints), nodeSettings(want.Labels, want.Taints)
+	managed := slices.DeleteFunc(slices.Concat(owned, before.Managed), func(key string) bool {
+		have, wanted := live["node label "+key]+live["node taint "+key], applied["node label "+key]+applied["node taint "+key]
+		return slices.Contains(owned, key) && (have == "" || wanted != "" && have != wanted)
+	})
 	for _, key := range managed {
 		if value, had := before.Labels[key]; had {
 			metav1.SetMetaDataLabel(&n.ObjectMeta, key, value)

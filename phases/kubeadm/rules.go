@@ -120,6 +120,7 @@ var advices = sync.OnceValue(func() []advice {
 		{always(`kube-apiserver --enable-admission-plugins`), warns, "check that no kubelet changes other nodes or sets reserved labels"},
 		{always(`kube-controller-manager --allocate-node-cidrs`), warns, "check that your CNI ignores the pod CIDR of a Node; a rollback does not remove it"},
 		{always(`kube-controller-manager --cluster-signing-duration`), warns, "request the lifetime in each CertificateSigningRequest"},
+		{always(`kubelet address`), warns, "the kubelet will listen on all addresses; limit port 10250 with a firewall"},
 		{always(`kubelet readOnlyPort`), warns, "make its clients use the authenticated port 10250"},
 	}
 })

@@ -43,6 +43,9 @@ func hidden(value string) string {
 // running returns what a host runs with.
 func (m *Machine) running(c *Cluster) settings {
 	s := m.runningRuntime()
+	if m.staticPodPath() == "" { // The translation reports the manifests that do not run.
+		maps.DeleteFunc(s, func(key, _ string) bool { return strings.HasPrefix(key, "static-pod ") })
+	}
 	for _, part := range []settings{m.runningControlPlane(), m.runningCertificates(), m.runningKubelet(), m.runningUnit("kubelet"), m.runningNode(), c.runningProxy()} {
 		maps.Copy(s, part)
 	}

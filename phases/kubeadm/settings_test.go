@@ -19,6 +19,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
 
@@ -73,7 +74,6 @@ func TestComparisonNamesEveryDifference(t *testing.T) {
 		{func(c *Cluster) {
 			c.DaemonSets[0].Spec.Template.Annotations = map[string]string{"prometheus.io/scrape": "true"}
 		}, "prometheus.io/scrape", ""},
-		{withKubelet("", "{resolvConf: /etc/pods.conf}"), "resolvConf /etc/pods.conf stays", "to give new hosts that file, add it to spec.host.files"},
 		{withConfigz("w1", "{tlsCertFile: /etc/corp/node.crt}"), "tlsCertFile (from /etc/corp/node.crt to ", ""},
 		{withConfigz("w1", "{podPidsLimit: 500}"), "podPidsLimit (from 500 to -1)", ""},
 		{appended("", "kubelet", "--runtime-cgroups=/runtime.slice"), "--runtime-cgroups", ""},
@@ -257,10 +257,28 @@ func TestRollbackRestoresLabelsAndTaints(t *testing.T) {
 	} {
 		n := corev1.Node{Spec: corev1.NodeSpec{Taints: []corev1.Taint{foreign}}}
 		n.Name, n.Labels = "w1", map[string]string{WorkerRole: "", "clusterctl/pool": "default", "zone": "b", "added": "1", "later": "1"}
-		RestoreNode(&n, []string{"zone", "added"}, record)
+		RestoreNode(&n, []string{"zone", "added"}, resource.Node{}, record)
 		if got := fmt.Sprint(n.Labels, n.Spec.Taints); got != want {
 			t.Errorf("the Node has %s, want %s", got, want)
 		}
+	}
+}
+
+func TestRollbackKeepsLaterChangesToLabelsAndTaints(t *testing.T) {
+	owned := []string{"zone", "gpu:NoExecute"}
+	before := state.AdoptedHost{Labels: map[string]string{"zone": "a"}, Taints: []inventory.Taint{{Key: "gpu", Effect: "NoExecute"}}, Managed: owned}
+	var n corev1.Node
+	n.Name, n.Labels = "w1", map[string]string{"zone": "b"}
+	RestoreNode(&n, owned, resource.Node{Labels: before.Labels}, state.Adoption{Hosts: map[string]state.AdoptedHost{"w1": before}})
+	if n.Labels["zone"] != "b" || len(n.Spec.Taints) > 0 {
+		t.Errorf("the Node has %v and %v", n.Labels, n.Spec.Taints)
+	}
+}
+
+func TestRollbackPeriodIgnoresUnrelatedCertificates(t *testing.T) {
+	short, _ := keyPair(x509.Certificate{NotAfter: time.Now().Add(time.Hour)})
+	if until := translate(t, hostFile("cp", pkiDir+"intern.crt", string(short))).Import.Record.Expires; time.Until(until) < 24*time.Hour {
+		t.Errorf("a rollback is possible until %v", until)
 	}
 }
 

@@ -50,6 +50,7 @@ type Result struct {
 	spec           *spec.Cluster // Text with its defaults; nil if it is invalid
 	guessedPodCIDR bool
 	externalCloud  bool
+	hasKeys        bool
 }
 
 // translation collects a Result. It works on one control-plane host at a time.
@@ -67,7 +68,9 @@ func Translate(c *Cluster, options Options) (Result, error) {
 	t.checkVersions()
 	t.controlPlane(c.Machines[0])
 	t.compareControlPlanes()
+	earlier := len(t.Findings)
 	t.certificates()
+	t.hasKeys = finding.Verdict(t.Findings[earlier:]) == nil
 	t.network()
 	t.nodes()
 	t.out.Provider.SSH = &spec.SSHProvider{SSHSettings: options.SSH}

@@ -1,6 +1,7 @@
 package kubeadm
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
@@ -64,6 +65,18 @@ func TestImportCarriesSettings(t *testing.T) {
 		changes string            // a part of the warnings; empty if there are none
 	}{
 		"an extra flag": {change: withFlags(apiServer, "event-ttl=2h"), want: map[string]string{"kubernetes.apiServerArgs.event-ttl": "2h"}},
+		"booleans": {change: all(withFlags(apiServer, "anonymous-auth=True", "allow-privileged=1", "profiling=F", "v=1"), withFlags(etcd, "client-cert-auth=t")),
+			want: map[string]string{"kubernetes.apiServerArgs.v": "1"}},
+		"two paths in a flag": {change: all(withFlags(apiServer, "tls-sni-cert-key=/certs/a.crt,/certs/a.key:a.test"), manifests("cp", apiServer, func(p *corev1.Pod) { mount(p, "/etc/tls", "/certs") })),
+			want: map[string]string{"kubernetes.apiServerArgs.tls-sni-cert-key": "/etc/tls/a.crt,/etc/tls/a.key:a.test"}},
+		"a linked directory": {change: onHosts("", func(m *Machine) {
+			for name, text := range m.Files {
+				m.Files[name] = bytes.ReplaceAll(text, []byte("kubernetes/pki"), []byte("kubernetes/ssl"))
+			}
+			m.Files["inode /etc/kubernetes/pki"], m.Files["inode /etc/kubernetes/ssl"] = []byte("1:2"), []byte("1:2")
+		})},
+		"a node-local name server": {change: all(withKubelet("", "{clusterDNS: [169.254.25.10]}"), func(c *Cluster) { c.DNSAddress = "10.96.0.3" }),
+			want: map[string]string{"addons.dns.address": "10.96.0.3", "addons.dns.nameServers": "169.254.25.10"}},
 		"a spelled-out default": {change: withFlags(apiServer, "bind-address=0.0.0.0", "service-node-port-range=30000-32767"),
 			want: map[string]string{"kubernetes.apiServerArgs.service-node-port-range": ""}},
 		"exposed metrics": {change: all(withFlags(scheduler, "bind-address=0.0.0.0"), withFlags(etcd, "listen-metrics-urls=http://0.0.0.0:2381", "quota-backend-bytes=4294967296")),
@@ -186,7 +199,9 @@ func TestImportReportsBlockers(t *testing.T) {
 		{func(c *Cluster) {
 			c.Components = []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-scheduler-cp1", Labels: map[string]string{"component": scheduler}}}}
 		}, "pod kube-system/kube-scheduler-cp1 is not ready", "repair the component first; its log names any flag that it does not accept"},
-		{withKubelet("", "{clusterDNS: [169.254.20.10]}"), "name server 169.254.20.10", "serve cluster DNS on 10.96.0.10, and point the kubelets there; spec.addons.dns.cache can replace a node-local cache later"},
+		{withKubelet("w1", "{clusterDNS: [169.254.20.10]}"), "name servers 169.254.20.10", "configure the same name servers for all kubelets"},
+		{all(withKubelet("w1", "{staticPodPath: ''}"), hostFile("w1", adoption.ManifestDir+"/old.yaml", "kind: Pod")), "would start pods that do not run now", ""},
+		{withFile(apiServer, "tracing-config-file", "ca: /mnt/tracing-config-file/ca.crt"), "where that is /srv/tracing-config-file/ca.crt", "mount the volume at its path on the host, and use that path in the file"},
 		{withKubelet("", "{authorization: {mode: AlwaysAllow}}"), "authorization.mode: AlwaysAllow", "restore kubeadm's default for this setting, and restart the kubelet"},
 		{appended("w1", "kubelet", "--v=4"), "--v differs", "move the setting from the flag into the kubelet's configuration file, which may differ between pools"},
 		{withKubelet("cp2", "{maxPods: 50}"), "differ in Kubelet.maxPods", "give all control-plane hosts the same kubelet settings and containerd settings"},
@@ -229,7 +244,9 @@ func TestImportReportsBlockers(t *testing.T) {
 func TestImportListsWhatItDoesNotCarry(t *testing.T) {
 	const webhook = "{clusters: [{name: c, cluster: {server: 'https://hook.test'}}]}"
 	for _, tc := range []findingCase{
-		{withFile(apiServer, "tracing-config-file", "x"), "refers to /srv/tracing-config-file/file", "to manage the file, add it to spec.controlPlane.host.files"},
+		{withKubelet("w1", "{address: 192.0.2.14}"), "address (from 192.0.2.14", "the kubelet will listen on all addresses; limit port 10250 with a firewall"},
+		{onHosts("w1", func(m *Machine) { m.Node.Labels = map[string]string{"rack": "7", corev1.LabelHostname: "w1"} }), "lack them: rack", "unless a controller maintains them, add them to the labels of the pool or host"},
+		{all(withFile(apiServer, "audit-webhook-config-file", "users: [{name: u, user: {client-certificate: /etc/kubernetes/pki/ca.crt}}]")), "which nothing renews", "replace the copy before it expires"},
 		{manifests("cp", etcd, func(p *corev1.Pod) { p.Spec.Containers[0].Env = []corev1.EnvVar{{Name: "GOGC"}} }), "GOGC", "to keep it, add a drop-in for the component's unit to spec.controlPlane.host.units"},
 		{withFile(apiServer, "audit-log-path", ""), "--audit-log-path (from /srv/audit-log-path/file to /var/log/kubernetes/audit.log)", "point your log collector at the new file"},
 		{withFile(apiServer, "authentication-token-webhook-config-file", webhook), "(from v1beta1 to v1)", "check that the webhook accepts that version"},

@@ -62,10 +62,34 @@ func variablesOf(text string, read func(path string) string) map[string]string {
 	return out
 }
 
+var plainDropIn = regexp.MustCompile(`/(kubelet|containerd)\.service\.d/[\w.@+-]+$`)
+
+// replacesUnit reports whether a file defines a unit's command, so that clusterctl must replace or hide it.
+func (m *Machine) replacesUnit(unit, file string) bool {
+	for name := range directives(m.text(file)) {
+		if plainDropIn.MatchString(file) && slices.Contains(adoption.ReplacingDirectives(), strings.TrimPrefix(name, "Service.")) {
+			return true
+		}
+	}
+	return path.Base(file) == unit+".service" || path.Base(file) == adoption.DropIn
+}
+
+// masks returns the paths at which the adoption hides drop-ins other than kubeadm's.
+func (m *Machine) masks() (paths []string) {
+	for _, unit := range []string{"containerd", "kubelet"} {
+		for file := range strings.FieldsSeq(m.text(unit + "-unit")) {
+			if path.Ext(file) == ".conf" && path.Base(file) != adoption.DropIn && m.replacesUnit(unit, file) {
+				paths = append(paths, adoption.MaskPath(file))
+			}
+		}
+	}
+	return paths
+}
+
 // unitFiles returns the texts of a unit's files: those that clusterctl replaces or hides, and the drop-ins that stay.
 func (m *Machine) unitFiles(unit string) (replaced, kept string) {
 	for file := range strings.FieldsSeq(string(m.Files[unit+"-unit"])) {
-		if text := string(m.Files[file]) + "\n"; path.Base(file) == unit+".service" || path.Base(file) == adoption.DropIn {
+		if text := string(m.Files[file]) + "\n"; m.replacesUnit(unit, file) {
 			replaced += text
 		} else {
 			kept += text

@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -34,7 +35,7 @@ func (r raw) handback(want resource.Handback) resource.Fact {
 	if inPlace && !ours && !changed {
 		return resource.Fact{Exists: true, Digest: want.Digest()}
 	}
-	return resource.Fact{Exists: true, Active: active}
+	return resource.Fact{Exists: true, Active: active, Digest: cmp.Or(r.stamp("units", want.Unit), resource.Touched)}
 }
 
 func (r raw) uninstall() resource.Fact {
@@ -42,4 +43,14 @@ func (r raw) uninstall() resource.Fact {
 		return resource.Present("kubeadm does not need them")
 	}
 	return resource.Gone()
+}
+
+func (r raw) retired(want resource.Retired) resource.RetiredState {
+	switch {
+	case r.has(resource.RetiredPath):
+		return resource.Hidden
+	case slices.ContainsFunc(want.Paths, r.has):
+		return resource.InPlace
+	}
+	return resource.Deleted
 }

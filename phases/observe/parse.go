@@ -248,6 +248,10 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 		return r.vacancy(w.(resource.Vacant)), true
 	case resource.KindHandback:
 		return r.handback(w.(resource.Handback)), true
+	case resource.KindPin:
+		return resource.Fact{Exists: true, Digest: strconv.FormatBool(r.has(resource.PinnedPath))}, true
+	case resource.KindRetired:
+		return resource.Fact{Exists: true, Digest: string(r.retired(w.(resource.Retired)))}, true
 	case resource.KindUninstall:
 		return r.uninstall(), true
 	case resource.KindSysctl:

@@ -92,6 +92,10 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 			fmt.Fprintf(&b, "package\t%s\n", name)
 		case resource.KindHandback:
 			b.WriteString(handbackRequest(r.(resource.Handback)))
+		case resource.KindPin:
+			fmt.Fprintf(&b, "path\t%s\n", resource.PinnedPath)
+		case resource.KindRetired:
+			fmt.Fprintf(&b, "path\t%s\n", strings.Join(append([]string{name}, r.(resource.Retired).Paths...), "\npath\t"))
 		case resource.KindUninstall:
 			fmt.Fprintf(&b, "tree\t%s/\n", components.StampDir)
 		case resource.KindDir: // a link to a directory is as good as one

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -30,12 +31,26 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Adopt converts a running kubeadm cluster, or resumes the conversion. It stays reversible until FinalizeAdoption.
+// Adopt converts a running kubeadm cluster, or resumes the conversion, also after an unfinished rollback.
+// It stays reversible until FinalizeAdoption.
 func (o *Operation) Adopt(ctx context.Context) (*Result, error) {
 	id, found, err := o.State.Identity()
 	if err != nil {
 		return nil, err
 	}
+	run := o.adoptRun()
+	if found {
+		err = o.requireStage(id, "resume the adoption", state.Converting, state.Converted, state.RollingBack)
+	} else {
+		err = o.readKubeadm(ctx, &run)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return o.Reconcile(ctx, run)
+}
+
+func (o *Operation) adoptRun() Run {
 	run := o.upRun()
 	run.Adoption, run.Runbook = cluster.Convert, phases.Adopt()
 	run.Question = fmt.Sprintf("Take over cluster %q from kubeadm?", o.Spec.Metadata.Name)
@@ -44,15 +59,7 @@ func (o *Operation) Adopt(ctx context.Context) (*Result, error) {
 		"the CAs and the service account key stay the same; their files may be written in another encoding",
 	}
 	run.complete = closingWith(func(a state.Adoption) *state.Adoption { return a.At(state.Converted) })
-	if found {
-		err = o.requireStage(id, "resume the adoption", state.Converting, state.Converted)
-	} else {
-		err = o.readKubeadm(ctx, &run)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return o.Reconcile(ctx, run)
+	return run
 }
 
 // FinalizeAdoption replaces containerd and removes kubeadm's leftovers. A rollback is impossible from its start.
@@ -67,7 +74,10 @@ func (o *Operation) FinalizeAdoption(ctx context.Context) (*Result, error) {
 	run := o.upRun()
 	run.Adoption, run.Runbook = cluster.Finalize, phases.Finalize()
 	run.Question = fmt.Sprintf("Finalize the adoption of cluster %q? It cannot return to kubeadm afterwards.", o.Spec.Metadata.Name)
-	run.Notes = []string{"your own static pods restart, because they move to clusterctl's directory"}
+	run.Notes = []string{
+		"each component restarts without kubeadm's files before they are deleted; with one control-plane host, the API is down while etcd and the API server restart",
+		"your own static pods restart, because they move to clusterctl's directory",
+	}
 	run.inspect, run.complete = o.beforeFinalizing, closingWith(func(state.Adoption) *state.Adoption { return nil })
 	return o.Reconcile(ctx, run)
 }
@@ -89,6 +99,7 @@ func (o *Operation) RollBackAdoption(ctx context.Context) (backups string, err e
 		Operation: check.RollBack, Adoption: cluster.RollBack, Runbook: phases.RollBack(),
 		Question: fmt.Sprintf("Return cluster %q to kubeadm?", o.Spec.Metadata.Name),
 		Notes:    []string{"at the end, clusterctl deletes its role bindings, its node labels and the cluster state; it keeps the state's etcd backups"},
+		inspect:  noteCreatedObjects,
 		complete: func(r *lockedRun, ctx context.Context, v *View, e *engine.Env, _ event.Sink) (*Result, error) {
 			if len(v.left) > 0 {
 				return nil, nil
@@ -103,6 +114,9 @@ func (o *Operation) RollBackAdoption(ctx context.Context) (backups string, err e
 	}, check.Blocking)
 	if err == nil {
 		_, err = o.CarryOut(ctx, v)
+	}
+	if now, _, _ := o.State.Identity(); err != nil && ctx.Err() == nil && now.Adoption != nil && now.Adoption.Stage == state.RollingBack {
+		err = errors.Join(err, remedy.With(errors.New("the rollback is unfinished"), "%s", check.CloseAdoption(*now.Adoption, o.Spec.Path)))
 	}
 	return backups, err
 }
@@ -144,6 +158,51 @@ func closingWith(next func(state.Adoption) *state.Adoption) func(*lockedRun, con
 	}
 }
 
+// createdObjects returns the objects that clusterctl has created for itself.
+func createdObjects(ctx context.Context, e *engine.Env) (out []resource.Manifest, err error) {
+	bindings, err := kubernetes.Objects()
+	if err != nil {
+		return nil, err
+	}
+	metrics, err := kubernetes.MetricsObjects(e.Cluster.Spec, e.Cluster.Inventory)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range slices.Concat(metrics, bindings) {
+		m := r.(resource.Manifest)
+		if created, err := e.Kube.Created(ctx, m); err != nil {
+			return nil, fmt.Errorf("cannot inspect %s: %w", m.Title(), err)
+		} else if created {
+			out = append(out, m)
+		}
+	}
+	return out, nil
+}
+
+// noteCreatedObjects adds the objects that a rollback deletes to its plan.
+func noteCreatedObjects(ctx context.Context, v *View, e *engine.Env) (_ []finding.Finding, err error) {
+	var created []resource.Manifest
+	if v.observed.APIError == nil {
+		created, err = createdObjects(ctx, e)
+	}
+	var titles []string
+	for _, m := range created {
+		titles = append(titles, m.Title())
+	}
+	if len(titles) > 0 {
+		v.Notes = append(v.Notes, "the rollback deletes these objects, which clusterctl has created: "+strings.Join(titles, ", "))
+	}
+	return nil, err
+}
+
+func masksOf(c *cluster.Model) map[string][]string {
+	out := map[string][]string{}
+	for _, h := range c.Inventory.Hosts {
+		out[h.Name] = c.Adoption.Host(h.Name).Masks
+	}
+	return out
+}
+
 // releaseAPI removes what clusterctl added to the cluster's data for itself. The objects of the spec's add-ons stay.
 func (r *lockedRun) releaseAPI(ctx context.Context, e *engine.Env) error {
 	c := e.Cluster
@@ -151,20 +210,18 @@ func (r *lockedRun) releaseAPI(ctx context.Context, e *engine.Env) error {
 		return err
 	}
 	for _, h := range c.Inventory.Nodes() {
-		if err := e.Kube.DisownNode(ctx, h.Name, func(n *corev1.Node, owned []string) { kubeadm.RestoreNode(n, owned, *c.Adoption) }); err != nil {
+		if err := e.Kube.DisownNode(ctx, h.Name, func(n *corev1.Node, owned []string) {
+			kubeadm.RestoreNode(n, owned, kubernetes.Node(c.Node(h)).(resource.Node), *c.Adoption)
+		}); err != nil {
 			return err
 		}
 	}
-	bindings, err := kubernetes.Objects()
+	created, err := createdObjects(ctx, e)
 	if err != nil {
 		return err
 	}
-	metrics, err := kubernetes.MetricsObjects(c.Spec, c.Inventory)
-	if err != nil {
-		return err
-	}
-	for _, b := range slices.Concat(metrics, bindings) {
-		object := b.(resource.Manifest).Object
+	for _, b := range created {
+		object := b.Object
 		if err := e.Kube.RemoveLeftover(ctx, resource.Leftover{APIVersion: object.GetAPIVersion(), Kind: object.GetKind(), Namespace: object.GetNamespace(), Name: object.GetName()}); err != nil {
 			return fmt.Errorf("cannot delete %s: %w", b.Title(), err)
 		}

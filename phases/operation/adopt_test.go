@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/kubeadm"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/state"
 )
@@ -57,9 +59,15 @@ func TestAdoptionStagesAllowOnlyTheirCommands(t *testing.T) {
 	_, err = o.FinalizeAdoption(t.Context())
 	requireError(t, err, `cannot finalize the adoption at the stage "converting"`)
 	at(state.RollingBack)
-	_, err = o.Adopt(t.Context())
-	requireError(t, err, `cannot resume the adoption at the stage "rolling-back"`)
+	_, err = o.FinalizeAdoption(t.Context())
+	requireError(t, err, `cannot finalize the adoption at the stage "rolling-back"`)
 	requireError(t, o.Down(t.Context()), "while its adoption is open")
+}
+
+func TestImportReportsTheStateOfAnotherCluster(t *testing.T) {
+	o, _, _ := living(t)
+	found, err := o.CheckImport(t.Context(), kubeadm.Result{})
+	requireError(t, errors.Join(err, finding.Verdict(found)), "import the cluster with another --name, or into another directory")
 }
 
 func TestAdoptionNeedsExistingHosts(t *testing.T) {

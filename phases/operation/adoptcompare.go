@@ -15,7 +15,6 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/kubeadm"
-	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -61,9 +60,7 @@ func (o *Operation) readKubeadm(ctx context.Context, run *Run) error {
 	if refusal := finding.Verdict(run.Findings); refusal != nil {
 		return errors.Join(o.Person.ShowFindings(run.Findings), refusal)
 	}
-	run.Import = &result.Import
-	record := &run.Import.Record
-	record.Stage, record.Settings, record.Hosts = state.Converting, cluster.AdoptionSettings(o.Spec), result.Hosts(o.Spec, inv)
+	run.Import = result.ImportFor(o.Spec, inv)
 	run.inspect = func(_ context.Context, _ *View, e *engine.Env) ([]finding.Finding, error) {
 		return result.Differences(nodesOf(e.Cluster))
 	}

@@ -264,6 +264,7 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		Programs:      c.Programs,
 		Format:        c.Format,
 		Adopting:      c.Adoption != nil,
+		Masks:         masksOf(c),
 		Installs:      func(h inventory.Host) bool { return c.Installs(h, c.Facts) },
 		Archs:         slices.Sorted(maps.Keys(c.Programs)),
 	}

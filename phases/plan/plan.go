@@ -79,6 +79,10 @@ func Diff(want []resource.Resource, have resource.Facts) []Step {
 			verb, why = schedulingVerb(r, fact)
 		case r.Key().Kind == resource.KindHandback, r.Key().Kind == resource.KindProxyPod:
 			verb, why = adoptionVerb(r, fact)
+		case r.Key().Kind == resource.KindPin:
+			verb, why = pinVerb(r.(resource.Pin), fact)
+		case r.Key().Kind == resource.KindRetired:
+			verb, why = retiredVerb(r.(resource.Retired), fact)
 		case r.Key().Kind == resource.KindFile && fact.Exists && fact.Digest == r.Digest() && fact.Drift != "":
 			verb, why = Update, fact.Drift
 		case r.Key().Kind == resource.KindReboot && !fact.Exists:
@@ -217,6 +221,9 @@ func Model(have resource.Facts, s Step) {
 		})
 	}
 	have[s.Key] = Modelled(s)
+	if r, ok := s.Want.(resource.Retired); ok && r.State == resource.Hidden {
+		requireRestarts(have, r)
+	}
 	if e, ok := s.Want.(resource.Ending); ok {
 		for _, k := range e.Ends() {
 			delete(have, k)

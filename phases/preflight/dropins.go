@@ -13,9 +13,6 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// replacing are the settings with which a unit is no longer the service that its own file describes.
-var replacing = []string{"ExecStart", "Type", "User", "Group", "DynamicUser", "RootDirectory", "RootImage"}
-
 // hindering are those that can keep a unit from its start or hide from it what the cluster needs, beside all that
 // begin with Condition or Assert. Priorities and environments are nobody's trouble.
 var hindering = []string{
@@ -37,7 +34,7 @@ func dropIns(m machine) []Finding {
 		if slices.ContainsFunc(m.report.Originals, func(o resource.Original) bool { return o.Name == d.Path }) {
 			continue // The spec's own drop-in must not block its change or removal.
 		}
-		if m.in.Adopting && path.Base(d.Path) == adoption.DropIn {
+		if m.in.Adopting && (path.Base(d.Path) == adoption.DropIn || slices.Contains(m.in.Masks[m.host.Name], adoption.MaskPath(d.Path))) {
 			continue // The adoption hides it.
 		}
 		file, units := d.Path, strings.Join(d.Units, ", ")
@@ -53,6 +50,8 @@ func dropIns(m machine) []Finding {
 			out = append(out, failure(withoutDropIn(d),
 				"%s overrides the command of %s: %s", file, units, strings.Join(replaced, ", "))...)
 		case len(hindered) == 0:
+		case m.in.Adopting && len(d.Units) == 1 && (d.Units[0] == "kubelet.service" || d.Units[0] == "containerd.service"): // The unit runs with it.
+			out = append(out, warning("", "%s stays in effect for %s: %s", file, units, strings.Join(hindered, ", "))...)
 		case m.running(d.Units):
 			out = append(out, warning(withoutDropIn(d),
 				"%s can prevent %s from working: %s", file, units, strings.Join(hindered, ", "))...)
@@ -71,7 +70,7 @@ func effects(d observe.DropIn) (replaced, hindered []string) {
 		text := fmt.Sprintf("%s=%s in line %d", s.Name, firstWord(s.Value), s.Line)
 		switch {
 		case slices.Contains([]string{"", "no", "false", "off", "0"}, strings.ToLower(s.Value)):
-		case slices.Contains(replacing, s.Name):
+		case slices.Contains(adoption.ReplacingDirectives(), s.Name):
 			replaced = append(replaced, text)
 		case slices.Contains(hindering, s.Name),
 			strings.HasPrefix(s.Name, "Condition"), strings.HasPrefix(s.Name, "Assert"):

@@ -48,7 +48,8 @@ type Input struct {
 	Programs      components.Programs       // the artifacts of the bundles
 	Archs         []string                  // those that there are bundles for, as Go names them; "" is for all
 
-	Adopting bool // an adoption from kubeadm is open
+	Adopting bool                // an adoption from kubeadm is open
+	Masks    map[string][]string // by host, the paths at which the adoption hides drop-ins
 	Format   release.Format
 	Installs func(inventory.Host) bool // whether the run sends a host any binary or image; nil: it may
 }

@@ -46,6 +46,26 @@ type AdoptedHost struct {
 	Directories []Directory `json:"directories,omitempty"`
 	// Runtime has a checksum of each setting that finalizing replaces.
 	Runtime map[string]string `json:"runtime,omitempty"`
+
+	// The records of earlier releases lack the following fields.
+
+	// Files are those that kubeadm's components read when they start.
+	Files []string `json:"files,omitempty"`
+	// Kubelet is the path of kubeadm's kubelet binary.
+	Kubelet string `json:"kubelet,omitempty"`
+	// Images are those of kubeadm's static pods and kube-proxy, and SandboxImage is containerd's pause image.
+	Images       []string `json:"images,omitempty"`
+	SandboxImage string   `json:"sandboxImage,omitempty"`
+	// Masks are the paths at which clusterctl hides the drop-ins that replace the command of the kubelet or containerd.
+	Masks []string `json:"masks,omitempty"`
+}
+
+// Host returns the record of a host. It is empty if there is none, or if a is nil.
+func (a *Adoption) Host(name string) AdoptedHost {
+	if a == nil {
+		return AdoptedHost{}
+	}
+	return a.Hosts[name]
 }
 
 // Directory is a directory on a host, with its mode in octal and its owner as UID:GID.

@@ -120,12 +120,28 @@ func (i *specImport) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	found := slices.Concat(result.Findings, result.Changes)
+	found := slices.Concat(result.Findings, result.Changes, i.checkAdoption(ctx, result))
 	refusal := finding.Verdict(found)
 	err = errors.Join(i.ShowFindings(found), view.NewOutput(i.streams.Out, i.format).Imported(view.Imported{
 		Spec: i.file, Files: written, Hosts: len(live.Machines), Adoptable: refusal == nil, Findings: shownFindings(found),
 	}), refusal)
 	return i.saidOnce(err, i.blocking)
+}
+
+// checkAdoption runs the checks of "adopt" on the written spec.
+func (i *specImport) checkAdoption(ctx context.Context, result kubeadm.Result) (found []finding.Finding) {
+	if !result.Plannable() {
+		return nil // The translation has reported why.
+	}
+	err := i.on(i.file, func(s *session) (err error) {
+		s.Login = i.fleet.Open // Its keys are already unlocked.
+		found, err = s.CheckImport(ctx, result)
+		return err
+	})
+	if err != nil {
+		return []finding.Finding{{Check: kubeadm.Check, Severity: finding.SeverityError, Message: "cannot plan the adoption: " + err.Error()}}
+	}
+	return found
 }
 
 // completeSettings applies --host and --bastion to the SSH settings, and returns the address of the first host.
