@@ -23,6 +23,7 @@ func TestAdoptionOfALivedInClusterRollsBack(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
 	a.VerifyEditsNamed(t, a.Adopt(t))
 	a.VerifyAdopted(t)
+	a.PruneImages(t)
 	a.Adopt(t, "--rollback")
 	a.VerifyRolledBack(t)
 }

@@ -37,11 +37,60 @@ func TestAdoptLivedInClusters(t *testing.T) {
 		a.VerifyRolledBack(t)
 		a.Adopt(t)
 		a.VerifyStaticPodsKept(t)
+		a.PrepareFinalizing(t)
 		a.Adopt(t, "--finalize")
 		a.VerifyPodsKept(t)
 		a.Reboot(t)
 		a.VerifyAdopted(t)
 	})
+}
+
+func TestAdoptAllEditsAndAddAHost(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-all", Workers: 1, Spare: true, Edits: kubeadm.LivedIn(0)})
+	a.VerifyEditsNamed(t, a.Adopt(t))
+	a.PruneImages(t)
+	a.Adopt(t, "--rollback")
+	a.VerifyRolledBack(t)
+	a.Adopt(t)
+	a.CLI(t, "adopt", a.Spec, "--finalize", "--yes").Exits(t, 1).Says(t, "/etc/site-admission/hook.conf")
+	a.PrepareFinalizing(t)
+	t.Log(a.Adopt(t, "--finalize").Stdout)
+	a.VerifyPodsKept(t)
+	a.Reboot(t)
+	a.AddSpareHost(t)
+	a.VerifyAdopted(t)
+}
+
+func TestAdoptionSurvivesFailedRollbacksAndFinalizing(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-fail"})
+	shell := func(script string) { t.Helper(); a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, script) }
+	fails := func(flag string, says ...string) {
+		t.Helper()
+		t.Log(a.CLI(t, "adopt", a.Spec, flag, "--yes").Exits(t, 1).Says(t, says...).Stderr)
+		a.VerifyAccess(t)
+	}
+	const saved = " /var/lib/clusterctl/kubeadm/etcd.yaml"
+	a.Adopt(t)
+
+	shell("mv /usr/bin/kubelet /etc/kubernetes/pki/etcd/peer.key /root; crictl --timeout 60s rmi $(sed -n 's/^ *image: //p'" + saved + ")")
+	fails("--rollback", "crictl pull", "/usr/bin/kubelet is missing", "peer.key is missing")
+	shell("mv /root/kubelet /usr/bin; mv /root/peer.key /etc/kubernetes/pki/etcd; for f in /opt/images/control*; do ctr --namespace k8s.io images import $f; done")
+
+	shell("sed -i s/--name=/--no-such-flag=/" + saved)
+	fails("--rollback", "is healthy again", "to keep the cluster with clusterctl")
+	a.KillIn(t, "etcd", 30*time.Second, "--rollback")
+	a.Adopt(t)
+	a.VerifyAdopted(t)
+
+	// No search finds a path that a program computes.
+	const dropIn = "/etc/systemd/system/kube-apiserver.service.d"
+	shell("mkdir -p " + dropIn + `; printf '[Service]\nExecStartPre=+/bin/sh -c "ls /etc/kube*/pki/apiserver.crt"\n' >` + dropIn + "/site.conf; systemctl daemon-reload")
+	fails("--finalize", "is healthy again")
+	shell("test -e /etc/kubernetes/pki/apiserver.crt; rm " + dropIn + "/site.conf; systemctl daemon-reload")
+	a.KillIn(t, "apiserver", 300*time.Millisecond, "--finalize")
+	a.Adopt(t, "--finalize")
+	shell(`test -z "$(find /etc/kubernetes /var/lib/kubelet /var/lib/clusterctl -maxdepth 3 -name '*retired' -o -name apiserver.key)"`)
+	a.VerifyAdopted(t)
 }
 
 func TestAdoptExternalEtcd(t *testing.T) {

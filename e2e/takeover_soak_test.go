@@ -57,6 +57,7 @@ func takeOver(t *testing.T, a *harness.Adoption) {
 
 	underLoad("second adopt", func() { a.Adopt(t) })
 	a.VerifyStaticPodsKept(t)
+	a.PrepareFinalizing(t)
 	finalizingStopsAtNewFiles(t, a)
 	underLoad("finalize", func() {
 		a.Adopt(t, "--finalize").Says(t, "Remove the kubeadm and kubelet packages from the hosts, as docs/guides/kubeadm.md describes.")
@@ -65,7 +66,7 @@ func takeOver(t *testing.T, a *harness.Adoption) {
 	a.VerifyPodsKept(t)
 	refused("is final", "adopt", a.Spec, "--rollback", "--yes")
 	for _, h := range a.Inventory(t).Hosts {
-		left := a.Kubeadm.Shell(t, h.Name, "find /etc/kubernetes /var/lib/clusterctl /var/lib/kubelet -maxdepth 5 -name 'apiserver.key' -o -name 'kubeadm*' -o -name 'front-proxy-ca.key'")
+		left := a.Kubeadm.Shell(t, h.Name, "find /etc/kubernetes /var/lib/clusterctl /var/lib/kubelet -maxdepth 5 -name 'apiserver.key' -o -name 'kubeadm*' -o -name '*retired' -o -name 'front-proxy-ca.key'")
 		if left != "" {
 			t.Errorf("%s still has %s", h.Name, left)
 		}

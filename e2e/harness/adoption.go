@@ -35,6 +35,7 @@ type Adoption struct {
 	objects    map[string][]string  // see apiObjects
 	edits      []kubeadm.Edit
 	probed     map[string][]string // see probe
+	restored   map[string][]string // see restorable
 }
 
 const adoptedSecret = "written under kubeadm"
@@ -58,14 +59,15 @@ func NewAdoption(t *testing.T, o kubeadm.Options) *Adoption {
 	if a.token, err = kubernetes.NewForConfig(config); err != nil {
 		t.Fatal(err)
 	}
+	a.edits = slices.DeleteFunc(slices.Clone(o.Edits), func(e kubeadm.Edit) bool { return e.NeedsWorker && o.Workers == 0 })
+	a.resolveImportBlockers(t)
 	a.pods, a.staticPods = a.workloadPods(t), a.ownStaticPods(t)
 	for _, h := range k.Inventory.Hosts {
 		a.hostFiles[h.Name] = a.files(t, h.Name)
 	}
-	a.edits, a.objects = o.Edits, a.apiObjects(t)
+	a.restored, a.objects = a.restorable(t), a.apiObjects(t)
 	a.probed = a.probe(t)
-	imported := a.CLI(t, "spec", "import", a.Spec, "--host", "root@"+k.Inventory.Hosts[0].Address.String(), "--key", k.KeyPath, "--known-hosts", k.KnownHostsPath).
-		Exits(t, 0).Says(t, "Review the spec, then see the plan:")
+	imported := a.importSpec(t, a.Spec).Exits(t, 0).Says(t, "Review the spec, then see the plan:")
 	t.Logf("spec import:\n%s", imported.Stderr)
 	a.VerifyEditsNamed(t, imported)
 	a.verifyEditsCarried(t)
@@ -248,6 +250,9 @@ func (a *Adoption) VerifyRolledBack(t *testing.T) {
 	}
 	a.verifyHostFiles(t)
 	a.verifyEditsKept(t)
+	if changed := changedLines(a.restored, a.restorable(t)); changed != "" {
+		t.Errorf("the rollback did not restore:\n%s", changed)
+	}
 	Eventually(t, time.Minute, "the API objects are kubeadm's", func(context.Context) error { // The controllers' taints can lag.
 		if changed := changedLines(a.objects, a.apiObjects(t)); changed != "" {
 			return fmt.Errorf("they differ:\n%s", changed)

@@ -9,6 +9,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"clusterctl/e2e/kubeadm"
 )
 
 // VerifyEditsNamed requires that a command's output names each edit that the adoption does not keep.
@@ -44,7 +46,7 @@ func (a *Adoption) probe(t *testing.T) map[string][]string {
 		case e.Probe != "":
 			out[e.Name] = strings.Split(a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, "{ "+e.Probe+"; } 2>&1 || printf '\\nfailed'"), "\n")
 		case len(e.Kubectl) > 0 && e.Kubectl[0] == "label":
-			out[e.Name] = strings.Fields(a.Kubeadm.Kubectl(t, "get", "nodes", "--output=name", "--selector="+e.Kubectl[len(e.Kubectl)-1]))
+			out[e.Name] = strings.Fields(a.Kubeadm.Kubectl(t, "get", "nodes", "--output=name", "--field-selector=metadata.name!="+kubeadm.SpareHost, "--selector="+e.Kubectl[len(e.Kubectl)-1]))
 		default:
 			continue
 		}

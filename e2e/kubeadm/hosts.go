@@ -138,6 +138,8 @@ func (c *Cluster) configureHosts(ctx context.Context) error {
 		switch h.Role {
 		case balancerRole:
 			return c.startBalancer(ctx)
+		case spareRole:
+			return c.configureSpare(ctx, h)
 		case inventory.Etcd:
 			return c.startEtcd(ctx, h)
 		default:

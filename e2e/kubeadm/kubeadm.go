@@ -31,6 +31,7 @@ type Options struct {
 	ControlPlanes int  // 0 means 1; several get a load balancer
 	Workers       int  // without workers, the control-plane nodes are not tainted
 	Encrypt       bool // encrypt Secrets with the aescbc key "key1"
+	Spare         bool // also create SpareHost
 	ExternalEtcd  bool // run etcd with a separate CA on a dedicated host
 
 	// ClusterConfiguration is YAML that is merged into kubeadm's v1beta4 ClusterConfiguration.
@@ -110,6 +111,7 @@ func (c *Cluster) Create(ctx context.Context) error {
 		{"apply the edits", c.applyEdits},
 		{"install flannel", c.installFlannel},
 		{"install CoreDNS", c.installCoreDNS},
+		{"create the objects of the edits", c.createEditObjects},
 		{"wait for the cluster", c.AwaitReady},
 	} {
 		began := time.Now()

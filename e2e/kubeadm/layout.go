@@ -17,7 +17,10 @@ const (
 	EtcdHost = "etcd1.internal"
 	// BalancerHost runs HAProxy in front of several API servers.
 	BalancerHost = "lb.internal"
+	// SpareHost has the images of the CNI, but no runtime. It can join the cluster after an adoption.
+	SpareHost = "spare.internal"
 
+	spareRole    inventory.Role = "spare"
 	balancerRole inventory.Role = "load-balancer"
 
 	maxControlPlanes = 9
@@ -58,6 +61,9 @@ func newLayout(o Options) (layout, error) {
 	}
 	for i := range o.Workers {
 		add(fmt.Sprintf("worker%d.internal", i+1), inventory.Worker, 21+i)
+	}
+	if o.Spare {
+		add(SpareHost, spareRole, 5)
 	}
 	if o.ExternalEtcd {
 		add(EtcdHost, inventory.Etcd, 4)

@@ -18,10 +18,23 @@ type Edit struct {
 	Before        string // a script for all nodes, before kubeadm runs
 	Nodes         string // a script for all nodes, after kubeadm has run
 	Kubectl       []string
+	Objects       string // a script for the first host, in which kubectl works, after the add-ons are installed
+	NeedsWorker   bool
 
-	Named   string // a part of the output of "spec import" and "adopt"
-	Carried string // a part of the imported spec
-	Probe   string // a script whose output on the first host never changes
+	Named    string // a part of the output of "spec import" and "adopt"
+	Carried  string // a part of the imported spec
+	Probe    string // a script whose output on the first host never changes
+	Restored string // a script whose output on the first host is the same again after a rollback
+
+	Import, Finalize Obstacle
+	NewHost          Obstacle // reported by the plan that adds a worker
+}
+
+// Obstacle is a part of a command's output, and the script with which an administrator responds on each node.
+type Obstacle struct{ Says, Fix string }
+
+func kubeletFlags(flags string) string {
+	return "sed -i 's|^KUBELET_EXTRA_ARGS=|&" + flags + " |' /etc/default/kubelet"
 }
 
 // KubeletDir is the data directory of the edit "kubelet directory". A host's root file system cannot hold one.
@@ -41,7 +54,7 @@ END`, condition, name, extension, kubeadmPause)}
 // LivedIn returns at least 20 edits, which the seed selects. The seed 0 selects all of them.
 func LivedIn(seed uint64) []Edit {
 	const least = 20
-	all := slices.Concat(controlPlaneEdits(), nodeEdits())
+	all := slices.Concat(controlPlaneEdits(), nodeEdits(), fileUserEdits(), ownershipEdits(), layoutEdits())
 	if seed == 0 {
 		return all
 	}
@@ -77,9 +90,6 @@ for days in 40 200; do echo old >"/var/log/kubernetes/audit-$(date -d "$days day
 
 func nodeEdits() []Edit {
 	const cri, config, unit = `plugins."io.containerd.grpc.v1.cri"`, "/etc/containerd/config.toml", "/usr/lib/systemd/system/containerd.service"
-	kubeletFlags := func(flags string) string {
-		return "sed -i 's|^KUBELET_EXTRA_ARGS=|&" + flags + " |' /etc/default/kubelet"
-	}
 	variable := func(unit string) string {
 		return `tr '\0' '\n' </proc/$(systemctl show --property MainPID --value ` + unit + `)/environ | grep ^SITE=`
 	}
@@ -93,7 +103,8 @@ func nodeEdits() []Edit {
 printf 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\ncontainerLogMaxFiles: 9\n' >/etc/kubelet.d/10-logs.conf`},
 		{Name: "kubelet directory", Carried: "kubeletDir: " + KubeletDir, Before: kubeletFlags("--root-dir=" + KubeletDir),
 			Probe: "grep -zx -- --root-dir=" + KubeletDir + " /proc/$(systemctl show --property MainPID --value kubelet)/cmdline; test ! -e /var/lib/kubelet/pods"},
-		{Name: "resolver", Carried: "resolvConf: /etc/pods.conf", Named: "/etc/pods.conf", Nodes: "cp /etc/resolv.conf /etc/pods.conf; " + kubeletFlags("--resolv-conf=/etc/pods.conf")},
+		{Name: "resolver", Carried: "resolvConf: /etc/pods.conf", Named: "/etc/pods.conf", NewHost: Obstacle{"/etc/pods.conf", "cp /etc/resolv.conf /etc/pods.conf"},
+			Nodes: "cp /etc/resolv.conf /etc/pods.conf; " + kubeletFlags("--resolv-conf=/etc/pods.conf")},
 		{Name: "read-only port", Named: "readOnlyPort", Nodes: "echo 'readOnlyPort: 10255' >>/var/lib/kubelet/config.yaml"},
 		{Name: "kubelet variable", Probe: variable("kubelet"), Nodes: `echo 'SITE="room 1"' >>/etc/default/kubelet`},
 		{Name: "containerd variable", Probe: variable("containerd"), Nodes: `sed -i 's/^\[Service\]/&\nEnvironment="SITE=room 2"/' ` + unit},
@@ -103,9 +114,9 @@ printf 'apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\nc
 		{Name: "registry", Named: "registry.test", Probe: "cat /etc/containerd/certs.d/registry.test/hosts.toml",
 			Nodes: `printf '[` + cri + `.registry]\nconfig_path = "/etc/containerd/certs.d"\n' >>` + config + `; mkdir -p /etc/containerd/certs.d/registry.test
 echo 'server = "http://127.0.0.1:5000"' >/etc/containerd/certs.d/registry.test/hosts.toml`},
-		staticPod("agent", ".yml", "true"),
+		staticPod("agent", ".yml", `test -z "$(grep pod-manifest-path /etc/default/kubelet)"`),
 		staticPod("kube-vip", ".yaml", "test -d /var/lib/etcd/member"),
-		{Name: "own etcdctl", Probe: "cat /var/lib/clusterctl/foreign/usr/local/bin/etcdctl 2>/dev/null || head -c 99 /usr/local/bin/etcdctl",
+		{Name: "own etcdctl", Named: "/usr/local/bin/etcdctl", Probe: "cat /var/lib/clusterctl/foreign/usr/local/bin/etcdctl 2>/dev/null || head -c 99 /usr/local/bin/etcdctl",
 			Nodes: "echo 'exit 0' >/usr/local/bin/etcdctl; chmod 750 /usr/local/bin/etcdctl"},
 		{Name: "own notes", Probe: "cat /etc/kubernetes/NOTES /var/lib/kubelet/config.json", Nodes: "echo notes >/etc/kubernetes/NOTES; echo '{}' >/var/lib/kubelet/config.json"},
 	}
@@ -143,13 +154,24 @@ func (c *Cluster) applyEdits(ctx context.Context) error {
 	return nil
 }
 
+const asAdmin = "export KUBECONFIG=/etc/kubernetes/admin.conf\n"
+
+func (c *Cluster) createEditObjects(ctx context.Context) error {
+	return c.runEdits(ctx, c.Inventory.Hosts[:1], func(e Edit) string { return e.Objects })
+}
+
+// Fix responds to one obstacle of each edit.
+func (c *Cluster) Fix(ctx context.Context, hosts []inventory.Host, obstacle func(Edit) Obstacle) error {
+	return c.runEdits(ctx, hosts, func(e Edit) string { return obstacle(e).Fix })
+}
+
 func (c *Cluster) runEdits(ctx context.Context, hosts []inventory.Host, script func(Edit) string) error {
 	for _, e := range c.options.Edits {
 		for _, h := range hosts {
 			if script(e) == "" {
 				continue
 			}
-			if _, err := c.Shell(ctx, h.Name, script(e)); err != nil {
+			if _, err := c.Shell(ctx, h.Name, asAdmin+script(e)); err != nil {
 				return fmt.Errorf("edit %q: %w", e.Name, err)
 			}
 		}

@@ -64,3 +64,12 @@ func (c *Cluster) configureNode(ctx context.Context, h inventory.Host) error {
 	}
 	return c.install(ctx, h.Name, files, fmt.Sprintf(startNode, archive, imageDir, names.Pause, kubeadmPause+" "+olderKubeadmPause))
 }
+
+func (c *Cluster) configureSpare(ctx context.Context, h inventory.Host) error {
+	if err := c.configureNode(ctx, h); err != nil {
+		return err
+	}
+	_, err := c.Shell(ctx, h.Name, `systemctl disable --now kubelet containerd
+rm -rf /usr/lib/systemd/system/kubelet.service* /usr/lib/systemd/system/containerd.service /run/containerd/containerd.sock; systemctl daemon-reload`)
+	return err
+}

@@ -37,6 +37,7 @@ func run(ctx context.Context, args []string) error {
 	flags.IntVar(&o.ControlPlanes, "control-planes", 1, "`number` of control-plane nodes")
 	flags.IntVar(&o.Workers, "workers", 1, "`number` of workers")
 	flags.BoolVar(&o.ExternalEtcd, "external-etcd", false, "run etcd on a dedicated host")
+	flags.BoolVar(&o.Spare, "spare", false, "also create a host that can be added after the adoption")
 	flags.BoolVar(&o.Encrypt, "encrypt", false, "encrypt Secrets with aescbc")
 	flags.StringVar(&o.ClusterConfiguration, "config", "", "`YAML` to merge into the ClusterConfiguration")
 	flags.Func("lived-in", "apply the edits that a `seed` selects; 0 selects all", func(text string) error {
@@ -48,6 +49,7 @@ func run(ctx context.Context, args []string) error {
 		return json.Unmarshal([]byte(text), &o.Machine)
 	})
 	scale := flags.Int("timeout-scale", 1, "`factor` for the time limits")
+	fix := flags.Bool("fix", false, "resolve the edits that block \"spec import\"")
 	withTenant := flags.Bool("tenant", false, "deploy a StatefulSet on local volumes")
 	if len(args) < 2 || args[0] != "create" && args[0] != "destroy" {
 		flags.Usage()
@@ -69,7 +71,10 @@ func run(ctx context.Context, args []string) error {
 		return c.Destroy(ctx)
 	}
 	defer describe(c) // The hosts stay after an error too.
-	if err := c.Create(ctx); err != nil || !*withTenant {
+	if err = c.Create(ctx); err == nil && *fix {
+		err = c.Fix(ctx, c.Nodes(), func(e kubeadm.Edit) kubeadm.Obstacle { return e.Import })
+	}
+	if err != nil || !*withTenant {
 		return err
 	}
 	_, err = c.DeployTenant(ctx)
