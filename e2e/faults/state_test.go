@@ -14,8 +14,8 @@ var (
 	// scratch matches what may differ between two hosts that are equivalent: caches, the copies for a rollback, which
 	// last until the next change, and the temporary files of interrupted writes.
 	scratch = regexp.MustCompile(`^/var/lib/clusterctl/(artifacts|former)/|/\.[^/]+\.(clusterctl-[\d.]+|former)$|\.(part|new)$`)
-	// bookkeeping matches clusterctl's own records, which have intermediate states.
-	bookkeeping = regexp.MustCompile(`^/var/lib/clusterctl/|clusterctl-trial`)
+	// bookkeeping matches clusterctl's own records and the files that finalizing hides, which have intermediate states.
+	bookkeeping = regexp.MustCompile(`^/var/lib/clusterctl/|clusterctl-trial|\.retired$`)
 	// unitState matches whether a unit runs and is enabled.
 	unitState = regexp.MustCompile(`^unit |\.wants/`)
 	timestamp = regexp.MustCompile(`\d{8}T\d{6}Z`)
