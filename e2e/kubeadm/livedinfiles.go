@@ -91,7 +91,9 @@ printf '[Timer]\nOnCalendar=daily\n[Install]\nWantedBy=timers.target\n' >etcd-ba
 sed -n '/^\[/p; s/^ExecStart=..*/ExecStart=\n& --registry-burst=17/p' /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf >/etc/systemd/system/kubelet.service.d/20-site.conf`},
 		{Name: "containerd command", Named: "--log-level", Nodes: `mkdir -p /etc/systemd/system/containerd.service.d
 printf '[Service]\nExecStart=\nExecStart=/usr/bin/containerd --log-level=warn\n' >/etc/systemd/system/containerd.service.d/override.conf`},
-		{Name: "bridge filter", Nodes: "echo 0 >/proc/sys/net/bridge/bridge-nf-call-iptables", Restored: "cat /proc/sys/net/bridge/bridge-nf-call-iptables"},
+		// Without the filter, a pod cannot reach a Service's pod on the same node, so the tenant must run elsewhere.
+		{Name: "bridge filter", NeedsWorker: true, Objects: "! kubectl get node worker1.internal || echo 0 >/proc/sys/net/bridge/bridge-nf-call-iptables",
+			Restored: "cat /proc/sys/net/bridge/bridge-nf-call-iptables"},
 		{Name: "etcd user", Restored: "stat -c %U /var/lib/etcd/member /var/lib/etcd/member/snap/db",
 			Nodes: onControlPlane + "useradd --system etcd; chown etcd:etcd /var/lib/etcd; chown -R etcd:etcd /var/lib/etcd/member"},
 		{Name: "label of another client", Named: "example.test/rack", Kubectl: []string{"label", "nodes", "--all", "--field-manager=inventory", "example.test/rack=7"}},
