@@ -78,11 +78,14 @@ func trafficFlows(t *testing.T, c *harness.Cluster, families int) {
 	for _, address := range web.Spec.ClusterIPs {
 		awaitWeb(t, c, client, address, 80)
 	}
-	resolved := c.Exec(t, client.Name, "resolve", "web.default.svc.cluster.local.")
 	for i, address := range web.Spec.ClusterIPs {
-		if !strings.Contains(resolved, address) {
-			t.Errorf("the Service's name resolves to %q, without %s", resolved, address)
-		}
+		// After a restart of the API server, a DNS pod can take a minute to watch Services again, and it caches the failure.
+		harness.Eventually(t, 2*time.Minute, "the Service's name resolves to "+address, func(context.Context) error {
+			if r := c.CLI(t, "kubectl", c.Spec, "--", "exec", client.Name, "--", "/testpod", "resolve", "web.default.svc.cluster.local."); !strings.Contains(r.Stdout, address) {
+				return fmt.Errorf("%s%s", r.Stdout, r.Stderr)
+			}
+			return nil
+		})
 		inPodNetwork(t, c, client, "timeout 10 bash -c ': >/dev/tcp/"+dns.Spec.ClusterIPs[i]+"/53'")
 	}
 	for _, h := range c.Inventory(t).Hosts {

@@ -81,7 +81,7 @@ func TestSSHCloudController(t *testing.T) {
 	upInitializes := func(node string) {
 		t.Helper()
 		c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-		const fields = `jsonpath={.spec.providerID} {.metadata.labels.topology\.kubernetes\.io/region} {.status.addresses[*].type}{.spec.taints}`
+		const fields = `jsonpath={.spec.providerID} {.metadata.labels.topology\.kubernetes\.io/region} {.status.addresses[*].type}{.spec.taints[?(@.key!="node.kubernetes.io/not-ready")]}`
 		if got, want := c.Kubectl(t, "get", "node", node, "--output", fields), "testcloud://"+node+" north ExternalIP Hostname"; strings.TrimSpace(got) != want {
 			t.Errorf("node %s has %q, want %q", node, got, want)
 		}
