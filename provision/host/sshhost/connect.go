@@ -183,9 +183,7 @@ func (h *Host) reach(ctx context.Context, patience time.Duration) (net.Conn, err
 			return nil, fmt.Errorf("through %s: %w", h.jump.name, err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	return h.dialServer(ctx)
+	return h.dialPaced(ctx, patience)
 }
 
 // login makes one network connection, which the server must answer with its key within patience. From there on it
@@ -353,7 +351,7 @@ func remedyOf(err error) remedy.Text {
 	}
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "check that sshd is running and that the address and port are correct"
+		return "check that sshd is running and that the address and port are correct; if a firewall limits the rate of SSH connections, wait 30 seconds"
 	case errors.Is(err, syscall.ENETUNREACH):
 		return "check this machine's network or VPN for a route to the host"
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),

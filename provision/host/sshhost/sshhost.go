@@ -54,7 +54,8 @@ type Options struct {
 	// Dial makes the network connection. nil: net.Dialer. Not used behind a bastion.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	silent *sync.Map // hosts that did not answer: all that these options make know of them
+	refused *sync.Map // host name to refusals
+	silent  *sync.Map // hosts that did not answer: all that these options make know of them
 }
 
 // Scaled returns the options with scale applied to each time limit, or to its default.
@@ -80,7 +81,7 @@ func (o Options) withDefaults() Options {
 	o.KeepAlive = cmp.Or(o.KeepAlive, 5*time.Second)
 	o.MaxSessions = cmp.Or(o.MaxSessions, 8)
 	if o.silent == nil {
-		o.silent = new(sync.Map)
+		o.silent, o.refused = new(sync.Map), new(sync.Map)
 	}
 	if o.Notice == nil {
 		o.Notice = func(string, string) {}
