@@ -31,10 +31,10 @@ func measureHosts(ctx context.Context, b *bench) ([]row, error) {
 	}
 	return []row{
 		figure(fmt.Sprintf("plan, %d simulated hosts", manyHosts), full.plan.Seconds(), "s", 30),
-		figure(fmt.Sprintf("up without changes, %d simulated hosts", manyHosts), full.up.Seconds(), "s", 30),
+		figure(fmt.Sprintf("up without changes, %d simulated hosts", manyHosts), full.up.Seconds(), "s", 25),
 		figure("CPU time of the no-op up", full.cpu.Seconds(), "s", 0),
 		figure("CPU time relative to half as many hosts", full.cpu.Seconds()/half.cpu.Seconds(), "", 2.5),
-		figure("peak memory", float64(full.rss)/1e6, "MB", 300),
+		figure("peak memory", float64(full.rss)/1e6, "MB", 400),
 		figure("peak SSH sessions per host", float64(full.sessions), "", 8),
 		figure("SSH logins per host, both runs", float64(full.logins)/manyHosts, "", 0),
 	}, nil

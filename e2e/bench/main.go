@@ -45,7 +45,7 @@ var measurements = []measurement{
 	{"ha", "up of examples/local-ha.yaml, cold and again", measureHA},
 	{"upgrade", "upgrade of examples/local-ha.yaml by one minor version, under writes", measureUpgrade},
 	{"rollout", "the same upgrade, compared with the last release that did not wait for workloads", measureRollout},
-	{"host-tests", "first up, no-op up and minor upgrade, compared with the last release that did not test changed hosts", measureHostTests},
+	{"host-tests", "first up, no-op up and minor upgrade, compared with the latest release", measureHostTests},
 	{"tenant", "upgrade, rolling reboot and CA rotation of 3+3 hosts, while a client writes to an etcd StatefulSet", measureTenant},
 	{"postgres", "upgrade, reboots, CA rotation and replacement of 3+3 hosts, while a client commits rows to CloudNativePG", measurePostgres},
 	{"postgres-adoption", "adoption of a kubeadm cluster, while a client commits rows to CloudNativePG", measurePostgresAdoption},
@@ -79,8 +79,8 @@ type bench struct {
 	maxRun  string        // the run that took so much
 	cpu     time.Duration // of the last run of the program, on all processors
 
-	baseline, batches, untested *baseline // see the flags
-	runs                        int       // repetitions for a median
+	baseline, batches, latest *baseline // see the flags
+	runs                      int       // repetitions for a median
 }
 
 func main() {
@@ -103,7 +103,7 @@ func run(ctx context.Context) error {
 	cuts := flags.Int("cuts", 30, "`number` of link failures in the links benchmark")
 	previous := flags.String("baseline", os.Getenv("CLUSTERCTL_PREVIOUS_BIN"), "`path` of the "+baselineCommit+" binary to compare with, or none (default: built from the Git history)")
 	batches := flags.String("rollout-baseline", "", "`path` of the "+batchesCommit+" binary that rollout compares with, or none (default: built from the Git history)")
-	untested := flags.String("host-tests-baseline", "", "`path` of the "+untestedCommit+" binary that host-tests compares with, or none (default: built from the Git history)")
+	latest := flags.String("host-tests-baseline", "", "`path` of the "+latestCommit+" binary that host-tests compares with, or none (default: built from the Git history)")
 	runs := flags.Int("runs", 3, "`number` of repetitions for each median")
 	if err := flags.Parse(os.Args[1:]); err != nil {
 		return err
@@ -123,7 +123,7 @@ func run(ctx context.Context) error {
 	}
 	b.verbose, b.seed, b.cuts = *verbose, *seed, *cuts
 	b.baseline, b.batches, b.runs = &baseline{baselineCommit, *previous}, &baseline{batchesCommit, *batches}, *runs
-	b.untested = &baseline{untestedCommit, *untested}
+	b.latest = &baseline{latestCommit, *latest}
 	defer os.RemoveAll(b.work)
 	var rows []row
 	var errs []error

@@ -14,7 +14,7 @@ import (
 const (
 	baselineCommit = "4abefdb"
 	batchesCommit  = "427cb431" // the last release that did not wait for workloads
-	untestedCommit = "3c9427d3" // the last release that did not test changed hosts
+	latestCommit   = "44ac0d1c" // the latest release
 )
 
 // baseline is an earlier release and the path of its binary. An empty path is built from the Git history, and "none"

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"clusterctl/components/bundle"
@@ -30,15 +29,13 @@ func (b *bench) clusterctl(ctx context.Context, args ...string) (time.Duration, 
 		cmd.Stderr = io.MultiWriter(os.Stderr, &out)
 	}
 	began := time.Now()
-	err := cmd.Run()
+	rss, err := runWithPeak(cmd)
 	took := time.Since(began)
 	if cmd.ProcessState != nil {
 		b.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-		if u, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-			if rss := u.Maxrss * 1024; rss > b.maxRSS { // Linux gives KiB, getrusage(2)
-				b.maxRSS, b.maxRun = rss, nameOf(args)
-			}
-		}
+	}
+	if rss > b.maxRSS {
+		b.maxRSS, b.maxRun = rss, nameOf(args)
 	}
 	if err != nil {
 		return took, fmt.Errorf("clusterctl %s: %w\n%s", strings.Join(args, " "), err, out.String())

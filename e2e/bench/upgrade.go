@@ -35,10 +35,11 @@ func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
 	}, err
 }
 
-// measureHostTests shows what the tests of changed hosts cost.
+// measureHostTests compares the node procedure with that of the latest release.
 func measureHostTests(ctx context.Context, b *bench) ([]row, error) {
-	c, err := b.paired(ctx, b.untested, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
-	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 1.1)), err
+	c, err := b.paired(ctx, b.latest, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
+	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 0.85),
+		figure("failed reads and writes, all runs", c.current.sum("failed"), "", 0)), err
 }
 
 func (b *bench) upgrade(ctx context.Context, into samples) (err error) {

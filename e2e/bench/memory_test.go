@@ -1,0 +1,21 @@
+package main
+
+import (
+	"bytes"
+	"os/exec"
+	"runtime"
+	"syscall"
+	"testing"
+)
+
+func TestPeakMemoryExcludesTheParent(t *testing.T) {
+	const size = 256 << 20
+	ballast := bytes.Repeat([]byte{1}, size)
+	cmd := exec.CommandContext(t.Context(), "sleep", "2")
+	peak, err := runWithPeak(cmd)
+	runtime.KeepAlive(ballast)
+	if err != nil || peak == 0 || peak > size/4 {
+		t.Fatalf("peak %d, error %v", peak, err)
+	}
+	t.Logf("peak %d KiB, getrusage %d KiB", peak>>10, cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss)
+}
