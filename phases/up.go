@@ -28,7 +28,7 @@ func Up() []engine.Phase {
 		{Name: "etcd", Doc: "start or update etcd members", Waves: etcdWaves, Gates: gate.Quorum},
 		{Name: "apiserver", Doc: "start or update API servers", Waves: apiServerWaves},
 		{Name: "runtime", Doc: "set up the container runtime, images and the node-local API load balancer", Waves: runtimeWaves},
-		{Name: "controllers", Doc: "start or update controller managers and schedulers", Waves: controllerWaves},
+		{Name: "controllers", Doc: "start or update controller managers and schedulers", Waves: controllerWaves, Gates: gate.ControllerLease},
 		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlane},
 		{Name: "objects", Doc: "apply RBAC for nodes and users, and repair the configuration of bundled add-ons", Waves: bootstrapObjects, Replan: true},
 		{Name: "nodes", Doc: "start or update kubelets, kube-proxy and the pod network", Waves: nodeWaves, Gates: gate.Nodes},

@@ -62,6 +62,7 @@ func Of(n components.Node) Config {
 	for _, s := range c.layers.Files() {
 		f := c.file(s.Name, s.Value.FileContent, s.Value.Secret, s.Field)
 		f.Mode, f.Owner, f.Setting.Reboot, f.Setting.ModeFromSpec = s.Value.Permissions(), s.Value.Owner, s.Value.Reboot, true
+		f.Setting.Validate = s.Value.Validate
 		c.add(f, s.Value.Restart...)
 		for _, unit := range slices.Compact(slices.Sorted(slices.Values(s.Value.Reload))) {
 			c.reloads[unit] = append(c.reloads[unit], f)

@@ -26,6 +26,8 @@ type Setting struct {
 	Reader string
 	// Reboot is set for a file whose changes take effect at the next boot.
 	Reboot bool
+	// Validate is a shell command that must accept a new file, whose path replaces %s. It may be empty.
+	Validate string
 	// Passive is set for a unit that is restarted when its files change, but never started or enabled.
 	Passive bool
 	// Reloads is the digest of the files for which a unit is reloaded instead of restarted. It is empty if there are none.

@@ -11,7 +11,6 @@ import (
 	"clusterctl/e2e/sandbox"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/health"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/phasetest"
 	"clusterctl/pki"
@@ -102,10 +101,7 @@ func (h *target) observe(cmd command) (*engine.Env, resource.TrialState) {
 	c = phasetest.Resolve(h.t, c, cluster.Snapshot{Facts: facts, Reports: map[string]observe.Report{h.name: report}, Members: members})
 	env, err := engine.NewEnv(c, host.NewPool(c.Inventory, func(inventory.Host) host.Host { return h.Connect(h.name) }), runbook)
 	must(h.t, err)
-	env.EtcdAPI, env.Prove = h.etcd, loginOnly{}
-	env.Reboot = func(ctx context.Context, _ []string, around engine.AroundReboot, _ event.Sink) error {
-		return around(ctx, h.name, func(context.Context) error { h.Boot(); return nil })
-	}
+	env.EtcdAPI, env.Tester = h.etcd, phasetest.Tester(func(string) error { return nil })
 	return env, report.Trial.State
 }
 
@@ -138,10 +134,3 @@ func (h *target) requireEmptyPlan(cmd command) {
 		h.t.Errorf("the plan still has a step: %s (%s)", step.Describe(), step.Why)
 	}
 }
-
-// loginOnly turns trials on, and adds no test to the engine's new SSH login.
-type loginOnly struct{}
-
-func (loginOnly) Baseline(context.Context, *engine.Env, engine.Change) map[string]error { return nil }
-
-func (loginOnly) Conditions(*engine.Env, engine.Change, []string) []health.Condition { return nil }

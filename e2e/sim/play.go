@@ -25,6 +25,7 @@ var scripts = map[string]func(*Cluster, int, hosttest.Session) int{
 	"starts":           (*Cluster).probe,
 	"versions":         (*Cluster).probe,
 	"authorities":      (*Cluster).emptyList,
+	"read":             (*Cluster).emptyList,
 	"backups":          (*Cluster).emptyList,
 	"certificates":     (*Cluster).emptyList,
 }

@@ -105,6 +105,9 @@ func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 			return unsupported(s.Key.Kind)
 		}
 	}
+	if err := validateFiles(ctx, h, steps); err != nil {
+		return err
+	}
 	if err := saveOriginals(ctx, h, steps); err != nil {
 		return err
 	}

@@ -15,15 +15,12 @@ data_mounts() {
   cut -d ' ' -f 1,5 /proc/self/mountinfo | grep -E ' (/etc/kubernetes|/opt|/opt/clusterctl|/var/lib/(etcd|etcd/member|containerd|kubelet))$'
 }
 
-host_port_rules() { iptables-save -t nat 2>/dev/null | grep -E 'CNI-(HOSTPORT|DN)-'; }
-
 save_kernel_state() {
   links >"$trial/links"
   for family in -4 -6; do routes $family >"$trial/routes$family"; done
   network_sysctls >"$trial/sysctls"
   data_mounts >"$trial/mounts"
-  host_port_rules >"$trial/host-ports"
-  for family in ip ip6; do nft list table $family cni_hostport >"$trial/host-ports-$family"; done
+  save_packet_filter
 } 2>/dev/null
 
 restore_routes() ( # -4 or -6
@@ -52,16 +49,6 @@ restore_network() {
   restore_routes -4
   restore_routes -6
 } 2>/dev/null
-
-# restore_host_ports brings back flushed rules that the portmap plugin writes only once, when a pod starts.
-restore_host_ports() {
-  if [ -s "$trial/host-ports" ] && [ -z "$(host_port_rules)" ]; then
-    { echo '*nat'; cat "$trial/host-ports"; echo COMMIT; } | iptables-restore --noflush
-  fi
-  for family in ip ip6; do
-    [ ! -s "$trial/host-ports-$family" ] || nft list table $family cni_hostport >/dev/null 2>&1 || nft -f "$trial/host-ports-$family"
-  done
-}
 
 # unmount_new detaches the mounts that have covered the cluster's data since the change. It fails if there is none.
 unmount_new() {

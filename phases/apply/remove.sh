@@ -72,7 +72,7 @@ config_files() (
 pods() { find /sys/fs/cgroup/kubepods* /sys/fs/cgroup/*/kubepods* -name cgroup.procs -exec cat {} + 2>/dev/null | grep -x '[1-9][0-9]*' | sort -u; }
 programs() { traces | sed -n 's/^process \([0-9]*\) .*/\1/p'; }
 # The rollback of an unconfirmed change would start the cluster's units again.
-for u in clusterctl-trial.timer clusterctl-trial.service; do
+for u in clusterctl-trial.timer clusterctl-trial-countdown.service clusterctl-trial.service; do
   [ ! -e /etc/systemd/system/$u ] || { stop $u; rm -f /etc/systemd/system/$u; }
 done
 rm -f $state/unconfirmed-change /run/clusterctl-trial /run/clusterctl-trial-attended

@@ -18,10 +18,12 @@ const trialDir = components.StampDir + "/trial"
 var (
 	//go:embed kernelstate.sh
 	kernelStateScript string
+	//go:embed packetfilter.sh
+	packetFilterScript string
 	//go:embed trial.sh
 	trialCommands string
 	trialScript   = "LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export LC_ALL PATH\numask 077\n" +
-		"state=" + components.StampDir + " trial=" + trialDir + "\n" + components.TreeScript + kernelStateScript + trialCommands
+		"state=" + components.StampDir + " trial=" + trialDir + "\n" + components.TreeScript + packetFilterScript + kernelStateScript + trialCommands
 )
 
 // The units have no default dependencies, so that they also run if the change keeps the host from booting completely.
@@ -41,6 +43,7 @@ ExecStart=/bin/sh ` + trialDir + `/trial.sh expire
 `
 	trialTimer = `[Unit]
 Description=Deadline for clusterctl to confirm its change
+Wants=clusterctl-trial-countdown.service
 DefaultDependencies=no
 IgnoreOnIsolate=yes
 Conflicts=shutdown.target
@@ -53,12 +56,25 @@ AccuracySec=1s
 [Install]
 WantedBy=sysinit.target emergency.target
 `
+	// trialCountdown starts and stops with the timer. Unlike the timer, it is not restarted by "systemctl daemon-reload".
+	trialCountdown = `[Unit]
+Description=Countdown to the deadline of clusterctl's change
+PartOf=clusterctl-trial.timer
+DefaultDependencies=no
+IgnoreOnIsolate=yes
+Conflicts=shutdown.target
+Before=shutdown.target
+
+[Service]
+ExecStart=/bin/sh -c 'sleep %d && systemctl start --no-block clusterctl-trial.service'
+`
 )
 
 // Trial is a change that its host rolls back by itself unless it is confirmed.
 type Trial struct {
 	Steps []plan.Step
 	Units []string // the cluster's units on the host; a rollback starts those that ran before
+	Agent string   // the DaemonSet of the CNI as NAMESPACE/NAME; may be empty
 	// Timeout is how long the host waits after the last renewal, or after a boot.
 	Timeout time.Duration
 	// Reboots is set if the change takes effect at the next boot, so that its rollback needs another boot.
@@ -78,11 +94,13 @@ func (t Trial) Arm(ctx context.Context, h host.Host) error {
 	add(trialDir+".new/apply.sh", script)
 	add(trialDir+".new/undo", undoOperations(t.Steps).String())
 	add(trialDir+".new/confirm", forgetOperations(t.Steps).String())
+	add(trialDir+".new/agent", t.Agent+"\n")
 	if t.Reboots {
 		add(trialDir+".new/reboots", "")
 	}
 	add(unitDir+"clusterctl-trial.service", trialService)
 	add(unitDir+"clusterctl-trial.timer", fmt.Sprintf(trialTimer, int(t.Timeout.Seconds())))
+	add(unitDir+"clusterctl-trial-countdown.service", fmt.Sprintf(trialCountdown, int(t.Timeout.Seconds())))
 	err := h.Put(ctx, files...)
 	if err == nil {
 		_, err = trialCommand(ctx, h, append([]string{"arm", t.describe()}, t.Units...)...)

@@ -27,7 +27,7 @@ perform() (
 disarm() {
   systemctl stop clusterctl-trial.timer 2>/dev/null || ! systemctl is-active --quiet clusterctl-trial.timer || return 1
   rm -f "$units"/*.target.wants/clusterctl-trial.timer "$units/clusterctl-trial.timer" "$units/clusterctl-trial.service" "$same_boot" "$attended" \
-    "$trial/confirmed" || return 1
+    "$units/clusterctl-trial-countdown.service" "$trial/confirmed" || return 1
   rmdir "$units/emergency.target.wants" "$units/sysinit.target.wants" 2>/dev/null
   systemctl daemon-reload && remove_tree "$trial.new" "$trial"
 }
@@ -55,14 +55,15 @@ restart_cluster() ( # start or restart
 )
 
 roll_back() {
-  outcome=rolled-back verb=start
+  outcome=rolled-back verb=start tables=''
   perform undo || outcome=failed
   restore_network
   if [ -e "$same_boot" ]; then
-    restore_host_ports
+    tables=$(restore_packet_filter)
     ! unmount_new || verb=restart
   fi
   restart_cluster $verb || outcome=failed
+  [ -z "$tables" ] || restart_agent
   [ $outcome = failed ] || perform confirm
   reboots=
   if [ -e "$trial/reboots" ] && [ ! -e "$same_boot" ]; then # The host has booted with the change.

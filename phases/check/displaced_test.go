@@ -105,12 +105,12 @@ func TestTaintsAreRefusedOnlyForBudgetsOfDisplacedPods(t *testing.T) {
 	tolerant := objects[0].(*corev1.Pod).DeepCopy()
 	tolerant.Name, tolerant.Spec.Tolerations = "db-1", []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpExists}}
 	in := twoWorkers(t, []resource.Node{dedicatedNode("worker-1")}, append(objects, tolerant)...)
-	if found, err := budgets(t.Context(), in); err != nil || len(found) != 1 || !strings.Contains(found[0].Message, "pod shop/db-0 blocks the drain") {
-		t.Errorf("findings %v, error %v", found, err)
+	if found := budgets(t.Context(), in); len(found) != 1 || !strings.Contains(found[0].Message, "pod shop/db-0 blocks the drain") {
+		t.Errorf("findings %v", found)
 	}
 	in.Operation = AfterRestore
-	if found, err := budgets(t.Context(), in); err != nil || len(found) > 0 {
-		t.Errorf("after a restore: findings %v, error %v", found, err)
+	if found := budgets(t.Context(), in); len(found) > 0 {
+		t.Errorf("after a restore: findings %v", found)
 	}
 }
 

@@ -58,10 +58,21 @@ func etcdData(ctx context.Context, in Input) []finding.Finding {
 		}
 	}
 	found := JudgeEtcdData(in.Cluster.Spec.Path, list, d)
-	if leader, _ := list.Leader(); in.Cluster.Replace.MemberReplaced && slices.Contains(d.Majority, leader.Name) {
-		return finding.Ignore(found, []string{"etcd-members"}) // One of several bad members is being replaced.
+	if leader, _ := list.Leader(); onlyAddsMembers(in) && slices.Contains(d.Majority, leader.Name) {
+		return finding.Ignore(found, []string{"etcd-members"}) // The new member copies good data, as in the repair of one of several bad members.
 	}
 	return found
+}
+
+// onlyAddsMembers reports whether a run adds an etcd member, and neither stops nor removes one.
+func onlyAddsMembers(in Input) (adds bool) {
+	for s := range engine.Each(in.Planned) {
+		if s.Key.Kind == resource.KindNoMember || s.Key.Kind == resource.KindReboot || s.Key.Name == "etcd.service" && s.Interrupts() {
+			return false
+		}
+		adds = adds || s.Key.Kind == resource.KindVoter
+	}
+	return adds && in.Operation != None
 }
 
 // risksEtcdData reports whether the members' data must be compared, which reads each database in full.

@@ -3,20 +3,14 @@ package check
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/drain"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
-	"clusterctl/phases/kube"
-	"clusterctl/provision/inventory"
 	"clusterctl/provision/timescale"
 )
 
@@ -89,36 +83,9 @@ func foreseeStuck(ctx context.Context, api kubernetes.Interface, o drain.Options
 	return out
 }
 
-// RunsPods tells whether a node works and its pods have another to go to: then it is drained before it
-// is taken away.
-func RunsPods(ctx context.Context, e *engine.Env, name string) (bool, error) {
-	if e.Cluster.Etcd.Members.Unreliable() || !slices.ContainsFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return h.Name != name && e.Cluster.Hosts[h.Name].Online() }) {
-		return false, nil
-	}
-	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
-	defer cancel()
-	n, err := e.Kube.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
-	switch {
-	case apierrors.IsNotFound(err):
-		return false, nil
-	case err != nil:
-		return false, fmt.Errorf("cannot get node %s: %w", name, err)
-	}
-	return kube.NodeReady(n) == nil, nil
-}
-
 // budgets reports pods that would block the drain of a node that is removed, recreated or rebooted, or that gets
 // labels or taints which displace them.
-func budgets(ctx context.Context, in Input) ([]finding.Finding, error) {
+func budgets(ctx context.Context, in Input) []finding.Finding {
 	nodes := append(Evacuated(in.Planned), in.Drained...)
-	if name := in.Cluster.MachineToDelete(); name != "" && in.Cluster.Hosts[name].Reach != cluster.Absent {
-		drained, err := RunsPods(ctx, in.Env, name)
-		if err != nil {
-			return nil, err
-		}
-		if drained {
-			nodes = append(nodes, name)
-		}
-	}
-	return append(ForeseeStuck(ctx, in.Env, nodes), displacedStuck(ctx, in)...), nil
+	return append(ForeseeStuck(ctx, in.Env, nodes), displacedStuck(ctx, in)...)
 }

@@ -44,7 +44,7 @@ func drained(in Input) []string {
 			out = append(out, s.Key.Host)
 		}
 	}
-	if name := in.Cluster.MachineToDelete(); name != "" && in.Cluster.Hosts[name].Reach == cluster.Reachable {
+	if name := in.Cluster.MachineToDelete(); name != "" && in.Cluster.Hosts[name].Reach == cluster.Reachable && !slices.Contains(out, name) {
 		out = append(out, name)
 	}
 	return out

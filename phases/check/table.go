@@ -142,7 +142,7 @@ func Checks() []Check {
 			Run: plain(rejectedManifests)},
 		{Code: "budgets", Blocks: reconcile | Reboot, Needs: func(in Input) bool { return apiResponds(in) || len(in.Drained) > 0 },
 			Doc: "PodDisruptionBudgets allow draining each host that is being removed or rebooted, and evicting the pods that new labels or taints displace.",
-			Run: budgets},
+			Run: plain(budgets)},
 		{Code: "rollout-checks", Blocks: Up | Rotate | Reboot,
 			Doc: "The checks and hooks of spec.upgradePolicy are valid: expressions compile, selections match objects, and programs exist. No command is run.",
 			Run: plain(rolloutChecks)},

@@ -88,7 +88,7 @@ func onlyOn(v corev1.PersistentVolume, node string) bool {
 // except if the whole API is down: the run then repairs the API and repeats this check before it removes a host.
 func localVolumes(ctx context.Context, in Input) []finding.Finding {
 	hosts := slices.Concat(Evacuated(in.Planned), Emptied(in.Planned))
-	if r := in.Cluster.Replace; r.Reinstall { // The host keeps its volumes.
+	if r := in.Cluster.Replace; r.Reinstalls() { // The host keeps its volumes.
 		hosts = slices.DeleteFunc(hosts, func(name string) bool { return name == r.Host })
 	}
 	if name := in.Cluster.MachineToDelete(); name != "" {

@@ -33,3 +33,8 @@ func isReady(n corev1.Node) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
 }
+
+// HasNetwork reports whether nodes can become Ready. With cni: none, they cannot before the user installs a CNI.
+func (c *Model) HasNetwork() bool {
+	return c.Network().Brought() || slices.ContainsFunc(c.Inventory.Nodes(), func(h inventory.Host) bool { return !c.Hosts[h.Name].NetworkPending })
+}

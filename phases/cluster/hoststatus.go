@@ -15,9 +15,11 @@ type HostStatus struct {
 	Transition Transition
 	EtcdData   EtcdData
 
-	Facts   *components.HostFacts // nil unless the host is Reachable
-	Pinning string                // how the running kubelet pins pods to CPUs and memory
+	Facts    *components.HostFacts // nil unless the host is Reachable
+	Hostname string                // as the kernel reports it
+	Pinning  string                // how the running kubelet pins pods to CPUs and memory
 
+	OnTrial        bool // see Model.OnTrial
 	NodeReady      bool // the API reports the node as Ready
 	Unschedulable  bool // the node is unreachable, not Ready, or cordoned by a user
 	NetworkPending bool // the host lacks the CNI configuration, so its node has never been Ready

@@ -63,13 +63,13 @@ type Request struct {
 type Replacement struct {
 	Host  string
 	Force bool // replace the host even if it is healthy
-	// CanDeleteMachine is set if the provider can recreate the machine and has not deleted it yet.
+	// CanDeleteMachine is set if the provider can recreate the machine. Otherwise, the host is reinstalled.
 	CanDeleteMachine bool
-	// Reinstall is set if the provider cannot recreate the machine, until the run has reset the host.
-	Reinstall bool
-	// MemberReplaced is set after the run has replaced the host's etcd member.
-	MemberReplaced bool
+	Failed           bool // the machine is deleted without a probe or a drain
 }
+
+// Reinstalls reports whether the run resets a host instead of deleting its machine.
+func (r Replacement) Reinstalls() bool { return r.Host != "" && !r.CanDeleteMachine }
 
 // Model is a cluster as one run sees it. Only this package writes its fields: a new observation gives a new Model.
 type Model struct {
@@ -122,14 +122,7 @@ func (c *Model) WithEtcdPrefix(prefix string) *Model {
 	return &next
 }
 
-// WithReplacement returns the model with the progress of its replacement. The next survey takes that progress into account.
-func (c *Model) WithReplacement(progress Replacement) *Model {
-	next := *c
-	next.Replace = progress
-	return &next
-}
-
-// MachineToDelete returns the host whose machine the run still has to delete and recreate, or "".
+// MachineToDelete returns the host whose machine the run deletes, or "".
 func (c *Model) MachineToDelete() string {
 	if r := c.Replace; r.CanDeleteMachine && (r.Force || c.Hosts[r.Host].Reach == Absent) {
 		return r.Host

@@ -7,12 +7,12 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-// DrainsBeforeReset reports whether the pods of a host can be evicted before it is reinstalled. A pod cannot terminate
+// DrainsBeforeReset reports whether the pods of a host can be evicted before it is replaced. A pod cannot terminate
 // without the kubelet and the runtime, and the repair must not wait for that.
 func (c *Model) DrainsBeforeReset(h inventory.Host) bool {
 	active := func(unit string) bool { return c.Facts[resource.Unit{Host: h.Name, Name: unit}.Key()].Active }
 	refuge := slices.ContainsFunc(c.Inventory.Nodes(), func(o inventory.Host) bool {
-		return o.Name != h.Name && !c.Hosts[o.Name].Unschedulable && (o.Role == inventory.Worker || *c.Spec.Spec.ControlPlane.Schedulable)
+		return o.Name != h.Name && !c.Hosts[o.Name].Unschedulable && !c.Hosts[o.Name].Down() && (o.Role == inventory.Worker || *c.Spec.Spec.ControlPlane.Schedulable)
 	})
 	return refuge && c.Hosts[h.Name].NodeReady && active("kubelet.service") && active("containerd.service") && !c.Etcd.Members.Unreliable()
 }

@@ -44,7 +44,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 	for i, l := range c.Leaving {
 		c.Leaving[i].Host.SSH = loginNow(l.Host.SSH, c.Before, c.Inventory)
 	}
-	if h, ok := c.Inventory.Get(request.Replace.Host); ok && c.Inventory.RunsEtcd(h) && !request.Replace.MemberReplaced {
+	if h, ok := c.Inventory.Get(request.Replace.Host); ok && c.Inventory.RunsEtcd(h) {
 		c.Etcd.Replacing = h.Name
 	}
 	for _, h := range c.Known().Hosts {
@@ -56,7 +56,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 	}
 	for _, name := range slices.Sorted(maps.Keys(snapshot.Reports)) {
 		r := snapshot.Reports[name]
-		c.Hosts[name] = HostStatus{Reach: Reachable, Facts: new(r.Facts()), Pinning: r.Pinning}
+		c.Hosts[name] = HostStatus{Reach: Reachable, Facts: new(r.Facts()), Hostname: r.Hostname, Pinning: r.Pinning, OnTrial: r.Trial.State == resource.TrialPending}
 		c.Running[name], c.Emulating[name] = r.Running, r.Emulating
 		c.Live = LiveSettings{
 			ServiceCIDR: cmp.Or(r.Services, c.Live.ServiceCIDR), PodCIDR: cmp.Or(r.Pods, c.Live.PodCIDR), NodeMask: max(r.NodeMask, c.Live.NodeMask),

@@ -32,8 +32,8 @@ type Target struct {
 	DNS     netip.Addr // service address of the cluster's DNS; invalid: likewise
 	Domain  string     // the cluster's, such as cluster.local
 	Pods    []Pod
-	// Kubelets at their hosts' own addresses, as API servers reach them for logs, kubectl exec and metrics.
-	Kubelets  []Pod
+	// Ports are components at their hosts' own addresses.
+	Ports     []Pod
 	VXLANPort int // 0 for the default
 	// Advice is the remedy for a pod that cannot be reached. It may be empty.
 	Advice remedy.Text
@@ -65,9 +65,9 @@ func Ask(ctx context.Context, h host.Host, t Target) []error {
 			questions = append(questions, func(ctx context.Context) error { return askPod(ctx, h, p, t) })
 		}
 	}
-	for _, k := range t.Kubelets {
+	for _, k := range t.Ports {
 		if k.Host != h.Name() {
-			questions = append(questions, func(ctx context.Context) error { return askKubelet(ctx, h, k) })
+			questions = append(questions, func(ctx context.Context) error { return askPort(ctx, h, k) })
 		}
 	}
 	errs := make([]error, len(questions))
@@ -151,15 +151,15 @@ func askPod(ctx context.Context, h host.Host, p Pod, t Target) error {
 	return err
 }
 
-// askKubelet connects. Where one is just being restarted its host refuses: the way there is open. A firewall is silent, or has
+// askPort connects. Where one is just being restarted its host refuses: the way there is open. A firewall is silent, or has
 // the host look unreachable.
-func askKubelet(ctx context.Context, h host.Host, k Pod) error {
+func askPort(ctx context.Context, h host.Host, k Pod) error {
 	err := connect(ctx, h, k.Address)
 	if err == nil || !errors.Is(err, context.DeadlineExceeded) && !strings.Contains(strings.ToLower(err.Error()), "no route to host") {
 		return nil
 	}
 	return about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", k.Name, k.Host, k.Address),
-		remedy.With(silence(ctx, err), "check that TCP port %d is reachable from the control-plane hosts", k.Address.Port()))
+		remedy.With(silence(ctx, err), "check that TCP port %d is reachable from %s", k.Address.Port(), h.Name()))
 }
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less

@@ -43,7 +43,7 @@ func TestEverythingThatDoesNotAnswerIsNamed(t *testing.T) {
 		Pods: []Pod{pod("worker-1", "10.244.3.1:53"), pod("worker-2", "10.244.2.1:53"), pod("worker-3", "10.244.3.9:53"),
 			{Name: "the pod network", Host: "worker-2", Address: netip.MustParseAddrPort("10.244.2.0:10250"), TLS: true},
 			{Name: "the pod network", Host: "worker-4", Address: netip.MustParseAddrPort("10.244.4.0:10250"), TLS: true}},
-		Kubelets: []Pod{{Name: "the kubelet", Host: "worker-4", Address: netip.MustParseAddrPort("10.244.4.1:10250")},
+		Ports: []Pod{{Name: "the kubelet", Host: "worker-4", Address: netip.MustParseAddrPort("10.244.4.1:10250")},
 			{Name: "the kubelet", Host: "worker-5", Address: netip.MustParseAddrPort("192.0.2.5:10250")},
 			{Name: "the kubelet that is being restarted", Host: "worker-3", Address: netip.MustParseAddrPort("10.244.3.1:10250")}},
 	})
@@ -52,8 +52,8 @@ func TestEverythingThatDoesNotAnswerIsNamed(t *testing.T) {
 		"full-size packets to worker-2 (10.244.2.0:10250) are lost on the pod network, but small ones arrive; the path MTU may be lower than " +
 			"the hosts' interface MTU; lower spec.network.mtu or the MTU of all hosts, then reboot the hosts",
 		"cannot reach worker-4 (10.244.4.0:10250) over the pod network: no response within 3s; check that UDP port 8473 (VXLAN) is open between the hosts; on VMware with NSX, change spec.network.vxlanPort",
-		"cannot reach the kubelet on worker-4 (10.244.4.1:10250): no response within 3s; check that TCP port 10250 is reachable from the control-plane hosts",
-		"cannot reach the kubelet on worker-5 (192.0.2.5:10250): ssh: rejected: connect failed (No route to host); check that TCP port 10250 is reachable from the control-plane hosts"}
+		"cannot reach the kubelet on worker-4 (10.244.4.1:10250): no response within 3s; check that TCP port 10250 is reachable from worker-1",
+		"cannot reach the kubelet on worker-5 (192.0.2.5:10250): ssh: rejected: connect failed (No route to host); check that TCP port 10250 is reachable from worker-1"}
 	if len(got) != len(want) {
 		t.Fatalf("got %q", got)
 	}

@@ -62,7 +62,7 @@ func isDead(m etcdapi.Health) bool { return m.Role == etcdapi.Unreachable }
 
 // isFull reports whether a member says that etcd takes no writes for want of space. One without a leader cannot know.
 func isFull(m etcdapi.Health) bool {
-	return m.Role != etcdapi.Leaderless && slices.ContainsFunc(m.Alarms, gate.LacksSpace)
+	return m.Role != etcdapi.Leaderless && slices.ContainsFunc(m.Alarms, etcdapi.LacksSpace)
 }
 
 // free drops the history of a full etcd, makes its databases smaller and has it take writes again. Until then nobody can

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -43,6 +44,8 @@ type Options struct {
 	// Only limits the drain to some pods. It may select DaemonSet pods. These would be recreated at once, so the drain only
 	// waits until they could be evicted, and the caller must remove them.
 	Only func(*corev1.Pod) bool
+	// Ignore selects evicted pods whose termination the drain does not wait for. It may be nil.
+	Ignore func(*corev1.Pod) bool
 }
 
 // Pod is a pod that is still on the node, and why.
@@ -149,6 +152,9 @@ func (d *drainer) round(ctx context.Context) error {
 	pods, err := d.remaining(ctx)
 	if err != nil {
 		return err
+	}
+	if d.Ignore != nil {
+		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return d.Ignore(&p) })
 	}
 	why := make([]reason, len(pods))
 	if err := d.evictEach(ctx, pods, why, true); err != nil {

@@ -10,6 +10,9 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/disruption"
 	"clusterctl/phases/fetch"
+	"clusterctl/phases/lock"
+	"clusterctl/phases/state"
+	"clusterctl/provision"
 	"clusterctl/provision/host"
 )
 
@@ -18,10 +21,15 @@ type Env struct {
 	*access.Clients
 	Runbook []Phase           // all phases that are observed; a run may apply only some of them
 	Guard   *disruption.Guard // protects the workloads; nil if the run disrupts no node
-	Reboot  Rebooter          // nil if the run cannot reboot hosts
-	Prove   Prover            // nil if the run tests no changed host
-	// RotatesKeys is set if the run restarts components to load new keys. Only host settings then need a proof.
-	RotatesKeys bool
+	Tester  Tester            // nil if the run disrupts no node
+
+	// These fields serve reboots. Each may be nil, but a Lock needs a State.
+	Lock    *lock.Held
+	State   *state.Dir
+	Starter provision.Starter
+
+	stateAccess sync.Mutex
+	disrupting  sync.Map // see Disrupting
 
 	mu       sync.Mutex
 	left     map[string]error      // hosts that were lost during the run, and why

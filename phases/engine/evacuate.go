@@ -11,9 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/access"
 	"clusterctl/phases/apply"
-	"clusterctl/phases/disruption"
 	"clusterctl/phases/drain"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
@@ -24,17 +22,28 @@ import (
 	"clusterctl/provision/remedy"
 )
 
-// Evacuate drains a node for good, and gives its volumes time to be detached while its kubelet runs: only that says which
-// are in use no more. Without it Kubernetes waits for six minutes, and pods that need the volumes start nowhere meanwhile.
+// Evacuate drains a node for good.
 func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) error {
-	if e.Cluster.Spec.Spec.Provider.CloudControlled() {
-		if err := kube.ExcludeFromLoadBalancers(ctx, e.Kube, node); err != nil {
+	d := Disruption{Host: inventory.Host{Name: node}, AffectsPods: true, Drain: new(e.Evacuation(phase)), Leaves: true}
+	return Rollout{Env: e, Phase: phase, Events: to}.Disrupt(ctx, d)
+}
+
+// withdraw takes a node that leaves out of the cloud's load balancers. No pod moves to a node that leaves after it.
+func (e *Env) withdraw(ctx context.Context, node string) error {
+	for _, l := range e.Cluster.LeaveWith(node) {
+		if err := kube.Cordon(ctx, e.Kube, l.Host.Name); err != nil {
 			return err
 		}
 	}
-	if err := e.drainNode(ctx, node, e.Evacuation(phase), to); err != nil {
-		return err
+	if !e.Cluster.Spec.Spec.Provider.CloudControlled() {
+		return nil
 	}
+	return kube.ExcludeFromLoadBalancers(ctx, e.Kube, node)
+}
+
+// awaitDetach gives the volumes of a drained node time to detach while its kubelet runs. Without the kubelet, Kubernetes
+// waits for six minutes, and pods that need the volumes start nowhere meanwhile.
+func (e *Env) awaitDetach(ctx context.Context, node, phase string, to event.Sink) {
 	if err := e.detached(ctx, node, phase, to); err != nil && ctx.Err() == nil {
 		if waited, ok := errors.AsType[*health.Error](err); ok {
 			err = waited.Err
@@ -42,14 +51,6 @@ func (e *Env) Evacuate(ctx context.Context, node, phase string, to event.Sink) e
 		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: node,
 			Text: "stopped waiting for volumes to detach", Err: fmt.Errorf("%w; pods that use the volumes can take several minutes to start on other nodes", err)})
 	}
-	return context.Cause(ctx)
-}
-
-func (e *Env) drainNode(ctx context.Context, node string, o drain.Options, to event.Sink) error {
-	if err := drain.Node(ctx, e.Kube, node, o, to); err != nil {
-		return access.At(node, fmt.Errorf("cannot drain the node: %w", remedied(err, string(o.Stuck), `"delete"`)))
-	}
-	return nil
 }
 
 func (e *Env) drainOptions(phase string) drain.Options {
@@ -67,20 +68,10 @@ func (e *Env) Evacuation(phase string) drain.Options {
 	return o
 }
 
-// evacuateAll drains nodes that leave the cluster. No pod moves to one that leaves behind them.
+// evacuateAll drains nodes that leave the cluster.
 func (e *Env) evacuateAll(ctx context.Context, phase string, steps []plan.Step, to event.Sink, done func(plan.Step)) error {
 	for _, s := range steps {
-		node := s.Want.(resource.NoPods).Node
-		if err := e.Guard.Begin(ctx, phase, disruption.Node{Name: node, Drained: true, Removed: true}); err != nil {
-			return err
-		}
-		e.Guard.Release(node)
-		for _, l := range e.Cluster.LeaveWith(node) {
-			if err := kube.Cordon(ctx, e.Kube, l.Host.Name); err != nil {
-				return err
-			}
-		}
-		if err := e.Evacuate(ctx, node, phase, to); err != nil {
+		if err := e.Evacuate(ctx, s.Want.(resource.NoPods).Node, phase, to); err != nil {
 			return err
 		}
 		done(s)
@@ -200,14 +191,6 @@ func (e *attachedError) Error() string {
 func (e *Env) schedule(ctx context.Context, phase string, s plan.Step, to event.Sink) error {
 	if pod, ok := s.Want.(resource.ProxyPod); ok {
 		return e.blame(ctx, apply.ProxyPod(ctx, e.Kube, pod, phase, to))
-	}
-	if s.Verb == plan.Drain {
-		policy := e.Cluster.Spec.Spec.UpgradePolicy
-		err := drain.Node(ctx, e.Kube, s.Key.Host, e.drainOptions(phase), to)
-		if err != nil {
-			err = &closedError{s.Key.Host, e.blame(ctx, remedied(err, policy.StuckBudget, `"skip" (skips the node) or "delete" (deletes the pods)`))}
-		}
-		return err
 	}
 	return e.blame(ctx, kube.Uncordon(ctx, e.Kube, s.Key.Host))
 }

@@ -11,7 +11,6 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/phases/apply"
-	"clusterctl/phases/disruption"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
@@ -80,26 +79,14 @@ func (e *Env) displacements(ctx context.Context, phase string, steps []plan.Step
 // displace evicts the pods that a change of a node would remove, and then makes the change. Unlike the deletions that
 // Kubernetes would make, evictions respect PodDisruptionBudgets.
 func (e *Env) displace(ctx context.Context, phase, node string, d kube.Displacement, to event.Sink, change func() error) error {
-	if err := e.Guard.Begin(ctx, phase, disruption.Node{Name: node, Drained: true}); err != nil {
-		return err
+	eviction := e.eviction(phase, node, d.Removes)
+	eviction.Run = func(ctx context.Context) error {
+		if err := change(); err != nil {
+			return err
+		}
+		return e.daemonsDeleted(ctx, phase, node, d, to)
 	}
-	options := e.Evacuation(phase)
-	options.Only = d.Removes
-	err := e.drainNode(ctx, node, options, to)
-	if err == nil {
-		err = change()
-	}
-	if err == nil {
-		err = e.daemonsDeleted(ctx, phase, node, d, to)
-	}
-	if err == nil {
-		err = kube.Uncordon(ctx, e.Kube, node)
-	}
-	if err != nil {
-		e.Guard.Abort(node)
-		return err
-	}
-	return e.Guard.End(ctx, phase, node, false)
+	return Rollout{Env: e, Phase: phase, Events: to}.Disrupt(ctx, eviction)
 }
 
 // daemonsDeleted waits until the displaced DaemonSet pods of a node no longer count for their PodDisruptionBudgets.

@@ -26,8 +26,6 @@ type Phase struct {
 	Gates func(e *Env) []health.Condition
 	// Replan makes the run observe and plan again before this phase if the API or etcd could not be queried for the plan.
 	Replan bool
-	// Resets marks a phase that invalidates the facts of a host. The run observes and plans again after it.
-	Resets bool
 	// NeedsAPI marks a phase whose steps cannot be determined or checked without querying the API.
 	NeedsAPI bool
 }
@@ -52,7 +50,7 @@ type Wave struct {
 	Guarded bool
 	// NoRevert marks a wave that exchanges components, which restoring their files cannot undo.
 	NoRevert bool
-	// Reboots marks a wave of resource.Reboot, which the run's Rebooter applies.
+	// Reboots marks a wave of resource.Reboot.
 	Reboots bool
 	// Rollback is what is brought about when the wave goes wrong, so that it leaves nothing half done.
 	Rollback []resource.Resource

@@ -2,12 +2,19 @@ package engine
 
 import (
 	"context"
-	"errors"
+	"maps"
 	"slices"
+	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"clusterctl/components/coredns"
+	"clusterctl/components/hostconfig"
+	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/disruption"
-	"clusterctl/phases/drain"
+	"clusterctl/phases/health"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
@@ -18,76 +25,121 @@ func Limits(c *cluster.Model) (plan.Limits, error) {
 	return plan.NewLimits(c.Inventory.Workers(), c.Spec.MaxUnavailable(), c.Spec.PoolLimits())
 }
 
-// rollingRun returns the number of leading batches that share one window.
-func rollingRun(batches []plan.Batch) int {
-	if i := slices.IndexFunc(batches, func(b plan.Batch) bool { return !b.Rolling }); i >= 0 {
-		return i
-	}
-	return len(batches)
-}
-
-// applyRolling applies batches in a sliding window, so that no host waits for the slowest one of its batch.
-func applyRolling(ctx context.Context, e *Env, phase string, w PlannedWave, batches []plan.Batch, parallel int, to event.Sink, record Record) error {
-	limits, err := Limits(e.Cluster)
+// Roll applies disruptions in a sliding window, and starts none after a failure. If they can break a node, the first host
+// of each pool goes alone.
+func (r Rollout) Roll(ctx context.Context, all []Disruption) error {
+	limits, err := Limits(r.Cluster)
 	if err != nil {
 		return err
 	}
-	known := e.Cluster.Known()
 	var hosts []inventory.Host
-	byHost := map[string][]plan.Batch{} // the restart, and then the uncordon if there is one
-	for _, b := range batches {
-		for _, name := range b.Hosts {
-			if h, _ := known.Get(name); byHost[name] == nil {
-				hosts = append(hosts, h)
-			}
-			byHost[name] = append(byHost[name], plan.Batch{Hosts: []string{name}, Steps: b.Steps})
+	roll, byName, away := disruption.Roll, map[string]Disruption{}, &workersAway{}
+	for _, d := range all {
+		hosts, byName[d.Host.Name] = append(hosts, d.Host), d
+		if d.AffectsPods || plan.ChangesSettings(d.Steps) {
+			roll = disruption.Canaries{Skipped: r.Skipped}.Roll
 		}
 	}
-	if w.Wave.DisruptsNodes {
-		if hosts, err = e.Guard.Order(ctx, phase, hosts); err != nil {
+	if slices.ContainsFunc(all, func(d Disruption) bool { return d.AffectsPods }) {
+		if hosts, err = r.Guard.Order(ctx, r.Phase, hosts); err != nil {
 			return err
 		}
 	}
-	roll := disruption.Roll
-	if w.Wave.hasCanaries() {
-		roll = disruption.Canaries{Skipped: e.Skipped}.Roll
-	}
-	return roll(ctx, hosts, parallel, limits.Admits, func(h inventory.Host) error {
-		work, open := byHost[h.Name][0], byHost[h.Name][1:]
-		if !w.Wave.DisruptsNodes {
-			return e.restartHost(ctx, phase, w, work, open, to, record)
+	return roll(ctx, hosts, r.Parallel, away.window(limits), func(h inventory.Host) error {
+		defer away.release(h)
+		d := byName[h.Name]
+		if d.Reboot != nil && h.Role == inventory.Worker && len(r.Cluster.Inventory.Workers()) > 1 {
+			d.Before = append(d.Before, r.workerSlot(h, limits, away))
 		}
-		if e.Skipped(h.Name) {
-			e.Guard.Forget(ctx, phase, h.Name)
-			return nil
-		}
-		drained := slices.ContainsFunc(work.Steps[h.Name], func(s plan.Step) bool { return s.Verb == plan.Drain })
-		if err := e.Guard.Begin(ctx, phase, disruption.Node{Name: h.Name, Drained: drained}); err != nil {
-			return err
-		}
-		if err := e.restartHost(ctx, phase, w, work, open, to, record); err != nil {
-			e.Guard.Abort(h.Name)
-			return err
-		}
-		if _, stuck := errors.AsType[*drain.StuckError](e.whySkipped(h.Name)); e.Skipped(h.Name) && !stuck {
-			e.Guard.Forget(ctx, phase, h.Name)
-			return nil
-		}
-		return e.Guard.End(ctx, phase, h.Name, false)
+		return r.Disrupt(ctx, d)
 	})
 }
 
-// restartHost applies the batches of one host. After a failure, it still uncordons a host that was rolled back and is healthy.
-func (e *Env) restartHost(ctx context.Context, phase string, w PlannedWave, work plan.Batch, open []plan.Batch, to event.Sink, record Record) error {
-	cause := applyGated(ctx, e, phase, w, work, 1, to, record)
-	if len(open) == 0 || cause != nil && (ctx.Err() != nil || len(closed(cause)) > 0) {
-		return cause
+// disruptions turns planned batches into one disruption for each host.
+func (r Rollout) disruptions(w PlannedWave, batches ...plan.Batch) (out []Disruption) {
+	known, index := r.Cluster.Known(), map[string]int{}
+	for _, b := range batches {
+		for _, name := range b.Hosts {
+			if _, seen := index[name]; !seen {
+				h, _ := known.Get(name)
+				index[name], out = len(out), append(out, Disruption{Host: h, AffectsPods: w.Wave.DisruptsNodes && b.Rolling, Titles: map[Action]string{}})
+			}
+			for _, s := range b.Steps[name] {
+				r.addStep(&out[index[name]], s)
+			}
+		}
 	}
-	if cause == nil {
-		return applyGated(ctx, e, phase, w, open[0], 1, to, record)
+	for i := range out {
+		d := &out[i]
+		own := plan.Batch{Hosts: []string{d.Host.Name}, Steps: map[string][]plan.Step{d.Host.Name: d.Steps}}
+		d.Before, d.Test = eachHost(r.Env, own, w.Wave.Before), r.scopeOf(w.Wave, *d)
+		d.Gates = func() []health.Condition { return batchGates(r.Env, w, own) }
+		// A timer must not roll back a control-plane component's version or certificates, on which the other members come to depend.
+		onlySettings := !slices.ContainsFunc(d.Steps, func(s plan.Step) bool { return s.Key.Kind != resource.KindUnit && resource.SettingOf(s.Want) == nil })
+		switch {
+		case d.Test > Files && plan.ChangesSettings(d.Steps) && (w.Wave.DisruptsNodes || onlySettings):
+			d.Undo = OnTimer
+		case !w.Wave.NoRevert && (own.Interrupts() || d.Test == Files):
+			d.Undo = OnFailure
+		}
 	}
-	if err := e.hold(ctx, batchGates(e, w, work), phase, to); err != nil {
-		return joined(cause, err)
+	return out
+}
+
+func (r Rollout) addStep(d *Disruption, s plan.Step) {
+	switch {
+	case s.Verb == plan.Drain:
+		d.Drain, d.Titles[Drain] = new(r.drainOptions(r.Phase)), s.Describe()
+		d.Drain.Ignore = stoppingDNSPod
+	case s.Key.Kind == resource.KindSchedule:
+		d.Uncordon, d.Titles[Uncordon] = true, s.Describe()
+	case s.Key.Kind == resource.KindReboot:
+		d.Reboot, d.Titles[Reboot], d.AffectsPods = &Boot{Timeout: BootTimeout, Needed: settingsNeedReboot}, s.Describe(), d.Host.Role != inventory.Etcd
+		if d.AffectsPods && !r.Cluster.OnlySchedulable(d.Host.Name) {
+			d.Drain, d.Uncordon = new(r.Evacuation(r.Phase)), true
+		}
+	default:
+		d.Steps = append(d.Steps, s)
 	}
-	return joined(cause, applyBatch(ctx, e, phase, open[0], 1, to, record))
+}
+
+// stoppingDNSPod reports whether an evicted pod of cluster DNS is serving its last queries. It has no volume and no state,
+// and a restart of the node's components does not stop it.
+func stoppingDNSPod(p *corev1.Pod) bool {
+	key, value, _ := strings.Cut(coredns.Selector, "=")
+	return p.DeletionTimestamp != nil && p.Namespace == coredns.Namespace && p.Labels[key] == value
+}
+
+// scopeOf returns what a disruption must test. A restart that repairs a component with unchanged files is not a change.
+func (e *Env) scopeOf(w Wave, d Disruption) Scope {
+	changes := func(s plan.Step) bool { return s.Interrupts() && s.Have.Digest != s.Want.Digest() }
+	inUse := slices.ContainsFunc(d.Steps, func(s plan.Step) bool { return s.Guarded || s.Interrupts() })
+	switch _, stays := e.Cluster.Inventory.Get(d.Host.Name); {
+	case !stays || !e.tests() || w.NoRevert:
+		return Untested
+	case d.Reboot != nil && len(e.Cluster.Running[d.Host.Name]) > 0, inUse && plan.ChangesSettings(d.Steps), w.DisruptsNodes && slices.ContainsFunc(d.Steps, changes):
+		return WholeHost
+	case slices.ContainsFunc(d.Steps, func(s plan.Step) bool { return changes(s) && s.Key.Name == "etcd.service" && s.Verb == plan.Restart }):
+		return Member
+	case w.Guarded && slices.ContainsFunc(d.Steps, func(s plan.Step) bool { return len(hostconfig.ChecksOf(s.Want)) > 0 }):
+		return Files
+	}
+	return Untested
+}
+
+// ReplacePods has controllers recreate the given pods, which are listed by node. Each node is cordoned while its pods are
+// evicted, because a cordon is what makes a database operator move its primary.
+func (e *Env) ReplacePods(ctx context.Context, phase string, pods map[string][]types.UID, to event.Sink) error {
+	var all []Disruption
+	for _, node := range slices.Sorted(maps.Keys(pods)) {
+		all = append(all, e.eviction(phase, node, func(p *corev1.Pod) bool { return slices.Contains(pods[node], p.UID) }))
+	}
+	return Rollout{Env: e, Phase: phase, Parallel: 1, Events: to}.Roll(ctx, all)
+}
+
+// eviction returns the disruption that evicts some pods of a node.
+func (e *Env) eviction(phase, node string, only func(*corev1.Pod) bool) Disruption {
+	options := e.Evacuation(phase)
+	options.Only = only
+	return Disruption{Host: inventory.Host{Name: node}, AffectsPods: true, Drain: &options, Uncordon: true}
 }

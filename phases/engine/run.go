@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/plan"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 )
 
@@ -43,9 +44,10 @@ func Apply(ctx context.Context, e *Env, planned []Planned, parallel int, to even
 }
 
 func applyPhase(ctx context.Context, e *Env, p Planned, parallel int, to event.Sink, record Record) error {
+	r := Rollout{e, p.Phase.Name, parallel, to, record}
 	for _, w := range p.Waves {
-		if err := applyWave(ctx, e, p.Phase.Name, w, parallel, to, record); err != nil {
-			return rollBack(ctx, e, p.Phase.Name, w.Wave.Rollback, err, parallel, to, record)
+		if err := r.applyWave(ctx, w); err != nil {
+			return r.cleanUp(ctx, w.Wave.Rollback, err)
 		}
 	}
 	if p.Phase.Gates == nil {
@@ -54,22 +56,25 @@ func applyPhase(ctx context.Context, e *Env, p Planned, parallel int, to event.S
 	return e.hold(ctx, p.Phase.Gates(e), p.Phase.Name, to)
 }
 
-func applyWave(ctx context.Context, e *Env, phase string, w PlannedWave, parallel int, to event.Sink, record Record) error {
-	if w.Wave.Reboots {
-		return applyReboots(ctx, e, phase, w, to, record)
-	}
+func (r Rollout) applyWave(ctx context.Context, w PlannedWave) error {
 	if len(w.Batches) > 0 && w.Wave.Entry != nil {
-		if err := e.hold(ctx, w.Wave.Entry(e), phase, to); err != nil {
+		if err := r.hold(ctx, w.Wave.Entry(r.Env), r.Phase, r.Events); err != nil {
 			return err
 		}
 	}
 	for batches := w.Batches; len(batches) > 0; {
+		n := slices.IndexFunc(batches, func(b plan.Batch) bool { return !b.Rolling && !w.Wave.Reboots })
+		if n < 0 {
+			n = len(batches)
+		}
 		var err error
-		n := rollingRun(batches)
-		if n > 0 {
-			err = applyRolling(ctx, e, phase, w, batches[:n], parallel, to, record)
+		if all := r.disruptions(w, batches[:n]...); n > 0 {
+			if w.Wave.Reboots {
+				slices.SortStableFunc(all, func(a, b Disruption) int { return r.RebootRank(a.Host) - r.RebootRank(b.Host) })
+			}
+			err = r.Roll(ctx, all)
 		} else {
-			err = applyGated(ctx, e, phase, w, batches[0], parallel, to, record)
+			err = r.applyTogether(ctx, w, batches[0])
 		}
 		if err != nil {
 			return err
@@ -79,41 +84,37 @@ func applyWave(ctx context.Context, e *Env, phase string, w PlannedWave, paralle
 	return nil
 }
 
-// applyGated applies a batch between the gates of its wave, and rolls back the hosts that fail.
-func applyGated(ctx context.Context, e *Env, phase string, w PlannedWave, b plan.Batch, parallel int, to event.Sink, record Record) error {
-	if b.Interrupts() && w.Wave.Before != nil {
-		if err := e.hold(ctx, eachHost(e, b, w.Wave.Before), phase, to); err != nil {
+// applyTogether applies a batch on all of its hosts at once. It restarts components only if none works without the others.
+func (r Rollout) applyTogether(ctx context.Context, w PlannedWave, b plan.Batch) error {
+	if !b.Interrupts() && !w.Wave.Guarded {
+		if err := r.applyBatch(ctx, b); err != nil {
 			return err
 		}
+		return r.hold(ctx, batchGates(r.Env, w, b), r.Phase, r.Events)
 	}
-	if e.onTrial(w.Wave, b) || e.needsProof(w.Wave, b) {
-		return applyProven(ctx, e, phase, w, b, to, record)
-	}
-	wait := e.hold
-	if b.Interrupts() {
-		wait = health.Wait // a worker that is lost behind its restart stops the run: the next would be lost the same way
-	}
-	err := applyBatch(ctx, e, phase, b, parallel, to, record)
-	if err == nil {
-		err = wait(ctx, batchGates(e, w, b), phase, to)
-	}
-	if w.Wave.NoRevert {
+	if err := r.wait(ctx, eachHost(r.Env, b, w.Wave.Before)...); err != nil {
 		return err
 	}
-	return e.endBatch(ctx, b, err, func(ctx context.Context, name string) error {
-		return health.Wait(ctx, batchGates(e, w, plan.Batch{Hosts: []string{name}, Steps: b.Steps}), phase, to)
-	}, phase, to)
+	return fanout.Each(ctx, max(r.Parallel, len(r.Cluster.Inventory.MayHoldEtcd())), r.disruptions(w, b), func(_ int, d Disruption) error {
+		if d.Before = nil; d.Test > Files { // The cluster does not serve, so a host has no baseline.
+			d.Test, d.Undo = Untested, OnFailure
+		}
+		if err := r.Disrupt(ctx, d); err != nil && !r.SkipHost(d.Host.Name, err) {
+			return err
+		}
+		return nil
+	})
 }
 
-// rollBack brings about what a wave that went wrong must leave behind, up to the first thing that fails: what
+// cleanUp brings about what a wave that went wrong must leave behind, up to the first thing that fails: what
 // follows counts on it. An interrupted wave is left as it is: the next run continues it.
-func rollBack(ctx context.Context, e *Env, phase string, want []resource.Resource, cause error, parallel int, to event.Sink, record Record) error {
+func (r Rollout) cleanUp(ctx context.Context, want []resource.Resource, cause error) error {
 	if len(want) == 0 || ctx.Err() != nil {
 		return cause
 	}
-	for _, r := range want {
-		for _, b := range plan.Batches(plan.Diff([]resource.Resource{r}, nil), e.Cluster.Known(), plan.Order{}) {
-			if err := applyBatch(ctx, e, phase, b, parallel, to, record); err != nil {
+	for one := range slices.Chunk(want, 1) {
+		for _, b := range plan.Batches(plan.Diff(one, nil), r.Cluster.Known(), plan.Order{}) {
+			if err := r.applyBatch(ctx, b); err != nil {
 				return errors.Join(cause, fmt.Errorf("cannot roll back: %w", err))
 			}
 		}
@@ -153,40 +154,38 @@ func eachHost(e *Env, b plan.Batch, gates ...func(*Env, inventory.Host) []health
 	return out
 }
 
-func applyBatch(ctx context.Context, e *Env, phase string, b plan.Batch, parallel int, to event.Sink, record Record) error {
-	return fanout.Each(ctx, parallel, b.Hosts, func(_ int, name string) error {
-		if e.Skipped(name) {
-			return nil
-		}
-		steps := e.present(b.Steps[name])
-		if len(steps) == 0 {
-			return nil
-		}
-		say := reporter(phase, name, steps, to)
-		say(0, nil)
-		next := 0
-		done := func(s plan.Step) {
-			record(phase, name, s.Describe(), "done")
-			next++
-			say(next, nil)
-		}
-		err := e.keep(ctx, b, name)
-		begun := err == nil && b.InterruptsOn(name)
-		if err == nil {
-			err = e.applyHost(ctx, phase, name, steps, to, done)
-		}
-		if err != nil && !(begun && e.isLost(name, err)) && e.SkipHost(name, err) {
-			record(phase, name, steps[min(next, len(steps)-1)].Describe(), "skipped")
-			say(next, err)
-			return nil
-		}
-		if err != nil {
-			record(phase, name, steps[min(next, len(steps)-1)].Describe(), "failed")
-			say(next, err)
-			err = unitFailed(name, steps[min(next, len(steps)-1)], err)
-		}
-		return err
+func (r Rollout) applyBatch(ctx context.Context, b plan.Batch) error {
+	return fanout.Each(ctx, r.Parallel, b.Hosts, func(_ int, name string) error {
+		return r.applySteps(ctx, name, r.present(b.Steps[name]), r.SkipHost)
 	})
+}
+
+// applySteps applies and reports the steps of one host. skip decides whether the run continues without the host after an error.
+func (r Rollout) applySteps(ctx context.Context, name string, steps []plan.Step, skip func(string, error) bool) error {
+	if r.Skipped(name) || len(steps) == 0 {
+		return nil
+	}
+	say, next := reporter(r.Phase, name, steps, r.Events), 0
+	say(0, nil)
+	err := r.applyHost(ctx, r.Phase, name, steps, r.Events, func(s plan.Step) {
+		r.Record(r.Phase, name, s.Describe(), "done")
+		next++
+		say(next, nil)
+	})
+	if err == nil {
+		return nil
+	}
+	say(next, err)
+	failed := steps[min(next, len(steps)-1)]
+	if skip(name, err) {
+		r.Record(r.Phase, name, failed.Describe(), "skipped")
+		return nil
+	}
+	r.Record(r.Phase, name, failed.Describe(), "failed")
+	if errors.As(err, new(*host.ExitError)) && (failed.Interrupts() || resource.SettingOf(failed.Want) != nil) {
+		return &unitError{err}
+	}
+	return err
 }
 
 // reporter tells of a host's steps: say(n, nil) when n of them are over, say(n, err) when the

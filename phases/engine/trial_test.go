@@ -13,7 +13,6 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/health"
 	"clusterctl/phases/phasetest"
 	"clusterctl/provision/host"
 )
@@ -64,15 +63,6 @@ func (h *timedHost) run(ctx context.Context, c host.Cmd) (host.Result, error) {
 	return host.Result{}, nil
 }
 
-// prover has one test, which passed before the change.
-type prover func(host string) error
-
-func (prover) Baseline(context.Context, *engine.Env, engine.Change) map[string]error { return nil }
-
-func (p prover) Conditions(_ *engine.Env, c engine.Change, _ []string) []health.Condition {
-	return []health.Condition{{Name: "pods", Host: c.Host.Name, Timeout: 4 * time.Minute, Every: time.Second, Check: func(context.Context) error { return p(c.Host.Name) }}}
-}
-
 func TestTrialKeepsOnlyAChangeThatPassesItsProof(t *testing.T) {
 	for name, c := range map[string]struct {
 		locksOut bool
@@ -94,7 +84,7 @@ func TestTrialKeepsOnlyAChangeThatPassesItsProof(t *testing.T) {
 			}
 			s.Env.Cluster.Running = phasetest.Runs(s.Env.Cluster)
 			var began time.Time
-			s.Env.Prove = prover(func(name string) error {
+			s.Env.Tester = phasetest.Tester(func(name string) error {
 				if began.IsZero() {
 					began = time.Now()
 				}
@@ -129,7 +119,7 @@ func TestProofRollsBackTheFirstNodeOfAnUpdate(t *testing.T) {
 	s := phasetest.NewStage(t)
 	ops := operations("worker-1", s, func(string) error { return nil })
 	s.Fakes["worker-1"].Handle(func(context.Context, host.Cmd) (host.Result, error) { return host.Result{}, nil }, "true")
-	s.Env.Prove = prover(func(string) error {
+	s.Env.Tester = phasetest.Tester(func(string) error {
 		if !slices.Contains(*ops, "restore\tkubelet.service") {
 			return errors.New("no pod starts")
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"strings"
 	"time"
 
 	"clusterctl/components/etcd"
@@ -15,7 +14,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/remedy"
 )
 
 // learnerTimeout is how long a new member may take to start and to catch up, beside the time in which the leader's database
@@ -96,11 +94,4 @@ func EtcdReachable(e *engine.Env) []health.Condition {
 		}})
 	}
 	return out
-}
-
-func LacksSpace(alarm string) bool { return strings.Contains(alarm, "NOSPACE") }
-
-// FreeEtcd is what helps with a NOSPACE alarm of etcd; spec is the path of the spec.
-func FreeEtcd(spec string) remedy.Text {
-	return remedy.Textf("reclaim space: clusterctl etcd defrag %s", spec)
 }

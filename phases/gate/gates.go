@@ -17,6 +17,7 @@ import (
 	"clusterctl/components/optional"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/observe"
@@ -62,7 +63,7 @@ func writeGates(e *engine.Env) []health.Condition {
 	}
 	return []health.Condition{{Name: "etcd accepts writes", Timeout: alarmTimeout, Check: func(ctx context.Context) error {
 		st, err := e.EtcdMember(ctx, members[0].Name)
-		if err == nil && slices.ContainsFunc(st.Errors, LacksSpace) {
+		if err == nil && slices.ContainsFunc(st.Errors, etcdapi.LacksSpace) {
 			return remedy.With(errors.New("etcd has no space left (alarm NOSPACE)"), "reclaim space: clusterctl etcd defrag %s", e.Cluster.Spec.Path)
 		}
 		return nil
@@ -125,20 +126,23 @@ func isAt(n *corev1.Node, kind corev1.NodeAddressType, address netip.Addr) bool 
 func PodNetwork(e *engine.Env) []health.Condition {
 	var out []health.Condition
 	for _, h := range e.Cluster.Nodes() {
-		for _, p := range e.Cluster.Network().Programs {
-			out = append(out, e.HTTP(h.Name, p.Name(), "ready", p.HealthPort, "/readyz"))
-		}
+		out = append(out, podNetworkGates(e, h)...)
 	}
 	return out
 }
 
-func Nodes(e *engine.Env) []health.Condition { return hostGates(e, nodeReadyGates) }
+func podNetworkGates(e *engine.Env, h inventory.Host) (out []health.Condition) {
+	for _, p := range e.Cluster.Network().Programs {
+		out = append(out, e.HTTP(h.Name, p.Name(), "ready", p.HealthPort, "/readyz"))
+	}
+	return out
+}
 
-// hostGates: what runs on every node is healthy, and so is the node, by gates of its own.
-func hostGates(e *engine.Env, node func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
+// Nodes holds when every node and its components are healthy.
+func Nodes(e *engine.Env) []health.Condition {
 	out := PodNetwork(e)
 	for _, h := range e.Cluster.Nodes() {
-		out = slices.Concat(out, proxyGates(e, h), node(e, h), InitialisedGates(e, h))
+		out = slices.Concat(out, proxyGates(e, h), nodeReadyGates(e, h), InitialisedGates(e, h))
 	}
 	return out
 }
@@ -272,14 +276,6 @@ func NodeRestarted(e *engine.Env, h inventory.Host) []health.Condition {
 	return out
 }
 
-// Verify asks everything once more at the end.
-func Verify(e *engine.Env) []health.Condition {
-	out := append(append(Quorum(e), ControlPlane(e)...), hostGates(e, steadyGates)...)
-	out = append(append(out, writeGates(e)...), pathGate(e)...)
-	out = append(out, EachControlPlane(e, VirtualIP)...)
-	return slices.Concat(out, InitializedByAddon(e), bundledGates(e), EachControlPlane(e, computeEngineGates))
-}
-
 func EachControlPlane(e *engine.Env, gates func(*engine.Env, inventory.Host) []health.Condition) []health.Condition {
 	var out []health.Condition
 	for _, h := range e.Cluster.Planes() {
@@ -291,6 +287,10 @@ func EachControlPlane(e *engine.Env, gates func(*engine.Env, inventory.Host) []h
 // steady is how long an API server that was restarted must stay ready before the next goes: longer
 // than the balancers of hosts take to see it. That of a cloud sees it while the next one, which stops, serves still.
 const steady = 2 * time.Second
+
+// balancerRise replaces steady if a third API server serves and no external load balancer has to notice. It covers the two
+// checks of the hosts' balancers.
+const balancerRise = 600 * time.Millisecond
 
 // EtcdCanSpare: the other members answer, know a leader and hold the right data, and one of them leads. Only a member
 // that does not answer itself, or has no leader, is restarted without asking for the others: nothing is lost by it.
@@ -383,6 +383,9 @@ func SteadyAPIServer(e *engine.Env, h inventory.Host) []health.Condition {
 	out := APIServer(e, h)
 	for i := range out {
 		out[i].Steady = steady
+		if len(e.Cluster.Planes()) > 2 && e.Cluster.Spec.Spec.ControlPlane.Endpoint == "" {
+			out[i].Steady = balancerRise
+		}
 	}
 	return out
 }

@@ -68,6 +68,11 @@ func AskNetwork(ctx context.Context, e *engine.Env, parallel int) (map[string][]
 // askNetworkExcept makes no connections from the hosts that passed. They remain targets of the other hosts.
 func askNetworkExcept(ctx context.Context, e *engine.Env, parallel int, passed map[string]bool) (map[string][]error, error) {
 	hosts := slices.DeleteFunc(e.Cluster.Nodes(), func(h inventory.Host) bool { return e.Skipped(h.Name) })
+	return askNetworkAmong(ctx, e, hosts, parallel, func(from string) bool { return !passed[from] })
+}
+
+// askNetworkAmong makes the connections between some hosts that start on the selected ones.
+func askNetworkAmong(ctx context.Context, e *engine.Env, hosts []inventory.Host, parallel int, selected func(string) bool) (map[string][]error, error) {
 	target, err := networkTarget(ctx, e, hosts)
 	if err != nil {
 		return nil, err
@@ -76,9 +81,9 @@ func askNetworkExcept(ctx context.Context, e *engine.Env, parallel int, passed m
 	if err != nil {
 		return nil, err
 	}
-	faults := make([][]error, len(hosts))
+	faults, ports := make([][]error, len(hosts)), essentialPorts(e.Cluster, hosts)
 	err = fanout.Each(ctx, parallel, hosts, func(i int, h inventory.Host) error {
-		if passed[h.Name] {
+		if !selected(h.Name) {
 			return nil
 		}
 		handle, err := e.Hosts.Get(h.Name)
@@ -86,10 +91,8 @@ func askNetworkExcept(ctx context.Context, e *engine.Env, parallel int, passed m
 			return err
 		}
 		own := target
-		own.Pods = slices.DeleteFunc(slices.Clone(target.Pods), func(p dataplane.Pod) bool {
-			return p.Name == podNetwork && p.Host != hosts[(i+1)%len(hosts)].Name // a ring: each host asks the next
-		})
-		own.Kubelets = kubeletsFor(h, hosts)
+		own.Pods = podsFrom(target, hosts, i)
+		own.Ports = ports[h.Name]
 		faults[i] = dataplane.Ask(ctx, handle, own)
 		for _, port := range entries[h.Name] {
 			to := netip.AddrPortFrom(h.Address, port)
@@ -113,12 +116,11 @@ func askNetworkExcept(ctx context.Context, e *engine.Env, parallel int, passed m
 	return out, err
 }
 
-// kubeletsFor are those that a control plane connects to: each of the hosts' is asked by one.
-func kubeletsFor(asks inventory.Host, hosts []inventory.Host) (out []dataplane.Pod) {
-	planes := slices.DeleteFunc(slices.Clone(hosts), func(h inventory.Host) bool { return h.Role != inventory.ControlPlane })
-	for i, h := range hosts {
-		if len(planes) > 0 && planes[(i+1)%len(planes)].Name == asks.Name {
-			out = append(out, dataplane.Pod{Name: "the kubelet", Host: h.Name, Address: netip.AddrPortFrom(h.Address, components.KubeletPort)})
+// podsFrom returns the targets of the host with an index: the DNS pods, and the pod network of the next host in a ring.
+func podsFrom(target dataplane.Target, hosts []inventory.Host, i int) (out []dataplane.Pod) {
+	for _, p := range target.Pods {
+		if p.Name != podNetwork || p.Host == hosts[(i+1)%len(hosts)].Name {
+			out = append(out, p)
 		}
 	}
 	return out

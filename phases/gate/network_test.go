@@ -64,7 +64,7 @@ func TestHostPortsWhoseRulesWereFlushedAreNamed(t *testing.T) {
 	}
 }
 
-// TestKubeletsThatAPIServersDoNotReachAreNamed, each once, and by a control plane alone.
+// TestKubeletsThatAPIServersDoNotReachAreNamed, and by a control plane alone.
 func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
 	s, inv := phasetest.Parse(t, phasetest.SSHSpec("v1.37.3", 3, 2, ""))
 	e, err := engine.NewEnv(phasetest.ValueOf(t, s, inv, phasetest.NewSecrets(t)), host.NewPool(inv, func(h inventory.Host) host.Host {
@@ -88,7 +88,7 @@ func TestKubeletsThatAPIServersDoNotReachAreNamed(t *testing.T) {
 			}
 		}
 	}
-	if want := []string{"cp-1 to cp-3", "cp-2 to cp-1", "cp-2 to worker-1", "cp-3 to cp-2", "cp-3 to worker-2"}; !slices.Equal(told, want) {
+	if want := []string{"cp-1 to cp-3", "cp-1 to worker-1", "cp-2 to cp-1", "cp-2 to worker-1", "cp-3 to cp-2", "cp-3 to worker-2"}; !slices.Equal(told, want) {
 		t.Errorf("%q, want %q", told, want)
 	}
 }

@@ -6,16 +6,23 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
 
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
+	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
 const (
+	filesTimeout    = 5 * time.Second
+	cniDelay        = 15 * time.Second // until a CNI's agent lets the traffic of a new pod pass
 	settingsTimeout = 30 * time.Second
 	proofTimeout    = time.Minute
 	bootedTimeout   = 2 * time.Minute // After a boot, the pods of cluster DNS may still be starting.
@@ -40,44 +47,122 @@ type function struct {
 	test    func(ctx context.Context, excused []string) results
 	timeout time.Duration // if it exceeds that of the change
 	steady  time.Duration
+	settle  time.Duration // how long a test must fail before the baseline excuses it
 }
 
-// Prover tests what a host is for: its pods, its etcd member and its name resolution.
-type Prover struct{}
+// Tester tests what a host is for: its components, its ports, its pods, its etcd member and its name resolution.
+type Tester struct{}
 
-var _ engine.Prover = Prover{}
+var _ engine.Tester = Tester{}
 
-// Baseline returns the tests that fail before a change.
-func (Prover) Baseline(ctx context.Context, e *engine.Env, c engine.Change) map[string]error {
-	return baseline(ctx, functionsOf(e, c))
+// hostTest is the baseline or the test of one change.
+type hostTest struct {
+	*engine.Env
+	engine.Change
+	before *engine.Baseline // nil during the baseline
+	fresh  bool             // the run has installed the host
+
+	pod       *testPod // kept between attempts, because a CNI may need time to connect it
+	removePod func()
+	rejected  error // why the kubelet has not admitted the pod
+
+	mu   sync.Mutex
+	seen []string
 }
 
-// Conditions hold when all tests pass that are not excused.
-func (Prover) Conditions(e *engine.Env, c engine.Change, excused []string) (out []health.Condition) {
-	timeout := proofTimeout
-	if c.Reboots {
-		timeout = bootedTimeout
-	} else if c.Settings {
-		timeout = settingsTimeout
-	}
-	for _, f := range functionsOf(e, c) {
-		out = append(out, f.condition(c.Host.Name, excused, timeout))
+func (t *hostTest) see(entry string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.seen = append(t.seen, entry)
+}
+
+// Baseline runs the tests before a change, and reports those that fail.
+func (Tester) Baseline(ctx context.Context, r engine.Rollout, c engine.Change) engine.Baseline {
+	t := &hostTest{Env: r.Env, Change: c}
+	failed := t.failing(ctx)
+	out := engine.Baseline{Excused: slices.Sorted(maps.Keys(failed)), Seen: t.seen}
+	for _, name := range out.Excused {
+		r.Events.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: r.Phase, Host: c.Host.Name, Text: "not tested after the change: " + name + ": " + failed[name].Error()})
 	}
 	return out
 }
 
-func functionsOf(e *engine.Env, c engine.Change) (out []function) {
-	h := c.Host
-	if c.Settings {
-		out = append(out, function{name: "host resolves names", test: func(ctx context.Context, excused []string) results { return testResolver(ctx, e, h, excused) }})
+// Test returns nil when all tests pass that are not excused.
+func (Tester) Test(ctx context.Context, r engine.Rollout, c engine.Change, before engine.Baseline) error {
+	return (&hostTest{Env: r.Env, Change: c, before: &before}).wait(ctx, r)
+}
+
+// TestNewHost tests the pods of a node that the run has installed. It has no baseline, so a test counts only if it passes
+// on another node.
+func TestNewHost(ctx context.Context, r engine.Rollout, name string) error {
+	h, _ := r.Cluster.Inventory.Get(name)
+	t := &hostTest{Env: r.Env, Change: engine.Change{Host: h, Scope: engine.WholeHost}, fresh: true}
+	others := slices.DeleteFunc(t.nodes(), func(o inventory.Host) bool { return o.Name == name })
+	if h.Role == inventory.Etcd || r.Skipped(name) || !r.Cluster.Hosts[name].InScope() || len(others) == 0 || len(t.failing(ctx)) == 0 {
+		return nil
 	}
-	if e.Cluster.Running[h.Name]["etcd"] != "" {
-		out = append(out, function{name: "etcd member stores writes", test: func(ctx context.Context, excused []string) results { return testMember(ctx, e, h, excused) }})
+	other := &hostTest{Env: r.Env, Change: engine.Change{Host: others[len(others)-1], Scope: engine.WholeHost}, fresh: true}
+	if len(other.failing(ctx)) > 0 {
+		return nil
 	}
-	if e.Cluster.IsNode(h.Name) && !c.EtcdOnly {
-		out = append(out, function{name: "a new pod works", test: func(ctx context.Context, excused []string) results { return testPods(ctx, e, c, excused) }})
-		out = append(out, function{name: "packet filter rules exist", test: func(ctx context.Context, excused []string) results { return testRules(ctx, e, h, excused) }})
-		out = append(out, staticPods(e, h, c.Resources)...)
+	t.before = &engine.Baseline{Seen: other.seen}
+	return t.wait(ctx, r)
+}
+
+func (t *hostTest) failing(ctx context.Context) results {
+	defer t.dropPod()
+	return baseline(ctx, t.functions())
+}
+
+func (t *hostTest) wait(ctx context.Context, r engine.Rollout) error {
+	defer t.dropPod()
+	timeout := proofTimeout
+	switch {
+	case t.Scope == engine.Files:
+		timeout = filesTimeout
+	case t.Reboots:
+		timeout = bootedTimeout
+	case t.Settings:
+		timeout = settingsTimeout
+	}
+	var conditions []health.Condition
+	for _, f := range t.functions() {
+		conditions = append(conditions, f.condition(t.Host.Name, t.before.Excused, timeout))
+	}
+	return health.Wait(ctx, conditions, r.Phase, r.Events)
+}
+
+// functions is the list of a host's tests.
+func (t *hostTest) functions() (out []function) {
+	pods := function{name: "a new pod works", test: t.pods}
+	if !t.Cluster.Network().Brought() {
+		pods.settle = cniDelay
+	}
+	if t.fresh { // Verify has tested the rest.
+		return []function{pods}
+	}
+	whole := t.Scope == engine.WholeHost
+	node := whole && t.Cluster.IsNode(t.Host.Name)
+	for _, row := range []struct {
+		applies bool
+		function
+	}{
+		{t.Settings && (t.Scope == engine.Files || t.before == nil), function{name: "changed files are valid", test: t.files}},
+		{t.Scope >= engine.Member && t.Cluster.Running[t.Host.Name]["etcd"] != "", function{name: "etcd member stores writes", test: t.member}},
+		{whole && t.Settings, function{name: "host resolves names", test: t.resolver}},
+		{whole, function{name: "components are healthy", test: t.components}},
+		{whole, function{name: "ports are open", test: t.ports}},
+		{node, function{name: "host reaches the cluster network", test: t.paths}},
+		{node, function{name: "other nodes reach the host's pods", test: t.inbound}},
+		{node, pods},
+		{node && t.Settings && !t.Reboots, function{name: "packet filter rules exist", test: t.rules}},
+	} {
+		if row.applies {
+			out = append(out, row.function)
+		}
+	}
+	if node {
+		out = append(out, staticPods(t.Env, t.Host, t.Resources)...)
 	}
 	return out
 }
@@ -95,7 +180,7 @@ func baseline(ctx context.Context, functions []function) results {
 	return out
 }
 
-// failing returns the tests that ran and failed twice. A test that failed by chance would no longer protect the host.
+// failing returns the tests that ran and failed in each of at least two attempts. A test that failed by chance would no longer protect the host.
 func (f function) failing(ctx context.Context) results {
 	attempt := func() results {
 		limited, cancel := timescale.WithTimeout(ctx, baselineTimeout)
@@ -107,17 +192,18 @@ func (f function) failing(ctx context.Context) results {
 		maps.DeleteFunc(r, func(_ string, err error) bool { return err == nil || errors.As(err, new(inconclusiveError)) })
 		return r
 	}
-	first := attempt()
-	if len(first) == 0 {
-		return nil
-	}
-	out := results{}
-	for name, err := range attempt() {
-		if first[name] != nil {
-			out[name] = errors.New(withoutRemedy(err))
+	failed, settled := attempt(), time.Now().Add(timescale.Of(ctx, f.settle))
+	_ = wait.PollUntilContextCancel(ctx, time.Second, true, func(context.Context) (bool, error) { // The caller reports a canceled context.
+		if len(failed) > 0 {
+			again := attempt()
+			maps.DeleteFunc(failed, func(name string, _ error) bool { return again[name] == nil })
 		}
+		return len(failed) == 0 || !time.Now().Before(settled), nil
+	})
+	for name, err := range failed {
+		failed[name] = errors.New(withoutRemedy(err))
 	}
-	return out
+	return failed
 }
 
 func (f function) condition(host string, excused []string, timeout time.Duration) health.Condition {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/health"
@@ -55,4 +56,20 @@ func TestProofTellsALostNamespaceFromABrokenNetwork(t *testing.T) {
 	if len(got) != 3 || got["one peer"] != nil || !errors.As(got["lost"], new(inconclusiveError)) || got["refused"] == nil || errors.As(got["refused"], new(inconclusiveError)) {
 		t.Errorf("got %#v", got)
 	}
+}
+
+func TestBaselineWaitsForASlowCNI(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		connected := time.Now().Add(10 * time.Second)
+		failed := function{settle: cniDelay, test: func(context.Context, []string) results {
+			out := results{"policy": errors.New("refused")}
+			if time.Now().Before(connected) {
+				out["slow"] = errors.New("refused")
+			}
+			return out
+		}}.failing(t.Context())
+		if len(failed) != 1 || failed["policy"] == nil {
+			t.Errorf("excused: %v", failed)
+		}
+	})
 }

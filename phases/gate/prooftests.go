@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/flannel"
-	"clusterctl/components/kubernetes"
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/observe"
@@ -75,38 +75,60 @@ func apiError(e *engine.Env, err error) error {
 	return err
 }
 
-// testPods starts a pod, and uses the network from it. It prefers a pod of the API, which also tests the kubelet and works
-// with every CNI.
-func testPods(ctx context.Context, e *engine.Env, c engine.Change, excused []string) results {
+// standIn is the entry of a baseline that had no pod of the API. The test then uses none either, because a NetworkPolicy
+// would apply only to the test.
+const standIn = "no API pod"
+
+// pods starts a pod unless an earlier attempt has, and uses the network from it.
+func (t *hostTest) pods(ctx context.Context, excused []string) results {
 	if slices.Contains(excused, podStarts) {
 		return nil
 	}
-	h, err := e.Hosts.Get(c.Host.Name)
+	h, err := t.Hosts.Get(t.Host.Name)
 	if err != nil {
 		return results{podStarts: inconclusiveError{err}}
 	}
-	out := results{}
-	use := func(pod testPod) {
-		if !slices.Contains(excused, networkTested) {
-			maps.Copy(out, testPodNetwork(ctx, e, h, pod, c, excused))
-		}
+	if t.pod == nil {
+		err = t.startPod(ctx, h)
 	}
-	err = withAPIPod(ctx, e, h, use)
-	if errors.Is(err, errRejected) {
-		out[podAdmitted] = err
+	out := results{podStarts: err, podAdmitted: t.rejected}
+	if err == nil && !slices.Contains(excused, networkTested) {
+		maps.Copy(out, t.podNetwork(ctx, h, *t.pod, excused))
 	}
-	if errors.Is(err, errRejected) || errors.Is(err, errNotAdmitted) {
-		err = withoutAPIPod(ctx, e, h, use)
+	if err != nil || t.rejected != nil || errors.Is(errors.Join(slices.Collect(maps.Values(out))...), dataplane.ErrRelay) {
+		t.dropPod()
 	}
-	out[podStarts] = err
 	return out
 }
 
-func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod, change engine.Change, excused []string) results {
+// startPod prefers a pod of the API, which also tests the kubelet and works with every CNI.
+func (t *hostTest) startPod(ctx context.Context, h host.Host) error {
+	pod, err := testPod{}, errNotAdmitted
+	if t.rejected = nil; t.before == nil || !slices.Contains(t.before.Seen, standIn) {
+		pod, err = t.startAPIPod(ctx, h)
+	}
+	if errors.Is(err, errRejected) {
+		t.rejected = err
+	}
+	if t.rejected != nil || errors.Is(err, errNotAdmitted) {
+		t.dropPod()
+		t.see(standIn)
+		pod, err = t.startStandIn(ctx, h)
+	}
+	t.pod = &pod
+	return err
+}
+
+func (t *hostTest) dropPod() {
+	if t.removePod != nil {
+		t.removePod()
+	}
+	t.pod, t.removePod = nil, nil
+}
+
+func (t *hostTest) podNetwork(ctx context.Context, h host.Host, pod testPod, excused []string) results {
 	const service = "a new pod cannot reach a Service"
-	hosts := slices.DeleteFunc(e.Cluster.Nodes(), func(other inventory.Host) bool {
-		return other.Name != h.Name() && (e.Skipped(other.Name) || !e.Cluster.IsNode(other.Name))
-	})
+	e, hosts := t.Env, t.nodes()
 	target, err := networkTarget(ctx, e, hosts)
 	if err != nil {
 		return results{networkTested: apiError(e, err)}
@@ -118,12 +140,10 @@ func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod
 	}
 	others := slices.DeleteFunc(hosts, func(other inventory.Host) bool { return other.Name == h.Name() })
 	others = others[:min(len(others), mostPeers)]
-	var peers, fullSize, inbound []question
+	var peers, fullSize []question
 	for _, p := range target.Pods {
 		reach := func(ctx context.Context) error { return dataplane.AskPod(ctx, from, p, target) }
 		switch {
-		case p.Host == h.Name() && p.TLS:
-			inbound = fromHosts(e, others, func(ctx context.Context, other host.Host) error { return dataplane.AskPod(ctx, other, p, target) })
 		case p.Host == h.Name():
 		case !p.TLS && len(peers) < mostPeers:
 			peers = append(peers, reach)
@@ -132,14 +152,14 @@ func testPodNetwork(ctx context.Context, e *engine.Env, h host.Host, pod testPod
 		}
 	}
 	tests := map[string][]question{service: {func(ctx context.Context) error { return dataplane.AskService(ctx, from, target) }}}
-	if slices.ContainsFunc(change.Resources, flannel.SetsTunnels) { // The tunnels work again only when all nodes have the change.
+	if slices.ContainsFunc(t.Resources, flannel.SetsTunnels) { // The tunnels work again only when all nodes have the change.
 		return ask(ctx, excused, tests)
 	}
 	tests["a new pod cannot use cluster DNS"] = lookups(from, pod.nameServers, "kubernetes.default.svc."+target.Domain, target.Service)
 	tests["a new pod cannot reach a pod on another node"] = peers
 	tests["a new pod cannot reach other nodes"] = fullSize
-	tests["other nodes cannot reach this node"] = inbound
 	if pod.address.IsValid() {
+		tests["a new pod cannot reach an address outside the cluster"] = t.egress(from)
 		tests["other nodes cannot reach a new pod"] = fromHosts(e, others, func(ctx context.Context, other host.Host) error {
 			return dataplane.AskClosedPort(ctx, other, pod.address)
 		})
@@ -177,52 +197,64 @@ func lookups(from host.Host, servers []string, name string, want netip.Addr) (ou
 	return out
 }
 
-// testResolver tests the name servers through which a host finds its registries.
-func testResolver(ctx context.Context, e *engine.Env, h inventory.Host, excused []string) results {
-	const name = "the host's name servers do not respond"
-	handle, err := e.Hosts.Get(h.Name)
-	if err != nil {
-		return results{name: err}
-	}
-	conf, err := handle.Run(ctx, host.Cmd{Args: []string{"cat", "/etc/resolv.conf"}, Root: true})
-	servers := observe.Servers(strings.Split(string(conf.Stdout), "\n"))
-	if err == nil && len(servers) == 0 {
-		err = errors.New("/etc/resolv.conf lists none")
-	}
-	if err != nil {
-		return results{name: err}
-	}
-	return ask(ctx, excused, map[string][]question{name: lookups(dataplane.InNamespace(handle, hostNamespace), servers, "clusterctl.invalid", netip.Addr{})})
+// egress tests the pod's masquerading with the host's gateway, or else with the name servers that cluster DNS uses.
+// Other nodes prove nothing, because most CNIs route to them without masquerading.
+func (t *hostTest) egress(from host.Host) []question {
+	return []question{func(ctx context.Context) error {
+		route, err := t.run(ctx, `PATH=$PATH:/usr/sbin:/sbin; ip route show default | sed -n '1s/.* via \([^ ]*\).*/\1/p'`, "gateway")
+		gateway, invalid := netip.ParseAddr(strings.TrimSpace(route))
+		if err != nil || invalid != nil {
+			return cmp.Or(err, invalid)
+		}
+		ctx, cancel := timescale.WithTimeout(ctx, time.Second) // Many gateways do not reply.
+		defer cancel()
+		return dataplane.AskClosedPort(ctx, from, gateway)
+	}, func(ctx context.Context) error {
+		_, upstream, err := t.nameServers(ctx)
+		for _, server := range append(slices.Clone(t.Cluster.Spec.Spec.Network.UpstreamDNS), upstream...) {
+			if address, invalid := netip.ParseAddr(server); invalid == nil && !address.IsLoopback() {
+				return dataplane.AskName(ctx, from, address, invalidName, netip.Addr{})
+			}
+		}
+		return cmp.Or(err, errors.New("the host's gateway does not respond"))
+	}}
 }
 
-// testRules finds flushed rules that the pod's tests do not use, such as those that masquerade traffic to other networks.
-func testRules(ctx context.Context, e *engine.Env, h inventory.Host, excused []string) results {
-	node := e.Cluster.Node(h)
-	var tables []string
-	if components.ServicesOf(e.Cluster.Spec.Spec.Network).Proxied {
-		tables = node.RuleTables(kubernetes.ProxyTable, kubernetes.ProxyTable6)
+// invalidName never exists (RFC 6761, section 6.4).
+const invalidName = "clusterctl.invalid"
+
+// nameServers returns the servers that the host's programs query, and those behind them. They differ with the stub of
+// systemd-resolved, which responds for an invalid name by itself.
+func (t *hostTest) nameServers(ctx context.Context) (direct, upstream []string, err error) {
+	read := func(file string) ([]string, error) {
+		text, err := t.run(ctx, `[ ! -e "$1" ] || cat "$1"`, "name-servers", file)
+		return observe.Servers(strings.Split(text, "\n")), err
 	}
-	if e.Cluster.Network().Brought() {
-		tables = append(tables, node.RuleTables(flannel.Table, flannel.Table6)...)
+	if direct, err = read("/etc/resolv.conf"); !slices.Contains(direct, "127.0.0.53") {
+		return direct, direct, err
 	}
-	if len(tables) == 0 {
-		return nil
+	upstream, err = read("/run/systemd/resolve/resolv.conf")
+	return direct, upstream, err
+}
+
+// resolver tests the name servers through which a host finds its registries.
+func (t *hostTest) resolver(ctx context.Context, excused []string) results {
+	const name = "the host's name servers do not respond"
+	h, err := t.Hosts.Get(t.Host.Name)
+	if err != nil {
+		return results{name: err}
 	}
-	const script = `PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin nft list tables`
-	return ask(ctx, excused, map[string][]question{
-		"the packet filter rules of the cluster were flushed": fromHosts(e, []inventory.Host{h}, func(ctx context.Context, handle host.Host) error {
-			listed, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", script}, Root: true})
-			if _, failed := errors.AsType[*host.ExitError](err); err != nil && !failed {
-				return inconclusiveError{err}
-			}
-			for _, table := range tables {
-				if err == nil && !strings.Contains(string(listed.Stdout), "table "+table+"\n") {
-					err = fmt.Errorf("the nftables table %q is missing", table)
-				}
-			}
-			return err
-		}),
-	})
+	direct, upstream, err := t.nameServers(ctx)
+	if err != nil || len(upstream) == 0 {
+		return results{name: cmp.Or(err, errors.New("none is configured"))}
+	}
+	query := func(servers []string) results {
+		return ask(ctx, excused, map[string][]question{name: lookups(dataplane.InNamespace(h, hostNamespace), servers, invalidName, netip.Addr{})})
+	}
+	if out := query(direct); out[name] != nil || slices.Equal(direct, upstream) {
+		return out
+	}
+	return query(upstream)
 }
 
 // openDataScript fails unless etcd has the database and a WAL file open that are now in its data directory.
@@ -230,7 +262,8 @@ const openDataScript = `pid=$(systemctl show --property=MainPID --value etcd.ser
 is_open() { for file; do for fd in /proc/"$pid"/fd/*; do [ "$fd" -ef "$file" ] && return; done; done; false; }
 is_open "$1/snap/db" && is_open "$1"/wal/*.wal`
 
-func testMember(ctx context.Context, e *engine.Env, h inventory.Host, excused []string) results {
+func (t *hostTest) member(ctx context.Context, excused []string) results {
+	e, h := t.Env, t.Host
 	return ask(ctx, excused, map[string][]question{
 		"etcd does not commit a write": {func(ctx context.Context) error { return e.CommitOn(ctx, h.Name) }},
 		"etcd's data directory is hidden or replaced": fromHosts(e, []inventory.Host{h}, func(ctx context.Context, handle host.Host) error {

@@ -52,65 +52,64 @@ type testPod struct {
 	nameServers []string   // empty unless the kubelet has configured the pod
 }
 
-// withoutAPIPod stands in for a pod that is not admitted. The kubelet stops an unknown sandbox within seconds, so the
+// startStandIn stands in for a pod that is not admitted. The kubelet stops an unknown sandbox within seconds, so the
 // network is tested from a separate namespace. CNIs other than flannel connect only pods of the API, so with them it is
 // tested from the host.
-func withoutAPIPod(ctx context.Context, e *engine.Env, h host.Host, use func(testPod)) error {
+func (t *hostTest) startStandIn(ctx context.Context, h host.Host) (testPod, error) {
+	e := t.Env
 	if err := StartsSandbox(ctx, e, h); err != nil {
-		return err
+		return testPod{}, err
 	}
 	if !e.Cluster.Network().Brought() {
-		use(testPod{namespace: hostNamespace})
-		return nil
+		return testPod{namespace: hostNamespace}, nil
 	}
 	input, err := flannel.PluginInput()
 	if err != nil {
-		return err
+		return testPod{}, err
 	}
-	defer func() {
+	t.removePod = func() {
 		ctx, cancel := timescale.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
 		defer cancel()
 		_, _ = sandboxCommand(ctx, h, "disconnect", components.CNIBinDir, string(input)) // The next test removes what is left.
-	}()
+	}
 	out, err := sandboxCommand(ctx, h, "connect", components.CNIBinDir, string(input))
 	if err != nil {
-		return err
+		return testPod{}, err
 	}
 	var result struct {
 		IPs []struct{ Address netip.Prefix }
 	}
 	if err := json.Unmarshal([]byte(out), &result); err != nil || len(result.IPs) == 0 {
-		return fmt.Errorf("the CNI plugin has returned no address: %s", out)
+		return testPod{}, fmt.Errorf("the CNI plugin has returned no address: %s", out)
 	}
-	use(testPod{namespace: "/run/netns/cni-clusterctl-test", address: result.IPs[0].Address.Addr()})
-	return nil
+	return testPod{namespace: "/run/netns/cni-clusterctl-test", address: result.IPs[0].Address.Addr()}, nil
 }
 
-// withAPIPod starts a pod on a host, calls use, and deletes the pod.
-func withAPIPod(ctx context.Context, e *engine.Env, h host.Host, use func(testPod)) error {
+// startAPIPod starts a pod on a host.
+func (t *hostTest) startAPIPod(ctx context.Context, h host.Host) (testPod, error) {
+	e := t.Env
 	pods, want := e.Kube.CoreV1().Pods(metav1.NamespaceSystem), testPodOn(h.Name())
 	admission, cancel := timescale.WithTimeout(ctx, admissionLimit)
 	defer cancel()
 	node, err := e.Node(admission, h.Name())
 	if err != nil || kube.NodeReady(node) != nil {
-		return errNotAdmitted
+		return testPod{}, errNotAdmitted
 	}
 	// A pod without a controller would block a drain if a killed run left it behind.
 	want.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: new(true)}}
-	defer removeTestPods(ctx, e, "spec.nodeName="+h.Name())
+	t.removePod = func() { removeTestPods(ctx, e, "spec.nodeName="+h.Name()) }
 	pod, err := pods.Create(admission, want, metav1.CreateOptions{})
 	if err != nil || mutated(pod.Spec, want.Spec) {
-		return errNotAdmitted
+		return testPod{}, errNotAdmitted
 	}
 	if err := awaitPod(ctx, e, pod); err != nil {
-		return err
+		return testPod{}, err
 	}
 	running, err := findPod(ctx, h, string(pod.UID))
 	if err != nil {
-		return inconclusiveError{err}
+		return testPod{}, inconclusiveError{err}
 	}
-	use(running)
-	return nil
+	return running, nil
 }
 
 // RemoveTestPods deletes the test pods that a killed run has left.

@@ -384,16 +384,9 @@ func (r raw) runningVersions() (running, emulating map[string]string) {
 	running, emulating = map[string]string{}, map[string]string{}
 	for name, unit := range r.units {
 		name = strings.TrimSuffix(name, ".service")
-		args := r.commandLine(unit)
-		path, ours := strings.CutPrefix(args[0], components.InstallDir+"/")
-		f := strings.Split(path, "/")
-		if !ours || len(f) != 3 {
-			continue
-		}
-		running[name] = f[1]
-		for _, arg := range args {
-			if v, ok := strings.CutPrefix(arg, "--emulated-version="); ok {
-				emulating[name] = v
+		if p, ours := ParseProcess(r.commandLine(unit)); ours {
+			if running[name] = p.Version; p.Emulates != "" {
+				emulating[name] = p.Emulates
 			}
 		}
 	}

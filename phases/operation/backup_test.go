@@ -245,7 +245,7 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 	}{
 		"read the etcd log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit etcd": {err: errors.New("refused")},
 		"check that port 2380 is open between the etcd hosts":                              {Health: etcdapi.Health{UnreachedPeers: []string{"cp-2"}}},
-		"raise spec.etcd.quota, then: clusterctl up ":                                      {Health: etcdapi.Health{Bytes: 90, Quota: 100}},
+		"raise spec.etcd.quota, or free unused space: clusterctl etcd defrag ":             {Health: etcdapi.Health{Bytes: 90, Quota: 100}},
 		"reclaim space: clusterctl etcd defrag dev.yaml":                                   {Health: etcdapi.Health{Alarms: []string{"NOSPACE"}}},
 		"move etcd to a faster or dedicated disk":                                          {Health: etcdapi.Health{SyncSeconds: 0.064}},
 	} {

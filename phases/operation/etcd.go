@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
-	"clusterctl/phases/gate"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
@@ -37,10 +35,7 @@ type Etcd struct {
 // Verdict is nil when there are no findings but warnings, else a *status.Problem.
 func (e Etcd) Verdict() error { return Checkup{Findings: e.Findings}.Verdict() }
 
-const (
-	nearQuota  = 0.8
-	memberWait = 20 * time.Second
-)
+const memberWait = 20 * time.Second
 
 // Etcd asks every member through its own host. It needs neither the API nor a bundle.
 func (o *Operation) Etcd(ctx context.Context) (out Etcd, err error) {
@@ -198,23 +193,13 @@ func judgeMember(spec string, m etcdapi.Health, err error) []finding.Finding {
 		note("etcd-members", finding.SeverityError, "", "cannot check this member: %v", err)
 		return out
 	}
-	readLog := remedy.Textf("read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50", spec, m.Name)
 	if err != nil {
-		note("etcd-members", finding.SeverityError, readLog, "the etcd member is unreachable: %v", err)
+		note("etcd-members", finding.SeverityError, etcdapi.ReadLog(spec, m.Name), "the etcd member is unreachable: %v", err)
 		return out
 	}
-	for _, alarm := range m.Alarms {
-		if gate.LacksSpace(alarm) {
-			note("etcd-space", finding.SeverityError, gate.FreeEtcd(spec), "etcd is full and rejects writes (%s)", strings.TrimSpace(alarm))
-		} else {
-			note("etcd-space", finding.SeverityError, readLog, "etcd reports a problem: %s", strings.TrimSpace(alarm))
-		}
-	}
+	out = etcdapi.JudgeSpace(spec, m.Name, m.Alarms, m.Bytes, m.Quota)
 	if len(m.UnreachedPeers) > 0 {
 		note("etcd-members", finding.SeverityError, "check that port 2380 is open between the etcd hosts", "the member has no connection to %s", strings.Join(m.UnreachedPeers, ", "))
-	}
-	if used := float64(m.Bytes) / math.Max(float64(m.Quota), 1); used > nearQuota {
-		note("etcd-space", finding.SeverityWarning, remedy.Textf("raise spec.etcd.quota, then: clusterctl up %s", spec), "the database uses %.0f%% of its quota; etcd rejects writes when the quota is full", used*100)
 	}
 	return append(out, check.EtcdLatency(m)...)
 }

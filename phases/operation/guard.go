@@ -14,6 +14,8 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/phases/access"
 	"clusterctl/phases/disruption"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
@@ -34,6 +36,11 @@ func (o *Operation) guard(clients *access.Clients, to event.Sink) *disruption.Gu
 			return o.runCommand(ctx, clients, node, argv)
 		},
 	}
+}
+
+// equip gives the engine what it needs to disrupt nodes. Only a run that holds the lock can do that.
+func (r *lockedRun) equip(e *engine.Env, to event.Sink) {
+	e.Guard, e.Tester, e.Lock, e.State = r.guard(e.Clients, to), gate.Tester{}, r.held, r.State
 }
 
 // validSkips refuses a --skip-check that names no check.

@@ -76,7 +76,7 @@ func TestAPIDowntimeFollowsTheOrderOfThePlan(t *testing.T) {
 
 func TestImpactIsIncompleteIfNoHostIsReachable(t *testing.T) {
 	c := controlPlanes(1, 1)
-	v := View{Prepared: inputs.Prepared{Cluster: c}, exists: true, Provider: []provision.Change{{Verb: provision.Create, Kind: "machine", Name: "bastion"}}}
+	v := View{Prepared: inputs.Prepared{Cluster: c}, Provider: []provision.Change{{Verb: provision.Create, Kind: "machine", Name: "bastion"}}}
 	if v.impact().Incomplete {
 		t.Error("the impact is incomplete although all hosts responded")
 	}

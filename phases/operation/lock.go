@@ -112,7 +112,7 @@ func (v View) firstLock() (inventory.Inventory, lock.Options) {
 	switch {
 	case !v.Changes():
 		return inventory.Inventory{}, lock.Options{}
-	case v.exists && deleted == "":
+	case v.probedAll() && deleted == "":
 		return c.Inventory, lock.Options{}
 	}
 	inv, majority := c.Inventory, len(c.Inventory.ControlPlanes())/2+1

@@ -39,7 +39,6 @@ type View struct {
 	observed  cluster.Snapshot
 	contents  survey.Contents // of the files that the plan updates
 	absent    map[string]bool // hosts that do not run yet
-	exists    bool            // all hosts run: the plan is of what they said
 	unreached bool            // no host is reachable, so only the infrastructure is planned
 	fresh     bool            // the run creates the cluster
 	left      []error         // why workers were skipped
@@ -73,12 +72,15 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	}
 	v := View{run: run, Provider: changes, absent: absent(changes)}
 	v.previewed = run.Operation == check.Up && o.Instead == "" && run.Replace.Host == "" && run.Adoption == 0
-	v.exists = len(v.absent) == 0
+	if run.Replace.Failed {
+		v.absent[run.Replace.Host] = true
+	}
+	v.Provider, v.run.Notes = run.machines(changes)
 	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
 		return View{}, err
 	}
 	v.fresh = v.Prepared.Fresh && run.Import == nil && run.Salvage == nil
-	if !v.exists {
+	if len(v.absent) > 0 {
 		v.Notes = append(v.Notes, "the plan assumes that nothing is installed on these hosts, which are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}
 	if err := o.ask(ctx, &v, with); err != nil {
@@ -92,6 +94,9 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	}
 	return v, nil
 }
+
+// probedAll reports whether the plan is based on a survey of every host.
+func (v View) probedAll() bool { return len(v.absent) == 0 && !v.unreached }
 
 // absent are the hosts that the provider has to make, start or take over.
 func absent(changes []provision.Change) map[string]bool {
@@ -111,7 +116,7 @@ func (v *View) cutOff() bool {
 		return c.Kind != "host" && slices.Contains([]provision.Verb{provision.Create, provision.Update, provision.Replace}, c.Verb)
 	})
 	away := slices.DeleteFunc(slices.Clone(v.Findings), func(f finding.Finding) bool { return f.Check != "reachable" })
-	if !mends || !v.exists || len(away) < len(v.Prepared.Cluster.Inventory.Hosts) {
+	if !mends || len(v.absent) > 0 || len(away) < len(v.Prepared.Cluster.Inventory.Hosts) {
 		return false
 	}
 	for i, f := range v.Findings {
@@ -119,7 +124,7 @@ func (v *View) cutOff() bool {
 			v.Findings[i].Severity = finding.SeverityWarning
 		}
 	}
-	v.exists, v.Planned, v.left, v.unreached = false, nil, nil, true
+	v.Planned, v.left, v.unreached = nil, nil, true
 	v.Notes = []string{"no host is reachable, so this plan covers only the infrastructure; host changes will be planned after the infrastructure is repaired"}
 	return true
 }
@@ -171,8 +176,14 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 
 // checkInput is what the cluster checks read.
 func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
+	var drained []string
+	for s := range engine.Each(v.Planned) {
+		if s.Key.Kind == resource.KindReboot && e.Cluster.Hosts[s.Key.Host].NodeReady && !e.Cluster.OnlySchedulable(s.Key.Host) {
+			drained = append(drained, s.Key.Host)
+		}
+	}
 	return check.Input{
-		Env: e, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
+		Env: e, Drained: drained, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
 		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
 		Fresh: v.fresh || v.Prepared.Fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow, SkipChecks: o.SkipChecks,
 	}
@@ -224,10 +235,10 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 		}
 	}
 	if v.left = nil; !v.fresh && v.run.Adoption != cluster.Convert {
-		c = c.Excluding(slices.Concat(o.Replace.repair.skipped(v), v.skipLost(seen.Errors))...)
+		v.Findings = slices.DeleteFunc(v.Findings, func(f finding.Finding) bool { return slices.Contains(v.run.Skip, f.Host) })
+		c = c.Excluding(slices.Concat(v.run.Skip, v.skipLost(seen.Errors))...)
 		v.use(e, c)
 	}
-	v.keepOthers()
 	v.noteLeavers(seen)
 	v.noteKept()
 	if v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), c.Facts); err != nil {

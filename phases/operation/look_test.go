@@ -45,10 +45,10 @@ func TestMissingBastionDoesNotKeepUpFromMakingIt(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			v := View{Provider: []provision.Change{c.change}, Findings: c.findings, exists: true}
+			v := View{Provider: []provision.Change{c.change}, Findings: c.findings}
 			v.Prepared.Cluster = &cluster.Model{Desired: cluster.Desired{Inventory: inventory.Inventory{Hosts: []inventory.Host{{Name: "cp-1"}, {Name: "w-1"}}}}}
-			if got := v.cutOff(); got != c.want || v.exists == c.want {
-				t.Errorf("continues: %v, hosts are taken for asked: %v", got, v.exists)
+			if got := v.cutOff(); got != c.want || v.probedAll() == c.want {
+				t.Errorf("continues: %v, hosts are taken for asked: %v", got, v.probedAll())
 			}
 			if err := finding.Verdict(v.Findings); (err == nil) != (c.want || len(c.findings) == 0) {
 				t.Errorf("verdict: %v", err)

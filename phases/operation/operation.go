@@ -210,6 +210,9 @@ func (o *Operation) Env(run Run, c *cluster.Model) (*engine.Env, *host.Pool, err
 		pool, earlier, o.looked = o.looked.pool, o.lookEnv, nil
 	}
 	e, err := engine.NewEnv(c, pool, run.Runbook)
+	if err == nil {
+		e.Starter, _ = o.Provider.(provision.Starter)
+	}
 	if err == nil && earlier != nil {
 		e.ReuseAPI(earlier.Clients)
 	}

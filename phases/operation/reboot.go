@@ -9,9 +9,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
-	"clusterctl/phases/gate"
 	"clusterctl/phases/reboot"
-	"clusterctl/provision"
 	"clusterctl/provision/remedy"
 )
 
@@ -29,13 +27,13 @@ func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(r
 			}
 		}
 		return o.exclusively(ctx, rollout.Env.Cluster.Inventory, func(ctx context.Context, r *lockedRun) (err error) {
-			if err := o.recheckReboot(ctx, rollout.Env, p); err != nil {
-				return err
-			}
 			to := r.screen()
 			defer to.close()
-			rollout.Env.Guard, rollout.Env.Prove = r.guard(rollout.Env.Clients, to), gate.Prover{}
-			rebooted, err = rollout.Apply(ctx, p, r.held, to, r.record)
+			if err := r.recheckReboot(ctx, rollout.Env, p, to); err != nil {
+				return err
+			}
+			r.equip(rollout.Env, to)
+			rebooted, err = rollout.Apply(ctx, p, to, r.record)
 			return err
 		})
 	})
@@ -53,7 +51,7 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 		if c := e.Cluster; !slices.Equal(c.Before.Names(), c.Inventory.Names()) || len(c.RoleChanges()) > 0 {
 			return remedy.Refuse("the hosts in the spec differ from those of the cluster; %s", remedy.Textf("apply the spec before rebooting: clusterctl up %s", o.Spec.Path))
 		}
-		rollout := &reboot.Rollout{Request: want, Env: e, State: o.State, Parallel: o.Parallel, PowerOn: o.powerOn}
+		rollout := &reboot.Rollout{Request: want, Env: e, State: o.State, Parallel: o.Parallel}
 		to, stop := o.Person.Progress()
 		err := rollout.Load(ctx, to)
 		if stop(); err != nil {
@@ -79,8 +77,8 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 }
 
 // recheckReboot repeats the blocking checks under the lock, because the cluster may have changed while the prompt waited.
-func (o *Operation) recheckReboot(ctx context.Context, e *engine.Env, p reboot.Plan) error {
-	seen, err := o.observe(ctx, e, nil)
+func (r *lockedRun) recheckReboot(ctx context.Context, e *engine.Env, p reboot.Plan, to *screen) error {
+	seen, err := r.observeSettled(ctx, e, nil, "reboot", to)
 	if err != nil {
 		return err
 	}
@@ -90,16 +88,9 @@ func (o *Operation) recheckReboot(ctx context.Context, e *engine.Env, p reboot.P
 			return err
 		}
 	}
-	found, err := check.Blocking(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: hosts, Drained: p.With(reboot.Drain), SkipChecks: o.SkipChecks})
+	found, err := check.Blocking(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: hosts, Drained: p.With(reboot.Drain), SkipChecks: r.SkipChecks})
 	if refusal := finding.Verdict(found); refusal != nil {
-		return errors.Join(o.Person.ShowFindings(found), refusal)
+		return errors.Join(to.aside(func() error { return r.Person.ShowFindings(found) }), refusal)
 	}
 	return err
-}
-
-func (o *Operation) powerOn(ctx context.Context, host string) error {
-	if starter, ok := o.Provider.(provision.Starter); ok {
-		return starter.PowerOn(ctx, o.Spec, host)
-	}
-	return nil
 }

@@ -8,14 +8,16 @@ import (
 	"strings"
 
 	"clusterctl/components"
+	"clusterctl/phases"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
-	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/gate"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -27,22 +29,24 @@ type Replacement struct {
 	repair *repairStep // nil unless the run belongs to ReplaceUnhealthy
 }
 
-// ReplaceHost makes the host of the request a member of its cluster again, then does what Up does.
+// ReplaceHost retires the host of the request, and then runs an ordinary up under the same lock.
 func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
-	v, err := o.look(ctx, o.replaceRun(), check.Plan)
+	run, name := o.retireRun(), o.Replace.Host
+	v, err := o.look(ctx, run, check.Plan)
+	if err == nil && run.Replace.CanDeleteMachine && slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name }) {
+		o.Close()
+		run.Replace.Failed = true
+		v, err = o.look(ctx, run, check.Plan)
+	}
 	if err != nil {
 		return nil, err
 	}
-	name := v.run.Replace.Host
 	h, ok := v.Prepared.Cluster.Inventory.Get(name)
 	if !ok {
 		return nil, remedy.Refuse("%s has no host %q; available hosts: %s", o.Spec.Path, name, strings.Join(v.Prepared.Cluster.Inventory.Names(), ", "))
-	}
-	if err := o.giveUp(ctx, &v, name); err != nil {
-		return nil, err
 	}
 	if err := o.Replace.repair.keepsData(v, name); err != nil {
 		return nil, err
@@ -66,7 +70,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		}
 		v.Notes = append(v.Notes, notes...)
 	}
-	return o.CarryOut(ctx, v)
+	return o.carryOut(ctx, v, (*lockedRun).replace)
 }
 
 // once refuses a member list in which one host has two entries: nobody can tell which one is to go.
@@ -84,41 +88,10 @@ func (v View) alive(name string) bool {
 		return false
 	}
 	todo := false
-	for s := range engine.Each(slices.DeleteFunc(slices.Clone(v.Planned), func(p engine.Planned) bool { return p.Phase.Resets })) {
+	for s := range engine.Each(v.Planned[min(len(phases.Retire()), len(v.Planned)):]) {
 		todo = todo || s.Key.Host == name || s.Key.Host == "" && s.Key.Name == name
 	}
 	return !todo
-}
-
-// giveUp takes an unreachable host for one that is to be made: its provider can make another.
-func (o *Operation) giveUp(ctx context.Context, v *View, name string) error {
-	dead := slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name })
-	dead = dead || o.Replace.repair != nil && o.Replace.Force // A failed worker cannot be drained, and need not pass the host checks.
-	if !v.run.Replace.CanDeleteMachine || v.absent[name] || !dead && !v.run.Replace.Force {
-		return nil
-	}
-	for i, c := range v.Provider {
-		if c.Kind == "host" && c.Name == name {
-			v.Provider[i].Verb = provision.Replace
-		}
-	}
-	if !dead {
-		return nil // it is asked until then
-	}
-	v.absent[name], v.exists = true, false
-	o.Close() // it was opened for a host that is gone
-	return o.ask(ctx, v, check.Plan)
-}
-
-// keepOthers leaves other outdated machines as they are while one host is replaced, and says so in the plan.
-func (v *View) keepOthers() {
-	r := v.run.Replace
-	for i, c := range v.Provider {
-		if r.Host != "" && c.Kind == "host" && c.Verb == provision.Replace && c.Name != r.Host {
-			v.Provider[i].Verb = provision.Keep
-			v.Notes = append(v.Notes, fmt.Sprintf("%s also needs to be replaced, because its machine differs from the spec: %s", c.Name, c.Detail))
-		}
-	}
 }
 
 // lookUp returns the addresses of a name; none where it is not known.
@@ -130,60 +103,58 @@ func lookUp(ctx context.Context, host string) []string {
 	return addrs
 }
 
-// discard deletes what the provider has of a host, so that it is made again. Pods of one that is alive
-// are moved before.
-func (o *Operation) discard(ctx context.Context, v *View, to event.Sink) error {
-	name := v.Prepared.Cluster.MachineToDelete()
-	if name == "" {
+// replace applies the two runs of a replacement. The second one is planned from a new survey.
+func (r *lockedRun) replace(ctx context.Context, confirmed View, to *screen) (*Result, error) {
+	name := r.Replace.Host
+	if err := r.retire(ctx, &confirmed, to); err != nil {
+		return nil, err
+	}
+	run := r.reinstallRun()
+	run.complete = func(r *lockedRun, ctx context.Context, v *View, e *engine.Env, to event.Sink) (*Result, error) {
+		if err := gate.TestNewHost(ctx, engine.Rollout{Env: e, Phase: "verify", Events: to}, name); err != nil {
+			return nil, err
+		}
+		return r.completeUp(ctx, v, e, to)
+	}
+	v, err := r.look(ctx, run, check.Blocking)
+	if err == nil {
+		err = v.permitted()
+	}
+	if err != nil {
+		return nil, err
+	}
+	confirmed.absent[name] = true // The user has confirmed its installation.
+	if err := r.reconfirm(ctx, &v, confirmed, r.lookEnv, to); err != nil {
+		return nil, err
+	}
+	return r.up(ctx, v, to)
+}
+
+// retire repeats the checks, takes the host out of service, and deletes its machine if the provider recreates it.
+func (r *lockedRun) retire(ctx context.Context, v *View, to *screen) error {
+	e, pool, err := r.Env(v.run, v.Prepared.Cluster)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	if err := r.check(ctx, v, e, v.absent, to); err != nil {
+		return err
+	}
+	c := e.Cluster
+	h, deletes := c.Inventory.Get(c.MachineToDelete())
+	if deletes && h.Role == inventory.Worker && c.Hosts[h.Name].Online() && len(c.Inventory.Workers()) > 1 && v.observed.APIError != nil {
+		return fmt.Errorf("cannot drain %s: %w", h.Name, v.observed.APIError)
+	}
+	r.equip(e, to)
+	if err := engine.Apply(ctx, e, v.Planned[:len(phases.Retire())], r.Parallel, to, r.record); err != nil || !deletes {
+		return err
+	}
+	if err := r.Provider.(provision.Discarder).Discard(ctx, r.Spec, h.Name, to); err != nil {
+		return err
+	}
+	r.recordProvider([]provision.Change{{Verb: provision.Delete, Kind: "host", Name: h.Name}}, func(provision.Verb) bool { return true })
+	if r.Replace.repair == nil {
 		return nil
 	}
-	if !v.absent[name] {
-		// The host is deleted before the regular re-check, and the prompt may have waited for a long time.
-		if err := o.recheck(ctx, v); err != nil {
-			return err
-		}
-		if err := o.evacuate(ctx, v, name, to); err != nil {
-			return err
-		}
-		if v.Prepared.Cluster.Etcd.Replacing != "" { // Another member may have failed during the rollout checks and the drain.
-			if err := o.recheck(ctx, v); err != nil {
-				return err
-			}
-		}
-	}
-	v.exists, v.run.Replace.CanDeleteMachine = false, false // it has to be made again
-	if err := o.Provider.(provision.Discarder).Discard(ctx, o.Spec, name, to); err != nil || o.Replace.repair == nil {
-		return err
-	}
-	e, pool, err := o.Env(v.run, v.Prepared.Cluster)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	return e.ReleaseNode(ctx, name, "hosts", to)
-}
-
-// recheck surveys the cluster again and repeats the blocking checks.
-func (o *Operation) recheck(ctx context.Context, v *View) error {
-	if err := o.ask(ctx, v, check.Blocking); err != nil {
-		return err
-	}
-	return v.permitted()
-}
-
-// evacuate drains a node whose host is deleted in this run.
-func (o *Operation) evacuate(ctx context.Context, v *View, name string, to event.Sink) error {
-	e, pool, err := o.Env(v.run, v.Prepared.Cluster)
-	if err != nil {
-		return err
-	}
-	defer pool.Close()
-	drained, err := check.RunsPods(ctx, e, name)
-	if err != nil || !drained {
-		return err
-	}
-	if err := o.guard(e.Clients, to).Begin(ctx, "hosts", disruption.Node{Name: name, Drained: true, Removed: true}); err != nil {
-		return err
-	}
-	return e.Evacuate(ctx, name, "hosts", to)
+	return e.ReleaseNode(ctx, h.Name, "hosts", to)
 }

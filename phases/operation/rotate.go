@@ -70,8 +70,13 @@ func (o *Operation) rotator(last **Result) *rotation.Rotator {
 		},
 		ReplacePods: func(ctx context.Context, pods map[string][]types.UID, to event.Sink) error {
 			return o.withCluster(ctx, func(e *engine.Env) error {
-				e.Guard = o.guard(e.Clients, to)
-				return o.exclusively(ctx, e.Cluster.Inventory, func(ctx context.Context, _ *lockedRun) error { return e.ReplacePods(ctx, "pods", pods, to) })
+				return o.exclusively(ctx, e.Cluster.Inventory, func(ctx context.Context, r *lockedRun) error {
+					if _, err := r.observeSettled(ctx, e, nil, "pods", to); err != nil {
+						return err
+					}
+					r.equip(e, to)
+					return e.ReplacePods(ctx, "pods", pods, to)
+				})
 			})
 		},
 		RestartFailed: o.recordStop,

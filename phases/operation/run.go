@@ -26,6 +26,9 @@ type Run struct {
 	Replace   cluster.Replacement
 	Teardown  bool // the run removes the whole cluster
 
+	Skip         []string // workers that the run treats as down
+	KeepMachines bool     // machines that differ from the spec are a note instead of a refusal
+
 	Adoption cluster.AdoptionStep
 	Import   *cluster.Import   // the running cluster, for the first run of an adoption
 	Salvage  *cluster.Salvage  // the running cluster, for the first run of a state recovery
@@ -62,14 +65,42 @@ func (o *Operation) upRun() Run {
 	}
 }
 
-// replaceRun applies the spec and replaces one host.
-func (o *Operation) replaceRun() Run {
+// reinstallRun is the up that follows the retirement of a host.
+func (o *Operation) reinstallRun() Run {
 	run := o.upRun()
-	_, canDelete := o.Provider.(provision.Discarder)
-	run.Replace = cluster.Replacement{Host: o.Replace.Host, Force: o.Replace.Force, CanDeleteMachine: canDelete, Reinstall: !canDelete}
-	run.Runbook = phases.Replace()
-	run.Question = fmt.Sprintf("Replace %s in cluster %q?", o.Replace.Host, o.Spec.Metadata.Name)
+	if run.KeepMachines = true; o.Replace.repair != nil {
+		run.Skip = o.Replace.repair.skip
+	}
 	return run
+}
+
+// retireRun takes a host out of service. It also plans and checks the up that follows, so that the user confirms once
+// and no host is retired in vain.
+func (o *Operation) retireRun() Run {
+	run, r := o.reinstallRun(), o.Replace
+	_, canDelete := o.Provider.(provision.Discarder)
+	run.Replace = cluster.Replacement{Host: r.Host, Force: r.Force, CanDeleteMachine: canDelete, Failed: canDelete && r.repair != nil && r.Force}
+	run.Runbook = append(phases.Retire(), run.Runbook...)
+	run.Question = fmt.Sprintf("Replace %s in cluster %q?", r.Host, o.Spec.Metadata.Name)
+	return run
+}
+
+// machines returns what the run does with the provider's changes, and the run's notes.
+func (r Run) machines(changes []provision.Change) ([]provision.Change, []string) {
+	changes, notes, missing := slices.Clone(changes), slices.Clone(r.Notes), absent(changes)
+	for i, c := range changes {
+		switch {
+		case c.Kind != "host" || missing[c.Name]:
+		case c.Name == r.Replace.Host:
+			if r.Replace.CanDeleteMachine && (r.Replace.Force || r.Replace.Failed) {
+				changes[i].Verb = provision.Replace
+			}
+		case r.KeepMachines && c.Verb == provision.Replace:
+			changes[i].Verb = provision.Keep
+			notes = append(notes, fmt.Sprintf("%s also needs to be replaced, because its machine differs from the spec: %s", c.Name, c.Detail))
+		}
+	}
+	return changes, notes
 }
 
 // rotationRun applies one stage of a rotation.

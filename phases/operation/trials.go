@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
@@ -14,27 +13,20 @@ import (
 
 // observeSettled surveys the cluster after it has rolled back the changes that an earlier run left on trial. Nothing is
 // known about such a change, and its timer would otherwise expire in the middle of this run.
-func (r *lockedRun) observeSettled(ctx context.Context, e *engine.Env, to event.Sink) (cluster.Snapshot, error) {
-	seen, err := r.observe(ctx, e, nil)
-	if err != nil {
+func (r *lockedRun) observeSettled(ctx context.Context, e *engine.Env, absent map[string]bool, phase string, to event.Sink) (cluster.Snapshot, error) {
+	seen, err := r.observe(ctx, e, absent)
+	pending := e.Cluster.OnTrial()
+	if err != nil || len(pending) == 0 {
 		return seen, err
 	}
-	stale := false
-	for _, h := range e.Cluster.InScope(e.Cluster.Inventory.Hosts) {
-		trial := seen.Reports[h.Name].Trial
-		if trial.State == resource.TrialPending {
-			if err := e.RollBackTrial(ctx, h.Name, "preflight", to); err != nil {
-				return seen, err
-			}
-			stale = true
-			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "preflight", Host: h.Name,
-				Text: "rolled back a change that an earlier run did not confirm (" + trial.Change + ")"})
+	for _, h := range pending {
+		if err := e.RollBackTrial(ctx, h.Name, phase, to); err != nil {
+			return seen, err
 		}
+		to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: phase, Host: h.Name,
+			Text: "rolled back a change that an earlier run did not confirm (" + seen.Reports[h.Name].Trial.Change + ")"})
 	}
-	if stale {
-		return r.observe(ctx, e, nil)
-	}
-	return seen, nil
+	return r.observe(ctx, e, absent)
 }
 
 // removeTestPods starts the deletion of the test pods that a killed run has left, and returns a function that waits for it.

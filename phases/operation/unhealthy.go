@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"clusterctl/phases/check"
-	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
@@ -157,15 +156,6 @@ func (r *repairStep) keepsData(v View, host string) error {
 		return nil
 	}
 	return remedy.Refuse("%s; %s", strings.Join(lost, "; "), remedy.Textf("repair the machine, or delete it with its data: clusterctl replace %s %s --force", s.Path, host))
-}
-
-// skipped returns the workers that the run leaves unchanged, and drops their findings. There are none if r is nil.
-func (r *repairStep) skipped(v *View) []string {
-	if r == nil {
-		return nil
-	}
-	v.Findings = slices.DeleteFunc(v.Findings, func(f finding.Finding) bool { return slices.Contains(r.skip, f.Host) })
-	return r.skip
 }
 
 // interrupted reports whether a record belongs to an unfinished repair of the host.

@@ -43,7 +43,11 @@ func (o *Operation) Reconcile(ctx context.Context, run Run) (*Result, error) {
 }
 
 // CarryOut shows what was planned, asks, and does it.
-func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err error) {
+func (o *Operation) CarryOut(ctx context.Context, v View) (*Result, error) {
+	return o.carryOut(ctx, v, (*lockedRun).up)
+}
+
+func (o *Operation) carryOut(ctx context.Context, v View, do func(*lockedRun, context.Context, View, *screen) (*Result, error)) (result *Result, err error) {
 	if o.Only != "" && len(v.Path.Stops) > 0 {
 		return nil, remedy.Refuse("--phase %s cannot be used during an upgrade, which must run its phases in order; %s", o.Only,
 			remedy.Textf("run all phases, or pause after this one: clusterctl upgrade %s --pause-after %s", o.Spec.Path, o.Only))
@@ -71,7 +75,12 @@ func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err e
 	}
 	there, options := v.firstLock()
 	err = o.exclusivelyWith(ctx, there, options, func(ctx context.Context, r *lockedRun) (err error) {
-		result, err = r.up(ctx, v)
+		to := r.screen()
+		defer to.close()
+		if err := errors.Join(r.State.Accept(), v.Prepared.Found(r.State)); err != nil {
+			return err
+		}
+		result, err = do(r, ctx, v, to)
 		return err
 	})
 	return result, err
@@ -79,16 +88,8 @@ func (o *Operation) CarryOut(ctx context.Context, v View) (result *Result, err e
 
 // up is the part of the command that changes things. What was looked at before the lock was taken
 // may be old: only when there is nothing to change are the hosts not asked a second time.
-func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) {
-	to := r.screen()
-	defer to.close()
-	if err := errors.Join(r.State.Accept(), v.Prepared.Found(r.State)); err != nil {
-		return nil, err
-	}
-	if err := r.discard(ctx, &v, to); err != nil {
-		return nil, err
-	}
-	if v.Changes() || !v.exists || v.fresh {
+func (r *lockedRun) up(ctx context.Context, v View, to *screen) (result *Result, err error) {
+	if v.Changes() || !v.probedAll() || v.fresh {
 		if err := r.ensureHosts(ctx, &v, to); err != nil {
 			return nil, err
 		}
@@ -103,8 +104,8 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 			return err
 		}
 		defer pool.Close()
-		if v.run.Operation&(check.Up|check.Rotate|check.RollBack) != 0 { // After a restore, the workloads are already disrupted.
-			e.Guard = r.guard(e.Clients, to)
+		if r.equip(e, to); v.run.Operation&(check.Restore|check.AfterRestore) != 0 { // The workloads are already disrupted.
+			e.Guard = nil
 		}
 		if err := r.apply(ctx, &v, e, to); err != nil {
 			return err
@@ -114,7 +115,7 @@ func (r *lockedRun) up(ctx context.Context, v View) (result *Result, err error) 
 		}
 		return errors.Join(append(v.left, v.ailing)...)
 	}
-	if !v.exists { // they answer now
+	if !v.probedAll() { // they answer now
 		err = r.hold(ctx, v.Prepared.Cluster.Inventory, lock.Options{}, work)
 	} else {
 		err = work(ctx)
@@ -140,8 +141,8 @@ func (o *Operation) ensureHosts(ctx context.Context, v *View, to event.Sink) err
 
 // apply observes under the lock and carries the plan out.
 func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *screen) error {
-	if v.Changes() || !v.exists {
-		if err := r.check(ctx, v, e, to); err != nil {
+	if v.Changes() || !v.probedAll() {
+		if err := r.check(ctx, v, e, nil, to); err != nil {
 			return err
 		}
 		if err := v.claimExternalEtcd(ctx, e); err != nil {
@@ -224,12 +225,12 @@ func (o *Operation) noteMade(ctx context.Context, e *engine.Env) error {
 
 // check asks all hosts under the lock, judges them and plans again. A plan that goes beyond the one that was
 // confirmed is shown, and asked for again.
-func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *screen) error {
+func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, absent map[string]bool, to *screen) error {
 	began, confirmed := time.Now(), *v
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "preflight", Text: "check all hosts"})
-	seen, err := r.observeSettled(ctx, e, to)
+	seen, err := r.observeSettled(ctx, e, absent, "preflight", to)
 	if err == nil {
-		v.absent, v.Notes = nil, nil
+		v.absent, v.Notes = absent, nil
 		err = r.evaluate(ctx, v, e, seen, check.Blocking)
 	}
 	if err == nil && r.PauseAfter != "" {
@@ -242,6 +243,11 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, to *scree
 	if err != nil {
 		return err
 	}
+	return r.reconfirm(ctx, v, confirmed, e, to)
+}
+
+// reconfirm prompts if a plan has steps that the confirmed one lacks.
+func (r *lockedRun) reconfirm(ctx context.Context, v *View, confirmed View, e *engine.Env, to *screen) error {
 	more := v.beyond(confirmed)
 	if len(more) == 0 {
 		return nil

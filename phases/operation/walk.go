@@ -2,12 +2,9 @@ package operation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
-	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/gate"
 	"clusterctl/provision/remedy"
 )
 
@@ -16,18 +13,11 @@ import (
 func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen) error {
 	for i := 0; i < len(v.Planned); i++ {
 		phase := v.Planned[i].Phase
-		if phase.Resets && v.run.Replace.Reinstall {
-			if err := r.reset(ctx, v, e, v.Planned[:i+1], to); err != nil {
-				return err
-			}
-		}
 		if phase.Replan && (v.observed.APIError != nil || v.observed.EtcdError != nil || len(e.Cluster.OutgoingAPIHosts()) > 0) {
 			if err := r.applyPhases(ctx, v, e, v.Planned[:i], to); err != nil {
 				return err
 			}
-			v.run.Replace.MemberReplaced = true
-			v.use(e, e.Cluster.WithReplacement(v.run.Replace))
-			if err := r.check(ctx, v, e, to); err != nil {
+			if err := r.check(ctx, v, e, nil, to); err != nil {
 				return err
 			}
 		}
@@ -39,20 +29,6 @@ func (r *lockedRun) walk(ctx context.Context, v *View, e *engine.Env, to *screen
 	return r.applyPhases(ctx, v, e, v.Planned, to)
 }
 
-// reset applies the phases up to the reset of a host, and plans the installation of that host.
-func (r *lockedRun) reset(ctx context.Context, v *View, e *engine.Env, planned []engine.Planned, to *screen) error {
-	if err := errors.Join(r.applyPhases(ctx, v, e, planned, to), e.Left()); err != nil {
-		return err
-	}
-	v.run.Replace.Reinstall, v.run.Replace.MemberReplaced = false, true
-	v.absent = map[string]bool{v.run.Replace.Host: true} // The user has confirmed its installation.
-	v.use(e, e.Cluster.WithReplacement(v.run.Replace))
-	if err := e.Reconnect(); err != nil {
-		return err
-	}
-	return r.check(ctx, v, e, to)
-}
-
 // applyPhases records workers that were skipped in the view instead of failing.
 func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, planned []engine.Planned, to *screen) error {
 	stop, err := e.Distribute(ctx, planned, e.Cluster.Facts, r.Parallel, to)
@@ -61,7 +37,6 @@ func (r *lockedRun) applyPhases(ctx context.Context, v *View, e *engine.Env, pla
 	}
 	defer stop()
 	defer removeTestPods(ctx, e, planned)()
-	e.Reboot, e.Prove, e.RotatesKeys = r.rebooter(e), gate.Prover{}, v.run.Operation == check.Rotate
 	err = engine.Apply(ctx, e, planned, r.Parallel, to, r.record)
 	if left, only := err.(*engine.LeftError); only {
 		v.left = append(v.left, left)

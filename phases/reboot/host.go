@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	_ "embed"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -15,17 +14,10 @@ import (
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
-	"clusterctl/provision/timescale"
 )
 
 //go:embed host.sh
 var script string
-
-const (
-	codeRefused = 75 // host.sh: systemd refused the reboot
-	// orderTimeout ends the wait for a reply from a host that went down before it sent one.
-	orderTimeout = 30 * time.Second
-)
 
 // call runs a function of host.sh and returns its output.
 func (r *Rollout) call(ctx context.Context, name, stdin string, args ...string) (string, error) {
@@ -43,7 +35,7 @@ func (r *Rollout) runCommand(ctx context.Context, name string, to event.Sink) er
 	out, err := r.call(ctx, name, r.Command, "run", unit, strconv.Itoa(len(r.Command)))
 	for host.IsTransport(err) {
 		responds := health.Condition{Name: "host reachable", Host: name, Timeout: r.Timeout, Every: time.Second, Check: func(ctx context.Context) error {
-			_, err := r.call(ctx, name, "", "boot")
+			_, err := r.Env.BootID(ctx, name)
 			return err
 		}}
 		if err := health.Wait(ctx, []health.Condition{responds}, phase, to); err != nil {
@@ -66,32 +58,4 @@ func (r *Rollout) runCommand(ctx context.Context, name string, to event.Sink) er
 func unknownResult(err error) error {
 	return remedy.With(fmt.Errorf("cannot get the result of the --run command: %w", err),
 		"do not reboot the host by hand, because the command might still be running; to wait for it and resume, run the same reboot command again")
-}
-
-// order tells a host to end a boot. A broken connection is expected, and the wait for the next boot decides.
-func (r *Rollout) order(ctx context.Context, name, boot string) error {
-	ctx, cancel := timescale.WithTimeout(ctx, orderTimeout)
-	defer cancel()
-	_, err := r.call(ctx, name, "", "restart", boot)
-	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == codeRefused {
-		return fmt.Errorf("systemctl reboot failed: %s", exit.Said())
-	}
-	return nil
-}
-
-// booted holds when the host responds in any boot other than previous.
-func (r *Rollout) booted(name, previous string) health.Condition {
-	return health.Condition{Name: "host rebooted", Host: name, Timeout: r.Timeout, Every: time.Second, Check: func(ctx context.Context) error {
-		if err := r.PowerOn(ctx, name); err != nil {
-			return err
-		}
-		boot, err := r.call(ctx, name, "", "boot")
-		if err == nil && boot == previous {
-			return errors.New("the host is still up and has not restarted")
-		}
-		if h, unknown := r.Env.Hosts.Get(name); err != nil && unknown == nil {
-			_ = h.Close() // The next attempt reconnects.
-		}
-		return err
-	}}
 }

@@ -4,9 +4,6 @@ PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
 set -eu
 umask 077
 
-# boot identifies this boot. Containers share the kernel's boot ID, so the start time of process 1 is appended.
-boot() { printf '%s/%s\n' "$(cat /proc/sys/kernel/random/boot_id)" "$(sed 's/.*) //' /proc/1/stat | cut -d' ' -f20)"; }
-
 exits_with() {
   want=$1 code=0; shift
   "$@" >/dev/null 2>&1 || code=$?
@@ -68,13 +65,6 @@ await() {
   [ "$code" -ne 0 ] || return 0
   journalctl --sync 2>/dev/null || :
   journalctl --quiet --identifier=clusterctl-run --since="@$(cat "$dir/started")" --output=cat --no-pager | tail -n 20
-}
-
-# restart ends the boot $1. Repeating it has no effect.
-restart() {
-  [ "$(boot)" = "$1" ] && [ ! -e /run/clusterctl-rebooting ] || return 0
-  systemctl reboot || [ "$(systemctl is-system-running)" = stopping ] || exit 75
-  : >/run/clusterctl-rebooting
 }
 
 "$@"

@@ -42,7 +42,7 @@ func rolloutOn(t *testing.T, settings, command string, lost int) (*Rollout, stri
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			err = &host.ExitError{Host: "w-1", Args: c.Args, Code: exit.ExitCode(), Stderr: string(exit.Stderr)}
 		}
-		if c.Args[4] != "boot" && lost > 0 {
+		if c.Args[3] != "clusterctl-boot" && lost > 0 {
 			lost--
 			return host.Result{}, &host.UnreachableError{Host: "w-1", Err: io.EOF}
 		}

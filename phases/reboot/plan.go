@@ -14,7 +14,6 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
-	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/fanout"
@@ -60,8 +59,6 @@ type Plan struct {
 	Targets        []Target
 	MaxUnavailable int // workers
 	Notes          []string
-
-	limits plan.Limits
 }
 
 // With returns the names of the hosts that have a step.
@@ -93,7 +90,7 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 	var booting []health.Condition
 	for _, h := range inv.Hosts {
 		if p := r.progress.Hosts[h.Name]; p.Boot != "" && !p.Done {
-			booting = append(booting, r.booted(h.Name, ""))
+			booting = append(booting, r.Env.Rebooted(h.Name, "", r.Timeout))
 		}
 	}
 	return health.Wait(ctx, booting, phase, to)
@@ -102,14 +99,13 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 // Plan decides what to do with each selected host of an observed cluster.
 func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error) {
 	c := r.Env.Cluster
-	r.networked = hasNetwork(c, seen)
 	hosts := slices.DeleteFunc(slices.Clone(c.Inventory.Hosts), func(h inventory.Host) bool { return len(r.Hosts) > 0 && !slices.Contains(r.Hosts, h.Name) })
 	slices.SortStableFunc(hosts, func(a, b inventory.Host) int { return cmp.Compare(r.rank(a), r.rank(b)) })
 	limits, err := engine.Limits(c)
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limits.Total(), limits: limits}
+	p := Plan{Targets: make([]Target, len(hosts)), MaxUnavailable: limits.Total()}
 	if len(r.progress.Hosts) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("resuming the rolling reboot that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
 	}
@@ -132,18 +128,12 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 	return p, err
 }
 
-// rank puts hosts that an interrupted run had started first, then the control plane with the etcd leader last, then workers.
+// rank puts hosts first that an interrupted run had started.
 func (r *Rollout) rank(h inventory.Host) int {
-	_, started := r.progress.Hosts[h.Name]
-	switch {
-	case started:
+	if _, started := r.progress.Hosts[h.Name]; started {
 		return 0
-	case h.Role == inventory.Worker:
-		return 3
-	case h.Name == r.Env.Cluster.Etcd.Leader:
-		return 2
 	}
-	return 1
+	return r.Env.RebootRank(h)
 }
 
 func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) {
@@ -158,7 +148,7 @@ func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) 
 		finish = []Step{Verify}
 	}
 	if progress.Boot != "" {
-		if boot, err := r.call(ctx, h.Name, "", "boot"); err != nil || boot != progress.Boot {
+		if boot, err := r.Env.BootID(ctx, h.Name); err != nil || boot != progress.Boot {
 			return Target{h, finish, "already rebooted"}, err
 		}
 	}

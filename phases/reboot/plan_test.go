@@ -10,7 +10,6 @@ import (
 	"clusterctl/phases/access"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
-	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
@@ -45,27 +44,6 @@ func TestResumedPlanRebootsNoHostTwice(t *testing.T) {
 	want := []string{"cp-1[]", "w-1[verify uncordon]", "w-2[drain reboot verify uncordon]", "cp-2" + all, "cp-0" + all, "w-0" + all}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
-}
-
-func TestWorkersThatAreDownCountAsUnavailable(t *testing.T) {
-	workers := func(names ...string) (out []inventory.Host) {
-		for _, name := range names {
-			out = append(out, inventory.Host{Name: name, Role: inventory.Worker})
-		}
-		return out
-	}
-	for _, tt := range []struct {
-		down []string
-		want int
-	}{{nil, 2}, {[]string{"x"}, 1}, {[]string{"x", "y"}, 0}, {[]string{"a", "x", "y"}, 1}} {
-		away := &workersAway{}
-		for _, h := range workers("a", "b", "c") {
-			away.claim(plan.Limits{Shared: 2}, workers(tt.down...), h)
-		}
-		if got := len(away.claimed); got != tt.want {
-			t.Errorf("with %v down: %d workers, want %d", tt.down, got, tt.want)
-		}
 	}
 }
 

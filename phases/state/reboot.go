@@ -18,6 +18,7 @@ type HostReboot struct {
 
 	Tested  bool     `json:"tested,omitempty"`  // the host's tests ran before the reboot
 	Excused []string `json:"excused,omitempty"` // those that failed
+	Seen    []string `json:"seen,omitempty"`    // what the tests compare after the reboot
 }
 
 // Reboot returns the unfinished rolling reboot, or the zero value.

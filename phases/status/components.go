@@ -7,6 +7,7 @@ import (
 	"clusterctl/components/release"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/observe"
 )
 
 // Component is a program of ours that runs on a host.
@@ -22,7 +23,13 @@ type Component struct {
 func (s *Status) readComponents(c *cluster.Model, note func(finding.Finding)) {
 	versions, emulating := cluster.Versions{}, cluster.Versions{}
 	for _, h := range s.Hosts {
-		versions[h.Name], emulating[h.Name] = running(h.answer)
+		versions[h.Name], emulating[h.Name] = map[string]string{}, map[string]string{}
+		running, _ := binaries(h.answer)
+		for _, p := range running {
+			if versions[h.Name][p.unit] = p.Version; p.Emulates != "" {
+				emulating[h.Name][p.unit] = p.Emulates
+			}
+		}
 	}
 	wanted := c.Release
 	var err error
@@ -36,46 +43,46 @@ func (s *Status) readComponents(c *cluster.Model, note func(finding.Finding)) {
 	}
 }
 
-// running reads the script's answer: by unit the version that runs, and the minor version that it
-// emulates.
-func running(text string) (versions, emulating map[string]string) {
-	versions, emulating = map[string]string{}, map[string]string{}
-	for line := range strings.Lines(text) {
-		f := strings.Fields(line)
-		if len(f) < 3 {
-			continue
-		}
-		p := strings.Split(strings.Trim(f[2], "/"), "/")
-		switch {
-		case f[0] == "running" && len(p) == 5: // opt/clusterctl/etcd/v3.7.4/etcd
-			versions[f[1]] = p[3]
-		case f[0] == "emulating":
-			emulating[f[1]] = f[2]
-		}
-	}
-	return versions, emulating
+// unitProcess is the process of one unit.
+type unitProcess struct {
+	unit string
+	observe.Process
 }
 
-// componentVersions reads the script's answer.
-func componentVersions(text string, r release.Release) []Component {
-	disk := map[string][]string{} // versions by project
-	_, emulating := running(text)
-	var out []Component
-	for line := range strings.Lines(text) {
-		f := strings.Fields(line)
-		if len(f) == 0 {
-			continue
-		}
-		p := strings.Split(strings.Trim(f[len(f)-1], "/"), "/")
-		switch {
-		case len(f) == 2 && f[0] == "disk" && len(p) == 4: // opt/clusterctl/etcd/v3.7.4
-			disk[p[2]] = append(disk[p[2]], p[3])
-		case len(f) == 3 && f[0] == "running" && len(p) == 5: // opt/clusterctl/etcd/v3.7.4/etcd
-			out = append(out, Component{Name: f[1], Running: release.As(p[3], emulating[f[1]]), Wanted: r.Wanted(f[1], p[2]), OnDisk: p[2]})
+// binaries returns the processes of a host, and its installed versions by project.
+func binaries(answer string) (running []unitProcess, disk map[string][]string) {
+	disk = map[string][]string{}
+	for line := range strings.Lines(answer) {
+		switch f := strings.Fields(line); {
+		case len(f) == 2 && f[0] == "disk":
+			if p, ours := observe.ParseProcess(f[1:]); ours {
+				disk[p.Project] = append(disk[p.Project], p.Version)
+			}
+		case len(f) > 2 && f[0] == "running":
+			if p, ours := observe.ParseProcess(f[2:]); ours {
+				running = append(running, unitProcess{f[1], p})
+			}
 		}
 	}
-	for i, c := range out {
-		out[i].OnDisk = list(slices.Clone(disk[c.OnDisk]))
+	return running, disk
+}
+
+// versions returns the Kubernetes versions of a host.
+func versions(answer string) (onDisk, running string) {
+	processes, disk := binaries(answer)
+	var run []string
+	for _, p := range processes {
+		if p.Project == "kubernetes" {
+			run = append(run, p.Version)
+		}
+	}
+	return list(disk["kubernetes"]), list(run)
+}
+
+func componentVersions(answer string, r release.Release) (out []Component) {
+	running, disk := binaries(answer)
+	for _, p := range running {
+		out = append(out, Component{Name: p.unit, Running: release.As(p.Version, p.Emulates), Wanted: r.Wanted(p.unit, p.Project), OnDisk: list(slices.Clone(disk[p.Project]))})
 	}
 	return out
 }

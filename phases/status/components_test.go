@@ -33,7 +33,7 @@ func TestAnEmulatingControlPlaneWantsTheFormerReleaseBesideIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := Status{Hosts: []Host{{Name: "cp-1", answer: "disk /opt/clusterctl/kubernetes/v1.36.8/\ndisk /opt/clusterctl/kubernetes/v1.37.3/\ndisk /opt/clusterctl/etcd/v3.6.17/\n" +
-		"running etcd /opt/clusterctl/etcd/v3.6.17/etcd\nrunning kube-apiserver /opt/clusterctl/kubernetes/v1.37.3/kubernetes\nemulating kube-apiserver 1.36\n" +
+		"running etcd /opt/clusterctl/etcd/v3.6.17/etcd\nrunning kube-apiserver /opt/clusterctl/kubernetes/v1.37.3/kubernetes --emulated-version=1.36\n" +
 		"running kubelet /opt/clusterctl/kubernetes/v1.36.8/kubernetes\n"}}}
 	s.readComponents(c, func(f finding.Finding) { t.Error(f) })
 	const both = "v1.36.8, v1.37.3"

@@ -2,11 +2,9 @@ package status
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/go-version"
 
-	"clusterctl/components"
 	"clusterctl/components/release"
 )
 
@@ -15,16 +13,12 @@ import (
 func runningPatches(r release.Release, hosts []Host) release.Release {
 	running := map[string][]*version.Version{}
 	for _, h := range hosts {
-		for line := range strings.Lines(h.answer) {
-			_, path, _ := strings.Cut(line, " "+components.InstallDir+"/")
-			parts := strings.Split(path, "/") // etcd/v3.7.4/etcd
-			if !strings.HasPrefix(line, "running ") || len(parts) != 3 || parts[0] == "kubernetes" {
-				continue
-			}
-			have, err := version.NewSemver(parts[1])
-			pinned, unknown := version.NewSemver(r.Version(parts[0]))
-			if err == nil && unknown == nil && release.Minor(have) == release.Minor(pinned) {
-				running[parts[0]] = append(running[parts[0]], have)
+		processes, _ := binaries(h.answer)
+		for _, p := range processes {
+			have, err := version.NewSemver(p.Version)
+			pinned, unknown := version.NewSemver(r.Version(p.Project))
+			if p.Project != "kubernetes" && err == nil && unknown == nil && release.Minor(have) == release.Minor(pinned) {
+				running[p.Project] = append(running[p.Project], have)
 			}
 		}
 	}

@@ -363,25 +363,6 @@ func proofOf(h Host) Proof {
 	return out
 }
 
-// versions reads the script's answer: Kubernetes' versions on disk and in the running programs.
-func versions(text string) (onDisk, running string) {
-	var disk, run []string
-	for line := range strings.Lines(text) {
-		f := strings.Fields(line)
-		switch {
-		case len(f) == 2 && f[0] == "disk":
-			if p := strings.Split(strings.Trim(f[1], "/"), "/"); len(p) == 4 && p[2] == "kubernetes" {
-				disk = append(disk, p[3])
-			}
-		case len(f) == 3 && f[0] == "running":
-			if p := strings.Split(strings.Trim(f[2], "/"), "/"); len(p) == 5 && p[2] == "kubernetes" {
-				run = append(run, p[3])
-			}
-		}
-	}
-	return list(disk), list(run)
-}
-
 func list(versions []string) string {
 	slices.Sort(versions)
 	if versions = slices.Compact(versions); len(versions) == 0 {
@@ -414,16 +395,10 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 		return out
 	}
 	out = fill(out, st)
-	for _, a := range out.Alarms {
-		f := faultf(name, "etcd member %s: %s", name, strings.TrimSpace(a))
-		if out.Quota > 0 && gate.LacksSpace(a) {
-			f.Remedy = gate.FreeEtcd(e.Cluster.Spec.Path)
+	for _, f := range etcdapi.JudgeSpace(e.Cluster.Spec.Path, name, out.Alarms, out.DBSize, out.Quota) {
+		if f.Message = "etcd member " + name + ": " + f.Message; e.Cluster.Inventory.ExternalEtcd {
+			f.Remedy = ""
 		}
-		note(f)
-	}
-	if out.Quota > 0 && out.DBSize > out.Quota*8/10 {
-		f := faultf(name, "etcd member %s: database uses over 80%% of its quota", name)
-		f.Remedy = remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", e.Cluster.Spec.Path)
 		note(f)
 	}
 	return out

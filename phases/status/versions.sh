@@ -1,5 +1,5 @@
 # Prints what is installed ("disk directory"), and of the units named as arguments what runs
-# ("running unit path"), which minor version that emulates ("emulating unit version") and what does
+# ("running unit path", with any flag for an emulated version) and what does
 # not run ("down unit state, and since when"); then its clock ("now seconds"), the host's addresses, the pod networks that the runtime may choose, of the backup of etcd
 # that was proven here last "proven what number", until when the host's certificates last with those in store
 # ("unattended seconds"), which could not be renewed ("unrenewed name"), which work of our timers has failed ("failed unit"), and
@@ -12,10 +12,7 @@ tell() {
   [ "$restarts" -lt 4 ] || many="$many UNIT=$id"
   if [ "$state" != active ]; then printf 'down %s %s%s\n' "$id" "$state" "$since"
   elif [ "$pid" -gt 0 ]; then
-    binary=$(readlink /proc/"$pid"/exe)
-    printf 'running %s %s\n' "${id%.service}" "${binary% (deleted)}"
-    emulated=$(tr '\0' '\n' </proc/"$pid"/cmdline | sed -n 's/^--emulated-version=//p')
-    [ -z "$emulated" ] || printf 'emulating %s %s\n' "${id%.service}" "$emulated"
+    printf 'running %s %s\n' "${id%.service}" "$(tr '\0' '\n' </proc/"$pid"/cmdline | sed -n '1p; /^--emulated-version=/p' | tr '\n' ' ')"
   fi
   id= pid=0 state= since= restarts=0
 }

@@ -2,12 +2,12 @@ package upgrade
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/hashicorp/go-version"
 
 	"clusterctl/components/release"
 	"clusterctl/phases/drain"
+	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
 )
@@ -72,21 +72,11 @@ func (s Seen) members() []finding.Finding {
 	var out []finding.Finding
 	well := 0
 	for _, m := range s.Members {
-		switch {
-		case m.Err != nil:
+		if m.Err != nil {
 			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-members", Severity: finding.SeverityWarning, Message: fmt.Sprintf("cannot confirm that the etcd member is healthy; reason: %v", m.Err)})
 			continue
-		case len(m.Alarms) > 0:
-			alarms, do := strings.Join(m.Alarms, ", "), remedy.Textf("find the cause: clusterctl etcd status %s", s.Spec)
-			if strings.Contains(alarms, "NOSPACE") {
-				do = remedy.Textf("compact and defragment etcd: clusterctl etcd defrag %s", s.Spec)
-			}
-			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityError,
-				Message: "etcd rejects writes because of an alarm: " + alarms, Remedy: do})
-		case m.Size > s.Quota*8/10:
-			out = append(out, finding.Finding{Host: m.Host, Check: "etcd-space", Severity: finding.SeverityWarning,
-				Message: fmt.Sprintf("the etcd database uses %d MiB of its %d MiB quota", m.Size>>20, s.Quota>>20), Remedy: remedy.Textf("raise spec.etcd.quota, or free unused space: clusterctl etcd defrag %s", s.Spec)})
 		}
+		out = append(out, etcdapi.JudgeSpace(s.Spec, m.Host, m.Alarms, m.Size, s.Quota)...)
 		well++
 	}
 	if len(s.Members) > 0 && well <= len(s.Members)/2 {

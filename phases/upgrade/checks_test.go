@@ -21,9 +21,9 @@ func TestWhatStandsInTheWay(t *testing.T) {
 	}{
 		"nothing": {upgrade.Seen{Members: []upgrade.Member{well, well, well}}, nil},
 		"space alarm": {upgrade.Seen{Members: []upgrade.Member{{Host: "cp-1", Alarms: []string{"NOSPACE"}}, well, well}},
-			[]string{"error etcd-space: compact and defragment etcd: clusterctl etcd defrag dev.yaml"}},
+			[]string{"error etcd-space: reclaim space: clusterctl etcd defrag dev.yaml"}},
 		"corruption alarm": {upgrade.Seen{Members: []upgrade.Member{{Host: "cp-1", Alarms: []string{"CORRUPT"}}, well, well}},
-			[]string{"error etcd-space: find the cause: clusterctl etcd status dev.yaml"}},
+			[]string{"error etcd-space: read the etcd log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit etcd --lines 50"}},
 		"nearly full": {upgrade.Seen{Members: []upgrade.Member{{Host: "cp-1", Size: 90 * mib}, well, well}},
 			[]string{"warning etcd-space: raise spec.etcd.quota, or free unused space: clusterctl etcd defrag dev.yaml"}},
 		"a member away": {upgrade.Seen{Members: []upgrade.Member{well, away, well}}, []string{"warning etcd-members"}},

@@ -56,6 +56,8 @@ type HostFile struct {
 	Reload []string `json:"reload,omitempty"`
 	// Drain and reboot the host when the file changes or is removed.
 	Reboot bool `json:"reboot,omitempty"`
+	// Shell command that must succeed on the host before the file is written, such as "chronyd -p -f %s". %s stands for a temporary copy of the new content. Do not put a secret in it.
+	Validate string `json:"validate,omitempty"`
 }
 
 // HostUnit is a systemd unit. Without content or source, the unit must exist on the host or come from a package.

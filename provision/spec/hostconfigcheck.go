@@ -141,6 +141,9 @@ func (v *validator) checkHostFiles(layer HostLayer) {
 				v.add(p, "cannot be combined with "+f.Restart[0]+", because cluster components and other units restart in different phases", "")
 			}
 		}
+		if f.Validate != "" && !strings.Contains(f.Validate, "%s") {
+			v.add(entry.Child("validate"), "must contain %s, which stands for the file to check", "")
+		}
 		v.checkReloads(entry.Child("reload"), f)
 	}
 }

@@ -3,11 +3,11 @@ package cli
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/operation"
 	"clusterctl/phases/reboot"
 )
@@ -48,7 +48,7 @@ func newRebootCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&want.IfNeeded, "if-needed", false, "reboot only hosts whose operating system requires a reboot; if --run is set, that command runs first")
 	cmd.Flags().StringVar(&want.Command, "run", "", "shell `command` to run as root on each host after it is drained")
 	cmd.Flags().BoolVar(&want.StartOver, "start-over", false, "discard the progress of an unfinished reboot")
-	cmd.Flags().DurationVar(&want.Timeout, "boot-timeout", 15*time.Minute, "time limit for a host to boot")
+	cmd.Flags().DurationVar(&want.Timeout, "boot-timeout", engine.BootTimeout, "time limit for a host to boot")
 	return cmd
 }
 

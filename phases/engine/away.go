@@ -1,11 +1,19 @@
-package reboot
+package engine
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/phases/disruption"
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
 	"clusterctl/provision/inventory"
 )
@@ -52,4 +60,23 @@ func (w *workersAway) window(limits plan.Limits) disruption.Admits {
 
 func named(h inventory.Host) func(inventory.Host) bool {
 	return func(other inventory.Host) bool { return other.Name == h.Name }
+}
+
+// workerSlot holds when a worker may go down in addition to those that are not Ready.
+func (e *Env) workerSlot(h inventory.Host, limits plan.Limits, away *workersAway) health.Condition {
+	return health.Condition{Name: "other workers Ready", Timeout: UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
+		nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+		if err != nil {
+			return err
+		}
+		ready, networked := map[string]bool{}, e.Cluster.HasNetwork()
+		for _, n := range nodes.Items {
+			ready[n.Name] = !networked || kube.NodeReady(&n) == nil
+		}
+		down := slices.DeleteFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return ready[h.Name] })
+		if !away.claim(limits, down, h) {
+			return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limits.Shared, strings.Join(inventory.Inventory{Hosts: down}.Names(), ", "))
+		}
+		return nil
+	}}
 }

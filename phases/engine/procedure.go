@@ -1,0 +1,254 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"clusterctl/phases/access"
+	"clusterctl/phases/disruption"
+	"clusterctl/phases/drain"
+	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
+	"clusterctl/phases/plan"
+	"clusterctl/phases/state"
+	"clusterctl/provision/event"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+)
+
+// Action names a part of the node procedure in the output and in the journal.
+type Action string
+
+// The actions, in their order.
+const (
+	Drain    Action = "drain"
+	Run      Action = "run"
+	Reboot   Action = "reboot"
+	Verify   Action = "verify"
+	Uncordon Action = "uncordon"
+)
+
+// Disruption is what a command does to one host. Each field other than Host is optional.
+type Disruption struct {
+	Host inventory.Host
+
+	Before      []health.Condition // must hold before the host is touched
+	AffectsPods bool               // the run's Guard must admit the node
+	Drain       *drain.Options
+	Leaves      bool // the node is drained for good
+
+	Steps  []plan.Step
+	Undo   Undo                        // of the steps
+	Run    func(context.Context) error // a change that cannot be rolled back
+	Reboot *Boot
+
+	Gates    func() []health.Condition // must hold after the change, and after a rollback
+	Test     Scope
+	Uncordon bool
+
+	Titles map[Action]string // an action without a title is not reported
+	// Progress is how far an earlier run came, and Save stores it. Resumed is set if that run has rebooted the host.
+	Progress state.HostReboot
+	Save     func(state.HostReboot) error
+	Resumed  bool
+}
+
+// Rollout applies disruptions in one phase of a run.
+type Rollout struct {
+	*Env
+	Phase    string
+	Parallel int
+	Events   event.Sink
+	Record   Record // may be nil if no disruption has steps or titles
+}
+
+// procedure is a disruption in progress.
+type procedure struct {
+	Rollout
+	Disruption
+}
+
+// Disrupt is the only way in which a command changes a node that is in use: admit, drain, baseline, change, reboot, test,
+// roll back on failure, uncordon.
+func (r Rollout) Disrupt(ctx context.Context, d Disruption) error {
+	p, name := &procedure{r, d}, d.Host.Name
+	defer r.disrupting.Delete(name)
+	var err error
+	for _, next := range []func(context.Context) error{p.admit, p.drain, p.baseline, p.change, p.uncordon} {
+		if err == nil && !r.Skipped(name) {
+			err = next(ctx)
+		}
+	}
+	switch guard := p.guard(); {
+	case err != nil:
+		guard.Abort(name)
+		return err
+	case r.isLost(name, r.whySkipped(name)):
+		guard.Forget(ctx, r.Phase, name)
+	case d.Leaves:
+		guard.Release(name)
+	default:
+		if err := guard.End(ctx, r.Phase, name, p.Progress.Boot != ""); err != nil {
+			return err
+		}
+	}
+	p.Progress.Done = true
+	return p.save()
+}
+
+// guard returns nil, which admits everything, if no pod can be affected.
+func (p *procedure) guard() *disruption.Guard {
+	if !p.AffectsPods {
+		return nil
+	}
+	return p.Guard
+}
+
+// admit waits until the cluster and its workloads can spare the host.
+func (p *procedure) admit(ctx context.Context) error {
+	if pending := p.Cluster.OnTrial(); len(pending) > 0 && p.Tester != nil {
+		return fmt.Errorf("cannot change %s while an unconfirmed change is on trial on %s", p.Host.Name, pending[0].Name)
+	}
+	if p.Resumed {
+		p.disrupting.Store(p.Host.Name, true)
+		return p.guard().Resume(ctx, p.Phase, p.Host.Name)
+	}
+	if err := p.spare(ctx); err != nil {
+		return err
+	}
+	if err := p.guard().Begin(ctx, p.Phase, disruption.Node{Name: p.Host.Name, Drained: p.Drain != nil, Reboots: p.Reboot != nil, Removed: p.Leaves}); err != nil {
+		return err
+	}
+	p.disrupting.Store(p.Host.Name, true)
+	return p.save()
+}
+
+// spare waits until the control plane works without what the disruption stops.
+func (p *procedure) spare(ctx context.Context) error {
+	if p.Reboot != nil {
+		return p.wait(ctx, slices.Concat(p.Before, p.Tester.CanStop(p.Env, p.Host))...)
+	}
+	return p.wait(ctx, p.Before...)
+}
+
+// drain leaves the node cordoned if pods block it, so that the next run continues there.
+func (p *procedure) drain(ctx context.Context) error {
+	if p.Drain == nil {
+		return nil
+	}
+	name, o := p.Host.Name, *p.Drain
+	return p.report(Drain, func() error {
+		if p.Leaves {
+			if err := p.withdraw(ctx, name); err != nil {
+				return err
+			}
+		}
+		if err := drain.Node(ctx, p.Kube, name, o, p.Events); err != nil {
+			others := `"delete"`
+			if len(p.Steps) > 0 && p.Reboot == nil {
+				others = `"skip" (skips the node) or "delete" (deletes the pods)`
+			}
+			err = access.At(name, fmt.Errorf("cannot drain the node: %w", p.blame(ctx, remedied(err, string(o.Stuck), others))))
+			if o.Stuck == drain.Skip && p.SkipHost(name, err) {
+				return nil
+			}
+			return err
+		}
+		if p.Leaves || p.Reboot != nil {
+			p.awaitDetach(ctx, name, p.Phase, p.Events)
+		}
+		return context.Cause(ctx)
+	})
+}
+
+// change applies and tests the change. After a failure, it uncordons the node only if the host is known to work.
+func (p *procedure) change(ctx context.Context) error {
+	stop, err := p.prepareUndo(ctx)
+	if err != nil {
+		if p.Reboot == nil && p.SkipHost(p.Host.Name, err) {
+			return nil
+		}
+		return err
+	}
+	err = p.apply(ctx)
+	applied := err == nil
+	if applied {
+		err = p.test(ctx)
+	}
+	stop()
+	broken := applied && err != nil || errors.As(err, new(*unitError))
+	if err == nil {
+		err = p.confirm(ctx)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case p.Undo == OnTimer || p.Undo == OnFailure && broken && ctx.Err() == nil:
+		if err = p.rollBack(ctx, err); !Recovered(err) {
+			return err
+		}
+	case broken || !p.Uncordon || p.Gates == nil || ctx.Err() != nil || host.IsTransport(err):
+		return err
+	default: // No unit has failed, so the host may still work.
+		if failed := p.wait(ctx, p.Gates()...); failed != nil {
+			return errors.Join(err, failed)
+		}
+	}
+	return errors.Join(err, p.uncordon(ctx))
+}
+
+func (p *procedure) apply(ctx context.Context) error {
+	if err := p.applySteps(ctx, p.Host.Name, p.Steps, func(string, error) bool { return false }); err != nil || p.Run == nil {
+		return err
+	}
+	return p.report(Run, func() error { return access.At(p.Host.Name, p.Run(ctx)) })
+}
+
+func (p *procedure) uncordon(ctx context.Context) error {
+	if !p.Uncordon {
+		return nil
+	}
+	return p.report(Uncordon, func() error { return access.At(p.Host.Name, p.blame(ctx, kube.Uncordon(ctx, p.Kube, p.Host.Name))) })
+}
+
+// report runs an action between its events, and writes its result to the journal.
+func (p *procedure) report(a Action, do func() error) error {
+	title, name := p.Titles[a], p.Host.Name
+	if title == "" {
+		return do()
+	}
+	began, result := time.Now(), "done"
+	p.Events.Emit(event.Event{Time: began, Kind: event.StepStart, Phase: p.Phase, Host: name, Text: title})
+	err := do()
+	if err != nil {
+		result = "failed"
+	} else if p.Skipped(name) {
+		result = "skipped"
+	}
+	p.Events.Emit(event.Event{Time: time.Now(), Kind: event.StepEnd, Phase: p.Phase, Host: name, Text: title, Took: time.Since(began), Err: cmp.Or(err, p.whySkipped(name))})
+	p.Record(p.Phase, name, title, result)
+	return err
+}
+
+func (p *procedure) save() error {
+	if p.Save == nil {
+		return nil
+	}
+	p.stateAccess.Lock()
+	defer p.stateAccess.Unlock()
+	return p.Save(p.Progress)
+}
+
+func (r Rollout) wait(ctx context.Context, conditions ...health.Condition) error {
+	return health.Wait(ctx, conditions, r.Phase, r.Events)
+}
+
+// Disrupting reports whether the run is changing a host right now.
+func (e *Env) Disrupting(name string) bool {
+	_, active := e.disrupting.Load(name)
+	return active
+}
