@@ -166,6 +166,7 @@ SOAK    = -record "$(RECORD)" $(if $(SHARD),-shard $(SHARD))
 
 .PHONY: soak
 soak: bundle pulumi ## Run the release tests that have not passed on this source; BUDGET=1h, SHARD=1/3 and RUN limit the run
+	@$(call INSTALL,mmdebstrap)
 	@$(call TAGGED,$(SOAK) -resume=$(RESUME) $(if $(BUDGET),-budget $(BUDGET)) soak,12h)
 
 .PHONY: soak-status

@@ -33,14 +33,26 @@ func staticPod(container string) string {
 
 var noForwarding = harmfulChange{name: "Sysctl", workers: true, says: "a new pod cannot", settings: `sysctls: {net.ipv4.conf.cni0.forwarding: 0}`}
 
+var firewallRestart = harmfulChange{name: "FirewallRestart", says: "rules of the cluster were flushed",
+	settings: `files: [{path: /etc/nftables.conf, restart: [nftables], content: "table inet other {}\n"}]`}
+
 // harmfulChanges returns the rest of the catalogue.
 func harmfulChanges(c trialCluster) []harmfulChange {
 	return []harmfulChange{
 		{name: "StaticPodWithSecret", refused: 3, says: "cannot use a ServiceAccount", settings: staticPod("image: a, envFrom: [{secretRef: {name: a}}]")},
 		{name: "FstabOverContainerd", refused: 3, says: "would hide the cluster's data",
 			settings: `files: [{path: /etc/fstab, reboot: true, content: "/srv /var/lib/containerd none bind 0 0\n"}]`},
-		{name: "FirewallRestart", says: "rules of the cluster were flushed",
-			settings: `files: [{path: /etc/nftables.conf, restart: [nftables], content: "table inet other {}\n"}]`},
+		firewallRestart,
+		{name: "KubeletPort", workers: true, says: "cannot reach TCP port 10250", settings: oneshot("iptables -I INPUT -i eth0 -p tcp --dport 10250 -j DROP")},
+		{name: "NewAPIConnections", says: "cannot reach TCP port 6443",
+			settings: oneshot("nft 'add table inet cis; add chain inet cis in { type filter hook input priority 0; }; add rule inet cis in iifname eth0 tcp dport 6443 ct state new reject'")},
+		{name: "SSHDTypo", says: "MaxAuthTrys", settings: `files: [{path: /etc/ssh/sshd_config.d/60-cis.conf, content: "MaxAuthTrys 4\n"}]`},
+		{name: "DelayedLockout", workers: true, says: "AllowGroups includes no group of ops", settings: strings.Replace(sshLockout, "restart: [ssh], ", "", 1)},
+		{name: "SudoersTypo", workers: true, says: "visudo -c", settings: `files: [{path: /etc/sudoers.d/team, mode: "0440", content: "team ALL(ALL) ALL\n"}]`},
+		{name: "MissingDisk", workers: true, says: "findmnt --verify", settings: `files: [{path: /etc/fstab, reboot: true, content: "UUID=missing /mnt ext4 defaults 0 2\n"}]`},
+		{name: "FirewallTypo", workers: true, says: "nft --check", settings: `files: [{path: /etc/nftables.conf, content: "tabel inet own {}\n"}]`},
+		{name: "Validate", workers: true, says: "/etc/profile.d/team.sh was not written",
+			settings: `files: [{path: /etc/profile.d/team.sh, validate: "sh -n %s", content: "if true\n"}]`},
 		{name: "Reboot", workers: true, says: "a new pod cannot",
 			settings: `files: [{path: /etc/sysctl.d/zzz-router.conf, reboot: true, content: "net.ipv4.conf.eth0.forwarding = 0\n"}]`},
 		{name: "Sudoers", workers: true, says: "sudo", settings: `files: [{path: /etc/sudoers.d/zz-hardening, mode: "0440", content: "ops ALL=(ALL) !ALL\n"}]`},
@@ -85,6 +97,9 @@ func TestHarmfulChanges(t *testing.T) {
 	for _, change := range harmfulChanges(c) {
 		run(change.name, func(t *testing.T) { c.try(t, change, charts) })
 	}
+	run("DeadServerBehindTheStub", func(t *testing.T) { deadServerBehindTheStub(t, c, charts) })
+	run("RepairUnderDefaultDeny", func(t *testing.T) { repairUnderDefaultDeny(t, c, charts) })
+	run("RebootDuringTrial", func(t *testing.T) { rebootDuringTrial(t, c, charts) })
 }
 
 // keepPoweredOn starts a worker's container again after a reboot, which the ssh provider cannot do.
@@ -154,7 +169,7 @@ systemctl show --property=InvocationID nftables`
 		c.verifyNoTrial(t, worker)
 		return c.Shell(t, worker, state)
 	}
-	got := apply(`sysctls: {net.ipv4.conf.v/100.arp_ignore: 2}, files: [{path: /etc/nftables.conf, reload: [nftables], content: "table inet added {}\n"}],
+	got := apply(`sysctls: {net.ipv4.conf.v/100.arp_ignore: 2}, files: [{path: /etc/nftables.conf, reload: [nftables], validate: "nft --check --file %s", content: "table inet added {}\n"}],
     units: [{name: 'mnt-local\x2dssd.mount', content: "[Mount]\nWhat=tmpfs\nWhere=/mnt/local-ssd\nType=tmpfs\n"},
     {name: kubelet, dropIns: [{name: ssd, content: "[Unit]\nRequiresMountsFor=/mnt/local-ssd\n"}]}]`)
 	invocation := c.Shell(t, worker, "systemctl show --property=InvocationID nftables")
@@ -204,6 +219,8 @@ func (c trialCluster) killDuring(t *testing.T, settings, script, charts string) 
 
 func killedAfterLockout(t *testing.T, c trialCluster, charts string) {
 	began, worker := time.Now(), c.hosts[1].Name
+	c.Shell(t, worker, "systemd-run --unit=reloads sh -c 'while sleep 10; do systemctl daemon-reload; done'") // Each reload restarts a timer.
+	defer c.Shell(t, worker, "systemctl stop reloads")
 	c.killDuring(t, sshLockout, "test -e /var/lib/clusterctl/units/ssh.service", charts)
 	_ = c.Host(worker).Close()
 	if _, err := c.TryShell(t.Context(), worker, "true"); err == nil {

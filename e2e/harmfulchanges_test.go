@@ -34,13 +34,21 @@ type trialCluster struct {
 	rack    *harness.Rack
 	hosts   []inventory.Host // the control plane is first
 	gateway string           // this machine, which is also the hosts' name server
+
+	version string // of Kubernetes
+	network string // the spec's settings, in flow style
 }
 
 func newTrialCluster(t *testing.T, name, network string, workers int) trialCluster {
 	t.Helper()
+	return trialCluster{version: harness.KubernetesVersion}.start(t, name, network, workers)
+}
+
+func (c trialCluster) start(t *testing.T, name, network string, workers int) trialCluster {
+	t.Helper()
 	rack := harness.NewRack(t, name+"-hosts")
 	rack.Layout.Spec.Provider.Local.Subnet, rack.Layout.Spec.Workers[0].Replicas = network+".0/24", workers
-	c := trialCluster{rack: rack, hosts: rack.Machines(t, name+"-cp").Hosts, gateway: network + ".1"}
+	c.rack, c.hosts, c.gateway = rack, rack.Machines(t, name+"-cp").Hosts, network+".1"
 	serveNoNames(t, c.gateway)
 	for _, h := range c.hosts {
 		root := sshhost.New(h, sshhost.Options{})
@@ -90,12 +98,13 @@ kind: Cluster
 metadata: {name: %s}
 spec:
   kubernetes: {version: %s}
+  network: {%s}
   provider: {ssh: {user: ops, keyPath: %s, knownHostsPath: %s}}
   host: {swap: allow, %s}
   controlPlane: {schedulable: true, hosts: [%s]}
   workers: [{name: default, hosts: [%s], host: {%s}}]
   addons: {metrics: none, %s}
-`, name, harness.KubernetesVersion, login.KeyPath, login.KnownHostsPath, all, hosts[0], strings.Join(hosts[1:], ", "), workers, strings.Join(more, ", "))
+`, name, c.version, c.network, login.KeyPath, login.KnownHostsPath, all, hosts[0], strings.Join(hosts[1:], ", "), workers, strings.Join(more, ", "))
 }
 
 // try applies a harmful change, and requires that up fails and that no host keeps it.
