@@ -22,7 +22,7 @@ func rebootDuringTrial(t *testing.T, c trialCluster, charts string) {
 	r := c.CLI(t, "reboot", c.Spec, worker, "--yes", "--boot-timeout", "4m")
 	_ = c.Host(worker).Close()
 	harness.Eventually(t, 2*time.Minute, "the limit is removed", func(ctx context.Context) error {
-		_, err := c.TryShell(ctx, worker, "rm "+dropIn+" && systemctl daemon-reload && iptables -S INPUT | sed -n '/recent/s/^-A/-D/p' | xargs -L1 iptables")
+		_, err := c.TryShell(ctx, worker, "rm -f "+dropIn+" && systemctl daemon-reload && iptables -F INPUT")
 		return err
 	})
 	r.Exits(t, 0).Says(t, "rolled back a change that an earlier run did not confirm")

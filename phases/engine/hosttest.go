@@ -15,7 +15,10 @@ import (
 	"clusterctl/provision/inventory"
 )
 
-const loginTimeout = 10 * time.Second
+const (
+	loginTimeout  = 75 * time.Second // for a slow host, or one that limits the rate of connections
+	loginAttempts = 4                // for a host that rejects the login
+)
 
 // Scope says how much of a host a change can affect. Each scope includes the previous ones.
 type Scope uint8
@@ -123,16 +126,14 @@ func (p *procedure) testScope(ctx context.Context, scope Scope) error {
 }
 
 func (e *Env) newLogin(h inventory.Host) health.Condition {
-	answered := false
-	return health.Condition{
-		Name: "new SSH login with root privileges", Host: h.Name, Timeout: loginTimeout, Every: 3 * time.Second,
-		Busy: func(context.Context) bool { return !answered }, // A slow host gets more time than one that refuses the login.
-		Check: func(ctx context.Context) error {
-			err := e.logIn(ctx, h)
-			answered = answered || ctx.Err() == nil
-			return err
-		},
-	}
+	attempts := 0
+	return health.Condition{Name: "new SSH login with root privileges", Host: h.Name, Timeout: loginTimeout, Every: 3 * time.Second, Check: func(ctx context.Context) error {
+		err := e.logIn(ctx, h)
+		if attempts++; err != nil && attempts == loginAttempts {
+			return health.Final(err)
+		}
+		return err
+	}}
 }
 
 // logIn does what the next run will need: it connects, runs a command as root, and opens a tunnel.
