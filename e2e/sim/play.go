@@ -26,6 +26,9 @@ var scripts = map[string]func(*Cluster, int, hosttest.Session) int{
 	"versions":         (*Cluster).probe,
 	"authorities":      (*Cluster).emptyList,
 	"read":             (*Cluster).emptyList,
+	"read-files":       (*Cluster).emptyList,
+	"list-jobs":        (*Cluster).emptyList,
+	"arguments":        (*Cluster).emptyList,
 	"backups":          (*Cluster).emptyList,
 	"certificates":     (*Cluster).emptyList,
 }

@@ -253,7 +253,7 @@ func (c *guardedCluster) apply(runbook []engine.Phase, components ...string) err
 		for j := range p.Waves {
 			w := &p.Waves[j].Wave
 			p.Waves[j].Batches = slices.DeleteFunc(p.Waves[j].Batches, func(b plan.Batch) bool { return !b.Rolling && !w.Reboots && m.Replace.Host == "" })
-			if w.Gates, w.Restarted = nil, nil; w.Before != nil {
+			if w.Gates, w.Restarted, w.Rollback = nil, nil, nil; w.Before != nil {
 				w.Before = c.CanStop
 			}
 			if w.Entry != nil {
