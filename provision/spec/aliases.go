@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -31,7 +30,7 @@ func ReadYAML(path string) ([]byte, error) {
 
 // parseAll returns the roots of the documents before the first syntax error.
 func parseAll(text []byte) (roots []*yaml.Node, err error) {
-	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
+	for decoder := newDecoder(text); ; {
 		var n yaml.Node
 		if err := decoder.Decode(&n); errors.Is(err, io.EOF) {
 			return roots, nil

@@ -65,7 +65,7 @@ func Find(dir string) (Directory, error) {
 const unusedBase = "it has no metadata.name, and no spec in the directory extends it"
 
 // brokenSpec decides only about files in which the parser finds no fields.
-var brokenSpec = regexp.MustCompile(`(?ims)^[^#\n]*apiVersion\W+clusterctl/|\bextends["']?\s*:.*\bmetadata\b|\bmetadata\b.*\bextends["']?\s*:`)
+var brokenSpec = regexp.MustCompile(`(?ims)^[^#\n]*apiVersion\W+clusterctl\\?/|\bextends["']?\s*:.*\bmetadata\b|\bmetadata\b.*\bextends["']?\s*:`)
 
 // classify reports whether a file is meant to be a spec or a base. If it only resembles one, reason says why it is not.
 func classify(path string) (isSpec bool, reason string, err error) {

@@ -106,7 +106,7 @@ func (d *document) hash() string {
 // parseDocument gives the root node of the only YAML document in data, or nil when there is none.
 // Problems may be there with or without a root: a second document does not hide the first one's.
 func parseDocument(data []byte) (*yaml.Node, []Problem) {
-	dec := yaml.NewDecoder(bytes.NewReader(data))
+	dec := newDecoder(data)
 	var first yaml.Node
 	if err := dec.Decode(&first); errors.Is(err, io.EOF) {
 		return nil, []Problem{emptyFile(1)}

@@ -1,0 +1,27 @@
+package spec
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"regexp"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// jsonEscape matches a surrogate pair, or else the start of any escape, so that an escaped backslash is skipped.
+var jsonEscape = regexp.MustCompile(`\\u[dD][89abAB]..\\u[dD][c-fC-F]..|\\.`)
+
+// newDecoder reads YAML or JSON. It rewrites the two escapes of JSON that the YAML library rejects.
+func newDecoder(data []byte) *yaml.Decoder {
+	if text := bytes.TrimPrefix(toUTF8(data), []byte("\ufeff")); json.Valid(text) {
+		data = jsonEscape.ReplaceAllFunc(text, func(escape []byte) []byte {
+			var decoded string
+			if len(escape) == 2 && escape[1] != '/' || json.Unmarshal(fmt.Appendf(nil, `"%s"`, escape), &decoded) != nil {
+				return escape
+			}
+			return []byte(decoded)
+		})
+	}
+	return yaml.NewDecoder(bytes.NewReader(data))
+}
