@@ -29,18 +29,26 @@ var synonyms = map[string][]string{
 	"etcd restore":  {"restore"},
 }
 
-var kubectlCommands = strings.Fields("annotate auth cordon cp describe drain edit events exec explain expose get label logs patch port-forward rollout run scale taint top uncordon wait")
+var kubectlCommands = strings.Fields("annotate apply auth cordon cp create delete describe drain edit events exec explain expose get label logs patch port-forward rollout run scale taint top uncordon wait")
 
 // suggestCommands returns the commands that an unknown word may stand for.
 func suggestCommands(cmd *cobra.Command, word string) []string {
 	if !cmd.HasParent() {
+		var out []string
 		for ours, theirs := range synonyms {
 			if slices.Contains(theirs, word) {
-				return []string{ours}
+				out = append(out, ours)
 			}
 		}
 		if slices.Contains(kubectlCommands, word) {
-			return []string{`"` + cmd.Name() + " kubectl -- " + word + ` ..."`}
+			kubectl := `"` + cmd.Name() + " kubectl -- " + word + ` ..."`
+			if len(out) > 0 {
+				out[0], kubectl = out[0]+" (for the whole cluster)", kubectl+" (for objects in it)"
+			}
+			out = append(out, kubectl)
+		}
+		if len(out) > 0 {
+			return out
 		}
 	}
 	cmd.SuggestionsMinimumDistance = 2 // Cobra sets its default only for its own messages.

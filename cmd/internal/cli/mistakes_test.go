@@ -30,6 +30,7 @@ func TestMistakesNameTheRightCommand(t *testing.T) {
 		"replace a.yaml":             "missing HOST",
 		"bundle diff a":              "missing TO",
 		"doctor a.yaml b.yaml":       `unexpected argument "b.yaml"`,
+		"delete pod web":             `"clusterctl kubectl -- delete ..." (for objects in it)`,
 		"init":                       "did you mean spec init?",
 		"validate -f a.yaml":         "did you mean spec validate?",
 		"get pods -A":                "clusterctl kubectl -- get",
