@@ -126,7 +126,7 @@ func copyDatabase(ctx context.Context, h host.Host, to io.Writer) error {
 		return errNoDatabase
 	}
 	if exited && exit.Code == codeChanging {
-		return remedy.Refuse("etcd is still writing to the database; %s", remedy.Text("stop etcd.service on every member first, or restore from a snapshot instead"))
+		return remedy.Refuse("etcd is still writing to the database; %s", remedy.Text("use a snapshot instead; only to restore from the members, stop etcd.service on all of them first"))
 	}
 	if err == nil {
 		_, err = to.Write(sum.Sum(nil))

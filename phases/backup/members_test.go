@@ -31,7 +31,7 @@ func TestDatabaseThatChangesDuringCopyIsRefused(t *testing.T) {
 		return host.Result{}, &host.ExitError{Code: codeChanging}
 	}, "sh")
 	err := copyDatabase(t.Context(), h, io.Discard)
-	if err == nil || !strings.HasSuffix(err.Error(), "stop etcd.service on every member first, or restore from a snapshot instead") {
+	if err == nil || !strings.HasSuffix(err.Error(), "use a snapshot instead; only to restore from the members, stop etcd.service on all of them first") {
 		t.Errorf("error %v", err)
 	}
 }
