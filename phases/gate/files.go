@@ -18,6 +18,9 @@ func (t *hostTest) files(ctx context.Context, excused []string) results {
 			if _, done := out[c.Failure]; done || slices.Contains(excused, c.Failure) {
 				continue
 			}
+			if c.Name == "unit" && len(t.Cluster.Running[t.Host.Name]) == 0 { // It may require a component that a later phase installs.
+				continue
+			}
 			_, err := t.run(ctx, hostconfig.CheckScript, "check-file", c.Name, c.Subject, t.Host.SSH.User)
 			if exit, rejected := errors.AsType[*host.ExitError](err); rejected {
 				err = errors.New(exit.Said())
