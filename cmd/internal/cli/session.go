@@ -98,7 +98,6 @@ func (o *clusterOptions) openUnchecked(path string) (*session, error) {
 	if c = cmp.Or(c, spec.Inspectable(invalid)); c == nil {
 		return nil, invalid
 	}
-	limitHeapGrowth(c)
 	s, err := o.session(c)
 	if err != nil {
 		return nil, errors.Join(invalid, err)
