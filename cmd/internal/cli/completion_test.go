@@ -64,8 +64,9 @@ func TestCompletionsNameExistingFlagsAndArguments(t *testing.T) {
 }
 
 func TestCommandsOfOtherToolsSuggestOurs(t *testing.T) {
-	for line, want := range map[string]string{"apply": "up", "apply -f cluster.yaml": "up", "destroy cluster.yaml --yes": "down", "diff cluster.yaml": "plan"} {
-		if code, _, errOut := run(t, strings.Fields(line)...); code != exitUsage || !strings.Contains(errOut, "did you mean "+want) {
+	const apply = `up (for the whole cluster) or "clusterctl kubectl -- apply ..." (for objects in it)`
+	for line, want := range map[string]string{"apply": apply, "apply -f cluster.yaml": apply, "destroy cluster.yaml --yes": "down", "diff cluster.yaml": "plan"} {
+		if code, _, errOut := run(t, strings.Fields(line)...); code != exitUsage || !strings.Contains(errOut, "did you mean "+want+"?") {
 			t.Errorf("%s: exit code %d, stderr %q", line, code, errOut)
 		}
 	}
