@@ -9,10 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/components/release"
 	"clusterctl/provision/remedy"
 )
 
-// ExitFindings is the exit code of an audit that found an advisory in linked code.
+// ExitFindings is the exit code of an audit that found an advisory in linked code or in a component's own module.
 const ExitFindings = 6
 
 // Binary is one program to audit.
@@ -52,6 +53,7 @@ type Finding struct {
 	Version          string     `json:"version"`
 	Fixed            string     `json:"fixedVersion"` // empty if no fix is known
 	Linked           bool       `json:"linked"`       // false if only the module's version matches
+	Own              bool       `json:"ownModule"`    // the module is released with the component
 	Replaced         bool       `json:"replaced"`
 	Hosts            []string   `json:"hosts"`
 	Fix              string     `json:"fix"` // a command, or empty if none installs the fix
@@ -60,8 +62,8 @@ type Finding struct {
 	change change
 }
 
-// Open reports whether the finding makes the audit fail.
-func (f Finding) Open() bool { return f.Linked && f.Ignored == nil }
+// Open reports whether the finding makes the audit fail. The symbols in a component's own advisories are unreliable.
+func (f Finding) Open() bool { return (f.Linked || f.Own) && f.Ignored == nil }
 
 // Report is the result of an audit.
 type Report struct {
@@ -91,20 +93,23 @@ func Run(ctx context.Context, r Request) (Report, error) {
 		unchecked = append(unchecked, remedy.With(fmt.Errorf("the vulnerability database has no advisories after %s", db.modified.Format(time.DateOnly)),
 			"download a current copy, or accept its age with --max-db-age"))
 	}
+	var skipped []string
 	for _, b := range r.Binaries {
-		matches, err := db.scanBinary(ctx, b)
+		c := r.component(b)
+		matches, err := db.scanBinary(ctx, b, c)
 		if ctx.Err() != nil {
 			return Report{}, context.Cause(ctx)
 		}
-		if errors.Is(err, errNotGo) && len(b.Hosts) > 0 { // such as the pause image of an adopted cluster
-			continue
-		}
-		if err != nil {
+		switch {
+		case errors.Is(err, errNotGo) && len(b.Hosts) > 0 && (b.Component == "pause" || b.Component == release.Netfilter().Name): // These are written in C upstream.
+			skipped = append(skipped, fmt.Sprintf("%s on %s was not checked: %v", b.Name, b.Hosts[0], errNotGo))
+		case err != nil:
 			unchecked = append(unchecked, fmt.Errorf("cannot check %s: %w", b.Name, err))
-			continue
+		default:
+			report.Binaries++
 		}
-		report.Binaries++
 		for _, f := range matches {
+			f.Own = r.isOwn(c, f)
 			report.add(r, b, f)
 		}
 	}
@@ -114,7 +119,7 @@ func Run(ctx context.Context, r Request) (Report, error) {
 	for _, err := range unchecked {
 		report.Unchecked = append(report.Unchecked, err.Error())
 	}
-	report.Commands, report.Warnings = commands(r, report.Findings), unused(r.Ignore, report.Findings, r.Now)
+	report.Commands, report.Warnings = commands(r, report.Findings), append(unused(r.Ignore, report.Findings, r.Now), skipped...)
 	report.Complete, report.incomplete = len(unchecked) == 0, errors.Join(unchecked...)
 	return report, nil
 }

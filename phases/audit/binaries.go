@@ -85,7 +85,7 @@ func identify(rel release.Release, name string) Binary {
 		return b
 	}
 	base := path.Base(name)
-	return Binary{Component: cmp.Or(componentOf(rel, "cni-"+base), base), Name: base}
+	return Binary{Component: cmp.Or(componentOf(rel, "cni-"+base), componentOf(rel, base), base), Name: base}
 }
 
 func componentOf(rel release.Release, artifact string) string {

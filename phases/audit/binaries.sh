@@ -30,7 +30,14 @@ done
 
 for exe in /proc/[0-9]*/exe; do
   path=$(readlink "$exe" 2>/dev/null) || continue
-  case $path in "$install"/*) report running "$exe" "${path% (deleted)}" ;; esac
+  path=${path% (deleted)}
+  case $path in
+  "$install"/*) report running "$exe" "$path" ;;
+  # After an adoption, pods keep the distribution's shim. A process with another root directory is a workload.
+  */containerd-shim-runc-v2 | */containerd)
+    if [ "$(stat -L -c %d:%i "${exe%exe}root" 2>/dev/null)" = "$(stat -c %d:%i /)" ]; then report running "$exe" "$path"; fi
+    ;;
+  esac
 done
 
 pid_of() { crictl "$1" --output go-template --template '{{.info.pid}}' "$2" 2>/dev/null; }

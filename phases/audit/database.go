@@ -11,11 +11,13 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/vuln/scan"
 
+	"clusterctl/components/release"
 	"clusterctl/provision/remedy"
 )
 
@@ -87,13 +89,14 @@ func (db database) govulncheck(ctx context.Context, args ...string) ([]message, 
 	return messages, nil
 }
 
-// scanBinary returns a finding for each advisory that matches a module of the binary.
-func (db database) scanBinary(ctx context.Context, b Binary) ([]Finding, error) {
+// scanBinary returns a finding for each advisory that matches a module of the binary. With errNoVersion, it also returns
+// those of the libraries.
+func (db database) scanBinary(ctx context.Context, b Binary, c release.Component) ([]Finding, error) {
 	program, err := b.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	description, err := describe(program)
+	description, err := describe(program, c, b.Version)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +109,10 @@ func (db database) scanBinary(ctx context.Context, b Binary) ([]Finding, error) 
 		return nil, err
 	}
 	messages, err := db.govulncheck(ctx, "-mode", "binary", f.Name())
-	return findingsOf(messages), err
+	if err == nil && !description.versionKnown {
+		err = errNoVersion
+	}
+	return slices.DeleteFunc(findingsOf(messages), predatesRootModule), err
 }
 
 // findingsOf merges govulncheck's messages, which report an advisory for its module first, and then for each linked function.

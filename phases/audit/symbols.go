@@ -25,6 +25,8 @@ type description struct {
 	GoVersion  string          `json:"goVersion"`
 	GOOS       string          `json:"goos"`
 	GOARCH     string          `json:"goarch"`
+
+	versionKnown bool
 }
 
 type symbol struct {
@@ -32,9 +34,12 @@ type symbol struct {
 	Name string `json:"name"`
 }
 
-var errNotGo = errors.New("it is not a Go binary")
+var (
+	errNotGo     = errors.New("it is not a Go binary")
+	errNoVersion = errors.New("it was built elsewhere and does not record its own version")
+)
 
-func describe(program []byte) (description, error) {
+func describe(program []byte, c release.Component, version string) (description, error) {
 	info, err := buildinfo.Read(bytes.NewReader(program))
 	if err != nil {
 		return description{}, fmt.Errorf("%w: %w", errNotGo, err)
@@ -43,6 +48,7 @@ func describe(program []byte) (description, error) {
 	if info.Main.Sum != "" { // Only a downloaded main module has a version.
 		d.Main = &info.Main
 	}
+	d.versionKnown = d.addOwnModules(info, c, version)
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "GOOS":

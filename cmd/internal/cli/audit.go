@@ -32,7 +32,7 @@ func newAuditCommand(o *clusterOptions) *cobra.Command {
 		Short: "List the security advisories that affect a cluster or a bundle",
 		Long: "Matches the binaries that a cluster's hosts have installed or still run against Go's vulnerability\n" +
 			"database. Without SPEC, checks a bundle in the local cache. The command is read-only.\n\n" +
-			"It exits with 6 if an advisory's code is linked into a binary. Otherwise, it exits with 1 if the\n" +
+			"It exits with 6 if an advisory's code is linked into a binary, or if it names a component's own module.\nOtherwise, it exits with 1 if the\n" +
 			"database is missing or too old, and with 4 if a host is unreachable." + severalUsage,
 		Example: "  clusterctl audit cluster.yaml\n  clusterctl audit --kubernetes " + release.Supported()[0] + " --db vulndb/\n" +
 			"  clusterctl audit clusters/ --ignore audit-ignore.yaml -o json",

@@ -31,12 +31,14 @@ func (o Output) Audit(a Audit) error {
 
 func auditStatus(f audit.Finding) string {
 	switch {
-	case !f.Linked:
+	case !f.Linked && !f.Own:
 		return "version only"
 	case f.Ignored != nil:
 		return "ignored"
 	case f.Replaced:
 		return "still running"
+	case !f.Linked:
+		return "own module"
 	}
 	return "linked"
 }
