@@ -8,13 +8,15 @@ import (
 	"clusterctl/provision/spec"
 )
 
+const cloudStorageTitle = "cloud storage"
+
 // cloudStorage returns the CSI driver of the cloud, if the spec enables it. Its images come from a registry.
 func cloudStorage(c *spec.Cluster) ([]Addon, error) {
 	if !c.UsesCloudStorage() {
 		return nil, nil
 	}
 	objects, err := csi.Objects(c)
-	return []Addon{{Title: "cloud storage", Objects: objects}}, err
+	return []Addon{{Title: cloudStorageTitle, Objects: objects}}, err
 }
 
 // SetCredentials puts the passwords and CA certificates that the spec names into the objects of the built-in add-ons.

@@ -2,6 +2,7 @@ package addon
 
 import (
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -12,7 +13,7 @@ import (
 
 // ForConfinedPods returns a bundled add-on as it works when SELinux gives each pod its own categories.
 func ForConfinedPods(a Addon) (Addon, error) {
-	if len(a.Images) == 0 { // The user's add-ons stay as they are.
+	if len(a.Images) == 0 && a.Title != cloudStorageTitle { // The user's add-ons stay as they are.
 		return a, nil
 	}
 	edits := map[string]func(*unstructured.Unstructured) error{
@@ -23,6 +24,9 @@ func ForConfinedPods(a Addon) (Addon, error) {
 	for i, o := range a.Objects {
 		m, ok := o.(resource.Manifest)
 		edit := edits[o.Key().Name]
+		if a.Title == cloudStorageTitle && strings.HasPrefix(o.Key().Name, "DaemonSet.apps/") {
+			edit = unconfineNodePlugin
+		}
 		if !ok || edit == nil {
 			continue
 		}
@@ -60,4 +64,9 @@ func unconfineHelperPod(config *unstructured.Unstructured) error {
 		return err
 	}
 	return unstructured.SetNestedField(config.Object, string(edited), "data", "helperPod.yaml")
+}
+
+// unconfineNodePlugin lets the CSI driver's unprivileged registrar use the sockets in the kubelet's directory.
+func unconfineNodePlugin(daemonSet *unstructured.Unstructured) error {
+	return unstructured.SetNestedField(daemonSet.Object, "spc_t", "spec", "template", "spec", "securityContext", "seLinuxOptions", "type")
 }

@@ -7,6 +7,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/components/resource"
+	"clusterctl/provision/spec"
 )
 
 func TestLocalPathVolumesAreRelabeledForConfinedPods(t *testing.T) {
@@ -38,4 +39,23 @@ func objectsText(t *testing.T, a Addon) string {
 		out.Write(text)
 	}
 	return out.String()
+}
+
+func TestBundledPodsWithHostPathsAreUnconfined(t *testing.T) {
+	for _, cloud := range []string{"aws", "gcp", "vsphere"} {
+		c, err := spec.Load("../../examples/" + cloud + ".yaml")
+		if err != nil {
+			t.Fatal(err)
+		}
+		addons, err := Of(c, 3)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, a := range addons {
+			confined, err := ForConfinedPods(a)
+			if text := objectsText(t, confined); err != nil || strings.Contains(text, "hostPath:") != strings.Contains(text, "type: spc_t") {
+				t.Errorf("%s, %s: want spc_t exactly for pods with a hostPath volume (error %v)", cloud, a.Title, err)
+			}
+		}
+	}
 }
