@@ -33,8 +33,10 @@ func gceImage(kubernetes string) string {
 		return repository + ":v34.0.0"
 	case release.Before(kubernetes, 36):
 		return repository + ":v35.0.0"
+	case release.Before(kubernetes, 38):
+		return repository + ":v36.0.7"
 	}
-	return repository + ":v36.0.7"
+	return repository + ":v37.0.1"
 }
 
 // gceConfig is the controller's configuration file (cloud-provider-gcp, providers/gce, ConfigGlobal). Without multizone,
