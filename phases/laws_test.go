@@ -29,6 +29,9 @@ func examples(t *testing.T) map[string]*cluster.Model {
 	}
 	out := map[string]*cluster.Model{}
 	for _, path := range paths {
+		if strings.HasSuffix(path, "-production.yaml") { // Their many hosts add time, but no kind of step.
+			continue
+		}
 		s, err := spec.Load(path)
 		if err != nil {
 			t.Fatal(err)

@@ -36,6 +36,7 @@ type (
 		Turns          int                `json:"turns,omitempty"`
 		TokensSince    time.Time          `json:"tokensSince,omitzero"`
 		Announced      bool               `json:"announced,omitempty"`
+		KeyAnnounced   bool               `json:"serviceAccountKeyAnnounced,omitempty"`
 		Leaves         []storedPair       `json:"leaves"`
 	}
 	storedPair struct {
@@ -120,6 +121,7 @@ func (s *Secrets) Encode() ([]byte, error) {
 		Turns:          s.turns,
 		TokensSince:    s.tokensSince,
 		Announced:      s.announced,
+		KeyAnnounced:   s.ServiceAccountKeyAnnounced(),
 		Leaves:         make([]storedPair, 0, len(s.leaves)),
 	}
 	for _, name := range Authorities() {
@@ -213,7 +215,7 @@ func (in storedSecrets) secrets() (*Secrets, error) {
 			return nil, errors.New("a stored key has an unknown type")
 		}
 	}
-	s := &Secrets{uid: in.ClusterUID, etcdToken: in.EtcdToken, turns: in.Turns, tokensSince: in.TokensSince, announced: in.Announced, renewal: renewal(slices.Contains(in.Ending, Leaves))}
+	s := &Secrets{uid: in.ClusterUID, etcdToken: in.EtcdToken, turns: in.Turns, tokensSince: in.TokensSince, announced: in.Announced, keyAnnounced: in.KeyAnnounced, renewal: renewal(slices.Contains(in.Ending, Leaves))}
 	err := s.readEncryption(in)
 	if err != nil {
 		return nil, err

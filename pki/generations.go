@@ -154,7 +154,7 @@ func (s *Secrets) Introduce(m Material, alg Algorithm, now time.Time, rand io.Re
 		if err != nil {
 			return err
 		}
-		s.serviceAccount.next = []ServiceAccount{key}
+		s.serviceAccount.next, s.keyAnnounced = []ServiceAccount{key}, false
 	case EncryptionKeys:
 		key, err := newEncryptionKey(rand)
 		if err != nil {

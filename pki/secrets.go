@@ -32,6 +32,7 @@ type Secrets struct {
 	turns          int       // how often a rotation changed them
 	tokensSince    time.Time // see TokensSince
 	announced      bool      // see Announce
+	keyAnnounced   bool      // see AnnounceServiceAccountKey
 	leaves         map[leafKey]Leaf
 }
 

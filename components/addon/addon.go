@@ -32,6 +32,8 @@ type Addon struct {
 	Overtaken bool
 	// First marks the cloud controller's add-on and what it needs. They precede the bundled add-ons, and wait for no pod.
 	First bool
+	// SinceMinor is the first Kubernetes minor version that serves the add-on's kinds. Older clusters omit the add-on.
+	SinceMinor int
 }
 
 // Of returns the add-ons that come with the bundle and that a spec asks for, for a cluster of so many hosts.

@@ -200,7 +200,7 @@ func TestEachJobIsDoneInOneWay(t *testing.T) {
 
 // pure are the parts that compute and touch nothing outside of them.
 var pure = []string{"components", "components/addon", "components/adoption", "components/balancer", "components/cni", "components/containerd", "components/coredns", "components/etcd",
-	"components/flannel", "components/kubernetes", "components/linux", "components/network", "components/optional", "components/release", "components/resource", "components/selinux", "pki", "templates", "phases/plan",
+	"components/flannel", "components/kubernetes", "components/linux", "components/network", "components/optional", "components/release", "components/resource", "components/selinux", "components/workloadidentity", "pki", "templates", "phases/plan",
 	"phases/cluster", "provision/inventory"}
 
 func TestPurePackagesDoNoInputOrOutput(t *testing.T) {

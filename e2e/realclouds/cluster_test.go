@@ -40,7 +40,7 @@ func newCluster(t *testing.T, s *simulator, name, subnet string, boot bootFunc) 
 // cli runs a command, and requires its exit code and a text in its output.
 func (c cluster) cli(t *testing.T, code int, want, command string, args ...string) string {
 	t.Helper()
-	cmd, began := exec.CommandContext(c.ctx, "../../bin/clusterctl", append([]string{command, c.path}, args...)...), time.Now()
+	cmd, began := exec.CommandContext(c.ctx, "../../bin/clusterctl", slices.Concat(strings.Fields(command), []string{c.path}, args)...), time.Now()
 	cmd.Env = c.s.env
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {

@@ -4,6 +4,7 @@ package realclouds
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -14,8 +15,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/e2e/apicheck"
+	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/cloud"
 	"clusterctl/provision/cloud/layout"
@@ -61,6 +64,7 @@ func (f *specFile) load(t *testing.T) *spec.Cluster {
 type infrastructure struct {
 	*cloud.Provider
 	*specFile
+	keys *pki.Secrets
 }
 
 func newInfrastructure(t *testing.T, s *simulator, f *specFile) infrastructure {
@@ -72,6 +76,10 @@ func newInfrastructure(t *testing.T, s *simulator, f *specFile) infrastructure {
 	nonce := regexp.MustCompile(`nonce=(\w+)`)
 	server = hosttest.NewServer(t, hosttest.ServerOptions{Dial: dial, Exec: func(session hosttest.Session) int {
 		session.Begin()
+		if strings.Contains(session.Command, "/first-boot/") {
+			_, _ = fmt.Fprintln(session.Stdout, 0) // its exit code
+			return 0
+		}
 		if !strings.Contains(session.Command, layout.ProofsPath) {
 			_, _ = fmt.Fprintln(session.Stdout, "198.51.100.7 50000 10.0.0.1 22") // SSH_CONNECTION
 			return 0
@@ -92,7 +100,10 @@ func newInfrastructure(t *testing.T, s *simulator, f *specFile) infrastructure {
 	}})
 	must(t, os.Symlink(filepath.Join(apicheck.CacheDir(t), "pulumi", "bin"), filepath.Join(s.dir, "pulumi", "bin")))
 	options := cloud.Options{StateDir: filepath.Join(s.dir, "state"), CacheDir: s.dir, SSH: sshhost.Options{Dial: dial, Home: s.dir}, Env: s.env}
-	return infrastructure{cloud.New(options), f}
+	keys, err := pki.New(pki.Options{}, time.Now(), rand.Reader)
+	must(t, err)
+	options.ServiceAccountKeys = keys.ServiceAccountKeySet
+	return infrastructure{cloud.New(options), f, keys}
 }
 
 // converge applies the spec and requires that the next plan is empty.

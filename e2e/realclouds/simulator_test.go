@@ -34,6 +34,8 @@ type simulator struct {
 
 type instance struct {
 	ID, State, PrivateIP, PublicIP string
+	Zone, Identity                 string   // the instance profile or the service account
+	Groups                         []string // security groups or network tags
 	UserData                       []byte
 	Tags, Metadata                 map[string]string
 	Network                        struct{ VPC, Subnet string }
@@ -162,6 +164,7 @@ func terraformName(provider, token string) string {
 	name := m[1] + strings.ToLower(regexp.MustCompile(`[A-Z]`).ReplaceAllString(m[2], "_$0"))
 	return provider + "_" + strings.NewReplacer(
 		"ec2_subnet_cidr", "ec2_subnet_cidr", "ec2transitgateway", "ec2", "ec2_", "", "lb_load_balancer", "lb", "lb_lbs", "lbs", "ebs_ebs", "ebs",
+		"bucket_v2", "bucket", "bucket_objectv2", "object", "open_id", "openid",
 		"serviceaccount_account", "service_account", "serviceaccount", "service_account", "projects", "project",
 	).Replace(name)
 }

@@ -9,6 +9,7 @@ real-clouds: build pulumi ## Test AWS and GCP with the real Terraform providers,
 	  command -v micromamba >/dev/null || { echo "micromamba is not installed: it provides the Terraform providers and moto" >&2; exit 1; }; \
 	  micromamba create -q -y -p "$(REAL_CLOUDS)/env" -c conda-forge $(REAL_CLOUDS_PACKAGES); \
 	  echo '$(REAL_CLOUDS_PACKAGES)' >"$(REAL_CLOUDS)/packages"; }
+	@[ -x "$(REAL_CLOUDS)/seaweedfs/bin/weed" ] || micromamba create -q -y -p "$(REAL_CLOUDS)/seaweedfs" -c conda-forge seaweedfs=4.18
 	$(CLI) bundle build --kubernetes $(KUBERNETES) --with aws
 	go build -C e2e/realclouds/bridge -ldflags '-s -w' -o "$(REAL_CLOUDS)/bridge" .
 	go build -C e2e/realclouds/testdata/drivers $(UNOPTIMIZED_SDKS) -ldflags '-s -w -X main.version=test' -o "$(REAL_CLOUDS)/drivers/" tool ./...

@@ -35,7 +35,11 @@ func zoneLosses(c *cluster.Model) (lost []zoneLoss, kept []string) {
 		switch zone := h.Place.Zone; {
 		case !runsWorkloads(h):
 		case h.Name == c.MachineToDelete():
-			lost = append(lost, zoneLoss{h.Name, zone, cmp.Or(c.Spec.Spec.Provider.Cloud().NewZones[h.Name], zone) == zone})
+			next := zone
+			if allowed := c.Spec.Spec.Provider.Pool(h.Pool).Zones; len(allowed) > 0 && !slices.Contains(allowed, zone) {
+				next = allowed[0]
+			}
+			lost = append(lost, zoneLoss{h.Name, zone, cmp.Or(c.Spec.Spec.Provider.Cloud().NewZones[h.Name], next) == zone})
 		default:
 			kept = append(kept, zone)
 		}

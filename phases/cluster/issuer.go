@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"clusterctl/components/release"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -19,4 +21,9 @@ func (c *Model) droppedIssuers() []finding.Finding {
 		}
 	}
 	return out
+}
+
+// ServesMinor reports whether the API has the kinds of Kubernetes 1.minor after the run. It may emulate an older version.
+func (c *Model) ServesMinor(minor int) bool {
+	return !release.Before(cmp.Or(c.Release.FormerVersion(), c.Release.Kubernetes), minor)
 }

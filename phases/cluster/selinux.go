@@ -19,6 +19,7 @@ func (c *Model) ConfinesPods() bool {
 // adaptAddons makes the bundled add-ons fit the nodes.
 func (c *Model) adaptAddons() error {
 	err := c.nameImages()
+	c.Addons = slices.DeleteFunc(c.Addons, func(a addon.Addon) bool { return a.SinceMinor > 0 && !c.ServesMinor(a.SinceMinor) })
 	if !c.ConfinesPods() {
 		return err
 	}

@@ -144,6 +144,11 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		if addons, err = addon.Of(src.Spec, len(src.Inventory.Nodes())); err != nil {
 			return Prepared{}, err
 		}
+		policies, err := addon.WorkloadIdentity(src.Spec, src.Inventory.OIDCProvider)
+		if err != nil {
+			return Prepared{}, err
+		}
+		addons = append(policies, addons...) // A policy affects only the pods that are created after it.
 	}
 	if src.OwnAddons != nil {
 		own, err := src.OwnAddons(ctx, src.Spec, addons)

@@ -28,10 +28,10 @@ func APIServers(c *cluster.Model) []pki.APIEndpoint {
 	return out
 }
 
-// inside reports whether an address of APIServers is behind a bastion.
+// inside reports whether an address of APIServers is behind a bastion or a proxy command.
 func inside(c *cluster.Model) bool {
 	_, _, ok := c.Spec.ControlPlaneEndpoint()
-	return !ok && slices.ContainsFunc(c.Inventory.ControlPlanes(), func(h inventory.Host) bool { return h.SSH.Bastion != nil })
+	return !ok && slices.ContainsFunc(c.Inventory.ControlPlanes(), func(h inventory.Host) bool { return h.SSH.Bastion != nil || h.SSH.Proxy != nil })
 }
 
 // probeTimeout limits the connection attempt to one API server.

@@ -22,6 +22,7 @@ import (
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // View is a cluster as a command sees it before it changes anything.
@@ -224,6 +225,9 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 			titles = append(titles, m.Title())
 		}
 		v.Notes = append(v.Notes, fmt.Sprintf("a rotation is not finished (%s); %s", strings.Join(titles, ", "), remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
+	}
+	if c.Spec.Spec.Provider.WorkloadIdentity() != nil && !c.ServesMinor(spec.CredentialInjectionMinor) {
+		v.Notes = append(v.Notes, "before Kubernetes 1.36, workloadIdentity does not inject credentials, so pods need their own token volume (docs/providers/workload-identity.md)")
 	}
 	for _, name := range c.Foreign {
 		v.Notes = append(v.Notes, fmt.Sprintf("add-on %s was installed outside clusterctl and will be left unchanged", name))

@@ -52,7 +52,9 @@ func (o *Operation) Status(ctx context.Context) (status.Status, error) {
 // the working directory and on the machine.
 func (o *Operation) lastHosts(ctx context.Context) (inv inventory.Inventory, found bool, err error) {
 	inv, found, err = o.State.Inventory()
-	if err != nil || !found || o.Spec.Spec.Provider.SSH == nil {
+	cloud := o.Spec.Spec.Provider.Cloud()
+	proxied := cloud != nil && cloud.HasProxy() // The state stores no commands.
+	if err != nil || !found || o.Spec.Spec.Provider.SSH == nil && !proxied {
 		return inv, found, err
 	}
 	now, err := o.Provider.Inventory(ctx, o.Spec)

@@ -96,7 +96,7 @@ func (r *lockedRun) up(ctx context.Context, v View, to *screen) (result *Result,
 		r.recordProvider(v.Provider, func(verb provision.Verb) bool { return verb != provision.Delete })
 	}
 	work := func(ctx context.Context) error {
-		if err := v.Prepared.Save(r.State); err != nil {
+		if err := r.saveAndPublish(ctx, v, to); err != nil {
 			return err
 		}
 		e, pool, err := r.Env(v.run, v.Prepared.Cluster)

@@ -205,6 +205,10 @@ func (o *Rotator) proceed(ctx context.Context, c *course, r Request) (bool, erro
 			return false, o.tellPeople()
 		}
 		err = o.renewPods(ctx, r)
+	case stage == pki.Introduced && c.material == pki.ServiceAccountKeys:
+		if ready, err := o.awaitVerifiers(ctx, r); !ready {
+			return false, err
+		}
 	case stage == pki.Switched && c.material == pki.EncryptionKeys:
 		err = o.rewriteSecrets(ctx)
 	}

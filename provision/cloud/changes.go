@@ -44,6 +44,11 @@ func changes(k known, steps []engine.Step) []provision.Change {
 		if s.Op == engine.Delete && slices.ContainsFunc(gone, func(g engine.Step) bool { return g.URN == s.URN }) {
 			c.Detail = "not in the spec"
 		}
+		if c.Kind == "host" && (c.Verb == provision.Replace || c.Verb == provision.Delete) {
+			for _, d := range k.dataDisks(s.Name) {
+				c.Detail += ", deletes data disk " + d.String()
+			}
+		}
 		if s.Drifted {
 			c.Detail = behind(k.kind, s.Op, c.Detail)
 		}

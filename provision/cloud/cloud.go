@@ -10,6 +10,7 @@
 package cloud
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -22,6 +23,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+
 	"clusterctl/provision"
 	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/cloud/layout"
@@ -30,8 +33,6 @@ import (
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
-
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 )
 
 // Options is what a Provider is made of.
@@ -41,6 +42,11 @@ type Options struct {
 	SSH      sshhost.Options
 	Log      *slog.Logger // nil: nothing is logged
 	Env      []string     // more environment for the engine and its plugins
+
+	// ServiceAccountKeys returns the public keys to publish for workload identity, or "" if there are none yet.
+	ServiceAccountKeys func() (string, error)
+	// ConfiguredProxy returns a host's ProxyCommand from the user's SSH configuration, or nil.
+	ConfiguredProxy func(inventory.Host) (*inventory.Proxy, error)
 }
 
 // Provider makes hosts in a cloud.
@@ -97,6 +103,8 @@ type known struct {
 	notes    *[]string      // what the preview has to say besides changes; nil: nobody asks
 	held     []string       // URNs that the last preview excluded because of a read-back difference
 	adopting []string       // IDs of the resources that the last preview would import
+
+	proxies map[string]*inventory.Proxy // from the SSH configuration, by host
 }
 
 // read finds out what the state has of the cluster, and plans its machines.
@@ -117,7 +125,8 @@ func (p *Provider) read(ctx context.Context, s *spec.Cluster) (known, error) {
 	if k.cluster.Machines, err = layout.Plan(s, k.cluster.Seen); err != nil {
 		return k, err
 	}
-	return k, nil
+	k.proxies, err = p.configuredProxies(k)
+	return k, err
 }
 
 // ready completes the cluster with the login key and nonces, and makes the programs.
@@ -230,7 +239,12 @@ func (p *Provider) Inventory(ctx context.Context, s *spec.Cluster) (inventory.In
 func (p *Provider) inventory(k known) inventory.Inventory {
 	out := outputsOf(k.state.Outputs)
 	p.endpoint, out.Places = out.Endpoint, k.places()
-	return layout.Inventory(k.cluster.Spec, k.cluster.Machines, out, p.login(k.cluster.Spec))
+	inv := layout.Inventory(k.cluster.Spec, k.cluster.Machines, out, p.login(k.cluster.Spec))
+	inv.OIDCProvider = k.identityProvider()
+	for i, h := range inv.Hosts {
+		inv.Hosts[i].DataDisks, inv.Hosts[i].SSH.Proxy = k.dataDisks(h.Name), cmp.Or(h.SSH.Proxy, k.proxies[h.Name])
+	}
+	return inv
 }
 
 // places says where the machines are that exist, by name.
@@ -273,6 +287,9 @@ func (p *Provider) look(ctx context.Context, s *spec.Cluster, works bool) ([]pro
 		return nil, err
 	}
 	if works {
+		if err := p.readKeys(&k); err != nil {
+			return nil, err
+		}
 		if err := p.preflight(ctx, k.kind, k.cluster); err != nil {
 			return nil, err
 		}
@@ -329,7 +346,7 @@ func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, to event.Sink) (
 // Prune deletes the hosts that the spec no longer names, control planes too: their members have left
 // etcd, one after the other, before it is called.
 func (p *Provider) Prune(ctx context.Context, s *spec.Cluster, to event.Sink) error {
-	_, err := p.up(ctx, s, turn{judge: func(k known, steps []engine.Step) ([]string, error) {
+	_, err := p.up(ctx, s, turn{prunes: true, judge: func(k known, steps []engine.Step) ([]string, error) {
 		others, err := p.others(k, steps)
 		if err != nil {
 			return nil, err
@@ -405,6 +422,7 @@ func urns(steps []engine.Step) []string {
 type turn struct {
 	without   string        // host that is omitted; empty for none
 	mends     bool          // what others changed or deleted in the cloud is put right
+	prunes    bool          // the hosts that left the cluster are deleted
 	reclaimed []engine.Step // spot workers that are recreated, each with a new nonce
 	judge     func(known, []engine.Step) (leave []string, err error)
 }
@@ -421,9 +439,10 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	if err != nil {
 		return k, err
 	}
-	if err := errors.Join(p.verifyPlugin(ctx, k), p.findUnfinished(ctx, &k), p.place(ctx, &k)); err != nil {
+	if err := errors.Join(p.verifyPlugin(ctx, k), p.findUnfinished(ctx, &k), p.place(ctx, &k), p.readKeys(&k)); err != nil {
 		return k, err
 	}
+	k.cluster.Pruning = t.prunes
 	k.lose(t.reclaimed)
 	k.ready(key)
 	var ask []string
@@ -440,6 +459,9 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	leave, err := t.judge(k, steps)
 	if err != nil {
 		return k, err
+	}
+	if !t.prunes {
+		leave = append(leave, poolDeletions(steps)...)
 	}
 	if err := errors.Join(k.engine.RecordPlugin(k.kind.plugin), p.clearUnfinished(ctx, k, to)); err != nil {
 		return k, err
@@ -617,7 +639,7 @@ func texts(v any) map[string]string {
 func (kd kind) seen(state engine.State) layout.Seen {
 	out := layout.Seen{
 		Founded: len(state.Things) > 0, Images: texts(state.Outputs["images"]), Machines: map[string]string{}, Taken: map[string]bool{},
-		Nonces: map[string]string{}, Boot: map[string]layout.BootSettings{},
+		Nonces: map[string]string{}, Boot: map[string]layout.BootSettings{}, HasDisks: map[string]bool{},
 		Addresses: map[string]netip.Addr{}, Zones: map[string]string{}, Pending: map[string][]string{},
 		Inputs: map[string]map[string]map[string]any{},
 	}
@@ -629,9 +651,13 @@ func (kd kind) seen(state engine.State) layout.Seen {
 		out.Inputs[t.Type][t.Name] = t.Inputs
 		if t.Type == layout.ImagesType {
 			out.Images = texts(t.Inputs["images"])
-		} else if component(t.Type) {
+		} else if component(t.Type) && t.Type != layout.PoolType {
 			out.Nonces[t.Name], _ = t.Inputs["nonce"].(string)
 			out.Boot[t.Name] = texts(t.Inputs["boot"])
+		}
+		if t.Type == kd.disk && strings.HasPrefix(t.Name, hostOf(deletion(t))+"-data-") { // A disk keeps its host in its zone.
+			host := hostOf(deletion(t))
+			out.HasDisks[host], out.Zones[host] = true, textOf(kd.zone)(t.Inputs)
 		}
 		if t.Type != kd.machine {
 			continue

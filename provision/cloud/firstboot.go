@@ -29,8 +29,12 @@ func awaitFirstBoot(ctx context.Context, k known, name string, h host.Host, to e
 	if err != nil || status == "0" {
 		return err
 	}
+	step := "package installation or userData"
+	if len(k.dataDisks(name)) > 0 {
+		step = "mounting the data disks, " + step
+	}
 	// The log is not shown: user data can print secrets.
-	return remedy.With(fmt.Errorf("%s: package installation or userData failed with exit code %s", name, status),
+	return remedy.With(fmt.Errorf("%s: %s failed with exit code %s", name, step, status),
 		"read %[1]s/log on the host; to retry after you fix the cause, run %[1]s/run as root; if the spec is wrong, correct it and replace the host", dir)
 }
 

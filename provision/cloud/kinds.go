@@ -44,6 +44,8 @@ type kind struct {
 	createOnly []string // inputs of a machine whose changes the provider does not detect
 	identity   string   // input of a machine by which firewall rules select it; empty: none
 	keyPair    string   // type of the resource that holds the login key; empty: none
+	oidcType   string   // type of the OIDC provider; empty: none
+	oidcName   string   // its output with the name that pods need
 	// The following functions are nil if they do not apply to the cloud.
 	permanent  func(cluster, typ, name string) bool
 	sshSources func(inputs map[string]any) []string
@@ -66,7 +68,7 @@ const hostType = layout.HostType
 
 // component says whether a type is of those that hold things together, and are none.
 func component(typ string) bool {
-	return slices.Contains([]string{hostType, layout.BastionType, layout.ImagesType, engine.StackType}, typ)
+	return slices.Contains([]string{hostType, layout.PoolType, layout.BastionType, layout.ImagesType, engine.StackType}, typ)
 }
 
 func kindOf(s *spec.Cluster) (kind, error) {
@@ -76,14 +78,15 @@ func kindOf(s *spec.Cluster) (kind, error) {
 			name: "AWS", plugin: engine.Plugin{Name: "aws", Version: aws.Version},
 			machine: aws.MachineType, zone: "availabilityZone", address: textOf("privateIp"), harmless: aws.LiveFields(),
 			field: "spec.provider.aws", access: p.AWS.Access, createOnly: aws.CreateOnlyFields(), keyPair: aws.KeyPairType, permanent: aws.Permanent, sshSources: aws.SSHSources,
+			oidcType: aws.OIDCProviderType, oidcName: "arn",
 			words: aws.Words(), sought: aws.Sought, program: aws.Program, place: aws.Place, leftovers: aws.Leftovers,
 		}, nil
 	case p.GCP != nil:
 		return kind{
 			name: "GCP", plugin: engine.Plugin{Name: "gcp", Version: gcp.Version},
 			machine: gcp.MachineType, zone: "zone", disk: gcp.DiskType, address: textOf("networkInterfaces", 0, "networkIp"), harmless: gcp.LiveFields(),
-			field: "spec.provider.gcp", access: p.GCP.Access, createOnly: []string{"scheduling.provisioningModel"}, identity: "serviceAccount.email",
-			permanent: gcp.Permanent, sshSources: gcp.SSHSources,
+			field: "spec.provider.gcp", access: p.GCP.Access, createOnly: []string{"scheduling.provisioningModel", "guestAccelerators[0].type"}, identity: "serviceAccount.email",
+			permanent: gcp.Permanent, sshSources: gcp.SSHSources, oidcType: gcp.OIDCProviderType, oidcName: "name",
 			words: gcp.Words(), sought: gcp.Sought, program: gcp.Program, place: gcp.Place,
 		}, nil
 	case p.VSphere != nil:

@@ -3,6 +3,7 @@ package inventory
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 )
@@ -38,6 +39,19 @@ type Host struct {
 	Secondary netip.Addr `json:"secondaryAddress,omitzero"`
 	// CustomKubeletDir is empty if the kubelet uses DefaultKubeletDir.
 	CustomKubeletDir string `json:"kubeletDir,omitempty"`
+	// DataDisks are deleted with the machine. A planned machine has none.
+	DataDisks []DataDisk `json:"dataDisks,omitempty"`
+}
+
+// DataDisk is an additional disk of a cloud machine.
+type DataDisk struct {
+	Name      string `json:"name"`
+	MountPath string `json:"mountPath"`
+	SizeGiB   int    `json:"sizeGiB"`
+}
+
+func (d DataDisk) String() string {
+	return fmt.Sprintf("%s (%d GiB at %s)", d.Name, d.SizeGiB, d.MountPath)
 }
 
 // DefaultKubeletDir is upstream's data directory of a kubelet.
@@ -88,6 +102,7 @@ type SSH struct {
 	Insecure       bool     `json:"insecure,omitempty"`       // do not check the host key
 	SudoPassword   bool     `json:"sudoPassword,omitempty"`   // sudo needs a password
 	Bastion        *SSH     `json:"bastion,omitempty"`
+	Proxy          *Proxy   `json:"proxy,omitempty"` // instead of a bastion
 }
 
 // Inventory is all machines, control planes first, then those of etcd, then pools, in the spec's order.
@@ -95,6 +110,8 @@ type Inventory struct {
 	Hosts []Host `json:"hosts"`
 	// ExternalEtcd says that none of them runs etcd: somebody else does.
 	ExternalEtcd bool `json:"externalEtcd,omitempty"`
+	// OIDCProvider is the cloud's full name of the identity provider that trusts the cluster's tokens, if there is one.
+	OIDCProvider string `json:"-"`
 }
 
 // ControlPlanes gives the control-plane hosts in order.

@@ -78,6 +78,13 @@ func (v *validator) ranges() []addressRange {
 	}
 	if s := v.c.Spec.Provider.VSphere; s != nil {
 		add(at("provider", "vsphere", "addresses", "subnet"), s.Addresses.Subnet, true)
+		subnets := []string{s.Addresses.Subnet}
+		for i, p := range s.Pools {
+			if p.Addresses != nil && !slices.Contains(subnets, p.Addresses.Subnet) {
+				subnets = append(subnets, p.Addresses.Subnet)
+				add(at("provider", "vsphere", "pools").Index(i).Child("addresses", "subnet"), p.Addresses.Subnet, true)
+			}
+		}
 	}
 	return out
 }

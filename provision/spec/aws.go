@@ -51,7 +51,10 @@ func (v *validator) checkAWS() {
 		pools.add(p.Name, name, "the pool %s")
 		v.checkPoolExists(name, p.Name)
 		v.checkAWSDisk(path.Child("pools").Index(i).Child("rootDisk"), p.RootDisk)
+		v.checkAWSPool(path.Child("pools").Index(i), a, p)
 	}
+	v.checkCloudProxy(path, a.CloudSettings, a.Access)
+	v.checkAWSWorkloadIdentity(path.Child("workloadIdentity"), a.WorkloadIdentity)
 }
 
 // checkCloudName refuses a cluster name that would break a rule of the cloud half way through.

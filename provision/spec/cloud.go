@@ -19,6 +19,10 @@ type CloudSettings struct {
 	User string `json:"user,omitempty"`
 	// SSH login key: a private key file, or the public key of a key in the SSH agent. ~ is expanded. Default: a key generated in the state directory. Only the public key is sent to the cloud.
 	KeyPath string `json:"keyPath,omitempty"`
+	// Program and arguments that connect standard input and output to a host's SSH port, such as an AWS SSM or Google IAP tunnel. It runs in the spec's directory, without a shell. Tokens: %h address, %p port, %r user, %n host name, %i instance ID, %z zone.
+	ProxyCommand []string `json:"proxyCommand,omitempty" sensitive:"text"`
+	// Use the ProxyCommand that ~/.ssh/config has for a host's instance ID, name or address. Default false.
+	UseSSHConfig bool `json:"useSSHConfig,omitempty"`
 	// Pulumi state backend: a file://, s3://, gs:// or https:// URL. Default: the state directory.
 	Backend string `json:"backend,omitempty"`
 	// PEM file with a CA certificate that verifies the backend, in addition to the system's CAs. Relative to the spec file. Not supported on macOS.
@@ -98,6 +102,8 @@ type AWS struct {
 	AdditionalSecurityGroups AWSSecurityGroups `json:"additionalSecurityGroups,omitempty"`
 	// Additional IAM policies, or existing instance profiles.
 	IAM AWSIAM `json:"iam,omitempty"`
+	// IAM roles for pods. Default: none.
+	WorkloadIdentity *AWSWorkloadIdentity `json:"workloadIdentity,omitempty"`
 	// ID of a Route 53 hosted zone in which to create a record for spec.controlPlane.endpoint. Default: no record.
 	DNSZone string `json:"dnsZone,omitempty"`
 	// Let nodes pull images from Amazon ECR with their IAM role. Requires a bundle built with --with aws. Default false.
@@ -167,8 +173,13 @@ type AWSPool struct {
 	Name string `json:"name"`
 	// The image of the pool. Default: the provider's.
 	Image AWSImage `json:"image,omitempty"`
+	// Dedicated IAM role or existing instance profile of the pool. It replaces iam.workers.
+	IAM *AWSRole `json:"iam,omitempty"`
+	// IDs of existing security groups, in addition to those of all workers.
+	AdditionalSecurityGroups []string `json:"additionalSecurityGroups,omitempty"`
 
-	AWSMachine `json:",inline"`
+	AWSMachine        `json:",inline"`
+	ZonalPoolSettings `json:",inline"`
 }
 
 // Cloud gives the settings of the provider that makes machines in a cloud; nil for the others.

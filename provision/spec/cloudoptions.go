@@ -172,11 +172,19 @@ func (v *validator) checkFirstBoot(path *field.Path, c CloudSettings) {
 	for i, name := range c.Packages {
 		v.checkCloudID(path.Child("packages").Index(i), name, `[A-Za-z0-9][-A-Za-z0-9+._:=~]*`, "a package name")
 	}
-	if c.UserData != "" && !strings.HasPrefix(c.UserData, "#!") {
-		v.add(path.Child("userData"), "must be a script that starts with #!, such as #!/bin/sh", "")
-	}
-	if size := len(c.UserData) + len(strings.Join(c.Packages, " ")); size > maxFirstBoot {
+	v.checkScript(path.Child("userData"), c.UserData)
+	if size := c.firstBootSize(); size > maxFirstBoot {
 		v.add(path.Child("userData"), fmt.Sprintf("the combined size of \"userData\" and \"packages\" must be at most %d bytes, got %d", maxFirstBoot, size), "")
+	}
+}
+
+func (c CloudSettings) firstBootSize() int {
+	return len(c.UserData) + len(strings.Join(c.Packages, " "))
+}
+
+func (v *validator) checkScript(path *field.Path, text string) {
+	if text != "" && !strings.HasPrefix(text, "#!") {
+		v.add(path, "must be a script that starts with #!, such as #!/bin/sh", "")
 	}
 }
 
@@ -202,7 +210,8 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	if a.IAM.ControlPlane.InstanceProfile == "" {
 		v.checkTagCase(path.Child("tags"), a.Tags)
 	}
-	if a.Access.SSH == "bastion" || len(a.Access.AdditionalRules)+len(a.AdditionalSecurityGroups.ControlPlane) == 0 { // nothing else opens SSH
+	tunneled := a.HasProxy() && len(a.Access.APIFrom) > 0                                                                          // Session Manager needs no open port.
+	if a.Access.SSH == "bastion" || !tunneled && len(a.Access.AdditionalRules)+len(a.AdditionalSecurityGroups.ControlPlane) == 0 { // nothing else opens SSH
 		v.checkNotEmpty(path.Child("access", "sshFrom"), a.Access.SSHFrom)
 	}
 	for prefix, resource := range map[string]string{"internal-": "load balancer", "sg-": "security group"} {
@@ -223,11 +232,12 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	v.checkAWSRole(path.Child("iam", "workers"), a.IAM.Workers)
 }
 
+const maxAWSTags = 50 - 4 // clusterctl sets up to four tags
+
 // checkAWSTags applies the limits of IAM and Elastic Load Balancing, which are stricter than those of EC2.
 func (v *validator) checkAWSTags(path *field.Path, tags map[string]string) {
-	const most = 50 - 4 // clusterctl sets up to four tags
-	if len(tags) > most {
-		v.add(path, fmt.Sprintf("must have at most %d tags, has %d", most, len(tags)), "")
+	if len(tags) > maxAWSTags {
+		v.add(path, fmt.Sprintf("must have at most %d tags, has %d", maxAWSTags, len(tags)), "")
 	}
 	const char = `^[\p{L}\p{Z}\p{N}_.:/=+\-@]`
 	key, value := regexp.MustCompile(char+`{1,128}$`), regexp.MustCompile(char+`{0,256}$`)
@@ -271,18 +281,33 @@ func (v *validator) checkGCPOptions(path *field.Path, g *GCP) {
 	if name := v.c.Metadata.Name; len(name) < 3 && regexp.MustCompile(gcpName).MatchString(name) {
 		v.add(field.NewPath("metadata", "name"), fmt.Sprintf("must have at least 3 characters on GCP; it is part of the service account name %s-cp, which needs at least 6", name), "")
 	}
-	for role, account := range map[string]GCPAccount{"controlPlane": g.IAM.ControlPlane, "workers": g.IAM.Workers} {
-		path, roles := path.Child("iam", role), v.distinct()
-		v.checkCloudID(path.Child("serviceAccount"), account.ServiceAccount, `[-a-z0-9]+@[-.a-z0-9]+\.gserviceaccount\.com`, "the email of a service account")
-		if account.ServiceAccount != "" && len(account.Roles) > 0 {
-			v.add(path.Child("serviceAccount"), "cannot be set together with \"roles\"", "")
-		}
-		for i, name := range account.Roles {
-			roles.add(name, path.Child("roles").Index(i), "the role %s")
-			v.checkCloudID(path.Child("roles").Index(i), name, `((projects|organizations)/[-\w]+/)?roles/[\w.]+`, "a role name such as roles/logging.logWriter")
-		}
+	v.checkGCPAccount(path.Child("iam", "controlPlane"), g.IAM.ControlPlane)
+	v.checkGCPAccount(path.Child("iam", "workers"), g.IAM.Workers)
+	v.checkWorkerAccount(path.Child("iam", "workers"), g, g.IAM.Workers)
+}
+
+func (v *validator) checkGCPAccount(path *field.Path, account GCPAccount) {
+	v.checkGCPEmail(path.Child("serviceAccount"), account.ServiceAccount)
+	if account.ServiceAccount != "" && len(account.Roles) > 0 {
+		v.add(path.Child("serviceAccount"), "cannot be set together with \"roles\"", "")
 	}
-	if email := g.IAM.Workers.ServiceAccount; email != "" && email == g.IAM.ControlPlane.ServiceAccount {
-		v.add(path.Child("iam", "workers", "serviceAccount"), "must differ from the control plane's account: firewall rules select hosts by service account", "")
+	v.checkGCPRoles(path.Child("roles"), account.Roles)
+}
+
+func (v *validator) checkGCPEmail(path *field.Path, email string) {
+	v.checkCloudID(path, email, `[-a-z0-9]+@[-.a-z0-9]+\.gserviceaccount\.com`, "the email of a service account")
+}
+
+func (v *validator) checkGCPRoles(path *field.Path, names []string) {
+	roles := v.distinct()
+	for i, name := range names {
+		roles.add(name, path.Index(i), "the role %s")
+		v.checkCloudID(path.Index(i), name, `((projects|organizations)/[-\w]+/)?roles/[\w.]+`, "a role name such as roles/logging.logWriter")
+	}
+}
+
+func (v *validator) checkWorkerAccount(path *field.Path, g *GCP, account GCPAccount) {
+	if email := account.ServiceAccount; email != "" && email == g.IAM.ControlPlane.ServiceAccount {
+		v.add(path.Child("serviceAccount"), "must differ from the control plane's account: firewall rules select hosts by service account", "")
 	}
 }

@@ -161,7 +161,11 @@ func (s *SSHSettings) inherit(shared SSHSettings) {
 	}
 	s.InsecureHostKey = s.InsecureHostKey || shared.InsecureHostKey
 	s.SudoPassword = s.SudoPassword || shared.SudoPassword
-	if s.Bastion == nil && shared.Bastion != nil {
+	if s.Bastion != nil || len(s.ProxyCommand) > 0 {
+		return
+	}
+	s.ProxyCommand = shared.ProxyCommand
+	if shared.Bastion != nil {
 		bastion := *shared.Bastion
 		s.Bastion = &bastion
 	}
@@ -202,6 +206,7 @@ func (c *Cluster) setAWSDefaults(a *AWS) {
 	}
 	a.Access.setDefaults()
 	a.CloudController.setDefaults(a.Region)
+	c.setIssuerDefault(a)
 	a.Workers.RootDisk.SizeGiB = cmp.Or(a.Workers.RootDisk.SizeGiB, defaultRootDisk)
 	for i := range a.Pools {
 		p := &a.Pools[i]

@@ -38,6 +38,8 @@ type GCP struct {
 	Bastion GCPBastion `json:"bastion,omitempty"`
 	// Additional IAM roles, or existing service accounts.
 	IAM GCPIAM `json:"iam,omitempty"`
+	// IAM roles for pods. Default: none.
+	WorkloadIdentity *GCPWorkloadIdentity `json:"workloadIdentity,omitempty"`
 	// Name of a Cloud DNS managed zone of the project in which to create a record for spec.controlPlane.endpoint. Default: no record.
 	DNSZone string `json:"dnsZone,omitempty"`
 	// Let nodes pull images from the project's Artifact Registry with their service account. Hosts need curl. Default false.
@@ -82,6 +84,8 @@ type GCPMachine struct {
 	RootDisk CloudDisk `json:"rootDisk,omitempty"`
 	// Use spot instances. Workers only. "up" recreates an instance that the cloud has reclaimed. Default false; a pool inherits the setting of workers.
 	Spot *bool `json:"spot,omitempty"`
+	// Enable Secure Boot, which rejects unsigned kernel modules such as NVIDIA's GPU driver. Default true; a pool inherits the setting of workers.
+	SecureBoot *bool `json:"secureBoot,omitempty"`
 }
 
 // GCPEtcdMachine is an instance with a disk for etcd.
@@ -97,8 +101,13 @@ type GCPPool struct {
 	Name string `json:"name"`
 	// The image of the pool. Default: the provider's.
 	Image GCPImage `json:"image,omitempty"`
+	// Dedicated or existing service account of the pool. It replaces iam.workers, and cannot be added or removed while the pool has hosts.
+	IAM *GCPAccount `json:"iam,omitempty"`
+	// Network tags of the pool's machines, for your own firewall rules and routes.
+	NetworkTags []string `json:"networkTags,omitempty"`
 
-	GCPMachine `json:",inline"`
+	GCPMachine        `json:",inline"`
+	ZonalPoolSettings `json:",inline"`
 }
 
 // Machine gives the size of a worker of a pool.
@@ -145,6 +154,10 @@ func (c *Cluster) setGCPDefaults(g *GCP) {
 		p.RootDisk = cmp.Or(p.RootDisk, g.Workers.RootDisk)
 		p.RootDisk.SizeGiB = cmp.Or(p.RootDisk.SizeGiB, g.Workers.RootDisk.SizeGiB)
 		p.RootDisk.KMSKey = cmp.Or(p.RootDisk.KMSKey, g.Workers.RootDisk.KMSKey)
+		p.SecureBoot = cmp.Or(p.SecureBoot, g.Workers.SecureBoot)
+		for j, d := range p.DataDisks {
+			p.DataDisks[j].Type = cmp.Or(d.Type, gcpDiskTypes(p.MachineType)[0])
+		}
 		if p.Image == (GCPImage{}) {
 			p.Image = g.Image
 		}
@@ -195,6 +208,9 @@ func (v *validator) checkGCP() {
 		v.checkPoolExists(name, p.Name)
 		v.checkGCPDisk(path.Child("pools").Index(i), "rootDisk", p.MachineType, p.RootDiskType(), p.RootDisk)
 	}
+	v.checkGCPPools(path.Child("pools"), g)
+	v.checkCloudProxy(path, g.CloudSettings, g.Access)
+	v.checkGCPWorkloadIdentity(path.Child("workloadIdentity"), g.WorkloadIdentity)
 }
 
 func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
@@ -218,12 +234,13 @@ func (v *validator) checkGCPNetwork(path *field.Path, n GCPNetwork) {
 	v.checkHostRange(path.Child("hostCIDR"), n.HostCIDR)
 }
 
+const maxGCPLabels = 64 - 1 // every resource has the cluster's label
+
 // checkLabelsOfGCP checks labels by Compute Engine's rules (Labeling resources, requirements).
 func (v *validator) checkLabelsOfGCP(path *field.Path, tags map[string]string) {
 	v.checkTags(path, tags)
-	const most = 64 - 1 // every resource has the cluster's label
-	if len(tags) > most {
-		v.add(path, fmt.Sprintf("must have at most %d entries, has %d", most, len(tags)), "")
+	if len(tags) > maxGCPLabels {
+		v.add(path, fmt.Sprintf("must have at most %d entries, has %d", maxGCPLabels, len(tags)), "")
 	}
 	key, value := regexp.MustCompile(`^[a-z][-_a-z0-9]{0,62}$`), regexp.MustCompile(`^[-_a-z0-9]{0,63}$`)
 	for k, text := range tags {

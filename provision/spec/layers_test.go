@@ -255,7 +255,7 @@ func TestLayersRebaseEveryDocumentedPath(t *testing.T) {
 				continue
 			}
 			want := strings.Contains(strings.ToLower(p.Description), "relative to the spec file") ||
-				slices.Contains([]string{"keyPath", "certificateAuthorityPath", "command", "signCommand"}, name)
+				slices.Contains([]string{"keyPath", "certificateAuthorityPath", "command", "signCommand", "proxyCommand"}, name)
 			if got := spec.MergedText(t, before+"x/y"+after); strings.Contains(got, "base/x/y") != want {
 				t.Errorf("%s.%s: merged as %s; is a local path: %v", definition, name, got, want)
 			}

@@ -27,6 +27,8 @@ type Cluster struct {
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`
+	// TrustedFile is set by RestrictProxyCommands.
+	TrustedFile string `json:"-"`
 	// Origins has FILE:LINE by field path if the spec has bases.
 	Origins map[string]string `json:"-"`
 	// Warnings lists valid chart values that may not mean what their author meant.
@@ -183,6 +185,8 @@ type SSHSettings struct {
 	SudoPassword bool `json:"sudoPassword,omitempty"`
 	// SSH jump host. Default: ProxyJump from ~/.ssh/config.
 	Bastion *Bastion `json:"bastion,omitempty"`
+	// Program and arguments that connect standard input and output to the host's SSH port, instead of a bastion. It runs in the spec's directory, without a shell. Tokens: %h address, %p port, %r user, %n host name. Default: ProxyCommand from ~/.ssh/config.
+	ProxyCommand []string `json:"proxyCommand,omitempty" sensitive:"text"`
 }
 
 // Bastion is an SSH jump host.

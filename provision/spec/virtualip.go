@@ -3,6 +3,7 @@ package spec
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
@@ -37,7 +38,8 @@ func (v *validator) checkVirtualIP() {
 		return
 	}
 	for _, r := range v.ranges() {
-		if r.forHosts && r.Addr().Is4() && !IsHostAddress(r.Prefix, ip) {
+		ofWorkers := strings.HasPrefix(r.path.String(), at("provider", "vsphere", "pools").String())
+		if r.forHosts && !ofWorkers && r.Addr().Is4() && !IsHostAddress(r.Prefix, ip) {
 			problem := "is outside"
 			if r.Contains(ip) {
 				problem = "is the network or broadcast address of"
@@ -69,10 +71,17 @@ func (v *validator) occupied() []addressRange {
 		}
 	}
 	if s := v.c.Spec.Provider.VSphere; s != nil { // An invalid value contains no address.
-		hosts, _ := netip.ParsePrefix(s.Addresses.HostCIDR)
-		gateway, _ := netip.ParseAddr(s.Addresses.Gateway)
-		path := at("provider", "vsphere", "addresses")
-		out = append(out, addressRange{Prefix: hosts, path: path.Child("hostCIDR")}, addressRange{Prefix: single(gateway), path: path.Child("gateway")})
+		add := func(path *field.Path, a VSphereAddresses) {
+			hosts, _ := netip.ParsePrefix(a.HostCIDR)
+			gateway, _ := netip.ParseAddr(a.Gateway)
+			out = append(out, addressRange{Prefix: hosts, path: path.Child("hostCIDR")}, addressRange{Prefix: single(gateway), path: path.Child("gateway")})
+		}
+		add(at("provider", "vsphere", "addresses"), s.Addresses)
+		for i, p := range s.Pools {
+			if p.Addresses != nil {
+				add(at("provider", "vsphere", "pools").Index(i).Child("addresses"), *p.Addresses)
+			}
+		}
 	}
 	return out
 }

@@ -86,8 +86,19 @@ type VSphereEtcdMachine struct {
 type VSpherePool struct {
 	// Name of the pool, as in spec.workers.
 	Name string `json:"name"`
+	// Template of the pool's machines. Default: the provider's.
+	Template string `json:"template,omitempty"`
+	// Network (port group) of the pool's machines. Default: the provider's.
+	Network string `json:"network,omitempty"`
+	// Static addresses, if the pool's network has another subnet. It must be routed to the other hosts. Default: the provider's.
+	Addresses *VSphereAddresses `json:"addresses,omitempty"`
+	// Datastore of the pool's disks. Default: the provider's datastore or datastore cluster.
+	Datastore string `json:"datastore,omitempty"`
+	// Resource pool of the pool's machines, by name or path. Default: the provider's.
+	ResourcePool string `json:"resourcePool,omitempty"`
 
 	VSphereMachine `json:",inline"`
+	PoolSettings   `json:",inline"`
 }
 
 // Machine gives the size of a worker of a pool.
@@ -171,7 +182,9 @@ func (v *validator) checkVSphere() {
 		pools.add(p.Name, name, "the pool %s")
 		v.checkPoolExists(name, p.Name)
 		v.checkVSphereDisk(path.Child("pools").Index(i).Child("rootDisk"))
+		v.checkVSpherePool(path.Child("pools").Index(i), s, p)
 	}
+	v.checkCloudProxy(path, s.CloudSettings, CloudAccess{})
 }
 
 // checkVSphereAddresses checks that hosts and gateway are in the network.

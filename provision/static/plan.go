@@ -81,7 +81,12 @@ func sshOf(s *spec.Cluster, h spec.Host) inventory.SSH {
 		Insecure:       h.InsecureHostKey || shared.InsecureHostKey,
 		SudoPassword:   h.SudoPassword || shared.SudoPassword,
 	}
-	if b := cmp.Or(h.Bastion, shared.Bastion); b != nil {
+	route := h.SSHSettings
+	if route.Bastion == nil && len(route.ProxyCommand) == 0 {
+		route = shared
+	}
+	out.Proxy = inventory.NewProxy(route.ProxyCommand, s.ProxyDir())
+	if b := route.Bastion; b != nil {
 		out.Bastion = &inventory.SSH{
 			Address:        b.Address,
 			Port:           b.Port,

@@ -30,7 +30,7 @@ func (c *sshConfig) reach(s inventory.SSH, user string, jumps int) (inventory.SS
 	}
 	said := c.of(s.Address, s.User, user)
 	s, err := said.login(s)
-	if err != nil {
+	if err != nil || s.Proxy != nil {
 		return s, err
 	}
 	if s.Bastion != nil {
@@ -48,11 +48,8 @@ func (c *sshConfig) reach(s inventory.SSH, user string, jumps int) (inventory.SS
 		}
 		return s, err
 	}
-	if command, err := said.first("ProxyCommand"); err != nil || command != "" && command != "none" {
-		return s, cmp.Or(err, remedy.With(fmt.Errorf("%s: %s uses ProxyCommand, which is not supported", c.path, said.named),
-			"use ProxyJump, or set bastion in the spec"))
-	}
-	return s, nil
+	s.Proxy, err = said.proxy("%h", said.named)
+	return s, err
 }
 
 // isComplete tells whether the spec says all of how a host is reached.

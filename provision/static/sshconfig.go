@@ -1,6 +1,7 @@
 package static
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -55,6 +56,9 @@ func readConfigFile(home, path string, depth int) ([]configLine, error) {
 			continue
 		}
 		l := configLine{at: fmt.Sprintf("%s:%d", path, i+1), keyword: strings.ToLower(words[0]), args: words[1:]}
+		if l.keyword == "proxycommand" { // A shell reads the rest of the line, with its quotes.
+			l.args = []string{strings.TrimLeft(strings.TrimSpace(line)[len(l.keyword):], " \t=")}
+		}
 		if l.keyword == "include" {
 			if l.files, err = readIncluded(home, l.args, depth+1); err != nil {
 				if depth > 0 {
@@ -144,7 +148,7 @@ func (c *sshConfig) expand(keyword, value string, tokens map[byte]string) (strin
 		}
 		i++
 		if i < len(value) && value[i] == '%' {
-			out.WriteByte('%')
+			out.WriteString(cmp.Or(tokens['%'], "%"))
 			continue
 		}
 		text, ok := "", false

@@ -96,7 +96,7 @@ func TestAnSSHConfigurationThatCannotBeFollowedIsRefused(t *testing.T) {
 		"match":          {"Host x\nMatch host cp1 exec true\n Port 1\n", ":2: Match host cp1 exec true: this condition is not supported, so clusterctl cannot determine the Port setting for cp1; set the host's port field in the spec, or move Port from the Match section to a Host section"},
 		"included match": {"Include more\n", "more:1: Match exec true: this condition is not supported, so clusterctl cannot determine the User setting for cp1"},
 		"agent":          {"Match localnetwork 192.0.2.0/24\n IdentityAgent ~/a\n", "cannot determine the IdentityAgent setting for cp1"},
-		"proxy command":  {"Host cp1\n ProxyCommand nc %h\n", "cp1 uses ProxyCommand, which is not supported; use ProxyJump, or set bastion in the spec"},
+		"proxy command":  {"Host cp1\n ProxyCommand nc %x\n", "ProxyCommand nc %x contains an unsupported % token"},
 		"token":          {"Host cp1\n HostName %C.example.com\n", "HostName %C.example.com contains an unsupported % token; replace the token with a literal value, or set the equivalent field in the spec"},
 		"port":           {"Host cp1\n Port 99999\n", `cannot determine the port of cp1: port must be from 1 to 65535, got "99999"`},
 		"jump":           {"Host cp1\n ProxyJump gate-%h\n", `does not support "%" tokens in a jump host; replace each token with the actual user, host or port`},

@@ -192,7 +192,7 @@ func (s *settings) first(keyword string) (string, error) {
 }
 
 // inSpec is where the spec says what a keyword does.
-var inSpec = map[string]string{"HostName": "address", "Port": "port", "User": "user", "ProxyJump": "bastion", "ProxyCommand": "bastion"}
+var inSpec = map[string]string{"HostName": "address", "Port": "port", "User": "user", "ProxyJump": "bastion", "ProxyCommand": "proxyCommand"}
 
 // open is the error of a value that may count or not.
 func (s *settings) open(keyword string, v value) error {

@@ -66,6 +66,9 @@ func detail(h inventory.Host) string {
 	if b := h.SSH.Bastion; b != nil {
 		text += " through " + net.JoinHostPort(b.Address, strconv.Itoa(b.Port))
 	}
+	if h.SSH.Proxy != nil {
+		text += " through a proxy command"
+	}
 	if h.Address.IsValid() && h.AddressList() != h.SSH.Address {
 		text += ", cluster address " + h.AddressList()
 	}

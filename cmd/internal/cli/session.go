@@ -181,7 +181,15 @@ func (o *clusterOptions) notice(host, text string) {
 	to.Emit(event.Event{Kind: event.Note, Host: host, Text: o.filter.Message(text)})
 }
 
+// trustedCheckoutVariable names a reviewed version of the working directory, from which proxy commands must come.
+const trustedCheckoutVariable = "CLUSTERCTL_TRUSTED_CHECKOUT"
+
 func (s *session) chooseProvider() error {
+	if checkout := os.Getenv(trustedCheckoutVariable); checkout != "" {
+		if err := s.Spec.RestrictProxyCommands(checkout); err != nil {
+			return err
+		}
+	}
 	if s.Spec.Spec.Provider.SSH != nil {
 		s.Provider = static.New()
 		return nil
@@ -191,7 +199,8 @@ func (s *session) chooseProvider() error {
 		return err
 	}
 	if s.Spec.Spec.Provider.Cloud() != nil {
-		p := cloud.New(cloud.Options{StateDir: s.State.Path(), CacheDir: cache, SSH: s.ssh().Scaled(s.Spec.Spec.Host.Scaled), Log: s.log})
+		p := cloud.New(cloud.Options{StateDir: s.State.Path(), CacheDir: cache, SSH: s.ssh().Scaled(s.Spec.Spec.Host.Scaled), Log: s.log,
+			ServiceAccountKeys: s.ServiceAccountKeys, ConfiguredProxy: static.New().ConfiguredProxy})
 		s.Provider, s.Endpoint = p, p.Endpoint
 		return nil
 	}

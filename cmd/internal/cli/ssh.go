@@ -79,7 +79,7 @@ func (e *commandError) ExitCode() int { return e.code }
 
 // shell hands the terminal to ssh; host keys are checked against the same file.
 func shell(s *session, h inventory.Host) error {
-	c := exec.Command("ssh", sshhost.OpenSSH(h.SSH)...)
+	c := exec.Command("ssh", sshhost.OpenSSH(h.Login())...)
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, view.Unfiltered(s.streams.Out), s.streams.Err
 	if err := c.Run(); err != nil {
 		err = fmt.Errorf("ssh %s: %w", h.Name, err)

@@ -21,6 +21,7 @@ from moto.iam.models import iam_backends
 from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_backend_app
 from moto.route53 import models as route53_models
 from moto.route53.responses import Route53
+from moto.s3.models import s3_backends
 from werkzeug.serving import run_simple
 
 REGION = "eu-central-1"
@@ -87,6 +88,9 @@ def inventory():
             "Tags": {tag["key"]: tag["value"] for tag in i.get_tags()},
             "PrivateIP": i.private_ip,
             "PublicIP": next((a.public_ip for a in ec2.addresses if a.instance is i), ""),
+            "Zone": i._placement.zone,
+            "Identity": next((a.iam_instance_profile.name for a in ec2.iam_instance_profile_associations.values() if a.instance is i), ""),
+            "Groups": [g.id for g in i.security_groups],
             "Network": {"VPC": i.vpc_id, "Subnet": i.subnet_id},
             "UserData": str(i.user_data or ""),
             "Disks": {name: ec2.volumes[d.volume_id].size for name, d in i.block_device_mapping.items()},
@@ -118,6 +122,8 @@ def inventory():
         *elb.target_groups,
         *iam.roles,
         *iam.instance_profiles,
+        *iam.open_id_providers,
+        *s3_backends[ACCOUNT]["aws"].buckets,
         *records,
     ]
     return {
@@ -150,6 +156,25 @@ def route53_action(environ):
     return request._get_action_from_method_and_request_uri(environ["REQUEST_METHOD"], environ["PATH_INFO"])
 
 
+def s3_action(environ):
+    """Returns the IAM action that authorizes an S3 request."""
+    method, is_object = environ["REQUEST_METHOD"], "/" in environ["PATH_INFO"].strip("/")
+    verb = "Get" if method == "HEAD" else method.title()
+    query = dict(parse_qsl(environ["QUERY_STRING"], keep_blank_values=True))
+    if "versions" in query:
+        return "ListBucketVersions"
+    if is_object:
+        return verb + "Object" + ("Tagging" if "tagging" in query else "Version" if "versionId" in query else "")
+    if not query:
+        return {"Get": "ListBucket", "Put": "CreateBucket", "Delete": "DeleteBucket"}[verb]
+    part = next(iter(query))
+    if verb == "Delete" and part != "policy":
+        verb = "Put"
+    if part in ("accelerate", "encryption", "lifecycle", "replication"):
+        return verb + part.title() + "Configuration"
+    return verb + "Bucket" + {"cors": "CORS", "object-lock": "ObjectLockConfiguration"}.get(part, part[0].upper() + part[1:])
+
+
 moto = DomainDispatcherApplication(create_backend_app)
 log = open(sys.argv[2], "a", buffering=1)
 
@@ -158,6 +183,8 @@ def serve(environ, start_response):
     if environ["PATH_INFO"] == "/inventory":
         start_response("200 OK", [])
         return [json.dumps(inventory()).encode()]
+    if "HTTP_AUTHORIZATION" not in environ:  # a public object
+        return moto(environ, start_response)
     body = environ["wsgi.input"].read(int(environ.get("CONTENT_LENGTH") or 0))
     environ["wsgi.input"] = io.BytesIO(body)
     params = dict(parse_qsl(body.decode()))
@@ -173,6 +200,8 @@ def serve(environ, start_response):
     }
     if service == "route53":
         request["Action"] = route53_action(environ)
+    if service == "s3":
+        request.update(Action=s3_action(environ), Params={"S3Path": environ["PATH_INFO"].strip("/")})
     print(json.dumps(request), file=log)
     return moto(environ, start_response)
 

@@ -1,6 +1,6 @@
 """Stores and returns resources by Google's REST conventions, and logs each request. Usage: gcp.py PORT LOG
 
-It validates nothing: the test checks the log against Google's discovery documents.
+It validates only the maintenance policy of GPU machines: the test checks the log against Google's discovery documents.
 """
 
 import ipaddress
@@ -27,6 +27,8 @@ def url(reference):
 
 def done(path):
     """Returns a completed operation in the scope of a resource."""
+    if "/workloadIdentityPools" in path:
+        return {"name": path + "/operations/op", "done": True}
     scope = re.match(r"projects/[^/]+(/global|/(zones|regions)/[^/]+)?", path)[0]
     return {"name": "op", "status": "DONE", "kind": "compute#operation", "selfLink": f"{BASE}{scope}/operations/op"}
 
@@ -57,6 +59,9 @@ def get(path, query):
 
 
 def boot(zone, instance):
+    has_gpu = instance.get("guestAccelerators") or "/g2-" in instance["machineType"]
+    if has_gpu and instance["scheduling"].get("onHostMaintenance") != "TERMINATE":
+        raise ValueError("an instance with GPUs cannot be migrated")
     instance["status"] = "RUNNING"
     instance.setdefault("tags", {})
     instance["scheduling"].pop("nodeAffinities", None)  # the provider sends [null], and cannot read that back
@@ -107,6 +112,11 @@ def post(path, query, body):
         case "roles":
             role = dict(body["role"], name=f"{path}/{body['roleId']}")
             return resources.setdefault(role["name"], role)
+        case "workloadIdentityPools" | "providers":
+            name = f"{path}/{query.get('workloadIdentityPoolId') or query['workloadIdentityPoolProviderId']}"
+            resources[name] = dict(body, name=name.replace("my-project", "123456"), state="ACTIVE")
+        case "setTags":
+            resources[parent]["tags"] = body
         case "listInstances":
             return {"items": [i for i in members.get(parent, []) if relative(i["instance"]) in resources]}
         case "addInstances":
@@ -154,6 +164,10 @@ def inventory():
             "PrivateIP": interface.get("networkIP", ""),
             "PublicIP": next((config["natIP"] for config in interface.get("accessConfigs") or []), ""),
             "Metadata": metadata,
+            "Zone": name(r["zone"]),
+            "Identity": r["serviceAccounts"][0]["email"],
+            "Groups": r["tags"].get("items", []),
+            "Disks": {d["deviceName"]: int(resources[relative(d["source"])]["sizeGb"]) for d in r["disks"] if "deviceName" in d},
         }
 
     def volume(r):  # Compute Engine encrypts every disk
@@ -208,6 +222,8 @@ class Handler(BaseHTTPRequestHandler):
         except KeyError as missing:
             message = f"The resource {missing} was not found"
             status, out = 404, {"error": {"code": 404, "message": message, "errors": [{"reason": "notFound", "message": message}]}}
+        except ValueError as invalid:
+            status, out = 400, {"error": {"code": 400, "message": str(invalid)}}
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.end_headers()

@@ -1,6 +1,6 @@
 """Evaluates logged AWS requests with moto's IAM policy engine, and prints each denial. Usage: iam.py POLICY LOG
 
-The access key names the caller: "operator" has POLICY and the documented Route 53 permissions, "node" and "controlplane"
+The access key names the caller: "operator" has POLICY and the documented optional permissions, "node" and "controlplane"
 have the roles that the log creates, and "admin" is unrestricted.
 """
 
@@ -51,6 +51,12 @@ def authorizations(request: dict, roles: dict[str, str]) -> list[tuple[str, str,
         resource = IAM + "instance-profile/" + params["InstanceProfileName"]
     elif "RoleName" in params:
         resource = IAM + "role/" + params["RoleName"]
+    elif "S3Path" in params:
+        resource = "arn:aws:s3:::" + params["S3Path"]
+    elif "OpenIDConnectProviderArn" in params:
+        resource = params["OpenIDConnectProviderArn"]
+    elif action == "CreateOpenIDConnectProvider":
+        resource = IAM + "oidc-provider/" + params["Url"].removeprefix("https://")
     elif action == "CreateVolume":
         resource = ec2 + "volume/*"
     # Each existing resource is authorized separately, with its own tags.
@@ -79,9 +85,13 @@ def authorizations(request: dict, roles: dict[str, str]) -> list[tuple[str, str,
     return out
 
 
+def documented(path: Path) -> list[dict]:
+    return json.loads(path.read_text().replace("REGION", "eu-central-1").replace("ACCOUNT", ACCOUNT).replace("BUCKET", "dev-issuer"))["Statement"]
+
+
 def main() -> None:
-    documented = Path(sys.argv[1]).read_text().replace("REGION", "eu-central-1").replace("ACCOUNT", ACCOUNT)
-    policies = {"operator": [*json.loads(documented)["Statement"], DNS]}
+    policy = Path(sys.argv[1])
+    policies = {"operator": [*documented(policy), *documented(policy.with_name("aws-workload-identity-policy.json")), DNS]}
     roles: dict[str, str] = {}  # by instance profile
     for request in map(json.loads, Path(sys.argv[2]).read_text().splitlines()):
         caller, params = request["Caller"], request["Params"]

@@ -52,6 +52,11 @@ func (c *Cloud) Host(cluster layout.Cluster, name string) (pulumi.Resource, erro
 	return c.component(layout.HostType, name, inputs)
 }
 
+// Pool returns the component around the resources that the hosts of one worker pool share.
+func (c *Cloud) Pool(name string) (pulumi.Resource, error) {
+	return c.component(layout.PoolType, name, pulumi.Map{})
+}
+
 // Bastion has the state keep a bastion's nonce, as Host does with a host's. It returns what the bastion is told, which
 // is known when that is done.
 func (c *Cloud) Bastion(name, nonce, told string) (pulumi.StringInput, error) {

@@ -42,7 +42,7 @@ func Program(c layout.Cluster) pulumi.RunFunc {
 		if err != nil {
 			return err
 		}
-		for _, step := range []func() error{b.look, b.network, b.reserve, b.securityGroups, b.machines} {
+		for _, step := range []func() error{b.look, b.network, b.reserve, b.securityGroups, b.machines, b.workloadIdentity} {
 			if err := step(); err != nil {
 				return err
 			}

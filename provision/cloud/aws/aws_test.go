@@ -57,7 +57,7 @@ func TestHostsForEtcdComeBesideWhatIsThere(t *testing.T) {
 
 // TestEveryInputIsOneThatTheProviderHas compares with the SDK's own source.
 func TestEveryInputIsOneThatTheProviderHas(t *testing.T) {
-	asked := run(t, customized(t)).Asked()
+	asked := slices.Concat(run(t, customized(t)).Asked(), run(t, cloudtest.Example(t, "aws-production", "", "")).Asked())
 	fields, err := standin.RealFields(t.Context(), "../../../e2e/standin/sdk", "aws", slices.Concat(Types(), Functions()))
 	if err != nil {
 		t.Fatal(err)

@@ -1,16 +1,25 @@
 package aws
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+
+	"clusterctl/provision/spec"
+)
 
 // KeyPairType is the resource that holds the login key.
 const KeyPairType = keyPairType
 
 // LiveFields are the inputs of an instance that can change while it runs.
 func LiveFields() []string {
-	return []string{
-		"tags", "tagsAll", "volumeTags", "rootBlockDevice.tags", "rootBlockDevice.tagsAll", "ebsBlockDevices[0].tags", "ebsBlockDevices[0].tagsAll",
+	out := []string{
+		"tags", "tagsAll", "volumeTags", "rootBlockDevice.tags", "rootBlockDevice.tagsAll",
 		"vpcSecurityGroupIds", "iamInstanceProfile", "metadataOptions",
 	}
+	for i := range spec.MaxDataDisks {
+		out = append(out, fmt.Sprintf("ebsBlockDevices[%d].tags", i), fmt.Sprintf("ebsBlockDevices[%d].tagsAll", i))
+	}
+	return out
 }
 
 // CreateOnlyFields are the inputs of an instance whose changes the provider does not detect.

@@ -46,6 +46,7 @@ func singles() map[string]lookup {
 		internetGatewayType: {"aws:ec2/getInternetGateway:getInternetGateway", "tags", "internetGatewayId"},
 		roleType:            {"aws:iam/getRole:getRole", "name", "name"},
 		instanceProfileType: {"aws:iam/getInstanceProfile:getInstanceProfile", "name", "name"},
+		OIDCProviderType:    {"aws:iam/getOpenIdConnectProvider:getOpenIdConnectProvider", "url", "arn"},
 		loadBalancerType:    {"aws:lb/getLoadBalancer:getLoadBalancer", "name", "arn"},
 		targetGroupType:     {"aws:lb/getTargetGroup:getTargetGroup", "name", "arn"},
 	}
@@ -103,8 +104,11 @@ func (b *builder) pending(kind, name string) ([]string, error) {
 
 // nameOf is what AWS calls a thing of the program.
 func (b *builder) nameOf(kind, name string) string {
-	if kind == roleType || kind == instanceProfileType {
-		return b.global(strings.TrimPrefix(name, b.long("")))
+	if part, ok := strings.CutPrefix(name, b.long("")); ok && (kind == roleType || kind == instanceProfileType) {
+		return b.global(part)
+	}
+	if kind == OIDCProviderType {
+		return b.c.Spec.ServiceAccountIssuers()[0]
 	}
 	return name
 }

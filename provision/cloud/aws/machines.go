@@ -20,6 +20,8 @@ type shared struct {
 	images   map[string]string // by pool
 	profiles map[inventory.Role]pulumi.StringInput
 	targets  *ask.Made
+
+	poolProfiles map[string]pulumi.StringInput
 }
 
 // machines makes the hosts and what they need, and tells how they are reached.
@@ -41,6 +43,9 @@ func (b *builder) machines() error {
 	}
 	b.ready = append(b.ready, key) // instances use the literal name, so that a new key does not replace them
 	if sh.profiles, err = b.instanceProfiles(); err != nil {
+		return err
+	}
+	if sh.poolProfiles, err = b.poolProfiles(); err != nil {
 		return err
 	}
 	if sh.targets, err = b.balancer(); err != nil {
@@ -117,6 +122,7 @@ func (b *builder) instance(sh shared, m layout.Machine) instanceArgs {
 	} else {
 		args.IamInstanceProfile = sh.profiles[m.Role]
 	}
+	b.applyPool(&args, sh, m)
 	return args
 }
 

@@ -71,7 +71,10 @@ func TestPolicyFileIsWhatTheProgramNeeds(t *testing.T) {
 		listenerType:   {"elasticloadbalancing:CreateListener", "elasticloadbalancing:DeleteListener", "elasticloadbalancing:ModifyListener"},
 		targetType:     {"elasticloadbalancing:RegisterTargets", "elasticloadbalancing:DeregisterTargets"},
 		classicType:    {"elasticloadbalancing:DeleteLoadBalancer"},
-		recordType:     nil, // granted on the hosted zone
-		volumeType:     nil, // they are looked at, and never deleted
+		// "make real-clouds" checks aws-workload-identity-policy.json against the requests for these types.
+		OIDCProviderType: nil, bucketType: nil, publicAccessType: nil, bucketPolicyType: nil, objectType: nil,
+
+		recordType: nil, // granted on the hosted zone
+		volumeType: nil, // they are looked at, and never deleted
 	})
 }

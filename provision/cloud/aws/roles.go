@@ -3,23 +3,24 @@ package aws
 import (
 	"strings"
 
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+
+	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
-
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 )
 
 // instanceProfiles returns the name of the instance profile for each node role.
 func (b *builder) instanceProfiles() (map[inventory.Role]pulumi.StringInput, error) {
-	controlPlane, err := b.instanceProfile("control-plane", controlPlanePolicy(b.name, b.a.Region), b.a.IAM.ControlPlane)
+	controlPlane, err := b.instanceProfile(b.long("control-plane"), controlPlanePolicy(b.name, b.a.Region), b.a.IAM.ControlPlane)
 	if err != nil {
 		return nil, err
 	}
-	worker, err := b.instanceProfile("worker", workerPolicy(), b.a.IAM.Workers)
+	worker, err := b.instanceProfile(b.long("worker"), workerPolicy(), b.a.IAM.Workers)
 	return map[inventory.Role]pulumi.StringInput{inventory.ControlPlane: controlPlane, inventory.Worker: worker}, err
 }
 
-func (b *builder) instanceProfile(part string, policy document, custom spec.AWSRole) (pulumi.StringInput, error) {
+func (b *builder) instanceProfile(name string, policy document, custom spec.AWSRole, opts ...pulumi.ResourceOption) (pulumi.StringInput, error) {
 	if custom.InstanceProfile != "" {
 		return pulumi.String(custom.InstanceProfile), nil
 	}
@@ -28,33 +29,42 @@ func (b *builder) instanceProfile(part string, policy document, custom spec.AWSR
 			"ecr:BatchCheckLayerAvailability", "ecr:BatchGetImage", "ecr:GetAuthorizationToken", "ecr:GetDownloadUrlForLayer",
 		}})
 	}
-	name, global := b.long(part), pulumi.String(b.global(part))
-	role, err := b.Make(roleType, name, roleArgs{Name: global, AssumeRolePolicy: pulumi.String(assumedByInstances().text()), Tags: b.tags(name)})
+	role, policies, err := b.role(name, pulumi.String(assumedByInstances().text()), policy.text(), custom, opts...)
 	if err != nil {
 		return nil, err
 	}
+	args := instanceProfileArgs{Name: pulumi.String(b.nameOf(instanceProfileType, name)), Role: role.Name, Tags: b.tags(name)}
+	profile, err := b.Make(instanceProfileType, name, args, append(opts, pulumi.DependsOn(policies))...)
+	if err != nil {
+		return nil, err
+	}
+	return profile.Name, nil
+}
+
+// role creates a role with clusterctl's own policy, which may be empty, and the spec's policies.
+func (b *builder) role(name string, trust pulumi.StringInput, own string, custom spec.AWSRole, opts ...pulumi.ResourceOption) (*ask.Made, []pulumi.Resource, error) {
+	role, err := b.Make(roleType, name, roleArgs{Name: pulumi.String(b.nameOf(roleType, name)), AssumeRolePolicy: trust, Tags: b.tags(name)}, opts...)
+	if err != nil {
+		return nil, nil, err
+	}
 	var policies []pulumi.Resource
-	for _, inline := range []struct{ suffix, text string }{{"", policy.text()}, {"-additional", strings.TrimSpace(custom.InlinePolicy)}} {
+	for _, inline := range []struct{ suffix, text string }{{"", own}, {"-additional", strings.TrimSpace(custom.InlinePolicy)}} {
 		if inline.text == "" {
 			continue
 		}
-		made, err := b.Make(rolePolicyType, name+inline.suffix, rolePolicyArgs{Name: pulumi.String("clusterctl" + inline.suffix), Role: role.Name, Policy: pulumi.String(inline.text)})
+		made, err := b.Make(rolePolicyType, name+inline.suffix, rolePolicyArgs{Name: pulumi.String("clusterctl" + inline.suffix), Role: role.Name, Policy: pulumi.String(inline.text)}, opts...)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		policies = append(policies, made)
 	}
 	for _, arn := range custom.PolicyARNs {
 		_, id, _ := strings.Cut(arn, "::") // a resource name cannot contain the URN separator
-		made, err := b.Make(attachmentType, name+"-"+id, attachmentArgs{Role: role.Name, PolicyArn: pulumi.String(arn)})
+		made, err := b.Make(attachmentType, name+"-"+id, attachmentArgs{Role: role.Name, PolicyArn: pulumi.String(arn)}, opts...)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		policies = append(policies, made)
 	}
-	profile, err := b.Make(instanceProfileType, name, instanceProfileArgs{Name: global, Role: role.Name, Tags: b.tags(name)}, pulumi.DependsOn(policies))
-	if err != nil {
-		return nil, err
-	}
-	return profile.Name, nil
+	return role, policies, nil
 }

@@ -233,6 +233,7 @@ func Words() map[string]string {
 		rolePolicyType: "role's policy", instanceProfileType: "instance profile", loadBalancerType: "load balancer", targetGroupType: "target group",
 		listenerType: "load balancer's port", targetType: "load balancer's target", classicType: "load balancer", volumeType: "volume",
 		attachmentType: "policy attachment", powerType: "power state", recordType: "DNS record",
+		OIDCProviderType: "OIDC provider", bucketType: "bucket", publicAccessType: "bucket access settings", bucketPolicyType: "bucket policy", objectType: "bucket object",
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 type Thing struct {
 	URN, Type, Name, ID, Parent string
 	Inputs                      map[string]any // secrets among them in clear
+	Outputs                     map[string]any
 	Protected                   bool
 	// Imported reports that Inputs may be those that the provider read during an import, not the program's.
 	Imported bool
@@ -70,7 +71,7 @@ func decode(exported apitype.UntypedDeployment) (State, error) {
 func thing(r apitype.ResourceV3) Thing {
 	return Thing{
 		URN: string(r.URN), Type: string(r.Type), Name: r.URN.Name(), ID: string(r.ID), Parent: string(r.Parent),
-		Inputs: opened(r.Inputs).(map[string]any), Protected: r.Protect, Imported: r.ImportID != "",
+		Inputs: opened(r.Inputs).(map[string]any), Outputs: r.Outputs, Protected: r.Protect, Imported: r.ImportID != "",
 	}
 }
 

@@ -31,10 +31,10 @@ func (b *builder) firewall() error {
 		args := firewallArgs{
 			Network: b.network, Direction: pulumi.String("INGRESS"), Description: pulumi.String(r.Why),
 			Allows:                []allow{{Protocol: pulumi.String(r.Protocol), Ports: pulumi.StringArray{pulumi.String(r.PortText())}}},
-			TargetServiceAccounts: pulumi.StringArray{b.accounts[to]},
+			TargetServiceAccounts: b.accountsOf(to),
 		}
-		if from, ok := b.accounts[r.From]; ok {
-			args.SourceServiceAccounts = pulumi.StringArray{from}
+		if _, ok := b.accounts[r.From]; ok {
+			args.SourceServiceAccounts = b.accountsOf(r.From)
 		} else {
 			args.SourceRanges = pulumi.ToStringArray(append(r.From.Range(), ranges[r.From]...))
 		}

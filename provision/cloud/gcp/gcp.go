@@ -3,6 +3,7 @@
 package gcp
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -33,6 +34,7 @@ type builder struct {
 
 	network, subnetwork pulumi.StringInput
 	accounts            map[layout.Peer]pulumi.StringInput // service accounts of the hosts, and the bastion's
+	poolAccounts        map[string]poolAccount             // by poolAccountName
 	ready               []pulumi.Resource
 	addresses           map[string]pulumi.StringInput // public ones, of hosts that have one
 	controlPlanes       map[string][]pulumi.StringInput
@@ -48,9 +50,9 @@ func Program(c layout.Cluster) pulumi.RunFunc {
 		}
 		b := &builder{
 			Cloud: asked, c: c, g: g, name: c.Spec.Metadata.Name,
-			accounts: map[layout.Peer]pulumi.StringInput{}, controlPlanes: map[string][]pulumi.StringInput{},
+			accounts: map[layout.Peer]pulumi.StringInput{}, poolAccounts: map[string]poolAccount{}, controlPlanes: map[string][]pulumi.StringInput{},
 		}
-		for _, step := range []func() error{b.look, b.networks, b.serviceAccounts, b.firewall, b.machines, b.balancer} {
+		for _, step := range []func() error{b.look, b.networks, b.createPoolAccounts, b.serviceAccounts, b.firewall, b.machines, b.balancer, b.workloadIdentity} {
 			if err := step(); err != nil {
 				return err
 			}
@@ -126,7 +128,8 @@ func (b *builder) serviceAccounts() error {
 		if !ok {
 			continue
 		}
-		email, id, err := b.serviceAccount(peer, b.long(part))
+		custom := map[layout.Peer]spec.GCPAccount{layout.ControlPlanes: b.g.IAM.ControlPlane, layout.Workers: b.g.IAM.Workers}[peer]
+		email, id, err := b.serviceAccount(peer, b.long(part), custom)
 		if err != nil {
 			return err
 		}
@@ -149,10 +152,14 @@ func (b *builder) serviceAccounts() error {
 		return err
 	}
 	// Whoever attaches a disk to a machine acts as the machine's account.
+	nodes := maps.Clone(b.poolAccounts)
 	for _, peer := range []layout.Peer{layout.ControlPlanes, layout.Workers} {
-		_, err := b.Make(accountMemberType, b.long("cp-as-"+b.parts()[peer]), accountMemberArgs{
-			ServiceAccountId: ids[peer], Role: pulumi.String("roles/iam.serviceAccountUser"), Member: b.controlPlanesAccount(),
-		})
+		nodes[b.parts()[peer]] = poolAccount{id: ids[peer]}
+	}
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		_, err := b.Make(accountMemberType, b.long("cp-as-"+name), accountMemberArgs{
+			ServiceAccountId: nodes[name].id, Role: pulumi.String("roles/iam.serviceAccountUser"), Member: b.controlPlanesAccount(),
+		}, nodes[name].options...)
 		if err != nil {
 			return err
 		}
@@ -161,12 +168,11 @@ func (b *builder) serviceAccounts() error {
 }
 
 // serviceAccount creates the account of a peer with its additional roles, or uses the spec's existing account.
-func (b *builder) serviceAccount(peer layout.Peer, name string) (email, id pulumi.StringInput, err error) {
-	custom := map[layout.Peer]spec.GCPAccount{layout.ControlPlanes: b.g.IAM.ControlPlane, layout.Workers: b.g.IAM.Workers}[peer]
+func (b *builder) serviceAccount(peer layout.Peer, name string, custom spec.GCPAccount, opts ...pulumi.ResourceOption) (email, id pulumi.StringInput, err error) {
 	if custom.ServiceAccount != "" {
-		return pulumi.String(custom.ServiceAccount), pulumi.String("projects/" + b.g.Project + "/serviceAccounts/" + custom.ServiceAccount), nil
+		return pulumi.String(custom.ServiceAccount), b.existingAccountID(custom.ServiceAccount), nil
 	}
-	account, err := b.Make(accountType, name, accountArgs{AccountId: pulumi.String(name), DisplayName: pulumi.String("clusterctl: " + string(peer) + " of " + b.name)})
+	account, err := b.Make(accountType, name, accountArgs{AccountId: pulumi.String(name), DisplayName: pulumi.String("clusterctl: " + string(peer) + " of " + b.name)}, opts...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -176,11 +182,15 @@ func (b *builder) serviceAccount(peer layout.Peer, name string) (email, id pulum
 	}
 	for _, role := range roles {
 		args := memberArgs{Project: pulumi.String(b.g.Project), Role: pulumi.String(role), Member: pulumi.Sprintf("serviceAccount:%s", account.Email)}
-		if _, err := b.Make(memberType, name+"-"+role, args); err != nil {
+		if _, err := b.Make(memberType, name+"-"+role, args, opts...); err != nil {
 			return nil, nil, err
 		}
 	}
 	return account.Email, account.ID(), nil
+}
+
+func (b *builder) existingAccountID(email string) pulumi.StringInput {
+	return pulumi.String("projects/" + b.g.Project + "/serviceAccounts/" + email)
 }
 
 func (b *builder) controlPlanesAccount() pulumi.StringInput {

@@ -45,7 +45,7 @@ func TestEveryInputIsOneThatTheProviderHas(t *testing.T) {
 	}
 	for _, c := range []layout.Cluster{
 		load(t, "", ""), load(t, "# internalAPI: true", "internalAPI: true"), load(t, "ssh: bastion", "ssh: public"),
-		controllers(t), hyperdisks(t), customized(t),
+		controllers(t), hyperdisks(t), customized(t), cloudtest.Example(t, "gcp-production", "", ""),
 	} {
 		for _, a := range run(t, c).Asked() {
 			if !strings.HasPrefix(a.Type, "gcp:") {

@@ -43,7 +43,7 @@ func lookups() map[string]lookup {
 // Sought says whether a thing of a type is looked for when its making was cut off.
 func Sought(typ string) bool {
 	_, ok := lookups()[typ]
-	return ok
+	return ok || typ == OIDCProviderType
 }
 
 // look finds what a run that was cut off may have left, and machines that the state does not know.

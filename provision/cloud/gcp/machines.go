@@ -1,15 +1,16 @@
 package gcp
 
 import (
+	"maps"
 	"strconv"
 	"time"
+
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 
 	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
-
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 )
 
 // machines makes the bastion and the hosts, and tells how they are reached.
@@ -70,12 +71,16 @@ func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, e
 		}
 	}
 	if m.MayHoldEtcd() {
-		disk, err := b.etcdDisk(m.Name, zone, size, pulumi.Parent(around))
+		disk, err := b.disk(m.Name+"-etcd", &args, size.EtcdDiskType(), size.EtcdDisk, around)
 		if err != nil {
 			return nil, err
 		}
 		args.AttachedDisks = []attachedDisk{{Source: disk.SelfLink, DeviceName: pulumi.String("etcd")}}
 	}
+	if err := b.applyPool(&args, m, around); err != nil {
+		return nil, err
+	}
+	b.setMaintenancePolicy(&args, m.Name, size.GCPMachine)
 	// The agent in Google's images makes the host keys before sshd and startup scripts begin.
 	if script := layout.StartupScript(m.MayHoldEtcd(), b.c.Nonces[m.Name], b.c.FirstBoot(m.Name)...); script != "" {
 		args.Metadata["startup-script"] = ask.Secret(script)
@@ -107,22 +112,21 @@ func (b *builder) instance(name, zone string, size spec.GCPMachine, image string
 			ProvisionedIops: iops, ProvisionedThroughput: throughput,
 		}},
 		ServiceAccount:         &serviceAccount{Email: account, Scopes: pulumi.StringArray{pulumi.String("cloud-platform")}},
-		ShieldedInstanceConfig: &shielded{EnableSecureBoot: pulumi.Bool(true), EnableVtpm: pulumi.Bool(true), EnableIntegrityMonitoring: pulumi.Bool(true)},
+		ShieldedInstanceConfig: &shielded{EnableSecureBoot: pulumi.Bool(size.SecureBoot == nil || *size.SecureBoot), EnableVtpm: pulumi.Bool(true), EnableIntegrityMonitoring: pulumi.Bool(true)},
 		Metadata: pulumi.StringMap{
 			"ssh-keys": pulumi.String(b.g.User + ":" + b.c.LoginKey), "block-project-ssh-keys": pulumi.String("true"), "enable-oslogin": pulumi.String("FALSE"),
 		},
 	}
 }
 
-// etcdDisk creates the dedicated etcd disk of a host.
-func (b *builder) etcdDisk(host, zone string, size spec.GCPEtcdMachine, opts ...pulumi.ResourceOption) (*ask.Made, error) {
-	name, d := host+"-etcd", size.EtcdDisk
-	args := diskArgs{Name: pulumi.String(name), Zone: pulumi.String(zone), Type: pulumi.String(size.EtcdDiskType()), Size: pulumi.Int(d.SizeGiB), Labels: b.labels()}
-	args.ProvisionedIops, args.ProvisionedThroughput = b.performance(size.EtcdDiskType(), d)
+// disk creates an etcd disk or a data disk, with the zone and the labels of its instance.
+func (b *builder) disk(name string, of *instanceArgs, diskType string, d spec.CloudDisk, host pulumi.Resource) (*ask.Made, error) {
+	args := diskArgs{Name: pulumi.String(name), Zone: of.Zone, Type: pulumi.String(diskType), Size: pulumi.Int(d.SizeGiB), Labels: maps.Clone(of.Labels)}
+	args.ProvisionedIops, args.ProvisionedThroughput = b.performance(diskType, d)
 	if d.KMSKey != "" {
 		args.DiskEncryptionKey = &encryptionKey{KmsKeySelfLink: pulumi.String(d.KMSKey)}
 	}
-	return b.Make(DiskType, name, args, opts...)
+	return b.Make(DiskType, name, args, pulumi.Parent(host))
 }
 
 // performance returns the provisioned performance of a disk. Only Hyperdisk has these settings.

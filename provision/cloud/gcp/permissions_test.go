@@ -35,6 +35,8 @@ func TestRoleFileIsWhatTheProgramNeeds(t *testing.T) {
 			"compute.globalOperations.get", "compute.regionOperations.get", "compute.zoneOperations.get", "compute.projects.get", "compute.regions.get", "compute.zones.get",
 		},
 		recordType:         nil, // granted on the zone
+		identityPoolType:   nil, // roles/iam.workloadIdentityPoolAdmin
+		OIDCProviderType:   nil,
 		networkType:        compute("networks", "create", "delete", "get", "updatePolicy", "use"),
 		subnetworkType:     compute("subnetworks", "create", "delete", "get", "use"),
 		routerType:         compute("routers", "create", "delete", "get"),

@@ -150,11 +150,13 @@ type (
 		Tags                   pulumi.StringArray `pulumi:"tags"`
 		DeletionProtection     pulumi.BoolInput   `pulumi:"deletionProtection"`
 		Scheduling             *scheduling        `pulumi:"scheduling"`
+		GuestAccelerators      []accelerator      `pulumi:"guestAccelerators"`
 		DesiredStatus          pulumi.StringInput `pulumi:"desiredStatus"`
 		AllowStoppingForUpdate pulumi.BoolInput   `pulumi:"allowStoppingForUpdate"`
 	}
 	scheduling struct {
 		ProvisioningModel         pulumi.StringInput `pulumi:"provisioningModel"`
+		OnHostMaintenance         pulumi.StringInput `pulumi:"onHostMaintenance"`
 		Preemptible               pulumi.BoolInput   `pulumi:"preemptible"`
 		AutomaticRestart          pulumi.BoolInput   `pulumi:"automaticRestart"`
 		InstanceTerminationAction pulumi.StringInput `pulumi:"instanceTerminationAction"`
@@ -220,6 +222,7 @@ func Words() map[string]string {
 		MachineType: "machine", networkType: "network", subnetworkType: "subnet", routerType: "router", routerNatType: "NAT gateway", firewallType: "firewall rule",
 		accountType: "service account", roleType: "role", memberType: "role's member", accountMemberType: "service account's user", addressType: "public address", healthCheckType: "health check", instanceGroupType: "instance group",
 		backendServiceType: "load balancer's targets", forwardingRuleType: "load balancer", DiskType: "disk", recordType: "DNS record",
+		identityPoolType: "workload identity pool", OIDCProviderType: "OIDC provider",
 	}
 }
 
@@ -228,7 +231,7 @@ func Types() []string { return slices.Sorted(maps.Keys(Words())) }
 
 // Functions are the tokens of the look-ups that are used.
 func Functions() []string {
-	out := []string{imageFunction, recordFunction}
+	out := []string{imageFunction, recordFunction, oidcProviderFunction}
 	for _, by := range lookups() {
 		out = append(out, by.token)
 	}

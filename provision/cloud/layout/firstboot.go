@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	_ "embed" // for the script
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,27 +23,42 @@ func FirstBootDir(nonce string) string {
 	return fmt.Sprintf("/var/lib/first-boot/%x", sum[:4])
 }
 
-// FirstBoot returns the commands that install the spec's packages and run its user data on a host, once.
+// FirstBoot returns the commands that mount a host's data disks, install its packages and run its user data, once.
 func (c Cluster) FirstBoot(host string) []string {
 	s := c.Spec.Spec.Provider.Cloud()
-	if len(s.Packages) == 0 && s.UserData == "" {
+	disks, pool := c.DataDiskScript(host), c.Spec.Spec.Provider.Pool(c.poolOf(host)).UserData
+	if len(s.Packages) == 0 && s.UserData+disks+pool == "" {
 		return nil
 	}
 	write := func(name, content string) string {
+		if content == "" {
+			return ""
+		}
 		return fmt.Sprintf("echo %s | base64 -d >\"$dir/%s\"\n", base64.StdEncoding.EncodeToString([]byte(content)), name)
 	}
 	return []string{"dir=" + FirstBootDir(c.Nonces[host]) + "\nif [ ! -e \"$dir/status\" ]; then\ninstall -d -m 0700 \"$dir\"\n" +
-		write("packages", strings.Join(s.Packages, "\n")) + write("script", s.UserData) + firstBoot + "fi\n"}
+		write("packages", strings.Join(s.Packages, "\n")) + write("script", s.UserData) + write("disks", disks) + write("pool", pool) + firstBoot + "fi\n"}
 }
 
 // BootSettings holds digests of the spec fields that take effect only when a host is created, by field name. The
-// providers do not compare these fields, so the state records them.
+// providers do not compare these fields, so the state records them. The data disks are recorded in full, as JSON.
 type BootSettings map[string]string
 
-// Customized reports whether a host with these settings installs packages or runs user data.
-func (b BootSettings) Customized() bool { return b["packages"] != "" || b["userData"] != "" }
+// Customized reports whether a host with these settings mounts data disks, installs packages or runs user data.
+func (b BootSettings) Customized() bool {
+	return slices.ContainsFunc(customizations(), func(field string) bool { return b[field] != "" })
+}
 
-func bootSettings(s *spec.Cluster) BootSettings {
+func customizations() []string { return []string{"dataDisks", "packages", "pools.userData", "userData"} }
+
+func (c Cluster) poolOf(host string) string {
+	if i := slices.IndexFunc(c.Machines, func(m Machine) bool { return m.Name == host }); i >= 0 {
+		return c.Machines[i].Pool
+	}
+	return ""
+}
+
+func bootSettings(s *spec.Cluster, pool string) BootSettings {
 	out, c := BootSettings{}, s.Spec.Provider.Cloud()
 	add := func(field string, values ...string) {
 		if text := strings.Join(values, " "); text != "" {
@@ -51,7 +67,14 @@ func bootSettings(s *spec.Cluster) BootSettings {
 	}
 	add("packages", slices.Sorted(slices.Values(c.Packages))...)
 	add("userData", c.UserData)
+	own := s.Spec.Provider.Pool(pool)
+	add("pools.userData", own.UserData)
+	if len(own.DataDisks) > 0 {
+		text, _ := json.Marshal(own.DataDisks) // Strings and numbers cannot fail.
+		out["dataDisks"] = string(text)
+	}
 	if v := s.Spec.Provider.VSphere; v != nil {
+		v = v.ForPool(pool)
 		add("addresses", append([]string{v.Addresses.Subnet, v.Addresses.Gateway}, v.Addresses.Nameservers...)...)
 	}
 	return out
@@ -59,18 +82,21 @@ func bootSettings(s *spec.Cluster) BootSettings {
 
 // BootSettings returns the settings that a host was created with, or will be created with.
 func (c Cluster) BootSettings(host string) BootSettings {
-	out := bootSettings(c.Spec)
+	out := bootSettings(c.Spec, c.poolOf(host))
 	if c.Seen.Machines[host] != "" {
 		// A host without a record has no packages or user data, and is assumed to have the spec's addresses.
-		delete(out, "packages")
-		delete(out, "userData")
+		for _, field := range customizations() {
+			delete(out, field)
+		}
 		maps.Copy(out, c.Seen.Boot[host])
+	} else if disks := c.Seen.Boot[host]["dataDisks"]; disks != "" && c.Seen.HasDisks[host] && c.Spec.Spec.Provider.Spot(c.poolOf(host)) {
+		out["dataDisks"] = disks // The successor of a reclaimed machine gets its disks.
 	}
 	return out
 }
 
 // ChangedBootSettings lists the fields that changed in the spec after a host was created.
 func (c Cluster) ChangedBootSettings(host string) []string {
-	have, want := c.BootSettings(host), bootSettings(c.Spec)
-	return slices.DeleteFunc([]string{"addresses", "packages", "userData"}, func(field string) bool { return have[field] == want[field] })
+	have, want := c.BootSettings(host), bootSettings(c.Spec, c.poolOf(host))
+	return slices.DeleteFunc(append([]string{"addresses"}, customizations()...), func(field string) bool { return have[field] == want[field] })
 }

@@ -3,6 +3,7 @@
 package layout
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -18,16 +19,21 @@ const (
 	HostType = "clusterctl:index:Host"
 	// BastionType is the component beside a bastion, which keeps its nonce.
 	BastionType = "clusterctl:index:Bastion"
+	// PoolType is the component around the role or service account of a worker pool.
+	PoolType = "clusterctl:index:Pool"
 	// ImagesType is the component that keeps which images were looked up.
 	ImagesType = "clusterctl:index:Images"
 )
+
+// EmptyKeySet stands for the service account keys in the plan of a new cluster.
+const EmptyKeySet = `{"keys":[]}`
 
 // Machine is one host before a cloud has made it.
 type Machine struct {
 	Name    string
 	Role    inventory.Role
 	Pool    string // of workers; empty for others
-	Zone    int    // index of its zone
+	Zone    int    // index of its zone, and of its range in Ranges
 	Address netip.Addr
 	Spot    bool // the cloud may reclaim it
 }
@@ -68,6 +74,10 @@ type Cluster struct {
 	Unfinished []string
 	// Placement holds the physical host of each new machine that the cloud would not keep apart from its peers.
 	Placement map[string]string
+	// KeySet holds the public service account keys as a JSON Web Key Set. If it is empty, the published keys stay.
+	KeySet string
+	// Pruning is set in the run that deletes the hosts that have left the cluster.
+	Pruning bool
 	// Salt is random text for the IDs of new resources whose previous ID the cloud may still reserve.
 	Salt string
 	// Notes takes what a reader of a preview should know besides the changes; nil: nobody reads.
@@ -102,6 +112,8 @@ type Seen struct {
 	Nonces map[string]string
 	// Boot holds the recorded first-boot settings, by host.
 	Boot map[string]BootSettings
+	// HasDisks holds the hosts that have a separate disk resource, which can outlive a spot machine.
+	HasDisks map[string]bool
 	// Taken says of which of them the state lacks what cannot be read back: they were taken over.
 	Taken map[string]bool
 	// Addresses are the machines' cluster addresses, by name.
@@ -119,7 +131,7 @@ func Machines(s *spec.Cluster, zones int) []Machine {
 	var out []Machine
 	add := func(role inventory.Role, pool, infix string, n int) {
 		for i := range n {
-			out = append(out, Machine{Name: s.HostName(infix, i+1), Role: role, Pool: pool, Zone: i % zones, Spot: role == inventory.Worker && s.Spec.Provider.Spot(pool)})
+			out = append(out, Machine{Name: s.HostName(infix, i+1), Role: role, Pool: pool, Zone: zoneOf(s, pool, i, zones), Spot: role == inventory.Worker && s.Spec.Provider.Spot(pool)})
 		}
 	}
 	add(inventory.ControlPlane, "", spec.ControlPlanePool, s.Spec.ControlPlane.Replicas)
@@ -128,6 +140,18 @@ func Machines(s *spec.Cluster, zones int) []Machine {
 		add(inventory.Worker, p.Name, p.Name, p.Replicas)
 	}
 	return out
+}
+
+// zoneOf returns the zone of a pool's n-th host.
+func zoneOf(s *spec.Cluster, pool string, n, zones int) int {
+	p := s.Spec.Provider
+	if p.VSphere != nil {
+		return 1 + slices.IndexFunc(p.VSphere.Pools, func(o spec.VSpherePool) bool { return o.Name == pool && o.Addresses != nil })
+	}
+	if own := p.Pool(pool).Zones; len(own) > 0 {
+		return slices.Index(p.Zones(), own[n%len(own)])
+	}
+	return n % zones
 }
 
 // Allocate gives every machine an address of its zone's range: the one that it has, or the lowest
@@ -179,7 +203,9 @@ func Inventory(s *spec.Cluster, machines []Machine, out Outputs, login Login) in
 	inv := inventory.Inventory{ExternalEtcd: s.Spec.Etcd.External != nil}
 	for _, m := range machines {
 		ssh := inventory.SSH{Address: m.Address.String(), Port: spec.DefaultSSHPort, User: login.User, KeyPath: login.KeyPath, KnownHostsPath: login.KnownHostsPath}
-		if out.Bastion != "" {
+		settings := cmp.Or(s.Spec.Provider.Cloud(), &spec.CloudSettings{})
+		ssh.Proxy = inventory.NewProxy(settings.ProxyCommand, s.ProxyDir())
+		if out.Bastion != "" && !settings.HasProxy() {
 			bastion := ssh
 			bastion.Address = out.Bastion
 			ssh.Bastion = &bastion

@@ -19,8 +19,7 @@ func Ranges(s *spec.Cluster) ([]netip.Prefix, error) {
 	case p.GCP != nil:
 		return gcpRanges(p.GCP)
 	case p.VSphere != nil:
-		r, err := netip.ParsePrefix(p.VSphere.Addresses.HostCIDR)
-		return []netip.Prefix{r}, err
+		return vsphereRanges(p.VSphere)
 	}
 	return nil, errors.New("internal error: tried to manage cloud resources, but spec.provider is not aws, gcp or vsphere")
 }
@@ -117,6 +116,19 @@ func gcpRanges(g *spec.GCP) ([]netip.Prefix, error) {
 	out := make([]netip.Prefix, len(g.Zones))
 	for i := range out {
 		out[i] = r
+	}
+	return out, nil
+}
+
+// vsphereRanges returns the provider's range, followed by that of each entry of pools.
+func vsphereRanges(v *spec.VSphere) ([]netip.Prefix, error) {
+	var out []netip.Prefix
+	for _, p := range append([]spec.VSpherePool{{}}, v.Pools...) {
+		r, err := netip.ParsePrefix(v.ForPool(p.Name).Addresses.HostCIDR)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, r)
 	}
 	return out, nil
 }

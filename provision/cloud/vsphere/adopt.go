@@ -108,13 +108,13 @@ func diskSize(inputs map[string]any, unit float64) string {
 	return "none"
 }
 
-// KeepVolumes marks every disk of a VM except its root and etcd disks, so that the provider detaches it before it
+// KeepVolumes marks every disk of a VM except its root, etcd and data disks, so that the provider detaches it before it
 // deletes the VM. It reports whether it changed the outputs.
 func KeepVolumes(outputs map[string]any) (changed bool) {
 	note, _ := outputs["annotation"].(string)
 	worker := strings.Contains(note, fmt.Sprintf("clusterctl: %s of ", inventory.Worker))
 	for _, disk := range disksOf(outputs) {
-		if own := atUnit(disk, 0) || atUnit(disk, 1) && !worker; !own && disk["keepOnRemove"] != true {
+		if own := atUnit(disk, 0) || atUnit(disk, 1) && !worker || isDataDisk(disk, note); !own && disk["keepOnRemove"] != true {
 			disk["keepOnRemove"], changed = true, true
 		}
 	}

@@ -3,14 +3,11 @@ package vsphere
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
 	"time"
-
-	"clusterctl/provision/cloud/layout"
-	"clusterctl/provision/remedy"
-	"clusterctl/provision/spec"
 
 	"github.com/vmware/govmomi"
 	"github.com/vmware/govmomi/find"
@@ -18,6 +15,10 @@ import (
 	"github.com/vmware/govmomi/vim25/methods"
 	"github.com/vmware/govmomi/vim25/mo"
 	"github.com/vmware/govmomi/vim25/types"
+
+	"clusterctl/provision/cloud/layout"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 const (
@@ -35,12 +36,15 @@ type preflight struct {
 	folder   *object.Folder // parent of the cluster's folder; nil if it was not found
 	session  string
 	problems []string
+
+	pool   string           // whose settings v has; empty for the provider's
+	needed map[string]int64 // bytes, by datastore
 }
 
 // Preflight checks vCenter if machines must be created, and returns every problem with its spec field. It changes
 // nothing. An error means that the checks could not run.
 func Preflight(ctx context.Context, c layout.Cluster, getenv func(string) string) ([]string, error) {
-	p := &preflight{c: c, v: c.Spec.Spec.Provider.VSphere}
+	p := &preflight{c: c, v: c.Spec.Spec.Provider.VSphere, needed: map[string]int64{}}
 	p.machines = slices.DeleteFunc(slices.Clone(c.Machines), func(m layout.Machine) bool { return c.Seen.Machines[m.Name] != "" && m.Name != c.Replacing })
 	if len(p.machines) == 0 {
 		return nil, nil
@@ -79,6 +83,22 @@ func (p *preflight) run(ctx context.Context) {
 			p.c.Note("the vCenter user lacks the privilege " + removeDisk + ", so it cannot delete a VM that has volumes attached")
 		}
 	}
+	shared, groups := p.v, map[string][]layout.Machine{}
+	for _, m := range p.machines {
+		if !ownPlacement(shared.Pool(m.Pool)) {
+			groups[""] = append(groups[""], m)
+			continue
+		}
+		groups[m.Pool] = append(groups[m.Pool], m)
+	}
+	for _, pool := range slices.Sorted(maps.Keys(groups)) {
+		p.pool, p.v, p.machines = pool, shared.ForPool(pool), groups[pool]
+		p.checkPlacement(ctx)
+	}
+}
+
+// checkPlacement checks the vCenter objects that the current group of machines shares.
+func (p *preflight) checkPlacement(ctx context.Context) {
 	cluster := p.checkCompute(ctx)
 	p.checkNetwork(ctx, cluster)
 	if cluster != nil {
@@ -89,7 +109,7 @@ func (p *preflight) run(ctx context.Context) {
 }
 
 func (p *preflight) add(field, text string) {
-	if line := "spec.provider.vsphere." + field + ": " + text; !slices.Contains(p.problems, line) {
+	if line := "spec.provider.vsphere." + poolField(p.v, p.pool, field) + ": " + text; !slices.Contains(p.problems, line) {
 		p.problems = append(p.problems, line)
 	}
 }
@@ -248,11 +268,15 @@ func (p *preflight) checkDisks(devices object.VirtualDeviceList) {
 // checkStorage requires space for what is allocated immediately: the template's data, the swap file and the thick etcd
 // disk. Thin root disks grow later.
 func (p *preflight) checkStorage(ctx context.Context, template int64) {
-	need := -p.reclaimed(ctx)
+	need := p.needed[p.v.Datastore]
 	for _, m := range p.machines {
+		if m.Name == p.c.Replacing {
+			need -= p.reclaimed(ctx)
+		}
 		size := machineSize(p.v, m)
 		need += template + int64(size.MemoryGiB+size.EtcdDisk.SizeGiB)*gib
 	}
+	p.needed[p.v.Datastore] = need
 	field, free, err := p.freeSpace(ctx)
 	if p.ok(field, err) && free < need && !p.skips("datastore-space") {
 		p.add(field, fmt.Sprintf("has %d GiB free, but the new machines need %d GiB", free/gib, (need+gib-1)/gib))

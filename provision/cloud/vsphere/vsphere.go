@@ -4,6 +4,7 @@
 package vsphere
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
@@ -14,13 +15,13 @@ import (
 	"path"
 	"slices"
 
+	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
+
 	"clusterctl/provision/cloud/ask"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
-
-	"github.com/pulumi/pulumi/sdk/v3/go/pulumi"
 )
 
 const (
@@ -188,12 +189,20 @@ func (b *builder) ownFolder() error {
 }
 
 func (b *builder) machines() error {
-	if err := b.Remember(map[string]string{b.v.Template: b.template.Id}); err != nil {
+	pools, err := b.poolBuilders()
+	if err != nil {
+		return err
+	}
+	templates := map[string]string{b.v.Template: b.template.Id}
+	for _, p := range pools {
+		templates[p.v.Template] = p.template.Id
+	}
+	if err := b.Remember(templates); err != nil {
 		return err
 	}
 	ids := map[inventory.Role]pulumi.StringArray{}
 	for _, m := range b.c.Machines {
-		made, err := b.machine(m)
+		made, err := cmp.Or(pools[m.Pool], b).machine(m)
 		if err != nil {
 			return err
 		}
@@ -222,7 +231,7 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	if err != nil {
 		return nil, err
 	}
-	size := machineSize(b.v, m)
+	size, dataDisks := machineSize(b.v, m), b.c.DataDisks(m.Name)
 	if max(size.RootDisk.IOPS, size.RootDisk.ThroughputMiB, size.EtcdDisk.IOPS, size.EtcdDisk.ThroughputMiB) > 0 {
 		b.c.Note("iops and throughputMiB have no effect on vSphere")
 	}
@@ -232,7 +241,7 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	}
 	args := virtualMachineArgs{
 		Name: pulumi.String(m.Name), Folder: b.folder, ResourcePoolId: pulumi.String(b.pool), NumCpus: pulumi.Int(size.CPUs), Memory: pulumi.Int(size.MemoryGiB * 1024),
-		GuestId: pulumi.String(b.template.GuestId), EnableDiskUuid: pulumi.Bool(true), Annotation: pulumi.String(annotation(b.name, m) + m.Address.String()),
+		GuestId: pulumi.String(b.template.GuestId), EnableDiskUuid: pulumi.Bool(true), Annotation: pulumi.String(annotation(b.name, m) + m.Address.String() + dataDiskNote(len(dataDisks))),
 		NetworkInterfaces: []networkInterface{{NetworkId: pulumi.String(b.network), AdapterType: pulumi.String(b.adapter()), UseStaticMac: pulumi.Bool(true), MacAddress: pulumi.String(b.macAddress(m))}},
 		Disks:             []disk{{Label: pulumi.String("disk0"), Size: pulumi.Int(size.RootDisk.SizeGiB), UnitNumber: pulumi.Int(0), ThinProvisioned: pulumi.Bool(true)}},
 		ExtraConfig:       extra, WaitForGuestNetTimeout: pulumi.Int(10),
@@ -264,6 +273,9 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 	if m.MayHoldEtcd() {
 		args.Disks = append(args.Disks, disk{Label: pulumi.String("disk1"), Size: pulumi.Int(size.EtcdDisk.SizeGiB), UnitNumber: pulumi.Int(1), ThinProvisioned: pulumi.Bool(false)})
 	}
+	for i, d := range dataDisks {
+		args.Disks = append(args.Disks, disk{Label: pulumi.String(d.Label()), Size: pulumi.Int(d.SizeGiB), UnitNumber: pulumi.Int(i + 1), ThinProvisioned: pulumi.Bool(true)})
+	}
 	ignored := []string{"extraConfig", "guestId", "firmware", "scsiType", "cdroms", "vapp", "efiSecureBootEnabled", "hostSystemId",
 		"networkInterfaces[0].adapterType", "networkInterfaces[0].useStaticMac", "networkInterfaces[0].macAddress"}
 	if adopted {
@@ -284,8 +296,12 @@ func (b *builder) machine(m layout.Machine) (*ask.Made, error) {
 // secureBoot follows the template, unless the cluster has a VM without Secure Boot: its workloads may need unsigned
 // kernel modules.
 func (b *builder) secureBoot() bool {
-	for _, inputs := range b.c.Seen.Inputs[MachineType] {
-		if inputs["efiSecureBootEnabled"] != true {
+	provider := b.c.Spec.Spec.Provider.VSphere
+	for name, inputs := range b.c.Seen.Inputs[MachineType] {
+		otherTemplate := slices.ContainsFunc(b.c.Machines, func(m layout.Machine) bool {
+			return m.Name == name && provider.ForPool(m.Pool).Template != b.v.Template
+		})
+		if inputs["efiSecureBootEnabled"] != true && !otherTemplate {
 			return false
 		}
 	}

@@ -119,7 +119,7 @@ func (h *Host) connect(ctx context.Context, a *attempt) {
 func (h *Host) connectRetrying(ctx context.Context) (*link, error) {
 	timeout := h.o.ConnectTimeout
 	_, silent := h.o.silent.LoadAndDelete(h.name)
-	if silent {
+	if silent && h.ssh.Proxy == nil {
 		timeout = min(timeout, silentAgain)
 	}
 	deadline := time.Now().Add(timeout)
@@ -248,8 +248,11 @@ func (h *Host) handshakeError(err error, check *hostKeyCheck, creds *credentials
 	}
 }
 
-// dialServer opens the network connection to sshd, through the bastion if there is one.
+// dialServer opens the network connection to sshd, through the proxy command or the bastion if there is one.
 func (h *Host) dialServer(ctx context.Context) (net.Conn, error) {
+	if h.ssh.Proxy != nil {
+		return h.dialProxy(ctx)
+	}
 	if h.jump == nil {
 		conn, err := h.o.Dial(ctx, "tcp", h.addr)
 		if err != nil && isTransient(err) {

@@ -39,7 +39,7 @@ func (f *Fleet) Meet(h inventory.Host) *Host {
 }
 
 func (f *Fleet) open(h inventory.Host) *Host {
-	out := newHost(h.Name, h.SSH, f.o, f.keys)
+	out := newHost(h.Name, h.Login(), f.o, f.keys)
 	if b := h.SSH.Bastion; b != nil {
 		out.jump = f.bastion(*b)
 	}

@@ -28,6 +28,7 @@ type HostKeyError struct {
 	Host, Addr string
 	User       string
 	Way        []string // options of ssh that lead there; none: it is reached directly
+	Proxied    bool     // the way includes a proxy command
 	Shown      string   // type and fingerprint
 	Known      []string // type, fingerprint and file:line of each known key; empty: unknown host
 	File       string   // the known_hosts file to change
@@ -47,6 +48,9 @@ func (e *HostKeyError) remedy() remedy.Text {
 			name, e.File)
 	}
 	at, port, _ := net.SplitHostPort(e.Addr) // made by JoinHostPort
+	if e.Proxied {                           // The command may contain a secret, so the message omits it.
+		return "verify this fingerprint on the host's console, then accept the key by connecting once through the proxy command: clusterctl ssh SPEC HOST"
+	}
 	way := ""
 	for _, a := range e.Way {
 		way += remedy.Word(a) + " "
@@ -130,6 +134,9 @@ func (h *Host) knownHostsFile() string {
 // hostKeyError tells what is known and what was shown.
 func (h *Host) hostKeyError(err error, key ssh.PublicKey) error {
 	out := &HostKeyError{Host: h.name, Addr: h.addr, User: h.ssh.User, Way: proxyArgs(h.ssh), Shown: describe(key), File: h.knownHostsFile()}
+	for hop := &h.ssh; hop != nil; hop = hop.Bastion {
+		out.Proxied = out.Proxied || hop.Proxy != nil
+	}
 	if r, ok := errors.AsType[*xknownhosts.RevokedError](err); ok {
 		return &advisedError{
 			err:  fmt.Errorf("host key %s is marked as revoked in %s:%d", describe(key), r.Revoked.Filename, r.Revoked.Line),

@@ -17,6 +17,9 @@ func OpenSSH(h inventory.SSH) []string {
 // proxyArgs are how a host behind a bastion is reached. Not -J, which takes neither key nor known hosts
 // for the bastion. ssh has a shell run the command, and expands % in it.
 func proxyArgs(h inventory.SSH) []string {
+	if h.Proxy != nil {
+		return []string{"-o", "ProxyCommand=" + percent(quote(proxyCommand(h)))}
+	}
 	b := h.Bastion
 	if b == nil {
 		return nil
@@ -30,6 +33,18 @@ func proxyArgs(h inventory.SSH) []string {
 		proxy[i] = remedy.Word(a)
 	}
 	return []string{"-o", "ProxyCommand=" + strings.Join(proxy, " ")}
+}
+
+// proxyCommand returns the host's proxy command for ssh. If it is invalid, the result prints the reason and fails.
+func proxyCommand(h inventory.SSH) []string {
+	args, err := h.ProxyArgs()
+	switch {
+	case err != nil:
+		return []string{"sh", "-c", `echo "$0" >&2; exit 1`, err.Error()}
+	case h.Proxy.Dir == "":
+		return args
+	}
+	return append([]string{"sh", "-c", `cd "$0" && exec "$@"`, h.Proxy.Dir}, args...)
 }
 
 // percent keeps ssh from reading % in a value: ssh_config(5), TOKENS.

@@ -128,7 +128,7 @@ var _ host.Host = (*Host)(nil)
 func New(h inventory.Host, o Options) *Host {
 	o = o.withDefaults()
 	keys := newKeyring(o)
-	out := newHost(h.Name, h.SSH, o, keys)
+	out := newHost(h.Name, h.Login(), o, keys)
 	if b := h.SSH.Bastion; b != nil {
 		out.jump, out.ownsJump = newJump(*b, o, keys), true
 	}
@@ -136,6 +136,9 @@ func New(h inventory.Host, o Options) *Host {
 }
 
 func newHost(name string, s inventory.SSH, o Options, keys *keyring) *Host {
+	if s.Proxy != nil { // A cloud's CLI can take many seconds to open its tunnel.
+		o.DialTimeout = o.ConnectTimeout
+	}
 	s.Port = cmp.Or(s.Port, 22)
 	s.User = cmp.Or(s.User, "root")
 	return &Host{

@@ -1,0 +1,36 @@
+package check
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
+	"clusterctl/provision/inventory"
+)
+
+func TestDeletingADataDiskNeedsPermission(t *testing.T) {
+	h := inventory.Host{Name: "db-1", DataDisks: []inventory.DataDisk{{Name: "db", MountPath: "/mnt/db", SizeGiB: 500}}}
+	c := &cluster.Model{}
+	want := func(blocks bool, advice string) {
+		t.Helper()
+		found := lostDataDisks(c)
+		if len(found) != 1 || found[0].Blocks() != blocks || !strings.Contains(found[0].Message, "db (500 GiB at /mnt/db)") || string(found[0].Remedy) != advice {
+			t.Fatalf("findings %v", found)
+		}
+		if allowed := finding.Ignore(found, []string{"local-volumes"}); len(allowed) != 1 || allowed[0].Blocks() {
+			t.Errorf("with permission: %v", allowed)
+		}
+	}
+	const advice = "copy what you need from the disk; to allow its deletion, set spec.host.ignorePreflight: [local-volumes]"
+	c.Leaving = []cluster.Leaver{{Host: h}}
+	want(true, advice)
+	c.Leaving, c.Inventory.Hosts = nil, []inventory.Host{h}
+	if found := lostDataDisks(c); found != nil {
+		t.Errorf("for a host that stays: %v", found)
+	}
+	c.Replace = cluster.Replacement{Host: h.Name, Force: true, CanDeleteMachine: true}
+	want(true, advice)
+	c.Hosts = map[string]cluster.HostStatus{h.Name: {Reach: cluster.Absent}}
+	want(false, "to keep the data, take a snapshot of the disk in the cloud first")
+}

@@ -1,0 +1,78 @@
+package spec_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"clusterctl/provision/spec"
+)
+
+func TestPoolsProxiesAndPodRolesAreValidated(t *testing.T) {
+	pool := func(fields string) string { return ", pools: [{name: default, " + fields + "}]" }
+	disks := func(a, b string) string {
+		return pool("dataDisks: [{name: a, sizeGiB: 10, mountPath: " + a + "}, {name: b, sizeGiB: 10, mountPath: " + b + "}]")
+	}
+	roles := func(list string) string { return aws(", workloadIdentity: {bucket: issuer, roles: [" + list + "]}") }
+	const t4 = "accelerators: [{type: nvidia-tesla-t4, count: 2}]"
+	for _, c := range []struct{ text, want string }{
+		{aws(pool("zones: [eu-central-1b]")), "zones[0]: eu-central-1b is not one of the cluster's zones (eu-central-1a); append it to the provider's zones, or choose one of them"},
+		{aws(pool("tags: {Name: a}")), "is a tag reserved"},
+		{aws(pool("userData: '#!" + strings.Repeat("x", 8000) + "'")), "bytes of user data (maximum 8000)"},
+		{aws(disks("/mnt/a", "/mnt/ab")), ""},
+		{aws(disks("/mnt/a", "/mnt/a")), "dataDisks[1].mountPath: overlaps spec.provider.aws.pools[0].dataDisks[0].mountPath"},
+		{aws(disks("/mnt/a/b", "/mnt/a")), "dataDisks[1].mountPath: overlaps"},
+		{aws(disks("/mnt/a", "/var/lib")), "which holds data of the cluster or the system; mount the disk in a directory of its own, such as /mnt/data"},
+		{gcpWith(disks("/mnt/a", "/var/lib/kubelet/pods")), "overlaps /var/lib/kubelet"},
+		{aws(disks("/mnt/a", "/mnt/../etc")), "must be an absolute path"},
+		{aws(disks("/mnt/a", `"/mnt/it's"`)), "must be an absolute path"},
+		{aws(pool("dataDisks: [{name: a, mountPath: /a}]")), "sizeGiB: is required"},
+		{gcpWith(pool("dataDisks: [{name: a, mountPath: /a, sizeGiB: 10, type: gp3}]")), "dataDisks[0].type: machine type n2-standard-2 does not support"},
+		{gcpWith(pool("machineType: n1-standard-4, " + t4)), ""},
+		{gcpWith(pool(t4)), "n2-standard-2 cannot have GPUs; choose an accelerated type, such as g6.xlarge on AWS or g2-standard-4 on GCP"},
+		{gcpWith(pool("machineType: g1-small, " + t4)), "cannot have GPUs"},
+		{gcpWith(pool("machineType: g2-standard-4, " + t4)), "type: must be nvidia-l4"},
+		{aws(pool(t4)), "m6i.large cannot have GPUs"},
+		{aws(pool("instanceType: g4dn.xlarge, " + t4)), "count: must be 1"},
+		{aws(", proxyCommand: [tunnel]"), "access.ssh: must be private or public"},
+		{aws(`, proxyCommand: [tunnel, "%x"]`), "proxyCommand[1]: has an unknown token"},
+		{aws(`, proxyCommand: ["nc %h %p"]`), "write each argument as a separate list entry"},
+		{roles("{name: a, serviceAccounts: [a]}"), "namespace"},
+		{roles(`{name: a, namespace: "", serviceAccounts: [a]}`), "namespace"},
+		{roles(`{name: a, namespace: a, serviceAccounts: ["*"]}`), "must be the name of one service account"},
+		{roles("{name: a, namespace: a, serviceAccounts: [a]}, {name: b, namespace: a, serviceAccounts: [a]}"), "the service account a/a"},
+		{aws(", workloadIdentity: {bucket: a.b.c}"), "bucket: must be a bucket name"},
+		{gcpWith(", workloadIdentity: {roles: [{name: a, namespace: a, serviceAccounts: [a]}]}"), "exactly one of projectRoles and impersonate"},
+	} {
+		_, err := spec.Parse("f", []byte(c.text))
+		if (err == nil) != (c.want == "") || err != nil && (!strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "f:10: ")) {
+			t.Errorf("got %v, want %q on line 10", err, c.want)
+		}
+	}
+}
+
+func TestProxyCommandsComeFromTheTrustedCheckout(t *testing.T) {
+	with := func(command string) []byte {
+		return []byte(strings.Replace(aws(", proxyCommand: "+command), "sshFrom", "ssh: private, sshFrom", 1))
+	}
+	checkout := t.TempDir()
+	if err := os.WriteFile(filepath.Join(checkout, "dev.yaml"), with("[./tunnel, a]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ path, command, want string }{
+		{"dev.yaml", "[./tunnel, a]", ""},
+		{"dev.yaml", "[./tunnel, b]", "review the command, and merge it in a separate pull request"},
+		{"new.yaml", "[./tunnel, a]", "is new or differs"},
+		{"../dev.yaml", "[./tunnel, a]", "below the working directory"},
+	} {
+		s, err := spec.Parse(c.path, with(c.command))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = s.RestrictProxyCommands(checkout)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) || err == nil && s.ProxyDir() != checkout {
+			t.Errorf("%+v: error %v, directory %s", c, err, s.ProxyDir())
+		}
+	}
+}
