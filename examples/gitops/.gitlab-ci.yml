@@ -2,6 +2,11 @@
 default:
   tags: [clusterctl]
 
+# By default, a newer commit cancels a pipeline whose up job still waits for its resource group.
+workflow:
+  auto_cancel:
+    on_new_commit: none
+
 # Anyone can open a merge request, so this job gets no protected variables.
 check:
   tags: [check]

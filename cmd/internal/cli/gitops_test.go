@@ -47,7 +47,7 @@ func play(calls string, args []string) int {
 		return 99
 	}
 	s := Streams{In: strings.NewReader(""), Out: os.Stdout, Err: os.Stderr}
-	if args[0] == "spec" {
+	if args[0] == "spec" || os.Getenv(playCode) == "real" {
 		return Execute(context.Background(), args, s)
 	}
 	// The command line is held against the real program's.

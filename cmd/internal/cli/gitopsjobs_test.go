@@ -1,7 +1,9 @@
 package cli
 
 import (
+	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -58,7 +60,7 @@ func TestPipelinesLeaveTimeToSaveTheState(t *testing.T) {
 		for i, step := range job.Steps {
 			if strings.Contains(step.Run, "save-state") {
 				checked++
-				if work := job.Steps[i-1].Minutes; work == 0 || work+10 > job.Minutes {
+				if work := job.Steps[i-1].Minutes; work == 0 || work > 360 || work+10 > job.Minutes {
 					t.Errorf("GitHub job %s: the work may take %d of %d minutes", name, work, job.Minutes)
 				}
 			}
@@ -66,5 +68,43 @@ func TestPipelinesLeaveTimeToSaveTheState(t *testing.T) {
 	}
 	if checked < 4 {
 		t.Errorf("found only %d jobs that save the state", checked)
+	}
+}
+
+func TestPipelineJobsWithCredentialsHaveTheSameSecrets(t *testing.T) {
+	text, err := os.ReadFile(gitopsExample + ".github/workflows/clusters.yaml")
+	noError(t, err)
+	jobs := strings.Count(string(text), "environment: clusters")
+	for _, secret := range regexp.MustCompile(`secrets\.\w+`).FindAllString(string(text), -1) {
+		if n := strings.Count(string(text), secret); n != jobs {
+			t.Fatalf("%d of %d jobs have %s", n, jobs, secret)
+		}
+	}
+}
+
+func TestPipelineOnGitLabCancelsNoWaitingJob(t *testing.T) {
+	if _, gitlab := pipelines(t); fmt.Sprint(gitlab["workflow"]) != "map[auto_cancel:map[on_new_commit:none]]" {
+		t.Errorf("workflow: %v", gitlab["workflow"])
+	}
+}
+
+func TestPipelinesRunNoProxyCommandThatARequestChanged(t *testing.T) {
+	github, gitlab := pipelines(t)
+	for name, job := range map[string]string{
+		"GitHub": "git merge --quiet --no-ff --message merge change\n" + strings.Join(githubScripts(t, github, "plan")[:2], "\n"),
+		"GitLab": gitlabScript(gitlab, "plan")[0],
+	} {
+		c := newCheckout(t, "real")
+		c.env = append(c.env, "GIT_AUTHOR_NAME=x", "GIT_COMMITTER_NAME=x", "EMAIL=x@example.com")
+		out := c.bash(t, exitUsage, c.dir, `echo '{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3},
+  provider: {ssh: {proxyCommand: [echo, reviewed]}}, controlPlane: {hosts: [{name: cp, address: 192.0.2.1}]}}}' >clusters/dev.yaml
+git commit --quiet --all --message proxy; git push --quiet origin main; CI_COMMIT_SHA=$(git rev-parse HEAD)
+git checkout --quiet -b change; sed -i s/reviewed/changed/ clusters/dev.yaml; echo 'exit 9' >ci/pipeline.sh
+git commit --quiet --all --message change; git push --quiet origin HEAD:refs/merge-requests/7/head; COMMIT=$(git rev-parse HEAD)
+git checkout --quiet main; trap 'cat plan.md' EXIT
+`+job)
+		if !strings.Contains(out, "proxyCommand is new or differs") {
+			t.Errorf("%s: %s", name, out)
+		}
 	}
 }

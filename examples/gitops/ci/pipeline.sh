@@ -111,7 +111,12 @@ esac
 
 case $job in
 check) clusterctl spec validate clusters/ ;;
-plan) clusterctl plan clusters/ -o markdown >plan.md ;;
+plan)
+  # HEAD is the main branch, and clusters/ has the request's files. Proxy commands and their scripts must come from HEAD.
+  mkdir "$work/trusted"
+  git archive HEAD | tar -x -C "$work/trusted"
+  CLUSTERCTL_TRUSTED_CHECKOUT=$work/trusted clusterctl plan clusters/ -o markdown >plan.md
+  ;;
 up)
   # A retry pulls new commits, so it must start with staging again.
   find_specs

@@ -46,7 +46,13 @@ jobs:
       - name: Verify the reviewed commit
         env:
           COMMIT: ${{ inputs.commit }}
-        run: test "$(git rev-parse HEAD^2)" = "$COMMIT"
+        run: |
+          test "$(git rev-parse HEAD^2)" = "$COMMIT"
+          # Plan the result of the merge, but with the scripts and the state of main.
+          merged=$(git rev-parse HEAD)
+          git fetch --quiet origin refs/heads/main
+          git reset --quiet --hard FETCH_HEAD
+          git checkout --quiet --no-overlay "$merged" -- clusters ':(exclude)clusters/.clusterctl'
       - name: Plan
         env:
           CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
@@ -75,13 +81,13 @@ jobs:
       group: clusters
       cancel-in-progress: false
       queue: max
-    timeout-minutes: 720
+    timeout-minutes: 390
     steps:
       - uses: actions/checkout@v4
         with:
           ref: ${{ github.ref }} # The branch tip has the previous run's state.
       - name: Apply the specs
-        timeout-minutes: 690 # This leaves time to save the state.
+        timeout-minutes: 360 # GitHub's maximum for a step. The job has more time, to save the state.
         env:
           CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
           SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
@@ -139,13 +145,13 @@ jobs:
       group: clusters
       cancel-in-progress: false
       queue: max
-    timeout-minutes: 720
+    timeout-minutes: 390
     steps:
       - uses: actions/checkout@v4
         with:
           ref: ${{ github.ref }}
       - name: Rotate the certificates
-        timeout-minutes: 690
+        timeout-minutes: 360
         env:
           CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
           SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
@@ -168,13 +174,13 @@ jobs:
       group: clusters
       cancel-in-progress: false
       queue: max
-    timeout-minutes: 720
+    timeout-minutes: 390
     steps:
       - uses: actions/checkout@v4
         with:
           ref: ${{ github.ref }}
       - name: Replace unhealthy workers
-        timeout-minutes: 690
+        timeout-minutes: 360
         env:
           CLUSTERCTL_AGE_IDENTITY: ${{ secrets.CLUSTERCTL_AGE_IDENTITY }}
           SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
@@ -199,4 +205,6 @@ jobs:
           SSH_PRIVATE_KEY: ${{ secrets.SSH_PRIVATE_KEY }}
           AWS_ACCESS_KEY_ID: ${{ secrets.AWS_ACCESS_KEY_ID }}
           AWS_SECRET_ACCESS_KEY: ${{ secrets.AWS_SECRET_ACCESS_KEY }}
+          REGISTRY_CONFIG: ${{ secrets.REGISTRY_CONFIG }}
+          PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
         run: ci/pipeline.sh audit
