@@ -17,6 +17,18 @@ func (a *Adoption) importSpec(t *testing.T, file string) Result {
 	return a.CLI(t, "spec", "import", file, "--host", "root@"+k.Inventory.Hosts[0].Address.String(), "--key", k.KeyPath, "--known-hosts", k.KnownHostsPath)
 }
 
+// VerifyImportWithoutBundle requires that an import warns about its omitted checks only if the cache has no bundle.
+func (a *Adoption) VerifyImportWithoutBundle(t *testing.T) {
+	t.Helper()
+	const warning = "the component arguments were not checked"
+	if r := a.importSpec(t, filepath.Join(t.TempDir(), "with.yaml")).Exits(t, 0); mentions(r.Stdout+r.Stderr, warning) {
+		t.Errorf("the import ignores the bundle:\n%s", r.Stderr)
+	}
+	defer func(env []string) { a.Env = env }(a.Env)
+	a.Env = append(a.Env, "CLUSTERCTL_CACHE="+t.TempDir())
+	a.importSpec(t, filepath.Join(t.TempDir(), "without.yaml")).Exits(t, 0).Says(t, warning)
+}
+
 // resolve requires that a command reports one obstacle of each edit, and fixes those. Without any, it does not run the command.
 func (a *Adoption) resolve(t *testing.T, hosts []inventory.Host, obstacle func(kubeadm.Edit) kubeadm.Obstacle, command func() Result) {
 	t.Helper()

@@ -124,10 +124,11 @@ func onNodes(ctx context.Context, in Input, check func(inventory.Host, host.Host
 	return slices.Concat(found...), err
 }
 
-// WithoutBundle is Plan without the checks that need binaries.
-func WithoutBundle(ctx context.Context, op Operation, in Input) ([]finding.Finding, error) {
+// Import runs the checks that block an adoption, and the one for the files that new hosts lack.
+func Import(ctx context.Context, op Operation, in Input) ([]finding.Finding, error) {
 	in.Operation = op
 	return run(ctx, in, func(c Check) bool {
-		return (c.Blocks&op != 0 || c.Code == SpecFiles) && !slices.Contains([]string{"arguments", "bundle", "upgrade-arguments"}, c.Code)
+		needsBundle := slices.Contains([]string{"arguments", "bundle", "upgrade-arguments"}, c.Code)
+		return (c.Blocks&op != 0 || c.Code == SpecFiles) && (!needsBundle || len(in.Bundles) > 0)
 	})
 }

@@ -19,7 +19,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"clusterctl/cmd/internal/view"
+	"clusterctl/components/bundle"
 	"clusterctl/components/release"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kubeadm"
 	"clusterctl/provision/host"
@@ -134,7 +136,8 @@ func (i *specImport) checkAdoption(ctx context.Context, result kubeadm.Result) (
 		return nil // The translation has reported why.
 	}
 	err := i.on(i.file, func(s *session) (err error) {
-		s.Login = i.fleet.Open // Its keys are already unlocked.
+		s.Login = i.fleet.Open           // Its keys are already unlocked.
+		s.Bundle = s.completeLocalBundle // An import neither downloads nor builds a bundle.
 		found, err = s.CheckImport(ctx, result)
 		return err
 	})
@@ -142,6 +145,19 @@ func (i *specImport) checkAdoption(ctx context.Context, result kubeadm.Result) (
 		return []finding.Finding{{Check: kubeadm.Check, Severity: finding.SeverityError, Message: "cannot plan the adoption: " + err.Error()}}
 	}
 	return found
+}
+
+// completeLocalBundle opens a bundle on this machine. One that lacks an artifact for the spec counts as not built.
+func (s *session) completeLocalBundle(kubernetes, arch string) (*bundle.Bundle, error) {
+	b, err := s.localBundle(kubernetes, arch)
+	if err != nil {
+		return nil, err
+	}
+	lacks, err := cluster.MissingArtifacts(s.Spec, b)
+	if len(lacks) > 0 {
+		return nil, &bundle.NotBuiltError{Kubernetes: kubernetes, OS: b.OS, Arch: arch}
+	}
+	return b, err
 }
 
 // completeSettings applies --host and --bastion to the SSH settings, and returns the address of the first host.
