@@ -51,8 +51,8 @@ func TestAdoptAllEditsAndAddAHost(t *testing.T) {
 	a.PruneImages(t)
 	a.Adopt(t, "--rollback")
 	a.VerifyRolledBack(t)
-	a.Adopt(t)
-	a.CLI(t, "adopt", a.Spec, "--finalize", "--yes").Exits(t, 1).Says(t, "/etc/site-admission/hook.conf")
+	a.Adopt(t).Says(t, `this will block "adopt --finalize"`)
+	a.CLI(t, "adopt", a.Spec, "--finalize", "--yes").Exits(t, 1).Says(t, "/etc/site-admission/hook.conf, uses /etc/kubernetes/ssl/apiserver.crt")
 	a.PrepareFinalizing(t)
 	t.Log(a.Adopt(t, "--finalize").Stdout)
 	a.VerifyPodsKept(t)
@@ -70,6 +70,7 @@ func TestAdoptionSurvivesFailedRollbacksAndFinalizing(t *testing.T) {
 		a.VerifyAccess(t)
 	}
 	const saved = " /var/lib/clusterctl/kubeadm/etcd.yaml"
+	a.VerifyImportWithoutBundle(t)
 	a.Adopt(t)
 
 	shell("mv /usr/bin/kubelet /etc/kubernetes/pki/etcd/peer.key /root; crictl --timeout 60s rmi $(sed -n 's/^ *image: //p'" + saved + ")")

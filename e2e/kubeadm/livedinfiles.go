@@ -27,7 +27,7 @@ func fileUserEdits() []Edit {
 echo '{"apiVersion": "kubelet.config.k8s.io/v1", "kind": "CredentialProviderConfig", "providers": [
 {"name": "site", "matchImages": ["site.test"], "defaultCacheDuration": "1m", "apiVersion": "credentialprovider.kubelet.k8s.io/v1"}]}' >/etc/providers.json`
 	return []Edit{
-		{Name: "image policy", Named: "the admission configuration, through /etc/site-admission/hook.conf, uses /etc/kubernetes/pki/apiserver.crt",
+		{Name: "image policy", Named: "the admission configuration, through /etc/site-admission/hook.conf, uses /etc/kubernetes/",
 			Finalize: Obstacle{"point it at /etc/kubernetes/pki/apiserver.pem", onControlPlane + `sed -i -E 's/apiserver\.(crt|key)/apiserver.pem/g' /etc/site-admission/hook.conf`},
 			ControlPlanes: `mkdir /etc/site-admission; cd /etc/site-admission; pki=$(readlink -m /etc/kubernetes/pki)
 cat >config.yaml <<END

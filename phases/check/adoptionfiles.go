@@ -35,6 +35,8 @@ type fileChange struct {
 	effect string // follows "which"
 	paths  []string
 	blocks bool // if a component uses one of the paths
+	// blocksLater is set if a component that uses one of the paths will block finalizing.
+	blocksLater bool
 	// namedOnly omits the users that name only the directory of a path.
 	namedOnly bool
 }
@@ -124,7 +126,7 @@ func forwardChanges(ctx context.Context, in Input, h inventory.Host, files *file
 		{effect: "the adoption removes", paths: moved, blocks: true},
 		{effect: "the adoption replaces", paths: overwritten, blocks: true},
 		{effect: "the adoption replaces", paths: exchanged},
-		{effect: "finalizing deletes", paths: deleted, blocks: finalizing},
+		{effect: "finalizing deletes", paths: deleted, blocks: finalizing, blocksLater: !finalizing},
 	}, fileuse.Settings(n), err
 }
 
@@ -152,9 +154,11 @@ func (c fileChange) affects(u fileuse.User, files *fileuse.Files) (f finding.Fin
 		i := slices.IndexFunc(u.Paths, func(used string) bool { return files.Reaches(used, file) })
 		switch {
 		case i >= 0:
-			named, through, successors = append(named, file), append(through, u.Through[u.Paths[i]]), append(successors, adoption.Successor(file))
-		case u.Kind != fileuse.Component && !c.namedOnly && usesDirectoryOf(u, file, files):
-			nearby = append(nearby, file)
+			named, through, successors = append(named, asWritten(u.Paths[i], file)), append(through, u.Through[u.Paths[i]]), append(successors, adoption.Successor(file))
+		case u.Kind != fileuse.Component && !c.namedOnly:
+			if written := inUsedDirectory(u, file, files); written != "" {
+				nearby = append(nearby, written)
+			}
 		}
 	}
 	f = finding.Finding{Check: "kubeadm-files", Severity: finding.SeverityWarning, Remedy: "point it at a file that stays; docs/guides/kubeadm.md lists clusterctl's files"}
@@ -176,17 +180,29 @@ func (c fileChange) affects(u fileuse.User, files *fileuse.Files) (f finding.Fin
 	if c.blocks && u.Kind == fileuse.Component {
 		f.Severity = finding.SeverityError
 	}
+	if c.blocksLater && u.Kind == fileuse.Component {
+		f.Message += `; this will block "adopt --finalize"`
+	}
 	return f, true
 }
 
-// usesDirectoryOf ignores general directories, such as /etc and the kubelet's, which many agents mount for other files.
-func usesDirectoryOf(u fileuse.User, file string, files *fileuse.Files) bool {
+// asWritten names a changed file. If its user reaches it through a link, the user's path comes first.
+func asWritten(used, file string) string {
+	if fileuse.Within(used, file) {
+		return file
+	}
+	return fmt.Sprintf("%s (linked with %s)", used, file)
+}
+
+// inUsedDirectory returns the path of a file below a directory that the user names, or "". It ignores general
+// directories, such as /etc and the kubelet's, which many agents mount for other files.
+func inUsedDirectory(u fileuse.User, file string, files *fileuse.Files) string {
 	for dir := path.Dir(file); fileuse.Within(dir, components.KubernetesDir, "/etc/containerd"); dir = path.Dir(dir) {
-		if slices.ContainsFunc(u.Paths, func(used string) bool { return files.Target(used) == files.Target(dir) }) {
-			return true
+		if i := slices.IndexFunc(u.Paths, func(used string) bool { return files.Target(used) == files.Target(dir) }); i >= 0 {
+			return path.Join(u.Paths[i], strings.TrimPrefix(file, dir))
 		}
 	}
-	return false
+	return ""
 }
 
 // somePaths lists the first distinct paths, and counts the others.

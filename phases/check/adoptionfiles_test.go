@@ -111,14 +111,14 @@ func TestFinalizeFindsTheUsersOfDeletedFilesOnHosts(t *testing.T) {
 		"setting": {"/etc/hook.conf", "client-certificate: /etc/kubernetes/pki/apiserver.crt", "error: --hook of kube-apiserver, through /etc/hook.conf, " + certificate +
 			"; after the adoption and before you finalize it, point it at /etc/kubernetes/pki/apiserver.pem for both the certificate and the key"},
 		"relative path":     {"/etc/hook.conf", "client-certificate: kubernetes/pki/apiserver.crt", "error: " + certificate},
-		"linked directory":  {"/etc/hook.conf", "client-certificate: /etc/kubernetes/ssl/apiserver.crt", "error: " + certificate},
-		"linked file":       {"/etc/hook.conf", "->kubernetes/ssl/apiserver.crt", "error: " + certificate},
+		"linked directory":  {"/etc/hook.conf", "client-certificate: /etc/kubernetes/ssl/apiserver.crt", "error: uses /etc/kubernetes/ssl/apiserver.crt (linked with /etc/kubernetes/pki/apiserver.crt), which"},
+		"linked file":       {"/etc/hook.conf", "->kubernetes/ssl/apiserver.crt", "error: uses /etc/hook.conf (linked with /etc/kubernetes/pki/apiserver.crt), which"},
 		"drop-in":           {"/etc/systemd/system/kubelet.service.d/a.conf", "ConditionPathExists=/var/lib/kubelet/config.yaml", "error: config.yaml"},
 		"registry":          {"/etc/containerd/certs.d/r/hosts.toml", `client = "/var/lib/kubelet/pki/kubelet.crt"`, "error: uses /var/lib/kubelet/pki,"},
 		"unit":              {"/usr/lib/systemd/system/a.service", "ExecStart=/bin/a --cert=/etc/kubernetes/pki/apiserver.crt", "warning: a.service " + certificate},
 		"variable":          {"/opt/job", "K=/etc/kubernetes\nPKI=$K/pki\ncurl --cert \"${PKI}\"/apiserver.crt", "warning: /etc/cron.d/job, through /opt/job, " + certificate},
 		"working directory": {"/opt/job", "cd /var/lib/kubelet && cat config.yaml", "warning: config.yaml"},
-		"directory":         {"/opt/job", "tar c /etc/kubernetes/ssl", "warning: uses a directory from which finalizing deletes"},
+		"directory":         {"/opt/job", "tar c /etc/kubernetes/ssl", "warning: uses a directory from which finalizing deletes /etc/kubernetes/ssl/apiserver.crt"},
 		"comment":           {"/opt/job", "# /etc/kubernetes/pki/apiserver.crt", ""},
 		"URL":               {"/etc/hook.conf", "server: https://a.test/etc/kubernetes/pki/apiserver.crt", ""},
 		"kubeadm's unit":    {"/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf", "ExecStart=kubelet --config=/var/lib/kubelet/config.yaml", ""},
@@ -130,6 +130,14 @@ func TestFinalizeFindsTheUsersOfDeletedFilesOnHosts(t *testing.T) {
 			requireResults(t, fileUsers, in, slices.Collect(strings.Lines(tc.want))...)
 		})
 	}
+}
+
+func TestAdoptionSaysWhichUsersWillBlockFinalizing(t *testing.T) {
+	const certificate = "/etc/kubernetes/pki/apiserver.crt"
+	in := adoptionStep(t, cluster.Convert, map[string]string{certificate: "x", "/etc/cron.d/job": "@daily root cat " + certificate})
+	in.Cluster.Spec.Spec.Kubernetes.APIServerArgs = map[string]string{"hook": certificate}
+	requireResults(t, fileUsers, in, `warning: which finalizing deletes; this will block "adopt --finalize"; after the adoption`,
+		"warning: /etc/cron.d/job uses "+certificate+", which finalizing deletes; after the adoption")
 }
 
 func TestAdoptionNamesTheWorkloadsThatMountChangedFiles(t *testing.T) {

@@ -62,12 +62,16 @@ func parseFlags(args []string) flags {
 	return out
 }
 
+// repeatedSuffix ends the name of the setting that holds the earlier values of a repeated flag.
+const repeatedSuffix = " repeated"
+
 // overridden returns a setting for each flag of which only the last of several values applies.
 func overridden(args []string) map[string]string {
 	out, last := map[string]string{}, parseFlags(args)
 	for name, value := range eachFlag(args) {
 		if value != last[name] && !listFlag.MatchString(name) {
-			out["--"+name+" repeated"] = value
+			key := "--" + name + repeatedSuffix
+			out[key] = strings.TrimPrefix(out[key]+" and "+value, " and ")
 		}
 	}
 	return out

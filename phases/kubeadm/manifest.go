@@ -32,6 +32,9 @@ type pod struct {
 	flags    flags
 	mounts   map[string]string // host paths by mount path
 	used     map[string]bool   // the mounts through which the component reads or writes a known file
+
+	// Messages quote the flags and mounts as the manifest has them, before links are resolved.
+	writtenFlags, writtenMounts map[string]string
 }
 
 func (m *Machine) pod(name string) *pod {
@@ -41,12 +44,14 @@ func (m *Machine) pod(name string) *pod {
 	}
 	c := p.manifest.Spec.Containers[0]
 	p.flags = parseFlags(slices.Concat(c.Command, c.Args))
+	p.writtenFlags, p.writtenMounts = maps.Clone(p.flags), map[string]string{}
 	for _, mount := range c.VolumeMounts {
 		at := path.Clean(mount.MountPath)
 		p.mounts[at] = ""
 		for _, v := range p.manifest.Spec.Volumes {
 			if v.Name == mount.Name && v.HostPath != nil {
-				p.mounts[at] = m.canonical(path.Join(v.HostPath.Path, mount.SubPath))
+				p.writtenMounts[at] = path.Join(v.HostPath.Path, mount.SubPath)
+				p.mounts[at] = m.canonical(p.writtenMounts[at])
 			}
 		}
 	}
@@ -140,7 +145,7 @@ func (t *translation) carry(p *pod) map[string]string {
 		value := p.flags[name]
 		if spec.OwnsArg(p.name, name) {
 			t.block(p.machine, cmp.Or(relocation(p.name, name), remedy.Textf("restore kubeadm's default for the flag in %s on every control-plane host", manifest)),
-				"%s runs with --%s=%s, which the spec cannot express", p.name, name, p.flags.take(name))
+				"%s runs with --%s=%s, which the spec cannot express", p.name, name, cmp.Or(p.writtenFlags[name], p.flags.take(name)))
 		} else {
 			p.flags[name] = t.toHost(p, value)
 		}
@@ -148,7 +153,7 @@ func (t *translation) carry(p *pod) map[string]string {
 	for _, at := range slices.Sorted(maps.Keys(p.mounts)) {
 		if stock := slices.Contains(stockMounts(), p.machine.canonical(at)); stock && p.mounts[at] != p.machine.canonical(at) || !stock && !p.used[at] {
 			t.block(p.machine, remedy.Textf("remove the volume from %s, because the component will run on the host", manifest),
-				"%s mounts %s at %s, and clusterctl cannot tell what depends on it", p.name, cmp.Or(p.mounts[at], "a volume"), at)
+				"%s mounts %s at %s, and clusterctl cannot tell what depends on it", p.name, cmp.Or(p.writtenMounts[at], "a volume"), at)
 		}
 	}
 	return p.flags

@@ -102,8 +102,13 @@ func compare(before, after settings) (out []difference) {
 func (d difference) String() string {
 	const longest = 80
 	_, name, _ := strings.Cut(d.key, " ")
-	switch {
-	case !strings.HasPrefix(d.from, hiddenPrefix) && !strings.HasPrefix(d.to, hiddenPrefix) && max(len(d.from), len(d.to)) <= longest:
+	shown := !strings.HasPrefix(d.from, hiddenPrefix) && !strings.HasPrefix(d.to, hiddenPrefix) && max(len(d.from), len(d.to)) <= longest
+	switch flag, repeated := strings.CutSuffix(name, repeatedSuffix); {
+	case repeated && shown:
+		return fmt.Sprintf("%s (repeated, keeps its last value and drops %s)", flag, d.from)
+	case repeated:
+		return flag + " (repeated, keeps only its last value)"
+	case shown:
 		return fmt.Sprintf("%s (from %s to %s)", name, orUnset(d.from), orUnset(d.to))
 	case d.from == "":
 		return name + " (added)"

@@ -63,7 +63,7 @@ func TestComparisonNamesEveryDifference(t *testing.T) {
 		{withFlags(scheduler, "bind-address-"), "--bind-address (from 0.0.0.0 to 127.0.0.1)", ""},
 		{withFlags(scheduler, "leader-elect=false"), "--leader-elect (from false to true)", ""},
 		{withFlags(etcd, "listen-client-urls=https://0.0.0.0:2379"), "--listen-client-urls (from https://0.0.0.0:2379 to ", ""},
-		{withArgs(apiServer, "--event-ttl=1h", "--event-ttl=2h"), "--event-ttl repeated", "the last value applies; if the flag takes a list, join the values with commas"},
+		{withArgs(apiServer, "--event-ttl=1h", "--event-ttl=2h", "--event-ttl=3h"), "--event-ttl (repeated, keeps its last value and drops 1h and 2h)", "the last value applies; if the flag takes a list, join the values with commas"},
 		{onHosts("cp", func(m *Machine) {
 			m.Files[pkiDir+"etcd/server.crt"], _ = keyPair(x509.Certificate{DNSNames: []string{"etcd.corp.test"}})
 		}), "etcd/server name etcd.corp.test (removed)", "make etcd's clients use the name or the address of the node"},
