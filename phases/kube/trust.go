@@ -65,19 +65,57 @@ func (c *Client) EachDistrusting(ctx context.Context, authorities []byte, moment
 	if err != nil {
 		return err
 	}
+	stalled, err := c.stalledSets(ctx, down, since)
+	if err != nil {
+		return err
+	}
 	err = EachPod(ctx, c, metav1.NamespaceAll, metav1.ListOptions{FieldSelector: "status.phase=Running"}, func(p *corev1.Pod) {
 		late := since[p.Namespace]
 		if moment.After(late) {
 			late = moment
 		}
-		if !down[p.Spec.NodeName] && readsTrust(*p) && beganBefore(*p, late.Add(TrustLag)) {
-			visit(workloadOf(*p, sets.Items), p)
+		if down[p.Spec.NodeName] || !readsTrust(*p) || !beganBefore(*p, late.Add(TrustLag)) {
+			return
+		}
+		if w := workloadOf(*p, sets.Items); stalled[w] != "" {
+			c.OnStalledRestart(w, stalled[w])
+		} else {
+			visit(w, p)
 		}
 	})
 	if err != nil {
 		return fmt.Errorf("cannot list pods: %w", err)
 	}
 	return nil
+}
+
+// stalledSets returns the StatefulSets that were restarted after their namespace got the CAs, and that have a pod on a node
+// that is down, each with that node. Their controller never replaces such a pod, and might not recreate evicted ones.
+func (c *Client) stalledSets(ctx context.Context, down map[string]bool, since map[string]time.Time) (map[Workload]string, error) {
+	out := map[Workload]string{}
+	if len(down) == 0 || c.OnStalledRestart == nil {
+		return out, nil
+	}
+	sets, err := c.AppsV1().StatefulSets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("cannot list StatefulSets: %w", err)
+	}
+	restarted := slices.DeleteFunc(sets.Items, func(s appsv1.StatefulSet) bool {
+		at, err := time.Parse(time.RFC3339, s.Spec.Template.Annotations[restartedAnnotation])
+		return err != nil || at.Before(since[s.Namespace])
+	})
+	if len(restarted) == 0 {
+		return out, nil
+	}
+	err = EachPod(ctx, c, metav1.NamespaceAll, metav1.ListOptions{}, func(p *corev1.Pod) {
+		if down[p.Spec.NodeName] && slices.ContainsFunc(restarted, func(s appsv1.StatefulSet) bool { return metav1.IsControlledBy(p, &s) }) {
+			out[workloadOf(*p, nil)] = p.Spec.NodeName
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cannot list pods: %w", err)
+	}
+	return out, nil
 }
 
 // Restartable reports whether RestartPods can restart the workload.

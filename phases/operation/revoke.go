@@ -7,8 +7,10 @@ import (
 	"maps"
 	"slices"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/kube"
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
@@ -61,10 +63,25 @@ func (o *Operation) excuses(err error) bool {
 	return o.lostWorkers[away.Host]
 }
 
+// warnStalled names the workloads that a revocation has not waited for. The map has the node that stalls each one.
+func (o *Operation) warnStalled(stalled map[string]string) {
+	for _, workload := range slices.Sorted(maps.Keys(stalled)) {
+		o.warn("pods", "%s cannot restart while %s is down, so its other pods may lose access to the API; %s", workload, stalled[workload],
+			remedy.Textf("start the host or remove it from the spec, then run: clusterctl up %s", o.Spec.Path))
+	}
+}
+
 // revoke ends the trust in what the materials have signed. Pods get new tokens and trust the new authority first. A
 // rotation that was begun before would only drop the key before the leaked one, so it comes to its end beforehand.
 func (o *Operation) revoke(ctx context.Context, stored *pki.Secrets, materials []pki.Material) (result *Result, err error) {
-	rotator := o.rotator(&result)
+	rotator, stalled := o.rotator(&result), map[string]string{}
+	rotator.Inspect = func(ctx context.Context, do func(*access.Clients) error) error {
+		return o.withClients(ctx, func(c *access.Clients) error {
+			c.Kube.OnStalledRestart = func(w kube.Workload, node string) { stalled[w.String()] = node }
+			return do(c)
+		})
+	}
+	defer o.warnStalled(stalled)
 	begun := slices.DeleteFunc(slices.Clone(materials), func(m pki.Material) bool { return stored.Stage(m) == pki.Idle })
 	for _, some := range [][]pki.Material{begun, materials} {
 		used := slices.DeleteFunc(slices.Clone(some), func(m pki.Material) bool { return !rotation.UsedByOthers(m) })
