@@ -43,3 +43,18 @@ func TestObjectsOfAnAPIThatIsDownAreUnknownOnceEtcdHasData(t *testing.T) {
 		t.Errorf("without a quorum: fact %+v, errors %v", out.Facts[node.Key()], out.Errors)
 	}
 }
+
+func TestEtcdWithoutDataIsDownOnlyIfAnAPIServerRuns(t *testing.T) {
+	inv := inventory.Inventory{Hosts: []inventory.Host{{Name: "cp", Role: inventory.ControlPlane}}}
+	clients := &access.Clients{Cluster: &cluster.Model{Desired: cluster.Desired{Spec: &spec.Cluster{}, Inventory: inv}}}
+	for _, runs := range []bool{false, true} {
+		s := survey{Clients: clients, snapshot: cluster.Snapshot{Facts: resource.Facts{
+			resource.Aside{Host: "cp"}.Key():                                resource.Gone(),
+			resource.Unit{Host: "cp", Name: "etcd.service"}.Key():           {Exists: true},
+			resource.Unit{Host: "cp", Name: "kube-apiserver.service"}.Key(): {Active: runs},
+		}}}
+		if err := s.observeEtcd(t.Context(), nil); err != nil || s.snapshot.EtcdDown != runs {
+			t.Errorf("API server runs: %v, etcd is down: %v, error %v", runs, s.snapshot.EtcdDown, err)
+		}
+	}
+}

@@ -18,7 +18,12 @@ import (
 func (s *survey) observeEtcd(ctx context.Context, early <-chan etcdapi.Members) error {
 	c, out := s.Cluster, &s.snapshot
 	runs := cluster.Runs(c, out.Facts, "etcd.service") || s.hasOutgoingMember()
-	if c.Inventory.ExternalEtcd || !runs && !s.mayHaveData() {
+	if c.Inventory.ExternalEtcd {
+		return nil
+	}
+	if !runs && !s.mayHaveData() {
+		// A restore still queries the API, which shows whether the cluster has members that the state does not know.
+		out.EtcdDown = c.Restore == nil && s.wasServing()
 		return nil
 	}
 	list, err := etcdapi.Members(nil), errors.New("no etcd member is running")
@@ -43,6 +48,14 @@ func (s *survey) observeEtcd(ctx context.Context, early <-chan etcdapi.Members) 
 	out.CertificatesExpired = etcdapi.Expired(ctx, endpoints, credentials)
 	probe.Wait()
 	return ctx.Err()
+}
+
+// wasServing reports whether an API server runs and a member's unit is installed, which rules out a new cluster.
+func (s *survey) wasServing() bool {
+	facts := s.snapshot.Facts
+	return cluster.Runs(s.Cluster, facts, "kube-apiserver.service") && slices.ContainsFunc(s.Cluster.Inventory.Members(), func(h inventory.Host) bool {
+		return facts[resource.Unit{Host: h.Name, Name: "etcd.service"}.Key()].Exists
+	})
 }
 
 // hasOutgoingMember reports whether a host has etcd data although the spec runs no member there. That member may still run.
