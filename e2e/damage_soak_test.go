@@ -67,6 +67,7 @@ var secondEtcd = damage{name: "SecondEtcdCluster", diagnosis: []string{"runs a s
 
 var controlPlaneDamage = []damage{
 	divergedData, lostDataDisk,
+	// https://github.com/etcd-io/etcd/issues/10722
 	{name: "CorruptEtcdDatabase", diagnosis: []string{"etcd is in a crash loop", "its last error was: "},
 		inflict: onTarget("systemctl stop etcd && " + shred("/var/lib/etcd/member/snap/db") + " && systemctl start --no-block etcd")},
 	{name: "DeletedWriteAheadLog", diagnosis: []string{"the etcd data is missing"},
@@ -93,9 +94,11 @@ var clusterDamage = []damage{
 	{name: "DeletedDefaultBindings", diagnosis: []string{"restart an API server, which recreates the default roles and bindings: clusterctl up "},
 		inflict: withKubectl("delete", "--raw", "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings")},
 	{name: "DeletedClusterDNS", diagnosis: []string{"coredns"}, inflict: withKubectl("delete", "--namespace=kube-system", "deployment/coredns", "configmap/coredns")},
+	// https://github.com/etcd-io/etcd/issues/9992
 	{name: "FullEtcd", diagnosis: []string{"NOSPACE"}, inflict: func(t *testing.T, s *damageSite, target string) {
 		s.raise(t, etcdserverpb.AlarmType_NOSPACE, s.memberID(t, target))
 	}},
+	// An alarm outlives its member: https://github.com/etcd-io/etcd/issues/14379
 	{name: "AlarmOfARemovedMember", diagnosis: []string{"clear the alarm: clusterctl ssh ", " alarm disarm"}, inflict: func(t *testing.T, s *damageSite, _ string) {
 		s.raise(t, etcdserverpb.AlarmType_CORRUPT, 1)
 	}},
@@ -103,7 +106,7 @@ var clusterDamage = []damage{
 	{name: "LostState", diagnosis: []string{"has no state"}, inflict: loseState},
 	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members have lost their data, rebuild etcd from the others: clusterctl etcd restore "}, loss: restoreLoses,
 		inflict: onPlanes(2, loseData)},
-	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd data is missing on every", "--from cp-1:latest"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
+	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd has no quorum", "etcd data is missing on every", "--from cp-1:latest"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
 		onPlanes(3, "systemctl start etcd-backup.service")(t, s, target)
 		onPlanes(3, loseData)(t, s, target)
 	}},
@@ -114,6 +117,7 @@ var clusterDamage = []damage{
 
 var workerDamage = []damage{
 	corruptRuntime,
+	// https://github.com/kubernetes/kubernetes/issues/135711
 	{name: "CorruptKubeletCheckpoint", diagnosis: []string{"kubelet is in a crash loop", "its last error was: "},
 		inflict: onTarget("systemctl stop kubelet && echo garbage >/var/lib/kubelet/allocated_pods_state && systemctl start --no-block kubelet")},
 	{name: "TruncatedBinary", diagnosis: []string{"containerd"},
@@ -218,12 +222,34 @@ spec:
 `}.Run(t).Exits(t, 0)
 }
 
-func revokeWithout(t *testing.T, s *damageSite, worker string) {
+// statefulOnWorkers runs a StatefulSet with one pod that reads the cluster CA on each of the two workers.
+func (s *damageSite) statefulOnWorkers(t *testing.T) {
+	t.Helper()
+	harness.Command{Args: []string{"kubectl", s.Spec, "--", "apply", "-f", "-"}, Stdin: `apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: queue}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: queue}}
+  template:
+    metadata: {labels: {app: queue}}
+    spec:
+      automountServiceAccountToken: true
+      affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: queue}}}]}}
+      containers: [{name: pause, image: "` + release.PauseImage + `"}]
+`}.Run(t).Exits(t, 0)
+	s.Kubectl(t, "rollout", "status", "statefulset/queue", "--timeout=2m")
+}
+
+func revokeWithout(t *testing.T, s *damageSite, _ string) {
 	s.everywhere(t)
+	s.statefulOnWorkers(t)
+	worker := s.Kubectl(t, "get", "pod/queue-1", "--output=jsonpath={.spec.nodeName}") // A rolling update starts with this pod.
 	s.Kubectl(t, "rollout", "status", "daemonset/everywhere", "--timeout=2m")
 	leaked, _ := s.Secrets(t).Leaf("", pki.Admin)
 	s.rack.PowerOff(t, worker)
-	s.CLI(t, "certs", "revoke", s.Spec, "--leaked", "kubeconfig", "--yes").Exits(t, 0).Says(t, "when the host is back, run: clusterctl up ")
+	s.CLI(t, "certs", "revoke", s.Spec, "--leaked", "kubeconfig", "--yes").Exits(t, 0).Says(t, "when the host is back, run: clusterctl up ",
+		"statefulset default/queue cannot restart while "+worker+" is down", "start the host or remove it from the spec, then run: clusterctl up ")
 	for _, plane := range s.Inventory(t).ControlPlanes() {
 		api := kubernetes.NewForConfigOrDie(&rest.Config{Host: components.URL("https", plane.Address.String(), components.APIServerPort),
 			TLSClientConfig: rest.TLSClientConfig{CAData: s.Secrets(t).Trusted(pki.ClusterCA), CertData: leaked.CertPEM, KeyData: leaked.KeyPEM.Reveal()}})
@@ -231,7 +257,7 @@ func revokeWithout(t *testing.T, s *damageSite, worker string) {
 			t.Errorf("%s does not reject the leaked certificate: %v", plane.Name, err)
 		}
 	}
-	s.Kubectl(t, "delete", "daemonset/everywhere")
+	s.Kubectl(t, "delete", "daemonset/everywhere", "statefulset/queue")
 	s.powerOn(t, worker)
 }
 

@@ -47,11 +47,13 @@ func newDamageSite(t *testing.T, name string, founders, workers int) *damageSite
 	if err := os.RemoveAll(filepath.Join(harness.Paths.Work, name)); err != nil { // The machines are new.
 		t.Fatal(err)
 	}
-	settings := "  addons: {metrics: none}\n  network: {upstreamDNS: [" + all.Hosts[0].Address.String() + "]}\n" // No DNS query leaves the rack.
+	settings := "  addons: {metrics: none}\n  network: {upstreamDNS: [" + s.rack.NameServer(t) + "]}\n" // No DNS query leaves the rack.
 	s.Cluster = harness.NewCluster(t, name, s.rack.Spec(name, inventory.Inventory{Hosts: append(all.ControlPlanes()[:founders], all.Workers()...)})+settings)
 	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
-	s.Write(t, s.rack.Spec(name, all)+settings)
-	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
+	if founders < len(s.planes) {
+		s.Write(t, s.rack.Spec(name, all)+settings)
+		s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
+	}
 	for _, plane := range s.planes {
 		s.startFiles[plane] = s.Shell(t, plane, "cat "+startFile)
 	}
@@ -99,6 +101,7 @@ func shred(database string) string {
 }
 
 var (
+	// https://github.com/etcd-io/etcd/issues/17084
 	divergedData = damage{name: "DivergedData", inflict: divergeMember, diagnosis: []string{"replace this etcd member: clusterctl replace "}}
 
 	lostDataDisk = damage{name: "LostDataDisk", diagnosis: []string{"has lost its data and cannot safely restart", "the etcd data is missing from /var/lib/etcd/member"},
@@ -107,6 +110,7 @@ var (
 			s.reboot(t, target)
 		}}
 
+	// https://github.com/containerd/containerd/issues/3347
 	corruptRuntime = damage{name: "CorruptContainerdDatabase", diagnosis: []string{"containerd is in a crash loop", "its last error was: ", "if that error points to damaged data in /var/lib/containerd, replace the host: clusterctl replace "},
 		inflict: func(t *testing.T, s *damageSite, target string) {
 			// The volume is mounted where the kubelet mounts those of pods.
