@@ -75,8 +75,8 @@ base-bundle: build ## Build the bundle that "make up" and "make test" use
 
 .PHONY: bundle
 bundle: build ## Build the bundles for "make long" and "make soak", reusing unchanged components
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,conformance
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER) --with storage
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,autoscaler,conformance
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER) --with storage,autoscaler
 
 .PHONY: pulumi
 pulumi: build ## Build the Pulumi CLI for the cloud providers

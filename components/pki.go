@@ -53,6 +53,7 @@ var Certificates = map[string]Certificate{
 	pki.KubeProxy:                {Path: PKIDir + "/kube-proxy-client.pem"},
 	pki.Flannel:                  {Path: PKIDir + "/flannel-client.pem"},
 	pki.Policies:                 {Path: PKIDir + "/policies-client.pem"},
+	pki.Autoscaler:               {Path: PKIDir + "/autoscaler-client.pem", Late: true},
 	pki.VirtualIP:                {Path: PKIDir + "/vip-client.pem"},
 }
 

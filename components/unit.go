@@ -36,6 +36,7 @@ type Service struct {
 	Tables          []string // see resource.Unit
 	Dumps           bool     // core dumps of what it starts are people's; its own would hold keys
 	Confined        bool     // needs no more of its host than its files and the network
+	Hidden          []string // paths that the service cannot access
 	Networks        bool     // sets up its host's network, and needs no more than that beside its files
 	Web             bool     // asks for things outside of the cluster, through the host's web proxy where it has one
 
@@ -75,7 +76,7 @@ func (s Service) Text() ([]byte, error) {
 	data := struct {
 		Description, Type, ExecStart, KillMode, StartTimeout, StopTimeout, RestartSec string
 		EnvironmentFile                                                               string
-		After, Wants, Environment, ExecStartPre                                       []string
+		After, Wants, Environment, ExecStartPre, Hidden                               []string
 		Delegate, Limits, Web, Confined, Networks, Dumps                              bool
 		OOMScoreAdjust                                                                int
 		User                                                                          string
@@ -83,7 +84,7 @@ func (s Service) Text() ([]byte, error) {
 	}{
 		Description: EscapeUnit(s.Description), Type: s.Type, ExecStart: CommandLine(s.Args), After: s.After, Wants: s.Wants,
 		KillMode: "control-group", StartTimeout: seconds(s.StartTimeout, defaultStartTimeout), StopTimeout: seconds(s.StopTimeout, defaultStopTimeout),
-		EnvironmentFile: s.EnvironmentFile, RestartSec: "1s", Delegate: s.Delegate, Limits: s.Limits, Web: s.Web, Confined: s.Confined, Networks: s.Networks, Dumps: s.Dumps, OOMScoreAdjust: s.OOMScore, User: s.User, Reads: s.Reads,
+		EnvironmentFile: s.EnvironmentFile, RestartSec: "1s", Delegate: s.Delegate, Limits: s.Limits, Web: s.Web, Confined: s.Confined, Networks: s.Networks, Dumps: s.Dumps, OOMScoreAdjust: s.OOMScore, User: s.User, Reads: s.Reads, Hidden: s.Hidden,
 	}
 	if s.KillMode != "" {
 		data.KillMode = s.KillMode

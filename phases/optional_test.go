@@ -32,6 +32,11 @@ func TestOptionalComponentsRemoveWhatTheyInstall(t *testing.T) {
 				s.Spec.ControlPlane.VirtualIP = "192.0.2.200"
 			}
 		}},
+		"clusterctl-autoscaler": {ssh, func(s *spec.Cluster, on bool) {
+			if on {
+				s.Spec.Workers[0].Autoscaling = &spec.Autoscaling{Max: 1}
+			}
+		}},
 		"clusterctl-offsite": {ssh, func(s *spec.Cluster, on bool) {
 			if s.Spec.Etcd.BackupBucket = new(spec.Bucket); on {
 				s.Spec.Etcd.BackupUpload = &spec.BackupUpload{InstanceRole: true}

@@ -3,6 +3,7 @@ package phases
 import (
 	"slices"
 
+	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -49,6 +50,9 @@ func backupWaves(c *cluster.Model) ([]engine.Wave, error) {
 		}
 		for _, unit := range append(slices.Clone(cluster.Controllers), "kube-apiserver") {
 			writers = append(writers, resource.NoUnit{Host: h.Name, Name: unit + ".service", Until: until})
+		}
+		if c.Spec.Autoscales() { // It must not act on the record in the backup.
+			writers = append(writers, resource.NoUnit{Host: h.Name, Name: scaling.Name + ".service"})
 		}
 		if c.Hosts[h.Name].Transition == cluster.RetiresMember {
 			writers = append(writers, resource.NoUnit{Host: h.Name, Name: "etcd.service"})

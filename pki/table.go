@@ -25,6 +25,7 @@ const (
 	CloudController          = "cloud-controller"
 	CloudControllerServing   = "cloud-controller-serving"
 	VirtualIP                = "vip"
+	Autoscaler               = "autoscaler"
 	// On every node.
 	Kubelet        = "kubelet"
 	KubeletServing = "kubelet-serving"

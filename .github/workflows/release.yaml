@@ -101,7 +101,7 @@ jobs:
           tar -xzf "clusterctl-$GITHUB_REF_NAME-linux-$ARCH.tar.gz" -C /usr/local
           clusterctl version -o json | jq -r '.kubernetes[]' >versions
           while read -r version; do
-            clusterctl bundle build --kubernetes "$version" --with aws,storage,ingress,loadbalancer </dev/null
+            clusterctl bundle build --kubernetes "$version" --with aws,storage,ingress,loadbalancer,autoscaler </dev/null
           done <versions
       - name: Sign and push the bundles
         env:

@@ -22,6 +22,7 @@ func main() {
 	if os.Args[0] == isolation.SupervisorName {
 		os.Exit(isolation.Supervise(os.Stdin, os.Stdout))
 	}
+	serveLocalPower(context.Background())
 	klog.SetSlogLogger(slog.New(slog.DiscardHandler))       // Kubernetes' clients return what goes wrong, and log it beside
 	log.SetOutput(io.Discard)                               // so does Helm
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a reader that is gone is an error of the write, and ends no run

@@ -127,7 +127,7 @@ func kubeletConfiguration(n components.Node) kubeletv1.KubeletConfiguration {
 		MaxParallelImagePulls:          ptr.To[int32](4),
 		SerializeImagePulls:            ptr.To(false),
 		FailSwapOn:                     ptr.To(n.Spec.Spec.Host.Swap == "disable"),
-		RegisterWithTaints:             RegistrationTaints(n),
+		RegisterWithTaints:             append(RegistrationTaints(n), startupTaints(n)...),
 		OOMScoreAdj:                    ptr.To[int32](-999),
 		EnforceNodeAllocatable:         []string{"pods"},
 		MakeIPTablesUtilChains:         ptr.To(services.Proxied && !services.NFTables),

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"clusterctl/components"
+	"clusterctl/components/autoscaler"
+	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/cloudcontroller"
 	"clusterctl/components/offsite"
 	"clusterctl/components/resource"
@@ -64,6 +66,11 @@ func All() []Component {
 			Name: offsite.Name, RunsOn: inventory.Inventory.RunsEtcd,
 			Enabled: func(s *spec.Cluster) bool { return s.Spec.Etcd.BackupUpload != nil },
 			Absent:  offsite.Absent,
+		},
+		{
+			Name: scaling.Name, RunsOn: controlPlane, Enabled: (*spec.Cluster).Autoscales,
+			Unit: autoscaler.Component{}, Stage: AfterNodes,
+			Certificates: autoscaler.Certificates, Objects: autoscaler.Objects, Absent: autoscaler.Absent,
 		},
 	}
 }

@@ -52,11 +52,12 @@ const (
 	Storage      = "storage"
 	Ingress      = "ingress"
 	LoadBalancer = "loadbalancer"
+	Autoscaler   = "autoscaler"
 	Conformance  = "conformance"
 )
 
 // Parts lists what a bundle may be built with.
-func Parts() []string { return []string{AWS, Storage, Ingress, LoadBalancer, Conformance} }
+func Parts() []string { return []string{AWS, Storage, Ingress, LoadBalancer, Autoscaler, Conformance} }
 
 // Artifact is one file made from a component.
 type Artifact struct {
@@ -116,7 +117,7 @@ func ArchitecturesFrom(own string) []string {
 // sharedComponents are the same for all Kubernetes versions.
 func sharedComponents() []Component {
 	return []Component{containerd(), runc(), cni(), flannelCNI(), flannel(), crictl(), coredns(), pause(), own("balancer"), own("renewal"), own("policies"), ownAt("fetch", "v1.1.0"), Netfilter(), ownAt("vip", "v1.0.1"), offsite(),
-		metricsServer(), localPath(), traefik(), metalLB(), conformanceTools()}
+		metricsServer(), localPath(), traefik(), metalLB(), autoscaler(), conformanceTools()}
 }
 
 // Component gives the component of that name.

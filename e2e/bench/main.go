@@ -57,6 +57,7 @@ var measurements = []measurement{
 	{"backup", "save and restore of a gigabyte on examples/local-ha.yaml, under writes", measureBackup},
 	{"open-backup", "first answer of kubectl from a small and a 1 GB snapshot", measureOpenBackup},
 	{"vip", "rolling reboot and virtual IP failover on examples/local-ha.yaml, under writes", measureVirtualIP},
+	{"autoscaling", "from a Pending pod to a running one on a standby host", measureAutoscaling},
 	{"resume", "up of examples/local.yaml, killed twenty times", measureResume},
 	{"links", "growth from 1 to 3 to 5 control planes and back, with the operator's link cut at random moments", measureLinks},
 	{"bundle", "size of the bundle", measureBundle},

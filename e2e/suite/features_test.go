@@ -16,6 +16,7 @@ import (
 var featureTests = map[string][]string{
 	"Highly available control planes": {"TestHALong/LosingTheEtcdLeaderIsSurvived", "TestEtcdHosts", "TestExternalEtcd", "TestVirtualIPAndReboot/HolderIsPoweredOff"},
 	"Scaling":                         {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted"},
+	"Autoscaling with Karpenter":      {"TestAutoscaling/PoolGrowsAndShrinks"},
 	"Adoption of kubeadm clusters":    {"TestAdoptThreeControlPlanes", "TestAdoptionOfALivedInClusterRollsBack"},
 	"dual stack":                      {"TestWhatIsSaidIsTrue/DualStackCarriesTraffic"},
 	"Files, packages, sysctls":        {"TestWhatIsSaidIsTrue/HostSettingsApplyAndRevert"},

@@ -114,7 +114,7 @@ func Check(ctx context.Context, in Input) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	hosts := in.Cluster.Inventory.Hosts
+	hosts := in.Cluster.Awake(in.Cluster.Inventory.Hosts)
 	all := make([]answer, len(hosts))
 	if err := fanout.Each(ctx, in.Parallel, hosts, func(i int, h inventory.Host) error {
 		all[i] = ask(ctx, in, h, places[h.Name])

@@ -246,7 +246,7 @@ func (j *judge) common(places map[string][]place, answers []answer) {
 	type content struct{ path, sha256 string }
 	var order []content
 	hosts, wanted, asked := map[content][]string{}, map[string]string{}, map[string]int{}
-	for i, h := range j.Cluster.Inventory.Hosts {
+	for i, h := range j.Cluster.Awake(j.Cluster.Inventory.Hosts) {
 		for _, p := range places[h.Name] {
 			if p.leaf.Name != "" || p.own || answers[i].err != nil {
 				continue

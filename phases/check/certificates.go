@@ -29,7 +29,7 @@ func Ending(c *cluster.Model, stored *pki.Secrets, now time.Time) ([]upgrade.Cer
 		if e.NotAfter.Sub(now) > upgrade.Soak {
 			continue
 		}
-		found := upgrade.Certificate{Host: e.Host, Name: e.Name, End: e.NotAfter, LeftOut: !c.Hosts[e.Host].InScope()}
+		found := upgrade.Certificate{Host: e.Host, Name: e.Name, End: e.NotAfter, LeftOut: !c.Hosts[e.Host].InScope() && !c.OnStandby(e.Host)}
 		if path, ok := authorityFiles[pki.Authority(e.Name)]; ok && e.Host == "" {
 			found.Authority, found.Files = true, []string{path}
 		} else if leaf, ok := c.Secrets.Leaf(e.Host, e.Name); ok {

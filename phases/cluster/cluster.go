@@ -9,6 +9,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/addon"
 	"clusterctl/components/adoption"
+	"clusterctl/components/autoscaler"
 	"clusterctl/components/balancer"
 	"clusterctl/components/cni"
 	"clusterctl/components/containerd"
@@ -116,6 +117,9 @@ func (c *Model) componentsOf(h inventory.Host) []components.Component {
 		if o.Unit != nil {
 			out = append(out, o.Unit)
 		}
+	}
+	if autoscaler.NeedsPowerOff(c.Spec, h.Name) {
+		out = append(out, autoscaler.PowerOff{})
 	}
 	if h.Role == inventory.Etcd {
 		return append(out, renewal.Component{})

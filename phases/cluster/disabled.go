@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 
+	"clusterctl/components/autoscaler"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/optional"
 	"clusterctl/components/resource"
@@ -15,6 +16,13 @@ func Disabled(c *Model) []resource.Resource {
 		_, off := optional.On(c.Spec, c.Inventory, h)
 		for _, o := range off {
 			out = append(out, o.Absent(h.Name)...)
+		}
+	}
+	if c.HasAutoscaler() {
+		for _, h := range c.InScope(c.Inventory.Workers()) {
+			if !autoscaler.NeedsPowerOff(c.Spec, h.Name) {
+				out = append(out, autoscaler.PowerOffAbsent(h.Name)...)
+			}
 		}
 	}
 	for _, h := range c.Inventory.ControlPlanes() {

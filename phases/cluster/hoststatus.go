@@ -38,6 +38,7 @@ const (
 	Reachable                // the host responded
 	Unreachable              // the probe failed
 	Absent                   // the provider has yet to create or start the machine
+	Standby                  // the autoscaler has stopped the machine
 )
 
 // Scope says whether a run changes a host.

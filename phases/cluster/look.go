@@ -21,7 +21,7 @@ import (
 func (c *Model) ToObserve() []inventory.Host {
 	out := c.Online(c.Inventory.Hosts)
 	for _, l := range c.Leaving {
-		if l.Host.SSH.Address != "" {
+		if l.Host.SSH.Address != "" && !c.OnStandby(l.Host.Name) {
 			out = append(out, l.Host)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/addon"
+	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/etcdapi"
@@ -82,6 +83,7 @@ type Model struct {
 	Leaving []Leaver              // hosts that are in the cluster but not in the spec
 	Etcd    EtcdStatus
 	Live    LiveSettings
+	Scaling *scaling.Record // see Snapshot
 
 	Running   Versions // the versions that run on the reachable hosts
 	Emulating Versions // the minor versions that these components emulate

@@ -64,6 +64,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces, NodeMaskIPv6: max(r.NodeMaskIPv6, c.Live.NodeMaskIPv6),
 		}
 	}
+	c.resolveStandby(snapshot)
 	c.countKubeadm(snapshot)
 	return c
 }
@@ -85,7 +86,7 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 	c.Leaving = append(c.Leaving, Leavers(c.Inventory, c.strangers(snapshot.Facts))...)
 	for i, l := range c.Leaving {
 		m, ok := c.Etcd.Members.Find(l.Host.Name, PeerURL(l.Host))
-		c.Leaving[i].Away = l.Host.SSH.Address == "" || snapshot.Away[l.Host.Name] != nil
+		c.Leaving[i].Away = l.Host.SSH.Address == "" || snapshot.Away[l.Host.Name] != nil || c.OnStandby(l.Host.Name)
 		c.Leaving[i].First = l.First || ok && !m.Alive
 	}
 	if c.Restore != nil { // Their addresses belong to other machines now.
@@ -99,7 +100,7 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 		c.Etcd.Replacing = ""
 	}
 	for _, name := range c.Untouched {
-		c.update(name, func(s *HostStatus) { s.Scope = Untouched })
+		c.update(name, func(s *HostStatus) { s.Scope = max(s.Scope, Untouched) })
 	}
 }
 
@@ -146,6 +147,9 @@ func (c *Model) resolveNodes(snapshot Snapshot) {
 			s.NetworkPending = s.Reach == Reachable && !c.Facts[resource.Key{Host: h.Name, Kind: resource.KindFile, Name: config}].Exists
 			s.OtherNetwork = s.NetworkPending && hasCNIConfig(snapshot, h)
 			s.Unschedulable = s.Reach == Unreachable || scheduling.Exists && !scheduling.Active
+			if s.Reach == Standby { // The run or the autoscaler can start it for the pods of a drained node.
+				s.Unschedulable = c.Scaled(h.Name).Failure != "" || slices.Contains(c.Untouched, h.Name)
+			}
 			s.NodeReady = ready[h.Name]
 			s.StaleNode = c.staleNode(snapshot.Facts, h.Name)
 		})

@@ -6,6 +6,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/addon"
+	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases/etcdapi"
@@ -20,6 +21,8 @@ type Snapshot struct {
 	Absent  map[string]bool  // hosts that the provider has yet to create or start
 	Errors  map[string]error // hosts that could not be probed, including removed hosts that reject the login
 	Away    map[string]error // removed hosts that are unreachable
+	Off     map[string]bool  // autoscaled hosts that are unreachable and may be off on purpose
+	Scaling *scaling.Record  // nil if it is unknown, or the cluster has no autoscaler
 	Bundles *Bundles         // nil if the desired state has all binaries that the hosts need
 
 	Members             etcdapi.Members // nil if the list is unknown

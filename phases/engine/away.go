@@ -73,7 +73,7 @@ func (e *Env) workerSlot(h inventory.Host, limits plan.Limits, away *workersAway
 		for _, n := range nodes.Items {
 			ready[n.Name] = !networked || kube.NodeReady(&n) == nil
 		}
-		down := slices.DeleteFunc(e.Cluster.Inventory.Workers(), func(h inventory.Host) bool { return ready[h.Name] })
+		down := slices.DeleteFunc(e.Cluster.Awake(e.Cluster.Inventory.Workers()), func(h inventory.Host) bool { return ready[h.Name] })
 		if !away.claim(limits, down, h) {
 			return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limits.Shared, strings.Join(inventory.Inventory{Hosts: down}.Names(), ", "))
 		}

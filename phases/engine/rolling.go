@@ -22,7 +22,7 @@ import (
 
 // Limits returns how many workers of a cluster may be unavailable at the same time.
 func Limits(c *cluster.Model) (plan.Limits, error) {
-	return plan.NewLimits(c.Inventory.Workers(), c.Spec.MaxUnavailable(), c.Spec.PoolLimits())
+	return plan.NewLimits(c.Awake(c.Inventory.Workers()), c.Spec.MaxUnavailable(), c.Spec.PoolLimits())
 }
 
 // Roll applies disruptions in a sliding window, and starts none after a failure. If they can break a node, the first host

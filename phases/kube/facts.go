@@ -17,9 +17,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-
 	"k8s.io/client-go/util/retry"
 
+	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/resource"
 	"clusterctl/provision/fanout"
 )
@@ -201,6 +201,7 @@ func taintName(t corev1.Taint) string { return t.Key + ":" + string(t.Effect) }
 func recorded(n corev1.Node) owned {
 	var o owned
 	_ = json.Unmarshal([]byte(n.Annotations[ownedAnnotation]), &o)
+	o.Taints = append(o.Taints, scaling.UnregisteredTaint+":NoExecute") // The kubelet of an autoscaled host sets it for clusterctl.
 	return o
 }
 
@@ -253,17 +254,13 @@ func ManagedPart(n corev1.Node, want resource.Node) resource.Node {
 // SetNode sets a node's labels, taints and provider id, takes those away that we set once and the spec no
 // longer names, and leaves those that others set.
 func (c *Client) SetNode(ctx context.Context, want resource.Node) error {
-	record, err := json.Marshal(ownedOf(want))
-	if err != nil {
-		return err
-	}
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		n, err := c.CoreV1().Nodes().Get(ctx, want.Host, metav1.GetOptions{})
 		if err != nil {
 			return err
 		}
 		merge(n, want)
-		metav1.SetMetaDataAnnotation(&n.ObjectMeta, ownedAnnotation, string(record))
+		metav1.SetMetaDataAnnotation(&n.ObjectMeta, ownedAnnotation, NodeAnnotations(want)[ownedAnnotation])
 		_, err = c.CoreV1().Nodes().Update(ctx, n, metav1.UpdateOptions{FieldManager: FieldManager})
 		return err
 	})

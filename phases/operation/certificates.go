@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"time"
 
+	"clusterctl/phases/access"
 	"clusterctl/phases/certs"
 	"clusterctl/phases/check"
 	"clusterctl/phases/health"
 	"clusterctl/phases/inputs"
+	"clusterctl/phases/status"
+	"clusterctl/phases/survey"
 	"clusterctl/provision/host"
 )
 
@@ -63,7 +66,14 @@ func (o *Operation) inspector(ctx context.Context, warn time.Duration) (look fun
 	}
 	return func(ctx context.Context) (certs.Report, error) {
 		in.Now = time.Now()
-		return certs.Check(ctx, in)
+		if clients, err := access.New(p.Cluster, pool); err == nil { // Without the API, all hosts are contacted.
+			survey.SkipStandby(ctx, clients)
+			in.Cluster = clients.Cluster
+		}
+		report, err := certs.Check(ctx, in)
+		_, warnings := status.Standby(in.Cluster, in.Now)
+		report.Findings = append(report.Findings, warnings...)
+		return report, err
 	}, pool.Close, nil
 }
 

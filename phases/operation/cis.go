@@ -16,8 +16,9 @@ func (o *Operation) CIS(ctx context.Context) (out []cis.Item, err error) {
 		return nil, err
 	}
 	err = o.withCluster(ctx, func(e *engine.Env) error {
-		hosts := make([]cis.Host, len(e.Cluster.Inventory.Hosts))
-		err := fanout.Each(ctx, o.Parallel, e.Cluster.Inventory.Hosts, func(i int, h inventory.Host) error {
+		awake := e.Cluster.Awake(e.Cluster.Inventory.Hosts)
+		hosts := make([]cis.Host, len(awake))
+		err := fanout.Each(ctx, o.Parallel, awake, func(i int, h inventory.Host) error {
 			handle, err := e.Hosts.Get(h.Name)
 			if err == nil {
 				hosts[i] = cis.Ask(ctx, handle, cis.Roles{

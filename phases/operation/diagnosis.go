@@ -58,7 +58,7 @@ func (d diagnosis) replacement(host string) (Replacement, bool) {
 func (v View) diagnosis(begun state.Replacement, deleted []string, now time.Time, notReadyFor time.Duration) diagnosis {
 	c := v.Prepared.Cluster
 	var gone, others []problem
-	for _, h := range c.Inventory.Workers() {
+	for _, h := range c.Awake(c.Inventory.Workers()) {
 		if _, known := c.Before.Get(h.Name); !known {
 			continue
 		}
@@ -151,7 +151,7 @@ func (v View) changesBeside(hosts []string) (out []string) {
 		if c.Kind != "host" { // Providers name a host's address and disks after the host.
 			follows = slices.ContainsFunc(hosts, func(h string) bool { return c.Name == h || strings.HasPrefix(c.Name, h+"-") })
 		}
-		if c.Verb != provision.Keep && !follows {
+		if c.Verb != provision.Keep && !follows && c.Kind != autoscaledKind {
 			out = append(out, fmt.Sprintf("%s %s %s", c.Verb, c.Kind, c.Name))
 		}
 	}

@@ -161,6 +161,7 @@ func (r *lockedRun) vacate(ctx context.Context, to event.Sink) error {
 		if err != nil {
 			return err
 		}
+		r.startStandby(ctx, e, gone, to)
 		planned, err := engine.Plan(e.Cluster.Excluding(slices.Collect(maps.Keys(gone))...), e.Runbook, nil)
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/lock"
+	"clusterctl/phases/standby"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
@@ -24,7 +25,8 @@ type lockedRun struct {
 	*Operation
 	id      string
 	journal *state.Journal
-	held    *lock.Held   // the cluster's lock; nil: there is no host yet
+	held    *lock.Held // the cluster's lock; nil: there is no host yet
+	standby standby.Run
 	pools   []*host.Pool // the connections of that lock
 }
 

@@ -39,6 +39,7 @@ type View struct {
 	run       Run
 	observed  cluster.Snapshot
 	contents  survey.Contents // of the files that the plan updates
+	standby   map[string]bool // hosts that the autoscaler has stopped
 	absent    map[string]bool // hosts that do not run yet
 	unreached bool            // no host is reachable, so only the infrastructure is planned
 	fresh     bool            // the run creates the cluster
@@ -87,6 +88,9 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	if err := o.ask(ctx, &v, with); err != nil {
 		return v, err
 	}
+	if err := o.planStandby(&v); err != nil {
+		return v, err
+	}
 	if v.cutOff() {
 		o.Close() // it was opened on a way that is gone
 	}
@@ -117,7 +121,7 @@ func (v *View) cutOff() bool {
 		return c.Kind != "host" && slices.Contains([]provision.Verb{provision.Create, provision.Update, provision.Replace}, c.Verb)
 	})
 	away := slices.DeleteFunc(slices.Clone(v.Findings), func(f finding.Finding) bool { return f.Check != "reachable" })
-	if !mends || len(v.absent) > 0 || len(away) < len(v.Prepared.Cluster.Inventory.Hosts) {
+	if !mends || len(v.absent) > 0 || len(away) < len(v.Prepared.Cluster.Inventory.Hosts)-len(v.standby) {
 		return false
 	}
 	for i, f := range v.Findings {
@@ -200,6 +204,10 @@ func deletionsWait(title string) string {
 func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err error) {
 	c := e.Cluster
 	v.Prepared.Cluster, v.observed, v.Reports, v.run.bundles = c, seen, seen.Reports, seen.Bundles
+	v.standby = map[string]bool{}
+	for _, h := range c.Where(c.Known().Hosts, func(s cluster.HostStatus) bool { return s.Reach == cluster.Standby }) {
+		v.standby[h.Name] = true
+	}
 	if err := cluster.Older(c, seen.Reports); err != nil {
 		return err
 	}
@@ -265,7 +273,7 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 	}
 	return preflight.Input{
 		Spec:          c.Spec,
-		Inventory:     running(running(c.Inventory, v.absent), c.Taken()),
+		Inventory:     running(running(running(c.Inventory, v.absent), v.standby), c.Taken()),
 		Reports:       seen.Reports,
 		Errors:        seen.Errors,
 		Facts:         c.Facts,

@@ -27,6 +27,7 @@ import (
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/redact"
 	"clusterctl/phases/state"
+	"clusterctl/phases/survey"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -279,5 +280,8 @@ func (o *Operation) withHosts(ctx context.Context, run Run, inv inventory.Invent
 		return err
 	}
 	defer pool.Close()
+	if !run.Teardown {
+		survey.SkipStandby(ctx, e.Clients)
+	}
 	return do(e)
 }

@@ -101,10 +101,10 @@ func (v View) beyond(before View) []plan.Step {
 	var out []plan.Step
 	for s := range engine.Each(v.Planned) {
 		host := s.Key.Host
-		if s.Key.Kind == resource.KindNoNode || s.Key.Kind == resource.KindNode { // A new machine gets a new Node.
+		if s.Key.Kind == resource.KindNoNode || s.Key.Kind == resource.KindNode || s.Key.Kind == resource.KindNoPods { // A new machine gets a new Node.
 			host = s.Key.Name
 		}
-		if !known[change{s.Key, s.Verb}] && !known[change{s.Key, plan.Check}] && !before.absent[host] {
+		if !known[change{s.Key, s.Verb}] && !known[change{s.Key, plan.Check}] && !before.absent[host] && (!before.standby[host] || host == v.run.Replace.Host) {
 			out = append(out, s)
 		}
 	}

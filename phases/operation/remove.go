@@ -88,6 +88,11 @@ func (v *View) noteLeavers(seen cluster.Snapshot) {
 					remedy.Text("if the removed machine is still running, shut it down"))
 			}
 		}
+		if c := v.Prepared.Cluster; c.OnStandby(l.Host.Name) && c.Spec.Spec.Provider.MakesHosts() {
+			continue
+		} else if c.OnStandby(l.Host.Name) {
+			note = l.Host.Name + " is on standby; it will be started, cleaned up and removed from the cluster"
+		}
 		if l.Away && !seen.Facts[resource.NoNode{Name: l.Host.Name}.Key()].Terminating { // else only its node object is left, which the plan explains
 			v.Notes = append(v.Notes, note)
 		}

@@ -36,7 +36,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	}
 	run, name := o.retireRun(), o.Replace.Host
 	v, err := o.look(ctx, run, check.Plan)
-	if err == nil && run.Replace.CanDeleteMachine && slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name }) {
+	if err == nil && run.Replace.CanDeleteMachine && (v.standby[name] && !v.alive(name) || slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name })) {
 		o.Close()
 		run.Replace.Failed = true
 		v, err = o.look(ctx, run, check.Plan)
@@ -84,6 +84,9 @@ func once(members etcdapi.Members, resolve func(host string) []string) error {
 
 // alive reports whether a host answers and has nothing to be done: an interrupted replacement has.
 func (v View) alive(name string) bool {
+	if v.standby[name] && !v.run.Replace.Force {
+		return v.Prepared.Cluster.Scaled(name).Failure == ""
+	}
 	if v.run.Replace.Force || v.absent[name] || v.leftOut(name) || v.Prepared.Cluster.Etcd.Replacing == name {
 		return false
 	}

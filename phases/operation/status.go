@@ -9,6 +9,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
+	"clusterctl/phases/survey"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
@@ -37,6 +38,7 @@ func (o *Operation) Status(ctx context.Context) (status.Status, error) {
 		return status.Status{}, err
 	}
 	defer pool.Close()
+	survey.SkipStandby(ctx, e.Clients)
 	seen, err := status.Read(ctx, e, stored, o.Parallel)
 	if err != nil {
 		return seen, err

@@ -82,5 +82,5 @@ func (o *Operation) supportHosts(ctx context.Context) (inventory.Inventory, erro
 			inv.Hosts = append(inv.Hosts, h)
 		}
 	}
-	return inv, err
+	return o.withoutStandby(ctx, inv), err
 }

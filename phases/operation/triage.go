@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,7 +57,9 @@ type network struct{ env *engine.Env }
 var _ triage.Network = network{}
 
 // Hosts returns the names of the spec's hosts.
-func (n network) Hosts() []string { return n.env.Cluster.Inventory.Names() }
+func (n network) Hosts() []string {
+	return slices.DeleteFunc(n.env.Cluster.Inventory.Names(), n.env.Cluster.OnStandby)
+}
 
 // Connect returns why an address accepts no connection from a host.
 func (n network) Connect(ctx context.Context, from string, to netip.AddrPort) error {

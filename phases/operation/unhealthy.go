@@ -123,7 +123,7 @@ func (v View) repairable(d diagnosis, canDelete bool) error {
 		return remedy.Refuse("cannot repair these workers automatically: %s; %s", firstOf(reasons),
 			remedy.Textf("check each machine, and then run: clusterctl replace %s HOST", path))
 	}
-	if failed, all := len(reasons), len(c.Inventory.Workers()); failed > 1 && 3*failed > all {
+	if failed, all := len(reasons), len(c.Awake(c.Inventory.Workers())); failed > 1 && 3*failed > all {
 		return remedy.Refuse("no worker is replaced, because %d of %d workers are unhealthy, which is more than a third: %s; %s", failed, all, firstOf(reasons),
 			remedy.Textf("check the network and the cloud's status; to replace one worker anyway: clusterctl replace %s HOST --force", path))
 	}

@@ -12,6 +12,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
 	"clusterctl/phases/lock"
+	"clusterctl/phases/standby"
 	"clusterctl/phases/teardown"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -80,6 +81,9 @@ func (o *Operation) carryOut(ctx context.Context, v View, do func(*lockedRun, co
 		if err := errors.Join(r.State.Accept(), v.Prepared.Found(r.State)); err != nil {
 			return err
 		}
+		if err := r.pauseScaling(ctx, v, to); err != nil {
+			return err
+		}
 		result, err = do(r, ctx, v, to)
 		return err
 	})
@@ -107,13 +111,20 @@ func (r *lockedRun) up(ctx context.Context, v View, to *screen) (result *Result,
 		if r.equip(e, to); v.run.Operation&(check.Restore|check.AfterRestore) != 0 { // The workloads are already disrupted.
 			e.Guard = nil
 		}
-		if err := r.apply(ctx, &v, e, to); err != nil {
+		autoscales := scales(e.Cluster) && r.whole() && v.Changes()
+		if err = r.apply(ctx, &v, e, to); err == nil && autoscales {
+			err = r.updateStandby(ctx, &v, e, to)
+		}
+		if err != nil {
 			return err
 		}
 		if result, err = v.run.complete(r, ctx, &v, e, to); err != nil {
 			return err
 		}
-		return errors.Join(append(v.left, v.ailing)...)
+		if autoscales {
+			err = standby.Release(ctx, e, to)
+		}
+		return errors.Join(append(v.left, v.ailing, err)...)
 	}
 	if !v.probedAll() { // they answer now
 		err = r.hold(ctx, v.Prepared.Cluster.Inventory, lock.Options{}, work)
@@ -202,7 +213,7 @@ func (r *lockedRun) settle(ctx context.Context, v *View, e *engine.Env, to event
 		return context.Cause(ctx)
 	}
 	v.left = slices.DeleteFunc(v.left, r.excuses)
-	if c := e.Cluster; len(v.left) > 0 || r.lostWorkers == nil && len(c.InScope(c.Inventory.Hosts)) < len(c.Inventory.Hosts) {
+	if c := e.Cluster; len(v.left) > 0 || r.lostWorkers == nil && (len(c.Untouched) > 0 || len(c.InScope(c.Inventory.Hosts)) < len(c.Awake(c.Inventory.Hosts))) {
 		return nil
 	}
 	if err := gate.ExtensionsTrust(ctx, e, to); err != nil {
@@ -238,6 +249,9 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, absent ma
 	}
 	if err == nil {
 		err = v.permitted()
+	}
+	if err == nil && scales(e.Cluster) && e.Cluster.Scaling != nil {
+		err = standby.MarkOutdated(ctx, e, to)
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "preflight", Took: time.Since(began), Err: err})
 	if err != nil {

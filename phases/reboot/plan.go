@@ -89,7 +89,7 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 	}
 	var booting []health.Condition
 	for _, h := range inv.Hosts {
-		if p := r.progress.Hosts[h.Name]; p.Boot != "" && !p.Done {
+		if p := r.progress.Hosts[h.Name]; p.Boot != "" && !p.Done && !r.Env.Cluster.OnStandby(h.Name) {
 			booting = append(booting, r.Env.Rebooted(h.Name, "", r.Timeout))
 		}
 	}
@@ -139,6 +139,10 @@ func (r *Rollout) rank(h inventory.Host) int {
 func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) {
 	t := Target{Host: h}
 	progress, started := r.progress.Hosts[h.Name]
+	if r.Env.Cluster.OnStandby(h.Name) {
+		t.Note = "on standby"
+		return t, nil
+	}
 	if progress.Done {
 		t.Note = "already done"
 		return t, nil

@@ -56,6 +56,7 @@ type Status struct {
 	Leaked        []string  // see state.Identity
 	Proven        Proof     // the last backup of etcd that a host has restored and read; zero: none
 	Hosts         []Host
+	Standby       []StandbyHost
 	Etcd          []Member
 	API           []Server
 	VirtualIP     *VirtualIP // nil: the spec has none
@@ -150,7 +151,9 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		s.Rotations = append(s.Rotations, string(m))
 	}
 	s.Adoption, s.Leaked = adoptionOf(c), c.Leaked
-	s.Hosts = make([]Host, len(c.Inventory.Hosts))
+	awake := c.Awake(c.Inventory.Hosts)
+	s.Hosts = make([]Host, len(awake))
+	s.Standby, s.Warnings = Standby(c, s.At)
 	planes, members := c.Inventory.ControlPlanes(), memberNames(e)
 	s.Etcd, s.API = make([]Member, len(members)), make([]Server, len(planes))
 	var mu sync.Mutex
@@ -160,7 +163,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		f.Check, f.Severity, f.Remedy = finding.Status, finding.SeverityError, s.Adoption.remedyFor(f)
 		s.Problems = append(s.Problems, f)
 	}
-	err := fanout.Each(ctx, parallel, c.Inventory.Hosts, func(i int, h inventory.Host) error {
+	err := fanout.Each(ctx, parallel, awake, func(i int, h inventory.Host) error {
 		var err error
 		if s.Hosts[i], err = readHost(ctx, e, stored, h, note); err != nil {
 			note(finding.Finding{Host: h.Name, Code: finding.Reachable, Message: unreachableText(h.Name, err)})
@@ -458,6 +461,7 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 		}
 		return
 	}
+	nodes.Items = slices.DeleteFunc(nodes.Items, func(n corev1.Node) bool { return e.Cluster.OnStandby(n.Name) })
 	for _, n := range nodes.Items {
 		i := slices.IndexFunc(s.Hosts, func(h Host) bool { return h.Name == n.Name })
 		if i < 0 {

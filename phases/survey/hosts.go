@@ -73,6 +73,8 @@ func (s *survey) probe(ctx context.Context) (objects []resource.Resource, err er
 			out.Reports[h.Name] = report
 		case !stays && (!loginRejected(err) || c.Spec.Spec.Provider.MakesHosts()): // Such a provider deletes the machine.
 			out.Away[h.Name] = err
+		case errors.As(err, new(*host.UnreachableError)) && !loginRejected(err) && c.MayBeOff(h.Name):
+			out.Off[h.Name] = true
 		default:
 			out.Errors[h.Name] = err
 			for _, w := range byHost[h.Name] {

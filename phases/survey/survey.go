@@ -31,10 +31,13 @@ type survey struct {
 // Collect observes the cluster whose desired state and request the clients have. It leaves the clients with a
 // provisional model, and with break-glass credentials if the API does not accept the regular ones.
 func Collect(ctx context.Context, clients *access.Clients, options Options) (cluster.Snapshot, error) {
-	s := &survey{Clients: clients, Options: options, snapshot: cluster.Snapshot{Absent: maps.Clone(options.Absent)}}
+	s := &survey{Clients: clients, Options: options, snapshot: cluster.Snapshot{Absent: maps.Clone(options.Absent), Off: map[string]bool{}}}
 	outgoing := len(clients.Cluster.OutgoingAPIHosts()) > 0
 	if err := s.updateModel(); err != nil {
 		return cluster.Snapshot{}, err
+	}
+	if s.snapshot.Scaling = readScaling(ctx, clients); s.snapshot.Scaling != nil {
+		s.Use(s.Cluster.WithScaling(s.snapshot.Scaling))
 	}
 	warming, stop := context.WithCancel(ctx)
 	defer stop()

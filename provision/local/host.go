@@ -35,6 +35,9 @@ type maker struct {
 
 // ensureHost makes one host, starts one that is off, or looks after one that runs.
 func (m maker) ensureHost(ctx context.Context, h inventory.Host) error {
+	if m.onStandby(m.layout, h.Name) {
+		return nil
+	}
 	began := time.Now()
 	verb, err := m.verb(ctx, m.layout, h.Name)
 	if err != nil {
@@ -53,6 +56,14 @@ func (m maker) ensureHost(ctx context.Context, h inventory.Host) error {
 }
 
 func (m maker) bring(ctx context.Context, h inventory.Host, verb provision.Verb) error {
+	if err := m.switchOn(ctx, h, verb); err != nil {
+		return err
+	}
+	return m.waitForSSH(ctx, m.layout, h)
+}
+
+// switchOn boots a host unless the verb is Keep.
+func (m maker) switchOn(ctx context.Context, h inventory.Host, verb provision.Verb) error {
 	d := m.disk(m.layout, h.Name)
 	if verb != provision.Keep {
 		if err := m.powerOff(ctx, m.layout, h.Name); err != nil {
@@ -77,7 +88,7 @@ func (m maker) bring(ctx context.Context, h inventory.Host, verb provision.Verb)
 			return err
 		}
 	}
-	return m.waitForSSH(ctx, m.layout, h)
+	return os.RemoveAll(d.path(standbyMarker))
 }
 
 // verb says what a host that the spec names needs.

@@ -135,7 +135,13 @@ func (p *Provider) Removals(ctx context.Context, s *spec.Cluster) ([]provision.C
 		if err != nil {
 			return nil, err
 		}
+		if p.onStandby(l, h.Name) {
+			verb = provision.Keep
+		}
 		changes = append(changes, provision.Change{Verb: verb, Kind: "host", Name: h.Name, Detail: h.AddressList()})
+	}
+	if address := s.Spec.Provider.Local.PowerService(); s.Autoscales() {
+		changes = append(changes, provision.Change{Verb: presence(isNamespace(l.net) && listening(address)), Kind: "power service", Name: address.String(), Detail: "starts and stops hosts for the autoscaler"})
 	}
 	extra, err := p.unnamed(l)
 	for _, name := range extra {
@@ -186,6 +192,9 @@ func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, to event.Sink) (
 		}
 	}
 	if err := p.ensureNetwork(l); err != nil {
+		return inventory.Inventory{}, err
+	}
+	if err := p.ensurePowerService(l, s.Spec.Provider.Local.PowerService()); err != nil {
 		return inventory.Inventory{}, err
 	}
 	if err := fanout.Each(ctx, parallel, l.hosts.Hosts, func(_ int, h inventory.Host) error { return mk.ensureHost(ctx, h) }); err != nil {

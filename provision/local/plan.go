@@ -34,6 +34,8 @@ type layout struct {
 	net     string         // name of the switch's namespace and of this machine's interface on it
 	subnets []netip.Prefix // one for each family, the primary first
 	hosts   inventory.Inventory
+
+	autoscaled []string
 }
 
 // gateways returns this machine's address on each subnet.
@@ -97,6 +99,9 @@ func newLayout(s *spec.Cluster) (layout, error) {
 		for i, h := range second {
 			l.hosts.Hosts[i].Secondary = h.Address
 		}
+	}
+	for _, h := range s.AutoscaledHosts() {
+		l.autoscaled = append(l.autoscaled, h.Name)
 	}
 	l.hosts.ExternalEtcd = s.Spec.Etcd.External != nil
 	return l, nil

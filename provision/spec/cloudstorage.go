@@ -55,7 +55,7 @@ func (c *Cluster) gcpWorkloadMachines() (out []string) {
 	return out
 }
 
-// NeededTexts yields the texts of Elsewhere, followed by those that the vSphere CSI driver needs.
+// NeededTexts yields the texts of Elsewhere, followed by those that the CSI driver and the autoscaler need on vSphere.
 func (c *Cluster) NeededTexts() iter.Seq2[Elsewhere, *field.Path] {
 	return func(yield func(Elsewhere, *field.Path) bool) {
 		for text, path := range c.Elsewhere() {
@@ -64,7 +64,14 @@ func (c *Cluster) NeededTexts() iter.Seq2[Elsewhere, *field.Path] {
 			}
 		}
 		v, credentials := c.Spec.Provider.VSphere, c.Spec.Addons.CloudStorage.Credentials
-		if v != nil && credentials != nil && yield(credentials.Password(), at("addons", "cloudStorage", "credentials")) && v.CAPath != "" {
+		if v == nil || credentials != nil && !yield(credentials.Password(), at("addons", "cloudStorage", "credentials")) {
+			return
+		}
+		scales := v.AutoscalerCredentials != nil && c.Autoscales()
+		if scales && !yield(v.AutoscalerCredentials.Password(), at("provider", "vsphere", "autoscalerCredentials")) {
+			return
+		}
+		if (scales || credentials != nil) && v.CAPath != "" {
 			yield(Elsewhere{Path: v.CAPath}, at("provider", "vsphere", "caPath"))
 		}
 	}

@@ -27,6 +27,7 @@ func (c *Cluster) setDefaults() {
 		c.Spec.Host.Swap = cmp.Or(c.Spec.Host.Swap, "allow")
 	}
 	setTagDefaults(reflect.ValueOf(c).Elem())
+	c.setAutoscalingDefaults()
 	n := &c.Spec.Network
 	if n.NodeMask == 0 {
 		n.NodeMask = 24

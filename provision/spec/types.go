@@ -229,6 +229,8 @@ type WorkerPool struct {
 	Name string `json:"name" jsonschema:"pattern=^[a-zA-Z0-9]([-a-zA-Z0-9]*[a-zA-Z0-9])?$,maxLength=63"`
 	// Number of workers to create. Not valid with the ssh provider.
 	Replicas int `json:"replicas,omitempty" jsonschema:"minimum=0"`
+	// Start and stop the pool's hosts with demand. Use it in place of replicas.
+	Autoscaling *Autoscaling `json:"autoscaling,omitempty"`
 	// Existing worker hosts. Only for the ssh provider.
 	Hosts []Host `json:"hosts,omitempty"`
 	// Node labels.
@@ -265,6 +267,8 @@ type Host struct {
 	Labels map[string]string `json:"labels,omitempty"`
 	// Static pods of this node only. They replace those of the same name in the host settings.
 	StaticPods []Fragment `json:"staticPods,omitempty"`
+	// Power commands. Required for a worker that the autoscaler starts and stops.
+	Power *Power `json:"power,omitempty"`
 	// Data directory of this node's kubelet. Cannot be changed later. Default /var/lib/kubelet.
 	KubeletDir string `json:"kubeletDir,omitempty" jsonschema:"pattern=^/"`
 

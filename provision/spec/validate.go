@@ -43,6 +43,7 @@ func (v *validator) validate() []Problem {
 	v.checkEndpoint()
 	v.checkVirtualIP()
 	v.checkNodes()
+	v.checkAutoscaling()
 	v.checkAddons()
 	v.checkAuthentication()
 	v.checkRoles()
@@ -247,7 +248,7 @@ func (v *validator) checkCounted() {
 		pool := at("workers").Index(i)
 		if v.isSet(pool.Child("hosts")) {
 			v.add(pool.Child("hosts"), message, suggestion)
-		} else if !v.isSet(pool.Child("replicas")) {
+		} else if !v.isSet(pool.Child("replicas")) && v.c.Spec.Workers[i].Autoscaling == nil {
 			v.add(pool.Child("replicas"), "is required with this provider", "")
 		}
 	}

@@ -45,6 +45,8 @@ type VSphere struct {
 	Pools []VSpherePool `json:"pools,omitempty"`
 	// Manifest of a cloud controller manager. clusterctl needs none on vSphere. Default: none.
 	CloudController *CloudController `json:"cloudController,omitempty"`
+	// vCenter user of the autoscaler. Required with autoscaling. Allow it only to power the autoscaled VMs on and off.
+	AutoscalerCredentials *Credentials `json:"autoscalerCredentials,omitempty"`
 	// Omit the anti-affinity rules that keep control-plane and etcd machines on separate ESXi hosts. Default false.
 	AllowSharedHosts bool `json:"allowSharedHosts,omitempty"`
 	// vCenter preflight checks to skip: guest-tools, datastore-space or privileges.

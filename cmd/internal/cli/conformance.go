@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,7 +100,7 @@ func (s *session) conformance(ctx context.Context, o conformanceOptions) error {
 	if run.Nodes, err = conformance.SchedulableNodes(ctx, e.Kube); err != nil {
 		return err
 	}
-	hosts := e.Cluster.Inventory.Names()
+	hosts := slices.DeleteFunc(e.Cluster.Inventory.Names(), e.Cluster.OnStandby)
 	sink, stop := s.Progress()
 	defer stop()
 	ended := false // else there is nothing to show

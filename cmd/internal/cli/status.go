@@ -56,6 +56,7 @@ func shownStatus(s status.Status) view.Status {
 	for _, h := range s.Hosts {
 		out.Hosts = append(out.Hosts, shownHost(h))
 	}
+	out.Standby = s.Standby
 	for _, m := range s.Etcd {
 		out.Etcd = append(out.Etcd, view.EtcdMember{Name: m.Name, Leader: m.Leader, RaftIndex: m.RaftIndex, DBSize: m.DBSize, Quota: m.Quota,
 			Healthy: m.Healthy, Version: m.Version, Alarms: m.Alarms, Health: string(m.Health)})

@@ -40,6 +40,8 @@ type Status struct {
 	OffSiteBackup time.Time `json:"offSiteBackup,omitzero"`
 	// Warnings do not affect the exit code.
 	Warnings []string `json:"warnings,omitempty"`
+	// Standby lists the autoscaled hosts that are not in Hosts, because they are off or are being started or stopped.
+	Standby []status.StandbyHost `json:"standby,omitempty"`
 	// VirtualIP is omitted if the spec has none.
 	VirtualIP *VirtualIP `json:"virtualIP,omitempty"`
 }
@@ -167,7 +169,7 @@ func (o Output) statusText(s Status) string {
 	if a := s.Adoption; a != nil {
 		b.WriteString(o.message(paint.yellow("adoption:")+" ", oneLine(a.Message+"; "+string(a.Remedy))))
 	}
-	for _, part := range []string{o.hostTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
+	for _, part := range []string{o.hostTable(s), o.standbyTable(s), o.otherVersions(s.Hosts), o.etcdTable(s.Etcd), o.apiTable(s.API), o.virtualIPTable(s.VirtualIP)} {
 		if part != "" {
 			b.WriteString("\n" + part)
 		}
@@ -217,6 +219,17 @@ func (o Output) hostTable(s Status) string {
 		})
 	}
 	return o.table([]string{"HOST", "ROLE", "ADDRESS", "NETWORK", "NODE", "VERSION", "CERT RENEWAL ENDS"}, rows)
+}
+
+func (o Output) standbyTable(s Status) string {
+	if len(s.Standby) == 0 {
+		return ""
+	}
+	var rows [][]string
+	for _, h := range s.Standby {
+		rows = append(rows, []string{h.Name, h.Pool, h.Phase, map[bool]string{true: "yes", false: "no"}[h.Available], certCell(HostStatus{CertEnd: h.CertEnd}, s.At)})
+	}
+	return o.table([]string{"STANDBY HOST", "POOL", "PHASE", "AVAILABLE", "CERT RENEWAL ENDS"}, rows)
 }
 
 // networkCell is why a host is not reached, or else whether its pods have what they need.

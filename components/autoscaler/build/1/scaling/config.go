@@ -1,0 +1,1 @@
+../../../scaling/config.go

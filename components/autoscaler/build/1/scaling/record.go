@@ -1,0 +1,1 @@
+../../../scaling/record.go

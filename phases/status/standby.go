@@ -1,0 +1,51 @@
+package status
+
+import (
+	"cmp"
+	"time"
+
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
+	"clusterctl/provision/remedy"
+)
+
+// standbyNotice is how long before a standby host's certificates run out that status warns.
+const standbyNotice = 60 * 24 * time.Hour
+
+// StandbyHost is an autoscaled host that is off, or is being started or stopped.
+type StandbyHost struct {
+	Name      string    `json:"name"`
+	Pool      string    `json:"pool"`
+	Phase     string    `json:"phase"`
+	Available bool      `json:"available"` // the autoscaler may start it
+	CertEnd   time.Time `json:"certEnd,omitzero"`
+}
+
+// Standby lists the standby hosts, and warns of those that cannot be started now or soon.
+func Standby(c *cluster.Model, now time.Time) (hosts []StandbyHost, warnings []finding.Finding) {
+	up := remedy.Textf("to start, update and stop the host: clusterctl up %s", c.Spec.Path)
+	for _, h := range c.Inventory.Hosts {
+		if !c.OnStandby(h.Name) {
+			continue
+		}
+		entry := c.Scaled(h.Name)
+		ends := entry.Installed.Expires.UTC()
+		hosts = append(hosts, StandbyHost{h.Name, h.Pool, cmp.Or(string(entry.Phase), unknown), entry.Available(now), ends})
+		warn := func(do remedy.Text, message string) {
+			f := warning(h.Name, h.Name+": "+message)
+			f.Remedy = do
+			warnings = append(warnings, f)
+		}
+		if entry.Failure != "" {
+			warn("check the machine and its power settings", entry.Failure)
+		}
+		switch {
+		case entry.Phase == "":
+		case entry.Installed.Revision == "":
+			warn(up, "the standby host is outdated, so the autoscaler does not start it")
+		case ends.Sub(now) < standbyNotice:
+			warn(up, "the autoscaler does not start this standby host after "+ends.Format(time.DateOnly)+", when its certificates expire")
+		}
+	}
+	return hosts, warnings
+}
