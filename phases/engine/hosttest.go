@@ -108,10 +108,14 @@ func (p *procedure) test(ctx context.Context) error {
 		if p.Reboot != nil {
 			gates = append(gates, p.Tester.Booted(p.Env, p.Host)...)
 		}
+		test := p.testScope
+		if p.Test != Untested && p.Reboot == nil && !plan.ChangesSettings(p.Steps) { // The login does not depend on a component's start.
+			gates, test = append(gates, p.newLogin(p.Host)), p.compare
+		}
 		if err := p.wait(ctx, gates...); err != nil {
 			return err
 		}
-		return p.testScope(ctx, p.Test)
+		return test(ctx, p.Test)
 	})
 }
 
@@ -122,6 +126,11 @@ func (p *procedure) testScope(ctx context.Context, scope Scope) error {
 	if err := p.wait(ctx, p.newLogin(p.Host)); err != nil {
 		return err
 	}
+	return p.compare(ctx, scope)
+}
+
+// compare runs the tests that passed in the baseline.
+func (p *procedure) compare(ctx context.Context, scope Scope) error {
 	return p.Tester.Test(ctx, p.Rollout, p.changeOf(scope), Baseline{p.Progress.Excused, p.Progress.Seen})
 }
 

@@ -209,7 +209,7 @@ func (f function) failing(ctx context.Context) results {
 func (f function) condition(host string, excused []string, timeout time.Duration) health.Condition {
 	failures := 0
 	return health.Condition{
-		Name: f.name, Host: host, Timeout: max(f.timeout, timeout), Every: time.Second, Steady: f.steady,
+		Name: f.name, Host: host, Timeout: max(f.timeout, timeout), Every: 400 * time.Millisecond, Steady: f.steady,
 		Busy: func(context.Context) bool { return failures < fewestFailures },
 		Check: func(ctx context.Context) error {
 			err := f.test(ctx, excused).failure(excused)
