@@ -117,12 +117,12 @@ func Config(s *spec.Cluster, inv inventory.Inventory) (c scaling.Config) {
 
 // Absent returns what must be gone from a control-plane host after autoscaling is removed from the spec.
 func Absent(host string) []resource.Resource {
-	return absent(host, scaling.Name, linkPath, scaling.ConfigPath, kubeconfigPath, passwordPath, caPath, components.Certificates[pki.Autoscaler].Path)
+	return absent(host, scaling.Name+".service", linkPath, scaling.ConfigPath, kubeconfigPath, passwordPath, caPath, components.Certificates[pki.Autoscaler].Path)
 }
 
 func absent(host, unit string, files ...string) []resource.Resource {
-	out := []resource.Resource{resource.NoUnit{Host: host, Name: unit + ".service"}}
-	for _, path := range append(files, components.UnitDir+"/"+unit+".service") {
+	out := []resource.Resource{resource.NoUnit{Host: host, Name: unit}}
+	for _, path := range append(files, components.UnitDir+"/"+unit) {
 		out = append(out, resource.NoFile{Host: host, Path: path})
 	}
 	return out

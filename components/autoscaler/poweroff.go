@@ -21,15 +21,19 @@ func NeedsPowerOff(s *spec.Cluster, host string) bool {
 // Name is that of the autoscaler, with which the unit is applied.
 func (PowerOff) Name() string { return scaling.Name }
 
-// Resources returns the unit.
+// Resources returns a timer that renews the watch of the Node.
 func (PowerOff) Resources(n components.Node) ([]resource.Resource, error) {
-	return components.Service{
-		Name: powerOffUnit, Description: "Shutdown at the request of the autoscaler", Type: "exec", After: []string{"kubelet.service"},
-		Args: []string{"/bin/sh", "-c", `until "$@"; do sleep 2; done; systemctl poweroff`, powerOffUnit,
-			components.LinkDir + "/kubectl", "--kubeconfig=" + components.KubernetesDir + "/kubelet.conf", "--cache-dir=/run/" + powerOffUnit,
-			"wait", "node/" + n.Host.Name, "--for=jsonpath={.metadata.annotations." + scaling.PowerOffAnnotation + "}=true", "--timeout=1m"},
-	}.On(n).Resources(n.Host.Name)
+	watch := components.CommandLine([]string{
+		components.LinkDir + "/kubectl", "--kubeconfig=" + components.KubernetesDir + "/kubelet.conf", "--cache-dir=/run/" + powerOffUnit,
+		"wait", "node/" + n.Host.Name, "--for=jsonpath={.metadata.annotations." + scaling.PowerOffAnnotation + "}=true", "--timeout=1m",
+	})
+	return components.Timer{
+		Name: powerOffUnit, Description: "Shutdown at the request of the autoscaler", After: "kubelet.service",
+		Command: "systemctl poweroff\nLogLevelMax=notice\nExecCondition=" + watch, When: "OnCalendar=*:*:0/5\nAccuracySec=1s",
+	}.On(n).Resources(n.Host.Name), nil
 }
 
 // PowerOffAbsent returns what must be gone from a host that does not shut itself down.
-func PowerOffAbsent(host string) []resource.Resource { return absent(host, powerOffUnit) }
+func PowerOffAbsent(host string) []resource.Resource {
+	return append(absent(host, powerOffUnit+".timer"), absent(host, powerOffUnit+".service")...)
+}
