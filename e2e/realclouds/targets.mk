@@ -10,7 +10,7 @@ real-clouds: build pulumi ## Test AWS and GCP with the real Terraform providers,
 	  micromamba create -q -y -p "$(REAL_CLOUDS)/env" -c conda-forge $(REAL_CLOUDS_PACKAGES); \
 	  echo '$(REAL_CLOUDS_PACKAGES)' >"$(REAL_CLOUDS)/packages"; }
 	@[ -x "$(REAL_CLOUDS)/seaweedfs/bin/weed" ] || micromamba create -q -y -p "$(REAL_CLOUDS)/seaweedfs" -c conda-forge seaweedfs=4.18
-	$(CLI) bundle build --kubernetes $(KUBERNETES) --with aws
+	$(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,autoscaler
 	go build -C e2e/realclouds/bridge -ldflags '-s -w' -o "$(REAL_CLOUDS)/bridge" .
 	go build -C e2e/realclouds/testdata/drivers $(UNOPTIMIZED_SDKS) -ldflags '-s -w -X main.version=test' -o "$(REAL_CLOUDS)/drivers/" tool ./...
 	go mod download -C provision/cloud/engine/build google.golang.org/api

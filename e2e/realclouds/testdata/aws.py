@@ -140,7 +140,7 @@ def tags_of_resources(params):
     """Returns the tags of the existing resources that a request names, by parameter."""
     out = {}
     for name, value in params.items():
-        if re.fullmatch(r"VolumeId|InstanceId|GroupId|ResourceId\.\d+", name):
+        if re.fullmatch(r"VolumeId|InstanceId(\.\d+)?|GroupId|ResourceId\.\d+", name):
             out[name] = dict(ec2.tags.get(value, {}))
         elif re.fullmatch(r"LoadBalancerName(s\.member\.\d+)?", name) and value in classic.load_balancers:
             out[name] = dict(classic.load_balancers[value].tags)

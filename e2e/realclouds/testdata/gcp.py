@@ -214,8 +214,10 @@ class Handler(BaseHTTPRequestHandler):
         # The names are those of the roles that clusterctl creates for these programs.
         agent = self.headers.get("User-Agent", "")
         caller = "disks" if "GCE CSI Driver" in agent else "controller" if "Kubernetes/" in agent else "operator"
+        if agent.startswith("Go-http-client"):
+            caller = "autoscaler"
         try:
-            if path == "/token":
+            if path.endswith("/token"):
                 status, out = 200, {"access_token": "test", "token_type": "Bearer", "expires_in": 3600}
             else:
                 status, out = 200, answer(caller, self.command, unquote(path), dict(parse_qsl(query)), json.loads(body or "{}") or {})

@@ -123,6 +123,9 @@ func (b *builder) instance(sh shared, m layout.Machine) instanceArgs {
 		args.IamInstanceProfile = sh.profiles[m.Role]
 	}
 	b.applyPool(&args, sh, m)
+	if _, autoscaled := b.c.Spec.Autoscaled(m.Name); autoscaled {
+		args.Tags[autoscaledTag] = pulumi.String(b.name)
+	}
 	return args
 }
 

@@ -12,7 +12,7 @@ import (
 
 // instanceProfiles returns the name of the instance profile for each node role.
 func (b *builder) instanceProfiles() (map[inventory.Role]pulumi.StringInput, error) {
-	controlPlane, err := b.instanceProfile(b.long("control-plane"), controlPlanePolicy(b.name, b.a.Region), b.a.IAM.ControlPlane)
+	controlPlane, err := b.instanceProfile(b.long("control-plane"), b.withAutoscaling(controlPlanePolicy(b.name, b.a.Region)), b.a.IAM.ControlPlane)
 	if err != nil {
 		return nil, err
 	}

@@ -135,8 +135,11 @@ func (b *builder) serviceAccounts() error {
 		}
 		b.accounts[peer], ids[peer] = email, id
 	}
+	if err := b.grantAutoscaling(); err != nil {
+		return err
+	}
 	if b.g.CloudController != nil {
-		if err := b.grant("controller", controllerPermissions()); err != nil {
+		if err := b.grant("controller", controllerPermissions(), nil); err != nil {
 			return err
 		}
 	}
@@ -148,7 +151,7 @@ func (b *builder) serviceAccounts() error {
 		// The driver expands a small Hyperdisk with an update, which also raises its IOPS.
 		permissions = append(permissions, "compute.disks.update")
 	}
-	if err := b.grant("disks", permissions); err != nil {
+	if err := b.grant("disks", permissions, nil); err != nil {
 		return err
 	}
 	// Whoever attaches a disk to a machine acts as the machine's account.
@@ -198,7 +201,7 @@ func (b *builder) controlPlanesAccount() pulumi.StringInput {
 }
 
 // grant gives the control planes a role of the cluster's own.
-func (b *builder) grant(part string, permissions []string) error {
+func (b *builder) grant(part string, permissions []string, only *condition) error {
 	name, id := b.long(part), "clusterctl."+strings.ReplaceAll(b.name, "-", "_")+"."+part // a role's id has no hyphens
 	if recorded, ok := b.c.Seen.Inputs[roleType][name]["roleId"].(string); ok {
 		id = recorded
@@ -212,7 +215,7 @@ func (b *builder) grant(part string, permissions []string) error {
 		return err
 	}
 	_, err = b.Make(memberType, name, memberArgs{
-		Project: pulumi.String(b.g.Project), Role: pulumi.String("projects/" + b.g.Project + "/roles/" + id), Member: b.controlPlanesAccount(),
+		Project: pulumi.String(b.g.Project), Role: pulumi.String("projects/" + b.g.Project + "/roles/" + id), Member: b.controlPlanesAccount(), Condition: only,
 	}, pulumi.DependsOn([]pulumi.Resource{role}))
 	return err
 }

@@ -55,9 +55,10 @@ type (
 		DisplayName pulumi.StringInput `pulumi:"displayName"`
 	}
 	memberArgs struct {
-		Project pulumi.StringInput `pulumi:"project"`
-		Role    pulumi.StringInput `pulumi:"role"`
-		Member  pulumi.StringInput `pulumi:"member"`
+		Project   pulumi.StringInput `pulumi:"project"`
+		Role      pulumi.StringInput `pulumi:"role"`
+		Member    pulumi.StringInput `pulumi:"member"`
+		Condition *condition         `pulumi:"condition"`
 	}
 	roleArgs struct {
 		Project     pulumi.StringInput `pulumi:"project"`
