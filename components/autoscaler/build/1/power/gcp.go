@@ -59,10 +59,13 @@ func (g gcp) State(ctx context.Context, m scaling.Machine) (State, error) {
 // Start waits for the operation, which is where a lack of capacity shows.
 func (g gcp) Start(ctx context.Context, m scaling.Machine) error {
 	operation, err := g.inZone(ctx, m, http.MethodPost, "instances/"+m.Name+"/start")
-	if err == nil && operation.Status != "DONE" {
-		_, err = g.inZone(ctx, m, http.MethodPost, "operations/"+operation.Name+"/wait")
+	if err != nil || operation.Status == "DONE" {
+		return err
 	}
-	return err
+	if operation, err = g.inZone(ctx, m, http.MethodPost, "operations/"+operation.Name+"/wait"); operation.Status == "DONE" {
+		return err
+	}
+	return nil // The result is unknown, and the machine may well be starting.
 }
 
 // Stop discards local SSDs. Compute Engine refuses to stop an instance that has any unless the request decides that.
