@@ -30,6 +30,7 @@ type supervisor struct {
 
 	// When this process first saw the current phase, and when it last sent a power request in it.
 	since, requested time.Time
+	stopErr          error // of the last request to stop
 }
 
 func (s *supervisor) step(ctx context.Context, o observation) (err error) {
@@ -38,7 +39,7 @@ func (s *supervisor) step(ctx context.Context, o observation) (err error) {
 	name := s.machine.Name
 	h, known := o.record.Hosts[name]
 	if h.Phase != s.host.Phase {
-		s.since, s.requested = time.Now(), time.Time{}
+		s.since, s.requested, s.stopErr = time.Now(), time.Time{}, nil
 	}
 	s.host, s.node, s.claims = h, nil, o.claimsOf(name)
 	if i := slices.IndexFunc(o.nodes.Items, func(n corev1.Node) bool { return n.Name == name }); i >= 0 {
@@ -150,10 +151,13 @@ func (s *supervisor) stop(ctx context.Context) error {
 		return err
 	}
 	state, err := s.power.State(ctx, s.machine)
-	// A stop command runs at least once, because a machine that seems to be off may only be unreachable.
-	if err == nil && (state == power.On && time.Since(s.requested) > repeatStop || len(s.machine.Stop) > 0 && s.requested.IsZero()) {
-		s.requested = time.Now()
-		err = s.power.Stop(ctx, s.machine)
+	// A machine that seems to be off may only be unreachable, so its Node stays until its stop command has succeeded.
+	if len(s.machine.Stop) > 0 && (s.requested.IsZero() || s.stopErr != nil && s.node != nil) {
+		state = power.On
+	}
+	if err == nil && state == power.On && time.Since(s.requested) > repeatStop {
+		s.requested, s.stopErr = time.Now(), s.power.Stop(ctx, s.machine)
+		err = s.stopErr
 	}
 	if err == nil && state != power.Off && time.Since(s.since) > s.machine.StartTimeout {
 		err = fmt.Errorf("the machine is still on after %s", s.machine.StartTimeout)
@@ -162,7 +166,7 @@ func (s *supervisor) stop(ctx context.Context) error {
 	case err != nil && s.host.Failure == "":
 		return s.update(ctx, func(h *scaling.Host) { h.Failure = "cannot stop: " + err.Error() })
 	case err != nil || state != power.Off:
-		return err
+		return nil
 	case s.host.Claim != "":
 		return s.update(ctx, func(h *scaling.Host) { h.Claim = "" })
 	case s.node != nil:

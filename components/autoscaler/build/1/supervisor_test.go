@@ -49,7 +49,7 @@ func newFleet(t *testing.T, h scaling.Host, objects ...client.Object) *fleet {
 	must(t, err)
 	api := fake.NewClientBuilder().WithObjects(append(objects, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: scaling.Name}, Data: data})...).
 		WithIndex(&corev1.Pod{}, podsByNode, func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).Build()
-	return &fleet{cached: api, live: api, config: scaling.Config{Machines: []scaling.Machine{{Name: "w1", StartTimeout: time.Minute}}}}
+	return &fleet{cached: api, live: api, config: scaling.Config{Machines: []scaling.Machine{{Name: "w1", StartTimeout: time.Minute, Stop: []string{"stop"}}}}}
 }
 
 func TestScaleUpStartsOnlyAvailableHosts(t *testing.T) {
@@ -87,6 +87,7 @@ func TestSupervisorMovesAHostThroughItsPhases(t *testing.T) {
 		"StartIsRefused":     {scaling.Starting, stuckSwitch{power.Off, errors.New("no capacity")}, nil, 0, 0, "Standby 0 0 cannot start: no capacity"},
 		"StartTimesOut":      {scaling.Starting, on, nil, time.Hour, 0, "Stopping 0 0 cannot start: its node was not Ready within 1m0s"},
 		"MachineStaysOn":     {scaling.Stopping, on, []client.Object{node}, time.Hour, 0, "Stopping 1 0 cannot stop: the machine is still on after 1m0s"},
+		"StopCommandFails":   {scaling.Stopping, stuckSwitch{power.Off, errors.New("no BMC")}, []client.Object{node}, 0, 0, "Stopping 1 0 cannot stop: no BMC"},
 		"MachineIsOff":       {scaling.Stopping, off, []client.Object{node}, 0, 0, "Standby 0 0 "},
 		"StartedByHand":      {scaling.Standby, on, []client.Object{node}, 0, time.Hour, "Maintenance 1 0 "},
 		"NodeFromABackup":    {scaling.Standby, off, []client.Object{node}, 0, 0, "Standby 0 0 "},
