@@ -49,7 +49,9 @@ func (b BootSettings) Customized() bool {
 	return slices.ContainsFunc(customizations(), func(field string) bool { return b[field] != "" })
 }
 
-func customizations() []string { return []string{"dataDisks", "packages", "pools.userData", "userData"} }
+func customizations() []string {
+	return []string{"dataDisks", "packages", "pools.userData", "userData"}
+}
 
 func (c Cluster) poolOf(host string) string {
 	if i := slices.IndexFunc(c.Machines, func(m Machine) bool { return m.Name == host }); i >= 0 {

@@ -37,19 +37,19 @@ func TestProxyCommandCarriesTheConnectionAndIsStopped(t *testing.T) {
 		t.Errorf("the command outlives its connection (error %v)", err)
 	}
 	inv.SSH.Insecure, inv.SSH.KnownHostsPath = false, os.DevNull
-	wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "accept the key by connecting once through the proxy command: clusterctl ssh SPEC HOST")
+	_ = wantUnreachable(t, hello(t, open(t, inv, sshhost.Options{})), "accept the key by connecting once through the proxy command: clusterctl ssh SPEC HOST")
 }
 
 func TestProxyCommandFailuresAreExplained(t *testing.T) {
 	t.Parallel()
 	options := sshhost.Options{ConnectTimeout: time.Second}
 	const advice = "check that the proxy command works on this machine without a prompt, and that the host is up"
-	wantUnreachable(t, hello(t, open(t, proxied(t, "sh", "-c", "echo session expired >&2; exit 7"), options)), "exit status 7: session expired", advice)
-	wantUnreachable(t, hello(t, open(t, proxied(t, "./missing"), options)), "cannot start the proxy command", advice)
+	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "sh", "-c", "echo session expired >&2; exit 7"), options)), "exit status 7: session expired", advice)
+	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "./missing"), options)), "cannot start the proxy command", advice)
 	for _, user := range []string{"$(id)", "a;b", "a'b", "-oOption"} {
 		inv := proxied(t, "sh", "-c", "echo %r")
 		inv.SSH.User = user
-		wantUnreachable(t, hello(t, open(t, inv, options)), "has special characters")
+		_ = wantUnreachable(t, hello(t, open(t, inv, options)), "has special characters")
 	}
 }
 
@@ -62,5 +62,5 @@ func TestProxyCommandIsNeitherStoredNorReadFromTheState(t *testing.T) {
 	if err := json.Unmarshal([]byte(strings.Replace(string(text), `"id"`, `"Command":["true"],"id"`, 1)), &stored); err != nil {
 		t.Fatal(err)
 	}
-	wantUnreachable(t, hello(t, open(t, stored, sshhost.Options{})), "no host in the spec has this host's proxy command")
+	_ = wantUnreachable(t, hello(t, open(t, stored, sshhost.Options{})), "no host in the spec has this host's proxy command")
 }
