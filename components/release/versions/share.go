@@ -55,6 +55,10 @@ func share() error {
 
 const cloudController = "components/cloudcontroller/build/"
 
+// autoscaler is not shared. Karpenter requires newer libraries than Kubernetes, whose binaries must not change for an
+// optional part.
+const autoscaler = "components/autoscaler/build/"
+
 // schedulerTypes is not shared. The CLI compiles only one small package of it, and a change to the go.mod file of Kubernetes
 // changes its binaries, which restarts them on every cluster.
 const schedulerTypes = "k8s.io/kube-scheduler"
@@ -116,7 +120,7 @@ func disagreements(root string) (map[string]map[string]string, error) {
 	}
 	ours, theirs, newest := modules["."], modules[kube.Dir], map[string]string{}
 	for dir, libraries := range modules {
-		if !shares(libraries, theirs) || strings.HasPrefix(dir, cloudController) {
+		if !shares(libraries, theirs) || strings.HasPrefix(dir, cloudController) || strings.HasPrefix(dir, autoscaler) {
 			delete(modules, dir)
 			continue
 		}
