@@ -65,7 +65,7 @@ func (o *bundleOptions) buildCommand() *cobra.Command {
 	}
 	o.addTarget(cmd)
 	o.addSource(cmd)
-	cmd.Flags().StringSliceVar(&o.with, "with", nil, "optional `parts` to add: "+strings.Join(release.Parts(), ", "))
+	cmd.Flags().StringSliceVar(&o.with, "with", nil, "optional `parts` to add:\n"+strings.Join(release.Parts(), ", "))
 	cmd.Flags().StringToStringVar(&o.components, "component", nil, "build this patch of a component, as `NAME=VER`")
 	cmd.Flags().StringToStringVar(&o.libraries, "library", nil, "use at least this version of a Go module, as `PATH=VER`")
 	cmd.Flags().IntVar(&o.parallel, "parallel", 1, "number of components to build in parallel")
