@@ -24,9 +24,8 @@ type Network struct {
 	Modules   []string     // kernel modules
 	HostPorts []spec.Ports // where hosts reach each other
 	Carrier   string       // how they carry pods' packets there
-	// ConfigPath is the CNI configuration, which is put in place when the network works, and Config its content.
+	// ConfigPath is the CNI configuration, which is put in place when the network works.
 	ConfigPath string
-	Config     any
 	Enforces   bool // NetworkPolicies block what they do not allow
 	Leftovers  Leftovers
 }
@@ -78,10 +77,6 @@ func NodePeerPorts(n spec.Network, a spec.Addons) []spec.Ports {
 func all(enforce bool) []Network { return []Network{overFlannel(enforce)} }
 
 func overFlannel(enforce bool) Network {
-	config := flannel.Conflist()
-	if enforce {
-		config = flannel.Conflist(policies.GatePlugin)
-	}
 	return Network{
 		Name: "flannel",
 		Programs: []Program{
@@ -93,7 +88,6 @@ func overFlannel(enforce bool) Network {
 		HostPorts:  []spec.Ports{{Protocol: "udp", First: components.VXLANPort, Last: components.VXLANPort}},
 		Carrier:    "VXLAN",
 		ConfigPath: flannel.ConflistPath,
-		Config:     config,
 		Enforces:   enforce,
 		Leftovers: Leftovers{
 			Devices: []string{"flannel.1", "flannel-v6.1"},
@@ -111,9 +105,13 @@ func (n Network) Brought() bool { return len(n.Programs) > 0 }
 // containerd reads the first by name of .conf, .conflist and .json (containerd/go-cni, loadFromConfDir).
 func (n Network) Overruled(path string) bool { return n.Brought() && path < n.ConfigPath }
 
-// Conflist returns the network's configuration as a file of a host.
+// Conflist returns the configuration of the bundled network as a file of a host.
 func (n Network) Conflist(host string) (resource.File, error) {
-	file, err := components.JSON(host, n.ConfigPath, n.Config)
+	var first []string
+	if n.Enforces {
+		first = []string{policies.GatePlugin}
+	}
+	file, err := components.JSON(host, n.ConfigPath, flannel.Conflist(first...))
 	file.Mode = 0o600 // only the runtime reads it
 	return file, err
 }

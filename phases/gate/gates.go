@@ -176,8 +176,7 @@ func nodeReadyGate(e *engine.Env, h inventory.Host) health.Condition {
 
 // steadyGates: the node is Ready, and no unit of ours on the host is in a crash loop. Such a unit answers between two
 // crashes, so its own health endpoint proves nothing. One question to the host tells both.
-func steadyGates(e *engine.Env, h inventory.Host) []health.Condition {
-	units := cluster.Units(e.Cluster, h)
+func steadyGates(e *engine.Env, h inventory.Host, units []string) []health.Condition {
 	return []health.Condition{{
 		Name: "node Ready and systemd services stable", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, units),
 		Check: func(ctx context.Context) error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components/flannel"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
@@ -21,7 +22,10 @@ import (
 
 // Working is the definition of a working host. Verify waits for it on every host, and the test of a changed host
 // includes each of its conditions. Both also use the connections of pathGate.
-func Working(e *engine.Env, h inventory.Host) (out []health.Condition) {
+func Working(e *engine.Env, h inventory.Host) []health.Condition { return working(e, e.Cluster, h) }
+
+// working takes the host's units from c, so that many hosts can share its rendered files.
+func working(e *engine.Env, c *cluster.Model, h inventory.Host) (out []health.Condition) {
 	if e.Cluster.Inventory.RunsEtcd(h) {
 		out = EtcdMember(e, h)
 	}
@@ -29,15 +33,16 @@ func Working(e *engine.Env, h inventory.Host) (out []health.Condition) {
 		out = slices.Concat(out, APIServer(e, h), Controllers(e, h), VirtualIP(e, h), computeEngineGates(e, h))
 	}
 	if h.Role != inventory.Etcd {
-		out = slices.Concat(out, podNetworkGates(e, h), proxyGates(e, h), steadyGates(e, h), InitialisedGates(e, h))
+		out = slices.Concat(out, podNetworkGates(e, h), proxyGates(e, h), steadyGates(e, h, cluster.Units(c, h)), InitialisedGates(e, h))
 	}
 	return out
 }
 
 // Verify holds when every host and the cluster as a whole work.
 func Verify(e *engine.Env) (out []health.Condition) {
-	for _, h := range e.Cluster.Online(e.Cluster.Inventory.Hosts) {
-		out = append(out, Working(e, h)...)
+	c := e.Cluster.Remembering()
+	for _, h := range c.Online(c.Inventory.Hosts) {
+		out = append(out, working(e, c, h)...)
 	}
 	return slices.Concat(out, writeGates(e), pathGate(e), InitializedByAddon(e), bundledGates(e))
 }

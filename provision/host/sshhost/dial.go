@@ -68,16 +68,25 @@ func (e connectError) Unwrap() error { return e.OpenChannelError }
 func withDeadlines(ch net.Conn) net.Conn {
 	near, far := net.Pipe()
 	go func() {
-		_, _ = io.Copy(ch, far) // the end of either side ends both
+		relay(ch, far) // the end of either side ends both
 		_ = ch.Close()
 		_ = far.Close()
 	}()
 	go func() {
-		_, _ = io.Copy(far, ch)
+		relay(far, ch)
 		_ = far.Close()
 		_ = ch.Close()
 	}()
 	return &dialed{Conn: near, local: ch.LocalAddr(), remote: ch.RemoteAddr()}
+}
+
+// relay copies until either side ends. Most tunnels carry one health check, so it changes to a large buffer only after
+// the first kilobytes.
+func relay(to io.Writer, from io.Reader) {
+	const small, first = 2 << 10, 16 << 10
+	if n, err := io.CopyBuffer(to, io.LimitReader(from, first), make([]byte, small)); err == nil && n == first {
+		_, _ = io.Copy(to, from)
+	}
 }
 
 // dialed has the addresses of the connection that it stands for.
