@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/rotation"
@@ -61,10 +63,14 @@ func (o *Operation) rebuildState(ctx context.Context) (*Result, error) {
 	defer func() { _ = pool.Close() }()
 	run := o.rotationRun(inputs.KeyChange{}, false)
 	if run.Salvage, err = salvage.Read(ctx, o.Spec.Metadata.Name, inv, pool, o.Parallel); err != nil {
-		return nil, fmt.Errorf("cannot recover the state: %w", err)
+		err = fmt.Errorf("cannot recover the state: %w", err)
+		if errors.Is(err, fs.ErrNotExist) && o.Spec.Spec.Provider.MakesHosts() {
+			err = remedy.With(err, "the hosts have no copy of a generated SSH key; if the spec has no keyPath, restore %s from a backup", filepath.Join(o.State.Path(), "ssh"))
+		}
+		return nil, err
 	}
 	run.Question = fmt.Sprintf("Rebuild the state of cluster %q, and replace the CAs whose keys are lost?", o.Spec.Metadata.Name)
-	run.Notes = run.Salvage.Notes
+	run.Notes = append(run.Salvage.Notes, "further runs switch to any new etcd and front-proxy CAs, and restart the control plane again")
 	return o.Reconcile(ctx, run)
 }
 
