@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/etcd"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/renewal"
 	"clusterctl/phases/check"
@@ -155,7 +156,7 @@ func (v View) drift(spec string) []finding.Finding {
 	for s := range engine.Each(v.Planned) {
 		title := s.Want.Title()
 		switch {
-		case v.assumed(s.Key.Host):
+		case v.assumed(s.Key.Host), s.Key.Name == etcd.PermitPath: // Created by hand, that file would let etcd start without its data.
 			continue
 		case s.Verb == plan.Check:
 			if s.Key.Host != "" {
@@ -184,10 +185,14 @@ func (v View) drift(spec string) []finding.Finding {
 				Message: path + " differs from the copy on the other control-plane hosts", Remedy: remedy.Textf("restore the correct file: clusterctl up %s", spec)})
 		}
 	}
+	apply := remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)
+	if len(v.Refusals) > 0 {
+		apply = remedy.Textf("first follow the advice for each [refused] error; %s", apply)
+	}
 	for _, host := range append([]string{""}, v.Prepared.Cluster.Known().Names()...) {
 		if len(todo[host]) > 0 {
 			out = append(out, finding.Finding{Host: host, Check: "drift", Severity: finding.SeverityError,
-				Message: "the current state differs from the spec; applying the spec would " + atMost(mostDrift, todo[host]), Remedy: remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)})
+				Message: "the current state differs from the spec; applying the spec would " + atMost(mostDrift, todo[host]), Remedy: apply})
 		}
 	}
 	return out

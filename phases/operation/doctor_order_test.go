@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
@@ -33,6 +34,18 @@ func TestDoctorReportsNoDriftForStoppedHosts(t *testing.T) {
 	changes := []provision.Change{{Verb: provision.Start, Kind: "host", Name: "cp-1"}}
 	v := View{Prepared: inputs.Prepared{Cluster: controlPlanes(1, 0)}, Planned: inBatches(steps), Provider: changes, absent: absent(changes)}
 	if got := v.drift("dev.yaml"); len(got) != 1 || !strings.HasSuffix(got[0].Message, "would start host cp-1") {
+		t.Errorf("findings: %v", got)
+	}
+}
+
+func TestDoctorDefersDriftWhileAMemberLacksItsData(t *testing.T) {
+	c := controlPlanes(1, 0)
+	name := c.Inventory.Hosts[0].Name
+	permit, unit := resource.File{Host: name, Path: etcd.PermitPath}, resource.Unit{Host: name, Name: "etcd.service"}
+	steps := []plan.Step{{Key: permit.Key(), Verb: plan.Create, Want: permit}, {Key: unit.Key(), Verb: plan.Start, Want: unit}}
+	v := View{Prepared: inputs.Prepared{Cluster: c}, Planned: inBatches(steps), Refusals: []finding.Finding{{Host: name}}}
+	const want = "first follow the advice for each [refused] error; review: clusterctl plan dev.yaml; apply: clusterctl up dev.yaml"
+	if got := v.drift("dev.yaml"); len(got) != 1 || strings.Contains(got[0].Message, etcd.PermitPath) || got[0].Remedy != want {
 		t.Errorf("findings: %v", got)
 	}
 }
