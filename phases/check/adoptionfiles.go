@@ -175,7 +175,7 @@ func (c fileChange) affects(u fileuse.User, files *fileuse.Files) (f finding.Fin
 	}
 	f.Message = fmt.Sprintf("%s uses %s, which %s", user, somePaths(named), c.effect)
 	if !slices.Contains(successors, "") {
-		f.Remedy = remedy.Textf("after the adoption and before you finalize it, point it at %s for both the certificate and the key", somePaths(successors))
+		f.Remedy = remedy.Textf("while the adoption is open, point it at %s for both the certificate and the key", somePaths(successors))
 	}
 	if c.blocks && u.Kind == fileuse.Component {
 		f.Severity = finding.SeverityError

@@ -109,7 +109,7 @@ func TestFinalizeFindsTheUsersOfDeletedFilesOnHosts(t *testing.T) {
 	const certificate = "uses /etc/kubernetes/pki/apiserver.crt, which finalizing deletes"
 	for name, tc := range map[string]struct{ file, text, want string }{
 		"setting": {"/etc/hook.conf", "client-certificate: /etc/kubernetes/pki/apiserver.crt", "error: --hook of kube-apiserver, through /etc/hook.conf, " + certificate +
-			"; after the adoption and before you finalize it, point it at /etc/kubernetes/pki/apiserver.pem for both the certificate and the key"},
+			"; while the adoption is open, point it at /etc/kubernetes/pki/apiserver.pem for both the certificate and the key"},
 		"relative path":     {"/etc/hook.conf", "client-certificate: kubernetes/pki/apiserver.crt", "error: " + certificate},
 		"linked directory":  {"/etc/hook.conf", "client-certificate: /etc/kubernetes/ssl/apiserver.crt", "error: uses /etc/kubernetes/ssl/apiserver.crt (linked with /etc/kubernetes/pki/apiserver.crt), which"},
 		"linked file":       {"/etc/hook.conf", "->kubernetes/ssl/apiserver.crt", "error: uses /etc/hook.conf (linked with /etc/kubernetes/pki/apiserver.crt), which"},
@@ -136,8 +136,8 @@ func TestAdoptionSaysWhichUsersWillBlockFinalizing(t *testing.T) {
 	const certificate = "/etc/kubernetes/pki/apiserver.crt"
 	in := adoptionStep(t, cluster.Convert, map[string]string{certificate: "x", "/etc/cron.d/job": "@daily root cat " + certificate})
 	in.Cluster.Spec.Spec.Kubernetes.APIServerArgs = map[string]string{"hook": certificate}
-	requireResults(t, fileUsers, in, `warning: which finalizing deletes; this will block "adopt --finalize"; after the adoption`,
-		"warning: /etc/cron.d/job uses "+certificate+", which finalizing deletes; after the adoption")
+	requireResults(t, fileUsers, in, `warning: which finalizing deletes; this will block "adopt --finalize"; while the adoption is open`,
+		"warning: /etc/cron.d/job uses "+certificate+", which finalizing deletes; while the adoption is open")
 }
 
 func TestAdoptionNamesTheWorkloadsThatMountChangedFiles(t *testing.T) {

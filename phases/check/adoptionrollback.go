@@ -93,7 +93,7 @@ type returningHost struct {
 	found           []finding.Finding
 }
 
-const restoreFromBackup remedy.Text = "restore it from a backup, or reinstall its package"
+const restoreFromBackup remedy.Text = "restore it from a backup, or reinstall its package if it is a binary"
 
 // original returns the current path of one of kubeadm's files.
 func (r *returningHost) original(file string) string {

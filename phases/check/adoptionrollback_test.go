@@ -27,7 +27,7 @@ func TestRollbackChecksWhatKubeadmNeeds(t *testing.T) {
 	}{
 		"unrelated certificate": {file: pkiDir + "intern.crt", text: string(expired)},
 		"expired certificate":   {file: pkiDir + "etcd/peer.crt", text: string(expired), want: "error: ; renew that certificate, or complete and finalize the adoption"},
-		"key":                   {file: pkiDir + "apiserver.key", want: "error: apiserver.key is missing; restore it from a backup, or reinstall its package"},
+		"key":                   {file: pkiDir + "apiserver.key", want: "error: apiserver.key is missing; restore it from a backup, or reinstall its package if it is a binary"},
 		"recorded file":         {file: "/etc/audit.yaml", want: "error: /etc/audit.yaml is missing"},
 		"manifest":              {file: saved, want: "error: etcd.yaml is missing"},
 		"image":                 {file: crictl, text: `case $* in *etcd:3) exit 1; esac`, want: "error: import the image, or pull it on the host: crictl pull etcd:3"},
