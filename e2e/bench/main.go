@@ -192,7 +192,7 @@ func newBench() (*bench, error) {
 func figure(name string, value float64, unit string, most float64) row {
 	r := row{figure: name, measured: fmt.Sprintf("%.2f %s", value, unit), target: "-"}
 	if most > 0 {
-		r.target, r.verdict = fmt.Sprintf("<= %g %s", most, unit), "ok"
+		r.target, r.verdict = fmt.Sprintf("<= %.4g %s", most, unit), "ok"
 		if value > most {
 			r.verdict = fmt.Sprintf("MISSED by %.0f %%", (value/most-1)*100)
 		}

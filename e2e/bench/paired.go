@@ -72,6 +72,15 @@ func (s samples) sum(quantity string) (total float64) {
 	return total
 }
 
+// failedRequests is a row that misses its target if any request failed.
+func (s samples) failedRequests() row {
+	r := row{"failed reads and writes, all runs", fmt.Sprintf("%.0f of %.0f", s.sum("failed"), s.sum("requests")), "0", "ok"}
+	if s.sum("failed") > 0 {
+		r.verdict = "MISSED"
+	}
+	return r
+}
+
 // comparison is the result of a paired experiment.
 type comparison struct {
 	current, baseline samples

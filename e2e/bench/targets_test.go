@@ -11,3 +11,12 @@ func TestMissedTargetSetsTheExitCode(t *testing.T) {
 		t.Errorf("exit code %d, error %v", exitCode(err), err)
 	}
 }
+
+func TestFailedRequestMissesTheTarget(t *testing.T) {
+	for failed, wantMissed := range map[float64]bool{0: false, 1: true} {
+		table := rows(samples{"failed": {0, failed}, "requests": {10, 10}}.failedRequests())
+		if err := checkTargets(table); len(table) != 1 || (err != nil) != wantMissed {
+			t.Errorf("%v failed requests: rows %v, error %v", failed, table, err)
+		}
+	}
+}

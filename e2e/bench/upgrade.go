@@ -25,12 +25,8 @@ func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
 	if len(c.current) == 0 {
 		return nil, err
 	}
-	failed := row{"failed reads and writes, all runs", fmt.Sprintf("%.0f of %.0f", c.current.sum("failed"), c.current.sum("requests")), "0", "ok"}
-	if c.current.sum("failed") > 0 {
-		failed.verdict = "MISSED"
-	}
 	return []row{
-		c.relative("upgrade of local-ha.yaml, "+formerVersion+" to "+kubernetesVersion, "upgrade", 0.8), failed,
+		c.relative("upgrade of local-ha.yaml, "+formerVersion+" to "+kubernetesVersion, "upgrade", 0.8), c.current.failedRequests(),
 		figure("longest gap between requests, all runs", slices.Max(c.current["gap"]), "s", 1),
 	}, err
 }
@@ -39,7 +35,7 @@ func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
 func measureHostTests(ctx context.Context, b *bench) ([]row, error) {
 	c, err := b.paired(ctx, b.latest, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
 	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 0.85),
-		figure("failed reads and writes, all runs", c.current.sum("failed"), "", 0)), err
+		c.current.failedRequests()), err
 }
 
 func (b *bench) upgrade(ctx context.Context, into samples) (err error) {
