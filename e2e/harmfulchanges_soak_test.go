@@ -92,6 +92,7 @@ func TestHarmfulChanges(t *testing.T) {
 		c.try(t, noForwarding, charts)
 	})
 	run("RebootCommand", func(t *testing.T) { harmfulRebootCommand(t, c) })
+	run("RebootCommandWithInvalidFile", func(t *testing.T) { rebootCommandWithInvalidFile(t, c) })
 	run("RerunDuringTrial", func(t *testing.T) { rerunDuringTrial(t, c, charts) })
 	run("KilledAfterLockout", func(t *testing.T) { killedAfterLockout(t, c, charts) })
 	for _, change := range harmfulChanges(c) {
@@ -147,6 +148,21 @@ func harmfulRebootCommand(t *testing.T, c trialCluster) {
 	c.Shell(t, worker, "rm "+file+" && echo 1 | tee /proc/sys/net/ipv4/conf/*/forwarding")
 	stopped.Exits(t, 1).Says(t, "a new pod cannot")
 	c.CLI(t, reboot...).Exits(t, 0).Says(t, "already rebooted")
+	c.AwaitNoProblems(t)
+}
+
+// rebootCommandWithInvalidFile requires that a host does not reboot while its sshd would not start again.
+func rebootCommandWithInvalidFile(t *testing.T, c trialCluster) {
+	const file = "/etc/ssh/sshd_config.d/07-patch.conf"
+	worker := c.hosts[1].Name
+	c.Shell(t, worker, "touch /run/not-rebooted")
+	reboot := []string{"reboot", c.Spec, worker, "--yes", "--run", "test -e " + file + " || echo PermitRootLogn no >" + file}
+	stopped := c.CLI(t, reboot...)
+	c.Shell(t, worker, "test -e /run/not-rebooted && true >"+file)
+	stopped.Exits(t, 1).Says(t, "sshd would not start again")
+	c.CLI(t, reboot...).Exits(t, 0)
+	_ = c.Host(worker).Close() // The connection leads to the previous boot.
+	c.Shell(t, worker, "test ! -e /run/not-rebooted && rm "+file)
 	c.AwaitNoProblems(t)
 }
 

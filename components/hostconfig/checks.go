@@ -35,9 +35,24 @@ var checks = []struct {
 }
 
 // ChecksOf returns the checks for a file of the host settings that is written or removed.
-func ChecksOf(r resource.Resource) (out []Check) {
+func ChecksOf(r resource.Resource) []Check {
+	if resource.SettingOf(r) == nil {
+		return nil
+	}
+	return checksOfPath(r.Key().Name)
+}
+
+// BootChecks returns the checks for a change whose files are unknown. Units are left out.
+func BootChecks() (out []Check) {
+	for _, path := range []string{"/etc/ssh/sshd_config", "/etc/sudoers", "/etc/fstab", "/etc/nftables.conf", "/etc/netplan/"} {
+		out = append(out, checksOfPath(path)...)
+	}
+	return out
+}
+
+func checksOfPath(path string) (out []Check) {
 	for _, c := range checks {
-		if match := c.path.FindStringSubmatch(r.Key().Name); match != nil && resource.SettingOf(r) != nil {
+		if match := c.path.FindStringSubmatch(path); match != nil {
 			out = append(out, Check{c.name, match[1], strings.TrimSpace(c.failure + " " + match[1])})
 		}
 	}

@@ -33,6 +33,16 @@ func TestFileChecksAreSelectedByPath(t *testing.T) {
 	}
 }
 
+func TestBootChecksCoverEveryProgram(t *testing.T) {
+	var got []string
+	for _, c := range BootChecks() {
+		got = append(got, strings.TrimSpace(c.Name+" "+c.Subject))
+	}
+	if want := "sshd, login, sudoers /etc/sudoers, fstab /etc/fstab, nftables, netplan /etc/netplan"; strings.Join(got, ", ") != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestFstabCheckRejectsOnlyWhatStopsABoot(t *testing.T) {
 	for line, boots := range map[string]bool{
 		"tmpfs /new/directory tmpfs defaults 0 0":    true,

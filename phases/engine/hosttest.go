@@ -37,6 +37,7 @@ type Change struct {
 	Scope     Scope
 	Resources []resource.Resource
 	Settings  bool // it includes host settings
+	Command   bool // it includes a command, which can change any file
 	Reboots   bool
 }
 
@@ -66,7 +67,7 @@ func (e *Env) tests() bool {
 }
 
 func (p *procedure) changeOf(scope Scope) Change {
-	c := Change{Host: p.Host, Scope: scope, Settings: plan.ChangesSettings(p.Steps), Reboots: p.Reboot != nil}
+	c := Change{Host: p.Host, Scope: scope, Settings: plan.ChangesSettings(p.Steps), Command: p.Run != nil, Reboots: p.Reboot != nil}
 	for _, s := range p.Steps {
 		c.Resources = append(c.Resources, s.Want)
 	}
@@ -90,7 +91,7 @@ func (p *procedure) baseline(ctx context.Context) error {
 // test waits until the host works with its current files. The login and the files come first: after a lockout, the other
 // tests would only time out, and a host with an invalid file must not reboot.
 func (p *procedure) test(ctx context.Context) error {
-	if plan.ChangesSettings(p.Steps) && p.Test > Files {
+	if (plan.ChangesSettings(p.Steps) || p.Run != nil) && p.Test > Files {
 		if err := p.testScope(ctx, Files); err != nil {
 			return err
 		}

@@ -147,7 +147,7 @@ func (t *hostTest) functions() (out []function) {
 		applies bool
 		function
 	}{
-		{t.Settings && (t.Scope == engine.Files || t.before == nil), function{name: "changed files are valid", test: t.files}},
+		{(t.Settings || t.Command) && (t.Scope == engine.Files || t.before == nil), function{name: "changed files are valid", test: t.files}},
 		{t.Scope >= engine.Member && t.Cluster.Running[t.Host.Name]["etcd"] != "", function{name: "etcd member stores writes", test: t.member}},
 		{whole && t.Settings, function{name: "host resolves names", test: t.resolver}},
 		{whole, function{name: "components are healthy", test: t.components}},
