@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"clusterctl/e2e/harness"
+	"clusterctl/provision/host"
+	"clusterctl/provision/host/sshhost"
 )
 
 // TestProxyCommand manages hosts whose sshd listens only on loopback, behind a relay that stands for a vendor's agent.
@@ -16,6 +18,7 @@ func TestProxyCommand(t *testing.T) {
 	rack := harness.NewRack(t, "tunnel-hosts")
 	inv := rack.Machines(t, "plane")
 	c := harness.NewCluster(t, "tunnel", rack.Spec("tunnel", inv))
+	c.Hosts = host.NewPool(inv, sshhost.NewFleet(sshhost.Options{}).Open) // These connections outlast the restart of sshd.
 	for _, h := range inv.Hosts {
 		c.Shell(t, h.Name, `systemd-run --socket-property=ListenStream=2222 /lib/systemd/systemd-socket-proxyd 127.0.0.1:22 &&
 sed -i '1i ListenAddress 127.0.0.1' /etc/ssh/sshd_config && systemctl restart ssh`)

@@ -91,7 +91,7 @@ func exchangePod(account string, args ...string) *corev1.Pod {
 	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{GenerateName: account + "-"}, Spec: corev1.PodSpec{
 		ServiceAccountName: account, HostNetwork: true, RestartPolicy: corev1.RestartPolicyNever,
 		Containers: []corev1.Container{{Name: "exchange", Image: "registry.example.test/exchange:1", Args: args, Env: []corev1.EnvVar{
-			{Name: "AWS_ENDPOINT_URL", Value: "http://127.0.0.1:5001"}, {Name: "AWS_EC2_METADATA_DISABLED", Value: "true"},
+			{Name: "AWS_ENDPOINT_URL_STS", Value: "http://127.0.0.1:5001"}, {Name: "AWS_EC2_METADATA_DISABLED", Value: "true"},
 		}}},
 	}}
 }
