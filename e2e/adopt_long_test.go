@@ -9,15 +9,6 @@ import (
 	"clusterctl/e2e/kubeadm"
 )
 
-func TestAdoptThreeControlPlanes(t *testing.T) {
-	t.Parallel()
-	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3})
-	a.Adopt(t)
-	a.Adopt(t, "--finalize")
-	a.VerifyAdopted(t)
-	a.VerifyPodsKept(t)
-}
-
 func TestAdoptionOfALivedInClusterRollsBack(t *testing.T) {
 	t.Parallel()
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})

@@ -28,6 +28,14 @@ func TestAdoptThreeControlPlanesUnderLoad(t *testing.T) {
 	}
 }
 
+func TestAdoptThreeControlPlanes(t *testing.T) {
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3})
+	a.Adopt(t)
+	a.Adopt(t, "--finalize")
+	a.VerifyAdopted(t)
+	a.VerifyPodsKept(t)
+}
+
 func TestAdoptLivedInClusters(t *testing.T) {
 	resume.EachSeed(t, func(t *testing.T, seed uint64) {
 		a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-lived", Workers: int(seed % 2), Edits: kubeadm.LivedIn(seed)})

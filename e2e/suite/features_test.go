@@ -17,7 +17,7 @@ var featureTests = map[string][]string{
 	"Highly available control planes": {"TestHALong/LosingTheEtcdLeaderIsSurvived", "TestEtcdHosts", "TestExternalEtcd", "TestVirtualIPAndReboot/HolderIsPoweredOff"},
 	"Scaling":                         {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted"},
 	"Autoscaling with Karpenter":      {"TestAutoscaling/PoolGrowsAndShrinks"},
-	"Adoption of kubeadm clusters":    {"TestAdoptThreeControlPlanes", "TestAdoptionOfALivedInClusterRollsBack"},
+	"Adoption of kubeadm clusters":    {"TestAdoptionOfALivedInClusterRollsBack"},
 	"dual stack":                      {"TestWhatIsSaidIsTrue/DualStackCarriesTraffic"},
 	"Files, packages, sysctls":        {"TestWhatIsSaidIsTrue/HostSettingsApplyAndRevert"},
 	"Each changed host is tested":     {"TestHarmfulChangesStopAtOneHost"},

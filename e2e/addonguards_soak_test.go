@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -31,7 +31,6 @@ spec:
 
 // TestAddonGuardsOnACluster changes charts on a cluster with a garbage collector, volumes and webhook pods.
 func TestAddonGuardsOnACluster(t *testing.T) {
-	t.Parallel()
 	c := harness.NewCluster(t, "e2e-guards", guardsSpec, "PASSWORD=hunter2-S3cret")
 	charts := filepath.Join(filepath.Dir(c.Spec), "charts")
 	if err := errors.Join(os.RemoveAll(charts), os.CopyFS(charts, os.DirFS("testdata/guards"))); err != nil {
