@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -174,7 +175,8 @@ func (s *simulator) call(method, path, body string, header http.Header) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	r.Header = header
+	r.Header.Set("User-Agent", "test") // The GCP stub attributes Go's default to the autoscaler.
+	maps.Copy(r.Header, header)
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return nil, err
