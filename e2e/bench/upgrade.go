@@ -34,6 +34,9 @@ func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
 // measureHostTests compares the node procedure with that of the latest release.
 func measureHostTests(ctx context.Context, b *bench) ([]row, error) {
 	c, err := b.paired(ctx, b.latest, b.runs, func(b *bench, into samples) error { return b.upgrade(ctx, into) })
+	if c.current.sum("requests") == 0 {
+		return nil, err
+	}
 	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 0.85),
 		c.current.failedRequests()), err
 }
