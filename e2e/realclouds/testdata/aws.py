@@ -90,7 +90,7 @@ def inventory():
             "PublicIP": next((a.public_ip for a in ec2.addresses if a.instance is i), ""),
             "Zone": i._placement.zone,
             "Identity": next((a.iam_instance_profile.name for a in ec2.iam_instance_profile_associations.values() if a.instance is i), ""),
-            "Groups": [g.id for g in i.security_groups],
+            "Groups": [g.id for g in i.nics[0].group_set],
             "Network": {"VPC": i.vpc_id, "Subnet": i.subnet_id},
             "UserData": str(i.user_data or ""),
             "Disks": {name: ec2.volumes[d.volume_id].size for name, d in i.block_device_mapping.items()},
