@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -13,7 +14,8 @@ import (
 )
 
 func exchange(ctx context.Context) string {
-	settings, err := config.LoadDefaultConfig(ctx)
+	// Idle connections of earlier exchanges would exhaust the file descriptors of the test's socket proxy.
+	settings, err := config.LoadDefaultConfig(ctx, config.WithHTTPClient(&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}))
 	if err == nil {
 		_, err = settings.Credentials.Retrieve(ctx)
 	}
