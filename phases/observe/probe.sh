@@ -317,7 +317,14 @@ facts() {
 if [ "$report" ]; then
   search_domains
   configured
-  for u in systemd-timesyncd chrony chronyd ntp ntpd ntpsec openntpd firewalld ufw nftables NetworkManager systemd-networkd; do units=$units$u.service$nl; done
+  for u in systemd-timesyncd chrony chronyd ntp ntpd ntpsec openntpd firewalld ufw nftables NetworkManager systemd-networkd; do
+    # systemd is slow to report a missing unit. A unit that runs has an invocation link, and an enabled one has a file.
+    for f in /run/systemd/units/invocation: /etc/systemd/system/ /run/systemd/system/ /usr/local/lib/systemd/system/ /usr/lib/systemd/system/ /lib/systemd/system/; do
+      [ -h "$f$u.service" ] || [ -e "$f$u.service" ] || continue
+      units=$units$u.service$nl
+      break
+    done
+  done
   found=
   [ "$named" ] || found=nf_tables # where the cluster runs it is there; a built-in one takes time to find
   for m in overlay br_netfilter nf_conntrack vxlan $found; do
