@@ -24,6 +24,7 @@ func workerDiesAndLeaves(t *testing.T, c *harness.Cluster) {
 	}
 	c.PowerOff(t, worker)
 	c.CLI(t, "replace", c.Spec, worker, "--yes").Exits(t, 0)
+	c.CLI(t, "replace", c.Spec, worker, "--yes").Exits(t, 3).Says(t, "nothing to replace", "to replace it anyway: clusterctl replace")
 	c.AwaitHealthy(t)
 	if _, err := os.Stat(mark); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("%s has the disk that it had: %v", worker, err)

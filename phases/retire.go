@@ -11,7 +11,7 @@ import (
 
 // Retire is the runbook that takes a host out of service before an ordinary Up installs it again.
 func Retire() []engine.Phase {
-	return []engine.Phase{{Name: "retire", Doc: "drain the host that is replaced, and remove its etcd member and its components", Waves: retireWaves,
+	return []engine.Phase{{Name: "retire", Doc: "drain the host that is replaced, and remove its components and any etcd member", Waves: retireWaves,
 		Gates: func(e *engine.Env) []health.Condition { return canRetire(e, e.Cluster.MachineToDelete()) }}}
 }
 

@@ -58,7 +58,8 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		v.Notes = append(v.Notes, cluster.ReplaceArithmetic(c, name))
 	}
 	if v.alive(name) {
-		return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace", name)
+		return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace; %s", name,
+			remedy.Textf("to replace it anyway: clusterctl replace %s %s --force", o.Spec.Path, name))
 	}
 	if slices.Contains(check.Emptied(v.Planned), name) {
 		v.Notes = append(v.Notes, "after the reset, all components are installed on "+name+" again; its PersistentVolumes, hostPath volumes and host settings are kept")
