@@ -61,7 +61,11 @@ func (h *Host) dialProxy(ctx context.Context) (net.Conn, error) {
 	go func() {
 		defer close(c.exited)
 		_ = cmd.Wait() // ProcessState has the result.
-		c.result = fmt.Sprintf("the proxy command ended with %s: %s", cmd.ProcessState, cmp.Or(strings.Join(strings.Fields(string(stderr)), " "), "no error output"))
+		outcome := "ended with " + cmd.ProcessState.String()
+		if ctx.Err() != nil {
+			outcome = "did not respond and was stopped"
+		}
+		c.result = fmt.Sprintf("the proxy command %s: %s", outcome, cmp.Or(strings.Join(strings.Fields(string(stderr)), " "), "no error output"))
 	}()
 	return c, nil
 }

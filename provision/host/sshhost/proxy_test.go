@@ -45,6 +45,7 @@ func TestProxyCommandFailuresAreExplained(t *testing.T) {
 	options := sshhost.Options{ConnectTimeout: time.Second}
 	const advice = "check that the proxy command works on this machine without a prompt, and that the host is up"
 	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "sh", "-c", "echo session expired >&2; exit 7"), options)), "exit status 7: session expired", advice)
+	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "sh", "-c", "echo enter a code >&2; sleep 60"), options)), "did not respond and was stopped: enter a code", advice)
 	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "./missing"), options)), "cannot start the proxy command", advice)
 	for _, user := range []string{"$(id)", "a;b", "a'b", "-oOption"} {
 		inv := proxied(t, "sh", "-c", "echo %r")
