@@ -11,7 +11,6 @@ import (
 // TestHALong runs the slow scenarios on a cluster like that of TestHA.
 func TestHALong(t *testing.T) {
 	harness.RunOnHACluster(t, []harness.Scenario{
-		{Name: "KubernetesOwnTestsPass", Run: kubernetesOwnTestsPass},
 		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
 		{Name: "LosingTheEtcdLeaderIsSurvived", Run: leaderIsLost},
 		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},

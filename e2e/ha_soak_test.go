@@ -10,6 +10,7 @@ import (
 
 func TestHASoak(t *testing.T) {
 	harness.RunOnHACluster(t, []harness.Scenario{
+		{Name: "KubernetesOwnTestsPass", Run: kubernetesOwnTestsPass},
 		{Name: "AfterTwoYearsOffOneCommandIsEnough", Run: twoYearsOff},
 		{Name: "LostControlPlanesComeBackFromABackup", Run: lostControlPlanesComeBack},
 		{Name: "DNSSettingsOfPeopleStay", Run: dnsSettingsStay},
