@@ -13,7 +13,6 @@ func TestHALong(t *testing.T) {
 	harness.RunOnHACluster(t, []harness.Scenario{
 		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
 		{Name: "LosingTheEtcdLeaderIsSurvived", Run: leaderIsLost},
-		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},
 		{Name: "EveryKeyIsReplacedWhileTheClusterServes", Run: everyKeyIsReplaced},
 	})
 }

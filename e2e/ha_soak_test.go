@@ -11,6 +11,7 @@ import (
 func TestHASoak(t *testing.T) {
 	harness.RunOnHACluster(t, []harness.Scenario{
 		{Name: "KubernetesOwnTestsPass", Run: kubernetesOwnTestsPass},
+		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},
 		{Name: "AfterTwoYearsOffOneCommandIsEnough", Run: twoYearsOff},
 		{Name: "LostControlPlanesComeBackFromABackup", Run: lostControlPlanesComeBack},
 		{Name: "DNSSettingsOfPeopleStay", Run: dnsSettingsStay},
