@@ -127,8 +127,14 @@ func replaceControlPlane(t *testing.T, d *harness.Datacenter, c *harness.Cluster
 		d.DeleteInstance(t, lost)
 	}
 	d.SetFaults(t, map[string]standin.Fault{"create " + lost: standin.Slow})
-	first := harness.Command{Args: []string{"replace", c.Spec, lost, "--yes"}, Env: c.Env}.Start(t)
+	release := func() {
+		if err := os.WriteFile(filepath.Join(d.World.Dir, "go"), nil, 0o600); err != nil {
+			t.Error(err)
+		}
+	}
+	defer release() // The plugin outlives a killed command.
 	before := d.Calls(t, "create "+d.Cloud.MachineType+" "+lost)
+	first := harness.Command{Args: []string{"replace", c.Spec, lost, "--yes"}, Env: c.Env}.Start(t)
 	harness.Eventually(t, 2*time.Minute, "the cloud is asked for another one", func(context.Context) error {
 		if d.Calls(t, "create "+d.Cloud.MachineType+" "+lost) == before {
 			return errors.New(first.Stderr.String())
@@ -136,9 +142,7 @@ func replaceControlPlane(t *testing.T, d *harness.Datacenter, c *harness.Cluster
 		return nil
 	})
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 5).Says(t, "process "+strconv.Itoa(first.Cmd.Process.Pid))
-	if err := os.WriteFile(filepath.Join(d.World.Dir, "go"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	release()
 	first.Wait(t).Exits(t, 0).Says(t, "2 of 3 voting members are reachable, 2 required")
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	c.AwaitHealthy(t)

@@ -50,11 +50,17 @@ func credentials() []string {
 
 const CloudCanary = "opens-no-cloud-4f1d9c"
 
+// SetFaults injects faults until the scenario ends, so that they cannot block the repair after a failure.
 func (d *Datacenter) SetFaults(t *testing.T, f map[string]standin.Fault) {
 	t.Helper()
 	if err := d.World.SetFaults(f); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() {
+		if err := d.World.SetFaults(nil); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // Calls counts how often the cloud was asked for something.
