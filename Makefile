@@ -73,9 +73,14 @@ build: recipes ## Build bin/clusterctl
 base-bundle: build ## Build the bundle that "make up" and "make test" use
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES)
 
+.PHONY: long-bundle
+long-bundle: build ## Build the bundles for "make long"
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with storage,ingress,autoscaler
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
+
 .PHONY: bundle
-bundle: build ## Build the bundles for "make long" and "make soak", reusing unchanged components
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,storage,ingress,autoscaler,conformance
+bundle: long-bundle ## Build the bundles for "make long" and "make soak", reusing unchanged components
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,conformance
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER) --with storage,autoscaler
 
 .PHONY: pulumi
@@ -157,7 +162,7 @@ e2e: base-bundle ## Run the end-to-end tests of the main paths; RUN=TEST/SCENARI
 	@$(call TAGGED,e2e,80m)
 
 .PHONY: long
-long: bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, expired certificates, key rotation and simulated AWS
+long: long-bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, expired certificates, key rotation and simulated AWS
 	@$(call TAGGED,long,80m) -parallel 2
 
 RECORD ?= $(TOOLS_DIR)soak-record
