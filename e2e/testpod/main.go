@@ -54,10 +54,10 @@ func run(args []string) error {
 		return err
 	case len(args) == 1 && args[0] == "work":
 		go func() {
-			for { // a tenth of a processor
+			for { // a thirtieth of a processor
 				for began := time.Now(); time.Since(began) < 10*time.Millisecond; {
 				}
-				time.Sleep(90 * time.Millisecond)
+				time.Sleep(290 * time.Millisecond)
 			}
 		}()
 		return serve()
