@@ -6,13 +6,14 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/e2e/harness"
 )
 
 const emulatePlane, emulateWorker = "e2e-emulate-cp-1", "e2e-emulate-default-1"
 
-// TestEmulation upgrades with emulation, and then ends the emulation. TestUpgrade covers the rollback.
+// TestEmulation upgrades with emulation, and then ends the emulation. TestMinorRollbackKeepsTheData covers the rollback.
 func TestEmulation(t *testing.T) {
 	text, err := os.ReadFile("../examples/local.yaml")
 	if err != nil {
@@ -46,6 +47,13 @@ func TestEmulation(t *testing.T) {
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 	c.Edit(t, to, back)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, "older minor version")
+}
+
+func TestMinorRollbackUnderLoad(t *testing.T) {
+	c := newLocalCluster(t, "e2e-minor-ha", harness.FormerVersion, 3, 1)
+	client := harness.StartClient(t, c.BalancedClient(t, "e2e-minor-ha-default-1"), 50*time.Millisecond, time.Second)
+	minorRollbackKeepsTheData(t, c)
+	harness.VerifyNoFailedRequests(t, client)
 }
 
 // emulates holds a cluster to what it must be between an upgrade and its raise.

@@ -20,3 +20,11 @@ func TestHASoak(t *testing.T) {
 		{Name: "OtherMachinesAreLockedOut", Run: otherMachinesAreLockedOut},
 	})
 }
+
+func TestHAFailoverAndRotation(t *testing.T) {
+	harness.RunOnHACluster(t, []harness.Scenario{
+		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
+		{Name: "LosingTheEtcdLeaderIsSurvived", Run: leaderIsLost},
+		{Name: "EveryKeyIsReplacedWhileTheClusterServes", Run: everyKeyIsReplaced},
+	})
+}

@@ -46,13 +46,17 @@ func TestUpgrade(t *testing.T) {
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	client := harness.StartClient(t, c.BalancedClient(t, upWorkers[1]), 50*time.Millisecond, time.Second)
 	c.Run(t, []harness.Scenario{
-		{Name: "MinorRollbackKeepsTheData", Run: minorRollbackKeepsTheData},
 		{Name: "UnknownArgumentsAreRefused", Run: unknownArguments},
 		{Name: "ABadAPIServerCostsOneHostAndIsPutBack", Needs: "UnknownArgumentsAreRefused", Run: badAPIServer},
 		{Name: "AnUpgradeThatIsKilledGoesOn", Needs: "ABadAPIServerCostsOneHostAndIsPutBack", Run: killedUpgrade},
 		{Name: "NoRequestFailed", Needs: "AnUpgradeThatIsKilledGoesOn", Run: func(t *testing.T, _ *harness.Cluster) { harness.VerifyNoFailedRequests(t, client) }},
 		{Name: "TheWayBackIsRefused", Needs: "AnUpgradeThatIsKilledGoesOn", Run: noWayBack},
 	})
+}
+
+func TestMinorRollbackKeepsTheData(t *testing.T) {
+	t.Parallel()
+	minorRollbackKeepsTheData(t, newLocalCluster(t, "e2e-minor", harness.FormerVersion, 1, 0))
 }
 
 // unknownArguments: the new programs are asked before anything is touched.

@@ -14,7 +14,7 @@ import (
 
 // featureTests lists the cluster tests in CI for each feature of the README, by a phrase of its line.
 var featureTests = map[string][]string{
-	"Highly available control planes": {"TestHALong/LosingTheEtcdLeaderIsSurvived", "TestEtcdHosts", "TestExternalEtcd", "TestVirtualIPAndReboot/HolderIsPoweredOff"},
+	"Highly available control planes": {"TestHA/InterruptedRolloutIsResumed", "TestEtcdHosts", "TestExternalEtcd", "TestVirtualIPAndReboot/HolderIsPoweredOff"},
 	"Scaling":                         {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted"},
 	"Autoscaling with Karpenter":      {"TestAutoscaling/PoolGrowsAndShrinks"},
 	"Adoption of kubeadm clusters":    {"TestAdoptionOfALivedInClusterRollsBack"},
@@ -22,10 +22,10 @@ var featureTests = map[string][]string{
 	"Files, packages, sysctls":        {"TestWhatIsSaidIsTrue/HostSettingsApplyAndRevert"},
 	"Each changed host is tested":     {"TestHarmfulChangesStopAtOneHost"},
 	"Scheduler profiles":              {"TestWhatIsSaidIsTrue/ControlPlaneFilesTakeEffect"},
-	"Rolling upgrades":                {"TestUpgrade/AnUpgradeThatIsKilledGoesOn", "TestUpgrade/MinorRollbackKeepsTheData", "TestRolloutsProtectWorkloads"},
+	"Rolling upgrades":                {"TestUpgrade/AnUpgradeThatIsKilledGoesOn", "TestMinorRollbackKeepsTheData", "TestRolloutsProtectWorkloads"},
 	"Rolling OS patching":             {"TestVirtualIPAndReboot/RebootRunsACommandThatReexecutesSystemd"},
 	"Drains that wait":                {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestRolloutsProtectWorkloads/RebootKeepsAReplicaReady"},
-	"Automatic certificate renewal":   {"TestHALong/AfterAYearOffEverythingComesBackByItself", "TestHALong/EveryKeyIsReplacedWhileTheClusterServes"},
+	"Automatic certificate renewal":   {"TestCertificateLifecycle/ExpiredCertificatesAreRenewedAtStartup", "TestCertificateLifecycle/KilledRotationOfAllKeysResumes"},
 	"Hourly etcd backups":             {"TestHA/ABackupIsRestored", "TestWhatIsSaidIsTrue/OffSiteBackupRestoresALostControlPlane"},
 	"Backups that open with kubectl":  {"TestBackupCopy/KubectlOnlyReads", "TestBackupCopy/ExtractRecoversANamespace", "TestBackupCopy/RehearsalNamesARemovedAPI"},
 	"Hardened defaults":               {"TestAddons/AnAuditorFindsNothing", "TestAddons/ACompanysLoginAndRegistry", "TestAddons/PoliciesBlockAndOpen"},
@@ -37,7 +37,9 @@ var featureTests = map[string][]string{
 
 // soakFeatureTests lists the parts of those lines that no cluster test in CI covers.
 var soakFeatureTests = map[string][]string{
-	"database operators": {"TestDrains/WorkloadWaitFollowsAScaleDown"}, // a simulated operator; make bench has a real one
+	"database operators":              {"TestDrains/WorkloadWaitFollowsAScaleDown"}, // a simulated operator; make bench has a real one
+	"Highly available control planes": {"TestHAFailoverAndRotation/LosingTheEtcdLeaderIsSurvived", "TestHAFailoverAndRotation/EveryKeyIsReplacedWhileTheClusterServes"},
+	"Rolling upgrades":                {"TestMinorRollbackUnderLoad"},
 }
 
 func TestFeaturesOfTheREADMEHaveAClusterTestInCI(t *testing.T) {

@@ -1,4 +1,4 @@
-//go:build long
+//go:build long || soak
 
 package e2e
 
@@ -16,7 +16,7 @@ func minorRollbackKeepsTheData(t *testing.T, c *harness.Cluster) {
 	c.Edit(t, "\nspec:", "\nspec:"+emulate)
 	c.Edit(t, former, newer)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "you can still roll back")
-	if got := versions(t, c); strings.Count(got, "kube-apiserver "+harness.KubernetesVersion+" --emulated-version=") != len(upPlanes) {
+	if got := versions(t, c); strings.Count(got, "kube-apiserver "+harness.KubernetesVersion+" --emulated-version=") != len(c.Inventory(t).ControlPlanes()) {
 		t.Errorf("after the upgrade, the hosts run:\n%s", got)
 	}
 	c.Kubectl(t, "create", "configmap", "emulated")
