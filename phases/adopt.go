@@ -31,7 +31,8 @@ func Adopt() []engine.Phase {
 		{Name: "nodes", Doc: "replace the kubelets, without restarting pods", Waves: kubeletWaves, Gates: gate.Nodes},
 		{Name: "proxy", Doc: "replace the pods of the kube-proxy DaemonSet with services", Waves: proxyWaves},
 		named(up, "apiserver"), named(up, "controllers"), named(up, "etcd"),
-		named(up, "ready"), named(up, "renewal"), named(up, "addons"), named(up, "verify"),
+		{Name: "ready", Doc: "wait for the control plane", Waves: none, Gates: gate.ControlPlaneAfterEtcdRestart},
+		named(up, "renewal"), named(up, "addons"), named(up, "verify"),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -59,4 +60,19 @@ func Kubeadm(e *engine.Env) []health.Condition {
 		out = append(out, workloadGate(e, "kube-proxy", daemonSet, metav1.NamespaceSystem, "kube-proxy"))
 	}
 	return append(out, network...)
+}
+
+// leaseRelease is how long a controller that has lost its lease can try to release it. It reports health until it exits.
+const leaseRelease = 10 * time.Second
+
+// ControlPlaneAfterEtcdRestart is ControlPlane after each etcd member has restarted. With fewer than three members, that
+// interrupts the renewal of leases, so the components must stay healthy until a controller without a lease has exited.
+func ControlPlaneAfterEtcdRestart(e *engine.Env) []health.Condition {
+	out := ControlPlane(e)
+	if members := len(e.Cluster.EtcdHosts()); members == 1 || members == 2 {
+		for i := range out {
+			out[i].Steady = leaseRelease
+		}
+	}
+	return out
 }

@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/health"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/kubeadm"
 	"clusterctl/provision/event"
@@ -108,6 +109,9 @@ func (o *Operation) afterConverting(ctx context.Context, imported kubeadm.Result
 	if err != nil {
 		return fmt.Errorf(failed, err)
 	}
+	if err := health.Wait(ctx, componentsRun(imported, converted, e), "verify", to); err != nil {
+		return fmt.Errorf(failed, err)
+	}
 	found, err := imported.Unplanned(nodesOf(e.Cluster), converted)
 	if err != nil {
 		return fmt.Errorf(failed, err)
@@ -118,6 +122,20 @@ func (o *Operation) afterConverting(ctx context.Context, imported kubeadm.Result
 		}
 	}
 	return finding.Verdict(found)
+}
+
+// componentsRun holds when the converted cluster has the settings of every component, including those that were restarting.
+func componentsRun(imported kubeadm.Result, converted *kubeadm.Cluster, e *engine.Env) (out []health.Condition) {
+	for _, h := range e.Cluster.Inventory.Nodes() {
+		out = append(out, health.Condition{Name: "components running", Host: h.Name, Timeout: engine.UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
+			handle, err := e.Hosts.Get(h.Name)
+			if err != nil {
+				return err
+			}
+			return imported.CheckRunning(ctx, converted, handle)
+		}})
+	}
+	return out
 }
 
 // beforeFinalizing compares what finalizing replaces on each reachable host with the spec.
