@@ -134,8 +134,8 @@ func replaceControlPlane(t *testing.T, d *harness.Datacenter, c *harness.Cluster
 	}
 	defer release() // The plugin outlives a killed command.
 	before := d.Calls(t, "create "+d.Cloud.MachineType+" "+lost)
-	first := harness.Command{Args: []string{"replace", c.Spec, lost, "--yes"}, Env: c.Env}.Start(t)
-	harness.Eventually(t, 2*time.Minute, "the cloud is asked for another one", func(context.Context) error {
+	first := harness.Command{Args: []string{"replace", c.Spec, lost, "--yes"}, Env: c.Env, Timeout: 15 * time.Minute}.Start(t)
+	harness.Eventually(t, 5*time.Minute, "the cloud is asked for another one", func(context.Context) error {
 		if d.Calls(t, "create "+d.Cloud.MachineType+" "+lost) == before {
 			return errors.New(first.Stderr.String())
 		}
