@@ -104,9 +104,9 @@ var clusterDamage = []damage{
 	}},
 	{name: "StoppedMajority", diagnosis: []string{"etcd has no quorum"}, inflict: onPlanes(2, "systemctl disable --now etcd")},
 	{name: "LostState", diagnosis: []string{"has no state"}, inflict: loseState},
-	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members have lost their data, rebuild etcd from the others: clusterctl etcd restore "}, loss: restoreLoses,
+	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members are lost, restore the newest data: clusterctl etcd restore ", "--from members"}, loss: restoreLoses,
 		inflict: onPlanes(2, loseData)},
-	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd has no quorum", "etcd data is missing on every", "--from cp-1:latest"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
+	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd has no quorum", "etcd data is missing on every", "--from cp-3:latest"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
 		onPlanes(3, "systemctl start etcd-backup.service")(t, s, target)
 		onPlanes(3, loseData)(t, s, target)
 	}},

@@ -117,7 +117,7 @@ spec:
 	if got := harness.Glob(t, filepath.Join(c.StateDir(), "backups", "*.db")); len(got) != 1 || !strings.Contains(got[0], healthy) {
 		t.Errorf("downloaded %v, want the upload of %s", got, healthy)
 	}
-	c.CLI(t, "etcd", "restore", c.Spec, "--from", isolated+":latest").Says(t, healthy+" has a backup with newer data (revision "+revision)
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", isolated+":latest").Says(t, " has newer data (revision "+revision)
 
 	c.Shell(t, isolated, "nft delete table inet isolate")
 	const missingKeys = "no copy of the cluster's current keys"

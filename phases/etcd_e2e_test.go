@@ -142,8 +142,8 @@ func TestDataThatWasSetAsideBringsTheQuorumBack(t *testing.T) {
 	if err := os.Rename(lost.data(), lost.data()+".20261201T120000Z"); err != nil {
 		t.Fatal(err)
 	}
-	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "start etcd.service on every other host where it is stopped, then retry; if etcd still has no quorum, rebuild it from the remaining data: clusterctl etcd restore ") ||
-		!strings.Contains(err.Error(), " --from members; for other options, see docs/guides/disaster-recovery.md") {
+	if err := m.up(2); err == nil || !strings.Contains(err.Error(), "start etcd.service on every other host where it is stopped, then retry; if etcd still has no quorum, remove any lost hosts from the spec and restore the newest data: clusterctl etcd restore ") ||
+		!strings.Contains(err.Error(), "; for other options, see docs/guides/disaster-recovery.md") {
 		t.Fatalf("error %v", err)
 	}
 	if err := os.Rename(lost.data()+".20261201T120000Z", lost.data()); err != nil {

@@ -117,7 +117,7 @@ func TestARestoreThatWasBegunIsContinuedAndNotForgotten(t *testing.T) {
 	c.Restore, c.Begun = nil, state.Restore{ID: "now", From: "x.db"}
 	err := finding.Verdict(cluster.Refusals(c))
 	if err == nil || !strings.Contains(err.Error(), "continue with the same backup: clusterctl etcd restore "+c.Spec.Path+" --from x.db; "+
-		"if that backup does not work, use another: clusterctl etcd restore "+c.Spec.Path+" --from latest") {
+		"if that backup does not work, choose another: clusterctl etcd backups "+c.Spec.Path) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -550,7 +550,7 @@ func TestTheOnlyMemberIsNotReplaced(t *testing.T) {
 }
 
 // TestALostQuorumComesBackFromABackup: two of three machines are gone for good (case 15), whether they are to be replaced or to
-// leave, and the third has its own backups. The one whose etcd runs has the newest.
+// leave.
 func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	w := newWorld(t)
 	w.run(three)
@@ -559,12 +559,10 @@ func TestALostQuorumComesBackFromABackup(t *testing.T) {
 	}
 	replaced, _ := w.clone().look(three, func(c *cluster.Model) { c.Replace.Host, c.Replace.Force = "cp-2", true })
 	leave, _ := w.clone().look(one)
-	stopped, _ := w.clone().look(one)
-	stopped.Running = cluster.Versions{"cp-3": {"etcd": "3.7.0"}}
-	for c, from := range map[*cluster.Model]string{replaced: "cp-1", leave: "cp-1", stopped: "cp-3"} {
-		got := cluster.Refusals(c)
+	for c, from := range map[*cluster.Model]string{replaced: "members", leave: "cp-3:latest"} {
+		got := cluster.Refusals(c.WithNewestData(from))
 		for _, r := range got {
-			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on every other host where it is stopped, then retry; if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore spec.yaml --from "+from+":latest; for other options, see docs/guides/disaster-recovery.md") {
+			if !strings.HasSuffix(string(r.Remedy), "start etcd.service on every other host where it is stopped, then retry; if etcd still has no quorum, remove any lost hosts from the spec and restore the newest data: clusterctl etcd restore spec.yaml --from "+from+"; for other options, see docs/guides/disaster-recovery.md") {
 				t.Errorf("refused %+v", r)
 			}
 		}
@@ -616,5 +614,15 @@ func TestWhatPodsHaveOfTheNetworkStays(t *testing.T) {
 		if refused := cluster.Refusals(c); len(refused) != 1 || string(refused[0].Remedy) != want {
 			t.Errorf("refused %+v, want %q alone", refused, want)
 		}
+	}
+}
+
+func TestReplaceRecommendsNoRestoreWhileEtcdHasAQuorum(t *testing.T) {
+	w := newWorld(t)
+	w.run(three)
+	w.edit("cp-1", "", func(m *etcdapi.Entry) { m.Alive = false })
+	c, _ := w.look(three, func(c *cluster.Model) { c.Replace.Host, c.Replace.Force = "cp-2", true })
+	if got := cluster.Refusals(c); len(got) != 1 || got[0].Remedy != "repair or replace the etcd members that do not respond first" {
+		t.Errorf("refusals %v", got)
 	}
 }

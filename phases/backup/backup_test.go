@@ -14,7 +14,6 @@ import (
 
 	"clusterctl/components/etcd"
 	"clusterctl/phases/backup"
-	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
@@ -65,24 +64,6 @@ func TestABackupOfAControlPlanesOwnIsFetched(t *testing.T) {
 	}
 	if _, err := backup.Fetch(t.Context(), s.Env.Clients, dir, h, "../../etc/shadow"); err == nil {
 		t.Error("any file is fetched")
-	}
-}
-
-func TestHostWithNewerDataIsNamed(t *testing.T) {
-	s := phasetest.NewStage(t)
-	listings := map[string]string{"cp-1": "etcd-20261201T100000Z.db 6b90 800\netcd-20261201T110000Z.db 6b90 852\n"}
-	for name, h := range s.Fakes {
-		h.Handle(func(context.Context, host.Cmd) (host.Result, error) {
-			return host.Result{Stdout: []byte(listings[name])}, nil
-		}, "sh")
-	}
-	for chosen, want := range map[etcdapi.Snapshot]string{
-		{ClusterID: "6b90", Revision: 846}: "cp-1 has a backup with newer data (revision 852 instead of 846); to restore that one: clusterctl etcd restore " + s.Env.Cluster.Spec.Path + " --from cp-1:latest",
-		{ClusterID: "6b90", Revision: 852}: "", {ClusterID: "ffff", Revision: 846}: "", {}: "",
-	} {
-		if got := backup.NewerElsewhere(t.Context(), s.Env.Clients, "cp-3", backup.Kept{Record: &backup.Record{Snapshot: chosen}}); got != want {
-			t.Errorf("%+v: got %q, want %q", chosen, got, want)
-		}
 	}
 }
 

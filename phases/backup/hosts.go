@@ -2,17 +2,14 @@ package backup
 
 import (
 	"context"
-	"fmt"
+	"encoding/json"
+	"errors"
 	"strings"
-	"time"
 
+	"clusterctl/components"
 	"clusterctl/components/etcd"
 	"clusterctl/components/offsite/retention"
-	"clusterctl/phases/access"
-	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
-	"clusterctl/provision/remedy"
-	"clusterctl/provision/timescale"
 )
 
 // listScript prints each snapshot in the directory $1 with the content of its revision file, which has the suffix $2.
@@ -32,39 +29,32 @@ func snapshotsOn(ctx context.Context, h host.Host) ([]retention.Backup, error) {
 	return out, err
 }
 
-// compareTimeout limits the delay that an unreachable host adds to a restore.
-const compareTimeout = 5 * time.Second
+// checksumScript exits with codeDamaged unless the snapshot $1 ends with the SHA-256 of its data.
+const checksumScript = `[ "$(head -c -32 "$1" | sha256sum | cut -c -64)" = "$(tail -c 32 "$1" | od -An -v -tx1 | tr -d ' \n')" ] || exit 5`
 
-// NewerElsewhere names the etcd host whose latest backup has newer data than the one chosen from the host named from.
-// It is empty if no reachable host is known to have one.
-func NewerElsewhere(ctx context.Context, e *access.Clients, from string, chosen Kept) string {
-	if chosen.Record.Revision == 0 {
-		return ""
+// snapshotDamaged reports whether an automatic backup is known to be damaged.
+func snapshotDamaged(ctx context.Context, h host.Host, name string) bool {
+	_, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", checksumScript, "checksum", etcd.BackupDir + "/" + name}, Root: true})
+	exit, exited := errors.AsType[*host.ExitError](err)
+	return exited && exit.Code == codeDamaged
+}
+
+// revisionScript verifies the database $1 with the etcdutl $2, and prints its status. It reads a copy, because etcd locks the
+// file. The copy has no name, so an interruption leaves nothing behind.
+const revisionScript = `[ -e "$1" ] || exit 4
+"$2" version >/dev/null && copy=$(mktemp -p /var/tmp) && exec 3<>"$copy" && rm "$copy" || exit 1
+[ "$(df -kP /var/tmp | awk 'NR == 2 { print $4 }')" -gt $(($(stat -c %s "$1") / 512)) ] && cat "$1" >&3 || exit 1
+"$2" snapshot status /dev/fd/3 --write-out=json || { [ "$(sha256sum <"$1")" != "$(sha256sum </dev/fd/3)" ] || exit 5; }`
+
+// databaseRevision returns the revision of a member's database, zero if it is missing or damaged, or unreadRevision.
+func databaseRevision(ctx context.Context, h host.Host) int64 {
+	out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", revisionScript, "revision", databasePath, components.LinkDir + "/etcdutl"}, Root: true})
+	if exit, exited := errors.AsType[*host.ExitError](err); exited && (exit.Code == codeMissing || exit.Code == codeDamaged) {
+		return 0
 	}
-	ctx, cancel := timescale.WithTimeout(ctx, compareTimeout)
-	defer cancel()
-	names := e.EtcdNames()
-	latest := make([]retention.Backup, len(names))
-	_ = fanout.Each(ctx, len(names), names, func(i int, name string) error { // a host that fails has nothing to offer
-		h, err := e.Hosts.Get(name)
-		if err != nil || name == from {
-			return err
-		}
-		all, err := snapshotsOn(ctx, h)
-		if len(all) > 0 {
-			latest[i] = all[len(all)-1]
-		}
-		return err
-	})
-	best, revision := "", chosen.Record.Revision
-	for i, b := range latest {
-		if b.History == chosen.Record.ClusterID && b.Revision > revision {
-			best, revision = names[i], b.Revision
-		}
+	var status struct{ Revision int64 }
+	if err != nil || json.Unmarshal(out.Stdout, &status) != nil {
+		return unreadRevision
 	}
-	if best == "" {
-		return ""
-	}
-	return fmt.Sprintf("%s has a backup with newer data (revision %d instead of %d); %s", best, revision, chosen.Record.Revision,
-		remedy.Textf("to restore that one: clusterctl etcd restore %s --from %s:latest", e.Cluster.Spec.Path, best))
+	return status.Revision
 }

@@ -1,11 +1,13 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"clusterctl/components"
@@ -26,43 +28,55 @@ const (
 	copyScript   = `[ -e "$1" ] || exit 4; before=$(sha256sum <"$1") && cat "$1" || exit 1; [ "$(sha256sum <"$1")" = "$before" ] || exit 3`
 	codeChanging = 3
 	codeMissing  = 4
+	codeDamaged  = 5
+
+	databasePath = components.EtcdMemberDir + "/snap/db"
 )
 
 var (
 	errNoDatabase      = errors.New("has no etcd data")
 	errDamagedDatabase = errors.New("has a damaged etcd database")
+	errOtherHistory    = errors.New("has the data of an etcd cluster that the state does not record")
 	errOutvoted        = errors.New("has etcd data that differs from the majority")
 )
 
 // FromMembers saves the member database with the highest revision as a backup and returns its path. It needs no quorum,
-// but it must read every member: the one that is missing could have the latest writes. It reports to skip
-// each member whose data is missing, is damaged or differs from the majority.
-func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, skip func(member string, why error)) (string, error) {
+// but it must read every member of the spec whose machine is not in deleted: the one that is missing could have the latest
+// writes. It reports to skip each member whose data is missing, is damaged, has another lineage or differs from the majority.
+func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, deleted []string, skip func(member string, why error)) (string, error) {
 	keys := e.Cluster.Secrets
 	record := Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: keys.ClusterUID(), Taken: time.Now().UTC(), Encryption: keys.EncryptionNames(), Turns: keys.Turns()}
 	var copies []memberCopy
-	for _, member := range e.Cluster.Inventory.Members() {
+	for _, member := range dataHosts(e.Cluster) {
+		if slices.Contains(deleted, member.Name) {
+			skip(member.Name, errNoDatabase)
+			continue
+		}
 		b, err := dir.NewBackup(record.Taken.Format("etcd-20060102T150405Z-") + spec.ShortHostName(member.Name) + ".db")
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = b.Cleanup() }() // no effect after Commit
-		data, err := readMember(ctx, e, member, b)
-		if errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedDatabase) {
+		read, err := readMember(ctx, e, member, b)
+		switch _, stays := e.Cluster.Inventory.Get(member.Name); {
+		case err == nil:
+			copies = append(copies, read)
+		case errors.Is(err, errNoDatabase), errors.Is(err, errDamagedDatabase), errors.Is(err, errOtherHistory):
 			skip(member.Name, err)
-			continue
-		}
-		if err != nil {
+		case !stays && ctx.Err() == nil:
+			skip(member.Name, fmt.Errorf("has left the spec and cannot be read (%w)", err))
+		case host.IsTransport(err):
+			return "", remedy.With(fmt.Errorf("cannot read the etcd database of %s: %w", member.Name, err), "start the host; if it is permanently lost, remove it from the spec or delete its machine")
+		default:
 			return "", fmt.Errorf("cannot read the etcd database of %s: %w", member.Name, err)
 		}
-		copies = append(copies, memberCopy{member.Name, b, data})
 	}
 	var newest *state.Backup
 	for _, c := range copies {
 		if c.outvoted(copies) {
 			skip(c.member, errOutvoted)
 		} else if c.revision > record.Revision {
-			newest, record.Revision = c.file, c.revision
+			newest, record.Revision, record.ClusterID = c.file, c.revision, c.history
 		}
 	}
 	if newest == nil {
@@ -76,6 +90,7 @@ type memberCopy struct {
 	member string
 	file   *state.Backup
 	contents
+	history string // the etcd cluster ID
 }
 
 // outvoted reports whether most of the copies store another value for one of this copy's revisions.
@@ -94,33 +109,48 @@ func (c memberCopy) outvoted(all []memberCopy) bool {
 	return false
 }
 
-// readMember copies a member's database and returns its contents.
-func readMember(ctx context.Context, e *access.Clients, member inventory.Host, to *state.Backup) (contents, error) {
-	h, err := e.Hosts.Get(member.Name)
-	if err != nil {
-		return contents{}, err
+// identifyMember returns a host of this cluster, and the etcd cluster ID of its data. Data without a log has no ID, and
+// counts as current.
+func identifyMember(ctx context.Context, e *access.Clients, member inventory.Host) (h host.Host, history string, err error) {
+	if h, err = e.Hosts.Get(member.Name); err != nil {
+		return nil, "", err
 	}
 	evidence, err := observe.Whose(ctx, h)
 	if err != nil {
-		return contents{}, err
+		return nil, "", err
 	}
-	if evidence.Owner(e.Cluster.Node(member).Claim()) != observe.Ours {
-		return contents{}, remedy.Refuse("the host does not belong to this cluster")
+	switch evidence.Owner(e.Cluster.Node(member).Claim()) {
+	case observe.Ours:
+		return h, cmp.Or(evidence.EtcdClusterID, e.Cluster.Identity.EtcdClusterID), nil
+	case observe.Nobody: // a new machine
+		return nil, "", errNoDatabase
+	}
+	return nil, "", remedy.Refuse("the host does not belong to this cluster")
+}
+
+// readMember copies a member's database and returns its contents.
+func readMember(ctx context.Context, e *access.Clients, member inventory.Host, to *state.Backup) (memberCopy, error) {
+	h, history, err := identifyMember(ctx, e, member)
+	if err != nil {
+		return memberCopy{}, err
+	}
+	if !e.Cluster.RecordsEtcd(history) {
+		return memberCopy{}, errOtherHistory
 	}
 	if err := copyDatabase(ctx, h, to); err != nil {
-		return contents{}, err
+		return memberCopy{}, err
 	}
 	data, err := scan(to.Name())
 	if err != nil {
-		return contents{}, fmt.Errorf("%w (%w)", errDamagedDatabase, err)
+		return memberCopy{}, fmt.Errorf("%w (%w)", errDamagedDatabase, err)
 	}
-	return data, nil
+	return memberCopy{member.Name, to, data, history}, nil
 }
 
 // copyDatabase writes a member's database followed by its SHA-256, which is the format of an etcd snapshot.
 func copyDatabase(ctx context.Context, h host.Host, to io.Writer) error {
 	sum := sha256.New()
-	_, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", copyScript, "copy", components.EtcdMemberDir + "/snap/db"}, Stdout: io.MultiWriter(to, sum), Root: true})
+	_, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", copyScript, "copy", databasePath}, Stdout: io.MultiWriter(to, sum), Root: true})
 	exit, exited := errors.AsType[*host.ExitError](err)
 	if exited && exit.Code == codeMissing {
 		return errNoDatabase

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/inventory"
@@ -22,22 +21,11 @@ const logTimeout = 3 * time.Second
 // lostQuorum explains for each reachable member why etcd is down.
 func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	c := in.Cluster
-	var reachable []string
-	for _, h := range c.Inventory.Members() {
-		if _, reached := in.Observed.Reports[h.Name]; reached {
-			reachable = append(reachable, h.Name)
-		}
-	}
-	if len(reachable) == 0 {
+	if !slices.ContainsFunc(c.Inventory.Members(), func(h inventory.Host) bool { _, reached := in.Observed.Reports[h.Name]; return reached }) {
 		return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityError, Message: "cannot determine whether etcd has a quorum: no etcd host is reachable",
-			Remedy: remedy.Textf("check the SSH connections first; if the hosts are lost, restore a backup: clusterctl etcd restore %s --from %s", c.Spec.Path, c.Spec.LatestBackup("HOST"))}}
+			Remedy: remedy.Textf("check the SSH connections first; if the hosts are lost, restore a backup: %s", c.RestoreNewest())}}
 	}
-	do := remedy.Textf("fix the cause and run: clusterctl up %[1]s; if the data is lost, restore a backup: clusterctl etcd restore %[1]s --from %[2]s",
-		c.Spec.Path, c.Spec.LatestBackup(append(reachable, "HOST")...))
-	members := c.Inventory.Members()
-	if len(members) > 1 && len(reachable) == len(members) && len(c.Where(members, func(s cluster.HostStatus) bool { return s.EtcdData == cluster.HasData })) > 0 {
-		do = remedy.Textf("fix the cause and run: clusterctl up %[1]s; if too many members have lost their data, rebuild etcd from the others: clusterctl etcd restore %[1]s --from members", c.Spec.Path)
-	}
+	do := remedy.Textf("fix the cause and run: clusterctl up %s; if too many members are lost, restore the newest data: %s", c.Spec.Path, c.RestoreNewest())
 	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	var stopped, running []finding.Finding

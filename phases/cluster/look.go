@@ -11,7 +11,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/addon"
-	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
@@ -38,16 +37,13 @@ func DataOf(c *Model) []resource.Resource {
 			out = append(out, leftOf(h)...)
 			continue
 		}
-		out = append(out, resource.Aside{Host: h.Name}, backupsOn(h.Name))
+		out = append(out, resource.Aside{Host: h.Name})
 	}
 	for _, h := range c.Inventory.Workers() {
 		out = append(out, planeKey(h.Name))
 	}
 	return out
 }
-
-// backupsOn is observed to learn whether a host has automatic backups. No runbook wants it.
-func backupsOn(host string) resource.NoTree { return resource.NoTree{Host: host, Path: etcd.BackupDir} }
 
 // planeKey signs tokens of service accounts: only control planes have it.
 func planeKey(host string) resource.NoFile {

@@ -103,6 +103,7 @@ type EtcdStatus struct {
 	CertificatesExpired bool   // the members reject each other
 	NeverStarted        bool   // no host has a member or its data
 	Replacing           string // the host whose member this run replaces
+	NewestData          string // the value of --from for the newest reachable data; see MayNeedRestore
 	// Unchecked lists unreachable hosts that left the spec and might hold the only copy of the data.
 	Unchecked []string
 }

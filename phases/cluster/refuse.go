@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"clusterctl/components/resource"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
@@ -75,7 +73,7 @@ func (c *Model) scattered() []finding.Finding {
 		moved = append(moved, h.Name+" (was "+url+")")
 	}
 	return []finding.Finding{finding.Refusal(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "), remedy.Textf(
-		"rebuild etcd from the members' current data: clusterctl etcd restore %s --from members; or change one host back to its previous address, both on the host and in the spec", c.Spec.Path))}
+		"rebuild etcd from the newest data: %s; or change one host back to its previous address, both on the host and in the spec", c.RestoreNewest()))}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
@@ -97,27 +95,13 @@ func (c *Model) lostEtcd() finding.Finding {
 	if members[0].Role == inventory.ControlPlane {
 		what = "etcd data is missing on every control-plane host"
 	}
-	do := remedy.Textf("restore a backup: clusterctl etcd restore %s --from %s; if you have no recent backup, see docs/guides/disaster-recovery.md", c.Spec.Path, c.backup())
+	do := remedy.Textf("restore a backup: %s; if you have no recent backup, see docs/guides/disaster-recovery.md", c.RestoreNewest())
 	if len(c.Etcd.Unchecked) > 0 {
 		removed := strings.Join(c.Etcd.Unchecked, ", ")
 		what += fmt.Sprintf(" in the spec; the data might still be on %s (unreachable, and no longer in the spec)", removed)
-		do = remedy.Textf("make %s reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore %s --from %s", removed, c.Spec.Path, c.backup())
+		do = remedy.Textf("make %s reachable and retry; if that is impossible, restore a backup: %s", removed, c.RestoreNewest())
 	}
 	return finding.Refusal(members[0].Name, what, do)
-}
-
-// backup names the newest backup that is at hand. A member that does not run has made none since it stopped.
-func (c *Model) backup() string {
-	var run, hold []string
-	for _, h := range c.Known().MayHoldEtcd() {
-		switch {
-		case c.Running[h.Name]["etcd"] != "":
-			run = append(run, h.Name)
-		case c.Hosts[h.Name].EtcdData == HasData, c.Facts[backupsOn(h.Name).Key()] == resource.Present(""):
-			hold = append(hold, h.Name)
-		}
-	}
-	return c.Spec.LatestBackup(append(run, hold...)...)
 }
 
 // HalfRestored says that a restore was begun and has not ended; nil where none was, or where the run continues it.
@@ -126,8 +110,7 @@ func (c *Model) HalfRestored() []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{finding.Refusal(c.Spec.Path, "an etcd restore was interrupted before it finished on all hosts",
-		remedy.Textf("continue with the same backup: clusterctl etcd restore %[1]s --from %[2]s; if that "+
-			"backup does not work, use another: clusterctl etcd restore %[1]s --from %[3]s", c.Spec.Path, remedy.Word(cmp.Or(c.Begun.From, "FILE")), c.Spec.LatestBackup()))}
+		remedy.Textf("continue with the same backup: %s; if that backup does not work, choose another: clusterctl etcd backups %s", RestoreCommand(c.Spec.Path, c.Begun.From), c.Spec.Path))}
 }
 
 // lostQuorums goes through the member list as it will be, and names the members that cannot go.
@@ -259,19 +242,11 @@ func Older(c *Model, reports map[string]observe.Report) error {
 
 // regainQuorum is what helps where no member can be replaced.
 func (c *Model) regainQuorum() remedy.Text {
-	members, blank := c.Inventory.Members(), 0
-	for _, h := range members {
-		if c.Hosts[h.Name].EtcdData == NoData {
-			blank++
-		}
-	}
-	if 2*blank >= len(members) && blank < len(members) {
-		return remedy.Textf("start etcd.service on every other host where it is stopped, then retry; "+
-			"if etcd still has no quorum, rebuild it from the remaining data: clusterctl etcd restore %s --from members; for other options, see docs/guides/disaster-recovery.md", c.Spec.Path)
+	if l := c.Etcd.Members; l.Alive() >= l.Quorum() {
+		return "repair or replace the etcd members that do not respond first"
 	}
 	return remedy.Textf("start etcd.service on every other host where it is stopped, then retry; "+
-		"if most etcd hosts no longer exist, remove them from the spec and restore a backup: clusterctl etcd restore %s --from %s"+
-		"; for other options, see docs/guides/disaster-recovery.md", c.Spec.Path, c.backup())
+		"if etcd still has no quorum, remove any lost hosts from the spec and restore the newest data: %s; for other options, see docs/guides/disaster-recovery.md", c.RestoreNewest())
 }
 
 // replaceRefusals judges whether the others have a quorum without the member that is replaced.

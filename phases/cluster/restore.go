@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"clusterctl/phases/observe"
 	"clusterctl/phases/state"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // Backup is a snapshot of etcd in a file of this machine.
@@ -59,4 +61,35 @@ func (c *Model) RestoredOn(h inventory.Host) (resource.Upload, resource.Restored
 		made.Member = append(made.Member, "--skip-hash-check")
 	}
 	return file, made, resource.Data{Host: h.Name, Path: components.EtcdMemberDir, Next: next, Former: former, Unit: "etcd.service"}
+}
+
+// RecordsEtcd reports whether an etcd cluster ID is the one in the state, or one that an unfinished restore replaces.
+func (c *Model) RecordsEtcd(id string) bool {
+	return id == c.Identity.EtcdClusterID || slices.Contains(c.Begun.Former, id)
+}
+
+// RestoreCommand returns the command that restores a source. Without a source, it has a placeholder for a snapshot file.
+func RestoreCommand(specPath, from string) remedy.Text {
+	return remedy.Textf("clusterctl etcd restore %s --from %s", specPath, remedy.Word(cmp.Or(from, "FILE")))
+}
+
+// RestoreNewest returns the command that restores the newest reachable data.
+func (c *Model) RestoreNewest() remedy.Text { return RestoreCommand(c.Spec.Path, c.Etcd.NewestData) }
+
+// MayNeedRestore reports whether a finding can recommend a restore, because etcd has run and most of its members or hosts
+// do not respond.
+func (c *Model) MayNeedRestore() bool {
+	members := c.Inventory.Members()
+	if c.Inventory.ExternalEtcd || c.Teardown || !c.EtcdRan && c.Running.None() {
+		return false
+	}
+	unreachable := c.Where(members, func(s HostStatus) bool { return s.Reach == Unreachable })
+	return 2*len(unreachable) >= len(members) || c.Restore == nil && c.Etcd.Members.Alive() < c.Etcd.Members.Quorum()
+}
+
+// WithNewestData returns the model with the source that findings recommend for a restore.
+func (c *Model) WithNewestData(from string) *Model {
+	next := *c
+	next.Etcd.NewestData = from
+	return &next
 }

@@ -213,11 +213,11 @@ func TestAnEmptyClusterIsNotFoundedOverOneThatRuns(t *testing.T) {
 	c.Running = cluster.Versions{"worker-1": {"kubelet": "v1.37.3"}}
 	blank := cluster.HostStatus{EtcdData: cluster.NoData}
 	c.Hosts = map[string]cluster.HostStatus{"cp-1": blank, "cp-2": blank, "cp-3": blank}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "restore a backup: clusterctl etcd restore spec.yaml --from latest; if you have no recent backup, see docs/guides/disaster-recovery.md") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "restore a backup: clusterctl etcd restore spec.yaml --from FILE; if you have no recent backup, see docs/guides/disaster-recovery.md") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Etcd.Unchecked = []string{"cp-4"}
-	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "make cp-4 reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore spec.yaml --from latest") {
+	if got := cluster.Refusals(c); len(got) != 1 || !strings.Contains(string(got[0].Remedy), "make cp-4 reachable and retry; if that is impossible, restore a backup: clusterctl etcd restore spec.yaml --from FILE") {
 		t.Errorf("refused %+v", got)
 	}
 	c.Hosts["cp-2"], c.Etcd.Unchecked = cluster.HostStatus{EtcdData: cluster.HasData}, nil
@@ -258,7 +258,7 @@ func TestAnEmptyClusterIsNotFoundedWhereOneHasRun(t *testing.T) {
 			})
 			got := finding.Verdict(cluster.Refusals(last))
 			switch {
-			case ran && (got == nil || strings.Contains(got.Error(), "\n") || !strings.Contains(got.Error(), c.says) || !strings.Contains(got.Error(), "clusterctl etcd restore spec.yaml --from latest")):
+			case ran && (got == nil || strings.Contains(got.Error(), "\n") || !strings.Contains(got.Error(), c.says) || !strings.Contains(got.Error(), "clusterctl etcd restore spec.yaml --from FILE")):
 				t.Errorf("%s: refused %v", name, got)
 			case !ran && got != nil && strings.Contains(got.Error(), "restore"):
 				t.Errorf("%s: etcd never ran, and the next run is refused: %v", name, got)
@@ -276,7 +276,7 @@ func TestMembersThatHaveAllMovedAreNotStarted(t *testing.T) {
 		}
 	}
 	for moved, want := range map[int]string{2: "", 3: "cp-1 (was https://192.0.2.11:2380), cp-2 (was https://192.0.2.12:2380), cp-3 (was https://192.0.2.13:2380); " +
-		"rebuild etcd from the members' current data: clusterctl etcd restore spec.yaml --from members; or change one host back to its previous address, both on the host and in the spec"} {
+		"rebuild etcd from the newest data: clusterctl etcd restore spec.yaml --from FILE; or change one host back to its previous address, both on the host and in the spec"} {
 		st := state.Open(filepath.Join(t.TempDir(), "spec.yaml"), "dev")
 		nextRun(t, st, text, hold)
 		now := text

@@ -141,6 +141,9 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	if err := cmp.Or(o.refuseOlderBackup(v, source, wrote, options), v.keepsVersion()); err != nil {
 		return nil, err
 	}
+	if newer := o.backups().Sources(ctx, o.lookEnv.Clients).Newer(o.Spec.Path, source, kept); newer != "" {
+		v.Findings = append(v.Findings, finding.Finding{Check: "newer-data", Severity: finding.SeverityWarning, Message: newer})
+	}
 	v.noteVersionChange()
 	v.noteFormer()
 	before := o.objects(ctx)
@@ -259,13 +262,8 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 		if err != nil {
 			return remedy.With(err, "list the host's backups: clusterctl ssh %s %s --root -- ls %s", o.Spec.Path, from, etcd.BackupDir)
 		}
-		if kept, err = backup.Read(path); err != nil || name != backup.Latest {
-			return err
-		}
-		if newer := backup.NewerElsewhere(ctx, e.Clients, from, kept); newer != "" {
-			o.warn("backup", "%s", newer)
-		}
-		return nil
+		kept, err = backup.Read(path)
+		return err
 	})
 	return kept, err
 }
@@ -273,8 +271,16 @@ func (o *Operation) fetch(ctx context.Context, from, name string) (kept backup.K
 func (o *Operation) choose(ctx context.Context, from string) (backup.Kept, error) {
 	_, missing := os.Stat(from)
 	if from == backup.Members && missing != nil {
-		err := o.withCluster(ctx, func(e *engine.Env) (err error) {
-			from, err = backup.FromMembers(ctx, e.Clients, o.State, func(member string, why error) {
+		err := o.withCluster(ctx, func(e *engine.Env) error {
+			changes, err := o.Provider.Preview(ctx, o.Spec)
+			if err != nil {
+				return err
+			}
+			deleted, err := o.deletedMachines(ctx, changes, e.EtcdNames()...)
+			if err != nil {
+				return err
+			}
+			from, err = backup.FromMembers(ctx, e.Clients, o.State, deleted, func(member string, why error) {
 				o.warn("backup", "%s %v; restoring from the other members, which might lack the most recent writes", member, why)
 			})
 			return err

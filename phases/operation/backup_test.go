@@ -260,17 +260,29 @@ func TestWhatIsWrongWithAMemberIsSaid(t *testing.T) {
 	}
 }
 
-// TestAnEtcdThatIsGoneIsSaidToComeBackFromABackup of a host, or of this machine where there is one.
-func TestAnEtcdThatIsGoneIsSaidToComeBackFromABackup(t *testing.T) {
+func TestEtcdStatusRecommendsTheNewestIntactBackup(t *testing.T) {
 	o, _, hosts := living(t)
 	hosts.Stop(0)
-	restore := "start the stopped members: clusterctl up " + o.Spec.Path + "; if their data is lost, restore the newest backup stored on an etcd host: clusterctl etcd restore " + o.Spec.Path + " --from "
-	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest") {
-		t.Errorf("error %v", err)
+	recommends := func(from string) {
+		t.Helper()
+		want := "start the stopped members: clusterctl up " + o.Spec.Path + "; if they are lost, restore the newest data: clusterctl etcd restore " + o.Spec.Path + " --from " + from
+		if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("error %v, want the source %s", err, from)
+		}
 	}
-	snapshot(t, filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db"), nil)
-	if _, err := o.Etcd(t.Context()); err == nil || !strings.HasSuffix(err.Error(), restore+"HOST:latest; or restore the newest backup stored on this machine: clusterctl etcd restore "+o.Spec.Path+" --from latest") {
-		t.Errorf("error %v", err)
+	recommends("FILE")
+	id, _, _ := o.State.Identity()
+	older, newer := filepath.Join(o.State.Path(), "backups", "etcd-20261201T120000Z.db"), filepath.Join(o.State.Path(), "backups", "etcd-20261202T120000Z.db")
+	for i, path := range []string{older, newer} {
+		snapshot(t, path, &backup.Record{ClusterUID: id.ClusterUID, Snapshot: etcdapi.Snapshot{ClusterID: id.EtcdClusterID, Revision: int64(i + 1)}})
+	}
+	recommends("latest")
+	if err := os.Truncate(newer, 100); err != nil {
+		t.Fatal(err)
+	}
+	recommends(older)
+	if _, err := o.Restore(t.Context(), backup.Members, RestoreOptions{}); !says(err, "start the host; if it is permanently lost, remove it from the spec or delete its machine") {
+		t.Errorf("a restore without one member: %v", err)
 	}
 }
 

@@ -63,9 +63,7 @@ func (v View) diagnosis(begun state.Replacement, deleted []string, now time.Time
 			continue
 		}
 		p := problem{host: h.Name, failed: true}
-		p.recreated = slices.ContainsFunc(v.Provider, func(c provision.Change) bool {
-			return c.Kind == "host" && c.Name == h.Name && c.Verb == provision.Create
-		})
+		p.recreated = slices.Contains(created(v.Provider), h.Name)
 		ready, since, registered := v.readiness(h.Name)
 		switch {
 		case p.recreated || slices.Contains(deleted, h.Name):

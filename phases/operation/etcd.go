@@ -11,8 +11,8 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/access"
-	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/defrag"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
@@ -98,11 +98,11 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 		return out, remedy.With(err, externalRemedy)
 	}
 	if err != nil {
-		return out, remedy.With(err, "%s", o.revive())
+		return out, remedy.With(err, "%s", o.revive(ctx, e))
 	}
 	out.Quorum, out.list = quorum(list), list
 	if list.Lost() {
-		out.Findings = append(out.Findings, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError, Message: "the quorum is lost", Remedy: o.revive()})
+		out.Findings = append(out.Findings, finding.Finding{Check: "etcd-members", Severity: finding.SeverityError, Message: "the quorum is lost", Remedy: o.revive(ctx, e)})
 	}
 	names := e.EtcdNames()
 	out.Members = make([]etcdapi.Health, len(names))
@@ -129,21 +129,9 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 }
 
 // revive is what helps when etcd does not work.
-func (o *Operation) revive() remedy.Text {
-	from := o.Spec.LatestBackup("HOST")
-	where := "in the backup bucket"
-	switch from {
-	case "HOST:" + backup.Latest:
-		where = "on an etcd host"
-	case backup.Latest:
-		where = "on this machine"
-	}
-	do := remedy.Textf("start the stopped members: clusterctl up %[1]s; if their data is lost, restore the newest backup stored %[3]s: clusterctl etcd restore %[1]s --from %[2]s",
-		o.Spec.Path, from, where)
-	if kept, err := backup.List(o.State); err == nil && len(kept) > 0 && from != backup.Latest {
-		do += remedy.Textf("; or restore the newest backup stored on this machine: clusterctl etcd restore %s --from %s", o.Spec.Path, backup.Latest)
-	}
-	return do
+func (o *Operation) revive(ctx context.Context, e *engine.Env) remedy.Text {
+	restore := cluster.RestoreCommand(o.Spec.Path, o.backups().Sources(ctx, e.Clients).From())
+	return remedy.Textf("start the stopped members: clusterctl up %s; if they are lost, restore the newest data: %s", o.Spec.Path, restore)
 }
 
 // metricsAddress is where a member tells of itself, on its own host.

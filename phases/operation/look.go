@@ -282,6 +282,7 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		EtcdClusterID: c.Identity.EtcdClusterID,
 		Replaced:      c.Replace.Host,
 		EtcdReplaced:  c.Begun.Former,
+		Restore:       c.RestoreNewest(),
 		Need:          cluster.InstallSize(c),
 		Installed:     cluster.Installed(c, c.Facts),
 		Programs:      c.Programs,

@@ -19,10 +19,13 @@ func (o *Operation) observe(ctx context.Context, e *engine.Env, absent map[strin
 		return snapshot, err
 	}
 	model, err := cluster.Resolve(e.Cluster.Desired, snapshot, e.Cluster.Request)
-	if err == nil {
-		e.Use(model)
+	if err != nil {
+		return snapshot, err
 	}
-	return snapshot, err
+	if e.Use(model); model.MayNeedRestore() {
+		e.Use(model.WithNewestData(o.backups().Sources(ctx, e.Clients).From()))
+	}
+	return snapshot, nil
 }
 
 // use continues a run with a newer model.

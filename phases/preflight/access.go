@@ -56,23 +56,19 @@ func (in Input) gone(err error) bool {
 // member can be replaced.
 func (in Input) replace(h inventory.Host) (do remedy.Text, noQuorum bool) {
 	made := in.Spec.Spec.Provider.MakesHosts()
-	var run, left []string // members that may be alive; those that run have the newest backups
+	left := 0
 	for _, m := range in.Inventory.Members() {
-		if r, answered := in.Reports[m.Name]; answered && r.Running["etcd"] != "" {
-			run = append(run, m.Name)
-		} else if answered {
-			left = append(left, m.Name)
+		if _, answered := in.Reports[m.Name]; answered {
+			left++
 		}
 	}
-	left = append(run, left...)
-	lost := in.Inventory.RunsEtcd(h) && len(left) <= len(in.Inventory.Members())/2
+	lost := in.Inventory.RunsEtcd(h) && left <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("if the machine is permanently lost, delete it at the provider and restore a backup "+
-			"(the restore recreates the machine): clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...)), true
+		return remedy.Textf("if the machine is permanently lost, delete it at the provider and restore the newest data "+
+			"(the restore recreates the machine): %s", in.Restore), true
 	case lost:
-		return remedy.Textf("if the machine is permanently lost, replace it in the spec, "+
-			"and restore a backup: clusterctl etcd restore %s --from %s", in.Spec.Path, in.Spec.LatestBackup(left...)), true
+		return remedy.Textf("if the machine is permanently lost, remove or replace it in the spec, and restore the newest data: %s", in.Restore), true
 	case made:
 		return remedy.Textf("if the machine is permanently lost: clusterctl replace %s %s", in.Spec.Path, h.Name), false
 	}

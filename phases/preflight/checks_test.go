@@ -105,21 +105,11 @@ func TestAccess(t *testing.T) {
 			[]found{{"cp1", "reachable", SeverityError, []string{"no route to host", "switch it on", "if the machine is permanently lost, prepare a new machine and set its address in the spec; then replace the host: clusterctl replace ", "clusterctl replace clusters/dev.yaml cp1"}}}},
 		{"control plane away that we made", func(in *Input) { ofThree(in); made(in); lost("cp1", down)(in) },
 			[]found{{"cp1", "reachable", SeverityError, []string{"if the machine is permanently lost: clusterctl replace clusters/dev.yaml cp1"}}}},
-		{"two of three control planes away", func(in *Input) { ofThree(in); lost("cp1", down)(in); lost("cp3", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"replace it in the spec, and restore a backup: clusterctl etcd restore ", "clusters/dev.yaml --from cp2:latest"}},
-				{"cp3", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp2:latest"}}}},
-		{"the etcd of one of the others does not run, so its backups are old", func(in *Input) {
-			ofThree(in)
-			lost("cp1", down)(in)
-			lost("cp2", down)(in)
-			in.Inventory.Hosts = append(in.Inventory.Hosts, inventory.Host{Name: "cp4", Role: inventory.ControlPlane, Address: netip.MustParseAddr("192.0.2.24")})
-			r := goodReport("cp4", netip.MustParseAddr("192.0.2.24"))
-			r.Running = map[string]string{"etcd": "3.7.0"}
-			in.Reports["cp4"] = r
-		}, []found{{"cp1", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}},
-			{"cp2", "reachable", SeverityError, []string{"clusterctl etcd restore clusters/dev.yaml --from cp4:latest"}}}},
-		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in) },
-			[]found{{"cp1", "reachable", SeverityError, []string{"delete it at the provider and restore a backup (the restore recreates the machine): clusterctl etcd restore ", "clusters/dev.yaml --from latest"}}}},
+		{"two of three control planes away", func(in *Input) { ofThree(in); lost("cp1", down)(in); lost("cp3", down)(in); in.Restore = "RESTORE" },
+			[]found{{"cp1", "reachable", SeverityError, []string{"remove or replace it in the spec, and restore the newest data: ", "RESTORE"}},
+				{"cp3", "reachable", SeverityError, []string{"RESTORE"}}}},
+		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in); in.Restore = "RESTORE" },
+			[]found{{"cp1", "reachable", SeverityError, []string{"delete it at the provider and restore the newest data (the restore recreates the machine): ", "RESTORE"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, down)(in)

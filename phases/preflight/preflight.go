@@ -43,6 +43,7 @@ type Input struct {
 	EtcdClusterID string                    // hex, of this cluster's state; empty when there is none
 	EtcdReplaced  []string                  // likewise, of data that a backup takes the place of
 	Replaced      string                    // the host that the run replaces; may be empty
+	Restore       remedy.Text               // the command that restores the newest data
 	Need          int64                     // bytes that will be installed on each host
 	Installed     map[string]int64          // by host, how many of them are there already
 	Programs      components.Programs       // the artifacts of the bundles

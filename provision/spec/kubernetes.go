@@ -100,18 +100,6 @@ func (c *Cluster) BackupEvery() time.Duration {
 	return d
 }
 
-// LatestBackup names the newest backup of etcd that is at hand, as "etcd restore --from" takes it: that of the first of these
-// hosts, which hold data of etcd, else the bucket's, or this machine's.
-func (c *Cluster) LatestBackup(hosts ...string) string {
-	switch {
-	case len(hosts) > 0 && c.BackupEvery() > 0:
-		return hosts[0] + ":latest"
-	case c.Spec.Etcd.BackupBucket != nil:
-		return "s3://latest"
-	}
-	return "latest"
-}
-
 // CertificateValidityPeriod is how long certificates live.
 func (c *Cluster) CertificateValidityPeriod() time.Duration {
 	d, _ := time.ParseDuration(c.Spec.PKI.CertificateValidityPeriod) // checked when the spec was read

@@ -1,0 +1,168 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"clusterctl/components/offsite/retention"
+	"clusterctl/phases/access"
+	"clusterctl/phases/cluster"
+	"clusterctl/provision/fanout"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
+)
+
+// Source is a copy of the cluster's data that "etcd restore" can use.
+type Source struct {
+	retention.Backup        // Name describes the source in messages
+	From             string // the value of --from
+}
+
+// Sources are ranked, the newest data first.
+type Sources []Source
+
+const (
+	// unreadRevision stands for a member's database that exists but could not be inspected. A member normally has newer
+	// data than any backup, and a restore reads the database before it asks for confirmation.
+	unreadRevision = math.MaxInt64
+
+	contactTimeout = 5 * time.Second // the delay that an unreachable host adds
+	inspectTimeout = time.Minute     // for reading the databases on one host
+)
+
+// Sources ranks all reachable copies of the cluster's data: the members' databases if etcd has no quorum, and the newest
+// intact backup of each host, of this machine and of the bucket. Every message that recommends a restore uses this ranking.
+func (s Store) Sources(ctx context.Context, e *access.Clients) Sources {
+	c, now := e.Cluster, time.Now()
+	_, noQuorum := e.Etcd().Agreed(ctx, contactTimeout)
+	hosts := c.Where(dataHosts(c), func(s cluster.HostStatus) bool { return s.Reach == cluster.Reachable || s.Reach == cluster.NotProbed })
+	found := make([][]Source, len(hosts))
+	_ = fanout.Each(ctx, len(hosts), hosts, func(i int, h inventory.Host) error {
+		found[i] = sourcesOn(ctx, e, h, noQuorum != nil, now)
+		return nil
+	})
+	of := owner{uid: c.Secrets.ClusterUID(), history: c.Identity.EtcdClusterID}
+	return rankSources(slices.Concat(slices.Concat(found...), s.localSource(of, now), s.offSiteSource(of, now)), of.history, now)
+}
+
+// rankSources orders sources by lineage, then by revision. history is the etcd cluster ID in the state.
+func rankSources(all []Source, history string, now time.Time) (out Sources) {
+	var backups []retention.Backup
+	for _, s := range all {
+		backups = append(backups, s.Backup)
+	}
+	for _, b := range retention.Rank(backups, history, now) {
+		out = append(out, all[slices.Index(backups, b)])
+	}
+	return out
+}
+
+// From returns the value of --from for the newest data, or "" if there is no source.
+func (s Sources) From() string {
+	if len(s) == 0 {
+		return ""
+	}
+	return s[0].From
+}
+
+// Newer describes the source with newer data than the backup that --from has selected. It is empty if none is known.
+func (s Sources) Newer(specPath, from string, chosen Kept) string {
+	if len(s) == 0 || s[0].From == from {
+		return ""
+	}
+	best, own := s[0], retention.Backup{Name: chosen.Path}
+	if chosen.Record != nil {
+		own = chosen.ranking()
+	} else if data, err := scan(chosen.Path); err == nil {
+		own.Revision = data.revision
+	}
+	// A restore raises the revision, so revisions also order the histories.
+	numbered, detail := own.Revision > 0 && best.Revision > 0, ""
+	if numbered && best.Revision <= own.Revision || !numbered && !best.Taken.After(own.Taken) {
+		return ""
+	}
+	if numbered && best.Revision != unreadRevision {
+		detail = fmt.Sprintf(" (revision %d instead of %d)", best.Revision, own.Revision)
+	}
+	return fmt.Sprintf("%s has newer data%s; %s", best.Name, detail, remedy.Textf("to keep that data: %s", cluster.RestoreCommand(specPath, best.From)))
+}
+
+// dataHosts returns the hosts that may have etcd data, including those that have left the spec.
+func dataHosts(c *cluster.Model) []inventory.Host {
+	return slices.DeleteFunc(c.Known().MayHoldEtcd(), func(h inventory.Host) bool {
+		_, stays := c.Inventory.Get(h.Name)
+		was, known := c.Before.Get(h.Name)
+		member := stays && c.Inventory.RunsEtcd(h) || known && c.Before.RunsEtcd(was)
+		return !member || h.SSH.Address == ""
+	})
+}
+
+// sourcesOn returns a host's newest intact backup, and optionally its member's database.
+func sourcesOn(ctx context.Context, e *access.Clients, member inventory.Host, withDatabase bool, now time.Time) (out []Source) {
+	contact, cancel := timescale.WithTimeout(ctx, contactTimeout)
+	defer cancel()
+	h, history, err := identifyMember(contact, e, member)
+	if err != nil {
+		return nil
+	}
+	all, _ := snapshotsOn(contact, h) // The database may be readable without them.
+	ctx, cancel = timescale.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
+	for i, b := range slices.Backward(all) {
+		if !snapshotDamaged(ctx, h, b.Name) {
+			from := member.Name + ":" + latestOr(i == len(all)-1, b.Name)
+			b.Name = "a backup on " + member.Name
+			out = append(out, Source{b, from})
+			break
+		}
+	}
+	if !withDatabase || !e.Cluster.RecordsEtcd(history) {
+		return out
+	}
+	if revision := databaseRevision(ctx, h); revision > 0 {
+		out = append(out, Source{retention.Backup{Name: "the etcd member on " + member.Name, Taken: now, History: history, Revision: revision}, Members})
+	}
+	return out
+}
+
+func latestOr(isLatest bool, name string) string {
+	if isLatest {
+		return Latest
+	}
+	return name
+}
+
+func (s Store) localSource(of owner, now time.Time) []Source {
+	all, _ := List(s.State) // An unreadable directory offers nothing.
+	for i, k := range rank(of.filter(all), of.history, now) {
+		if _, err := s.Verify(k, false); err == nil {
+			b := k.ranking()
+			b.Name = "a backup on this machine"
+			return []Source{{b, latestOr(i == 0, k.Path)}}
+		}
+	}
+	return nil
+}
+
+// offSiteSource ranks the bucket by its records and downloads no snapshot. A bucket that cannot be read ranks last.
+func (s Store) offSiteSource(of owner, now time.Time) []Source {
+	if s.Copies == nil {
+		return nil
+	}
+	ranked, err := listCopies(s.Copies)
+	if err == nil {
+		ranked, err = (&search{from: s.Copies, of: of, now: now}).newest(ranked)
+	}
+	var b retention.Backup
+	if err == nil && len(ranked) == 0 {
+		return nil
+	} else if err == nil {
+		b = ranked[0].ranking()
+	}
+	b.Name = "a backup in the bucket"
+	return []Source{{b, s3 + Latest}}
+}
