@@ -30,6 +30,7 @@ func workerDiesAndLeaves(t *testing.T, c *harness.Cluster) {
 		t.Errorf("%s has the disk that it had: %v", worker, err)
 	}
 	c.Edit(t, "replicas: 2\n", "replicas: 1\n")
+	volumeOfAnUnreachableHostIsKept(t, c, worker)
 	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "host "+worker, "pods of node "+worker)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	if _, err := os.Stat(disk); !errors.Is(err, fs.ErrNotExist) {
@@ -42,4 +43,18 @@ func workerDiesAndLeaves(t *testing.T, c *harness.Cluster) {
 	c.Edit(t, "replicas: 1\n", "replicas: 2\n")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.AwaitHealthy(t)
+}
+
+// volumeOfAnUnreachableHostIsKept stops sshd on a worker that has left the spec. Its Node stays Ready.
+func volumeOfAnUnreachableHostIsKept(t *testing.T, c *harness.Cluster, worker string) {
+	manifest, err := os.ReadFile(harness.Manifest(t, "localvolume.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	harness.Command{Args: []string{"kubectl", c.Spec, "--", "apply", "--filename=-"}, Stdin: harness.Replace(t, string(manifest), "[old]", "["+worker+"]")}.Run(t).Exits(t, 0)
+	defer c.Kubectl(t, "delete", "pvc/ledger", "pv/ledger")
+	c.Kubectl(t, "wait", "pvc/ledger", "--for=jsonpath={.status.phase}=Bound")
+	_ = c.Host(worker).Close() // The connection leads to the previous machine.
+	c.Shell(t, worker, "systemctl stop ssh")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, "the data of PVC default/ledger exists only on this host")
 }

@@ -12,7 +12,7 @@ import (
 
 // leaveWaves takes hosts out of the cluster one after the other: its pods move to others, the etcd
 // member goes while the others have quorum, then all that runs on the host, then the node object. A host that cannot be
-// reached only goes from the lists.
+// reached is not cleaned up.
 func leaveWaves(now cluster.Departure) func(*cluster.Model) ([]engine.Wave, error) {
 	return func(c *cluster.Model) ([]engine.Wave, error) {
 		var waves []engine.Wave
@@ -55,7 +55,7 @@ func leave(c *cluster.Model, l cluster.Leaver) []engine.Wave {
 	var waves []engine.Wave
 	add := func(r resource.Resource) { waves = append(waves, engine.Wave{Resources: []resource.Resource{r}}) }
 	node := l.Host.Role != inventory.Etcd
-	if node && !l.Away && (len(c.Inventory.Workers()) > 0 || *c.Spec.Spec.ControlPlane.Schedulable) { // else pods have nowhere to go
+	if c.DrainsBeforeRemoval(l) {
 		add(resource.NoPods{Node: l.Host.Name})
 	}
 	if l.Host.Role != inventory.Worker && !c.Inventory.ExternalEtcd {

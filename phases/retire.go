@@ -22,7 +22,7 @@ func retireWaves(c *cluster.Model) (waves []engine.Wave, _ error) {
 		return nil, nil
 	}
 	online, deleted := c.Hosts[h.Name].Online(), c.MachineToDelete() != ""
-	if online && (deleted || c.Replace.Reinstalls()) && c.DrainsBeforeReset(h) {
+	if (deleted || c.Replace.Reinstalls()) && c.DrainsBeforeReset(h) {
 		waves = append(waves, engine.Wave{Resources: []resource.Resource{resource.NoPods{Node: h.Name}}})
 	}
 	_, member := c.Etcd.Members.Find(h.Name, cluster.PeerURL(h))

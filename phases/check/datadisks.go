@@ -15,7 +15,7 @@ func localData(ctx context.Context, in Input) []finding.Finding {
 }
 
 // lostDataDisks reports each data disk of the machines that a run deletes. As for a local volume, it only warns if the
-// machine is dead.
+// machine is gone.
 func lostDataDisks(c *cluster.Model) (out []finding.Finding) {
 	var hosts []inventory.Host
 	if h, ok := c.Inventory.Get(c.MachineToDelete()); ok {
@@ -29,7 +29,7 @@ func lostDataDisks(c *cluster.Model) (out []finding.Finding) {
 			f := finding.Finding{Host: h.Name, Check: "local-volumes", Severity: finding.SeverityError,
 				Message: fmt.Sprintf("the data disk %s would be deleted with this host", d),
 				Remedy:  "copy what you need from the disk; to allow its deletion, set spec.host.ignorePreflight: [local-volumes]"}
-			if h.Name == c.Replace.Host && c.Hosts[h.Name].Reach == cluster.Absent {
+			if h.Name == c.Replace.Host && c.Replace.Gone {
 				f.Severity, f.Remedy = finding.SeverityWarning, "to keep the data, take a snapshot of the disk in the cloud first"
 			}
 			out = append(out, f)

@@ -15,12 +15,14 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
+	"clusterctl/provision"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
 
-// foreseeLost returns an error for each claim whose volume exists only on one of the hosts, and a warning if that host is dead.
-func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hosts []string, dead string) (out []finding.Finding, err error) {
+// foreseeLost returns an error for each claim whose volume exists only on one of the hosts, and a warning if that host is in dead.
+func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hosts []string, dead ...string) (out []finding.Finding, err error) {
 	volumes, err := api.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the volumes: %w", err)
@@ -43,7 +45,7 @@ func foreseeLost(ctx context.Context, api kubernetes.Interface, path string, hos
 			Message: fmt.Sprintf("the data of PVC %s/%s exists only on this host and would be lost; pods that use it: %s",
 				claim.Namespace, claim.Name, cmp.Or(strings.Join(pods, ", "), "none")),
 			Remedy: remedy.Textf("back up the data and delete the PVC: %s; to accept the data loss instead, set spec.host.ignorePreflight: [local-volumes]", end)}
-		if f.Host == dead {
+		if slices.Contains(dead, f.Host) {
 			f.Severity = finding.SeverityWarning
 			f.Remedy = remedy.Textf("to keep the data, repair the machine instead; otherwise delete the PVC: %s; then delete the pods that use the PVC, so that they are recreated", end)
 		}
@@ -84,20 +86,35 @@ func onlyOn(v corev1.PersistentVolume, node string) bool {
 	})
 }
 
+// abandonedDisks returns the nodes whose disks the cluster no longer has after the run, whether or not they accept a login.
+// dead lists those for which the run destroys nothing: the machine is gone, or it is an SSH host that is down and keeps its disk.
+func abandonedDisks(in Input) (hosts, dead []string) {
+	c := in.Cluster
+	hosts = inventory.Inventory{Hosts: c.InScope(c.Demoted())}.Names()
+	if name := c.MachineToDelete(); name != "" {
+		if hosts = append(hosts, name); c.Replace.Gone {
+			dead = append(dead, name)
+		}
+	}
+	for _, l := range c.Leaving {
+		name := l.Host.Name
+		if l.Host.Role == inventory.Etcd {
+			continue
+		}
+		// After a restore, the Node's condition is that of the backup.
+		down := l.Away && !c.OnStandby(name) && (!c.Hosts[name].NodeReady || in.Operation == AfterRestore)
+		deleted := slices.ContainsFunc(in.Provider, func(p provision.Change) bool { return p.Kind == "host" && p.Name == name && p.Verb == provision.Delete })
+		if hosts = append(hosts, name); down && !deleted {
+			dead = append(dead, name)
+		}
+	}
+	return hosts, dead
+}
+
 // localVolumes reports data that would be deleted with a host that is removed or recreated. A failed query blocks the run,
 // except if the whole API is down: the run then repairs the API and repeats this check before it removes a host.
 func localVolumes(ctx context.Context, in Input) []finding.Finding {
-	hosts := slices.Concat(Evacuated(in.Planned), Emptied(in.Planned))
-	if r := in.Cluster.Replace; r.Reinstalls() { // The host keeps its volumes.
-		hosts = slices.DeleteFunc(hosts, func(name string) bool { return name == r.Host })
-	}
-	if name := in.Cluster.MachineToDelete(); name != "" {
-		hosts = append(hosts, name)
-	}
-	dead := ""
-	if name := in.Cluster.Replace.Host; in.Cluster.Hosts[name].Reach == cluster.Absent {
-		dead = name
-	}
+	hosts, dead := abandonedDisks(in)
 	if len(hosts) == 0 {
 		return nil
 	}
@@ -106,14 +123,15 @@ func localVolumes(ctx context.Context, in Input) []finding.Finding {
 	var out []finding.Finding
 	err := in.Observed.APIError
 	if !in.Observed.EtcdDown {
-		out, err = foreseeLost(ctx, in.Kube, in.Cluster.Spec.Path, hosts, dead)
+		out, err = foreseeLost(ctx, in.Kube, in.Cluster.Spec.Path, hosts, dead...)
 	}
 	if err == nil {
 		return out
 	}
 	unknown := finding.Finding{Check: "api", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("cannot check for local PersistentVolumes on %s: %v", strings.Join(slices.Compact(hosts), ", "), err)}
-	if apiResponds(in) && cluster.APIServerRuns(in.Cluster, in.Cluster.Facts) {
+	replaced, _ := in.Cluster.Inventory.Get(in.Cluster.MachineToDelete()) // Its machine is deleted before any repair of the API.
+	if replaced.Role == inventory.Worker && !in.Cluster.Replace.Gone || apiResponds(in) && cluster.APIServerRuns(in.Cluster, in.Cluster.Facts) {
 		unknown.Severity = finding.SeverityError
 	}
 	return append(out, unknown)

@@ -66,7 +66,8 @@ type Replacement struct {
 	Force bool // replace the host even if it is healthy
 	// CanDeleteMachine is set if the provider can recreate the machine. Otherwise, the host is reinstalled.
 	CanDeleteMachine bool
-	Failed           bool // the machine is deleted without a probe or a drain
+	Failed           bool // the machine is deleted without a probe
+	Gone             bool // the provider reports that the machine no longer exists
 }
 
 // Reinstalls reports whether the run resets a host instead of deleting its machine.

@@ -1,8 +1,6 @@
 package cluster
 
 import (
-	"slices"
-
 	"clusterctl/components/resource"
 	"clusterctl/provision/inventory"
 )
@@ -11,10 +9,10 @@ import (
 // without the kubelet and the runtime, and the repair must not wait for that.
 func (c *Model) DrainsBeforeReset(h inventory.Host) bool {
 	active := func(unit string) bool { return c.Facts[resource.Unit{Host: h.Name, Name: unit}.Key()].Active }
-	refuge := slices.ContainsFunc(c.Inventory.Nodes(), func(o inventory.Host) bool {
-		return o.Name != h.Name && !c.Hosts[o.Name].Unschedulable && !c.Hosts[o.Name].Down() && (o.Role == inventory.Worker || *c.Spec.Spec.ControlPlane.Schedulable)
-	})
-	return refuge && c.Hosts[h.Name].NodeReady && active("kubelet.service") && active("containerd.service") && !c.Etcd.Members.Unreliable()
+	s := c.Hosts[h.Name]
+	works := s.Online() && active("kubelet.service") && active("containerd.service") || c.Replace.Failed && !c.Replace.Gone // Without a login, the Node decides.
+	existing := c.Where(c.WorkloadNodes(), func(s HostStatus) bool { return s.Reach != Absent })                            // The provider creates the others only afterwards.
+	return s.NodeReady && works && c.Refuge(h.Name, existing) == RefugeAvailable && !c.Etcd.Members.Unreliable()
 }
 
 // resumesReinstall reports whether the member to replace is down only because an interrupted run has reset its host.

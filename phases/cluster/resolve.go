@@ -141,6 +141,11 @@ func (c *Model) resolveNodes(snapshot Snapshot) {
 			ready[n.Name] = kube.NodeReady(&n) == nil
 		}
 	}
+	for _, l := range c.Leaving {
+		if ready[l.Host.Name] {
+			c.update(l.Host.Name, func(s *HostStatus) { s.NodeReady = true })
+		}
+	}
 	for _, h := range c.Inventory.Nodes() {
 		scheduling := c.Facts[resource.Scheduling{Host: h.Name}.Key()]
 		c.update(h.Name, func(s *HostStatus) {

@@ -56,7 +56,7 @@ func (c *Model) wantsEmpty(h inventory.Host) bool {
 
 // hasRefuge reports whether another worker can take a worker's pods.
 func (c *Model) hasRefuge(h inventory.Host) bool {
-	return slices.ContainsFunc(c.Inventory.Workers(), func(o inventory.Host) bool { return o.Name != h.Name && !c.Hosts[o.Name].Unschedulable })
+	return c.Refuge(h.Name, c.Inventory.Workers()) == RefugeAvailable
 }
 
 // Undrained are the workers whose pods should go before the kubelet is restarted, and have nowhere to go.

@@ -46,6 +46,8 @@ type Options struct {
 	Only func(*corev1.Pod) bool
 	// Ignore selects evicted pods whose termination the drain does not wait for. It may be nil.
 	Ignore func(*corev1.Pod) bool
+	// UntilSilent ends the drain when the kubelet stops reporting, because no pod can terminate then.
+	UntilSilent bool
 }
 
 // Pod is a pod that is still on the node, and why.
@@ -149,6 +151,9 @@ func wait(ctx context.Context, node string, timeout time.Duration, phase string,
 
 // round asks once for every pod that must go; it is nil when none is left.
 func (d *drainer) round(ctx context.Context) error {
+	if d.silent(ctx) {
+		return nil
+	}
 	pods, err := d.remaining(ctx)
 	if err != nil {
 		return err
@@ -166,6 +171,15 @@ func (d *drainer) round(ctx context.Context) error {
 		}
 	}
 	return d.stuck(pods, why)
+}
+
+// silent implements Options.UntilSilent.
+func (d *drainer) silent(ctx context.Context) bool {
+	if !d.UntilSilent {
+		return false
+	}
+	n, err := d.api.CoreV1().Nodes().Get(ctx, d.node, metav1.GetOptions{})
+	return err == nil && kube.Silent(*n)
 }
 
 // stuck is a *StuckError with the pods of which why says that they are still there; nil without any.

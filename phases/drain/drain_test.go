@@ -370,3 +370,16 @@ func TestPodsThatNoTimeLetsGo(t *testing.T) {
 		t.Errorf("not foreseen: %v", want)
 	}
 }
+
+func TestDrainOfAnUnreachableHostEndsWhenItsKubeletIsSilent(t *testing.T) {
+	for status, ends := range map[corev1.ConditionStatus]bool{corev1.ConditionTrue: false, corev1.ConditionUnknown: true} {
+		synctest.Test(t, func(t *testing.T) {
+			n := node("w1")
+			n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: status}}
+			api, _ := cluster(map[string]bool{"web": true}, n, pod("web", "ReplicaSet"))
+			if err := drain.Node(t.Context(), api, "w1", drain.Options{Timeout: time.Second, UntilSilent: true}, event.Discard); (err == nil) != ends {
+				t.Errorf("Ready is %s: error %v", status, err)
+			}
+		})
+	}
+}

@@ -64,7 +64,7 @@ func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.
 			}
 		case resource.NoPods:
 			// A node object is deleted by us when its host is empty. Without its kubelet no pod ends: they go with the host.
-			if n, ok := nodes[r.Node]; !ok || n.DeletionTimestamp != nil && CordonedByUs(&n) || silent(n) {
+			if n, ok := nodes[r.Node]; !ok || n.DeletionTimestamp != nil && CordonedByUs(&n) || Silent(n) {
 				found[i] = new(resource.Gone())
 			}
 		case resource.NoNode:
@@ -91,8 +91,8 @@ func (c *Client) Facts(ctx context.Context, want []resource.Resource) (resource.
 	return facts, nil
 }
 
-// silent reports whether Kubernetes has not heard of a node's kubelet for a while (Kubernetes, "Node Status").
-func silent(n corev1.Node) bool {
+// Silent reports whether Kubernetes has not heard of a node's kubelet for a while (Kubernetes, "Node Status").
+func Silent(n corev1.Node) bool {
 	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
 	})

@@ -16,7 +16,7 @@ func SilentNodes(ctx context.Context, api kubernetes.Interface) (map[string]bool
 	}
 	out := map[string]bool{}
 	for _, n := range nodes.Items {
-		if silent(n) {
+		if Silent(n) {
 			out[n.Name] = true
 		}
 	}

@@ -72,6 +72,7 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	if err != nil {
 		return View{}, err
 	}
+	run.Replace.Gone = run.Replace.Gone || slices.Contains(created(changes), run.Replace.Host)
 	v := View{run: run, Provider: changes, absent: absent(changes)}
 	v.previewed = run.Operation == check.Up && o.Instead == "" && run.Replace.Host == "" && run.Adoption == 0
 	if run.Replace.Failed {

@@ -88,8 +88,8 @@ func (v *View) noteLeavers(seen cluster.Snapshot) {
 					remedy.Text("if the removed machine is still running, shut it down"))
 			}
 		}
-		if c := v.Prepared.Cluster; c.OnStandby(l.Host.Name) && c.Spec.Spec.Provider.MakesHosts() {
-			continue
+		if c := v.Prepared.Cluster; c.Spec.Spec.Provider.MakesHosts() && l.Host.SSH.Address != "" {
+			continue // The plan deletes its machine.
 		} else if c.OnStandby(l.Host.Name) {
 			note = l.Host.Name + " is on standby; it will be started, cleaned up and removed from the cluster"
 		}

@@ -38,7 +38,11 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	v, err := o.look(ctx, run, check.Plan)
 	if err == nil && run.Replace.CanDeleteMachine && (v.standby[name] && !v.alive(name) || slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Check == "reachable" && f.Host == name })) {
 		o.Close()
-		run.Replace.Failed = true
+		var deleted []string
+		if deleted, err = o.deletedMachines(ctx, v.Provider, name); err != nil {
+			return nil, err
+		}
+		run.Replace.Failed, run.Replace.Gone = true, len(deleted) > 0
 		v, err = o.look(ctx, run, check.Plan)
 	}
 	if err != nil {
@@ -146,7 +150,7 @@ func (r *lockedRun) retire(ctx context.Context, v *View, to *screen) error {
 	}
 	c := e.Cluster
 	h, deletes := c.Inventory.Get(c.MachineToDelete())
-	if deletes && h.Role == inventory.Worker && c.Hosts[h.Name].Online() && len(c.Inventory.Workers()) > 1 && v.observed.APIError != nil {
+	if deletes && h.Role == inventory.Worker && c.Hosts[h.Name].Online() && c.Refuge(h.Name, c.Inventory.Workers()) != cluster.NoRefuge && v.observed.APIError != nil {
 		return fmt.Errorf("cannot drain %s: %w", h.Name, v.observed.APIError)
 	}
 	r.equip(e, to)

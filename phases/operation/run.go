@@ -79,7 +79,8 @@ func (o *Operation) reinstallRun() Run {
 func (o *Operation) retireRun() Run {
 	run, r := o.reinstallRun(), o.Replace
 	_, canDelete := o.Provider.(provision.Discarder)
-	run.Replace = cluster.Replacement{Host: r.Host, Force: r.Force, CanDeleteMachine: canDelete, Failed: canDelete && r.repair != nil && r.Force}
+	run.Replace = cluster.Replacement{Host: r.Host, Force: r.Force, CanDeleteMachine: canDelete, Failed: canDelete && r.repair != nil && r.Force,
+		Gone: r.repair != nil && r.repair.deleted}
 	run.Runbook = append(phases.Retire(), run.Runbook...)
 	run.Question = fmt.Sprintf("Replace %s in cluster %q?", r.Host, o.Spec.Metadata.Name)
 	return run

@@ -155,7 +155,7 @@ func (r *repairStep) keepsData(v View, host string) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return remedy.Refuse("%s; %s", strings.Join(lost, "; "), remedy.Textf("repair the machine, or delete it with its data: clusterctl replace %s %s --force", s.Path, host))
+	return remedy.Refuse("%s; %s", strings.Join(lost, "; "), remedy.Text("repair the machine, or delete it with its data at the provider"))
 }
 
 // interrupted reports whether a record belongs to an unfinished repair of the host.
