@@ -73,15 +73,20 @@ build: recipes ## Build bin/clusterctl
 base-bundle: build ## Build the bundle that "make up" and "make test" use
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES)
 
-.PHONY: long-bundle
-long-bundle: build ## Build the bundles for "make long"
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with storage,ingress,autoscaler
+.PHONY: former-bundle
+former-bundle: build ## Build the bundle of the previous minor version, which upgrades and adoptions start from
 	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
 
+# Tests name these targets in //suite:make directives: an optional part of either bundle, and a Debian package.
+with-%: build
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with $*
+former-with-%: build
+	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER) --with $*
+package-%:
+	@$(call INSTALL,$*)
+
 .PHONY: bundle
-bundle: long-bundle ## Build the bundles for "make long" and "make soak", reusing unchanged components
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with aws,conformance
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER) --with storage,autoscaler
+bundle: with-storage,ingress,autoscaler,aws,conformance former-with-storage,autoscaler ## Build both bundles with the optional parts that tests use
 
 .PHONY: pulumi
 pulumi: build ## Build the Pulumi CLI for the cloud providers
@@ -108,7 +113,7 @@ down: build ## Remove SPEC's cluster and its hosts
 check: vet lint unit ## Check formatting, vet, lint and run the unit tests
 
 .PHONY: test
-test: check race e2e ## Run "make check", "make race" and the end-to-end tests (as root)
+test: check e2e ## Run "make check" and the end-to-end tests (as root)
 
 .PHONY: vet
 vet: deps toolchain ## Check formatting and run go vet
@@ -142,7 +147,7 @@ quick: toolchain ## Test the planner, engine, spec and PKI; needs only Go
 	go test -vet=off ./phases ./phases/cluster ./phases/engine ./phases/plan ./pki ./provision/spec
 
 # The race detector needs cgo and compiles every dependency again, so no package here may import the Pulumi SDKs.
-# TestRaceDetectorOnSlowPackages in soak has the packages that take a minute or more.
+# TestRaceDetectorOnPackages in soak adds the packages that take a minute or more.
 RACE_PACKAGES := $(addprefix ./phases/,disruption drain engine etcdapi gate health lock reboot survey) ./provision/fanout ./provision/host
 
 .PHONY: race
@@ -162,21 +167,18 @@ e2e: base-bundle ## Run the end-to-end tests of the main paths; RUN=TEST/SCENARI
 	@$(call TAGGED,e2e,80m)
 
 .PHONY: long
-long: long-bundle pulumi ## Run the long tests: upgrades, add-ons, host failures, expired certificates, key rotation and simulated AWS
+long: base-bundle former-bundle ## Run the long tests: the life of an HA cluster, an adoption, reboots and the latest release
 	@$(call TAGGED,long,80m) -parallel 2
 
-RECORD ?= $(TOOLS_DIR)soak-record
-RESUME ?= $(if $(value RUN),false,true)
-SOAK    = -record "$(RECORD)" $(if $(SHARD),-shard $(SHARD))
+COMMIT ?= HEAD
 
 .PHONY: soak
-soak: bundle pulumi ## Run the release tests that have not passed on this source; BUDGET=1h, SHARD=1/3 and RUN limit the run
-	@$(call INSTALL,mmdebstrap)
-	@$(call TAGGED,$(SOAK) -resume=$(RESUME) $(if $(BUDGET),-budget $(BUDGET)) soak,12h)
+soak: deps toolchain ## Run the test pool on COMMIT and commit the results; BUDGET=60m and RUN limit the run
+	@$(call TAGGED,-commit '$(COMMIT)' $(if $(BUDGET),-budget $(BUDGET)) soak,12h)
 
 .PHONY: soak-status
-soak-status: toolchain ## List the release tests that have not passed on this source
-	@go run ./e2e/suite $(SOAK) -status soak
+soak-status: toolchain ## Show the last result of each test of the pool, and its age
+	@go run ./e2e/suite -run '$(value RUN)' -status soak
 
 .PHONY: real-vm
 real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64 (as root; not part of CI)
@@ -193,7 +195,7 @@ bench: bundle pulumi ## Run the benchmarks; ONLY=NAME,NAME selects some
 	go run ./e2e/bench -only '$(ONLY)'
 
 .PHONY: conformance
-conformance: bundle ## Run the full Kubernetes conformance suite on five hosts
+conformance: with-conformance ## Run the full Kubernetes conformance suite on five hosts
 	$(CLI) up examples/local-ha.yaml --yes
 	$(CLI) conformance examples/local-ha.yaml; code=$$?; $(CLI) down examples/local-ha.yaml --yes; exit $$code
 

@@ -65,6 +65,7 @@ jobs:
           go-version-file: go.mod
       - run: make test long
       - run: make real-clouds
+      - run: git config user.name "$GITHUB_ACTOR" && git config user.email "$GITHUB_ACTOR@users.noreply.github.com"
       - run: make soak
 
   bundles:

@@ -99,11 +99,11 @@ func clusterTests(t *testing.T, tags ...string) (names []string) {
 		}
 	}
 	for _, tag := range tags {
-		tests, err := taggedTests("..", tag)
+		found, err := taggedTests("..", tag)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, test := range tests {
+		for _, test := range found.tests {
 			_, body, _ := strings.Cut(source.String(), "\nfunc "+test+"(")
 			body, _, _ = strings.Cut(body, "\n}\n")
 			names = append(names, test)

@@ -18,7 +18,8 @@ import (
 type testPackage struct {
 	dir      string // relative to the module root, such as ./e2e
 	tests    []string
-	subtests string // the rest of a -run pattern, from its first slash
+	needs    map[string][]string // make targets by test
+	subtests string              // the rest of a -run pattern, from its first slash
 }
 
 // pattern is the value of go test's -run flag.
@@ -34,12 +35,13 @@ func findTests(root, tag string) ([]testPackage, error) {
 		if dir != root && outsideModule(dir) {
 			return fs.SkipDir
 		}
-		tests, err := taggedTests(dir, tag)
-		if err != nil || len(tests) == 0 {
+		p, err := taggedTests(dir, tag)
+		if err != nil || len(p.tests) == 0 {
 			return err
 		}
 		relative, err := filepath.Rel(root, dir)
-		packages = append(packages, testPackage{dir: "./" + relative, tests: tests})
+		p.dir = "./" + relative
+		packages = append(packages, p)
 		return err
 	})
 	return packages, err
@@ -52,34 +54,36 @@ func outsideModule(dir string) bool {
 	return err == nil || name == "testdata" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
 }
 
-func taggedTests(dir, tag string) ([]string, error) {
+func taggedTests(dir, tag string) (testPackage, error) {
+	p := testPackage{needs: map[string][]string{}}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return nil, err
+		return p, err
 	}
-	var tests []string
 	for _, entry := range entries {
 		if !strings.HasSuffix(entry.Name(), "_test.go") {
 			continue
 		}
 		needed, err := needsTag(dir, entry.Name(), tag)
 		if err != nil {
-			return nil, err
+			return p, err
 		}
 		if !needed {
 			continue
 		}
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, entry.Name()), nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, entry.Name()), nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
-			return nil, err
+			return p, err
 		}
 		for _, decl := range file.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && strings.HasPrefix(fn.Name.Name, "Test") && fn.Name.Name != "TestMain" {
-				tests = append(tests, fn.Name.Name)
+			if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && strings.HasPrefix(fn.Name.Name, "Test") {
+				if p.needs[fn.Name.Name] = targetsOf(fn); fn.Name.Name != "TestMain" {
+					p.tests = append(p.tests, fn.Name.Name)
+				}
 			}
 		}
 	}
-	return tests, nil
+	return p, nil
 }
 
 func needsTag(dir, name, tag string) (bool, error) {

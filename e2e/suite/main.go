@@ -4,62 +4,76 @@
 package main
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 )
 
 type options struct {
-	tag, pattern, recordDir string
-	goFlags                 []string
-	list, resume, status    bool
-	shard                   shard
-	budget                  time.Duration
+	tag, pattern, commit string
+	goFlags              []string
+	list, status         bool
+	budget               time.Duration
 }
 
 func main() {
 	var o options
 	flag.BoolVar(&o.list, "list", false, "print the tests and do not run them")
 	flag.StringVar(&o.pattern, "run", "", "select tests and subtests, like go test -run")
-	flag.StringVar(&o.recordDir, "record", "", "store the results in this `directory`")
-	flag.BoolVar(&o.resume, "resume", false, "omit the tests that have passed on this source tree")
-	flag.BoolVar(&o.status, "status", false, "print what the record lacks, and run nothing")
+	flag.StringVar(&o.commit, "commit", "", "test a worktree of this `commit`, and add the results to the Git history")
+	flag.BoolVar(&o.status, "status", false, "print the last result of each test, and run nothing")
 	flag.DurationVar(&o.budget, "budget", 0, "start no test that is expected to end after this `time`")
-	flag.Func("shard", "run only this `part` of the tests, such as 1/3", o.shard.parse)
 	flag.Parse()
-	if flag.NArg() == 0 || o.budget < 0 || o.recordDir == "" && (o.resume || o.status || o.budget > 0 || o.shard.of > 0) {
-		fmt.Fprintln(os.Stderr, "usage: suite [-list] [-run PATTERN] [-record DIR [-resume] [-status] [-shard N/M] [-budget TIME]] TAG [GO TEST FLAGS]")
+	if flag.NArg() == 0 || o.budget < 0 || o.commit == "" && o.budget > 0 {
+		fmt.Fprintln(os.Stderr, "usage: suite [-list | -status | -commit COMMIT [-budget TIME]] [-run PATTERN] TAG [GO TEST FLAGS]")
 		os.Exit(2)
 	}
 	o.tag, o.goFlags = flag.Arg(0), flag.Args()[1:]
-	if err := run(o, os.Stdout); err != nil {
+	if err := run(context.Background(), o, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "suite:", err)
 		os.Exit(1)
 	}
 }
 
-func run(o options, out io.Writer) error {
-	all, err := findTests(".", o.tag)
-	if err != nil {
-		return err
+func run(ctx context.Context, o options, out io.Writer) error {
+	if o.commit != "" && !o.list && !o.status {
+		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		return runRecorded(ctx, o, out)
 	}
-	selected, err := selectTests(all, o.pattern)
+	selected, err := o.find(".")
 	switch {
 	case err != nil:
 		return err
 	case o.list:
-		return printTests(o.shard.tests(selected), out)
-	case o.recordDir != "":
-		return runRecorded(o, all, selected, out)
+		return printTests(poolTests(selected), out)
+	case !o.status:
+		return runTests(selected, o.tag, o.goFlags)
 	}
-	return runTests(selected, o.tag, o.goFlags)
+	r, err := openRecord()
+	if err != nil {
+		return err
+	}
+	return r.report(poolTests(selected), out)
 }
 
-func printTests(tests []testID, out io.Writer) error {
-	for _, id := range tests {
-		if _, err := fmt.Fprintln(out, id); err != nil {
+// find returns the selected tests of the module at root.
+func (o options) find(root string) ([]testPackage, error) {
+	all, err := findTests(root, o.tag)
+	if err != nil {
+		return nil, err
+	}
+	return selectTests(all, o.pattern)
+}
+
+func printTests(tests []poolTest, out io.Writer) error {
+	for _, t := range tests {
+		if _, err := fmt.Fprintln(out, t.in.dir, t.name); err != nil {
 			return err
 		}
 	}

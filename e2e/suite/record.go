@@ -1,14 +1,10 @@
 package main
 
 import (
-	"bytes"
-	"cmp"
-	"crypto/rand"
-	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -24,120 +20,92 @@ const (
 	stopped outcome = "stopped" // at the end of the time budget
 )
 
-type testID struct {
-	Package string `json:"package"`
-	Test    string `json:"test"`
-}
-
-func (id testID) String() string { return id.Package + " " + id.Test }
-
-func (id testID) contains(subtest testID) bool {
-	return id.Package == subtest.Package && strings.HasPrefix(subtest.Test, id.Test+"/")
-}
-
-// result is one line of a record.
+// result is one run of a test or of a catalogue's case.
 type result struct {
-	testID
-	Outcome outcome   `json:"outcome"`
-	Seconds float64   `json:"seconds"`
-	Tree    string    `json:"tree"`
-	Seeds   string    `json:"seeds"`
-	Ended   time.Time `json:"ended"`
+	test          string // such as TestDamage/LostDisk
+	outcome       outcome
+	commit, seeds string
+	took          time.Duration
+	ended         time.Time
 }
 
-func (r result) duration() time.Duration { return time.Duration(r.Seconds * float64(time.Second)) }
+const trailerFormat = "Tested: %s %s commit=%s seed=%s seconds=%d ended=%s"
 
-// record is a directory of results. Each run appends to its own file, so copying the files merges the records of shards.
+func (r result) trailer() string {
+	return fmt.Sprintf(trailerFormat, r.test, r.outcome, r.commit, r.seeds, int(r.took.Seconds()), r.ended.UTC().Format(time.RFC3339))
+}
+
+func parseTrailer(line string) (r result, err error) {
+	var ended string
+	if _, err := fmt.Sscanf(line, trailerFormat, &r.test, &r.outcome, &r.commit, &r.seeds, &r.took, &ended); err != nil {
+		return r, err
+	}
+	r.took *= time.Second
+	r.ended, err = time.Parse(time.RFC3339, ended)
+	return r, err
+}
+
+// record has the results in the Git history, and those that a run has yet to commit.
 type record struct {
-	tree, seeds string
-	file        string
-	results     []result // of all source trees, oldest first
+	spool   string   // a file in the Git directory, which keeps the results of a killed run for the next one
+	results []result // oldest first
 }
 
-func openRecord(dir, tree, seeds string) (*record, error) {
-	r := &record{tree: tree, seeds: seeds, file: filepath.Join(dir, tree+"-"+rand.Text()[:8]+".jsonl")}
-	names, err := fs.Glob(os.DirFS(dir), "*.jsonl")
+func openRecord() (*record, error) {
+	log, err := git("log", "--reverse", "--grep=^Tested:", "--format=%(trailers:key=Tested)")
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range names {
-		text, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			return nil, err
-		}
-		for line := range bytes.Lines(text) {
-			var one result
-			if json.Unmarshal(line, &one) == nil { // A killed run can leave part of a line.
-				r.results = append(r.results, one)
-			}
-		}
+	r := &record{}
+	if r.spool, err = git("rev-parse", "--git-path", "soak-results"); err != nil {
+		return nil, err
 	}
-	slices.SortStableFunc(r.results, func(a, b result) int { return a.Ended.Compare(b.Ended) })
-	return r, os.MkdirAll(dir, 0o755)
+	uncommitted, err := r.uncommitted()
+	r.results = append(parseTrailers(log), uncommitted...)
+	slices.SortStableFunc(r.results, func(a, b result) int { return a.ended.Compare(b.ended) })
+	return r, err
 }
 
-func (r *record) add(id testID, o outcome, seconds float64) error {
-	one := result{testID: id, Outcome: o, Seconds: seconds, Tree: r.tree, Seeds: r.seeds, Ended: time.Now().UTC()}
+// parseTrailers ignores other lines. A killed run can leave part of one.
+func parseTrailers(text string) (out []result) {
+	for line := range strings.Lines(text) {
+		if r, err := parseTrailer(line); err == nil {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func (r *record) uncommitted() ([]result, error) {
+	text, err := os.ReadFile(r.spool)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return parseTrailers(string(text)), err
+}
+
+func (r *record) add(one result) error {
 	r.results = append(r.results, one)
-	f, err := os.OpenFile(r.file, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	f, err := os.OpenFile(r.spool, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	return errors.Join(json.NewEncoder(f).Encode(one), f.Close())
+	_, err = fmt.Fprintf(f, "\n%s\n", one.trailer())
+	return errors.Join(err, f.Close())
 }
 
-// progress is the state of one test on the record's source tree and seeds.
-type progress struct {
-	outcome  outcome // of the last run; empty if there is none
-	subtests map[string]outcome
-	failures int
-	spent    time.Duration
-}
-
-func (r *record) progress(id testID) progress {
-	p := progress{subtests: map[string]outcome{}}
-	for _, one := range r.results {
-		switch {
-		case one.Tree != r.tree || one.Seeds != r.seeds:
-		case id.contains(one.testID):
-			if p.subtests[one.Test] = one.Outcome; one.Outcome == failed {
-				p.outcome = failed
-			}
-		case id == one.testID:
-			p.outcome, p.spent = one.Outcome, p.spent+one.duration()
-			if one.Outcome != failed {
-				continue
-			}
-			if p.failures++; len(p.with(failed)) == 0 { // The test's own checks failed, and any subtest may be the cause.
-				clear(p.subtests)
-			}
-		}
+// save adds an empty commit with the new results to the current branch. Staged changes stay staged.
+func (r *record) save() error {
+	results, err := r.uncommitted()
+	if err != nil || len(results) == 0 {
+		return err
 	}
-	return p
-}
-
-// with returns the subtests that have an outcome.
-func (p progress) with(o outcome) (names []string) {
-	for name, have := range p.subtests {
-		if have == o {
-			names = append(names, name)
-		}
+	var trailers []string
+	for _, one := range results {
+		trailers = append(trailers, one.trailer())
 	}
-	slices.Sort(names)
-	return names
-}
-
-// estimate returns how long a test has run without a chance to stop, on any source tree. Zero means unknown.
-func (r *record) estimate(id testID) time.Duration {
-	var whole, longestPart time.Duration
-	for _, one := range r.results {
-		switch {
-		case one.Outcome != passed:
-		case id == one.testID:
-			whole = one.duration()
-		case id.contains(one.testID):
-			longestPart = max(longestPart, one.duration())
-		}
+	if _, err := git("commit", "--allow-empty", "--only", "--message=Record soak results", "--message="+strings.Join(trailers, "\n")); err != nil {
+		return fmt.Errorf("the results stay in %s for the next run: %w", r.spool, err)
 	}
-	return cmp.Or(longestPart, whole)
+	return os.Remove(r.spool)
 }

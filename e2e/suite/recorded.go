@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,102 +15,120 @@ import (
 	"clusterctl/e2e/suite/resume"
 )
 
-// recordedRun runs tests one at a time, and stores each result as soon as it is known.
+// poolTest is one top-level test.
+type poolTest struct {
+	name string
+	in   testPackage
+}
+
+func poolTests(packages []testPackage) (tests []poolTest) {
+	for _, p := range packages {
+		for _, name := range p.tests {
+			tests = append(tests, poolTest{name, p})
+		}
+	}
+	return tests
+}
+
+// recordedRun runs the tests of a commit one at a time, and stores each result as soon as it is known.
 type recordedRun struct {
 	options
 	*record
-	subtests string // see testPackage
-	began    time.Time
-	binaries string // a directory; go test does not link a binary again that is up to date there
-	out      io.Writer
+	builder
+	began time.Time
+	out   io.Writer
 }
 
-// runRecorded runs the selected tests, and reports on all.
-func runRecorded(o options, all, selected []testPackage, out io.Writer) error {
-	tree, err := sourceTree()
+// runRecorded runs the most urgent tests and commits their results. When ctx ends, it starts no further test.
+func runRecorded(ctx context.Context, o options, out io.Writer) (err error) {
+	r := &recordedRun{options: o, began: time.Now(), out: out}
+	if r.commit, err = git("rev-parse", "--verify", "--short=12", o.commit+"^{commit}"); err != nil {
+		return err
+	}
+	if r.record, err = openRecord(); err != nil {
+		return err
+	}
+	dir, remove, err := checkOut(r.commit)
 	if err != nil {
 		return err
 	}
-	r := recordedRun{options: o, subtests: selected[0].subtests, began: time.Now(), out: out}
-	if r.record, err = openRecord(o.recordDir, tree, cmp.Or(os.Getenv(resume.SeedsVariable), seedsOf(tree))); err != nil {
+	defer remove()
+	r.root = dir
+	packages, err := o.find(dir)
+	if err != nil {
 		return err
 	}
-	tests := o.shard.tests(selected)
-	if !o.status {
-		err = r.runAll(tests)
-	}
-	if err == nil && (o.status || r.subtests == "") {
-		err = r.verdict(tests)
-	}
-	_, printErr := io.WriteString(out, r.report(shard{}.tests(all)))
-	return errors.Join(err, printErr)
+	return errors.Join(r.runAll(ctx, poolTests(packages)), r.save())
 }
 
-func (r recordedRun) runAll(tests []testID) (err error) {
-	if r.binaries, err = os.MkdirTemp("", "clusterctl-suite-"); err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(r.binaries) }()
+func (r *recordedRun) runAll(ctx context.Context, tests []poolTest) error {
+	slices.SortStableFunc(tests, func(a, b poolTest) int { return r.progress(a.name).compare(r.progress(b.name)) })
 	var failures []error
-	for _, id := range tests {
-		if r.resume && r.progress(id).outcome == passed || r.budget > 0 && time.Now().After(r.deadline(id)) {
-			continue
-		}
-		if tree, err := sourceTree(); err != nil || tree != r.tree {
-			return cmp.Or(err, errors.New("the source changed during the run"))
-		}
-		result, err := r.runOne(id)
-		if err != nil {
-			return err
-		}
-		if result == failed {
-			failures = append(failures, fmt.Errorf("%v failed", id))
+	for _, t := range tests {
+		p := r.progress(t.name)
+		current := p.summary().outcome == passed && sameSource(p.summary().commit, r.commit)
+		if ctx.Err() == nil && (!current || r.pattern != "") && r.hasTime(p) {
+			failures = append(failures, r.runOne(ctx, t, p))
 		}
 	}
-	return errors.Join(failures...)
+	return errors.Join(append(failures, ctx.Err())...)
 }
 
-// deadline returns the last moment to start a test or one of its subtests.
-func (r recordedRun) deadline(id testID) time.Time { return r.began.Add(r.budget - r.estimate(id)) }
+// deadline returns the last moment to start a test or one of its cases.
+func (r *recordedRun) deadline(p progress) time.Time { return r.began.Add(r.budget - p.estimate()) }
 
-func (r recordedRun) command(id testID) *exec.Cmd {
-	pattern := testPackage{tests: []string{id.Test}, subtests: r.subtests}.pattern()
-	cmd := exec.Command("go", slices.Concat([]string{"test", "-json", "-o", r.binaries + "/", "-tags", r.tag}, r.goFlags, []string{"-run", pattern, id.Package})...)
+func (r *recordedRun) hasTime(p progress) bool {
+	return r.budget == 0 || time.Now().Before(r.deadline(p))
+}
+
+// seeds returns the seeds of a test. A round keeps its seeds, so that other seeds cannot hide a failure.
+func (r *recordedRun) seeds(p progress) string {
+	seeds := seedsOf(r.commit)
+	if last := p.summary(); last.outcome == failed || last.outcome == stopped {
+		seeds = last.seeds
+	}
+	return cmp.Or(os.Getenv(resume.SeedsVariable), seeds)
+}
+
+func (r *recordedRun) command(t poolTest, p progress) *exec.Cmd {
+	pattern := testPackage{tests: []string{t.name}, subtests: t.in.subtests}.pattern()
+	// With -o, go test links each package only once.
+	cmd := exec.Command("go", slices.Concat([]string{"test", "-json", "-o", "bin/", "-tags", r.tag}, r.goFlags, []string{"-run", pattern, t.in.dir})...)
 	var done []string
-	if r.resume {
-		done = r.progress(id).with(passed)
+	if t.in.subtests == "" {
+		done = p.with(passed)
 	}
-	cmd.Env = append(os.Environ(), resume.SeedsVariable+"="+r.seeds, resume.PassedVariable+"="+strings.Join(done, " "))
+	cmd.Dir, cmd.Stderr = r.root, os.Stderr
+	cmd.Env = append(cmd.Environ(), resume.SeedsVariable+"="+r.seeds(p), resume.PassedVariable+"="+strings.Join(done, " "))
 	if r.budget > 0 {
-		cmd.Env = append(cmd.Env, resume.DeadlineVariable+"="+r.deadline(id).Format(time.RFC3339))
+		cmd.Env = append(cmd.Env, resume.DeadlineVariable+"="+r.deadline(p).Format(time.RFC3339))
 	}
-	cmd.Stderr = os.Stderr
 	return cmd
 }
 
-func (r recordedRun) runOne(id testID) (outcome, error) {
-	cmd, began := r.command(id), time.Now()
-	events, err := cmd.StdoutPipe()
-	if err = errors.Join(err, cmd.Start()); err != nil {
-		return "", err
+func (r *recordedRun) runOne(ctx context.Context, t poolTest, p progress) error {
+	store := func(name string, o outcome, took time.Duration) error {
+		partial := strings.Count(name, "/") < strings.Count(t.in.subtests, "/") // The pattern has selected only some subtests.
+		if o != failed && partial || o == failed && ctx.Err() != nil {
+			return nil
+		}
+		return r.add(result{test: name, outcome: o, commit: r.commit, seeds: r.seeds(p), took: took, ended: time.Now()})
 	}
-	result, readErr := readEvents(events, r.out, func(name string, o outcome, took time.Duration) error {
-		return r.store(testID{id.Package, name}, o, took)
-	})
-	_, _ = io.Copy(r.out, events) // After an error, the test must still be able to delete its clusters.
-	if err := cmd.Wait(); err != nil || result == "" {
-		result = failed
+	if err := r.build(t.in.targets(t.name)); err != nil {
+		return errors.Join(fmt.Errorf("%s: %w", t.name, err), store(t.name, failed, 0))
 	}
-	if readErr != nil {
-		return "", readErr
-	}
-	return result, r.store(id, result, time.Since(began))
-}
-
-// store ignores the success of a test if the pattern has selected only some of its subtests.
-func (r recordedRun) store(id testID, o outcome, took time.Duration) error {
-	if o != failed && strings.Count(id.Test, "/") < strings.Count(r.subtests, "/") {
+	if !r.hasTime(p) {
 		return nil
 	}
-	return r.add(id, o, took.Round(time.Millisecond).Seconds())
+	cmd, began := r.command(t, p), time.Now()
+	events, err := cmd.StdoutPipe()
+	if err = errors.Join(err, cmd.Start()); err != nil {
+		return err
+	}
+	result, err := readEvents(events, r.out, store)
+	_, _ = io.Copy(r.out, events) // After an error, the test must still be able to delete its clusters.
+	if cmd.Wait() != nil || result == "" {
+		result, err = failed, errors.Join(err, fmt.Errorf("%s failed", t.name))
+	}
+	return errors.Join(err, store(t.name, result, time.Since(began)))
 }

@@ -1,51 +1,45 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
-	"strings"
+	"io"
+	"maps"
+	"slices"
 	"time"
 )
 
-// report describes each test that has not simply passed.
-func (r *record) report(tests []testID) string {
+// report prints the last result of each test and case with its age. It returns an error if a test has failed or is missing.
+func (r *record) report(tests []poolTest, out io.Writer) error {
 	var text []byte
-	var spent time.Duration
-	count := map[outcome]int{}
-	for _, id := range tests {
-		p := r.progress(id)
-		count[p.outcome]++
-		spent += p.spent
-		if p.outcome == passed && p.failures == 0 && len(p.with(skipped)) == 0 {
-			continue
+	ages, count, total, measured := map[string]string{}, map[outcome]int{}, time.Duration(0), 0
+	row := func(name string, one result, note string) {
+		if one.outcome == "" {
+			text = fmt.Appendf(text, "missing %s\n", name)
+			return
 		}
-		text = fmt.Appendf(text, "%-8s%v", cmp.Or(p.outcome, "missing"), id)
-		if p.outcome == passed && p.failures > 0 {
-			text = fmt.Appendf(text, "; earlier failures: %d", p.failures)
-		} else if n := len(p.with(passed)); n > 0 {
-			text = fmt.Appendf(text, "; passed subtests: %d", n)
+		if ages[one.commit] == "" {
+			ages[one.commit] = age(one.commit)
 		}
-		for _, o := range []outcome{failed, skipped} {
-			if names := p.with(o); len(names) > 0 {
-				text = fmt.Appendf(text, "; %s: %s", o, strings.Join(names, ", "))
-			}
-		}
-		text = append(text, '\n')
+		text = fmt.Appendf(text, "%-8s%s: %s (%s, %s)%s\n", one.outcome, name, ages[one.commit], one.commit, one.ended.Format(time.DateOnly), note)
 	}
-	return fmt.Sprintf("%ssource tree %s, seeds %s: %d passed, %d failed, %d skipped, %d missing; %v spent\n",
-		text, r.tree, r.seeds, count[passed], count[failed], count[skipped], count[""]+count[stopped], spent.Round(time.Second))
-}
-
-// verdict returns an error if one of the tests has failed or is missing.
-func (r *record) verdict(tests []testID) error {
-	open := 0
-	for _, id := range tests {
-		if o := r.progress(id).outcome; o != passed && o != skipped {
-			open++
+	for _, t := range tests {
+		p, note := r.progress(t.name), ""
+		if p.flaky {
+			note = "; passed only on a retry"
+		}
+		row(t.name, p.summary(), note)
+		for _, name := range slices.Sorted(maps.Keys(p.cases)) {
+			row(name, p.cases[name], "")
+		}
+		if count[p.summary().outcome]++; p.duration > 0 {
+			total, measured = total+p.duration, measured+1
 		}
 	}
-	if open > 0 {
-		return fmt.Errorf("%d of %d selected tests failed or are missing", open, len(tests))
+	missing := count[""] + count[stopped]
+	_, err := fmt.Fprintf(out, "%slast results: %d passed, %d failed, %d skipped, %d missing; the %d measured tests take %v\n",
+		text, count[passed], count[failed], count[skipped], missing, measured, total.Round(time.Minute))
+	if open := count[failed] + missing; open > 0 {
+		return fmt.Errorf("%d of %d tests have failed or are missing", open, len(tests))
 	}
-	return nil
+	return err
 }

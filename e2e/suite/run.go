@@ -32,7 +32,13 @@ func testRuns(packages []testPackage) [][]string {
 
 // runTests continues after a failure.
 func runTests(packages []testPackage, tag string, flags []string) error {
-	var failed []string
+	var targets, failed []string
+	for _, p := range packages {
+		targets = append(targets, p.targets(p.tests...)...)
+	}
+	if err := new(builder).build(targets); err != nil {
+		return err
+	}
 	for _, args := range testRuns(packages) {
 		cmd := exec.Command("go", slices.Concat([]string{"test", "-tags", tag}, flags, args)...)
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr

@@ -21,7 +21,7 @@ const (
 	StoppedAttribute = "stopped"   // marks a test that has reached the deadline
 )
 
-// Run is t.Run for a subtest that no other depends on. It omits one that has passed on this source tree.
+// Run is t.Run for a subtest that no other depends on. It omits one that has passed in this round.
 // If the time budget is spent, it ends t.
 func Run(t *testing.T, name string, test func(*testing.T)) bool {
 	t.Helper()

@@ -7,19 +7,25 @@ import (
 	"testing"
 )
 
-// SeedsVariable selects seeds as FIRST-LAST. If it is unset, the suite derives two from the source tree.
+// SeedsVariable selects seeds as FIRST-LAST. If it is unset, the suite derives two from the commit.
 const SeedsVariable = "CLUSTERCTL_SEEDS"
 
 // EachSeed runs a subtest for each selected seed.
 func EachSeed(t *testing.T, test func(t *testing.T, seed uint64)) {
 	t.Helper()
-	var first, last uint64
-	if _, err := fmt.Sscanf(cmp.Or(os.Getenv(SeedsVariable), "1-2"), "%d-%d", &first, &last); err != nil || first > last {
-		t.Fatalf("%s must be FIRST-LAST, such as 1-20 or 7-7", SeedsVariable)
-	}
+	first, last := Seeds(t)
 	for seed := first; seed <= last; seed++ {
 		if !Run(t, fmt.Sprint("seed ", seed), func(t *testing.T) { test(t, seed) }) {
 			t.Logf("replay with %s=%d-%[2]d", SeedsVariable, seed)
 		}
 	}
+}
+
+// Seeds returns the range of the selected seeds.
+func Seeds(t *testing.T) (first, last uint64) {
+	t.Helper()
+	if _, err := fmt.Sscanf(cmp.Or(os.Getenv(SeedsVariable), "1-2"), "%d-%d", &first, &last); err != nil || first > last {
+		t.Fatalf("%s must be FIRST-LAST, such as 1-20 or 7-7", SeedsVariable)
+	}
+	return first, last
 }

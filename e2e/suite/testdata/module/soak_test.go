@@ -22,6 +22,7 @@ func step(t *testing.T) {
 
 func TestA(t *testing.T) { step(t) }
 
+//suite:make tool
 func TestB(t *testing.T) {
 	resume.Run(t, "part 1", step)
 	resume.Run(t, "part 2", step)

@@ -1,0 +1,2 @@
+tool:
+	test "$$FAILS" != tool
