@@ -47,7 +47,7 @@ func newDamageSite(t *testing.T, name string, founders, workers int) *damageSite
 	if err := os.RemoveAll(filepath.Join(harness.Paths.Work, name)); err != nil { // The machines are new.
 		t.Fatal(err)
 	}
-	settings := "  addons: {metrics: none}\n  network: {upstreamDNS: [" + s.rack.NameServer(t) + "]}\n" // No DNS query leaves the rack.
+	const settings = "  addons: {metrics: none}\n"
 	s.Cluster = harness.NewCluster(t, name, s.rack.Spec(name, inventory.Inventory{Hosts: append(all.ControlPlanes()[:founders], all.Workers()...)})+settings)
 	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
 	if founders < len(s.planes) {

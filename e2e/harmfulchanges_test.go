@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/harness"
+	"clusterctl/e2e/offline"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
@@ -69,21 +70,11 @@ echo 'table inet own {}' >/etc/nftables.conf && systemctl enable --quiet --now n
 // serveNoNames runs a name server that replies to each query that the name does not exist.
 func serveNoNames(t *testing.T, address string) {
 	t.Helper()
-	conn, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", net.JoinHostPort(address, "53"))
+	server, err := offline.ServeNames(net.JoinHostPort(address, "53"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = conn.Close() })
-	go func() {
-		for message := make([]byte, 1500); ; {
-			n, from, err := conn.ReadFrom(message)
-			if err != nil {
-				return
-			}
-			message[2], message[3] = 0x81, 0x83 // RFC 1035, section 4.1.1: a response, recursion, name error
-			_, _ = conn.WriteTo(message[:n], from)
-		}
-	}()
+	t.Cleanup(server.Close)
 }
 
 // spec returns the cluster's spec with settings for all hosts and for the workers. more is added at its end.

@@ -23,6 +23,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"clusterctl/e2e/offline"
 	"clusterctl/e2e/standin"
 )
 
@@ -126,6 +127,13 @@ func run(ctx context.Context) error {
 	b.baseline, b.batches, b.runs = &baseline{baselineCommit, *previous}, &baseline{batchesCommit, *batches}, *runs
 	b.latest = &baseline{latestCommit, *latest}
 	defer os.RemoveAll(b.work)
+	if os.Geteuid() == 0 { // Only root can create hosts.
+		reconnect, err := offline.Start()
+		if err != nil {
+			return err
+		}
+		defer reconnect()
+	}
 	var rows []row
 	var errs []error
 	for _, m := range wanted {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"clusterctl/components/bundle"
+	"clusterctl/e2e/offline"
 	"clusterctl/e2e/standin"
 	"clusterctl/provision/file"
 )
@@ -41,6 +42,12 @@ func Main(m *testing.M) int {
 		fmt.Fprintln(os.Stderr, "e2e:", err)
 		return 1
 	}
+	reconnect, err := offline.Start()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "e2e:", err)
+		return 1
+	}
+	defer reconnect()
 	code := m.Run()
 	if code == 0 {
 		if err := os.RemoveAll(Paths.Work); err != nil {

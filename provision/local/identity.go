@@ -36,7 +36,7 @@ func writeIdentity(rootfs string, l layout, h inventory.Host, k keys) error {
 	err = errors.Join(
 		putOnce(root, "/etc/hostname", []byte(h.Name+"\n"), 0o644),
 		putOnce(root, "/etc/machine-id", machineID(pair.public), 0o444),
-		putOnce(root, "/etc/resolv.conf", resolvConf(machineNameservers(), l.gateways()[0]), 0o644),
+		putOnce(root, "/etc/resolv.conf", resolvConf(MachineNameservers(), l.gateways()[0]), 0o644),
 		putLines(root, "/etc/hosts", hostsLines(l.hosts), 0o644),
 		putFile(root, "/etc/ssh/ssh_host_ed25519_key", pair.private, 0o600),
 		putFile(root, "/etc/ssh/ssh_host_ed25519_key.pub", ssh.MarshalAuthorizedKey(pair.public), 0o644),
@@ -64,9 +64,9 @@ func hostsLines(inv inventory.Inventory) []string {
 	return lines
 }
 
-// machineNameservers gives the servers that this machine asks, without those that only it can
+// MachineNameservers gives the servers that this machine asks, without those that only it can
 // reach (systemd-resolved's stub, whose upstream is in a second file).
-func machineNameservers() []netip.Addr {
+func MachineNameservers() []netip.Addr {
 	for _, path := range []string{"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"} {
 		data, err := os.ReadFile(path)
 		if errors.Is(err, fs.ErrNotExist) {
