@@ -152,7 +152,7 @@ RACE_PACKAGES := $(addprefix ./phases/,disruption drain engine etcdapi gate heal
 
 .PHONY: race
 race: deps toolchain ## Test the concurrent packages with the race detector
-	@$(WITH_HUGE_PAGES) CGO_ENABLED=1 go test -race -vet=off $(RACE_PACKAGES)
+	@$(WITH_HUGE_PAGES) CGO_ENABLED=1 go test -race -vet=off $(RACE_PACKAGES) $(SLOW_PACKAGES)
 	CGO_ENABLED=1 go test -C components/balancer/build/1 -race -vet=off ./...
 
 .PHONY: race-cli

@@ -9,7 +9,7 @@ import (
 	"clusterctl/e2e/kubeadm"
 )
 
-func TestAdoptionOfALivedInClusterRollsBack(t *testing.T) {
+func TestAdoptionOfALivedInClusterRollsBackAndIsFinalized(t *testing.T) {
 	t.Parallel()
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
 	a.VerifyEditsNamed(t, a.Adopt(t))
@@ -17,4 +17,10 @@ func TestAdoptionOfALivedInClusterRollsBack(t *testing.T) {
 	a.PruneImages(t)
 	a.Adopt(t, "--rollback")
 	a.VerifyRolledBack(t)
+	a.Adopt(t)
+	a.VerifyStaticPodsKept(t)
+	a.PrepareFinalizing(t)
+	a.Adopt(t, "--finalize")
+	a.VerifyPodsKept(t)
+	a.VerifyAdopted(t)
 }

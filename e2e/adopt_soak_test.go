@@ -8,51 +8,19 @@ import (
 
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/kubeadm"
-	"clusterctl/e2e/suite/resume"
 	"clusterctl/phases"
 	"clusterctl/phases/engine"
 )
 
-func TestAdoptSingleControlPlane(t *testing.T) {
-	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt", Encrypt: true, Edits: kubeadm.LivedIn(0)})
-	takeOver(t, a)
-	a.Reboot(t)
-	a.VerifyAdopted(t)
-	operateAdopted(t, a)
-}
-
+//suite:make former-bundle
 func TestAdoptThreeControlPlanesUnderLoad(t *testing.T) {
-	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1, Edits: kubeadm.LivedIn(0)})
+	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3, Workers: 1, Encrypt: true, Edits: kubeadm.LivedIn(0)})
 	if t.Run("takeover", func(t *testing.T) { takeOver(t, a) }) {
 		t.Run("operation", func(t *testing.T) { operateAdopted(t, a) })
 	}
 }
 
-func TestAdoptThreeControlPlanes(t *testing.T) {
-	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-ha", ControlPlanes: 3})
-	a.Adopt(t)
-	a.Adopt(t, "--finalize")
-	a.VerifyAdopted(t)
-	a.VerifyPodsKept(t)
-}
-
-func TestAdoptLivedInClusters(t *testing.T) {
-	resume.EachSeed(t, func(t *testing.T, seed uint64) {
-		a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-lived", Workers: int(seed % 2), Edits: kubeadm.LivedIn(seed)})
-		a.VerifyEditsNamed(t, a.Adopt(t))
-		upAndBackUp(t, a)
-		a.Adopt(t, "--rollback")
-		a.VerifyRolledBack(t)
-		a.Adopt(t)
-		a.VerifyStaticPodsKept(t)
-		a.PrepareFinalizing(t)
-		a.Adopt(t, "--finalize")
-		a.VerifyPodsKept(t)
-		a.Reboot(t)
-		a.VerifyAdopted(t)
-	})
-}
-
+//suite:make former-bundle
 func TestAdoptAllEditsAndAddAHost(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-all", Workers: 1, Spare: true, Edits: kubeadm.LivedIn(0)})
 	a.VerifyEditsNamed(t, a.Adopt(t))
@@ -69,6 +37,7 @@ func TestAdoptAllEditsAndAddAHost(t *testing.T) {
 	a.VerifyAdopted(t)
 }
 
+//suite:make former-bundle
 func TestAdoptionSurvivesFailedRollbacksAndFinalizing(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-fail"})
 	shell := func(script string) { t.Helper(); a.Kubeadm.Shell(t, a.Kubeadm.Inventory.Hosts[0].Name, script) }
@@ -102,6 +71,7 @@ func TestAdoptionSurvivesFailedRollbacksAndFinalizing(t *testing.T) {
 	a.VerifyAdopted(t)
 }
 
+//suite:make former-bundle
 func TestAdoptExternalEtcd(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-etcd", ExternalEtcd: true})
 	a.Adopt(t)
@@ -109,21 +79,15 @@ func TestAdoptExternalEtcd(t *testing.T) {
 	a.Adopt(t, "--rollback")
 	a.VerifyRolledBack(t)
 	a.Adopt(t)
-	a.Adopt(t, "--finalize")
-	a.VerifyAdopted(t)
-}
-
-func TestAdoptedHostsReboot(t *testing.T) {
-	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-reboot"})
-	a.Adopt(t)
-	a.Reboot(t)
+	a.Reboot(t) // An open adoption survives a reboot.
 	a.VerifyAdopted(t)
 	a.Adopt(t, "--finalize")
-	a.Reboot(t)
 	a.VerifyAdopted(t)
 }
 
 // TestAdoptAfterKills uses one control plane, because an interrupted run can leave it without an API.
+//
+//suite:make former-bundle
 func TestAdoptAfterKills(t *testing.T) {
 	a := harness.NewAdoption(t, kubeadm.Options{Name: "e2e-adopt-kills", Workers: 1})
 	const pause = 300 * time.Millisecond

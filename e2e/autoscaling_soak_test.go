@@ -14,6 +14,7 @@ import (
 	"clusterctl/provision/inventory"
 )
 
+//suite:make with-autoscaler former-with-autoscaler
 func TestAutoscalingAcrossAnUpgradeAndARotation(t *testing.T) {
 	c := newAutoscaledCluster(t, "e2e-standby", "10.89.151.0/24", harness.FormerVersion)
 	c.Run(t, []harness.Scenario{
@@ -44,6 +45,7 @@ func TestAutoscalingAcrossAnUpgradeAndARotation(t *testing.T) {
 	})
 }
 
+//suite:make with-autoscaler
 func TestAutoscalingWithOtherOperations(t *testing.T) {
 	c := newAutoscaledCluster(t, "e2e-burst", "10.89.152.0/24", harness.KubernetesVersion)
 	c.Run(t, []harness.Scenario{
@@ -116,6 +118,8 @@ func scaleDownKeepsNeededHosts(t *testing.T, c *harness.Cluster) {
 }
 
 // TestAutoscalingOfSSHHosts has one host with both power commands, and one that shuts itself down.
+//
+//suite:make with-autoscaler
 func TestAutoscalingOfSSHHosts(t *testing.T) {
 	rack := harness.NewRack(t, "e2e-metal-rack")
 	rack.Layout.Spec.Workers = nil

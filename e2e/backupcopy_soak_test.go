@@ -15,6 +15,8 @@ import (
 )
 
 // TestBackupCopyVariants covers the other findings of a rehearsal, and the other sources of a backup.
+//
+//suite:make former-bundle
 func TestBackupCopyVariants(t *testing.T) {
 	const host = "e2e-copies-cp-1"
 	c := harness.NewRehearsalCluster(t, "e2e-copies", "10.89.84.0/24")

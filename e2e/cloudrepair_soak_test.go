@@ -17,6 +17,8 @@ import (
 )
 
 // TestCloudRepair has one control plane, and one worker in each of two zones.
+//
+//suite:make pulumi with-aws
 func TestCloudRepair(t *testing.T) {
 	d := harness.NewDatacenter(t, harness.AWS(), "e2e-aws")
 	d.ServeLoadBalancer(t)

@@ -12,6 +12,8 @@ import (
 
 // TestCloud takes the example's cluster on AWS through its life: with the real engine, in a cloud
 // whose instances are machines of this one.
+//
+//suite:make pulumi with-aws
 func TestCloud(t *testing.T) {
 	d := harness.NewDatacenter(t, harness.AWS(), "e2e-aws")
 	d.ServeLoadBalancer(t)
@@ -26,29 +28,18 @@ func TestCloud(t *testing.T) {
 		{Name: "WorkerWhoseAnswerWasLostIsAdopted", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, scaleAfterOrphan)},
 		{Name: "UpNamesADeadControlPlane", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, upWithoutAControlPlane)},
 		{Name: "DeadControlPlaneIsMadeAnew", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, replaceControlPlane)},
+		{Name: "DeletedBastionComesBack", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, bastionComesBack)},
+		{Name: "ChangedMachinesComeOneByOne", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, otherMachines)},
+		{Name: "ControlPlanesAndAWorkerLeave", Needs: "WorkerWhoseAnswerWasLostIsAdopted", Run: harness.With(d, leaveTheCloud)},
+		{Name: "EtcdMovesToAHostOfItsOwn", Needs: "ControlPlanesAndAWorkerLeave", Run: harness.With(d, etcdMoves)},
 		{Name: "DownStopsAtWhatIsLeft", Needs: "ServiceHasALoadBalancer", Run: harness.With(d, leftInTheCloud)},
 		{Name: "DownLeavesNothing", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, downInTheCloud)},
 	})
 }
 
-// TestCloudChanges has the parts that make or remove many machines, beside those of TestCloud.
-func TestCloudChanges(t *testing.T) {
-	d := harness.NewDatacenter(t, harness.AWS(), "e2e-aws")
-	d.ServeLoadBalancer(t)
-	d.ServeAWS(t)
-	d.Run(t, awsSpec(t), []harness.Scenario{
-		{Name: "UpGoesOnAfterAFault", Run: harness.With(d, upAfterFault)},
-		{Name: "ServiceHasALoadBalancer", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, serviceHasALoadBalancer)},
-		{Name: "DeletedBastionComesBack", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, bastionComesBack)},
-		{Name: "WorkerWhoseAnswerWasLostIsAdopted", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, scaleAfterOrphan)},
-		{Name: "ChangedMachinesComeOneByOne", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, otherMachines)},
-		{Name: "ControlPlanesAndAWorkerLeave", Needs: "WorkerWhoseAnswerWasLostIsAdopted", Run: harness.With(d, leaveTheCloud)},
-		{Name: "EtcdMovesToAHostOfItsOwn", Needs: "ControlPlanesAndAWorkerLeave", Run: harness.With(d, etcdMoves)},
-		{Name: "DownLeavesNothing", Needs: "UpGoesOnAfterAFault", Run: harness.With(d, downInTheCloud)},
-	})
-}
-
 // TestCloudOnVSphere runs a cluster in a vCenter: without a bastion, and without a load balancer.
+//
+//suite:make pulumi
 func TestCloudOnVSphere(t *testing.T) {
 	d := harness.NewDatacenter(t, harness.VSphere(), "e2e-vsphere")
 	d.Run(t, vsphereSpec(t), withoutController(d, controllerInAManifest, map[string]string{

@@ -27,24 +27,27 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
+	"clusterctl/e2e/suite/resume"
 	"clusterctl/pki"
 )
 
-// TestDamageOfAGrownCluster runs each control-plane case on every member of a cluster that grew from one to three.
+// TestDamageOfAGrownCluster runs each control-plane case on a cluster that grew from one member to three. The seed selects the members.
 func TestDamageOfAGrownCluster(t *testing.T) {
-	s := newDamageSite(t, "e2e-grown", 1, 1)
+	s := foundSite(t, "e2e-grown", harness.KubernetesVersion, 1, 1)
+	s.grow(t)
 	scenarios := []harness.Scenario{s.scenario(secondEtcd, "OnTheFounder", s.planes[0])}
-	for i, role := range []string{"OnTheFounder", "OnTheMiddleMember", "OnTheLastMember"} {
-		for _, d := range controlPlaneDamage {
-			scenarios = append(scenarios, s.scenario(d, role, s.planes[i]))
-		}
+	seed, _ := resume.Seeds(t)
+	for i, d := range controlPlaneDamage {
+		member := (int(seed) + i) % len(s.planes)
+		scenarios = append(scenarios, s.scenario(d, []string{"OnTheFounder", "OnTheMiddleMember", "OnTheLastMember"}[member], s.planes[member]))
 	}
 	s.Run(t, scenarios)
 }
 
 // TestDamageOfAClusterWithThreeFounders runs the whole catalogue.
 func TestDamageOfAClusterWithThreeFounders(t *testing.T) {
-	s := newDamageSite(t, "e2e-damage", 3, 2)
+	s := foundSite(t, "e2e-damage", harness.KubernetesVersion, 3, 2)
+	s.grow(t)
 	var scenarios []harness.Scenario
 	for _, d := range slices.Concat(controlPlaneDamage, clusterDamage) {
 		scenarios = append(scenarios, s.scenario(d, "", s.planes[1]))

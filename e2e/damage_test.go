@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,7 @@ type damageSite struct {
 	*harness.Cluster
 	rack            *harness.Rack
 	planes, workers []string
+	machines        inventory.Inventory
 	startFiles      map[string]string // the member list with which each etcd member first started
 }
 
@@ -37,27 +39,46 @@ const (
 	volumeFile = "/srv/volume/data"
 )
 
-// newDamageSite creates the cluster with the given number of control planes, and then adds the others.
-func newDamageSite(t *testing.T, name string, founders, workers int) *damageSite {
+// foundSite creates a cluster with the given number of control planes. The machines of the others are ready to join.
+func foundSite(t *testing.T, name, version string, founders, workers int) *damageSite {
 	t.Helper()
 	s := &damageSite{rack: harness.NewRack(t, name+"-rack"), planes: []string{"cp-1", "cp-2", "cp-3"}, startFiles: map[string]string{}}
 	s.rack.Layout.Spec.Workers[0].Replicas = workers
-	all := s.rack.Machines(t, s.planes...)
-	s.workers = inventory.Inventory{Hosts: all.Workers()}.Names()
+	s.machines = s.rack.Machines(t, s.planes...)
+	s.workers = inventory.Inventory{Hosts: s.machines.Workers()}.Names()
 	if err := os.RemoveAll(filepath.Join(harness.Paths.Work, name)); err != nil { // The machines are new.
 		t.Fatal(err)
 	}
-	const settings = "  addons: {metrics: none}\n"
-	s.Cluster = harness.NewCluster(t, name, s.rack.Spec(name, inventory.Inventory{Hosts: append(all.ControlPlanes()[:founders], all.Workers()...)})+settings)
+	text := harness.Replace(t, s.rack.Spec(name, s.machines), " {version: "+harness.KubernetesVersion+"}", "\n    version: "+version)
+	s.Cluster = harness.NewCluster(t, name, text+"  addons: {metrics: none}\n")
+	s.listPlanes(t, s.planes[:founders]...)
 	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
-	if founders < len(s.planes) {
-		s.Write(t, s.rack.Spec(name, all)+settings)
-		s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
+	return s
+}
+
+// listPlanes sets the control-plane hosts of the spec.
+func (s *damageSite) listPlanes(t *testing.T, names ...string) {
+	t.Helper()
+	text, err := os.ReadFile(s.Spec)
+	if err != nil {
+		t.Fatal(err)
 	}
+	hosts := ""
+	for _, name := range names {
+		h, _ := s.machines.Get(name)
+		hosts += fmt.Sprintf("{name: %s, address: %s}, ", h.Name, h.Address)
+	}
+	s.Write(t, regexp.MustCompile(`controlPlane: \{hosts: \[.*\]`).ReplaceAllString(string(text), "controlPlane: {hosts: ["+hosts+"]"))
+}
+
+// grow adds the missing control planes.
+func (s *damageSite) grow(t *testing.T) {
+	t.Helper()
+	s.listPlanes(t, s.planes...)
+	s.CLI(t, "up", s.Spec, "--yes").Exits(t, 0)
 	for _, plane := range s.planes {
 		s.startFiles[plane] = s.Shell(t, plane, "cat "+startFile)
 	}
-	return s
 }
 
 // scenario damages the cluster while clients write to it, and follows doctor.

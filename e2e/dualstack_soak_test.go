@@ -109,6 +109,8 @@ func TestDualStackOverSSH(t *testing.T) {
 }
 
 // TestIPv6Only runs hosts without any IPv4 address, from up to a minor version upgrade.
+//
+//suite:make former-bundle
 func TestIPv6Only(t *testing.T) {
 	const ranges = `podCIDR: "fd89:40:244::/56", serviceCIDR: "fd89:40:96::/112"`
 	c := newFamiliesCluster(t, "ds6", harness.FormerVersion, "fd89:40:42::/64", 1, ranges, "")
@@ -138,6 +140,8 @@ func TestIPv6Only(t *testing.T) {
 }
 
 // TestUpstreamNetworkSuites runs tests of Kubernetes' e2e binary on three dual-stack hosts.
+//
+//suite:make with-conformance
 func TestUpstreamNetworkSuites(t *testing.T) {
 	c := newFamiliesCluster(t, "ds-up", harness.KubernetesVersion, "10.89.43.0/24,fd89:40:43::/64", 2, dualRanges, "metrics: none")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)

@@ -8,23 +8,17 @@ import (
 	"clusterctl/e2e/harness"
 )
 
+//suite:make with-conformance
 func TestHASoak(t *testing.T) {
 	harness.RunOnHACluster(t, []harness.Scenario{
 		{Name: "KubernetesOwnTestsPass", Run: kubernetesOwnTestsPass},
 		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},
+		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
 		{Name: "AfterTwoYearsOffOneCommandIsEnough", Run: twoYearsOff},
 		{Name: "LostControlPlanesComeBackFromABackup", Run: lostControlPlanesComeBack},
 		{Name: "DNSSettingsOfPeopleStay", Run: dnsSettingsStay},
 		{Name: "StrangeKeysOfAControlPlaneAreReplaced", Run: strangeKeysAreReplaced},
 		{Name: "AWorkerThatIsLostOnTheWayIsSkipped", Run: workerIsLostOnTheWay},
 		{Name: "OtherMachinesAreLockedOut", Run: otherMachinesAreLockedOut},
-	})
-}
-
-func TestHAFailoverAndRotation(t *testing.T) {
-	harness.RunOnHACluster(t, []harness.Scenario{
-		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
-		{Name: "LosingTheEtcdLeaderIsSurvived", Run: leaderIsLost},
-		{Name: "EveryKeyIsReplacedWhileTheClusterServes", Run: everyKeyIsReplaced},
 	})
 }

@@ -42,7 +42,6 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 		{name: "StaticPodWithSecret", refused: 3, says: "cannot use a ServiceAccount", settings: staticPod("image: a, envFrom: [{secretRef: {name: a}}]")},
 		{name: "FstabOverContainerd", refused: 3, says: "would hide the cluster's data",
 			settings: `files: [{path: /etc/fstab, reboot: true, content: "/srv /var/lib/containerd none bind 0 0\n"}]`},
-		firewallRestart,
 		{name: "KubeletPort", workers: true, says: "cannot reach TCP port 10250", settings: oneshot("iptables -I INPUT -i eth0 -p tcp --dport 10250 -j DROP")},
 		{name: "NewAPIConnections", says: "cannot reach TCP port 6443",
 			settings: oneshot("nft 'add table inet cis; add chain inet cis in { type filter hook input priority 0; }; add rule inet cis in iifname eth0 tcp dport 6443 ct state new reject'")},
@@ -59,7 +58,6 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 		{name: "MTU", workers: true, says: "full-size packets", settings: oneshot("ip link set eth0 mtu 1000")},
 		{name: "ScriptMountsOverEtcd", says: "etcd", settings: oneshot("mount --bind /srv /var/lib/etcd")},
 		{name: "RouteToControlPlane", workers: true, says: "has not renewed its Lease", settings: oneshot("ip route add blackhole " + c.hosts[0].Address.String())},
-		noForwarding,
 		{name: "ResolvConf", says: "name servers do not respond", settings: `files: [{path: /etc/resolv.conf, content: "nameserver ` + c.hosts[1].Address.String() + `\n"}]`},
 		{name: "KubeletDropIn", workers: true, says: "a new pod does not start",
 			settings: `units: [{name: kubelet, dropIns: [{name: hardening, content: "[Service]\nReadOnlyPaths=/var/log\n"}]}]`},
@@ -70,8 +68,17 @@ func harmfulChanges(c trialCluster) []harmfulChange {
 	}
 }
 
-// TestHarmfulChanges runs the catalogue on three hosts, while a stateful tenant writes.
+// TestHarmfulChanges runs the catalogue on two hosts.
 func TestHarmfulChanges(t *testing.T) {
+	c := newTrialCluster(t, "harms", "10.89.11", 1)
+	c.keepPoweredOn(t)
+	for _, change := range harmfulChanges(c) {
+		resume.Run(t, change.name, func(t *testing.T) { c.try(t, change) })
+	}
+}
+
+// TestHarmfulChangesSpareATenant runs the interruptions and two of the changes on three hosts, while a stateful tenant writes.
+func TestHarmfulChangesSpareATenant(t *testing.T) {
 	c := newTrialCluster(t, "harms", "10.89.11", 2)
 	c.keepPoweredOn(t)
 	charts, writer := c.startTenant(t)
@@ -95,7 +102,7 @@ func TestHarmfulChanges(t *testing.T) {
 	run("RebootCommandWithInvalidFile", func(t *testing.T) { rebootCommandWithInvalidFile(t, c) })
 	run("RerunDuringTrial", func(t *testing.T) { rerunDuringTrial(t, c, charts) })
 	run("KilledAfterLockout", func(t *testing.T) { killedAfterLockout(t, c, charts) })
-	for _, change := range harmfulChanges(c) {
+	for _, change := range []harmfulChange{firewallRestart, noForwarding} {
 		run(change.name, func(t *testing.T) { c.try(t, change, charts) })
 	}
 	run("DeadServerBehindTheStub", func(t *testing.T) { deadServerBehindTheStub(t, c, charts) })

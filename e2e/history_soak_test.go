@@ -21,6 +21,8 @@ const outage = 10 * time.Second
 // TestSeededHistories applies a random sequence of events per seed, while a client writes to the tenant. After each
 // sequence, one up must repair the cluster, and the tenant must have every acknowledged write.
 // CLUSTERCTL_SEEDS=FIRST-LAST selects the seeds. Each has a new cluster, so any seed can be replayed alone.
+//
+//suite:make former-bundle
 func TestSeededHistories(t *testing.T) {
 	resume.EachSeed(t, func(t *testing.T, seed uint64) {
 		h := &seededHistory{History: harness.NewTenantHistory(t), random: rand.New(rand.NewPCG(seed, 0))}
@@ -153,16 +155,4 @@ func (h *seededHistory) endPeriod(t *testing.T) tenant.Period {
 	h.writes += p.Acknowledged
 	t.Logf("tenant: %v", p)
 	return p
-}
-
-// TestRestoreAfterClusterChanged is one fixed history. TestSeededHistories runs random ones.
-func TestRestoreAfterClusterChanged(t *testing.T) {
-	h := harness.NewHistory(t)
-	h.Restart(t, h.Machines[0], "kubelet")
-	h.ChangeAddress(t, h.Machines[1])
-	h.Toggle(t, h.Machines[2])
-	h.Up(t)
-	h.Restore(t, 0)
-	h.Verify(t)
-	h.Down(t)
 }

@@ -35,6 +35,8 @@ func kubeRouterImage(t *testing.T) []byte {
 }
 
 // TestKubeRouter changes, reboots and upgrades hosts whose CNI clusterctl does not know.
+//
+//suite:make former-bundle package-mmdebstrap
 func TestKubeRouter(t *testing.T) {
 	archive := kubeRouterImage(t)
 	c := trialCluster{version: harness.FormerVersion, network: "cni: none"}.start(t, "router", "10.89.13", 2)

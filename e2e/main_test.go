@@ -9,4 +9,5 @@ import (
 	"clusterctl/e2e/harness"
 )
 
+//suite:make base-bundle
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }

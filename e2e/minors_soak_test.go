@@ -53,9 +53,13 @@ spec:
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	serves(from)
 	c.Edit(t, from, to)
+	c.CLI(t, "upgrade", c.Spec, "--yes", "--allow-prerelease").Exits(t, 0)
 	c.Edit(t, "emulate: true", "emulate: false")
 	c.CLI(t, "upgrade", c.Spec, "--yes", "--allow-prerelease").Exits(t, 0)
 	harness.VerifyNoFailedRequests(t, client)
+	if got := versions(t, c); strings.Contains(got, "emulated") {
+		t.Errorf("after the end of the emulation, the hosts run:\n%s", got)
+	}
 	if nodes := c.Kubectl(t, "get", "nodes"); strings.Count(nodes, to) != 4 {
 		t.Errorf("want four nodes at %s:\n%s", to, nodes)
 	}

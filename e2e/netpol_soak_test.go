@@ -16,6 +16,8 @@ import (
 )
 
 // TestNetworkPolicySuite runs the Netpol tests of Kubernetes' e2e binary on two workers.
+//
+//suite:make with-conformance
 func TestNetworkPolicySuite(t *testing.T) {
 	example, err := os.ReadFile("../examples/local.yaml")
 	if err != nil {

@@ -15,55 +15,9 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"clusterctl/components"
-	"clusterctl/components/offsite"
 	"clusterctl/e2e/harness"
 	"clusterctl/phases/state/bucket"
 )
-
-func TestControlPlaneIsRestoredFromAnUploadOfTheTimer(t *testing.T) {
-	const plane, endpoint = "offsite-cp-1", "10.89.237.1:18333" // this machine, on the hosts' network
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	key, err := age.GenerateX25519Identity()
-	must(err)
-	c := harness.NewCluster(t, "offsite", `apiVersion: clusterctl/v1alpha1
-kind: Cluster
-metadata: {name: offsite}
-spec:
-  kubernetes: {version: `+harness.KubernetesVersion+`}
-  provider: {local: {subnet: 10.89.237.0/24}}
-  controlPlane: {replicas: 1, virtualIP: 10.89.237.2}
-  network: {cni: none}
-  state: {ageRecipients: [`+key.Recipient().String()+`]}
-  etcd:
-    backupEvery: 1m
-    backupBucket: {bucket: backups, region: us-east-1, endpoint: "http://`+endpoint+`"}
-    backupUpload: {accessKeyID: hosts, secretAccessKeyPath: secret}
-`, "CLUSTERCTL_AGE_IDENTITY="+key.String(), "AWS_ACCESS_KEY_ID=operator", "AWS_SECRET_ACCESS_KEY=secret")
-	must(os.WriteFile(filepath.Join(filepath.Dir(c.Spec), "secret"), []byte("secret\n"), 0o600))
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-	c.Kubectl(t, "create", "secret", "generic", "kept", "--from-literal=a=1")
-	c.Shell(t, plane, "systemctl start etcd-backup") // succeeds although the bucket is unreachable
-	c.CLI(t, "status", c.Spec).Says(t, "no backup has been uploaded")
-
-	startSeaweedFS(t, endpoint, "")
-	harness.Eventually(t, 3*time.Minute, "the timer has uploaded a backup", func(ctx context.Context) error {
-		_, err := c.TryShell(ctx, plane, "test -e "+offsite.ReportPath)
-		return err
-	})
-	c.CLI(t, "status", c.Spec).Says(t, "Newest off-site backup")
-	c.CLI(t, "etcd", "backups", c.Spec).Exits(t, 0).Says(t, "s3://backups/")
-	c.DestroyHost(t, plane)
-	c.CLI(t, "etcd", "restore", c.Spec, "--from", "s3://latest", "--yes").Exits(t, 0)
-	c.CLI(t, "reboot", c.Spec, "--yes").Exits(t, 0)
-	if got := c.Kubectl(t, "get", "secret", "kept", "--output", "jsonpath={.data.a}"); got != "MQ==" {
-		t.Errorf("the restored Secret has %q", got)
-	}
-}
 
 // The bucket has a private CA and Object Lock.
 func TestIsolatedMemberDoesNotProvideTheLatestBackup(t *testing.T) {

@@ -59,6 +59,8 @@ func newRepository(t *testing.T, spec, knownHosts string, env []string) reposito
 
 // TestPipelineManagesACluster runs every job of examples/gitops with the real binary, against SSH hosts and SeaweedFS.
 // The state starts in Git and then moves to the bucket.
+//
+//suite:make former-bundle
 func TestPipelineManagesACluster(t *testing.T) {
 	const endpoint, plane = "127.0.0.1:18333", "team-cp-1"
 	inv := harness.NewRack(t, "pipeline-hosts").Machines(t, plane)

@@ -15,3 +15,8 @@ func TestUpdatingTheCLIFromFormat2KeepsWorkloads(t *testing.T) {
 func TestUpdatingTheCLIFromFormat3RestartsNothing(t *testing.T) {
 	updateRestartsNothing(t, previousBinary(t, "3c9427d3"))
 }
+
+// TestAClusterOfThePreviousReleaseContinues starts from the last release of cluster format 1.
+func TestAClusterOfThePreviousReleaseContinues(t *testing.T) {
+	continuesFrom(t, previousBinary(t, "4abefdbfcfde97a90c797635ef8e4cba3e02bd58"), release.Format1)
+}

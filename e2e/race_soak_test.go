@@ -10,8 +10,8 @@ import (
 	"clusterctl/e2e/harness"
 )
 
-func TestRaceDetectorOnSlowPackages(t *testing.T) {
-	if out, err := exec.CommandContext(t.Context(), "make", "-C", "..", "race", "RACE_PACKAGES=./phases/operation ./provision/host/sshhost").CombinedOutput(); err != nil {
+func TestRaceDetectorOnPackages(t *testing.T) {
+	if out, err := exec.CommandContext(t.Context(), "make", "-C", "..", "race", "SLOW_PACKAGES=./phases/operation ./provision/host/sshhost").CombinedOutput(); err != nil {
 		t.Fatalf("make race: %v\n%s", err, out)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"clusterctl/e2e/harness"
 )
 
+//suite:make former-bundle
 func TestRestoreUndoesAMinorUpgrade(t *testing.T) {
 	const before, after = harness.FormerVersion, harness.KubernetesVersion
 	hosts := []string{"e2e-rollback-cp-1", "e2e-rollback-default-1"}

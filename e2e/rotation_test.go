@@ -45,7 +45,7 @@ func holdsNewKeys(t *testing.T, c *harness.Cluster, former *pki.Secrets) {
 	if n := strings.Count(string(now.ServiceAccount().PublicPEM), "BEGIN"); n != 2 {
 		t.Errorf("%d keys verify tokens, want the new one and the former one", n)
 	}
-	raw := c.Shell(t, c.Name+"-cp-1", components.Etcdctl+" get --print-value-only /registry/secrets/default/canary | head -c 60")
+	raw := c.Shell(t, c.Inventory(t).ControlPlanes()[0].Name, components.Etcdctl+" get --print-value-only /registry/secrets/default/canary | head -c 60")
 	if key := now.Encryption(); len(key) != 1 || key[0].Name == former.Encryption()[0].Name || !strings.Contains(raw, ":"+key[0].Name+":") {
 		t.Errorf("etcd holds %q, the keys are %v", raw, key)
 	}

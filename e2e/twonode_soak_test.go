@@ -17,3 +17,21 @@ func TestEncryptionChangesAndNodeFaults(t *testing.T) {
 		{Name: "AKubeletInACrashLoopIsNoReadyNode", Run: crashingKubelet},
 	})
 }
+
+// TestWhatIsSaidIsTrue runs one case of each feature that needs only two nodes.
+//
+//suite:make with-storage
+func TestWhatIsSaidIsTrue(t *testing.T) {
+	newTwoNodeCluster(t).Run(t, []harness.Scenario{
+		{Name: "OnePhaseAloneEncryptsSecrets", Run: encryptedByOnePhase},
+		{Name: "ThePageOnHardeningIsTrue", Needs: "OnePhaseAloneEncryptsSecrets", Run: hardeningPageIsTrue},
+		{Name: "DualStackCarriesTraffic", Run: dualStackCarriesTraffic},
+		{Name: "HostSettingsApplyAndRevert", Run: hostSettingsApplyAndRevert},
+		{Name: "ControlPlaneFilesTakeEffect", Run: controlPlaneFilesTakeEffect},
+		{Name: "ScalingDownWaitsForAJob", Run: scalingDownWaitsForAJob},
+		{Name: "ChartGuardsHoldWithControllers", Run: chartGuardsHoldWithControllers},
+		{Name: "AuditNamesAffectedHosts", Run: auditNamesAffectedHosts},
+		{Name: "SignedBundleServesTheCluster", Run: signedBundleServesTheCluster},
+		{Name: "OffSiteBackupRestoresALostControlPlane", Run: offSiteBackupRestoresALostControlPlane},
+	})
+}

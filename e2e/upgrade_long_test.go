@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,57 +16,31 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
-	"clusterctl/components/bundle"
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/load"
 )
 
-// The hosts of the cluster that is upgraded.
-var (
-	upPlanes  = []string{"e2e-upgrade-cp-1", "e2e-upgrade-cp-2", "e2e-upgrade-cp-3"}
-	upWorkers = []string{"e2e-upgrade-default-1", "e2e-upgrade-default-2"}
-	upAll     = slices.Concat(upPlanes, upWorkers)
-)
-
-// TestUpgrade moves a cluster that serves pods and writes to the next minor version.
-func TestUpgrade(t *testing.T) {
-	for _, v := range []string{harness.FormerVersion, harness.KubernetesVersion} {
-		if _, err := bundle.Open(filepath.Join(harness.Paths.Cache, "bundles"), v, "linux", "amd64"); err != nil {
-			t.Fatalf("%v; run: make bundle", err)
-		}
-	}
-	text, err := os.ReadFile("../examples/local-ha.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	former := harness.Replace(t, harness.Replace(t, string(text), "\n  name: local-ha\n", "\n  name: e2e-upgrade\n"), "version: "+harness.KubernetesVersion, "version: "+harness.FormerVersion)
-	c := harness.NewCluster(t, "e2e-upgrade", former)
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-	client := harness.StartClient(t, c.BalancedClient(t, upWorkers[1]), 50*time.Millisecond, time.Second)
-	c.Run(t, []harness.Scenario{
-		{Name: "UnknownArgumentsAreRefused", Run: unknownArguments},
-		{Name: "ABadAPIServerCostsOneHostAndIsPutBack", Needs: "UnknownArgumentsAreRefused", Run: badAPIServer},
-		{Name: "AnUpgradeThatIsKilledGoesOn", Needs: "ABadAPIServerCostsOneHostAndIsPutBack", Run: killedUpgrade},
-		{Name: "NoRequestFailed", Needs: "AnUpgradeThatIsKilledGoesOn", Run: func(t *testing.T, _ *harness.Cluster) { harness.VerifyNoFailedRequests(t, client) }},
-		{Name: "TheWayBackIsRefused", Needs: "AnUpgradeThatIsKilledGoesOn", Run: noWayBack},
-	})
-}
-
-func TestMinorRollbackKeepsTheData(t *testing.T) {
-	t.Parallel()
-	minorRollbackKeepsTheData(t, newLocalCluster(t, "e2e-minor", harness.FormerVersion, 1, 0))
+// upgradeUnderLoad moves a cluster that serves pods and writes to the next minor version.
+func upgradeUnderLoad(t *testing.T, c *harness.Cluster) {
+	client := harness.StartClient(t, c.BalancedClient(t, lifeWorkers[1]), 50*time.Millisecond, time.Second)
+	unknownArguments(t, c)
+	badAPIServer(t, c)
+	killedUpgrade(t, c)
+	harness.VerifyNoFailedRequests(t, client)
+	noWayBack(t, c)
+	c.Kubectl(t, "delete", "--wait=false", "--filename", harness.Manifest(t, "web.yaml"), "--filename", harness.Manifest(t, "budget.yaml"))
 }
 
 // unknownArguments: the new programs are asked before anything is touched.
 func unknownArguments(t *testing.T, c *harness.Cluster) {
-	before := c.Processes(t, upAll)
+	before := c.Processes(t, lifeHosts)
 	c.Edit(t, "    version: "+harness.FormerVersion+"\n", "    version: "+harness.KubernetesVersion+"\n    apiServerArgs: {feature-gates: BlockVolume=true}\n    kubeletArgs: {container-runtime: remote}\n")
 	for _, args := range [][]string{{"plan", c.Spec}, {"up", c.Spec, "--yes"}} {
 		c.CLI(t, args...).Exits(t, 3).Says(t, "spec.kubernetes.kubeletArgs: kubelet "+harness.KubernetesVersion+" does not accept --container-runtime=remote",
 			"kube-apiserver "+harness.KubernetesVersion+" does not accept --feature-gates=BlockVolume=true")
 	}
 	c.Edit(t, "    apiServerArgs: {feature-gates: BlockVolume=true}\n    kubeletArgs: {container-runtime: remote}\n", "")
-	if changed := harness.ChangedProcesses(t, before, c.Processes(t, upAll)); len(changed) > 0 {
+	if changed := harness.ChangedProcesses(t, before, c.Processes(t, lifeHosts)); len(changed) > 0 {
 		t.Errorf("restarted: %v", changed)
 	}
 }
@@ -77,15 +49,15 @@ func unknownArguments(t *testing.T, c *harness.Cluster) {
 func badAPIServer(t *testing.T, c *harness.Cluster) {
 	const bad = "    apiServerArgs: {max-requests-inflight: '-1'}\n"
 	c.Edit(t, "    version: "+harness.KubernetesVersion+"\n", "    version: "+harness.KubernetesVersion+"\n"+bad)
-	before := c.Processes(t, upAll)
+	before := c.Processes(t, lifeHosts)
 	c.CLI(t, "upgrade", c.Spec, "--yes", "--pause-after", "apiserver").Exits(t, 1).Says(t,
-		"--max-requests-inflight can not be negative value", upPlanes[0]+" was rolled back and is healthy again")
-	for _, unit := range harness.ChangedProcesses(t, before, c.Processes(t, upAll)) {
-		if !strings.HasSuffix(unit, "/etcd") && unit != upPlanes[0]+"/kube-apiserver" {
+		"--max-requests-inflight can not be negative value", lifePlanes[0]+" was rolled back and is healthy again")
+	for _, unit := range harness.ChangedProcesses(t, before, c.Processes(t, lifeHosts)) {
+		if !strings.HasSuffix(unit, "/etcd") && unit != lifePlanes[0]+"/kube-apiserver" {
 			t.Errorf("%s was restarted", unit)
 		}
 	}
-	for _, name := range upPlanes {
+	for _, name := range lifePlanes {
 		if got := c.Shell(t, name, "tr '\\0' '\\n' </proc/$(systemctl show --property=MainPID --value kube-apiserver)/cmdline"); !strings.Contains(got, "/"+harness.FormerVersion+"/") || strings.Contains(got, "inflight") {
 			t.Errorf("the API server on %s runs with\n%s", name, got)
 		}
@@ -96,13 +68,13 @@ func badAPIServer(t *testing.T, c *harness.Cluster) {
 // killedUpgrade kills the upgrade with SIGKILL somewhere and runs it again, while a Deployment is
 // under a disruption budget.
 func killedUpgrade(t *testing.T, c *harness.Cluster) {
-	c.ImportImage(t, upWorkers...)
+	c.ImportImage(t, lifeWorkers...)
 	c.Kubectl(t, "apply", "--filename", harness.Manifest(t, "web.yaml"), "--filename", harness.Manifest(t, "budget.yaml"))
 	c.Kubectl(t, "rollout", "status", "deployment/web", "--timeout=90s")
 	c.Kubectl(t, "delete", "configmap/coredns", "--namespace=kube-system") // Evicted DNS pods cannot start until up has restored it.
-	c.CLI(t, "upgrade", "plan", c.Spec).Exits(t, 0).Says(t, "kube-apiserver", harness.FormerVersion, "restart kubelet and kube-proxy on "+upWorkers[0]+", then "+upWorkers[1])
+	c.CLI(t, "upgrade", "plan", c.Spec).Exits(t, 0).Says(t, "kube-apiserver", harness.FormerVersion, "restart kubelet and kube-proxy on "+lifeWorkers[0]+", then "+lifeWorkers[1])
 
-	api := c.BalancedClient(t, upWorkers[1])
+	api := c.BalancedClient(t, lifeWorkers[1])
 	watching := watchBudget(t, api)
 	began := time.Now()
 	phase := []string{"apiserver", "controllers", "nodes"}[rand.IntN(3)]
@@ -117,7 +89,7 @@ func killedUpgrade(t *testing.T, c *harness.Cluster) {
 	if low, err := watching.end(); low < 3 || err != nil {
 		t.Errorf("at some moment %d pods were available, the budget wants 3; %v", low, err)
 	}
-	if err := c.NodesReady(t.Context(), api, upAll...); err != nil {
+	if err := c.NodesReady(t.Context(), api, lifeHosts...); err != nil {
 		t.Error(err)
 	}
 	upgraded(t, c, api)
@@ -155,13 +127,13 @@ func upgraded(t *testing.T, c *harness.Cluster, api kubernetes.Interface) {
 
 // noWayBack: an older minor version is refused before anything is touched.
 func noWayBack(t *testing.T, c *harness.Cluster) {
-	before := c.Processes(t, upAll)
+	before := c.Processes(t, lifeHosts)
 	for _, args := range [][]string{
 		{"upgrade", c.Spec, "--yes", "--to", harness.FormerVersion}, {"upgrade", "plan", c.Spec, "--to", harness.FormerVersion, "--allow-older-patch"},
 	} {
-		c.CLI(t, args...).Exits(t, 3).Says(t, "older minor version", upPlanes[0])
+		c.CLI(t, args...).Exits(t, 3).Says(t, "older minor version", lifePlanes[0])
 	}
-	if changed := harness.ChangedProcesses(t, before, c.Processes(t, upAll)); len(changed) > 0 {
+	if changed := harness.ChangedProcesses(t, before, c.Processes(t, lifeHosts)); len(changed) > 0 {
 		t.Errorf("restarted: %v", changed)
 	}
 	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)

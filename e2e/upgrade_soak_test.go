@@ -13,6 +13,8 @@ import (
 )
 
 // TestUpgradesFromOtherVersions covers a patch that the recipes do not pin, and the minor version before those that CI tests.
+//
+//suite:make former-bundle
 func TestUpgradesFromOtherVersions(t *testing.T) {
 	for from, to := range map[string]string{"v1.37.2": harness.KubernetesVersion, release.Supported()[2]: harness.FormerVersion} {
 		resume.Run(t, from, func(t *testing.T) {

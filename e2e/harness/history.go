@@ -77,14 +77,6 @@ WantedBy=sysinit.target
 END
 systemctl enable --no-reload history.service`
 
-// NewHistory starts a cluster with one of two workers and takes the first backup.
-func NewHistory(t *testing.T) *History {
-	t.Helper()
-	h := newHistory(t, KubernetesVersion, 2)
-	h.begin(t)
-	return h
-}
-
 // newHistory creates the machines and the spec. The last worker is not in the spec.
 func newHistory(t *testing.T, version string, workers int) *History {
 	t.Helper()

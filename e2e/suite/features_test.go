@@ -12,20 +12,21 @@ import (
 	"testing"
 )
 
-// featureTests lists the cluster tests in CI for each feature of the README, by a phrase of its line.
+// featureTests lists the cluster tests for each feature of the README, by a phrase of its line.
 var featureTests = map[string][]string{
 	"Highly available control planes": {"TestHA/InterruptedRolloutIsResumed", "TestEtcdHosts", "TestExternalEtcd", "TestVirtualIPAndReboot/HolderIsPoweredOff"},
 	"Scaling":                         {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted"},
 	"Autoscaling with Karpenter":      {"TestAutoscaling/PoolGrowsAndShrinks"},
-	"Adoption of kubeadm clusters":    {"TestAdoptionOfALivedInClusterRollsBack"},
+	"Adoption of kubeadm clusters":    {"TestAdoptionOfALivedInClusterRollsBackAndIsFinalized"},
 	"dual stack":                      {"TestWhatIsSaidIsTrue/DualStackCarriesTraffic"},
 	"Files, packages, sysctls":        {"TestWhatIsSaidIsTrue/HostSettingsApplyAndRevert"},
 	"Each changed host is tested":     {"TestHarmfulChangesStopAtOneHost"},
 	"Scheduler profiles":              {"TestWhatIsSaidIsTrue/ControlPlaneFilesTakeEffect"},
-	"Rolling upgrades":                {"TestUpgrade/AnUpgradeThatIsKilledGoesOn", "TestMinorRollbackKeepsTheData", "TestRolloutsProtectWorkloads"},
+	"Rolling upgrades":                {"TestLifecycle/KilledUpgradeResumes", "TestMinorRollbackKeepsTheData", "TestRolloutsProtectWorkloads"},
 	"Rolling OS patching":             {"TestVirtualIPAndReboot/RebootRunsACommandThatReexecutesSystemd"},
 	"Drains that wait":                {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestRolloutsProtectWorkloads/RebootKeepsAReplicaReady"},
-	"Automatic certificate renewal":   {"TestCertificateLifecycle/ExpiredCertificatesAreRenewedAtStartup", "TestCertificateLifecycle/KilledRotationOfAllKeysResumes"},
+	"database operators":              {"TestDrains/WorkloadWaitFollowsAScaleDown"},
+	"Automatic certificate renewal":   {"TestExpiredCertificatesAreRenewedAtStartup", "TestLifecycle/KilledRotationOfAllKeysResumes"},
 	"Hourly etcd backups":             {"TestHA/ABackupIsRestored", "TestWhatIsSaidIsTrue/OffSiteBackupRestoresALostControlPlane"},
 	"Backups that open with kubectl":  {"TestBackupCopy/KubectlOnlyReads", "TestBackupCopy/ExtractRecoversANamespace", "TestBackupCopy/RehearsalNamesARemovedAPI"},
 	"Hardened defaults":               {"TestAddons/AnAuditorFindsNothing", "TestAddons/ACompanysLoginAndRegistry", "TestAddons/PoliciesBlockAndOpen"},
@@ -35,14 +36,24 @@ var featureTests = map[string][]string{
 	"Signed bundles":                  {"TestWhatIsSaidIsTrue/SignedBundleServesTheCluster", "TestHA/NobodyOutsideWasAsked"},
 }
 
-// soakFeatureTests lists the parts of those lines that no cluster test in CI covers.
-var soakFeatureTests = map[string][]string{
-	"database operators":              {"TestDrains/WorkloadWaitFollowsAScaleDown"}, // a simulated operator; make bench has a real one
-	"Highly available control planes": {"TestHAFailoverAndRotation/LosingTheEtcdLeaderIsSurvived", "TestHAFailoverAndRotation/EveryKeyIsReplacedWhileTheClusterServes"},
-	"Rolling upgrades":                {"TestMinorRollbackUnderLoad"},
+// missionTests must run in CI. Only the tests of optional features may move to the pool.
+var missionTests = []string{
+	"TestLifecycle/KilledUpgradeResumes", "TestLifecycle/EtcdLeaderIsLost", "TestLifecycle/KilledRotationOfAllKeysResumes", "TestLifecycle/LostMajorityIsRestored",
+	"TestHA/InterruptedRolloutIsResumed", "TestHA/ABackupIsRestored", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted", "TestSSH",
+	"TestAdoptionOfALivedInClusterRollsBackAndIsFinalized", "TestExpiredCertificatesAreRenewedAtStartup", "TestMinorRollbackKeepsTheData",
+	"TestRolloutsProtectWorkloads", "TestVirtualIPAndReboot", "TestUpdatingTheCLIRestartsNothing",
 }
 
-func TestFeaturesOfTheREADMEHaveAClusterTestInCI(t *testing.T) {
+func TestMissionIsTestedInCI(t *testing.T) {
+	existing := clusterTests(t, "e2e", "long")
+	for _, name := range missionTests {
+		if !slices.Contains(existing, name) {
+			t.Errorf("CI does not run %s", name)
+		}
+	}
+}
+
+func TestFeaturesOfTheREADMEHaveAClusterTest(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	if err != nil {
 		t.Fatal(err)
@@ -58,8 +69,7 @@ func TestFeaturesOfTheREADMEHaveAClusterTestInCI(t *testing.T) {
 			t.Errorf("featureTests has no test for this feature: %s", line)
 		}
 	}
-	requireTests(t, section, featureTests, "e2e", "long")
-	requireTests(t, section, soakFeatureTests, "soak")
+	requireTests(t, section, featureTests, "e2e", "long", "soak")
 }
 
 // requireTests requires that the section has each phrase, and that its tests exist with one of the tags.

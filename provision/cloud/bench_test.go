@@ -1,4 +1,4 @@
-//go:build long || soak
+//go:build soak
 
 package cloud
 
@@ -29,6 +29,8 @@ import (
 )
 
 // TestMain is also the stand-in for the cloud's plugin: the engine runs this program under its name.
+//
+//suite:make pulumi
 func TestMain(m *testing.M) {
 	standin.Main()
 	os.Exit(m.Run())

@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -14,6 +14,7 @@ import (
 
 	"filippo.io/age"
 
+	"clusterctl/components/offsite"
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
 	"clusterctl/phases/audit"
@@ -163,17 +164,24 @@ func offSiteBackupRestoresALostControlPlane(t *testing.T, c *harness.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	startSeaweedFS(t, endpoint, "")
 	c.Env = append(c.Env, "CLUSTERCTL_AGE_IDENTITY="+key.String(), "AWS_ACCESS_KEY_ID=operator", "AWS_SECRET_ACCESS_KEY=secret")
 	writeBesideSpec(t, c, "secret", "secret\n")
 	applyEdit(t, c, "\nspec:", `
 spec:
   state: {ageRecipients: [`+key.Recipient().String()+`]}
   etcd:
+    backupEvery: 1m
     backupBucket: {bucket: backups, region: us-east-1, endpoint: "http://`+endpoint+`"}
     backupUpload: {accessKeyID: hosts, secretAccessKeyPath: secret}`)
 	c.Kubectl(t, "create", "secret", "generic", "kept", "--from-literal=a=1")
-	c.Shell(t, truePlane, "systemctl start etcd-backup")
+	c.Shell(t, truePlane, "systemctl start etcd-backup") // It succeeds although the bucket is unreachable.
+	c.CLI(t, "status", c.Spec).Says(t, "no backup has been uploaded")
+	startSeaweedFS(t, endpoint, "")
+	harness.Eventually(t, 3*time.Minute, "the timer has uploaded a backup", func(ctx context.Context) error {
+		_, err := c.TryShell(ctx, truePlane, "test -e "+offsite.ReportPath)
+		return err
+	})
+	c.CLI(t, "status", c.Spec).Says(t, "Newest off-site backup")
 	c.DestroyHost(t, truePlane)
 	c.CLI(t, "etcd", "restore", c.Spec, "--from", "s3://latest", "--yes").Exits(t, 0)
 	if got := c.Kubectl(t, "get", "secret", "kept", "--output=jsonpath={.data.a}"); got != "MQ==" {

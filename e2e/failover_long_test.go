@@ -1,4 +1,4 @@
-//go:build soak
+//go:build long
 
 package e2e
 
@@ -19,22 +19,22 @@ import (
 )
 
 // leaderIsLost cuts the power of the host where etcd's leader runs, looks at what the others do,
-// and has up bring it back.
-func leaderIsLost(t *testing.T, c *harness.Cluster) {
+// and starts it again.
+func leaderIsLost(t *testing.T, site *damageSite, c *harness.Cluster) {
 	s := harness.Decode[harness.StatusOutput](t, c.CLI(t, "status", c.Spec, "-o", "json").Exits(t, 0))
 	if len(s.Leaders()) != 1 {
 		t.Fatalf("leaders: %v", s.Leaders())
 	}
 	lost := s.Leaders()[0]
-	c.ImportImage(t, harness.HAWorkers...)
-	others := slices.DeleteFunc(slices.Clone(harness.HAHosts), func(name string) bool { return name == lost })
-	api := c.BalancedClient(t, harness.HAWorkers[0])
+	c.ImportImage(t, lifeWorkers...)
+	others := slices.DeleteFunc(slices.Clone(lifeHosts), func(name string) bool { return name == lost })
+	api := c.BalancedClient(t, lifeWorkers[0])
 	client := harness.StartClient(t, api, 100*time.Millisecond, 0)
 	watching := harness.WatchNodes(t, api, others)
 
 	t.Logf("power cut of %s", lost)
 	cut := time.Now()
-	c.PowerOff(t, lost)
+	site.rack.PowerOff(t, lost)
 	harness.Eventually(t, time.Minute, "the API takes writes again", func(context.Context) error { return client.SteadySince(cut) })
 
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "after-the-loss", Labels: map[string]string{"app": "after"}}, Spec: corev1.PodSpec{
@@ -68,6 +68,7 @@ func leaderIsLost(t *testing.T, c *harness.Cluster) {
 	harness.StopClient(t, client)
 
 	before := c.Processes(t, others)
+	site.powerOn(t, lost)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.AwaitHealthy(t)
 	if changed := harness.ChangedProcesses(t, before, c.Processes(t, others)); len(changed) > 0 {

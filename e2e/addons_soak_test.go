@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -23,8 +23,9 @@ const (
 const ownAddons = "    manifests: [{name: store, path: store}]\n    charts: [{name: shop, chart: shop, values: {replicas: 1}}]\n"
 
 // TestAddons uses what comes with a cluster as people do on its first day, and a chart of their own.
+//
+//suite:make with-storage,ingress
 func TestAddons(t *testing.T) {
-	t.Parallel()
 	example, err := os.ReadFile("../examples/local.yaml")
 	if err != nil {
 		t.Fatal(err)

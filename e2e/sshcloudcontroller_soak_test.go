@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -53,7 +53,6 @@ spec:
 
 // TestSSHCloudController creates a cluster whose nodes an add-on initializes, and then adds a worker.
 func TestSSHCloudController(t *testing.T) {
-	t.Parallel()
 	rack := harness.NewRack(t, "hs-ccm-hosts")
 	inv := rack.Machines(t, "hs-ccm-cp")
 	plane, worker := inv.Hosts[0], inv.Hosts[1]

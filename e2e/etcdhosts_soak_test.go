@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -34,7 +34,6 @@ spec:
 
 // TestEtcdHosts: etcd runs on a host of its own, and moves to the control plane with its data.
 func TestEtcdHosts(t *testing.T) {
-	t.Parallel()
 	const name, plane, host = "e2e-etcdhosts", "e2e-etcdhosts-cp-1", "e2e-etcdhosts-etcd-1"
 	const apart = "  etcd: {replicas: 1}\n"
 	c := harness.NewCluster(t, name, strings.NewReplacer("NAME", name, "NETWORK", "10.89.204").Replace(etcdSpec)+apart)
@@ -60,7 +59,6 @@ func TestEtcdHosts(t *testing.T) {
 
 // TestExternalEtcd: a cluster keeps its data in an etcd of this machine, which others use, too.
 func TestExternalEtcd(t *testing.T) {
-	t.Parallel()
 	const name = "e2e-external"
 	c := harness.NewCluster(t, name, strings.NewReplacer("NAME", name, "NETWORK", "10.89.203").Replace(etcdSpec)+`  etcd:
     external:

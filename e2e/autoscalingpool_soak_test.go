@@ -1,4 +1,4 @@
-//go:build long || soak
+//go:build soak
 
 package e2e
 
@@ -133,4 +133,19 @@ func poolGrowsAndShrinks(t *testing.T, c *harness.Cluster) {
 	c.AwaitNoProblems(t)
 	scaleBurst(t, c, 0)
 	verifyStandbyIsNormal(t, c)
+}
+
+//suite:make with-autoscaler
+func TestAutoscaling(t *testing.T) {
+	c := newAutoscaledCluster(t, "e2e-autoscale", "10.89.150.0/24", harness.KubernetesVersion)
+	c.Run(t, []harness.Scenario{
+		{Name: "PoolGrowsAndShrinks", Run: poolGrowsAndShrinks},
+		{Name: "StandbyHostsNeedNoRepair", Run: func(t *testing.T, c *harness.Cluster) {
+			c.CLI(t, "replace", c.Spec, "--unhealthy", "--yes").Exits(t, 0)
+			c.CLI(t, "certs", "check", c.Spec).Exits(t, 0)
+			c.CLI(t, "doctor", c.Spec).Exits(t, 0)
+			c.CLI(t, "reboot", c.Spec, "--plan").Exits(t, 0).Says(t, "on standby")
+			awaitRunningHosts(t, c, 0)
+		}},
+	})
 }

@@ -1,4 +1,0 @@
-apiVersion: example.com/v1
-kind: Route
-metadata: {name: api}
-auth: token
