@@ -37,28 +37,30 @@ const (
 
 // Ports that the components listen on.
 const (
-	APIServerPort         = 6443
-	BalancerPort          = 7443
-	BalancerHealthPort    = 7444
-	EtcdClientPort        = 2379
-	EtcdPeerPort          = 2380
-	EtcdMetricsPort       = 2381
-	KubeletPort           = 10250
-	KubeletHealthPort     = 10248
-	KubeProxyHealthPort   = 10256
-	KubeProxyMetricsPort  = 10249
-	ControllerManagerPort = 10257
-	CloudControllerPort   = 10258
-	SchedulerPort         = 10259
-	VXLANPort             = 8472
-	DNSPort               = 53
-	FlannelHealthPort     = 10241
-	PoliciesHealthPort    = 10242
-	DNSCacheHealthPort    = 10243
-	DNSCacheReadyPort     = 10244
-	TransferPort          = 10245
-	MetalLBGossipPort     = 7946
-	MetalLBHealthPort     = 17472
+	APIServerPort          = 6443
+	BalancerPort           = 7443
+	BalancerHealthPort     = 7444
+	EtcdBalancerPort       = 7445
+	EtcdBalancerHealthPort = 7446
+	EtcdClientPort         = 2379
+	EtcdPeerPort           = 2380
+	EtcdMetricsPort        = 2381
+	KubeletPort            = 10250
+	KubeletHealthPort      = 10248
+	KubeProxyHealthPort    = 10256
+	KubeProxyMetricsPort   = 10249
+	ControllerManagerPort  = 10257
+	CloudControllerPort    = 10258
+	SchedulerPort          = 10259
+	VXLANPort              = 8472
+	DNSPort                = 53
+	FlannelHealthPort      = 10241
+	PoliciesHealthPort     = 10242
+	DNSCacheHealthPort     = 10243
+	DNSCacheReadyPort      = 10244
+	TransferPort           = 10245
+	MetalLBGossipPort      = 7946
+	MetalLBHealthPort      = 17472
 )
 
 // Component turns a node into the resources that must be there.

@@ -15,11 +15,12 @@ import (
 
 // Service is a systemd service of ours (systemd.service(5)).
 type Service struct {
-	Name         string // without suffix
-	Description  string
-	Type         string // notify where the program says READY=1, else exec
-	After, Wants []string
-	Environment  []string // NAME=value
+	Name             string // without suffix
+	Description      string
+	Type             string // notify where the program says READY=1, else exec
+	After, Wants     []string
+	Requires, PartOf string   // one unit each; may be empty
+	Environment      []string // NAME=value
 	// EnvironmentFile is a file of such lines, with a - before it where it may be missing; empty: none.
 	EnvironmentFile string
 	Before          [][]string // commands run before the start, as argument vectors
@@ -47,11 +48,10 @@ type Service struct {
 // Resources gives the unit's file and the running unit. The unit's inputs are its own file and
 // what is in reads: all that the process read at its start, but for what it reads again by itself.
 func (s Service) Resources(host string, reads ...resource.Resource) ([]resource.Resource, error) {
-	text, err := s.Text()
+	file, err := s.File(host)
 	if err != nil {
 		return nil, err
 	}
-	file := resource.File{Host: host, Path: UnitDir + "/" + s.Name + ".service", Mode: cmp.Or(s.mode, 0o600), Content: text}
 	unit := resource.Unit{Host: host, Name: s.Name + ".service", Detached: s.Detached, Tables: s.Tables, Wait: s.wait}
 	for _, r := range append([]resource.Resource{file}, reads...) {
 		if f, ok := r.(resource.File); ok && f.Needs != "" {
@@ -71,18 +71,24 @@ func (s Service) Resources(host string, reads ...resource.Resource) ([]resource.
 	return []resource.Resource{file, unit}, nil
 }
 
+// File returns the unit file on a host.
+func (s Service) File(host string) (resource.File, error) {
+	text, err := s.Text()
+	return resource.File{Host: host, Path: UnitDir + "/" + s.Name + ".service", Mode: cmp.Or(s.mode, 0o600), Content: text}, err
+}
+
 // Text is the unit file.
 func (s Service) Text() ([]byte, error) {
 	data := struct {
 		Description, Type, ExecStart, KillMode, StartTimeout, StopTimeout, RestartSec string
-		EnvironmentFile                                                               string
+		EnvironmentFile, Requires, PartOf                                             string
 		After, Wants, Environment, ExecStartPre, Hidden                               []string
 		Delegate, Limits, Web, Confined, Networks, Dumps                              bool
 		OOMScoreAdjust                                                                int
 		User                                                                          string
 		Reads                                                                         bool
 	}{
-		Description: EscapeUnit(s.Description), Type: s.Type, ExecStart: CommandLine(s.Args), After: s.After, Wants: s.Wants,
+		Description: EscapeUnit(s.Description), Type: s.Type, ExecStart: CommandLine(s.Args), After: s.After, Wants: s.Wants, Requires: s.Requires, PartOf: s.PartOf,
 		KillMode: "control-group", StartTimeout: seconds(s.StartTimeout, defaultStartTimeout), StopTimeout: seconds(s.StopTimeout, defaultStopTimeout),
 		EnvironmentFile: s.EnvironmentFile, RestartSec: "1s", Delegate: s.Delegate, Limits: s.Limits, Web: s.Web, Confined: s.Confined, Networks: s.Networks, Dumps: s.Dumps, OOMScoreAdjust: s.OOMScore, User: s.User, Reads: s.Reads, Hidden: s.Hidden,
 	}

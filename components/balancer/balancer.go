@@ -6,6 +6,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/pki"
+	"clusterctl/provision/inventory"
 )
 
 // Component is the balancer on every host.
@@ -21,9 +22,11 @@ type Config struct {
 	CAFile     string    `json:"caFile"`
 	ServerName string    `json:"serverName"`
 	Backends   []Backend `json:"backends"`
+
+	EtcdClientFile string `json:"etcdClientFile,omitempty"`
 }
 
-// Backend is one API server.
+// Backend is one API server or etcd member.
 type Backend struct {
 	Name    string `json:"name"`
 	Address string `json:"address"` // host:port
@@ -46,26 +49,32 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		return nil, err
 	}
 	ca := components.Public(host, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA))
+	args := []string{program.Path, "--config=" + ConfigPath}
+	if BalancesEtcd(n) { // This is a flag, because a running balancer of an earlier version rejects a file with a new field.
+		args = append(args, "--check-etcd")
+	}
 	unit, err := components.Service{
 		Name: c.Name(), Description: "Local balancer over the API servers", Type: "notify",
 		After: []string{"network-online.target"}, Wants: []string{"network-online.target"},
-		Args:   []string{program.Path, "--config=" + ConfigPath},
+		Args:   args,
 		Limits: n.Facts.SysResource, OOMScore: -999, Confined: true,
 	}.On(n).Resources(host, program, ca)
 	return append([]resource.Resource{program, ca, config}, unit...), err
 }
 
 func configOf(n components.Node) Config {
-	cfg := Config{
+	return Config{
 		Listen:     []string{components.HostPort("127.0.0.1", components.BalancerPort)},
 		Health:     components.HostPort("127.0.0.1", components.BalancerHealthPort),
 		CAFile:     components.ClusterCAPath,
 		ServerName: pki.ServerName,
+		Backends:   backends(n, n.Inventory.ControlPlanes(), components.APIServerPort),
 	}
-	for _, h := range n.Inventory.ControlPlanes() {
-		cfg.Backends = append(cfg.Backends, Backend{
-			Name: h.Name, Address: components.HostPort(h.Address.String(), components.APIServerPort), Prefer: h.Name == n.Host.Name,
-		})
+}
+
+func backends(n components.Node, hosts []inventory.Host, port int) (out []Backend) {
+	for _, h := range hosts {
+		out = append(out, Backend{Name: h.Name, Address: components.HostPort(h.Address.String(), port), Prefer: h.Name == n.Host.Name})
 	}
-	return cfg
+	return out
 }

@@ -163,8 +163,7 @@ func Login(n components.Node) (ca, client res.File, err error) {
 	return ca, client, err
 }
 
-// Endpoints gives the client URLs of all members, the node's own first: an API server then
-// prefers its neighbour and still survives it.
+// Endpoints gives the client URLs of all members, the node's own first. etcd's client ignores the order.
 func Endpoints(n components.Node) []string {
 	if e := n.Spec.Spec.Etcd.External; e != nil {
 		return e.Endpoints

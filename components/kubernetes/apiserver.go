@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"clusterctl/components"
+	"clusterctl/components/balancer"
 	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
 	"clusterctl/pki"
@@ -45,6 +46,13 @@ func (c APIServer) Resources(n components.Node) ([]resource.Resource, error) {
 	reads, err := apiServerFiles(n)
 	if err != nil {
 		return nil, err
+	}
+	if balancer.BalancesEtcd(n) {
+		files, err := balancer.ForEtcd(n, c.Name()+".service")
+		if err != nil {
+			return nil, err
+		}
+		reads = append(reads, files...)
 	}
 	unit, err := service(n, c.Name(), "notify", APIServerArgs(n), []string{"etcd.service"}, reads)
 	logs := resource.Dir{Host: n.Host.Name, Path: auditLogDir, Mode: 0o700, Owner: "root:root"}
@@ -153,6 +161,9 @@ func APIServerArgs(n components.Node) []string {
 	}
 	if e := n.Spec.Spec.Etcd.External; e != nil {
 		own["etcd-prefix"] = e.Prefix
+	}
+	if balancer.BalancesEtcd(n) {
+		own["etcd-servers"] = balancer.EtcdURL()
 	}
 	if k.AuditWebhook != nil {
 		own["audit-webhook-config-file"] = auditWebhookPath

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/components/balancer"
 	"clusterctl/components/resource"
 )
 
@@ -69,8 +70,12 @@ func service(n components.Node, component, kind string, args []string, after []s
 	if server {
 		stop = shutdownDelay(n) + 28*time.Second // for requests that are under way
 	}
+	requires := ""
+	if server && balancer.BalancesEtcd(n) {
+		requires = balancer.EtcdName + ".service"
+	}
 	unit, err := components.Service{
-		Name: component, Description: "Kubernetes " + strings.TrimPrefix(component, "kube-"), Type: kind,
+		Name: component, Requires: requires, Description: "Kubernetes " + strings.TrimPrefix(component, "kube-"), Type: kind,
 		After: append([]string{"network-online.target"}, after...), Wants: []string{"network-online.target"},
 		Args: append([]string{link.Path}, args...), Limits: n.Facts.SysResource, OOMScore: -900, Detached: server, StopTimeout: stop,
 		Tables: tables, Confined: !proxy, Networks: proxy,

@@ -22,7 +22,6 @@ const (
 
 	user           = "clusterctl:vip"
 	kubeconfigPath = components.KubernetesDir + "/vip.conf"
-	// etcdConfigPath is the default of --etcd-config. The unit omits the flag, because the binary of an older bundle lacks it.
 	etcdConfigPath = components.KubernetesDir + "/vip-etcd.json"
 )
 
@@ -58,7 +57,7 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	return append(append(reads, members), unit...), err
 }
 
-// etcdConfig lists the members that the service watches for the host's API server. The service rereads it without a restart.
+// etcdConfig lists the members that version 1.0.1 of the service watches. Later bundles have the etcd balancer instead.
 func etcdConfig(n components.Node) (resource.File, error) {
 	config := struct {
 		Members          []netip.AddrPort

@@ -50,6 +50,9 @@ func wantedPorts(m machine) []port {
 			port{components.APIServerPort, "kube-apiserver", nil},
 			port{components.ControllerManagerPort, "kube-controller-manager", loopback}, port{components.SchedulerPort, "kube-scheduler", loopback})
 	}
+	if m.controlPlane() && len(m.in.Inventory.Members()) > 1 {
+		out = append(out, port{components.EtcdBalancerPort, "clusterctl-balancer", loopback}, port{components.EtcdBalancerHealthPort, "clusterctl-balancer", loopback})
+	}
 	enabled, _ := optional.On(m.in.Spec, m.in.Inventory, m.host)
 	for _, o := range enabled {
 		if o.HealthPort != 0 {

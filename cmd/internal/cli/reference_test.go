@@ -226,6 +226,7 @@ func portsReference(t *testing.T, p *referencePage) {
 	}
 	local("etcd metrics", components.EtcdMetricsPort)
 	local("balancer", components.BalancerPort, components.BalancerHealthPort)
+	local("etcd balancer", components.EtcdBalancerPort, components.EtcdBalancerHealthPort)
 	local("flannel", components.FlannelHealthPort)
 	local("NetworkPolicy controller", components.PoliciesHealthPort)
 	local("DNS cache", components.DNSCacheHealthPort, components.DNSCacheReadyPort)

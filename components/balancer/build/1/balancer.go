@@ -31,6 +31,8 @@ type balancer struct {
 	ready  func() error                  // called once when all addresses are listened on
 	bound  func(name string, a net.Addr) // tests learn chosen ports; may be nil
 
+	checkEtcd bool // see probeAPIServer
+
 	pool   pool
 	config config
 	links  sync.WaitGroup
@@ -76,6 +78,10 @@ func (b *balancer) run(ctx context.Context) error {
 			return err
 		case <-b.reload:
 		case <-ticker.C:
+			if c.EtcdClientFile != "" { // A new member list takes effect when the API server has stopped.
+				b.pool.returnIdle()
+				continue
+			}
 			if same(seen, fileState(b.path)) {
 				continue
 			}
@@ -107,15 +113,17 @@ func (b *balancer) read() (config, bool) {
 func (b *balancer) use(ctx context.Context, c config) (stop func()) {
 	b.pool.set(c.Backends)
 	checkCtx, cancel := context.WithCancel(ctx)
-	checks := newChecker(c)
+	probe, every := probeAPIServer(b.checkEtcd), apiServerPace
+	if c.EtcdClientFile != "" {
+		probe, every = probeEtcd, etcdPace
+	}
 	var running sync.WaitGroup
 	for _, m := range b.pool.current() {
-		running.Go(func() { b.watch(checkCtx, m, checks) })
+		running.Go(func() { b.watch(checkCtx, m, newChecker(c, probe), every) })
 	}
 	return func() {
 		cancel()
 		running.Wait()
-		checks.client.CloseIdleConnections()
 	}
 }
 
@@ -185,7 +193,7 @@ func (b *balancer) serve(client net.Conn) {
 			return opened.server, nil
 		},
 		OnDialError: func(net.Conn, error) { client.Close() }, // logged by dial
-		// The period after which a silent peer is probed; see also deadAfter.
+		// The period after which a silent peer is probed; see also cutAfter.
 		KeepAlivePeriod: 15 * time.Second,
 	}
 	proxy.HandleConn(client)
@@ -197,7 +205,11 @@ func (b *balancer) serve(client net.Conn) {
 func (b *balancer) dial(ctx context.Context, network string, client net.Conn) (*member, *link, error) {
 	dialer := net.Dialer{Timeout: dialTimeout}
 	problems := []error{errors.New("no backend is reachable")}
-	for _, m := range b.pool.candidates() {
+	candidates := b.pool.choose()
+	if len(candidates) == 0 && b.config.EtcdClientFile != "" {
+		problems[0] = errors.New("etcd was restored without this host, so its API server must not serve")
+	}
+	for _, m := range candidates {
 		server, err := dialer.DialContext(ctx, network, m.Address)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", m.Name, err))

@@ -19,11 +19,13 @@ type config struct {
 	CAFile     string    `json:"caFile"`     // who signs the API servers' certificates
 	ServerName string    `json:"serverName"` // a name in each of those certificates
 	Backends   []backend `json:"backends"`
+	// EtcdClientFile has a client certificate and its key. If it is set, the backends are etcd members.
+	EtcdClientFile string `json:"etcdClientFile,omitempty"`
 
 	roots *x509.CertPool
 }
 
-// backend is one API server.
+// backend is one API server or etcd member.
 type backend struct {
 	Name    string `json:"name"`
 	Address string `json:"address"` // host:port

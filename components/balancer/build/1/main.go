@@ -1,7 +1,8 @@
 // Command clusterctl-balancer runs on every host and gives the programs there
 // one address for all API servers. It opens TCP connections only to servers
 // that answer /readyz, prefers the one on its own host, and needs nothing of
-// the API it balances: backends come from a file.
+// the API it balances: backends come from a file. A second instance gives
+// an API server one address for all etcd members.
 package main
 
 import (
@@ -21,6 +22,7 @@ var version = "unstamped"
 
 func main() {
 	path := flag.String("config", "", "configuration `file` (JSON)")
+	checkEtcd := flag.Bool("check-etcd", false, "avoid API servers that cannot read from etcd")
 	showVersion := flag.Bool("version", false, "print the version and exit")
 	flag.Parse()
 	if *showVersion {
@@ -37,7 +39,7 @@ func main() {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 
-	b := &balancer{path: *path, log: log, reload: hangups, ready: func() error {
+	b := &balancer{path: *path, checkEtcd: *checkEtcd, log: log, reload: hangups, ready: func() error {
 		_, err := daemon.SdNotify(false, daemon.SdNotifyReady)
 		return err
 	}}

@@ -2,37 +2,21 @@ package main
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"sync"
-	"time"
-)
-
-const (
-	rise = 2 // checks that must pass before a server is ready again; one failed check ends it
-	// deadAfter is how long a host must be out of reach before its open
-	// connections are cut: their clients would else wait for TCP to give up.
-	deadAfter = 2 * time.Second
-)
-
-// verdict is the result of one check.
-type verdict int
-
-const (
-	ready       verdict = iota // /readyz said 200
-	notReady                   // something answered, but not with 200 in time: open connections may still work
-	unreachable                // no connection could be opened: refused, no route, or no answer
 )
 
 // member is a backend with what is known of it. The pool's lock guards it.
 type member struct {
 	backend
-	ready        bool
-	started      bool      // was ready since it was last out of reach: its caches are filled
-	passed       int       // checks passed in a row
-	failingSince time.Time // first failed check of the current row, zero while checks pass
-	lastError    string
-	conns        map[*link]struct{}
+	health
+	lot   int // orders equal backends. It is random, so the nodes spread their load, and each checks only one backend often.
+	conns map[*link]struct{}
+
+	wake    chan struct{} // requests a check
+	checked chan struct{} // closed and replaced after each check
 }
 
 // link is a client's connection and its connection to a backend.
@@ -46,7 +30,6 @@ type link struct {
 type pool struct {
 	mu      sync.Mutex
 	members []*member
-	turn    int
 }
 
 // set replaces the backends. A backend that stays (same name and address)
@@ -57,10 +40,10 @@ func (p *pool) set(backends []backend) {
 	old := p.members
 	p.members = nil
 	for _, b := range backends {
-		m := &member{backend: b, conns: map[*link]struct{}{}}
+		m := &member{backend: b, lot: rand.Int(), conns: map[*link]struct{}{}, wake: make(chan struct{}, 1), checked: make(chan struct{})}
 		if i := slices.IndexFunc(old, func(o *member) bool { return o.Name == b.Name && o.Address == b.Address }); i >= 0 {
 			m = old[i]
-			m.backend = b
+			m.Prefer = b.Prefer
 			old = slices.Delete(old, i, i+1)
 		}
 		p.members = append(p.members, m)
@@ -70,33 +53,27 @@ func (p *pool) set(backends []backend) {
 	}
 }
 
-// candidates gives the members to try for a new connection, best first: ready
-// and preferred, ready with the fewest connections, then the rest, so that a
-// cluster can come up before anything is ready. Of the rest those come first
-// that were ready: on a busy machine a check of theirs may have been late,
-// while an API server that still starts knows no roles and forbids everything.
+// candidates gives the members to try for a new connection, best first. Those that fail their checks come last, so that a
+// cluster can come up before anything is ready. Of these, those come first that were ready: on a busy machine a check of
+// theirs may have been late, while an API server that still starts knows no roles and forbids everything.
 func (p *pool) candidates() []*member {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.members) == 0 {
-		return nil
-	}
-	p.turn++
-	from := p.turn % len(p.members)
-	list := slices.Concat(p.members[from:], p.members[:from])
-	isReady := func(m *member) bool { return m.ready }
-	rest := slices.DeleteFunc(slices.Clone(p.members), isReady)
-	list = slices.DeleteFunc(list, func(m *member) bool { return !m.ready })
-	slices.SortStableFunc(list, func(a, b *member) int {
-		return cmp.Or(preferredFirst(a, b), cmp.Compare(len(a.conns), len(b.conns)))
+	list := slices.DeleteFunc(slices.Clone(p.members), p.fenced)
+	slices.SortFunc(list, func(a, b *member) int {
+		return cmp.Or(trueFirst(a.passed > 0, b.passed > 0), trueFirst(a.passed > 0 && a.broken.IsZero(), b.passed > 0 && b.broken.IsZero()), trueFirst(!a.evicted, !b.evicted),
+			trueFirst(a.started || a.passed > 0, b.started || b.passed > 0), trueFirst(a.Prefer, b.Prefer), cmp.Compare(a.lot, b.lot))
 	})
-	slices.SortStableFunc(rest, func(a, b *member) int {
-		return cmp.Or(trueFirst(a.started, b.started), preferredFirst(a, b))
-	})
-	return append(list, rest...)
+	return list
 }
 
-func preferredFirst(a, b *member) int { return trueFirst(a.Prefer, b.Prefer) }
+// fenced reports whether an etcd member gets no clients, because it has missed a restore. If this host's own member has,
+// the host is no longer part of the cluster, and all members are fenced. The caller holds the lock.
+func (p *pool) fenced(m *member) bool {
+	return slices.ContainsFunc(p.members, func(old *member) bool {
+		return (old == m || old.Prefer) && slices.ContainsFunc(p.members, func(o *member) bool { return o.supersedes(&old.health) })
+	})
+}
 
 func trueFirst(a, b bool) int {
 	switch {
@@ -126,26 +103,20 @@ func (p *pool) detach(m *member, l *link) {
 	delete(m.conns, l)
 }
 
-// record takes a check's verdict, made at now, and reports whether the
-// member's readiness changed.
-func (p *pool) record(m *member, v verdict, err error, now time.Time) (changed bool) {
+// record takes a check's result and reports whether the member's readiness changed. It cuts the connections of the
+// members that cannot serve, but only if another one can.
+func (p *pool) record(m *member, r result) (changed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	was := m.ready
-	if v == ready {
-		m.passed++
-		m.failingSince, m.lastError = time.Time{}, ""
-		m.ready = m.ready || m.passed >= rise
-		m.started = m.started || m.ready
-		return m.ready != was
-	}
-	m.ready, m.passed, m.lastError = false, 0, err.Error()
-	if m.failingSince.IsZero() {
-		m.failingSince = now
-	}
-	m.started = m.started && v != unreachable
-	if v == unreachable && now.Sub(m.failingSince) >= deadAfter {
-		m.cutAll()
+	m.health.record(r)
+	close(m.checked)
+	m.checked = make(chan struct{})
+	for _, bad := range p.members {
+		if len(bad.conns) > 0 && (p.fenced(bad) || slices.ContainsFunc(p.members, func(o *member) bool { return o.replaces(&bad.health) })) {
+			bad.evicted = true
+			bad.cutAll()
+		}
 	}
 	return m.ready != was
 }
@@ -154,11 +125,15 @@ func (p *pool) record(m *member, v verdict, err error, now time.Time) (changed b
 // leave the member when their copying ends.
 func (m *member) cutAll() {
 	for l := range m.conns {
-		if !l.cut {
-			l.cut = true
-			l.client.Close()
-			l.server.Close()
-		}
+		l.close()
+	}
+}
+
+func (l *link) close() {
+	if !l.cut {
+		l.cut = true
+		l.client.Close()
+		l.server.Close()
 	}
 }
 
@@ -188,7 +163,11 @@ func (p *pool) table() []status {
 	defer p.mu.Unlock()
 	rows := []status{}
 	for _, m := range p.members {
-		rows = append(rows, status{m.Name, m.Address, m.Prefer, m.ready, len(m.conns), m.lastError})
+		row := status{m.Name, m.Address, m.Prefer, m.ready, len(m.conns), ""}
+		if m.last.err != nil {
+			row.Error = m.last.err.Error()
+		}
+		rows = append(rows, row)
 	}
 	return rows
 }

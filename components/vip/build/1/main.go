@@ -23,14 +23,13 @@ import (
 var version = "unknown"
 
 type options struct {
-	kubeconfig, etcd, node, lease string
-	virtualIP, nodeIP             netip.Addr
+	kubeconfig, node, lease string
+	virtualIP, nodeIP       netip.Addr
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `file` for this host's API server")
-	flag.StringVar(&o.etcd, "etcd-config", "/etc/kubernetes/vip-etcd.json", "`file` that lists the etcd members to watch")
 	flag.StringVar(&o.node, "node-name", "", "`name` of this host")
 	flag.StringVar(&o.lease, "lease", "", "`name` of the Lease in kube-system")
 	flag.TextVar(&o.virtualIP, "address", netip.Addr{}, "virtual IPv4 `address`")
@@ -74,10 +73,9 @@ func run(ctx context.Context, o options) error {
 	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
 		return err
 	}
-	go watchEtcd(ctx, o.etcd)
 	e := &elector{leases: client.Leases(metav1.NamespaceSystem), name: o.lease, identity: o.node, addr: addr}
 	go func() { e.fail(addr.listen(e.observe)) }()
-	// The etcd checks fail on every API server when one member dies. Reading the Lease verifies access to etcd instead.
+	// With an external etcd, the etcd checks fail on every API server when one member dies. Reading the Lease verifies access to etcd instead.
 	return e.campaign(ctx, func(ctx context.Context) error {
 		return client.RESTClient().Get().AbsPath("/readyz").Param("exclude", "etcd").Param("exclude", "etcd-readiness").MaxRetries(0).Do(ctx).Error()
 	})
