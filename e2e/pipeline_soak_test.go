@@ -106,13 +106,26 @@ spec:
 		t.Errorf("the plan tried to run a binary that it did not download:\n%s", planned.Stdout)
 	}
 	t.Log(planned.Stdout)
-	r.job(t, "ci/pipeline.sh drift").Exits(t, 2)
+	const serials = operator + `"$CLI" certs check clusters/team.yaml -o json | grep -i '"serial"' || true`
+	scheduledJobsChangeOnlyCertificates := func() {
+		t.Helper()
+		const running = operator + `"$CLI" ssh clusters/team.yaml ` + plane + ` --root -- systemctl show --property=ExecStart,InvocationID etcd kube-apiserver kubelet | sed 's/ ; ignore_errors.*//'`
+		components, certificates := r.job(t, running).Exits(t, 0).Stdout, r.job(t, serials).Stdout
+		r.job(t, "ci/pipeline.sh drift").Exits(t, 2)
+		r.job(t, "for job in backup repair rotate save-state; do ci/pipeline.sh $job; done").Exits(t, 0)
+		if now := r.job(t, running).Exits(t, 0).Stdout; now != components || r.job(t, serials).Stdout == certificates {
+			t.Errorf("want new certificates and the same components; before:\n%s\nnow:\n%s", components, now)
+		}
+	}
+	scheduledJobsChangeOnlyCertificates()
+	r.job(t, operator+`"$CLI" upgrade clusters/team.yaml --yes --pause-after apiserver; ci/pipeline.sh save-state`).Exits(t, 0)
+	scheduledJobsChangeOnlyCertificates()
+	r.job(t, operator+`"$CLI" doctor clusters/team.yaml`).Says(t, "an upgrade is paused after apiserver", "when the paused upgrade may continue: clusterctl upgrade ")
 	r.job(t, up).Exits(t, 0)
 
 	r.merge(t, `s|^  state:$|&\n    s3: `+bucket+`, prefix: state}|`)
 	r.job(t, operator+`"$CLI" state migrate clusters/team.yaml --yes; git add --all; git commit --quiet --allow-empty --message migrate; git push --quiet`).Exits(t, 0)
 	r.job(t, "ci/pipeline.sh backup").Exits(t, 0).Says(t, "s3://backups/")
-	const serials = operator + `"$CLI" certs check clusters/team.yaml -o json | grep -i '"serial"'`
 	before := r.job(t, serials).Exits(t, 0).Stdout
 	r.job(t, "ci/pipeline.sh rotate; ci/pipeline.sh save-state").Exits(t, 0)
 	if r.job(t, serials).Exits(t, 0).Stdout == before {

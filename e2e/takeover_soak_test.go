@@ -45,8 +45,8 @@ func takeOver(t *testing.T, a *harness.Adoption) {
 	if again := a.Adopt(t); strings.Contains(again.Stderr, "bundle: ") {
 		t.Errorf("a second run repeats finished steps:\n%s", again.Stderr)
 	}
-	refused("keys cannot be rotated while the adoption is open", "certs", "rotate", a.Spec, "--ca", "cluster", "--yes")
-	refused("while its adoption is open", "down", a.Spec, "--yes")
+	refused(`is open, so "certs rotate --ca" cannot run`, "certs", "rotate", a.Spec, "--ca", "cluster", "--yes")
+	refused(`is open, so "down" cannot run`, "down", a.Spec, "--yes")
 	refused("spec.kubernetes.version cannot change", "upgrade", a.Spec, "--to", harness.KubernetesVersion, "--yes")
 	upAndBackUp(t, a)
 	a.Kubeadm.Kubectl(t, "create", "secret", "generic", "later", "--from-literal=value=1")

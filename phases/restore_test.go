@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -108,17 +107,6 @@ func TestRunbooksProbeEverythingThatTheyPlan(t *testing.T) {
 				t.Errorf("%s plans %s without probing it", name, r.Key())
 			}
 		}
-	}
-}
-
-// TestARestoreThatWasBegunIsContinuedAndNotForgotten: until it is over, up refuses to start members with what they have.
-func TestARestoreThatWasBegunIsContinuedAndNotForgotten(t *testing.T) {
-	c, _ := restoring(t)
-	c.Restore, c.Begun = nil, state.Restore{ID: "now", From: "x.db"}
-	err := finding.Verdict(cluster.Refusals(c))
-	if err == nil || !strings.Contains(err.Error(), "continue with the same backup: clusterctl etcd restore "+c.Spec.Path+" --from x.db; "+
-		"if that backup does not work, choose another: clusterctl etcd backups "+c.Spec.Path) {
-		t.Errorf("error %v", err)
 	}
 }
 

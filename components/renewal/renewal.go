@@ -51,25 +51,39 @@ type (
 // Resources gives program, store, service and timer. The program runs when one of the certificates takes its place, after
 // each change of the store, and every hour to see that all are in use.
 func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
+	return c.resources(n, used(n))
+}
+
+// Schedule returns the store and the timer for the given certificates of a node. It leaves out the binary and its service.
+func Schedule(n components.Node, leaves iter.Seq2[string, pki.Leaf]) ([]resource.Resource, error) {
+	all, err := Component{}.resources(n, leaves)
+	return slices.DeleteFunc(all, func(r resource.Resource) bool {
+		return r.Key().Kind == resource.KindArtifact || strings.HasSuffix(r.Key().Name, ".service")
+	}), err
+}
+
+func (c Component) resources(n components.Node, leaves iter.Seq2[string, pki.Leaf]) ([]resource.Resource, error) {
 	host := n.Host.Name
 	program, err := n.Program(c.Name(), "renewal", c.Name())
 	if err != nil {
 		return nil, err
 	}
-	file, err := Store(n)
+	file, err := storeOf(n, leaves)
 	if err != nil {
 		return nil, err
 	}
 	return append([]resource.Resource{program, file}, components.Timer{
 		Name: c.Name(), Description: "Renewal of certificates", Command: components.CommandLine([]string{program.Path, "--config=" + StorePath}),
-		When: "OnActiveSec=5s\nOnUnitInactiveSec=1h\nOnClockChange=yes\nAccuracySec=1s\n" + strings.TrimSuffix(dates(n), "\n"),
+		When: "OnActiveSec=5s\nOnUnitInactiveSec=1h\nOnClockChange=yes\nAccuracySec=1s\n" + strings.TrimSuffix(dates(leaves), "\n"),
 	}.On(n).Resources(host, file)...), nil
 }
 
 // Store is the file of what a node has in store.
-func Store(n components.Node) (resource.File, error) {
+func Store(n components.Node) (resource.File, error) { return storeOf(n, used(n)) }
+
+func storeOf(n components.Node, leaves iter.Seq2[string, pki.Leaf]) (resource.File, error) {
 	out := store{Report: ReportPath}
-	for name, leaf := range used(n) {
+	for name, leaf := range leaves {
 		place := components.Certificates[name]
 		c := certificate{Name: name, Path: place.Path, Address: place.Address(n.Host)}
 		for _, l := range append([]pki.Leaf{leaf}, leaf.Next()...) {
@@ -99,9 +113,9 @@ func Salvage(host string, content []byte) (out []pki.SalvagedLeaf) {
 }
 
 // dates are the lines of a timer for when each certificate takes its place.
-func dates(n components.Node) string {
+func dates(leaves iter.Seq2[string, pki.Leaf]) string {
 	var lines []string
-	for _, leaf := range used(n) {
+	for _, leaf := range leaves {
 		for _, next := range leaf.Next() {
 			lines = append(lines, next.Begin().UTC().Format("OnCalendar=2006-01-02 15:04:05 UTC\n"))
 		}

@@ -12,25 +12,13 @@ import (
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/state"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
-
-// CloseAdoption returns the commands that continue an open adoption.
-func CloseAdoption(a state.Adoption, spec string) remedy.Text {
-	switch a.Stage {
-	case state.Converting:
-		return remedy.Textf("to resume the adoption: clusterctl adopt %[1]s; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
-	case state.RollingBack:
-		return remedy.Textf("to finish the rollback: clusterctl adopt %[1]s --rollback; to keep the cluster with clusterctl: clusterctl adopt %[1]s", spec)
-	case state.Finalizing:
-		return remedy.Textf("to finish finalizing: clusterctl adopt %s --finalize", spec)
-	}
-	return remedy.Textf("to make the adoption permanent: clusterctl adopt %[1]s --finalize; to return to kubeadm: clusterctl adopt %[1]s --rollback", spec)
-}
 
 func adopting(in Input) bool {
 	return in.Cluster.Adoption != nil && in.Cluster.Adoption.Stage != state.Finalizing
@@ -40,31 +28,23 @@ func finalizes(in Input) bool { return adopting(in) && in.Cluster.AdoptionStep =
 
 func startsAdoptionStep(in Input) bool { return finalizes(in) || in.Cluster.StartsAdoption() }
 
-// openAdoption refuses what would prevent a rollback, and any other run on a cluster that is only partly converted.
+// openAdoption refuses the spec changes that would prevent a rollback.
 func openAdoption(_ context.Context, in Input) []finding.Finding {
 	c := in.Cluster
 	record, step := *c.Adoption, c.AdoptionStep
-	var reasons []string
-	switch {
-	case in.Operation == None:
+	if in.Operation == None {
 		return nil
-	case step == 0 && record.Stage != state.Converted:
-		reasons = []string{"the cluster is only partly converted from kubeadm"}
-	case in.Operation == Rotate:
-		reasons = []string{"keys cannot be rotated while the adoption is open, because kubeadm's components need the present ones"}
-	case c.Replace.Host != "" || step != cluster.Finalize && step != cluster.RollBack && !sameHosts(c):
-		reasons = []string{"hosts cannot be added, removed, replaced or readdressed while the adoption is open"}
 	}
 	var out []finding.Finding
-	for _, reason := range reasons {
-		out = append(out, finding.Refusal(c.Spec.Path, reason, CloseAdoption(record, c.Spec.Path)))
+	if step != cluster.Finalize && step != cluster.RollBack && !sameHosts(c) {
+		out = append(out, finding.Refusal(c.Spec.Path, "hosts cannot be added, removed, replaced or readdressed while the adoption is open", pending.CloseAdoption(record, c.Spec.Path)))
 	}
 	now := cluster.AdoptionSettings(c.Spec)
 	fields := slices.AppendSeq(slices.Collect(maps.Keys(now)), maps.Keys(record.Settings))
 	for _, field := range slices.Compact(slices.Sorted(slices.Values(fields))) {
 		if was := record.Settings[field]; now[field] != was {
 			out = append(out, finding.Refusal(c.Spec.Path, fmt.Sprintf("spec.%s cannot change from %s to %s while the adoption is open", field, cmp.Or(was, "unset"), cmp.Or(now[field], "unset")),
-				remedy.Textf("revert the change until the adoption is closed; %s", CloseAdoption(record, c.Spec.Path))))
+				remedy.Textf("revert the change until the adoption is closed; %s", pending.CloseAdoption(record, c.Spec.Path))))
 		}
 	}
 	return out

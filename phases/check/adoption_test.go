@@ -52,10 +52,6 @@ func TestOpenAdoptionRefusesWhatPreventsARollback(t *testing.T) {
 	}{
 		"up":                             {at(state.Converted, 0), ""},
 		"resume":                         {at(state.Converting, cluster.Convert), ""},
-		"up while converting":            {at(state.Converting, 0), "only partly converted from kubeadm; to resume the adoption: clusterctl adopt spec.yaml; to return to kubeadm: clusterctl adopt spec.yaml --rollback"},
-		"up while rolling back":          {at(state.RollingBack, 0), "; to finish the rollback: clusterctl adopt spec.yaml --rollback; to keep the cluster with clusterctl: clusterctl adopt spec.yaml"},
-		"rotation":                       {func(in *Input) { in.Operation = Rotate }, "; to make the adoption permanent: clusterctl adopt spec.yaml --finalize; to return to kubeadm: "},
-		"replacement":                    {func(in *Input) { in.Cluster.Replace.Host = "worker-1" }, "hosts cannot be added, removed, replaced"},
 		"removal":                        {withoutWorker(0), "hosts cannot be added, removed, replaced"},
 		"rollback without a dead worker": {withoutWorker(cluster.RollBack), ""},
 		"upgrade": {func(in *Input) { in.Cluster.Spec.Spec.Kubernetes.Version = phasetest.NewVersion },

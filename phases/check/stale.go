@@ -41,7 +41,7 @@ func staleState(ctx context.Context, in Input) []finding.Finding {
 // unknownMembers returns the Nodes and etcd members that the state lacks, except those named with --allow-remove.
 func unknownMembers(ctx context.Context, in Input) []string {
 	c := in.Cluster
-	if len(c.HalfRestored()) > 0 || resumesRestore(in) { // The API may already list the Nodes of the backup.
+	if c.HalfRestored() || resumesRestore(in) { // The API may already list the Nodes of the backup.
 		return nil
 	}
 	var out []string

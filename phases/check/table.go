@@ -21,11 +21,6 @@ func Checks() []Check {
 		{Code: "default-rbac",
 			Doc: "The default roles and bindings that the control plane needs exist.",
 			Run: plain(defaultRBAC)},
-		{Code: "revocation", InPlan: func(in Input) bool { return in.Cluster.Revokes == "" }, Unhealthy: true,
-			Doc: "No revocation of a leaked credential is unfinished.",
-			Run: plain(func(_ context.Context, in Input) []finding.Finding {
-				return OpenRevocations(in.Cluster.Spec.Path, in.Cluster.Leaked)
-			})},
 		{Code: "unlisted-nodes", InPlan: anyRun, Unhealthy: true,
 			Doc: "No host outside the spec has registered a Node, such as a removed host that was powered on again.",
 			Run: plain(unlistedNodes)},
@@ -62,9 +57,6 @@ func Checks() []Check {
 		{Code: "removed-host-login", Blocks: always,
 			Doc: "clusterctl can log in to each host that is being removed, to clean it up. Powered-off hosts are exempt.",
 			Run: plain(func(_ context.Context, in Input) []finding.Finding { return barred(in.Cluster, in.Observed) })},
-		{Code: "reboot-restore", Blocks: Reboot, Needs: reboots,
-			Doc: "No etcd restore is unfinished when hosts are rebooted.",
-			Run: plain(func(_ context.Context, in Input) []finding.Finding { return in.Cluster.HalfRestored() })},
 		{Code: "reboot-identity", Blocks: Reboot, Needs: reboots,
 			Doc: "Each machine that is to be rebooted identifies itself as that host of this cluster.",
 			Run: plain(rebootIdentities)},
@@ -229,7 +221,7 @@ func etcdHasQuorum(in Input) bool  { return in.Cluster.Etcd.Members.Alive() > 0 
 func reboots(in Input) bool { return len(in.Rebooted) > 0 }
 
 // etcdDown is false during a restore, which stops etcd on purpose.
-func etcdDown(in Input) bool { return in.Observed.EtcdDown && len(in.Cluster.HalfRestored()) == 0 }
+func etcdDown(in Input) bool { return in.Observed.EtcdDown && !in.Cluster.HalfRestored() }
 
 // upgrades is false for a damaged bundle, whose binaries must not be run.
 func upgrades(in Input) bool {

@@ -39,7 +39,6 @@ func Refusals(c *Model) []finding.Finding {
 			remedy.Textf("first, move %[1]s to an unused address, update the spec and run: clusterctl up %[2]s; then move the members to their final addresses, one run of \"up\" each, with %[1]s last", circle[0].Name, c.Spec.Path)))
 	}
 	out = append(out, c.unfounded()...)
-	out = append(out, c.HalfRestored()...)
 	out = append(out, c.keptNetwork()...)
 	for _, r := range c.RoleChanges() {
 		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remedy.Textf(
@@ -104,14 +103,8 @@ func (c *Model) lostEtcd() finding.Finding {
 	return finding.Refusal(members[0].Name, what, do)
 }
 
-// HalfRestored says that a restore was begun and has not ended; nil where none was, or where the run continues it.
-func (c *Model) HalfRestored() []finding.Finding {
-	if c.Restore != nil || c.Begun.ID == "" {
-		return nil
-	}
-	return []finding.Finding{finding.Refusal(c.Spec.Path, "an etcd restore was interrupted before it finished on all hosts",
-		remedy.Textf("continue with the same backup: %s; if that backup does not work, choose another: clusterctl etcd backups %s", RestoreCommand(c.Spec.Path, c.Begun.From), c.Spec.Path))}
-}
+// HalfRestored reports whether a restore was begun and has not ended, unless the run continues it.
+func (c *Model) HalfRestored() bool { return c.Restore == nil && c.Begun.ID != "" }
 
 // lostQuorums goes through the member list as it will be, and names the members that cannot go.
 func (c *Model) lostQuorums() []finding.Finding {

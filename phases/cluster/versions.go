@@ -89,3 +89,16 @@ func sameMinor(a, b string) bool {
 	two, other := version.NewSemver(b)
 	return err == nil && other == nil && release.Minor(one) == release.Minor(two)
 }
+
+// AwaitingUpgrade returns the names of those hosts that run a Kubernetes component of another version than the spec's.
+func (c *Model) AwaitingUpgrade(hosts []inventory.Host) (names []string) {
+	for _, h := range hosts {
+		if slices.ContainsFunc([]string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"}, func(unit string) bool {
+			running := c.Running[h.Name][unit]
+			return running != "" && running != c.Release.Of(unit).Kubernetes
+		}) {
+			names = append(names, h.Name)
+		}
+	}
+	return names
+}

@@ -43,6 +43,8 @@ type Sources struct {
 
 	// StoredKeys uses the keys in the state even if the spec asks for other CAs or another KMS plugin.
 	StoredKeys bool
+	// PresentCertificates keeps the set of certificates and their names, whatever the spec asks for.
+	PresentCertificates bool
 }
 
 // Turn changes the keys of a cluster that exists. Its result is planned by, and stored before a host sees a part of it.
@@ -100,6 +102,9 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		}
 	}
 	table := network.Certificates(src.Spec, src.Inventory)
+	if src.PresentCertificates {
+		table = secrets.Present(table)
+	}
 	if src.Turn != nil {
 		secrets.Prune(table) // of hosts that are gone, which would keep an old authority
 		if err := src.Turn(secrets, src); err != nil {
@@ -108,7 +113,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	}
 	Reach(ctx, src.Spec, secrets)
 	issued, err := secrets.Ensure(table, src.Now, src.Rand)
-	if _, away := errors.AsType[*pki.RemoteError](err); away && found && src.Bundle == nil {
+	if _, away := errors.AsType[*pki.RemoteError](err); away && found && src.Bundle == nil && src.Turn == nil {
 		err = nil // who installs nothing goes on with the certificates that there are
 	}
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/kubeadm"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
@@ -116,7 +117,7 @@ func (o *Operation) RollBackAdoption(ctx context.Context) (backups string, err e
 		_, err = o.CarryOut(ctx, v)
 	}
 	if now, _, _ := o.State.Identity(); err != nil && ctx.Err() == nil && now.Adoption != nil && now.Adoption.Stage == state.RollingBack {
-		err = errors.Join(err, remedy.With(errors.New("the rollback is unfinished"), "%s", check.CloseAdoption(*now.Adoption, o.Spec.Path)))
+		err = errors.Join(err, remedy.With(errors.New("the rollback is unfinished"), "%s", pending.CloseAdoption(*now.Adoption, o.Spec.Path)))
 	}
 	return backups, err
 }
@@ -142,7 +143,7 @@ func (o *Operation) requireStage(id state.Identity, action string, stages ...sta
 		return remedy.Refuse("cannot %s: cluster %s has no open adoption; %s", action, o.Spec.Metadata.Name,
 			remedy.Textf("to see which tool manages its hosts: clusterctl plan %s", o.Spec.Path))
 	case !slices.Contains(stages, a.Stage):
-		return remedy.Refuse("cannot %s at the stage %q; %s", action, a.Stage, check.CloseAdoption(*a, o.Spec.Path))
+		return remedy.Refuse("cannot %s at the stage %q; %s", action, a.Stage, pending.CloseAdoption(*a, o.Spec.Path))
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
@@ -32,6 +33,9 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
+	if err := o.admit(nil, pending.Backup); err != nil {
+		return nil, err
+	}
 	inv, err := o.backupHosts(ctx)
 	if err != nil {
 		return nil, err
@@ -41,7 +45,10 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 		defer stop()
 		path, err := backup.Take(ctx, e.Clients, o.State, to)
 		if err != nil {
-			return errors.Join(err, finding.Verdict(e.Cluster.HalfRestored()))
+			for _, restore := range pending.List(pending.Records{Spec: o.Spec.Path, Restore: e.Cluster.Begun}) {
+				err = errors.Join(err, remedy.Refuse("%s", restore.Text()))
+			}
+			return err
 		}
 		if out, err = o.backups().Keep(path, prune); err != nil {
 			return fmt.Errorf("%w; the snapshot was saved locally as %s", err, path)
@@ -107,6 +114,7 @@ func (o *Operation) ownsEtcd() error {
 // copy, of which s3://latest is the newest. If the spec has the backup's minor version, the cluster changes to it.
 // A restore that was cut off is continued by the same one.
 func (o *Operation) Restore(ctx context.Context, source string, options RestoreOptions) (*Result, error) {
+	defer o.as(pending.Restore)()
 	if err := o.ownsEtcd(); err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (o *Operation) inspector(ctx context.Context, warn time.Duration) (look fun
 	// At the beginning of time no certificate is due for renewal and no authority has ended: what is issued then is what
 	// the spec wants otherwise.
 	p, err := inputs.Prepare(ctx, inputs.Sources{
-		Spec: o.Spec, Inventory: inv, State: o.State, Now: time.Unix(0, 0), Rand: o.Rand,
+		Spec: o.Spec, Inventory: inv, State: o.State, Now: time.Unix(0, 0), Rand: o.Rand, StoredKeys: o.row != "",
 	})
 	if err != nil {
 		return nil, nil, err
@@ -81,7 +81,7 @@ func (o *Operation) inspector(ctx context.Context, warn time.Duration) (look fun
 const takenTimeout = 90 * time.Second
 
 // taken waits until every program shows the certificate that its file has, and judges all certificates.
-func (o *Operation) taken(ctx context.Context) error {
+func (o *Operation) taken(ctx context.Context, ignoreSpec bool) error {
 	look, end, err := o.inspector(ctx, 0)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (o *Operation) taken(ctx context.Context) error {
 	if failed != nil {
 		return failed
 	}
-	if o.excuses(report.Verdict()) {
+	if ignoreSpec || o.excuses(report.Verdict()) {
 		return late
 	}
 	return cmp.Or(report.Verdict(), late)

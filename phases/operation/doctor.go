@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/status"
@@ -70,8 +71,11 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	_, offSite := o.backups().OffSite(ctx, e.Clients, seen.At)
 	checks := append(v.checks(), offSite...)
 	cutOff := o.cutOffRun(ctx, seen, onlineHosts(e))
+	if len(cutOff) > 0 { // It says more about the same run.
+		checks = slices.DeleteFunc(checks, func(f finding.Finding) bool { return f.Code == pending.StoppedRollout.Code() })
+	}
 	stale := slices.ContainsFunc(checks, func(f finding.Finding) bool { return f.Check == finding.StaleState })
-	if stale || len(v.Prepared.Cluster.HalfRestored()) > 0 { // all else is for an up, which is refused until then
+	if stale || v.Prepared.Cluster.HalfRestored() { // all else is for an up, which is refused until then
 		return Checkup{v, seen.Unattended, append(cutOff, checks...)}, nil
 	}
 	taken := preflight.Taken(checks) // up does nothing there
@@ -186,6 +190,9 @@ func (v View) drift(spec string) []finding.Finding {
 		}
 	}
 	apply := remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)
+	if pause, paused := pending.Find(v.Unfinished, pending.PausedUpgrade); paused {
+		apply = remedy.Textf("when the paused upgrade may continue: %s", pause.Resume)
+	}
 	if len(v.Refusals) > 0 {
 		apply = remedy.Textf("first follow the advice for each [refused] error; %s", apply)
 	}

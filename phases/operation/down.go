@@ -13,10 +13,10 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases"
 	"clusterctl/phases/backup"
-	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/lock"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/teardown"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
@@ -31,8 +31,8 @@ var ErrNothingLeft = errors.New("nothing is left of the cluster")
 
 // Down removes the cluster, its data and its state. It returns ErrNothingLeft where there was none.
 func (o *Operation) Down(ctx context.Context) error {
-	if id, _, _ := o.State.Identity(); id.Adoption != nil { // A damaged state must not keep a cluster from being deleted.
-		return remedy.Refuse("cannot delete cluster %s while its adoption is open; %s", o.Spec.Metadata.Name, check.CloseAdoption(*id.Adoption, o.Spec.Path))
+	if err := o.admit(nil, pending.Down); err != nil {
+		return err
 	}
 	changes, err := o.removals(ctx)
 	if err != nil {
@@ -69,6 +69,9 @@ func (o *Operation) Down(ctx context.Context) error {
 		return err
 	}
 	return o.exclusively(ctx, inventory.Inventory{}, func(ctx context.Context, r *lockedRun) error {
+		if err := r.admit(nil, pending.Down); err != nil {
+			return err
+		}
 		there, err := r.remaining(ctx)
 		if err != nil {
 			return err

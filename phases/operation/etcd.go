@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
@@ -58,7 +59,7 @@ func (o *Operation) Defragment(ctx context.Context) (saved []defrag.Saved, err e
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
-	if err := o.ownsEtcd(); err != nil {
+	if err := cmp.Or(o.ownsEtcd(), o.admit(nil, pending.Defragment)); err != nil {
 		return nil, err
 	}
 	inv, err := o.Provider.Inventory(ctx, o.Spec)

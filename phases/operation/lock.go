@@ -185,7 +185,9 @@ func (r *lockedRun) journalled(ctx context.Context, do func(context.Context, *lo
 		return err
 	}
 	defer r.journal.Close()
-	r.journal.Rollout = state.Rollout{Resume: r.Resume, PauseAfter: r.PauseAfter}
+	r.journal.Rollout = state.Rollout{Resume: r.Resume, PauseAfter: r.pause}
+	r.running = r.id
+	defer func() { r.running = "" }()
 	if err := r.journal.Begin(time.Now(), r.id, r.Command); err != nil {
 		return err
 	}
@@ -211,7 +213,7 @@ func ended(ctx context.Context, err error) string {
 // record writes a step in the journal.
 func (r *lockedRun) record(phase, host, step, result string) {
 	entry := state.Entry{Time: time.Now(), Run: r.id, Command: r.Command, Phase: phase, Host: host, Step: r.Filter.Message(step), Result: r.Filter.Text(result)}
-	// A journal that cannot be written does not stop a run: it decides nothing.
+	// A journal that cannot be written does not stop a run: its steps decide nothing.
 	if err := r.journal.Step(entry); err != nil {
 		r.Log.Warn("write journal", "error", err)
 	}

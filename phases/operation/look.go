@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/survey"
 	"clusterctl/phases/upgrade"
@@ -27,14 +28,15 @@ import (
 
 // View is a cluster as a command sees it before it changes anything.
 type View struct {
-	Prepared inputs.Prepared
-	Provider []provision.Change
-	Planned  []engine.Planned
-	Findings []finding.Finding
-	Refusals []finding.Finding
-	Reports  map[string]observe.Report // by host
-	Notes    []string
-	Path     upgrade.Path // from what runs to what the spec says
+	Prepared   inputs.Prepared
+	Provider   []provision.Change
+	Planned    []engine.Planned
+	Findings   []finding.Finding
+	Refusals   []finding.Finding
+	Reports    map[string]observe.Report // by host
+	Notes      []string
+	Unfinished []pending.Operation
+	Path       upgrade.Path // from what runs to what the spec says
 
 	run       Run
 	observed  cluster.Snapshot
@@ -168,9 +170,13 @@ func (o *Operation) evaluate(ctx context.Context, v *View, e *engine.Env, seen c
 		v.Findings = append(v.Findings, found...)
 	}
 	check.RelaxForRecovery(v.run.Operation, o.checkInput(v, e), v.Findings)
+	unfinished, err := o.judgePending(v)
+	if err != nil {
+		return err
+	}
 	found, err := with(ctx, v.run.Operation, o.checkInput(v, e))
 	v.Refusals = nil
-	for _, f := range found {
+	for _, f := range append(unfinished, found...) {
 		if f.IsRefusal() {
 			v.Refusals = append(v.Refusals, f)
 		} else {
@@ -228,13 +234,6 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 		return err
 	}
 	v.Notes = slices.Concat(v.Notes, v.run.Notes, v.run.KeyChange.Notes)
-	if under := c.Secrets.Unfinished(); len(under) > 0 && v.run.KeyChange.Apply == nil && v.run.Salvage == nil {
-		var titles []string
-		for _, m := range under {
-			titles = append(titles, m.Title())
-		}
-		v.Notes = append(v.Notes, fmt.Sprintf("a rotation is not finished (%s); %s", strings.Join(titles, ", "), remedy.Textf("to see how to resume it: clusterctl status %s", o.Spec.Path)))
-	}
 	if c.Spec.Spec.Provider.WorkloadIdentity() != nil && !c.ServesMinor(spec.CredentialInjectionMinor) {
 		v.Notes = append(v.Notes, "before Kubernetes 1.36, workloadIdentity does not inject credentials, so pods need their own token volume (docs/providers/workload-identity.md)")
 	}

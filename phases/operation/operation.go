@@ -25,6 +25,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/redact"
 	"clusterctl/phases/state"
 	"clusterctl/phases/survey"
@@ -101,6 +102,11 @@ type Request struct {
 	Replace    Replacement
 	Remove     Removal
 
+	row      pending.Command    // see as
+	running  string             // the ID of the run that holds the lock
+	pause    string             // see pauseOf
+	progress *state.Replacement // saved under the lock before the run's first change; may be nil
+
 	revokes string // see cluster.Request
 	// lostWorkers collects the unreachable workers of a command that completes without them. If it is nil, they are an error.
 	lostWorkers map[string]bool
@@ -174,7 +180,7 @@ func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventor
 	}
 	o.balance()
 	src := inputs.Sources{Spec: o.Spec, Inventory: inv, State: o.State, Bundle: b, Now: time.Now(), Rand: o.Rand, Turn: run.KeyChange.Apply, Backup: run.Backup, Getenv: o.Getenv,
-		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, Request: o.request(run, inv), Bundles: run.bundles, Import: run.Import, Salvage: run.Salvage}
+		Keep: run.KeepPasswords, StoredKeys: !run.Bundle, PresentCertificates: !run.Bundle && run.KeyChange.Apply != nil, Request: o.request(run, inv), Bundles: run.bundles, Import: run.Import, Salvage: run.Salvage}
 	if o.OwnAddons != nil && run.Addons {
 		src.OwnAddons = func(ctx context.Context, c *spec.Cluster, before []addon.Addon) ([]addon.Addon, error) {
 			return o.OwnAddons(ctx, c, before, run.KeepChartSecrets) // charts may need passwords and a registry, which nothing else should

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/phases/pending"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
@@ -30,6 +31,7 @@ type rollStep struct {
 // ReplaceOutdated replaces every host whose machine differs from the spec, one at a time. Each replacement is a run of
 // its own, with all checks and gates. It returns a nil result if no host differs.
 func (o *Operation) ReplaceOutdated(ctx context.Context, roll Roll) (*Result, error) {
+	defer o.as(pending.ReplaceOutdated)()
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
@@ -61,6 +63,9 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	if len(steps) == 0 && begun == (state.Replacement{}) {
 		return nil, nil
 	}
+	if err := o.admit(nil, pending.ReplaceOutdated); err != nil {
+		return nil, err
+	}
 	final := *o
 	if len(steps) > 0 {
 		if err := o.confirmRoll(ctx, steps, "each replacement also applies the other changes in the spec"); err != nil {
@@ -77,24 +82,20 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 		}
 	}
 	// Only the temporary workers remain to be removed.
-	if err := o.State.SaveReplacement(state.Replacement{Spec: o.Spec.Hash}); err != nil {
-		return nil, err
-	}
+	final.progress = &state.Replacement{Spec: o.Spec.Hash}
 	defer final.Close()
 	result, err := up(&final, ctx)
 	if err != nil {
 		return result, err
 	}
-	return result, o.State.FinishReplacement()
+	return result, o.finishReplacement(ctx)
 }
 
 // runStep records a step, so that an interrupted command repeats it, and runs it.
 func (o *Operation) runStep(ctx context.Context, step rollStep, r Replacement, replace func(*Operation, context.Context) (*Result, error)) (*Result, error) {
 	r.Host = step.change.Name
-	if err := o.State.SaveReplacement(state.Replacement{Host: r.Host, Spec: o.Spec.Hash, Zone: step.zone, Unhealthy: r.repair != nil}); err != nil {
-		return nil, err
-	}
 	run := *o
+	run.progress = &state.Replacement{Host: r.Host, Spec: o.Spec.Hash, Zone: step.zone, Unhealthy: r.repair != nil}
 	run.Spec, run.Replace = step.spec, r
 	defer run.Close()
 	result, err := replace(&run, ctx)
@@ -102,6 +103,19 @@ func (o *Operation) runStep(ctx context.Context, step rollStep, r Replacement, r
 		return nil, fmt.Errorf("cannot %s %s: %w", step.change.Verb, r.Host, err)
 	}
 	return result, nil
+}
+
+// saveProgress stores the step of a rolling replacement that the run is, if any.
+func (o *Operation) saveProgress() error {
+	if o.progress == nil {
+		return nil
+	}
+	return o.State.SaveReplacement(*o.progress)
+}
+
+// finishReplacement deletes the record of a rolling replacement, unless another run has changed the state.
+func (o *Operation) finishReplacement(ctx context.Context) error {
+	return o.exclusively(ctx, inventory.Inventory{}, func(context.Context, *lockedRun) error { return o.State.FinishReplacement() })
 }
 
 // temporaryWorker returns the name of a pool's temporary worker.

@@ -52,6 +52,9 @@ func (f *fleet) Preview(ctx context.Context, s *spec.Cluster) (out []provision.C
 
 // run does to the machines what replace and up do.
 func (f *fleet) run(o *Operation, ctx context.Context) (*Result, error) {
+	if err := o.saveProgress(); err != nil {
+		return nil, err
+	}
 	inv, err := f.Inventory(ctx, o.Spec)
 	if err := errors.Join(err, o.Person.Confirm(ctx, "single run")); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
@@ -16,14 +17,15 @@ import (
 
 // Plan is what a person is shown: what the provider changes, and the steps of each phase on each host.
 type Plan struct {
-	Cluster  string
-	Impact   *Impact            // nil for a plan that deletes the cluster
-	Provider []provision.Change // without what stays
-	Phases   []PhaseSteps       // those that have steps
-	Notes    []string           // what a reader must know, such as what cannot be planned yet
-	Warnings []string           // of the checks
-	Errors   []string           // why up would refuse it, or could not do all of it
-	Whole    bool               // all of it is shown, also where many hosts have the same steps
+	Cluster    string
+	Impact     *Impact            // nil for a plan that deletes the cluster
+	Provider   []provision.Change // without what stays
+	Phases     []PhaseSteps       // those that have steps
+	Notes      []string           // what a reader must know, such as what cannot be planned yet
+	Warnings   []string           // of the checks
+	Errors     []string           // why up would refuse it, or could not do all of it
+	Unfinished []pending.Operation
+	Whole      bool // all of it is shown, also where many hosts have the same steps
 	// FullCommand lists every step. It is empty for runs that plan does not preview, such as a restore.
 	FullCommand remedy.Text
 	// Changes says what the steps change, by the key of their resource.
@@ -44,7 +46,7 @@ type HostSteps struct {
 
 // Plan is the view's plan, hosts in the order of the inventory.
 func (v View) Plan() Plan {
-	out := Plan{Cluster: v.Prepared.Cluster.Spec.Metadata.Name, Notes: v.Notes, Impact: v.impact(), Changes: v.changes()}
+	out := Plan{Cluster: v.Prepared.Cluster.Spec.Metadata.Name, Notes: v.Notes, Unfinished: v.Unfinished, Impact: v.impact(), Changes: v.changes()}
 	if v.previewed {
 		out.FullCommand = remedy.Textf("clusterctl plan %s --full", v.Prepared.Cluster.Spec.Path)
 	}

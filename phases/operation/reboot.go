@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/reboot"
 	"clusterctl/provision/remedy"
 )
@@ -51,9 +54,14 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 		if c := e.Cluster; !slices.Equal(c.Before.Names(), c.Inventory.Names()) || len(c.RoleChanges()) > 0 {
 			return remedy.Refuse("the hosts in the spec differ from those of the cluster; %s", remedy.Textf("apply the spec before rebooting: clusterctl up %s", o.Spec.Path))
 		}
+		records, err := o.records(e.Cluster)
+		if err != nil {
+			return err
+		}
+		want.Expired = records.RebootExpired(time.Now())
 		rollout := &reboot.Rollout{Request: want, Env: e, State: o.State, Parallel: o.Parallel}
 		to, stop := o.Person.Progress()
-		err := rollout.Load(ctx, to)
+		err = rollout.Load(ctx, to)
 		if stop(); err != nil {
 			return err
 		}
@@ -65,7 +73,7 @@ func (o *Operation) withRebootPlan(ctx context.Context, want reboot.Request, sho
 		if err != nil {
 			return err
 		}
-		found, err := check.Plan(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: p.With(reboot.Verify), Drained: p.With(reboot.Drain), SkipChecks: o.SkipChecks})
+		found, err := o.checkReboot(ctx, check.Plan, e, seen, p)
 		if err != nil {
 			return err
 		}
@@ -88,9 +96,18 @@ func (r *lockedRun) recheckReboot(ctx context.Context, e *engine.Env, p reboot.P
 			return err
 		}
 	}
-	found, err := check.Blocking(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: hosts, Drained: p.With(reboot.Drain), SkipChecks: r.SkipChecks})
+	found, err := r.checkReboot(ctx, check.Blocking, e, seen, p)
 	if refusal := finding.Verdict(found); refusal != nil {
 		return errors.Join(to.aside(func() error { return r.Person.ShowFindings(found) }), refusal)
 	}
 	return err
+}
+
+func (o *Operation) checkReboot(ctx context.Context, with checks, e *engine.Env, seen cluster.Snapshot, p reboot.Plan) ([]finding.Finding, error) {
+	_, unfinished, err := o.consult(e.Cluster, pending.Reboot)
+	if err != nil {
+		return nil, err
+	}
+	found, err := with(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: p.With(reboot.Verify), Drained: p.With(reboot.Drain), SkipChecks: o.SkipChecks})
+	return append(unfinished, found...), err
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"clusterctl/phases/inputs"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/rotation"
 	"clusterctl/phases/salvage"
 	"clusterctl/phases/state"
@@ -19,6 +20,7 @@ import (
 // RecoverState rebuilds a lost state from the hosts, and replaces the CAs whose keys no host has. It refuses to run if a
 // state exists, unless that state belongs to an unfinished recovery.
 func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error) {
+	defer o.as(pending.RecoverState)()
 	stored, hasKeys, err := o.State.Secrets()
 	if err != nil {
 		return nil, err

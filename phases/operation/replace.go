@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/gate"
+	"clusterctl/phases/pending"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
@@ -31,8 +32,15 @@ type Replacement struct {
 
 // ReplaceHost retires the host of the request, and then runs an ordinary up under the same lock.
 func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
+	defer o.as(pending.Replace)()
 	if _, err := o.keys(); err != nil {
 		return nil, err
+	}
+	if paused, err := o.isPaused(); err != nil {
+		return nil, err
+	} else if paused {
+		o.Untouched = func(h inventory.Host) bool { return h.Role == inventory.Worker && h.Name != o.Replace.Host }
+		defer func() { o.Untouched = nil }()
 	}
 	run, name := o.retireRun(), o.Replace.Host
 	v, err := o.look(ctx, run, check.Plan)

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"clusterctl/phases/access"
-	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
@@ -21,6 +21,7 @@ import (
 // Revoke replaces the materials behind a leaked credential. It completes without unreachable workers. Until it has
 // completed, the state records that the credential still works.
 func (o *Operation) Revoke(ctx context.Context, leaked string, materials []pki.Material) (*Result, error) {
+	defer o.as(pending.Revoke)()
 	stored, err := o.keys()
 	if err != nil {
 		return nil, err
@@ -28,7 +29,7 @@ func (o *Operation) Revoke(ctx context.Context, leaked string, materials []pki.M
 	o.revokes, o.lostWorkers = leaked, map[string]bool{}
 	result, err := o.revoke(ctx, stored, materials)
 	if err != nil {
-		err = errors.Join(err, errors.New(check.OpenRevocations(o.Spec.Path, []string{leaked})[0].Text()))
+		err = errors.Join(err, errors.New(pending.List(pending.Records{Spec: o.Spec.Path, Leaked: []string{leaked}})[0].Text()))
 	} else {
 		err = o.closeRevocation()
 		for _, name := range slices.Sorted(maps.Keys(o.lostWorkers)) {

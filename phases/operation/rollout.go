@@ -19,15 +19,12 @@ func (o *Operation) recordStop(ctx context.Context, cause error) {
 	}
 }
 
-// pendingRollout returns the rollout that a run left paused or stopped, or nil. The run must have ended.
+// pendingRollout returns the rollout that a run left stopped, or nil. The run must have ended.
 func (o *Operation) pendingRollout(last state.Run) *status.Rollout {
-	if last.Rollout.Resume == "" || last.Result == state.Done && last.Rollout.PauseAfter == "" {
+	if last.Rollout.Resume == "" || last.Result == state.Done {
 		return nil
 	}
 	out := &status.Rollout{State: status.Stopped, Resume: strings.Replace(last.Rollout.Resume, state.SpecPlaceholder, remedy.Word(o.Spec.Path), 1)}
-	if last.Result == state.Done {
-		out.State, out.After = status.Paused, last.Rollout.PauseAfter
-	}
 	firstLine, _, _ := strings.Cut(last.Error, "\n")
 	out.Reason = strings.TrimSuffix(firstLine, "; its output was:")
 	return out

@@ -15,6 +15,7 @@ import (
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/inputs"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/rotation"
 	"clusterctl/pki"
 	"clusterctl/provision/event"
@@ -27,17 +28,61 @@ import (
 // was cut off, or had to skip a host, is continued by the next one. At the end each program was seen to show its new
 // certificate.
 func (o *Operation) Rotate(ctx context.Context, r rotation.Request) (*Result, error) {
-	if _, err := o.keys(); err != nil {
+	stored, err := o.keys()
+	if err != nil {
 		return nil, err
 	}
-	if shared := slices.ContainsFunc(r.Materials, func(m pki.Material) bool { return m != pki.Leaves }); shared && !r.Back {
+	command := pending.RotateCertificates
+	if len(r.Materials) == 0 {
+		command = pending.RecoverCerts
+	} else if slices.ContainsFunc(r.Materials, func(m pki.Material) bool { return m != pki.Leaves }) {
+		command = pending.RotateKeys
+	}
+	defer o.as(command)()
+	if command == pending.RotateKeys && !r.Back {
 		if err := o.alone(ctx); err != nil {
 			return nil, err
 		}
 	}
+	if command != pending.RecoverCerts {
+		if r.CertificatesOnly, err = o.leavesSpecUnapplied(ctx, r, stored); err != nil {
+			return nil, err
+		}
+	}
 	var result *Result
-	err := o.rotateTo(ctx, o.rotator(&result), r)
+	rotator := o.rotator(&result)
+	if r.CertificatesOnly {
+		rotator.Up = func(ctx context.Context, change inputs.KeyChange, _ bool) (err error) {
+			result, err = o.reissue(ctx, change)
+			return err
+		}
+	}
+	err = o.rotateTo(ctx, rotator, r)
 	return result, cmp.Or(err, o.saveKeys(ctx))
+}
+
+// leavesSpecUnapplied decides whether a rotation only reissues certificates, and warns of what it applies or leaves.
+func (o *Operation) leavesSpecUnapplied(ctx context.Context, r rotation.Request, stored *pki.Secrets) (bool, error) {
+	paused, err := o.isPaused()
+	switch only := r.CertificatesOnly || paused && o.row == pending.RotateCertificates; {
+	case err != nil:
+		return false, err
+	case only && o.Spec.Autoscales(): // Only a whole run can start the standby hosts, and it is harmless if the spec is applied.
+		if changes, err := o.specChanges(ctx); err == nil && len(changes) == 0 && !paused {
+			return false, nil
+		}
+		o.warn("certificates", "standby hosts keep their certificates until the spec is applied")
+		return true, nil
+	case only || paused || slices.ContainsFunc(r.Materials, func(m pki.Material) bool { return m != pki.Leaves && stored.Stage(m) != pki.Idle }):
+		return only, nil // The pending steps of a rotation that resumes are its own.
+	}
+	changes, _ := o.specChanges(ctx) // The run reports any error.
+	if len(changes) > 0 && o.row == pending.RotateCertificates {
+		o.warn("certificates", "the rotation also applies other changes: %s; %s", firstOf(changes), remedy.Text("to leave them unapplied, add --certificates-only"))
+	} else if len(changes) > 0 {
+		o.warn("certificates", "the rotation also applies other changes: %s", firstOf(changes))
+	}
+	return false, nil
 }
 
 // saveKeys takes a backup unless one has the present keys: hosts accept no older ones, so the state that came with an
@@ -104,7 +149,7 @@ func (o *Operation) rotateTo(ctx context.Context, rotator *rotation.Rotator, r r
 	if err != nil {
 		return err
 	}
-	if err = o.taken(ctx); err != nil {
+	if err = o.taken(ctx, r.CertificatesOnly); err != nil {
 		return remedy.With(fmt.Errorf("the rotation finished, but verification failed: %w", err), "for details: clusterctl certs check %s", o.Spec.Path)
 	}
 	return rotator.CheckDependents(ctx, r.Materials)

@@ -24,7 +24,8 @@ type Run struct {
 	Backup    *cluster.Backup // replaces etcd's data; nil: none
 	Remove    Removal         // the removals that the user consented to
 	Replace   cluster.Replacement
-	Teardown  bool // the run removes the whole cluster
+	Installs  string // the host that both runs of a replacement are about
+	Teardown  bool   // the run removes the whole cluster
 
 	Skip         []string // workers that the run treats as down
 	KeepMachines bool     // machines that differ from the spec are a note instead of a refusal
@@ -68,7 +69,7 @@ func (o *Operation) upRun() Run {
 // reinstallRun is the up that follows the retirement of a host.
 func (o *Operation) reinstallRun() Run {
 	run := o.upRun()
-	if run.KeepMachines = true; o.Replace.repair != nil {
+	if run.KeepMachines, run.Installs = true, o.Replace.Host; o.Replace.repair != nil {
 		run.Skip = o.Replace.repair.skip
 	}
 	return run

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
 	"clusterctl/phases/survey"
@@ -73,26 +75,33 @@ const again remedy.Text = "run that command again to continue"
 // lastRun tells of the run that began last: when it ended, if it was an up that saw everything answer, or that it did
 // not come to its end. there are the hosts that answer.
 func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there openHosts) error {
-	journal, err := o.State.Journal()
+	records, err := o.records(nil)
 	if err != nil {
 		return err
 	}
-	last, found, err := journal.LastRun()
-	if err != nil {
-		return err
+	last, found := state.Run{}, len(records.Runs) > 0
+	if found {
+		last = records.Runs[len(records.Runs)-1]
 	}
+	seen.Unfinished = pending.List(records)
 	if by, ok := errors.AsType[*state.LockedError](o.locked(ctx, there)); ok {
 		command, started := by.Holder.Command, by.Holder.Since // A run on another machine can have its own journal.
 		if found && !last.Finished() {
 			command, started = last.Command, last.Started
 		}
+		seen.Unfinished = slices.DeleteFunc(seen.Unfinished, func(op pending.Operation) bool { return op.Kind == pending.StoppedRollout && !last.Finished() })
 		seen.UnfinishedRun = fmt.Sprintf("%q is still running (started %s by %s@%s, PID %d)", "clusterctl "+command, started.Format("2006-01-02 15:04:05"), by.Holder.User, by.Holder.Machine, by.Holder.PID)
 		return nil
 	}
 	if !found {
 		return nil
 	}
-	switch seen.Rollout = o.pendingRollout(last); {
+	seen.Rollout = o.pendingRollout(last)
+	if run, paused := records.Pause(); paused && last.Result == state.Done {
+		op, _ := pending.Find(seen.Unfinished, pending.PausedUpgrade)
+		seen.Rollout = &status.Rollout{State: status.Paused, After: run.Rollout.PauseAfter, Resume: string(op.Resume)}
+	}
+	switch {
 	case last.Result != state.Done:
 		seen.UnfinishedRun, seen.Interrupted = o.unfinished(last), last.Result != state.Failed
 	case last.Command == "up":

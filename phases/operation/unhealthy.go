@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/phases/check"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/remedy"
@@ -25,6 +26,7 @@ type repairStep struct {
 // ReplaceUnhealthy replaces the workers whose machine is gone or whose Node has not been Ready for the given time, one at
 // a time. It returns a nil result if there is none.
 func (o *Operation) ReplaceUnhealthy(ctx context.Context, notReadyFor time.Duration) (*Result, error) {
+	defer o.as(pending.Replace)()
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
@@ -70,7 +72,7 @@ func (o *Operation) repair(ctx context.Context, diagnose func() (diagnosis, erro
 	if begun, err := o.State.Replacement(); err != nil || !begun.Unhealthy {
 		return result, err
 	}
-	return result, o.State.FinishReplacement()
+	return result, o.finishReplacement(ctx)
 }
 
 // diagnose plans like up and finds the workers with a problem. It returns an error if a repair is due but not safe.

@@ -174,6 +174,9 @@ func TestReplaceUnhealthySparesAWorkerThatRecoversDuringThePrompt(t *testing.T) 
 	var runs []string
 	failure := errNo
 	replace := func(run *Operation, _ context.Context) (*Result, error) {
+		if err := run.saveProgress(); err != nil {
+			return nil, err
+		}
 		runs = append(runs, fmt.Sprint(run.Replace.Host, " in ", run.Spec.Spec.Provider.AWS.NewZones[run.Replace.Host], " without ", run.Replace.repair.skip))
 		return &Result{}, failure
 	}

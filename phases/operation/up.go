@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,10 @@ import (
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/gate"
 	"clusterctl/phases/lock"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/standby"
 	"clusterctl/phases/teardown"
 	"clusterctl/pki"
@@ -75,10 +78,16 @@ func (o *Operation) carryOut(ctx context.Context, v View, do func(*lockedRun, co
 		}
 	}
 	there, options := v.firstLock()
+	o.pause = o.pauseOf(v)
+	defer func() { o.pause = "" }()
 	err = o.exclusivelyWith(ctx, there, options, func(ctx context.Context, r *lockedRun) (err error) {
 		to := r.screen()
 		defer to.close()
-		if err := errors.Join(r.State.Accept(), v.Prepared.Found(r.State)); err != nil {
+		again := v // The provider's changes precede the second survey, so the table is consulted here too.
+		if found, err := r.judgePending(&again); err != nil || finding.Verdict(found) != nil {
+			return cmp.Or(err, finding.Verdict(found))
+		}
+		if err := errors.Join(r.State.Accept(), v.Prepared.Found(r.State), r.saveProgress()); err != nil {
 			return err
 		}
 		if err := r.pauseScaling(ctx, v, to); err != nil {
@@ -218,6 +227,11 @@ func (r *lockedRun) settle(ctx context.Context, v *View, e *engine.Env, to event
 	}
 	if err := gate.ExtensionsTrust(ctx, e, to); err != nil {
 		return err
+	}
+	if r.rowOf(v.run) == pending.Up { // All hosts match the spec and are uncordoned, so nothing is left to resume.
+		if err := errors.Join(r.State.FinishReboot(), r.State.FinishReplacement()); err != nil {
+			return err
+		}
 	}
 	return v.Prepared.FinishRotations(r.State)
 }

@@ -27,6 +27,7 @@ type Request struct {
 	IfNeeded  bool          // reboot only hosts whose operating system asks for it
 	Command   string        // shell command to run after the drain; empty: none
 	StartOver bool          // discard the progress of an unfinished run
+	Expired   bool          // that progress is too old to be used
 	Timeout   time.Duration // for a host to boot
 }
 
@@ -83,8 +84,8 @@ func (r *Rollout) Load(ctx context.Context, to event.Sink) (err error) {
 	if r.progress, err = r.State.Reboot(); err != nil {
 		return err
 	}
-	r.discards = !r.StartOver && r.progress.Request != r.digest() && len(r.progress.Hosts) > 0
-	if r.StartOver || r.progress.Request != r.digest() || r.progress.Hosts == nil {
+	r.discards = !r.StartOver && (r.Expired || r.progress.Request != r.digest()) && len(r.progress.Hosts) > 0
+	if r.StartOver || r.Expired || r.progress.Request != r.digest() || r.progress.Hosts == nil {
 		r.progress = state.Reboot{Request: r.digest(), Started: time.Now(), Hosts: map[string]state.HostReboot{}}
 	}
 	var booting []health.Condition
@@ -109,7 +110,9 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 	if len(r.progress.Hosts) > 0 {
 		p.Notes = append(p.Notes, fmt.Sprintf("resuming the rolling reboot that started at %s (--start-over discards its progress)", r.progress.Started.UTC().Format(time.RFC3339)))
 	}
-	if r.discards {
+	if r.discards && r.Expired {
+		p.Notes = append(p.Notes, "starting over, because the progress of the unfinished rolling reboot has expired")
+	} else if r.discards {
 		p.Notes = append(p.Notes, "starting over, because the unfinished rolling reboot used different hosts or options; some hosts might reboot again")
 	}
 	err = fanout.Each(ctx, r.Parallel, hosts, func(i int, h inventory.Host) (err error) {

@@ -51,6 +51,8 @@ type Request struct {
 	DropFormer bool
 	// RestartPods replaces pods that may not trust a new authority of the cluster, as their workloads' strategies say.
 	RestartPods bool
+	// CertificatesOnly reissues the certificates with their present names, and applies no change of the spec.
+	CertificatesOnly bool
 	// Back undoes a rotation that was begun instead.
 	Back bool
 	// AtOnce does not wait for people to have kubeconfigs that trust a new authority of the cluster, nor for tokens to end.

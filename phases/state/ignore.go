@@ -22,7 +22,7 @@ const attributesName = ".gitattributes"
 // committed are the files that may be in Git when the secrets are encrypted, ofProvider what may of
 // provision/cloud's.
 var (
-	committed  = []string{sealedName, readersName, identityName, inventoryName, madeName, journalName}
+	committed  = []string{sealedName, readersName, identityName, inventoryName, madeName, journalName, rebootName, replacementName}
 	ofProvider = []string{"ssh/", "ssh/known_hosts"}
 )
 

@@ -51,8 +51,8 @@ const SpecPlaceholder = "SPEC"
 // ofRun says that the entry is about the run as a whole.
 func (e Entry) ofRun() bool { return e.Phase == "" && e.Host == "" && e.Step == "" }
 
-// Journal is the history of runs, one JSON object a line, only ever appended to. It is for
-// people and decides nothing. It is safe for concurrent use.
+// Journal is the history of runs, one JSON object a line, only ever appended to. Package
+// pending reads the beginnings and ends of runs; the steps are for people. It is safe for concurrent use.
 type Journal struct {
 	// Origin is written with the first entry of a run.
 	Origin Origin
@@ -215,8 +215,9 @@ type Run struct {
 	Result      string    // Done, Failed, Interrupted; empty while Ended is zero
 	Error       string
 	Rollout     Rollout
-	Steps       int   // steps that were written
-	Last        Entry // the last of them
+	Steps       int      // steps that were written
+	Last        Entry    // the last of them
+	Restarted   []string // the hosts on which a step restarted a unit
 }
 
 // Finished says whether the run came to an end by itself.
@@ -224,25 +225,58 @@ func (r Run) Finished() bool { return !r.Ended.IsZero() }
 
 // LastRun gives the run that began last; false when there was none.
 func (j *Journal) LastRun() (Run, bool, error) {
-	var run Run
-	read := j.Read
-	if j.dir.Shared != nil {
-		read = j.readLastShared
+	runs, err := j.RunsFrom(func(Run) bool { return true })
+	if len(runs) == 0 {
+		return Run{}, false, err
 	}
-	err := read(func(e Entry) bool {
-		switch {
-		case e.Result == Started && e.ofRun():
-			run = Run{ID: e.Run, Command: e.Command, Started: e.Time, Rollout: e.Rollout}
-		case e.Run != run.ID || run.ID == "":
-		case e.ofRun():
-			run.Ended, run.Result, run.Error = e.Time, e.Result, e.Error
-		default:
-			run.Steps++
-			run.Last = e
+	return runs[0], true, err
+}
+
+// RunsFrom returns the last run that satisfies a condition and all later ones, or all runs if none does. The oldest is first.
+func (j *Journal) RunsFrom(first func(Run) bool) ([]Run, error) {
+	var runs runList
+	var err error
+	if j.dir.Shared == nil {
+		err = j.Read(runs.add)
+	} else {
+		var names []string
+		names, err = j.sharedRuns()
+		for i := len(names) - 1; i >= 0 && err == nil && !slices.ContainsFunc(runs, first); i-- {
+			var earlier runList
+			err = j.readFiles(names[i:i+1], earlier.add)
+			runs = append(earlier, runs...)
 		}
+	}
+	for i, run := range slices.Backward(runs) {
+		if first(run) {
+			return runs[i:], err
+		}
+	}
+	return runs, err
+}
+
+// runList collects the runs that Begin has written.
+type runList []Run
+
+func (l *runList) add(e Entry) bool {
+	if e.Result == Started && e.ofRun() {
+		*l = append(*l, Run{ID: e.Run, Command: e.Command, Started: e.Time, Rollout: e.Rollout})
 		return true
-	})
-	return run, run.ID != "", err
+	}
+	if len(*l) == 0 {
+		return true
+	}
+	switch run := &(*l)[len(*l)-1]; {
+	case e.Run != run.ID:
+	case e.ofRun():
+		run.Ended, run.Result, run.Error = e.Time, e.Result, e.Error
+	default:
+		run.Steps, run.Last = run.Steps+1, e
+		if strings.HasPrefix(e.Step, "restart ") && e.Host != "" && !slices.Contains(run.Restarted, e.Host) {
+			run.Restarted = append(run.Restarted, e.Host)
+		}
+	}
+	return true
 }
 
 // journalPrefix is where a shared state has the journal: one file a run, so that runs of several
@@ -293,19 +327,6 @@ func (j *Journal) readShared(each func(Entry) bool) error {
 		return err
 	}
 	return j.readFiles(names, each)
-}
-
-// readLastShared reads runs, newest first, until it has read one that Begin wrote.
-func (j *Journal) readLastShared(each func(Entry) bool) error {
-	names, err := j.sharedRuns()
-	found := false
-	for i := len(names) - 1; i >= 0 && err == nil && !found; i-- {
-		err = j.readFiles(names[i:i+1], func(e Entry) bool {
-			found = found || e.Result == Started && e.ofRun()
-			return each(e)
-		})
-	}
-	return err
 }
 
 func (j *Journal) readFiles(names []string, each func(Entry) bool) error {

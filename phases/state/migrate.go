@@ -230,7 +230,7 @@ func (d *Dir) clear() error {
 
 // plainFiles are the files that are copied byte for byte.
 func plainFiles() []string {
-	return slices.DeleteFunc(append(slices.Clone(committed), rebootName, replacementName), func(name string) bool {
+	return slices.DeleteFunc(slices.Clone(committed), func(name string) bool {
 		return name == sealedName || name == readersName || name == journalName
 	})
 }

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
-	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
 )
@@ -51,7 +51,7 @@ func adoptionOf(c *cluster.Model) *Adoption {
 	if a == nil {
 		return nil
 	}
-	out := &Adoption{Stage: a.Stage, Since: a.Since, Remedy: check.CloseAdoption(*a, c.Spec.Path), Message: "the adoption from kubeadm is open"}
+	out := &Adoption{Stage: a.Stage, Since: a.Since, Remedy: pending.CloseAdoption(*a, c.Spec.Path), Message: "the adoption from kubeadm is open"}
 	if a.Stage != state.Converted {
 		out.Message += " and unfinished"
 	}

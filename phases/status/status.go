@@ -29,6 +29,7 @@ import (
 	"clusterctl/phases/gate"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/pending"
 	"clusterctl/pki"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -47,8 +48,9 @@ type Status struct {
 	Kubernetes    string // version in the spec
 	Former        string // version that the control plane emulates, and that the cluster may go back to; empty: none
 	UnfinishedRun string
-	Interrupted   bool      // the unfinished run was stopped from outside, and did not fail
-	Rollout       *Rollout  // nil unless one is paused or stopped
+	Interrupted   bool     // the unfinished run was stopped from outside, and did not fail
+	Rollout       *Rollout // nil unless one is paused or stopped
+	Unfinished    []pending.Operation
 	Adoption      *Adoption // nil unless one is open
 	Verified      time.Time // when the last run ended, an up that saw everything answer; zero: it was another one
 	Unattended    time.Time // until then hosts renew their certificates with nobody there
@@ -193,8 +195,8 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 			s.Unattended = h.CertEnd
 		}
 	}
-	for _, f := range check.OpenRevocations(c.Spec.Path, c.Leaked) {
-		note(f)
+	for _, revocation := range pending.List(pending.Records{Spec: c.Spec.Path, Leaked: c.Leaked}) {
+		note(revocation.Finding())
 	}
 	s.readProofs(c.Spec.Path, note)
 	s.readComponents(c, note)

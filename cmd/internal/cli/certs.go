@@ -30,19 +30,20 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 	var tokens, encryption, drop, pods, back bool
 	var only []string
 	var before model.Duration
-	var atOnce bool
+	var atOnce, certificatesOnly bool
 	cmd := &cobra.Command{
 		Use:   "rotate SPEC",
 		Short: "Rotate certificates, CAs or keys",
 		Long: "Reissues all certificates with new keys and verifies that each component serves its new certificate.\n" +
-			"Components reload certificates without a restart. Pending spec changes are applied too.\n\n" +
+			"Components reload certificates without a restart. Pending spec changes are applied too, except\n" +
+			"with --certificates-only or while an upgrade is paused.\n\n" +
 			"With --ca, --service-account-key or --encryption-key, the command replaces that CA or key in three\n" +
 			"stages: trust the new key, switch to it, then drop the previous key. For the cluster CA, it stops\n" +
 			"after the first stage so that you can distribute new kubeconfigs. Run it again to continue.\n\n" +
 			"To resume an interrupted rotation, run the same command again.",
 		Example: "  clusterctl certs rotate cluster.yaml\n" +
 			"  clusterctl certs rotate cluster.yaml --only apiserver,cp-2\n" +
-			"  clusterctl certs rotate cluster.yaml --before 90d --yes\n" +
+			"  clusterctl certs rotate cluster.yaml --certificates-only --before 90d --yes\n" +
 			"  clusterctl certs rotate cluster.yaml --ca etcd,front-proxy --yes\n" +
 			"  clusterctl certs rotate cluster.yaml --encryption-key\n" +
 			"  clusterctl certs rotate cluster.yaml --ca cluster --restart-pods\n" +
@@ -50,7 +51,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl certs rotate cluster.yaml --service-account-key --drop-previous    # invalidates old tokens",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r := rotation.Request{DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
+			r := rotation.Request{CertificatesOnly: certificatesOnly, DropFormer: drop, AtOnce: atOnce && drop, RestartPods: pods, Back: back, Only: only, Within: time.Duration(before)}
 			if slices.Contains(of, "all") {
 				of = slices.Sorted(maps.Keys(authorities))
 			}
@@ -80,6 +81,9 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 			if len(r.Materials) > 0 && (len(only) > 0 || before > 0) {
 				return usagef("--only and --before cannot be used with --ca, --service-account-key or --encryption-key")
 			}
+			if len(r.Materials) > 0 && certificatesOnly {
+				return usagef("--certificates-only cannot be used with --ca, --service-account-key or --encryption-key")
+			}
 			if back && len(r.Materials) == 0 {
 				return usagef("--rollback requires --ca, --service-account-key or --encryption-key")
 			}
@@ -96,6 +100,7 @@ func newCertsRotateCommand(o *clusterOptions) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringSliceVar(&only, "only", nil, "rotate only the certificates with these `names`, such as apiserver; a host name selects all certificates on that host")
+	cmd.Flags().BoolVar(&certificatesOnly, "certificates-only", false, "reissue the certificates with their current names, and leave pending spec changes unapplied")
 	cmd.Flags().Var(&before, "before", "rotate only certificates that expire within this `duration`, such as 90d (default: all certificates)")
 	cmd.Flags().Lookup("before").DefValue = "" // hides "(default 0s)"
 	cmd.Flags().StringSliceVar(&of, "ca", nil, "`CAs` to rotate: "+strings.Join(slices.Sorted(maps.Keys(authorities)), ", ")+" or \"all\"")
@@ -197,7 +202,9 @@ func newCertsCheckCommand(o *clusterOptions) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if err := view.NewOutput(s.streams.Out, s.format).Certificates(shownCertificates(report)); err != nil {
+				shown := shownCertificates(report)
+				shown.Unfinished, _ = s.Unfinished() // status reports an unreadable journal.
+				if err := view.NewOutput(s.streams.Out, s.format).Certificates(shown); err != nil {
 					return err
 				}
 				return report.Verdict()

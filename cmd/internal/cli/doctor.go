@@ -74,7 +74,7 @@ func (s *session) doctor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Hosts: clocks(found.View), Findings: s.filteredFindings(found.Findings)}
+	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Unfinished: found.View.Unfinished, Hosts: clocks(found.View), Findings: s.filteredFindings(found.Findings)}
 	if err := s.results().Checkup(out); err != nil {
 		return err
 	}

@@ -277,7 +277,7 @@ func shownFindings(findings []finding.Finding) []view.Finding {
 
 // shownPlan is a plan as it is printed.
 func shownPlan(p operation.Plan) view.Plan {
-	out := view.Plan{Cluster: p.Cluster, Impact: shownImpact(p.Impact), Notes: p.Notes, Errors: p.Errors, FullCommand: p.FullCommand}
+	out := view.Plan{Cluster: p.Cluster, Impact: shownImpact(p.Impact), Notes: p.Notes, Unfinished: p.Unfinished, Errors: p.Errors, FullCommand: p.FullCommand}
 	for _, c := range p.Provider {
 		out.Provider = append(out.Provider, view.Change{Verb: view.Verb(c.Verb), Kind: c.Kind, Name: c.Name, Detail: c.Detail})
 	}

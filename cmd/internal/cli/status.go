@@ -41,7 +41,7 @@ func (s *session) status(ctx context.Context) error {
 func shownStatus(s status.Status) view.Status {
 	out := view.Status{
 		At: s.At, Cluster: s.Cluster, KubernetesVersion: s.Kubernetes, UnfinishedRun: s.UnfinishedRun, Former: s.Former, Rollout: s.Rollout,
-		Verified: s.Verified, UnattendedUntil: s.Unattended, Rotations: s.Rotations, Leaked: s.Leaked, Adoption: s.Adoption,
+		Verified: s.Verified, UnattendedUntil: s.Unattended, Rotations: s.Rotations, Leaked: s.Leaked, Adoption: s.Adoption, Unfinished: s.Unfinished,
 	}
 	if !s.Proven.At.IsZero() {
 		out.ProvenRestore = &view.ProvenRestore{Host: s.Proven.Host, At: s.Proven.At.UTC(), Seconds: int(s.Proven.Took.Seconds()), Keys: s.Proven.Keys}

@@ -1,7 +1,10 @@
 package view
 
 import (
+	"slices"
 	"time"
+
+	"clusterctl/phases/pending"
 )
 
 // Certificates is every certificate of a cluster, and what is wrong with them.
@@ -11,6 +14,8 @@ type Certificates struct {
 	Certificates []Certificate `json:"certificates"`
 	Common       []CommonFile  `json:"common"`
 	Findings     []Finding     `json:"findings"`
+	// Unfinished is written only as a metric.
+	Unfinished []pending.Operation `json:"-"`
 }
 
 // Certificate is one that a program or a person has.
@@ -105,6 +110,11 @@ func (c Certificates) gauges() *gauges {
 		}
 	}
 	g.findings("certificate_findings", "Number of certificate findings.", c.Findings)
+	unfinished := g.add("unfinished_operations", "Number of operations that have begun and not ended.")
+	for _, kind := range pending.Kinds() {
+		ofKind := slices.DeleteFunc(slices.Clone(c.Unfinished), func(op pending.Operation) bool { return op.Kind != kind })
+		unfinished(float64(len(ofKind)), "kind", string(kind))
+	}
 	g.add("certificate_check_timestamp_seconds", "Time of the last certificate check.")(float64(c.At.Unix()))
 	return g
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"clusterctl/phases/pending"
 	"clusterctl/provision/remedy"
 )
 
@@ -88,6 +89,8 @@ func Error(w io.Writer, err error, hint remedy.Text) {
 type Checkup struct {
 	At      time.Time `json:"time"` // when it was looked at
 	Cluster string    `json:"cluster"`
+	// Unfinished lists the operations that have begun and not ended.
+	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// UnattendedUntil is as in [Status].
 	UnattendedUntil time.Time   `json:"unattendedUntil,omitzero"`
 	Hosts           []HostClock `json:"hosts"`

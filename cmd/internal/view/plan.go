@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/phases/pending"
 	"clusterctl/provision/remedy"
 )
 
@@ -30,6 +31,8 @@ type Plan struct {
 	Phases   []PhasePlan `json:"phases"`   // in the order of the run; those without steps may be omitted
 	Notes    []string    `json:"notes"`    // what a reader must know, such as what cannot be planned yet
 	Errors   []string    `json:"errors"`   // why up would refuse it, or could not do all of it; text does not show them
+	// Unfinished lists the operations that have begun and not ended.
+	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// Warnings are those of the checks. Only Markdown has them, because the other formats write findings to stderr.
 	Warnings []string `json:"-"`
 	// FullCommand lists the steps that the text only counts. It is empty if no command previews this run.

@@ -1,8 +1,10 @@
 package view
 
 import (
+	"slices"
 	"strings"
 
+	"clusterctl/phases/pending"
 	"clusterctl/phases/status"
 )
 
@@ -25,4 +27,12 @@ func (o Output) lastRun(unfinished string, r *status.Rollout) string {
 		unfinished = outcome + "; to resume the stopped rollout: " + r.Resume
 	}
 	return o.message(palette(o.Color).yellow(label)+" ", oneLine(unfinished))
+}
+
+// otherUnfinished returns the unfinished operations that no other part of the text describes.
+func (s Status) otherUnfinished() []pending.Operation {
+	return slices.DeleteFunc(slices.Clone(s.Unfinished), func(op pending.Operation) bool {
+		isLastRun := s.Rollout != nil && s.Rollout.Resume == string(op.Resume) && op.Abandon == ""
+		return isLastRun || op.Kind == pending.Rotation || op.Kind == pending.Revocation || op.Kind.Code() == pending.OpenAdoption.Code()
+	})
 }

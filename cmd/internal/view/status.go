@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"clusterctl/phases/pending"
 	"clusterctl/phases/status"
 	"clusterctl/provision/remedy"
 )
@@ -24,6 +25,8 @@ type Status struct {
 	UnattendedUntil   time.Time `json:"unattendedUntil,omitzero"` // hosts renew their certificates until then, with nobody there
 	// Rollout is set if the last run is a rollout that was paused or stopped.
 	Rollout *status.Rollout `json:"rollout,omitempty"`
+	// Unfinished lists the operations that have begun and not ended.
+	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// Adoption is set until an adoption from kubeadm is finalized or rolled back.
 	Adoption *status.Adoption `json:"adoption,omitempty"`
 	// Rotations are of keys that were begun and not ended: the former one is trusted, too.
@@ -146,6 +149,10 @@ func (o Output) statusText(s Status) string {
 	paint := palette(o.Color)
 	var b strings.Builder
 	b.WriteString(o.lastRun(s.UnfinishedRun, s.Rollout))
+	unfinished := s.otherUnfinished()
+	for _, op := range unfinished {
+		b.WriteString(o.message(paint.yellow("unfinished:")+" ", oneLine(op.Text())))
+	}
 	fmt.Fprintf(&b, "%s Kubernetes %s\n", paint.bold("Cluster "+oneLine(s.Cluster)+":"), oneLine(s.KubernetesVersion))
 	if s.Former != "" {
 		b.WriteString(soaks(s.Former))
@@ -187,6 +194,9 @@ func (o Output) statusText(s Status) string {
 		}
 		if s.Rollout != nil && s.UnfinishedRun == "" {
 			others = append(others, "a paused rollout")
+		}
+		if len(unfinished) > 0 {
+			others = append(others, plural(len(unfinished), "unfinished operation"))
 		}
 		summary := paint.green("No problems.")
 		if len(others) > 0 {

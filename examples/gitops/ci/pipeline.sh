@@ -124,7 +124,7 @@ up)
   ;;
 drift) clusterctl plan clusters/ --detailed-exitcode -o markdown >plan.md ;;
 backup) for_each_spec clusterctl etcd backup --prune ;;
-rotate) for_each_spec retry certs rotate --yes ;;
+rotate) for_each_spec retry certs rotate --certificates-only --yes ;;
 repair) for_each_spec retry replace --unhealthy --yes ;;
 audit) for_each_spec clusterctl audit --ignore ci/audit-ignore.yaml ;;
 save-state) save_state ;;

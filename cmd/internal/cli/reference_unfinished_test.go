@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"testing"
+
+	"clusterctl/phases/pending"
+)
+
+func unfinishedReference(_ *testing.T, p *referencePage) {
+	p.paragraphs("# Unfinished operations",
+		"`status`, `doctor` and `plan` show each operation that has begun and not ended. Their JSON has the list `unfinished`. Each entry has\n"+
+			"`kind`, `message` and the command `resume`, and if they apply, `since`, `hosts` and the command `abandon`.\n"+
+			"`certs check -o prometheus` counts them in `clusterctl_unfinished_operations`.",
+		"## Commands during an unfinished operation",
+		"With *allow* and *warn*, the command runs and the operation stays unfinished. With *continue*, the command continues or ends it.\n"+
+			"With *refuse*, the command exits with 3 before its first change. The row of `up` also applies to `upgrade`, and that of `--ca` to the other keys.")
+	columns, codes := []string{"Command"}, []string{"Code of the finding"}
+	for _, kind := range pending.Kinds() {
+		columns, codes = append(columns, inlineCode(string(kind))), append(codes, inlineCode(kind.Code()))
+	}
+	p.table(columns...)
+	for _, row := range pending.Table() {
+		cells := []string{inlineCode(string(row.Command))}
+		for _, rule := range row.Rules {
+			cells = append(cells, string(rule))
+		}
+		p.row(cells...)
+	}
+	p.row(codes...)
+	p.paragraphs("The refusal of `reboot` during a restore has the code `reboot-restore`.",
+		"## During a paused upgrade",
+		"An upgrade is paused after `--pause-after`, and after `--control-plane-only` or `--workers` has left workers at their version.",
+		"- `certs rotate` acts as with `--certificates-only`.\n"+
+			"- `replace` installs the spec's version on its host, and leaves the other workers unchanged. If the control plane is not fully upgraded,\n"+
+			"  it refuses to replace a worker. For another host, it warns and upgrades the control plane.\n"+
+			"- Revocations, recoveries and restores apply the spec to all hosts, and warn of that before they prompt.",
+		"## Other records",
+		"A stopped run can also leave a [change on trial](../guides/host-tests.md), a [wait for workloads](../guides/rollouts.md#wait-for-workloads)\n"+
+			"or paused autoscaling. These block no command: the next run that disrupts hosts ends them.\n"+
+			"An unfinished `state migrate` blocks every other command that needs the state.")
+}

@@ -1,0 +1,64 @@
+package phases
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"clusterctl/components"
+	"clusterctl/components/linux"
+	"clusterctl/components/renewal"
+	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
+	"clusterctl/pki"
+)
+
+// Certificates is the runbook that replaces the certificates on the hosts and nothing else. The components reload them.
+func Certificates() []engine.Phase {
+	return []engine.Phase{{Name: "certificates", Doc: "replace the certificates and their renewal schedule", Waves: certificateWaves}}
+}
+
+// certificateWaves follows the state and not the spec, which may add or remove components.
+func certificateWaves(c *cluster.Model) ([]engine.Wave, error) {
+	var all []resource.Resource
+	for _, h := range c.InScope(c.Inventory.Hosts) {
+		n := c.Node(h)
+		identity, err := linux.Identity(n.Claim(), h.Name) // It makes the host reject older copies of the state.
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, identity)
+		for name := range installedLeaves(c, h.Name) {
+			file, err := n.LeafFile(name)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, file)
+		}
+		schedule, err := renewal.Schedule(n, installedLeaves(c, h.Name))
+		if err != nil {
+			return nil, err
+		}
+		if hasFile(c, h.Name, renewal.StorePath) {
+			all = append(all, schedule...)
+		}
+	}
+	return []engine.Wave{{Resources: all}}, nil
+}
+
+// hasFile is true for every file before the survey, so that all are observed.
+func hasFile(c *cluster.Model, host, path string) bool {
+	return c.Facts == nil || c.Facts[resource.File{Host: host, Path: path}.Key()].Exists
+}
+
+// installedLeaves leaves out the certificates that a paused or failed run has stored, but not yet installed.
+func installedLeaves(c *cluster.Model, host string) iter.Seq2[string, pki.Leaf] {
+	return func(yield func(string, pki.Leaf) bool) {
+		for _, name := range slices.Sorted(maps.Keys(components.Certificates)) {
+			if leaf, issued := c.Secrets.Leaf(host, name); issued && hasFile(c, host, components.Certificates[name].Path) && !yield(name, leaf) {
+				return
+			}
+		}
+	}
+}
