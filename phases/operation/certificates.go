@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"clusterctl/phases/access"
 	"clusterctl/phases/certs"
-	"clusterctl/phases/check"
 	"clusterctl/phases/health"
 	"clusterctl/phases/inputs"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/status"
 	"clusterctl/phases/survey"
 	"clusterctl/provision/host"
@@ -29,7 +30,9 @@ func (o *Operation) Certificates(ctx context.Context, warn time.Duration) (certs
 		return certs.Report{}, err
 	}
 	report, err := look(ctx)
-	report.Findings = append(check.OpenRevocations(o.Spec.Path, id.Leaked), report.Findings...)
+	for _, revocation := range pending.List(pending.Records{Spec: o.Spec.Path, Leaked: id.Leaked}) {
+		report.Findings = slices.Insert(report.Findings, 0, revocation.Finding())
+	}
 	return report, err
 }
 
