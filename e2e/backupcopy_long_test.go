@@ -28,6 +28,8 @@ func TestBackupCopy(t *testing.T) {
 	c.ImportImage(t, "e2e-copy-cp-1")
 	c.Kubectl(t, "apply", "-f", harness.Manifest(t, "extract.yaml"))
 	c.Kubectl(t, "-n", "orders", "rollout", "status", "deployment/web", "--timeout=180s")
+	applySettings(t, c, `, "debug": "1"`)
+	c.Kubectl(t, "-n", "orders", "create", "configmap", "odd", "--from-literal=kept=\x7f\u0085")
 	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0)
 	c.Run(t, []harness.Scenario{
 		{Name: "KubectlOnlyReads", Run: kubectlReadsABackup},
@@ -78,13 +80,30 @@ func extractRecoversANamespace(t *testing.T, c *harness.Cluster) {
 	c.Kubectl(t, "wait", "--for=jsonpath={.status.phase}=Released", "pv/orders", "--timeout=180s")
 
 	c.Kubectl(t, "patch", "pv", "orders", "--type=json", "--patch", result.Volumes[0].Patch)
-	c.Kubectl(t, "apply", "--server-side", "-f", path)
+	c.CLI(t, "etcd", "import", c.Spec, path).Exits(t, 0)
+	c.CLI(t, "etcd", "import", c.Spec, path).Exits(t, 0)
 
 	c.Kubectl(t, "-n", "orders", "rollout", "status", "deployment/web", "--timeout=180s")
 	c.CLI(t, "kubectl", c.Spec, "--", "-n", "orders", "exec", "deployment/web", "--", "/testpod", "read", "/data/count").Exits(t, 0).Says(t, "42")
 	c.CLI(t, "kubectl", c.Spec, "--", "-n", "orders", "get", "secret/login", "-o", "yaml").Exits(t, 0).Says(t, "c3dvcmRmaXNo")
 	c.Kubectl(t, "get", "configmap", "later")
+	values := func() string {
+		return c.Kubectl(t, "-n", "orders", "get", "--allow-missing-template-keys", "cm/odd", "cm/ssa-true", "cm/ssa-false", "-o", "jsonpath={range .items[*]}[{.data.kept}{.data.debug}]{end}")
+	}
+	imported := values()
+	applySettings(t, c, "")
+	if edited := values(); imported != "[\x7f\u0085][11][11]" || edited != "[\x7f\u0085][1][1]" {
+		t.Errorf("the values are %q after the import, and %q after a field was removed", imported, edited)
+	}
 	c.Kubectl(t, "apply", "-f", path) // client-side, and on existing objects
+}
+
+// applySettings applies one ConfigMap on the server side and one on the client side.
+func applySettings(t *testing.T, c *harness.Cluster, more string) {
+	for _, ssa := range []string{"true", "false"} {
+		harness.Command{Args: []string{"kubectl", c.Spec, "--", "-n", "orders", "apply", "--server-side=" + ssa, "--field-manager=chart", "-f", "-"},
+			Stdin: `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "ssa-` + ssa + `"}, "data": {"kept": "1"` + more + `}}`}.Run(t).Exits(t, 0)
+	}
 }
 
 func rehearsalNamesARemovedAPI(t *testing.T, c *harness.Cluster) {

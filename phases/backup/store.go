@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/components/offsite"
 	"clusterctl/phases/state"
+	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -162,7 +163,18 @@ func (s Store) rankCopies(of owner) ([]Kept, error) {
 const Latest = "latest"
 
 // UnpackState brings back the state from beside the backup, where it is lost.
-func (s Store) UnpackState(from string) error {
+func (s Store) UnpackState(from string) error { return s.withPackedState(from, s.State.Unpack) }
+
+// PackedSecrets returns the keys that UnpackState would store, or nil.
+func (s Store) PackedSecrets(from string) (keys *pki.Secrets, err error) {
+	err = s.withPackedState(from, func(sealed []byte) (err error) {
+		keys, err = s.State.PackedSecrets(sealed)
+		return err
+	})
+	return keys, err
+}
+
+func (s Store) withPackedState(from string, use func(sealed []byte) error) error {
 	_, found, err := s.State.Secrets() // the directory may hold backups alone
 	if found && !s.State.Unpacked() || err != nil {
 		return err
@@ -172,7 +184,7 @@ func (s Store) UnpackState(from string) error {
 		return nil
 	}
 	if err == nil {
-		err = s.State.Unpack(sealed)
+		err = use(sealed)
 	}
 	if _, locked := errors.AsType[*state.SealedError](err); locked {
 		return remedy.With(fmt.Errorf("cannot open %s, the cluster state that was saved with the backup: %w", from+state.PackedSuffix, err), "set CLUSTERCTL_AGE_IDENTITY to an age private key (or key file) that matches a public key in spec.state.ageRecipients")

@@ -38,7 +38,7 @@ func clean(u *object) {
 	delete(u.Object, "status")
 	remove(u, "metadata", "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds",
 		"managedFields", "ownerReferences", "selfLink")
-	remove(u, "metadata.annotations", corev1.LastAppliedConfigAnnotation, corev1.ServiceAccountUIDKey, "deployment.kubernetes.io/revision", appsv1.DeprecatedTemplateGeneration,
+	remove(u, "metadata.annotations", corev1.ServiceAccountUIDKey, "deployment.kubernetes.io/revision", appsv1.DeprecatedTemplateGeneration,
 		volume.AnnBindCompleted, volume.AnnBoundByController, volume.AnnSelectedNode, volume.AnnStorageProvisioner, volume.AnnBetaStorageProvisioner)
 	u.SetFinalizers(slices.DeleteFunc(u.GetFinalizers(), func(name string) bool {
 		return strings.Contains(name, "kubernetes.io/") || name == metav1.FinalizerDeleteDependents || name == metav1.FinalizerOrphanDependents
@@ -48,8 +48,8 @@ func clean(u *object) {
 	}
 }
 
-// cleanService removes allocated addresses and ports, which another Service may have by now.
-func cleanService(u *object) {
+// cleanService removes allocated addresses and ports, which another Service may have by now. It returns the node ports.
+func cleanService(u *object) (nodePorts []string) {
 	if text(u, "spec", "clusterIP") != corev1.ClusterIPNone && !requested(u, "f:clusterIPs") {
 		removeAssigned(u, "clusterIP", "clusterIPs")
 	}
@@ -58,10 +58,12 @@ func cleanService(u *object) {
 	ports, _ := field.([]any)
 	for _, item := range ports {
 		port, _ := item.(map[string]any)
-		if !requested(u, "f:ports", fmt.Sprintf(`k:{"port":%v,"protocol":%q}`, port["port"], port["protocol"]), "f:nodePort") {
+		if port["nodePort"] != nil && !requested(u, "f:ports", fmt.Sprintf(`k:{"port":%v,"protocol":%q}`, port["port"], port["protocol"]), "f:nodePort") {
+			nodePorts = append(nodePorts, fmt.Sprint(port["nodePort"]))
 			delete(port, "nodePort")
 		}
 	}
+	return nodePorts
 }
 
 // cleanJob removes the generated selector, which contains the Job's UID.

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/yaml"
 
 	"clusterctl/phases/backup"
 	"clusterctl/phases/replica"
@@ -79,8 +79,9 @@ func Manifests(ctx context.Context, from *replica.Replica, s Selection) ([]byte,
 	r.Notes, r.Volumes = notes(objects), rebind(objects, volumes)
 	var stream bytes.Buffer
 	for _, u := range objects {
+		managers := u.GetManagedFields()
 		clean(u)
-		document, err := yaml.Marshal(u.Object)
+		document, err := encode(u, managers)
 		if err != nil {
 			return nil, r, fmt.Errorf("cannot encode %s: %w", entry(u, ""), err)
 		}
@@ -113,8 +114,12 @@ func notes(objects []*object) (out []string) {
 		switch kind := kindOf(u); {
 		case u.GetDeletionTimestamp() != nil:
 			out = append(out, fmt.Sprintf("%s was already being deleted, so an earlier backup might be more complete", entry(u, "")))
-		case kind == "CustomResourceDefinition.apiextensions.k8s.io":
-			out = append(out, fmt.Sprintf("kubectl accepts objects of %s only after the definition is established, so the file might have to be applied twice", u.GetName()))
+		case kind == "Job.batch":
+			out = append(out, fmt.Sprintf("%s starts again from the beginning when it is created", entry(u, "")))
+		case kind == "Service":
+			if ports := cleanService(u.DeepCopy()); len(ports) > 0 {
+				out = append(out, fmt.Sprintf("%s gets new node ports in place of %s", entry(u, ""), strings.Join(ports, ", ")))
+			}
 		case kind == "PersistentVolume" && !retained(u):
 			out = append(out, fmt.Sprintf("%s is written with the reclaim policy Retain, so that applying it cannot delete data", entry(u, "")))
 		}

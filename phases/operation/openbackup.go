@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 
 	"clusterctl/components/bundle"
 	"clusterctl/components/release"
 	"clusterctl/phases/backup"
+	"clusterctl/phases/engine"
+	"clusterctl/phases/extract"
 	"clusterctl/phases/replica"
+	"clusterctl/provision/host"
+	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
 
@@ -52,7 +57,11 @@ func (o *Operation) indexBackup(ctx context.Context, source BackupSource) (*back
 	if err != nil {
 		return nil, err
 	}
-	if err := o.unpackState(from); err != nil {
+	keys, err := o.backups().PackedSecrets(from)
+	if err == nil && keys == nil {
+		keys, err = o.keys()
+	}
+	if err != nil {
 		return nil, err
 	}
 	kept, err := o.choose(ctx, from)
@@ -62,7 +71,7 @@ func (o *Operation) indexBackup(ctx context.Context, source BackupSource) (*back
 	if err := o.backups().VerifyToOpen(kept, source.Database); err != nil {
 		return nil, err
 	}
-	return o.index(kept)
+	return o.backups().Index(kept, keys)
 }
 
 func (o *Operation) index(kept backup.Kept) (*backup.Index, error) {
@@ -98,4 +107,30 @@ func (o *Operation) bundleToRead(kept backup.Kept) (*bundle.Bundle, error) {
 		first = cmp.Or(first, err)
 	}
 	return nil, first
+}
+
+// ImportObjects creates the objects of a file that "etcd extract" wrote, and returns their number. It continues after a failed one.
+func (o *Operation) ImportObjects(ctx context.Context, path string) (int, error) {
+	text, err := spec.ReadFile(path, spec.MaxDataSize)
+	if err != nil {
+		return 0, err
+	}
+	objects, err := extract.Decode(text)
+	if err != nil {
+		return 0, remedy.Refuse("%s: %v", path, err)
+	}
+	if _, err := o.keys(); err != nil {
+		return 0, err
+	}
+	return len(objects), o.withCluster(ctx, func(e *engine.Env) (failed error) {
+		for _, u := range objects {
+			if err := e.Kube.Import(ctx, u); err != nil {
+				failed = errors.Join(failed, fmt.Errorf("cannot import %s %s: %w", u.GetKind(), u.GetName(), err))
+			}
+			if ctx.Err() != nil || host.IsTransport(failed) {
+				break
+			}
+		}
+		return cmp.Or(failed, ctx.Err())
+	})
 }

@@ -92,17 +92,9 @@ func (d *Dir) Accept() error {
 // Unpack stores what Pack returned, where there is no state or one that is Unpacked. Without a private key that opens it
 // the error is a *SealedError.
 func (d *Dir) Unpack(sealed []byte) error {
-	text, err := d.Sealed.open(sealed)
+	all, keys, err := d.openPacked(sealed)
 	if err != nil {
 		return err
-	}
-	var all packed
-	if err := json.Unmarshal(text, &all); err != nil {
-		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
-	}
-	keys, err := pki.Decode(all.Secrets)
-	if err != nil {
-		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
 	if err := d.make(); err != nil {
 		return err
@@ -125,4 +117,24 @@ func (d *Dir) Unpack(sealed []byte) error {
 		}
 	}
 	return d.SaveSecrets(keys) // last: with them there is a state
+}
+
+// PackedSecrets returns the keys in what Pack returned, and stores nothing.
+func (d *Dir) PackedSecrets(sealed []byte) (*pki.Secrets, error) {
+	_, keys, err := d.openPacked(sealed)
+	return keys, err
+}
+
+func (d *Dir) openPacked(sealed []byte) (all packed, keys *pki.Secrets, err error) {
+	text, err := d.Sealed.open(sealed)
+	if err != nil {
+		return all, nil, err
+	}
+	if err = json.Unmarshal(text, &all); err == nil {
+		keys, err = pki.Decode(all.Secrets)
+	}
+	if err != nil {
+		return all, nil, fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
+	}
+	return all, keys, nil
 }

@@ -16,7 +16,7 @@ import (
 
 func newEtcdCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{Use: "etcd", Short: "Inspect, back up and restore etcd"}
-	cmd.AddCommand(newEtcdStatusCommand(o), newEtcdBackupCommand(o), newEtcdBackupsCommand(o), newEtcdExtractCommand(o), newEtcdRestoreCommand(o), newEtcdDefragCommand(o))
+	cmd.AddCommand(newEtcdStatusCommand(o), newEtcdBackupCommand(o), newEtcdBackupsCommand(o), newEtcdExtractCommand(o), newEtcdImportCommand(o), newEtcdRestoreCommand(o), newEtcdDefragCommand(o))
 	return cmd
 }
 

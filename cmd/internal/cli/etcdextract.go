@@ -24,7 +24,7 @@ func newEtcdExtractCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "extract SPEC --from BACKUP --to FILE",
 		Short: "Write objects from a backup as manifests",
-		Long: "Writes namespaces, kinds or single objects from a backup to a file for \"kubectl apply\". Does not\n" +
+		Long: "Writes namespaces, kinds or single objects from a backup to a file for \"etcd import\". Does not\n" +
 			"change the cluster, and works while it is down. Requires Linux.\n\n" +
 			"Leaves out server-set fields, owner references, and objects that an extracted owner or Kubernetes\n" +
 			"creates again. Secrets are decrypted, so only you can read the file. Exits with 1 if a selected\n" +
@@ -85,4 +85,27 @@ func (s *session) extract(ctx context.Context, source operation.BackupSource, se
 		out := view.Extracted{Cluster: s.Spec.Metadata.Name, Path: to, Spec: s.Spec.Path, Result: result}
 		return errors.Join(view.NewOutput(s.streams.Out, s.format).Extracted(out), result.Verdict())
 	})
+}
+
+func newEtcdImportCommand(o *clusterOptions) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "import SPEC FILE",
+		Short: "Create the objects that were extracted from a backup",
+		Long: "Creates the objects in a file from \"etcd extract\" with their original field managers, so that Helm,\n" +
+			"add-ons and \"kubectl apply\" can still remove their fields. An existing object gains the missing\n" +
+			"fields. If one of its fields has another value, it stays unchanged and the command exits with 1.",
+		Example: "  clusterctl etcd import cluster.yaml shop.yaml",
+		Args:    cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return o.on(args[0], func(s *session) error {
+				count, err := s.ImportObjects(cmd.Context(), args[1])
+				if err != nil {
+					return err
+				}
+				return s.results().ImportedObjects(count)
+			})
+		},
+	}
+	o.addFlags(cmd)
+	return cmd
 }

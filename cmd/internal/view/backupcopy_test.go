@@ -35,7 +35,7 @@ func TestExtractOutputQuotesItsCommands(t *testing.T) {
 	var b strings.Builder
 	err := NewOutput(&b, Text).Extracted(Extracted{Spec: "dev.yaml", Path: "my shop.yaml", Result: extract.Result{Volumes: []extract.Volume{
 		{Name: "a", Namespace: "shop", Claim: "data", Retained: true, Patch: `[{"op":"remove"}]`}, {Name: "b", Namespace: "shop", Claim: "cache"}}}})
-	for _, want := range []string{`clusterctl kubectl dev.yaml -- apply --server-side -f "my shop.yaml"`, `-- patch pv a --type=json --patch '[{"op":"remove"}]'`,
+	for _, want := range []string{`clusterctl etcd import dev.yaml "my shop.yaml"`, `-- patch pv a --type=json --patch '[{"op":"remove"}]'`,
 		"shop/cache gets a new, empty volume", "extract the volume and its claim first, with --object ns/shop,pv/b,pvc/cache"} {
 		if err != nil || !strings.Contains(b.String(), want) {
 			t.Errorf("%v: no %q in:\n%s", err, want, &b)

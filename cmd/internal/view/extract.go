@@ -29,6 +29,15 @@ func (o Output) Extracted(e Extracted) error {
 	return o.write(answer, func() string { return o.extractedText(e) })
 }
 
+// ImportedObjects writes the result of "etcd import".
+func (o Output) ImportedObjects(count int) error {
+	answer := struct {
+		Schema  string `json:"schema"`
+		Objects int    `json:"objects"`
+	}{schema, count}
+	return o.write(answer, func() string { return fmt.Sprintf("Imported objects: %d\n", count) })
+}
+
 func (o Output) extractedText(e Extracted) string {
 	var b strings.Builder
 	b.WriteString(o.table([]string{"KIND", "OBJECTS", "LEFT OUT BECAUSE"}, countByKind(slices.Concat(e.Objects, e.Omitted))) + "\n")
@@ -40,7 +49,7 @@ func (o Output) extractedText(e Extracted) string {
 	}
 	word := func(text string) string { return remedy.Word(oneLine(text)) }
 	fmt.Fprintf(&b, "Wrote %s. The cluster is unchanged. %s\n", oneLine(e.Path),
-		remedy.Textf("To create the objects:\n  clusterctl kubectl %s -- apply --server-side -f %s", word(e.Spec), word(e.Path)))
+		remedy.Textf("To create the objects:\n  clusterctl etcd import %s %s", word(e.Spec), word(e.Path)))
 	for _, v := range e.Volumes {
 		claim, again := oneLine(v.Namespace+"/"+v.Claim), remedy.Textf("extract the volume and its claim first, with --object %s", word("ns/"+v.Namespace+",pv/"+v.Name+",pvc/"+v.Claim))
 		if !v.Retained {
