@@ -25,6 +25,7 @@ type Salvage struct {
 	ServiceAccount Secret
 	Encryption     []EncryptionKey // the first one writes
 	Leaves         []SalvagedLeaf
+	Outdated       *Secrets // an earlier state of the same cluster; may be nil
 }
 
 // SalvagedLeaf is a certificate followed by its pre-issued successors, each in the form of Leaf.Bundle.
@@ -42,6 +43,14 @@ func (s *Secrets) Recover(from Salvage) error {
 	}
 	s.Import(Imported{ServiceAccount: account, Encryption: from.Encryption})
 	s.uid, s.turns = from.ClusterUID, from.Turns+1
+	if old := from.Outdated; old != nil {
+		s.etcdToken = old.etcdToken
+		for _, key := range slices.Concat(old.encryption.dropped, old.Encryption()) { // Older backups need them.
+			if !slices.Contains(s.EncryptionNames(), key.Name) {
+				s.encryption.dropped = append(s.encryption.dropped, key)
+			}
+		}
+	}
 	for name := range from.Trusted {
 		if s.authorities[name], err = from.authority(s.Signer(name)); err != nil {
 			return fmt.Errorf("cannot recover the %s: %w", name.Title(), err)
@@ -66,6 +75,10 @@ func (from Salvage) authority(fresh CA) (*generations[CA], error) {
 		if !slices.ContainsFunc(all, func(seen CA) bool { return seen.cert.Equal(ca.cert) }) {
 			all = append(all, ca)
 		}
+	}
+	// A CA that a rotation has begun to replace is not used again, because its key may have leaked.
+	if old := from.Outdated; old != nil && len(all) == 1 && old.Signer(fresh.Name).cert.Equal(all[0].cert) {
+		all[0] = old.Signer(fresh.Name)
 	}
 	signer := slices.IndexFunc(all, func(ca CA) bool { return !ca.Lost() })
 	switch {

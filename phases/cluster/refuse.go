@@ -212,7 +212,7 @@ type OlderError struct {
 
 func (e *OlderError) Error() string {
 	return fmt.Sprintf("the cluster state is outdated: host %s has newer keys (key rotations: %d on the host, %d in the cluster state); %s",
-		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the cluster state saved after the last key rotation"))
+		e.Host, e.Wanted, e.Have, remedy.Text("use a copy of the cluster state saved after the last key rotation; if there is none, update this one from the hosts: clusterctl state recover SPEC"))
 }
 
 // ExitCode is the contract's code for a state that another run has changed.

@@ -64,6 +64,7 @@ type Prepared struct {
 	Cluster  *cluster.Model // provisional, until the run replaces it with the result of Resolve
 	Fresh    bool           // there was no state: this run founds the cluster
 	Issued   []pki.Change   // certificates that were issued, with their reasons
+	outdated *pki.Secrets   // the stored keys, if a recovery replaces them
 	identity state.Identity
 }
 
@@ -77,6 +78,10 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	secrets, found, err := src.State.Secrets()
 	if err != nil {
 		return Prepared{}, err
+	}
+	var outdated *pki.Secrets
+	if found && src.Salvage != nil && secrets.Turns() < src.Salvage.Keys.Turns {
+		outdated, found = secrets, false // The recovered keys replace the outdated ones.
 	}
 	if !found {
 		own, err := ownAll(src.Spec, src.Now)
@@ -194,7 +199,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
 		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked},
 	}, cluster.Snapshot{Bundles: src.Bundles}, src.Request)
-	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id}, err
+	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id, outdated: outdated}, err
 }
 
 // Found stores the keys of a new cluster, before anything is made for it. Of runs that found the same
@@ -203,6 +208,11 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 func (p Prepared) Found(dir *state.Dir) error {
 	if !p.Fresh {
 		return nil
+	}
+	if p.outdated != nil {
+		if err := dir.KeepCopy(p.outdated.Turns()); err != nil {
+			return err
+		}
 	}
 	return dir.SaveSecrets(p.Cluster.Secrets)
 }
@@ -280,6 +290,9 @@ func identity(src Sources, secrets *pki.Secrets) (state.Identity, error) {
 		id.Name = src.Spec.Metadata.Name // a backup brought that of another one
 		if filepath.Base(id.SpecPath) != filepath.Base(src.Spec.File) {
 			id.SpecPath = src.Spec.File
+		}
+		if s := src.Salvage; s != nil {
+			id.EtcdClusterID, id.Format = s.Identity.EtcdClusterID, s.Identity.Format
 		}
 		return id, nil
 	}

@@ -114,7 +114,7 @@ func TestAnOlderStateDoesNotOverruleNewerKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = o.Up(t.Context())
-	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), "use a copy of the cluster state saved after the last key rotation") {
+	if c, ok := errors.AsType[coded](err); !ok || c.ExitCode() != 5 || !strings.Contains(err.Error(), "use a copy of the cluster state saved after the last key rotation; if there is none, update this one from the hosts: clusterctl state recover SPEC") {
 		t.Errorf("error %v, want one with code 5", err)
 	}
 	if done := hosts.Done(); len(done) > 0 {

@@ -13,12 +13,13 @@ import (
 	"clusterctl/phases/rotation"
 	"clusterctl/phases/salvage"
 	"clusterctl/phases/state"
+	"clusterctl/pki"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
 )
 
-// RecoverState rebuilds a lost state from the hosts, and replaces the CAs whose keys no host has. It refuses to run if a
-// state exists, unless that state belongs to an unfinished recovery.
+// RecoverState rebuilds a lost state from the hosts, and replaces the CAs whose keys no host has. An existing state must be
+// outdated, or belong to an unfinished recovery.
 func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error) {
 	defer o.as(pending.RecoverState)()
 	stored, hasKeys, err := o.State.Secrets()
@@ -30,23 +31,28 @@ func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error
 		return nil, err
 	}
 	o.lostWorkers = map[string]bool{} // Workers use neither of these CAs.
-	switch {
-	case !hasKeys || !hasIdentity:
-		if result, err = o.rebuildState(ctx); err != nil {
-			return result, err
-		}
-		if stored, err = o.keys(); err != nil {
-			return result, err
-		}
-	case len(stored.LostAuthorities()) == 0 && !o.repeatsUnfinishedRun():
-		return nil, remedy.Refuse("cluster %s already has a state in %v, which this command never overwrites", o.Spec.Metadata.Name, o.State)
+	if !hasKeys || !hasIdentity {
+		stored = nil
+	}
+	resumes := stored != nil && (len(stored.LostAuthorities()) > 0 || o.repeatsUnfinishedRun())
+	result, err = o.rebuildState(ctx, stored)
+	switch current := errors.Is(err, errCurrentState); {
+	case current && !resumes:
+		return nil, remedy.Refuse("cluster %s already has a state in %v, and %v", o.Spec.Metadata.Name, o.State, err)
+	case err != nil && !current:
+		return result, err
+	}
+	if stored, err = o.keys(); err != nil {
+		return result, err
 	}
 	err = o.rotateTo(ctx, o.rotator(&result), rotation.Request{Materials: stored.LostAuthorities()})
 	return result, cmp.Or(err, o.saveKeys(ctx))
 }
 
-// rebuildState is the run that stores the state and makes the hosts trust the new CAs.
-func (o *Operation) rebuildState(ctx context.Context) (*Result, error) {
+var errCurrentState = errors.New("no host has newer keys of that cluster")
+
+// rebuildState is the run that stores the state and makes the hosts trust the new CAs. stored is nil if the state is lost.
+func (o *Operation) rebuildState(ctx context.Context, stored *pki.Secrets) (*Result, error) {
 	if o.Spec.Spec.Provider.MakesHosts() {
 		changes, err := o.Provider.Preview(ctx, o.Spec)
 		if err == nil && len(absent(changes)) > 0 {
@@ -71,8 +77,16 @@ func (o *Operation) rebuildState(ctx context.Context) (*Result, error) {
 		}
 		return nil, err
 	}
+	if keys := &run.Salvage.Keys; stored != nil {
+		if keys.ClusterUID != stored.ClusterUID() || keys.Turns <= stored.Turns() {
+			return nil, errCurrentState
+		}
+		keys.Outdated = stored
+		run.Salvage.Notes[0] = "the state is outdated; its encryption keys stay available for older backups, and a copy of it is kept in " + o.State.CopyPath(stored.Turns())
+	}
 	run.Question = fmt.Sprintf("Rebuild the state of cluster %q, and replace the CAs whose keys are lost?", o.Spec.Metadata.Name)
-	run.Notes = append(run.Salvage.Notes, "further runs switch to any new etcd and front-proxy CAs, and restart the control plane again")
+	run.Notes = append(run.Salvage.Notes, "further runs switch to any new etcd and front-proxy CAs, and restart the control plane again",
+		string(remedy.Textf("afterwards, take a backup: clusterctl etcd backup %s", o.Spec.Path)))
 	return o.Reconcile(ctx, run)
 }
 

@@ -11,12 +11,13 @@ import (
 func newStateRecoverCommand(o *clusterOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover SPEC",
-		Short: "Rebuild a lost cluster state from the hosts",
+		Short: "Rebuild a lost or outdated cluster state from the hosts",
 		Long: "Reads the cluster's identity, keys and certificates from its hosts over SSH. No host has the keys of\n" +
 			"the etcd CA and the front-proxy CA, so the command replaces both with rolling restarts. Existing\n" +
 			"kubeconfigs keep working. All control-plane and etcd hosts must be reachable.\n\n" +
 			"It cannot recover a cloud's Pulumi state, generated SSH keys, the run history or local backups.\n\n" +
-			"The command refuses to run if a state exists. To resume after an interruption, run it again.",
+			"An existing state is updated only if the hosts have newer keys. The command keeps a copy of it.\n" +
+			"To resume after an interruption, run it again.",
 		Example: "  clusterctl state recover cluster.yaml",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
