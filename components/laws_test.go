@@ -268,8 +268,8 @@ func TestNoHostDependsOnTheFirstControlPlane(t *testing.T) {
 	address := regexp.MustCompile(`\b192\.0\.2\.11\b`)
 	for _, n := range nodes(t, plain())[1:] {
 		for p, f := range files(t, n) {
-			if p == "/etc/kubernetes/balancer.json" {
-				continue // the backends are all API servers
+			if strings.HasSuffix(p, "balancer.json") {
+				continue // the backends are all API servers, or all etcd members
 			}
 			for line := range strings.Lines(string(f.Content)) {
 				list := strings.Contains(line, "ETCD_INITIAL_CLUSTER=") || strings.Contains(line, "--etcd-servers=")

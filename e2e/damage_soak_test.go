@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -107,7 +108,12 @@ var clusterDamage = []damage{
 	}},
 	{name: "StoppedMajority", diagnosis: []string{"etcd has no quorum"}, inflict: onPlanes(2, "systemctl disable --now etcd")},
 	{name: "LostState", diagnosis: []string{"has no state"}, inflict: loseState},
-	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members are lost, restore the newest data: clusterctl etcd restore ", "--from members"}, loss: restoreLoses,
+	{name: "OutdatedState", diagnosis: []string{"the cluster state is outdated"}, inflict: outdateState},
+	{name: "BackupWithAnAlarm", diagnosis: []string{"etcd has no quorum"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
+		s.raise(t, etcdserverpb.AlarmType_CORRUPT, 1)
+		onPlanes(2, loseData)(t, s, target)
+	}},
+	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members are lost, restore the newest data: clusterctl etcd restore ", "--from members"},
 		inflict: onPlanes(2, loseData)},
 	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd has no quorum", "etcd data is missing on every", "--from cp-3:latest"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
 		onPlanes(3, "systemctl start etcd-backup.service")(t, s, target)
@@ -123,6 +129,10 @@ var workerDamage = []damage{
 	// https://github.com/kubernetes/kubernetes/issues/135711
 	{name: "CorruptKubeletCheckpoint", diagnosis: []string{"kubelet is in a crash loop", "its last error was: "},
 		inflict: onTarget("systemctl stop kubelet && echo garbage >/var/lib/kubelet/allocated_pods_state && systemctl start --no-block kubelet")},
+	{name: "DeletedImageLayers", diagnosis: []string{"new pods cannot start"}, inflict: func(t *testing.T, s *damageSite, target string) {
+		s.Shell(t, target, "rm -rf /var/lib/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots/*")
+		s.CLI(t, "replace", s.Spec, target).Says(t, "cannot start pods")
+	}},
 	{name: "TruncatedBinary", diagnosis: []string{"containerd"},
 		inflict: onTarget("systemctl stop containerd && truncate --size 4096 /opt/clusterctl/containerd/*/containerd && systemctl start --no-block containerd")},
 	{name: "FlushedPacketFilter", diagnosis: []string{"differs from the spec"}, inflict: onTarget("nft flush ruleset")},
@@ -207,6 +217,31 @@ func loseState(t *testing.T, s *damageSite, _ string) {
 			if kept := bytes.Contains(s.Secrets(t).Trusted(ca), before.Trusted(ca)); kept != (ca == pki.ClusterCA) {
 				t.Errorf("the previous %s is trusted: %v", ca, kept)
 			}
+		}
+	})
+}
+
+// outdateState returns to the state from before a rotation, as a pipeline does whose runner died before it saved the state.
+func outdateState(t *testing.T, s *damageSite, _ string) {
+	s.Kubectl(t, "create", "secret", "generic", "before-rotation", "--from-literal=key=value")
+	s.CLI(t, "etcd", "backup", s.Spec).Exits(t, 0)
+	earlier := t.TempDir()
+	if err := os.CopyFS(earlier, os.DirFS(s.StateDir())); err != nil {
+		t.Fatal(err)
+	}
+	s.CLI(t, "certs", "rotate", s.Spec, "--encryption-key", "--yes").Exits(t, 0)
+	if err := errors.Join(os.RemoveAll(s.StateDir()), os.CopyFS(s.StateDir(), os.DirFS(earlier))); err != nil {
+		t.Fatal(err)
+	}
+	s.CLI(t, "state", "recover", s.Spec).Exits(t, 3).Says(t, "a copy of it is kept in ", "afterwards, take a backup: clusterctl etcd backup ")
+	before := s.Secrets(t)
+	t.Cleanup(func() {
+		after := s.Secrets(t)
+		if !slices.Contains(after.EncryptionNames(), before.Encryption()[0].Name) || !bytes.Equal(after.Trusted(pki.EtcdCA), before.Trusted(pki.EtcdCA)) {
+			t.Error("the recovery did not keep the earlier encryption key and the etcd CA")
+		}
+		if copies, _ := filepath.Glob(filepath.Join(s.StateDir(), "outdated-*", "secrets*")); len(copies) != 1 {
+			t.Errorf("the copies of the state are %q", copies)
 		}
 	})
 }

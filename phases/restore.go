@@ -7,6 +7,8 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/gate"
+	"clusterctl/phases/health"
 	"clusterctl/provision/inventory"
 )
 
@@ -18,6 +20,7 @@ func Restore() []engine.Phase {
 	for i := at("bundle"); i <= at("ready"); i++ {
 		up[i].Waves = withoutWorkers(up[i].Waves)
 	}
+	up[at("etcd")].Waves = withoutAlarms(up[at("etcd")].Waves)
 	return slices.Concat(up[at("os"):at("etcd")], []engine.Phase{
 		{Name: "backup", Doc: "stop the control plane and restore the etcd data from the backup", Waves: backupWaves},
 	}, up[at("etcd"):at("ready")+1])
@@ -71,4 +74,19 @@ func backupWaves(c *cluster.Model) ([]engine.Wave, error) {
 		waves = append(waves, engine.Wave{Resources: []resource.Resource{m}})
 	}
 	return append(waves, engine.Wave{Resources: data}), nil
+}
+
+// withoutAlarms clears the alarms that the restored members inherit from the backup, because they would block all writes.
+func withoutAlarms(waves func(*cluster.Model) ([]engine.Wave, error)) func(*cluster.Model) ([]engine.Wave, error) {
+	return func(c *cluster.Model) ([]engine.Wave, error) {
+		out, err := waves(c)
+		for i, w := range out {
+			if w.Gates != nil {
+				out[i].Gates = func(e *engine.Env, h inventory.Host) []health.Condition {
+					return append([]health.Condition{gate.AlarmsCleared(e, h)}, w.Gates(e, h)...)
+				}
+			}
+		}
+		return out, err
+	}
 }

@@ -50,7 +50,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 	}
 	ca := components.Public(host, components.ClusterCAPath, n.Secrets.Trusted(pki.ClusterCA))
 	args := []string{program.Path, "--config=" + ConfigPath}
-	if BalancesEtcd(n) { // This is a flag, because a running balancer of an earlier version rejects a file with a new field.
+	if SupportsEtcd(n.Binaries) && !n.Inventory.ExternalEtcd { // This is a flag, because a running balancer of an earlier version rejects a file with a new field.
 		args = append(args, "--check-etcd")
 	}
 	unit, err := components.Service{

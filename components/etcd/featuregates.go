@@ -10,8 +10,10 @@ import (
 // startup and after each compaction, unless args set these gates.
 func FeatureGates(args map[string]string, format release.Format) string {
 	gates := args["feature-gates"]
-	for _, name := range []string{"InitialCorruptCheck", "CompactHashCheck"} {
-		if format.CreatedSince(release.Format7) && !strings.Contains(gates, name) {
+	// etcd 3.6 refuses a gate together with the flag that it replaces.
+	for _, gate := range [][2]string{{"InitialCorruptCheck", "experimental-initial-corrupt-check"}, {"CompactHashCheck", "experimental-compact-hash-check-enabled"}} {
+		name := gate[0]
+		if _, hasFlag := args[gate[1]]; !hasFlag && format.CreatedSince(release.Format7) && !strings.Contains(gates, name) {
 			gates = strings.TrimPrefix(gates+","+name+"=true", ",")
 		}
 	}

@@ -10,15 +10,10 @@ import (
 	"time"
 )
 
-var (
-	findingHead = regexp.MustCompile(`^(error|warning)\b`)
-	// fallback matches a clause whose command applies only if the one before it has failed.
-	fallback = regexp.MustCompile(`^(if|or|otherwise|to undo) `)
-	// prompts matches the commands that ask for confirmation.
-	prompts = regexp.MustCompile(`^clusterctl (up|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
-)
+// prompts matches the commands that ask for confirmation.
+var prompts = regexp.MustCompile(`^clusterctl (up|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
 
-// FollowDoctor waits until doctor reports the given texts, and then runs the commands that it prints. The cluster must be
+// FollowDoctor waits until doctor reports the given texts, and then runs its next steps. The cluster must be
 // healthy after two rounds, with an empty plan. It returns the output of doctor and of the commands.
 func (c *Cluster) FollowDoctor(t *testing.T, diagnosis ...string) (transcript string) {
 	t.Helper()
@@ -35,7 +30,7 @@ func (c *Cluster) FollowDoctor(t *testing.T, diagnosis ...string) (transcript st
 			t.Fatalf("the cluster is unhealthy after two rounds:\n%s", transcript)
 		}
 		t.Logf("round %d of the repair", round)
-		transcript += c.follow(t, report.Stdout+report.Stderr)
+		transcript += c.follow(t, report)
 		// Restarted pods and services need a moment before they count as healthy.
 		for settled := time.Now().Add(30 * time.Second); report.Code != 0 && time.Now().Before(settled); {
 			report = c.CLI(t, "doctor", c.Spec)
@@ -45,33 +40,31 @@ func (c *Cluster) FollowDoctor(t *testing.T, diagnosis ...string) (transcript st
 	return transcript
 }
 
-// follow runs each distinct command of a report once, in order and through a shell. It confirms every prompt. Of the
-// warnings, it follows only that of an unfinished run.
-func (c *Cluster) follow(t *testing.T, report string) (transcript string) {
+// follow runs the commands of the next steps in order, through a shell, and confirms every prompt. No step may be refused.
+// If doctor ended without a report, follow runs the first command of its error.
+func (c *Cluster) follow(t *testing.T, report Result) (transcript string) {
 	t.Helper()
-	codes := map[string]int{}
-	var urgent, succeeded bool
-	var clause string
-	for line := range strings.Lines(report) {
-		if head := findingHead.FindString(line); head != "" {
-			urgent, succeeded = head == "error", false
+	_, steps, listed := strings.Cut(report.Stdout, "\nNext steps\n")
+	if !listed {
+		steps = report.Stderr
+	}
+	succeeded := false
+	for line := range strings.Lines(steps) {
+		text := strings.TrimSpace(line)
+		if succeeded && (!listed || strings.Contains(text, "if etcd still has no quorum")) {
+			break
 		}
-		text := strings.TrimPrefix(strings.TrimSpace(line), "-> ")
 		if !strings.HasPrefix(text, "clusterctl ") {
-			clause, urgent = text, urgent || strings.HasPrefix(text, "unfinished run")
-			continue
-		}
-		if !urgent || succeeded && fallback.MatchString(clause) {
 			continue
 		}
 		if prompts.MatchString(text) {
 			text += " --yes"
 		}
-		if _, ran := codes[text]; !ran {
-			r := Command{Program: "sh", Args: []string{"-c", `clusterctl() { exec "$0" "$@"; }; ` + text, Paths.Program}, Env: c.Env}.Run(t)
-			codes[text], transcript = r.Code, transcript+"$ "+text+"\n"+r.Stdout+r.Stderr
+		r := Command{Program: "sh", Args: []string{"-c", `clusterctl() { exec "$0" "$@"; }; ` + text, Paths.Program}, Env: c.Env}.Run(t)
+		succeeded, transcript = r.Code == 0, transcript+"$ "+text+"\n"+r.Stdout+r.Stderr
+		if r.Code == 3 {
+			t.Errorf("a next step was refused:\n%s\n%s", report.Stdout, transcript)
 		}
-		succeeded = codes[text] == 0
 	}
 	return transcript
 }

@@ -58,8 +58,11 @@ func (e *Clients) EtcdEndpoints() ([]etcdapi.Endpoint, etcdapi.Credentials) {
 		if leaf, ok := e.Cluster.Secrets.Leaf(h.Name, pki.APIServerEtcdClient); ok {
 			cred.Cert, cred.Key = leaf.CertPEM, leaf.KeyPEM.Reveal()
 		}
+		if e.Cluster.Hosts[h.Name].Superseded {
+			continue
+		}
 		if handle, err := e.Hosts.Get(h.Name); err == nil && e.Cluster.Hosts[h.Name].Online() && h.SSH.Address != "" {
-			ends = append(ends, etcdapi.Endpoint{Name: h.Name, Dial: handle.Dial, Peer: components.HostPort(h.Address.String(), components.EtcdPeerPort)})
+			ends = append(ends, etcdapi.Endpoint{Name: h.Name, Dial: handle.Dial, ClusterID: e.Cluster.Identity.EtcdClusterID, Peer: components.HostPort(h.Address.String(), components.EtcdPeerPort)})
 		}
 	}
 	return ends, cred
@@ -124,6 +127,12 @@ func (e *Clients) EtcdMember(ctx context.Context, name string) (etcdapi.Status, 
 	ctx, cancel := timescale.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	return etcdapi.Member(ctx, name, dial, cred)
+}
+
+// EtcdStalls reports whether a linearizable request to a member outlasts the context, as it does if the member's disk hangs.
+func (e *Clients) EtcdStalls(ctx context.Context, name string) bool {
+	dial, cred, err := e.EtcdOn(name)
+	return err == nil && errors.Is(etcdapi.Read(ctx, dial, cred), context.DeadlineExceeded)
 }
 
 // EtcdOn is the way to a member, with the credentials of an API server; see EtcdNames.

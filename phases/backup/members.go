@@ -44,8 +44,7 @@ var (
 // but it must read every member of the spec whose machine is not in deleted: the one that is missing could have the latest
 // writes. It reports to skip each member whose data is missing, is damaged, has another lineage or differs from the majority.
 func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, deleted []string, skip func(member string, why error)) (string, error) {
-	keys := e.Cluster.Secrets
-	record := Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: keys.ClusterUID(), Taken: time.Now().UTC(), Encryption: keys.EncryptionNames(), Turns: keys.Turns()}
+	record := newRecord(e)
 	var copies []memberCopy
 	for _, member := range dataHosts(e.Cluster) {
 		if slices.Contains(deleted, member.Name) {
@@ -162,4 +161,35 @@ func copyDatabase(ctx context.Context, h host.Host, to io.Writer) error {
 		_, err = to.Write(sum.Sum(nil))
 	}
 	return err
+}
+
+// StopAndSave stops the etcd member of a superseded host, and saves its database under its own etcd cluster ID. The path is
+// empty if the host has no database.
+func StopAndSave(ctx context.Context, e *access.Clients, dir *state.Dir, member inventory.Host) (string, error) {
+	h, history, err := identifyMember(ctx, e, member)
+	if err != nil {
+		return "", err
+	}
+	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", "systemctl stop etcd.service || ! systemctl is-active etcd.service"}, Root: true}); err != nil {
+		return "", err
+	}
+	record := newRecord(e)
+	b, err := dir.NewBackup(record.Taken.Format("etcd-20060102T150405Z-superseded-") + spec.ShortHostName(member.Name) + ".db")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = b.Cleanup() }() // no effect after Commit
+	if err := copyDatabase(ctx, h, b); errors.Is(err, errNoDatabase) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	data, _ := scan(b.Name()) // A damaged database is saved too.
+	record.ClusterID, record.Revision = history, data.revision
+	return b.Commit(record)
+}
+
+func newRecord(e *access.Clients) Record {
+	keys := e.Cluster.Secrets
+	return Record{Cluster: e.Cluster.Spec.Metadata.Name, ClusterUID: keys.ClusterUID(), Taken: time.Now().UTC(), Encryption: keys.EncryptionNames(), Turns: keys.Turns()}
 }

@@ -8,7 +8,9 @@ import (
 )
 
 // APIHosts returns the hosts through which the Kubernetes API may be reached, in order of preference.
-func (c *Model) APIHosts() []inventory.Host { return append(c.Planes(), c.OutgoingAPIHosts()...) }
+func (c *Model) APIHosts() []inventory.Host {
+	return slices.DeleteFunc(slices.Concat(c.Planes(), c.OutgoingAPIHosts()), func(h inventory.Host) bool { return c.Hosts[h.Name].Superseded })
+}
 
 // OutgoingAPIHosts returns the control-plane hosts that left the spec, as long as no host of the spec has an API server.
 // A restore does not use them, because they serve the data that it replaces.

@@ -19,6 +19,7 @@ type HostStatus struct {
 	Hostname string                // as the kernel reports it
 	Pinning  string                // how the running kubelet pins pods to CPUs and memory
 
+	Superseded     bool // the host was removed or leaves, and has the data of an etcd cluster that a restore has replaced
 	OnTrial        bool // see Model.OnTrial
 	NodeReady      bool // the API reports the node as Ready
 	Unschedulable  bool // the node is unreachable, not Ready, or cordoned by a user

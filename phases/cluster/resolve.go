@@ -64,6 +64,7 @@ func fromReports(desired Desired, snapshot Snapshot, request Request) *Model {
 			EnforcesPolicies: c.Live.EnforcesPolicies || r.Enforces, NodeMaskIPv6: max(r.NodeMaskIPv6, c.Live.NodeMaskIPv6),
 		}
 	}
+	c.markSuperseded(snapshot)
 	c.resolveStandby(snapshot)
 	c.countKubeadm(snapshot)
 	return c
@@ -87,7 +88,7 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 	for i, l := range c.Leaving {
 		m, ok := c.Etcd.Members.Find(l.Host.Name, PeerURL(l.Host))
 		c.Leaving[i].Away = l.Host.SSH.Address == "" || snapshot.Away[l.Host.Name] != nil || c.OnStandby(l.Host.Name)
-		c.Leaving[i].First = l.First || ok && !m.Alive
+		c.Leaving[i].First = l.First || ok && !m.Alive || c.Hosts[l.Host.Name].Superseded && c.Restore == nil
 	}
 	if c.Restore != nil { // Their addresses belong to other machines now.
 		c.Leaving = slices.DeleteFunc(c.Leaving, func(l Leaver) bool { return l.First })

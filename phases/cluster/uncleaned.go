@@ -3,8 +3,11 @@ package cluster
 import (
 	"cmp"
 	"slices"
+	"strings"
 
+	"clusterctl/phases/observe"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/remedy"
 )
 
 // StillUncleaned returns the removed SSH hosts that keep the cluster's components after this run, because they were
@@ -28,4 +31,47 @@ func (c *Model) StillUncleaned() []inventory.Host {
 // toClean returns the uncleaned hosts that the run was asked to remove again.
 func (c *Model) toClean() []inventory.Host {
 	return slices.DeleteFunc(slices.Clone(c.Uncleaned), func(h inventory.Host) bool { return !slices.Contains(c.Clean, h.Name) })
+}
+
+// UncleanedMembers returns the removed hosts that may start an etcd member when they return.
+func (c *Model) UncleanedMembers() (out inventory.Inventory) {
+	for _, h := range c.Uncleaned {
+		if h.Role != inventory.Worker && !c.Inventory.ExternalEtcd {
+			h.SSH = loginNow(h.SSH, c.Before, c.Inventory)
+			out.Hosts = append(out.Hosts, h)
+		}
+	}
+	return out
+}
+
+// HasOtherEtcd reports whether a host of this cluster has the data of an etcd cluster that the state does not record.
+func (c *Model) HasOtherEtcd(name string, seen observe.Evidence) bool {
+	return seen.EtcdClusterID != "" && !c.RecordsEtcd(seen.EtcdClusterID) && seen.Identity.Host == name && seen.Identity.UID == c.Secrets.ClusterUID()
+}
+
+// markSuperseded finds the hosts that missed a restore. For a host that only leaves, another host must confirm the state.
+func (c *Model) markSuperseded(snapshot Snapshot) {
+	confirmed := slices.ContainsFunc(c.Inventory.Hosts, func(h inventory.Host) bool { return snapshot.Reports[h.Name].EtcdClusterID == c.Identity.EtcdClusterID })
+	for name, r := range snapshot.Reports {
+		if c.HasOtherEtcd(name, r.Evidence) {
+			_, removed := c.UncleanedMembers().Get(name)
+			_, stays := c.Inventory.Get(name)
+			c.update(name, func(s *HostStatus) { s.Superseded = removed || !stays && confirmed })
+		}
+	}
+}
+
+// Superseded returns the names of the hosts with that status.
+func (c *Model) Superseded() []string {
+	return slices.DeleteFunc(c.Known().Names(), func(name string) bool { return !c.Hosts[name].Superseded })
+}
+
+// CleanSuperseded says how to end the second cluster that the named hosts form.
+func (c *Model) CleanSuperseded(names []string) remedy.Text {
+	do := remedy.Textf("stop the second cluster, save its data and clean up its hosts: clusterctl up %s --allow-remove %s", c.Spec.Path, strings.Join(names, " --allow-remove "))
+	listed := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(c.Inventory.Names(), name) })
+	if len(listed) > 0 {
+		return remedy.Textf("remove %s from the spec; %s", strings.Join(listed, ", "), do)
+	}
+	return do
 }

@@ -122,3 +122,14 @@ func Member(ctx context.Context, name string, dial Dial, cred Credentials) (Stat
 	}
 	return out, nil
 }
+
+// Read sends a linearizable read to a member.
+func Read(ctx context.Context, dial Dial, cred Credentials) error {
+	c, err := connect(ctx, dial, cred)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	_, err = c.MemberList(ctx)
+	return err
+}

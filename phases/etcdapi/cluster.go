@@ -24,6 +24,8 @@ type Endpoint struct {
 	Peer string // host:port where the others reach it
 	// Server is as in Credentials.
 	Server string
+	// ClusterID is the ID of the etcd cluster that the state records, in hexadecimal. It may be empty.
+	ClusterID string
 
 	split bool // see Entry.Split
 }
@@ -69,6 +71,8 @@ type answer struct {
 	list   *clientv3.MemberListResponse
 	agreed bool // a quorum stands behind the list
 	err    error
+
+	recorded bool // the member belongs to the cluster that the state records
 }
 
 // List asks all endpoints at the same time and takes what a quorum agreed on, or else what any
@@ -172,6 +176,7 @@ func (c *Cluster) ask(ctx context.Context, end Endpoint) (a answer) {
 	if a.status, a.err = client.Status(ctx, endpoint); a.err != nil || a.status.IsLearner {
 		return a
 	}
+	a.recorded = fmt.Sprintf("%x", a.status.Header.ClusterId) == end.ClusterID
 	if a.status.Leader != 0 {
 		agree, cancel := timescale.WithTimeout(ctx, 3*time.Second)
 		defer cancel()

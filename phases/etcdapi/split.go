@@ -21,6 +21,8 @@ func (a answer) outranks(b answer) bool {
 	switch {
 	case a.list == nil || b.list == nil:
 		return a.list != nil
+	case a.recorded != b.recorded:
+		return a.recorded
 	case a.sameMembers(b) || a.status.Header.ClusterId != b.status.Header.ClusterId:
 		return a.agreed && (!b.agreed || len(a.list.Members) > len(b.list.Members))
 	case a.agreed && b.agreed && len(a.list.Members) != len(b.list.Members):
@@ -31,7 +33,7 @@ func (a answer) outranks(b answer) bool {
 
 // splitFrom reports whether the responding process is not a member of the cluster that best describes.
 func (a answer) splitFrom(best answer) bool {
-	return a.status != nil && best.list != nil && (!best.lists(a.status.Header.MemberId) || a.agreed && !a.sameMembers(best))
+	return a.status != nil && best.list != nil && (a.status.Header.ClusterId != best.status.Header.ClusterId || !best.lists(a.status.Header.MemberId) || a.agreed && !a.sameMembers(best))
 }
 
 // hosts reports whether a member is expected at the endpoint. A member has no name before its first start.

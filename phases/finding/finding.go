@@ -77,3 +77,6 @@ func Ignore(findings []Finding, checks []string) []Finding {
 	}
 	return findings
 }
+
+// SecondCluster is the check of removed hosts that have returned with the etcd data from before a restore.
+const SecondCluster = "second-cluster"

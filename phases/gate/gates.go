@@ -2,6 +2,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,6 +69,23 @@ func writeGates(e *engine.Env) []health.Condition {
 		}
 		return nil
 	}}}
+}
+
+// AlarmsCleared disarms all alarms through a restored member. etcd raises an alarm again if its cause remains.
+func AlarmsCleared(e *engine.Env, h inventory.Host) health.Condition {
+	started := EtcdMember(e, h)[0]
+	check := started.Check
+	started.Check = func(ctx context.Context) error {
+		if st, err := e.EtcdMember(ctx, h.Name); err != nil || len(st.Errors) == 0 {
+			return cmp.Or(check(ctx), err)
+		}
+		dial, cred, err := e.EtcdOn(h.Name)
+		if err != nil {
+			return err
+		}
+		return etcdapi.PrepareCopy(ctx, dial, cred, nil)
+	}
+	return started
 }
 
 func APIServer(e *engine.Env, h inventory.Host) []health.Condition {

@@ -69,7 +69,7 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 		}
 	}
 	_, offSite := o.backups().OffSite(ctx, e.Clients, seen.At)
-	checks := append(v.checks(), offSite...)
+	checks := slices.Concat(o.secondCluster(ctx, e.Cluster), v.checks(), offSite)
 	cutOff := o.cutOffRun(ctx, seen, onlineHosts(e))
 	if len(cutOff) > 0 { // It says more about the same run.
 		checks = slices.DeleteFunc(checks, func(f finding.Finding) bool { return f.Code == pending.StoppedRollout.Code() })
@@ -87,7 +87,7 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	causes := slices.DeleteFunc(slices.Clone(problems), func(f finding.Finding) bool { return !status.IsCause(f) })
 	found := slices.Concat(checks, causes, drift, slices.DeleteFunc(problems, status.IsCause))
 	for i, f := range found {
-		if strings.HasPrefix(f.Code, status.CrashCode) || f.Code == "unlisted-nodes" {
+		if strings.HasPrefix(f.Code, status.CrashCode) || f.Code == status.FaultyCode || f.Code == "unlisted-nodes" {
 			found[i].Code = "" // Scripts know these findings by the code "status".
 		}
 	}
@@ -120,12 +120,14 @@ func (v View) renewalStopped() bool {
 	return false
 }
 
+const unfinishedRun = "unfinished run: "
+
 // cutOffRun says that the last run did not come to its end: much of what follows may be its doing.
 func (o *Operation) cutOffRun(ctx context.Context, seen status.Status, there openHosts) []finding.Finding {
 	if err := o.lastRun(ctx, &seen, there); err != nil || seen.UnfinishedRun == "" {
 		return nil // a journal that cannot be read is told of by status
 	}
-	f := finding.Finding{Check: "status", Severity: finding.SeverityWarning, Message: "unfinished run: " + seen.UnfinishedRun}
+	f := finding.Finding{Check: "status", Severity: finding.SeverityWarning, Message: unfinishedRun + seen.UnfinishedRun}
 	if what, repeat := strings.CutSuffix(f.Message, fmt.Sprintf("; %s", again)); repeat && seen.Rollout != nil && seen.Interrupted {
 		f.Message, f.Remedy = what, remedy.Textf("%s: %s", again, seen.Rollout.Resume)
 	}
@@ -243,6 +245,10 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 		switch unit, crashed := strings.CutPrefix(f.Code, status.CrashCode); {
 		case crashed:
 			f.Remedy = cmp.Or(v.crashRepair(f.Host, unit), f.Remedy)
+		case f.Code == status.SandboxCode:
+			if repair := v.crashRepair(f.Host, "containerd.service"); repair != "" {
+				f.Remedy += "; " + repair
+			}
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
 			f.Remedy = remedy.Textf("to rule out drift as the cause, apply the pending changes: clusterctl up %s", o.Spec.Path)

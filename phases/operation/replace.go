@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/gate"
 	"clusterctl/phases/pending"
+	"clusterctl/phases/status"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
 	"clusterctl/provision/inventory"
@@ -70,8 +71,13 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		v.Notes = append(v.Notes, cluster.ReplaceArithmetic(c, name))
 	}
 	if v.alive(name) {
-		return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace; %s", name,
-			remedy.Textf("to replace it anyway: clusterctl replace %s %s --force", o.Spec.Path, name))
+		if v.standby[name] || h.Role == inventory.Etcd || status.StartsPods(ctx, o.lookEnv, name) == nil {
+			return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace; %s", name,
+				remedy.Textf("to replace it anyway: clusterctl replace %s %s --force", o.Spec.Path, name))
+		}
+		o.warn("preflight", "%s matches the spec, but cannot start pods", name)
+		o.Replace.Force = true
+		return o.ReplaceHost(ctx)
 	}
 	if slices.Contains(check.Emptied(v.Planned), name) {
 		v.Notes = append(v.Notes, "after the reset, all components are installed on "+name+" again; its PersistentVolumes, hostPath volumes and host settings are kept")

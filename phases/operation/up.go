@@ -175,6 +175,9 @@ func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *scree
 	if err := engine.Remember(ctx, e, e.Cluster.Facts, r.Parallel); err != nil {
 		return err
 	}
+	if err := r.saveSuperseded(ctx, e, to); err != nil {
+		return err
+	}
 	if (len(v.Path.Stops) > 0 || e.Cluster.StartsAdoption()) && engine.Steps(v.Planned) > 0 {
 		err := r.saveEtcd(ctx, e, to)
 		if err != nil && !e.Cluster.Inventory.ExternalEtcd {

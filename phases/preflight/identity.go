@@ -8,6 +8,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/linux"
 	"clusterctl/phases/observe"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -41,7 +42,10 @@ func identity(m machine) []Finding {
 		return failure(do, "the machine at this address is host %s of cluster %s, not %s", id.Host, name, m.host.Name)
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
-		if m.in.etcdMajority() {
+		if slices.Contains(m.in.Superseded, m.host.Name) {
+			return failure(m.in.CleanSuperseded, "the host was removed by a restore, and still holds the etcd data from before it")
+		}
+		if m.in.hasRecordedEtcd() {
 			return otherEtcdData(m)
 		}
 		return failure("restore the state directory that matches the etcd data on the host; nothing was changed",
@@ -50,15 +54,9 @@ func identity(m machine) []Finding {
 	return nil
 }
 
-// etcdMajority reports whether most etcd hosts hold data of the etcd cluster that the state records.
-func (in Input) etcdMajority() bool {
-	members, matching := in.Inventory.Members(), 0
-	for _, h := range members {
-		if in.Reports[h.Name].EtcdClusterID == in.EtcdClusterID {
-			matching++
-		}
-	}
-	return 2*matching > len(members)
+// hasRecordedEtcd reports whether any etcd host holds data of the etcd cluster that the state records.
+func (in Input) hasRecordedEtcd() bool {
+	return slices.ContainsFunc(in.Inventory.Members(), func(h inventory.Host) bool { return in.Reports[h.Name].EtcdClusterID == in.EtcdClusterID })
 }
 
 // otherEtcdData is for one member with the wrong data, such as a machine that returned to a snapshot from before a restore.
@@ -67,7 +65,7 @@ func otherEtcdData(m machine) []Finding {
 		return nil
 	}
 	return failure(remedy.Textf("replace the host: clusterctl replace %s %s", m.in.Spec.Path, m.host.Name),
-		"the host holds data of etcd cluster %s, but the other members belong to etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
+		"the host holds data of etcd cluster %s, but the cluster state and another member have etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 }
 
 func stranger(m machine, id linux.IdentityFile) []Finding {

@@ -33,21 +33,23 @@ const (
 
 // Input is all that checks may look at.
 type Input struct {
-	Spec          *spec.Cluster
-	Inventory     inventory.Inventory
-	Reports       map[string]observe.Report // by host
-	Errors        map[string]error          // hosts that could not be asked; other names are ignored
-	Facts         resource.Facts            // of the API's objects, those that there are
-	ClusterUID    string                    // of this cluster's state; empty when there is no state
-	ClusterCA     string                    // certificates of this cluster's authority, as PEM: all that it ever had
-	EtcdClusterID string                    // hex, of this cluster's state; empty when there is none
-	EtcdReplaced  []string                  // likewise, of data that a backup takes the place of
-	Replaced      string                    // the host that the run replaces; may be empty
-	Restore       remedy.Text               // the command that restores the newest data
-	Need          int64                     // bytes that will be installed on each host
-	Installed     map[string]int64          // by host, how many of them are there already
-	Programs      components.Programs       // the artifacts of the bundles
-	Archs         []string                  // those that there are bundles for, as Go names them; "" is for all
+	Spec            *spec.Cluster
+	Inventory       inventory.Inventory
+	Reports         map[string]observe.Report // by host
+	Errors          map[string]error          // hosts that could not be asked; other names are ignored
+	Facts           resource.Facts            // of the API's objects, those that there are
+	ClusterUID      string                    // of this cluster's state; empty when there is no state
+	ClusterCA       string                    // certificates of this cluster's authority, as PEM: all that it ever had
+	EtcdClusterID   string                    // hex, of this cluster's state; empty when there is none
+	Superseded      []string                  // removed hosts that are in the spec again with the data from before a restore
+	CleanSuperseded remedy.Text
+	EtcdReplaced    []string            // likewise, of data that a backup takes the place of
+	Replaced        string              // the host that the run replaces; may be empty
+	Restore         remedy.Text         // the command that restores the newest data
+	Need            int64               // bytes that will be installed on each host
+	Installed       map[string]int64    // by host, how many of them are there already
+	Programs        components.Programs // the artifacts of the bundles
+	Archs           []string            // those that there are bundles for, as Go names them; "" is for all
 
 	Adopting bool                // an adoption from kubeadm is open
 	Masks    map[string][]string // by host, the paths at which the adoption hides drop-ins

@@ -90,6 +90,9 @@ func (r *Report) test(ctx context.Context, o replica.Options) (err error) {
 		return err
 	}
 	r.NotTested = append(r.NotTested, c.Unavailable()...)
+	if c.OverridesControllers() {
+		r.NotTested = append(r.NotTested, "kube-controller-manager --controllers, because the copy runs only the workload controllers")
+	}
 	for _, flag := range c.OmittedArgs() {
 		r.NotTested = append(r.NotTested, flag+", which names a file that exists only on the hosts")
 	}

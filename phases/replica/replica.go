@@ -122,6 +122,11 @@ func (r *Replica) Close() error {
 // Err returns why the copy has stopped, or nil while all of its components run.
 func (r *Replica) Err() error { return context.Cause(r.running) }
 
+// OverridesControllers reports whether the copy ignores the spec's selection of controllers.
+func (r *Replica) OverridesControllers() bool {
+	return r.config.node.Spec.Spec.Kubernetes.ControllerManagerArgs["controllers"] != ""
+}
+
 // OmittedArgs names the flags that were left out because they refer to files that exist only on the hosts.
 func (r *Replica) OmittedArgs() []string { return r.config.omitted }
 

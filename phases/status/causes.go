@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -20,11 +21,13 @@ import (
 const (
 	CrashCode = "crash-loop/"
 	oldCACode = "outdated-ca"
+	// FaultyCode is the code of an etcd member or API server that runs and does not serve, while another one does.
+	FaultyCode = "not-serving"
 )
 
 // IsCause reports whether a problem is likely to cause others.
 func IsCause(f finding.Finding) bool {
-	return f.Code == oldCACode || f.Code == "revocation" || strings.HasPrefix(f.Code, CrashCode)
+	return f.Code == oldCACode || f.Code == FaultyCode || f.Code == "revocation" || strings.HasPrefix(f.Code, CrashCode)
 }
 
 // crashes reports the units of a host that are in a crash loop, each with its last fatal error.
@@ -49,6 +52,35 @@ func (s *Status) blameOldCAs(specPath string, trusted []byte, note func(finding.
 		s.Problems = slices.DeleteFunc(s.Problems, onHost)
 		note(finding.Finding{Host: h.Name, Code: oldCACode, Message: h.Name + ": the node is unhealthy, and the host does not have the current cluster CA; it has probably missed a rotation",
 			Remedy: remedy.Textf("install the current certificates: clusterctl up %s", specPath)})
+	}
+}
+
+// blameFaulty marks the problems of the components that run and do not serve, while others of their kind do.
+func (s *Status) blameFaulty(specPath string) {
+	blame := func(name, prefix string, do remedy.Text) {
+		explained := slices.ContainsFunc(s.Problems, func(f finding.Finding) bool { return f.Host == name && IsCause(f) })
+		i := slices.IndexFunc(s.Problems, func(f finding.Finding) bool { return f.Host == name && strings.HasPrefix(f.Message, prefix) })
+		if i >= 0 && !explained && s.Adoption == nil && slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Name == name }) {
+			s.Problems[i].Code, s.Problems[i].Remedy = FaultyCode, do
+		}
+	}
+	restart := func(name, unit string) remedy.Text {
+		return remedy.Textf("check the host's disk and network; if they work, restart the unit: clusterctl ssh %s %s --root -- systemctl restart %s", specPath, name, unit)
+	}
+	for _, m := range s.Etcd {
+		switch {
+		case m.knowsLeader || m.stopped || !slices.ContainsFunc(s.Etcd, func(other Member) bool { return other.Healthy }):
+		case m.leaderless:
+			blame(m.Name, "etcd member", remedy.Textf("the other members have a quorum, so repair the network between them and this host on TCP port %d; %s",
+				components.EtcdPeerPort, journal(specPath, m.Name, "etcd.service")))
+		default:
+			blame(m.Name, "etcd member", restart(m.Name, "etcd.service"))
+		}
+	}
+	for _, server := range s.API {
+		if server.Health == Unknown && slices.ContainsFunc(s.API, func(other Server) bool { return other.Health == Healthy }) {
+			blame(server.Host, "cannot check the API server", restart(server.Host, "kube-apiserver.service"))
+		}
 	}
 }
 

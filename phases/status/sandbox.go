@@ -12,6 +12,9 @@ import (
 	"clusterctl/provision/timescale"
 )
 
+// SandboxCode is the code of a node that cannot start pods.
+const SandboxCode = "pod-sandbox"
+
 const sandboxTimeout = 25 * time.Second
 
 // readSandboxes starts and removes a pod sandbox on each Ready node, because a node stays Ready while its runtime cannot
@@ -27,23 +30,32 @@ func (s *Status) readSandboxes(ctx context.Context, e *engine.Env, parallel int,
 		if !strings.HasPrefix(h.Node, "Ready") {
 			return nil
 		}
-		handle, err := e.Hosts.Get(h.Name)
-		if err != nil {
-			return err
-		}
-		for range 2 { // One failure may be a restart of the runtime.
-			ctx, cancel := timescale.WithTimeout(ctx, sandboxTimeout)
-			err = gate.StartsSandbox(ctx, e, handle)
-			if cancel(); err == nil {
-				return nil
-			}
+		err := StartsPods(ctx, e, h.Name)
+		if err == nil {
+			return nil
 		}
 		f := faultf(h.Name, "%s: new pods cannot start: %v", h.Name, err)
-		f.Code, f.Remedy = "pod-sandbox", journal(e.Cluster.Spec.Path, h.Name, "containerd.service")
+		f.Code, f.Remedy = SandboxCode, journal(e.Cluster.Spec.Path, h.Name, "containerd.service")
 		note(f)
 		return nil
 	})
 	if err != nil {
 		note(faultf("", "cannot check whether pods start: %v", err))
 	}
+}
+
+// StartsPods starts and removes a pod sandbox on a node.
+func StartsPods(ctx context.Context, e *engine.Env, name string) error {
+	handle, err := e.Hosts.Get(name)
+	if err != nil {
+		return err
+	}
+	for range 2 { // One failure may be a restart of the runtime.
+		ctx, cancel := timescale.WithTimeout(ctx, sandboxTimeout)
+		err = gate.StartsSandbox(ctx, e, handle)
+		if cancel(); err == nil {
+			break
+		}
+	}
+	return err
 }

@@ -214,6 +214,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	s.judge(c.Spec.Path, !c.Inventory.ExternalEtcd, note)
 	s.readSandboxes(ctx, e, parallel, note)
 	s.blameOldCAs(c.Spec.Path, stored.Trusted(pki.ClusterCA), note)
+	s.blameFaulty(c.Spec.Path)
 	slices.SortFunc(s.Problems, byCause)
 	return s, nil
 }
@@ -389,6 +390,9 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
 	st, err := e.EtcdMember(ctx, name)
+	if err == nil && !e.Cluster.Inventory.ExternalEtcd && e.EtcdStalls(ctx, name) {
+		st, err = etcdapi.Status{}, errors.New("it has a leader, but does not answer reads in time")
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = errNoResponse
 	}

@@ -21,7 +21,7 @@ func newDoctorCommand(o *clusterOptions) *cobra.Command {
 		Use:   "doctor SPEC",
 		Short: "Diagnose cluster and workload problems",
 		Long: "Reports failed host checks, drift from the spec, inconsistent keys, unhealthy components, clock\n" +
-			"skew, and workloads that would not survive a drain. Findings include a suggested fix.\n\n" +
+			"skew, and workloads that would not survive a drain. It ends with an ordered list of next steps.\n\n" +
 			"With --for, traces one workload from its object to a connection to its pods and reports the first\n" +
 			"component that fails.\n\n" +
 			"With --cis, audits the cluster against the CIS Kubernetes Benchmark.\n\n" +
@@ -74,7 +74,8 @@ func (s *session) doctor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Unfinished: found.View.Unfinished, Hosts: clocks(found.View), Findings: s.filteredFindings(found.Findings)}
+	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Unfinished: found.View.Unfinished, NextSteps: found.NextSteps(),
+		Hosts: clocks(found.View), Findings: s.filteredFindings(found.Findings)}
 	if err := s.results().Checkup(out); err != nil {
 		return err
 	}

@@ -283,7 +283,7 @@ func TestPipelinesBackUpAndRotateEverySpec(t *testing.T) {
 			c.bash(t, 0, c.dir, s)
 		}
 		c.wantCalls(t, listSpecs, "etcd backup --prune clusters/dev.yaml", "etcd backup --prune clusters/pro d.yml",
-			listSpecs, "certs rotate --yes clusters/dev.yaml", "certs rotate --yes clusters/pro d.yml")
+			listSpecs, "certs rotate --certificates-only --yes clusters/dev.yaml", "certs rotate --certificates-only --yes clusters/pro d.yml")
 		if got := c.pushed(t); !strings.Contains(got, "journal.jsonl") {
 			t.Errorf("%s pushed\n%s", name, got)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
+	"clusterctl/phases/advice"
 	"clusterctl/phases/pending"
 	"clusterctl/provision/remedy"
 )
@@ -92,9 +93,10 @@ type Checkup struct {
 	// Unfinished lists the operations that have begun and not ended.
 	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// UnattendedUntil is as in [Status].
-	UnattendedUntil time.Time   `json:"unattendedUntil,omitzero"`
-	Hosts           []HostClock `json:"hosts"`
-	Findings        []Finding   `json:"findings"`
+	UnattendedUntil time.Time     `json:"unattendedUntil,omitzero"`
+	Hosts           []HostClock   `json:"hosts"`
+	Findings        []Finding     `json:"findings"`
+	NextSteps       []advice.Step `json:"nextSteps,omitempty"`
 }
 
 // HostClock is how a host keeps time.
@@ -124,7 +126,29 @@ func (o Output) checkupText(c Checkup) string {
 	if len(rows) > 0 {
 		text += "\n" + o.table([]string{"HOST", "CLOCK", "TIME SYNC"}, rows)
 	}
-	return text + unattended(c.UnattendedUntil)
+	return text + unattended(c.UnattendedUntil) + o.nextSteps(c.NextSteps)
+}
+
+func (o Output) nextSteps(steps []advice.Step) string {
+	if len(steps) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("\n" + palette(o.Color).bold("Next steps") + "\n")
+	for i, s := range steps {
+		text := string(s.Action)
+		if len(s.Hosts) > 0 {
+			text = "[" + strings.Join(s.Hosts, ", ") + "] " + text
+		}
+		if s.DiscardsData {
+			text += " (this step discards data, so read its plan)"
+		}
+		if s.Command != "" {
+			text += ": " + string(s.Command)
+		}
+		b.WriteString(o.steps(fmt.Sprintf("%d. ", i+1), text))
+	}
+	return b.String()
 }
 
 func timeSyncCell(h HostClock) string {
