@@ -191,7 +191,7 @@ endif
 
 .PHONY: bench
 bench: bundle pulumi ## Run the benchmarks; ONLY=NAME,NAME selects some
-	@$(call INSTALL,mmdebstrap)
+	@$(call INSTALL,mmdebstrap strace)
 	go run ./e2e/bench -only '$(ONLY)'
 
 .PHONY: conformance

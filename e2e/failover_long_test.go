@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/e2e/harness"
+	"clusterctl/e2e/load"
 )
 
 // leaderIsLost cuts the power of the host where etcd's leader runs, looks at what the others do,
@@ -74,4 +75,32 @@ func leaderIsLost(t *testing.T, site *damageSite, c *harness.Cluster) {
 	if changed := harness.ChangedProcesses(t, before, c.Processes(t, others)); len(changed) > 0 {
 		t.Errorf("the return of %s restarted on the others: %v", lost, changed)
 	}
+}
+
+// memberIsIsolated cuts an etcd member from its peers. Its host's own API server must keep working, like the others.
+func memberIsIsolated(t *testing.T, c *harness.Cluster) {
+	bad := lifePlanes[0]
+	c.Shell(t, bad, load.IsolatePeer)
+	for _, name := range lifePlanes {
+		harness.Eventually(t, time.Minute, name+" accepts writes", func(ctx context.Context) error {
+			_, err := c.BalancedClient(t, name).CoreV1().ConfigMaps("default").Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "isolated-"}}, metav1.CreateOptions{})
+			return err
+		})
+	}
+	began := time.Now()
+	probes := []*load.Probe{load.StartProbe(t.Context(), c.Client(t), 5*time.Second), load.StartProbe(t.Context(), c.BalancedClient(t, lifeWorkers[0]), 5*time.Second)}
+	report := c.CLI(t, "doctor", c.Spec).Exits(t, 1).Stdout
+	if _, first, _ := strings.Cut(report, "\nerror"); !strings.Contains(strings.SplitN(first, "\n", 2)[0], bad) {
+		t.Errorf("doctor does not name %s first:\n%s", bad, report)
+	}
+	ended := time.Now()
+	c.CLI(t, "status", c.Spec).Exits(t, 1).Says(t, "etcd member "+bad, "2380")
+	for _, p := range probes {
+		p.Stop()
+		if seen, err := p.Outcome(t.Context(), began, ended); err != nil || seen.Writes == 0 || 10*seen.Failed > seen.Writes || seen.Lost+seen.Unwatched > 0 {
+			t.Errorf("%v: %v", seen, err)
+		}
+	}
+	c.Shell(t, bad, load.Reconnect)
+	c.AwaitHealthy(t)
 }

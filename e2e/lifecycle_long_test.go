@@ -27,6 +27,7 @@ func TestLifecycle(t *testing.T) {
 	s.Run(t, []harness.Scenario{
 		{Name: "KilledUpgradeResumes", Run: upgradeUnderLoad},
 		{Name: "EtcdLeaderIsLost", Needs: "KilledUpgradeResumes", Run: harness.With(s, leaderIsLost)},
+		{Name: "EtcdMemberIsIsolated", Run: memberIsIsolated},
 		{Name: "KilledRotationOfAllKeysResumes", Run: everyKeyIsReplaced},
 		s.scenario(divergedData, "OnTheFounder", s.planes[0]),
 		s.scenario(lostDataDisk, "OnTheFounder", s.planes[0]),
