@@ -30,7 +30,7 @@ func lostMajorityIsRestored(t *testing.T, s *damageSite, c *harness.Cluster) {
 		t.Errorf("doctor recommends a backup:\n%s", report.Stdout)
 	}
 	s.listPlanes(t, survivor)
-	c.CLI(t, "etcd", "restore", c.Spec, "--from", survivor+":latest").Exits(t, 3).Says(t, "the etcd member on "+survivor+" has newer data (revision ")
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", survivor+":latest").Exits(t, 3).Says(t, "the etcd member on "+survivor+" has newer data (revision ", "to keep that data: ")
 	c.CLI(t, "etcd", "restore", c.Spec, "--from", "members", "--yes").Exits(t, 0)
 	c.Kubectl(t, "get", "configmap", "after-the-backup")
 	t.Log(client.End())

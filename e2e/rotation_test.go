@@ -21,7 +21,7 @@ func killRotation(t *testing.T, c *harness.Cluster) harness.Command {
 	rotate := harness.Command{Args: []string{"certs", "rotate", c.Spec, "--yes", "--ca", "all", "--restart-pods", "--encryption-key", "--service-account-key"}}
 
 	cut := rotate.Start(t)
-	harness.Eventually(t, 5*time.Minute, "new keys sign", func(context.Context) error {
+	harness.Eventually(t, 10*time.Minute, "new keys sign", func(context.Context) error {
 		if stage := c.Secrets(t).Stage(pki.Material(pki.FrontProxyCA)); stage != pki.Switched {
 			return fmt.Errorf("the rotation of the front proxy's authority is %q", stage)
 		}

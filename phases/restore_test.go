@@ -18,6 +18,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/observe"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
@@ -146,7 +147,7 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 			seen.Reports[name] = *other
 		}
 		p.Cluster = phasetest.Resolve(t, p.Cluster, seen)
-		refused := finding.Verdict(cluster.Refusals(p.Cluster))
+		refused := finding.Verdict(pending.Judge(pending.List(pending.Records{Restore: p.Cluster.Begun}), pending.Up, ""))
 		save()
 		ids[0].EtcdRan = true
 		if back := reflect.DeepEqual(ids[3], ids[0]); back != (other == nil) || back != (refused == nil) {

@@ -87,7 +87,7 @@ func (s StatusOutput) Leaders() []string {
 // Healthy tells whether everything is as it should be.
 func (s StatusOutput) Healthy() bool {
 	for _, h := range s.Hosts {
-		if h.Reachable != "yes" || h.Node != "Ready" || h.OnDisk != KubernetesVersion || h.Running != KubernetesVersion {
+		if h.Reachable != "yes" || h.Node != "Ready" || h.OnDisk != s.KubernetesVersion || h.Running != s.KubernetesVersion {
 			return false
 		}
 	}

@@ -28,7 +28,10 @@ func (r *record) progress(test string) progress {
 		if p.last.outcome == passed && len(p.round) == 0 { // A new round starts.
 			p.flaky = false
 		}
-		p.flaky = p.flaky || one.outcome == passed && failedOn[one.test] == one.commit
+		p.flaky = p.flaky || one.outcome == passed && failedOn[one.test] != "" && sameSource(failedOn[one.test], one.commit)
+		if one.outcome == passed {
+			delete(failedOn, one.test)
+		}
 		if one.outcome == failed {
 			failedOn[one.test] = one.commit
 		}
@@ -81,4 +84,10 @@ func (p progress) estimate() time.Duration {
 		longest = max(longest, c.took)
 	}
 	return cmp.Or(longest, p.duration)
+}
+
+// sameSource reports whether two commits have the same files, as they do if only results were committed in between.
+func sameSource(a, b string) bool {
+	_, err := git("diff", "--quiet", "--end-of-options", a, b, "--")
+	return err == nil
 }

@@ -44,18 +44,21 @@ type repair struct {
 	discards bool
 }
 
+func command(pattern string) *regexp.Regexp { return regexp.MustCompile("^clusterctl " + pattern) }
+
 // repairs lists the commands that change a cluster. Each one may need those before it.
 var repairs = []repair{
-	{regexp.MustCompile(`^clusterctl certs recover `), pending.RecoverCerts, false},
-	{regexp.MustCompile(`^clusterctl etcd restore `), pending.Restore, true},
-	{regexp.MustCompile(`^clusterctl ssh .* (alarm disarm|systemctl (re)?start )`), "", false},
-	{regexp.MustCompile(`^clusterctl etcd defrag `), pending.Defragment, false},
-	{regexp.MustCompile(`^clusterctl adopt `), pending.Adopt, false},
-	{regexp.MustCompile(`^clusterctl kubectl .* -- (delete|patch|rollout|uncordon) `), "", false},
-	{regexp.MustCompile(`^clusterctl replace `), pending.Replace, true},
-	{regexp.MustCompile(`^clusterctl (certs (revoke|rotate)|state recover) `), pending.Revoke, false},
-	{regexp.MustCompile(`^clusterctl (up|upgrade) `), pending.Up, false},
-	{regexp.MustCompile(`^clusterctl reboot `), pending.Reboot, false},
+	{command(`certs recover `), pending.RecoverCerts, false},
+	{command(`etcd restore `), pending.Restore, true},
+	{command(`ssh .* (alarm disarm|systemctl restart )`), "", false},
+	{command(`etcd defrag `), pending.Defragment, false},
+	{command(`adopt `), pending.Adopt, false},
+	{command(`kubectl .* -- (delete|patch|rollout|uncordon) `), "", false},
+	{command(`replace `), pending.Replace, true},
+	{command(`(certs (revoke|rotate)|state recover) `), pending.Revoke, false},
+	{command(`(up|upgrade) `), pending.Up, false},
+	{command(`reboot `), pending.Reboot, false},
+	{command(`ssh .* systemctl start `), "", false},
 }
 
 // Ranks of the steps that precede all repairs.

@@ -13,7 +13,7 @@ import (
 func etcdBalancer(_ context.Context, in Input) (out []finding.Finding) {
 	for _, b := range in.Bundles {
 		if b != nil && b.Kubernetes == in.Cluster.Release.Kubernetes && len(in.Cluster.Inventory.Members()) > 1 && !balancer.SupportsEtcd(cluster.Binaries(b)) {
-			out = append(out, finding.Finding{Check: "etcd-balancer", Severity: finding.SeverityWarning,
+			out = append(out, finding.Finding{Check: "etcd-members", Severity: finding.SeverityWarning,
 				Message: "the bundle's balancer cannot check etcd members, so one frozen or isolated member fails requests on every API server",
 				Remedy:  remedy.Textf("use a current bundle, after which \"up\" restarts the API servers one at a time: %s", b.BuildCommand())})
 		}

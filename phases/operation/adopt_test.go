@@ -61,7 +61,7 @@ func TestAdoptionStagesAllowOnlyTheirCommands(t *testing.T) {
 	at(state.RollingBack)
 	_, err = o.FinalizeAdoption(t.Context())
 	requireError(t, err, `cannot finalize the adoption at the stage "rolling-back"`)
-	requireError(t, o.Down(t.Context()), "while its adoption is open")
+	requireError(t, o.Down(t.Context()), `so "down" cannot run`)
 }
 
 func TestImportReportsTheStateOfAnotherCluster(t *testing.T) {

@@ -150,7 +150,7 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 		return nil, err
 	}
 	if newer := o.backups().Sources(ctx, o.lookEnv.Clients).Newer(o.Spec.Path, source, kept); newer != "" {
-		v.Findings = append(v.Findings, finding.Finding{Check: "newer-data", Severity: finding.SeverityWarning, Message: newer})
+		v.Findings = append(v.Findings, finding.Finding{Check: "etcd-members", Code: "newer-data", Severity: finding.SeverityWarning, Message: newer})
 	}
 	v.noteVersionChange()
 	v.noteFormer()

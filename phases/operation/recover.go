@@ -35,12 +35,15 @@ func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error
 		stored = nil
 	}
 	resumes := stored != nil && (len(stored.LostAuthorities()) > 0 || o.repeatsUnfinishedRun())
-	result, err = o.rebuildState(ctx, stored)
-	switch current := errors.Is(err, errCurrentState); {
-	case current && !resumes:
-		return nil, remedy.Refuse("cluster %s already has a state in %v, and %v", o.Spec.Metadata.Name, o.State, err)
-	case err != nil && !current:
-		return result, err
+	switch run, err := o.recoveryRun(ctx, stored); {
+	case err == nil:
+		if result, err = o.Reconcile(ctx, *run); err != nil {
+			return result, err
+		}
+	case stored == nil:
+		return nil, err
+	case !resumes:
+		return nil, remedy.Refuse("cluster %s already has a state in %v; %v", o.Spec.Metadata.Name, o.State, err)
 	}
 	if stored, err = o.keys(); err != nil {
 		return result, err
@@ -49,10 +52,8 @@ func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error
 	return result, cmp.Or(err, o.saveKeys(ctx))
 }
 
-var errCurrentState = errors.New("no host has newer keys of that cluster")
-
-// rebuildState is the run that stores the state and makes the hosts trust the new CAs. stored is nil if the state is lost.
-func (o *Operation) rebuildState(ctx context.Context, stored *pki.Secrets) (*Result, error) {
+// recoveryRun returns the run that stores the state and makes the hosts trust the new CAs. stored is nil if the state is lost.
+func (o *Operation) recoveryRun(ctx context.Context, stored *pki.Secrets) (*Run, error) {
 	if o.Spec.Spec.Provider.MakesHosts() {
 		changes, err := o.Provider.Preview(ctx, o.Spec)
 		if err == nil && len(absent(changes)) > 0 {
@@ -79,7 +80,7 @@ func (o *Operation) rebuildState(ctx context.Context, stored *pki.Secrets) (*Res
 	}
 	if keys := &run.Salvage.Keys; stored != nil {
 		if keys.ClusterUID != stored.ClusterUID() || keys.Turns <= stored.Turns() {
-			return nil, errCurrentState
+			return nil, errors.New("no host has newer keys of that cluster")
 		}
 		keys.Outdated = stored
 		run.Salvage.Notes[0] = "the state is outdated; its encryption keys stay available for older backups, and a copy of it is kept in " + o.State.CopyPath(stored.Turns())
@@ -87,7 +88,7 @@ func (o *Operation) rebuildState(ctx context.Context, stored *pki.Secrets) (*Res
 	run.Question = fmt.Sprintf("Rebuild the state of cluster %q, and replace the CAs whose keys are lost?", o.Spec.Metadata.Name)
 	run.Notes = append(run.Salvage.Notes, "further runs switch to any new etcd and front-proxy CAs, and restart the control plane again",
 		string(remedy.Textf("afterwards, take a backup: clusterctl etcd backup %s", o.Spec.Path)))
-	return o.Reconcile(ctx, run)
+	return &run, nil
 }
 
 // repeatsUnfinishedRun reports whether the last run was of the same command, and did not succeed.

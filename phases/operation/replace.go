@@ -71,13 +71,13 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 		v.Notes = append(v.Notes, cluster.ReplaceArithmetic(c, name))
 	}
 	if v.alive(name) {
-		if v.standby[name] || h.Role == inventory.Etcd || status.StartsPods(ctx, o.lookEnv, name) == nil {
-			return nil, remedy.Refuse("%s is healthy and matches the spec: nothing to replace; %s", name,
-				remedy.Textf("to replace it anyway: clusterctl replace %s %s --force", o.Spec.Path, name))
+		verdict := "is healthy and matches the spec: nothing to replace"
+		if !v.standby[name] && h.Role != inventory.Etcd {
+			if err := status.StartsPods(ctx, o.lookEnv, name); err != nil { // The cause may be outside the host.
+				verdict = fmt.Sprintf("matches the spec, but cannot start pods: %v", err)
+			}
 		}
-		o.warn("preflight", "%s matches the spec, but cannot start pods", name)
-		o.Replace.Force = true
-		return o.ReplaceHost(ctx)
+		return nil, remedy.Refuse("%s %s; %s", name, verdict, remedy.Textf("to replace it anyway: clusterctl replace %s %s --force", o.Spec.Path, name))
 	}
 	if slices.Contains(check.Emptied(v.Planned), name) {
 		v.Notes = append(v.Notes, "after the reset, all components are installed on "+name+" again; its PersistentVolumes, hostPath volumes and host settings are kept")

@@ -197,7 +197,7 @@ func TestPeopleGetNewKubeconfigsBeforeAPIServersShowTheNewAuthority(t *testing.T
 		!p.warned("give each user a new kubeconfig: clusterctl kubeconfig "+o.Spec.Path+" --user NAME; then continue the rotation: clusterctl certs rotate "+o.Spec.Path+" --ca cluster") {
 		t.Errorf("stage %q, %v, %v, events %+v", stage, err, unknown, p.events)
 	}
-	if v, err := o.Look(t.Context()); err != nil || !strings.Contains(strings.Join(v.Notes, "\n"), "a rotation is not finished (cluster CA); to see how to resume it: clusterctl status "+o.Spec.Path) {
+	if v, err := o.Look(t.Context()); err != nil || !strings.Contains(strings.Join(v.Notes, "\n"), "a rotation is not finished (cluster CA); to finish it: clusterctl certs rotate "+o.Spec.Path) {
 		t.Errorf("a plan says %q, %v", v.Notes, err)
 	}
 	stored, _, err := o.State.Secrets()

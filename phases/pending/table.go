@@ -105,7 +105,7 @@ func Judge(list []Operation, command Command, specPath string) (out []finding.Fi
 
 // Finding returns the operation as a warning.
 func (o Operation) Finding() finding.Finding {
-	f := finding.Finding{Check: "unfinished", Code: o.Kind.Code(), Severity: finding.SeverityWarning, Message: o.Message, Remedy: o.Advice()}
+	f := finding.Finding{Check: finding.Status, Code: o.Kind.Code(), Severity: finding.SeverityWarning, Message: o.Message, Remedy: o.Advice()}
 	if o.Kind == Revocation {
 		f.Check = "certificates"
 	}

@@ -114,7 +114,7 @@ func TestNothingOfAnEncryptedStateIsSecretInPlain(t *testing.T) {
 	d, s := openTemp(t), newSecrets(t)
 	d.Sealed = sealedFor(newAgeKey(t))
 	fillDir(t, d)
-	check(t, d.SaveSecrets(s))
+	check(t, d.SaveSecrets(s), d.SaveReboot(Reboot{}), d.SaveReplacement(Replacement{}))
 	canaries := [][]byte{[]byte("PRIVATE KEY"), s.Signer(pki.ClusterCA).KeyPEM.Reveal()}
 	for _, name := range committed {
 		data := read(t, d.file(name))
@@ -213,6 +213,7 @@ func TestGitTakesWhatMayBeCommitted(t *testing.T) {
 	sealed := Open(filepath.Join(repo, "b.yaml"), "sealed")
 	sealed.Sealed = sealedFor(newAgeKey(t))
 	fillDir(t, sealed)
+	check(t, sealed.SaveReboot(Reboot{}), sealed.SaveReplacement(Replacement{}))
 	unlock, err := sealed.LockLocal(t.Context(), Holder{PID: 1})
 	check(t, err)
 	unlock()
