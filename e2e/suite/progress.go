@@ -85,9 +85,3 @@ func (p progress) estimate() time.Duration {
 	}
 	return cmp.Or(longest, p.duration)
 }
-
-// sameSource reports whether two commits have the same files, as they do if only results were committed in between.
-func sameSource(a, b string) bool {
-	_, err := git("diff", "--quiet", "--end-of-options", a, b, "--")
-	return err == nil
-}
