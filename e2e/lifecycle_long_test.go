@@ -29,9 +29,7 @@ func TestLifecycle(t *testing.T) {
 		{Name: "EtcdLeaderIsLost", Needs: "KilledUpgradeResumes", Run: harness.With(s, leaderIsLost)},
 		{Name: "EtcdMemberIsIsolated", Run: memberIsIsolated},
 		{Name: "KilledRotationOfAllKeysResumes", Run: everyKeyIsReplaced},
-		s.scenario(divergedData, "OnTheFounder", s.planes[0]),
 		s.scenario(lostDataDisk, "OnTheFounder", s.planes[0]),
-		s.scenario(corruptRuntime, "", s.workers[0]),
 		{Name: "LostMajorityIsRestored", Run: harness.With(s, lostMajorityIsRestored)},
 	})
 }

@@ -31,8 +31,7 @@ func workerDiesAndLeaves(t *testing.T, c *harness.Cluster) {
 	}
 	c.Edit(t, "replicas: 2\n", "replicas: 1\n")
 	volumeOfAnUnreachableHostIsKept(t, c, worker)
-	c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "host "+worker, "pods of node "+worker)
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "host "+worker, "pods of node "+worker)
 	if _, err := os.Stat(disk); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the machine of %s is left: %v", worker, err)
 	}
