@@ -15,6 +15,7 @@ func TestHASoak(t *testing.T) {
 		{Name: "DeadExtensionsOfTheAPIAreNamed", Run: deadExtensionsAreNamed},
 		{Name: "AfterAYearOffEverythingComesBackByItself", Run: aYearOff},
 		{Name: "AfterTwoYearsOffOneCommandIsEnough", Run: twoYearsOff},
+		{Name: "KilledRotationOfAllKeysResumes", Run: everyKeyIsReplaced},
 		{Name: "LostControlPlanesComeBackFromABackup", Run: lostControlPlanesComeBack},
 		{Name: "DNSSettingsOfPeopleStay", Run: dnsSettingsStay},
 		{Name: "StrangeKeysOfAControlPlaneAreReplaced", Run: strangeKeysAreReplaced},

@@ -3,10 +3,13 @@
 package e2e
 
 import (
+	"bytes"
 	"slices"
 	"testing"
+	"time"
 
 	"clusterctl/e2e/harness"
+	"clusterctl/pki"
 )
 
 // The hosts of TestLifecycle.
@@ -28,8 +31,21 @@ func TestLifecycle(t *testing.T) {
 		{Name: "KilledUpgradeResumes", Run: upgradeUnderLoad},
 		{Name: "EtcdLeaderIsLost", Needs: "KilledUpgradeResumes", Run: harness.With(s, leaderIsLost)},
 		{Name: "EtcdMemberIsIsolated", Run: memberIsIsolated},
-		{Name: "KilledRotationOfAllKeysResumes", Run: everyKeyIsReplaced},
+		{Name: "EtcdCAIsRotated", Run: etcdCAIsRotated},
 		s.scenario(lostDataDisk, "OnTheFounder", s.planes[0]),
 		{Name: "LostMajorityIsRestored", Run: harness.With(s, lostMajorityIsRestored)},
 	})
+}
+
+// etcdCAIsRotated replaces the CA that the members, the etcd balancers and the API servers share.
+func etcdCAIsRotated(t *testing.T, c *harness.Cluster) {
+	before := c.Secrets(t).Trusted(pki.EtcdCA)
+	client := harness.StartClient(t, c.BalancedClient(t, lifeWorkers[1]), 100*time.Millisecond, time.Second)
+	c.CLI(t, "certs", "rotate", c.Spec, "--ca", "etcd", "--yes").Exits(t, 0)
+	if seen := harness.StopClient(t, client); seen.Failures > 2 { // Each of the two leader changes can drop a write.
+		t.Error(seen)
+	}
+	if bytes.Contains(c.Secrets(t).Trusted(pki.EtcdCA), before) {
+		t.Error("the previous CA is still trusted")
+	}
 }

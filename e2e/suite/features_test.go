@@ -26,7 +26,7 @@ var featureTests = map[string][]string{
 	"Rolling OS patching":             {"TestVirtualIPAndReboot/RebootRunsACommandThatReexecutesSystemd"},
 	"Drains that wait":                {"TestWhatIsSaidIsTrue/ScalingDownWaitsForAJob", "TestRolloutsProtectWorkloads/RebootKeepsAReplicaReady"},
 	"database operators":              {"TestDrains/WorkloadWaitFollowsAScaleDown"},
-	"Automatic certificate renewal":   {"TestExpiredCertificatesAreRenewedAtStartup", "TestLifecycle/KilledRotationOfAllKeysResumes"},
+	"Automatic certificate renewal":   {"TestCertificateLifecycle/ExpiredCertificatesAreRenewedAtStartup", "TestCertificateLifecycle/KilledRotationOfAllKeysResumes", "TestLifecycle/EtcdCAIsRotated"},
 	"Hourly etcd backups":             {"TestHA/ABackupIsRestored", "TestWhatIsSaidIsTrue/OffSiteBackupRestoresALostControlPlane"},
 	"Backups that open with kubectl":  {"TestBackupCopy/KubectlOnlyReads", "TestBackupCopy/ExtractRecoversANamespace", "TestBackupCopy/RehearsalNamesARemovedAPI"},
 	"Hardened defaults":               {"TestAddons/AnAuditorFindsNothing", "TestAddons/ACompanysLoginAndRegistry", "TestAddons/PoliciesBlockAndOpen"},
@@ -38,9 +38,9 @@ var featureTests = map[string][]string{
 
 // missionTests must run in CI. Only the tests of optional features may move to the pool.
 var missionTests = []string{
-	"TestLifecycle/KilledUpgradeResumes", "TestLifecycle/EtcdLeaderIsLost", "TestLifecycle/KilledRotationOfAllKeysResumes", "TestLifecycle/LostMajorityIsRestored",
+	"TestLifecycle/KilledUpgradeResumes", "TestLifecycle/EtcdLeaderIsLost", "TestLifecycle/EtcdMemberIsIsolated", "TestLifecycle/EtcdCAIsRotated", "TestLifecycle/LostMajorityIsRestored",
 	"TestHA/InterruptedRolloutIsResumed", "TestHA/ABackupIsRestored", "TestHA/ADeadWorkerIsReplacedAndOneThatLeavesIsDeleted", "TestSSH",
-	"TestAdoptionOfALivedInClusterRollsBackAndIsFinalized", "TestExpiredCertificatesAreRenewedAtStartup", "TestMinorRollbackKeepsTheData",
+	"TestAdoptionOfALivedInClusterRollsBackAndIsFinalized", "TestCertificateLifecycle/ExpiredCertificatesAreRenewedAtStartup", "TestCertificateLifecycle/KilledRotationOfAllKeysResumes", "TestMinorRollbackKeepsTheData",
 	"TestRolloutsProtectWorkloads", "TestVirtualIPAndReboot", "TestUpdatingTheCLIRestartsNothing",
 }
 

@@ -1,4 +1,4 @@
-//go:build long
+//go:build soak
 
 package e2e
 
@@ -14,7 +14,7 @@ import (
 // everyKeyIsReplaced while clients outside and in a pod write and read 20 times a second. The command is killed when the new
 // keys begin to sign, and continues.
 func everyKeyIsReplaced(t *testing.T, c *harness.Cluster) {
-	c.ImportImage(t, lifeWorkers...)
+	c.ImportImage(t, harness.HAWorkers...)
 	c.Kubectl(t, "create", "secret", "generic", "canary", "--from-literal=text=x")
 	c.Kubectl(t, "create", "serviceaccount", "ask")
 	c.Kubectl(t, "create", "rolebinding", "ask", "--clusterrole=edit", "--serviceaccount=default:ask")
@@ -22,10 +22,10 @@ func everyKeyIsReplaced(t *testing.T, c *harness.Cluster) {
 	c.Kubectl(t, "set", "serviceaccount", "deployment", "ask", "ask")
 	c.Kubectl(t, "rollout", "status", "deployment/ask", "--timeout=60s")
 	former, before := c.Secrets(t), c.CertificateSerials(t)
-	client := harness.StartClient(t, c.BalancedClient(t, lifeWorkers[1]), 50*time.Millisecond, time.Second)
+	client := harness.StartClient(t, c.BalancedClient(t, harness.HAWorkers[1]), 50*time.Millisecond, time.Second)
 	rotate := killRotation(t, c)
 	harness.VerifyNoFailedRequests(t, client)
-	client = harness.StartClient(t, c.BalancedClient(t, lifeWorkers[1]), 50*time.Millisecond, time.Second) // with the kubeconfig that people get now
+	client = harness.StartClient(t, c.BalancedClient(t, harness.HAWorkers[1]), 50*time.Millisecond, time.Second) // with the kubeconfig that people get now
 	rotate.Run(t).Exits(t, 0)
 	harness.VerifyNoFailedRequests(t, client)
 	asked := 0
@@ -39,7 +39,6 @@ func everyKeyIsReplaced(t *testing.T, c *harness.Cluster) {
 	if asked < 1000 {
 		t.Errorf("pods asked %d times", asked)
 	}
-	c.Kubectl(t, "delete", "deployment/ask")
 	holdsNewKeys(t, c, former)
 	servesNewCertificates(t, c, before)
 }
