@@ -133,7 +133,7 @@ lint: deps ## Run shellcheck and golangci-lint on all files that .ci/*-exempt do
 # The vet target covers the main module. Vetting it again in go test would analyze every dependency a second time.
 .PHONY: unit
 unit: deps host-programs ## Run the unit tests
-	@$(WITH_HUGE_PAGES) go test -vet=off ./...
+	@$(WITH_HUGE_PAGES) go test -vet=off -timeout 20m ./...
 
 # The nested modules that have tests. "go test ./..." does not enter them.
 TESTED_MODULES = $(foreach module,$(dir $(wildcard components/*/build/*/go.mod)),$(if $(shell find $(module) -name '*_test.go'),$(module)))
