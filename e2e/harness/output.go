@@ -2,6 +2,7 @@ package harness
 
 import (
 	"slices"
+	"strings"
 )
 
 // The answers of "-o json", as a program that reads them would write them down.
@@ -87,7 +88,7 @@ func (s StatusOutput) Leaders() []string {
 // Healthy tells whether everything is as it should be.
 func (s StatusOutput) Healthy() bool {
 	for _, h := range s.Hosts {
-		if h.Reachable != "yes" || h.Node != "Ready" || h.OnDisk != s.KubernetesVersion || h.Running != s.KubernetesVersion {
+		if h.Reachable != "yes" || h.Node != "Ready" || !slices.Contains(strings.Split(h.OnDisk, ", "), s.KubernetesVersion) || h.Running != s.KubernetesVersion {
 			return false
 		}
 	}
