@@ -4,6 +4,10 @@ package autoscaler
 import (
 	"net/netip"
 	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	quantity "k8s.io/apimachinery/pkg/api/resource"
 
 	"clusterctl/components"
 	"clusterctl/components/autoscaler/scaling"
@@ -16,7 +20,7 @@ import (
 const (
 	user           = "clusterctl:autoscaler"
 	linkPath       = components.LinkDir + "/" + scaling.Name
-	kubeconfigPath = components.KubernetesDir + "/autoscaler.conf"
+	kubeconfigPath = scaling.KubeconfigPath
 	passwordPath   = components.KubernetesDir + "/autoscaler-password"
 	caPath         = components.KubernetesDir + "/autoscaler-ca.crt"
 )
@@ -97,6 +101,7 @@ func Config(s *spec.Cluster, inv inventory.Inventory) (c scaling.Config) {
 		c.Machines = append(c.Machines, scaling.Machine{
 			Name: a.Name, ProviderID: h.Place.ProviderID, Kubelet: netip.AddrPortFrom(h.Address, components.KubeletPort),
 			ScaleDownAfter: a.ScaleDownAfter, StartTimeout: a.StartTimeout, Start: a.Power.Start, Stop: a.Power.Stop,
+			Devices: devices(s.Spec.Provider.Pool(a.Pool).Accelerators), StartupTaints: startupTaints(s),
 		})
 	}
 	for _, w := range s.Spec.UpgradePolicy.WaitForPods {
@@ -113,6 +118,24 @@ func Config(s *spec.Cluster, inv inventory.Inventory) (c scaling.Config) {
 		c.Local = &scaling.Local{Endpoint: "http://" + p.Local.PowerService().String()}
 	}
 	return c
+}
+
+// devices returns the resources under which the vendors' device plugins offer GPUs.
+func devices(gpus []spec.Accelerator) corev1.ResourceList {
+	out := corev1.ResourceList{}
+	for _, gpu := range gpus {
+		if vendor, _, _ := strings.Cut(gpu.Type, "-"); vendor == "nvidia" || vendor == "amd" {
+			out[corev1.ResourceName(vendor+".com/gpu")] = *quantity.NewQuantity(int64(gpu.Count), quantity.DecimalSI)
+		}
+	}
+	return out
+}
+
+func startupTaints(s *spec.Cluster) []corev1.Taint {
+	if s.Spec.Network.CNI != "cilium" {
+		return nil
+	}
+	return []corev1.Taint{{Key: "node.cilium.io/agent-not-ready", Effect: corev1.TaintEffectNoSchedule}}
 }
 
 // Absent returns what must be gone from a control-plane host after autoscaling is removed from the spec.

@@ -152,7 +152,7 @@ func (c *Model) resolveNodes(snapshot Snapshot) {
 		c.update(h.Name, func(s *HostStatus) {
 			s.NetworkPending = s.Reach == Reachable && !c.Facts[resource.Key{Host: h.Name, Kind: resource.KindFile, Name: config}].Exists
 			s.OtherNetwork = s.NetworkPending && hasCNIConfig(snapshot, h)
-			s.Unschedulable = s.Reach == Unreachable || scheduling.Exists && !scheduling.Active
+			s.Unschedulable = s.Reach == Unreachable || c.Scaled(h.Name).Leaving() || scheduling.Exists && !scheduling.Active
 			if s.Reach == Standby { // The run or the autoscaler can start it for the pods of a drained node.
 				s.Unschedulable = c.Scaled(h.Name).Failure != "" || slices.Contains(c.Untouched, h.Name)
 			}

@@ -42,7 +42,7 @@ func (c *Model) MayBeOff(name string) bool {
 	_, autoscaled := c.Spec.Autoscaled(name)
 	_, installed := c.Before.Get(name)
 	phase := c.Scaled(name).Phase
-	return phase == scaling.Maintenance || phase == "" && autoscaled && installed
+	return phase == scaling.Maintenance || c.Scaled(name).Leaving() || phase == "" && autoscaled && installed
 }
 
 // WithScaling returns the model that leaves out the standby hosts of a record. It is for commands without a survey.

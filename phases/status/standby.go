@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/provision/remedy"
@@ -36,7 +37,7 @@ func Standby(c *cluster.Model, now time.Time) (hosts []StandbyHost, warnings []f
 			f.Remedy = do
 			warnings = append(warnings, f)
 		}
-		if entry.Failure != "" {
+		if entry.Failure != "" && !entry.Stuck() {
 			warn("check the machine and its power settings", entry.Failure)
 		}
 		switch {
@@ -48,4 +49,21 @@ func Standby(c *cluster.Model, now time.Time) (hosts []StandbyHost, warnings []f
 		}
 	}
 	return hosts, warnings
+}
+
+// stuckScaleDowns returns a problem for each host that the autoscaler cannot drain or stop.
+func stuckScaleDowns(c *cluster.Model) (out []finding.Finding) {
+	for _, h := range c.Inventory.Hosts {
+		entry := c.Scaled(h.Name)
+		if !entry.Stuck() {
+			continue
+		}
+		f := finding.Finding{Host: h.Name, Check: finding.Status, Severity: finding.SeverityError,
+			Message: h.Name + ": the scale-down is stuck: " + entry.Failure, Remedy: "check the machine and its power settings"}
+		if entry.Phase == scaling.Draining {
+			f.Remedy = "let the pod be evicted, or delete it"
+		}
+		out = append(out, f)
+	}
+	return out
 }

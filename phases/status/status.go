@@ -156,6 +156,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	awake := c.Awake(c.Inventory.Hosts)
 	s.Hosts = make([]Host, len(awake))
 	s.Standby, s.Warnings = Standby(c, s.At)
+	s.Problems = append(s.Problems, stuckScaleDowns(c)...)
 	planes, members := c.Inventory.ControlPlanes(), memberNames(e)
 	s.Etcd, s.API = make([]Member, len(members)), make([]Server, len(planes))
 	var mu sync.Mutex

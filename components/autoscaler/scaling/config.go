@@ -5,10 +5,18 @@ package scaling
 import (
 	"net/netip"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 )
 
 // ConfigPath is where a control-plane host has the Config.
 const ConfigPath = "/etc/kubernetes/autoscaler.json"
+
+// KubeconfigPath is where a control-plane host has the autoscaler's credentials.
+const KubeconfigPath = "/etc/kubernetes/autoscaler.conf"
+
+// ExitLoginRejected is the exit code of --start if the provider rejects the password.
+const ExitLoginRejected = 77
 
 // Config is the autoscaler's configuration file. At most one provider is set. Without one, machines have power commands.
 type Config struct {
@@ -28,6 +36,11 @@ type Machine struct {
 	Kubelet        netip.AddrPort `json:"kubelet"`
 	ScaleDownAfter time.Duration  `json:"scaleDownAfter"`
 	StartTimeout   time.Duration  `json:"startTimeout"`
+
+	// Devices are the extended resources that the Node will have once its device plugins run.
+	Devices corev1.ResourceList `json:"devices,omitempty"`
+	// StartupTaints are added to a new Node and removed again by its CNI.
+	StartupTaints []corev1.Taint `json:"startupTaints,omitempty"`
 
 	Start []string `json:"start,omitempty"`
 	Stop  []string `json:"stop,omitempty"` // empty if the host shuts itself down; see PowerOffAnnotation

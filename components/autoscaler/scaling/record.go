@@ -3,6 +3,7 @@ package scaling
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -70,8 +71,22 @@ type Node struct {
 	Allocatable corev1.ResourceList `json:"allocatable,omitempty"`
 }
 
-// Awake reports whether the host is on and stays on.
-func (h Host) Awake() bool { return h.Phase == Running || h.Phase == Maintenance }
+// The beginnings of Host.Failure for a host that is still on.
+const (
+	CannotDrain = "cannot drain: "
+	CannotStop  = "cannot stop: "
+)
+
+// Stuck reports whether a scale-down of the host has begun and does not finish.
+func (h Host) Stuck() bool {
+	return h.Phase == Draining && strings.HasPrefix(h.Failure, CannotDrain) || h.Phase == Stopping && strings.HasPrefix(h.Failure, CannotStop)
+}
+
+// Leaving reports whether the host is still on, but takes no more pods.
+func (h Host) Leaving() bool { return h.Phase == Draining || h.Stuck() }
+
+// Awake reports whether the host is on, and stays on while a run holds the cluster lock.
+func (h Host) Awake() bool { return h.Phase == Running || h.Phase == Maintenance || h.Leaving() }
 
 // Settled reports whether the autoscaler is done with the host for now.
 func (h Host) Settled() bool {

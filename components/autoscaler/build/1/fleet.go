@@ -27,6 +27,10 @@ const (
 	repeatStop   = 2 * time.Minute  // between requests to a machine that stays on
 	powerTimeout = 3 * time.Minute  // for one request
 	retryAfter   = 10 * time.Minute // until a host that failed is offered again
+	maxPoll      = 30 * time.Second // between queries of a machine's power state
+	stuckAfter   = 30 * time.Second // until a drain that a budget blocks is reported
+	// deregisterTime is how long load balancers get to remove a node before its host is stopped.
+	deregisterTime = 30 * time.Second
 	// resumeAfter bridges the gaps between the runs of one command, such as the stages of a rotation.
 	resumeAfter = 10 * time.Second
 	// abandonAfter is how long a host stays in maintenance without a run.
@@ -41,7 +45,8 @@ type fleet struct {
 	config       scaling.Config
 	power        power.Switch
 	cached, live client.Client
-	lockFile     string // clusterctl's cluster lock on this host
+	locked       func() bool // reports whether a clusterctl run holds the cluster lock
+	lastRun      atomic.Pointer[time.Time]
 
 	access sync.Mutex // orders the reads and writes of the record
 	latest atomic.Pointer[scaling.Record]
@@ -104,11 +109,19 @@ func failStart(h *scaling.Host, cause error) {
 	h.Phase, h.Failure, h.RetryAt = scaling.Stopping, "cannot start: "+cause.Error(), time.Now().Add(retryAfter)
 }
 
-// locked reports whether a clusterctl run holds the cluster lock. It reads the lock as phases/lock does, without taking it.
-func (f *fleet) locked() bool {
-	text, _ := os.ReadFile(f.lockFile)
+// unlocked returns how long this process has seen no run hold the cluster lock.
+func (f *fleet) unlocked() time.Duration {
+	if f.lastRun.Load() == nil || f.locked() {
+		f.lastRun.Store(new(time.Now()))
+	}
+	return time.Since(*f.lastRun.Load())
+}
+
+// lockHeld reports whether a process holds the cluster lock in a file. It reads the lock as phases/lock does, without taking it.
+func lockHeld(path string) bool {
+	text, _ := os.ReadFile(path)
 	_, pid, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
-	file, err := os.Stat(f.lockFile)
+	file, err := os.Stat(path)
 	held, heldErr := os.Stat(fmt.Sprintf("/proc/%s/fd/9", pid))
 	return err == nil && heldErr == nil && os.SameFile(file, held)
 }
@@ -124,6 +137,7 @@ type observation struct {
 
 // observe reads the record last. A NodeClaim is therefore never newer than the entry that gave it a host.
 func (f *fleet) observe(ctx context.Context) (o observation, err error) {
+	o.unlocked = f.unlocked()
 	if err := errors.Join(f.cached.List(ctx, &o.nodes), f.cached.List(ctx, &o.claims, client.HasLabels{classLabel}), f.cached.List(ctx, &o.volumes)); err != nil {
 		return o, err
 	}
@@ -146,17 +160,12 @@ func (f *fleet) supervise(ctx context.Context) error {
 			}
 		}()
 	}
-	lastRun := time.Now()
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		if f.locked() {
-			lastRun = time.Now()
-		}
 		o, err := f.observe(ctx)
 		if err != nil {
 			klog.ErrorS(err, "Cannot read the hosts")
 			return
 		}
-		o.unlocked = time.Since(lastRun)
 		if err := f.syncPools(ctx, o); err != nil {
 			klog.ErrorS(err, "Cannot update the NodePools")
 		}

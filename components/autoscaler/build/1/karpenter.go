@@ -68,7 +68,7 @@ func serve(ctx context.Context, config scaling.Config, machines power.Switch, ku
 	if err := addIndexes(ctx, mgr.GetFieldIndexer()); err != nil {
 		return err
 	}
-	hosts := &fleet{config: config, power: machines, cached: mgr.GetClient(), live: live, lockFile: "/run/clusterctl.lock"}
+	hosts := &fleet{config: config, power: power.Limit(machines), cached: mgr.GetClient(), live: live, locked: func() bool { return lockHeld("/run/clusterctl.lock") }}
 	cloud, now := provider{hosts}, clock.RealClock{}
 	recorder := events.NewRecorder(mgr.GetEventRecorderFor("karpenter")) //nolint:staticcheck // Karpenter takes this kind of recorder.
 	for _, c := range controllers.NewControllers(ctx, mgr, now, hosts.cached, recorder, cloud, cloud, state.NewCluster(now, hosts.cached, cloud),

@@ -5,8 +5,10 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"slices"
@@ -14,6 +16,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"clusterctl/components/autoscaler/build/1/power"
 	"clusterctl/components/autoscaler/build/1/scaling"
@@ -27,6 +31,9 @@ func main() {
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
+		if errors.Is(err, power.ErrLogin) {
+			os.Exit(scaling.ExitLoginRejected)
+		}
 		os.Exit(1)
 	}
 }
@@ -54,15 +61,39 @@ func run(ctx context.Context) error {
 		return fmt.Errorf("cannot read the configuration: %w", err)
 	}
 	machines, err := power.New(ctx, config)
+	if session, ok := machines.(io.Closer); ok {
+		defer func() { _ = session.Close() }()
+	}
 	switch {
 	case err != nil:
 		return err
 	case *start != "":
+		_ = reserve(ctx, *start) // A host must also start while the API is down.
 		return setPower(ctx, config, machines, *start, power.On)
 	case *stop != "":
 		return setPower(ctx, config, machines, *stop, power.Off)
 	}
 	return serve(ctx, config, machines, *kubeconfig)
+}
+
+// reserve puts a standby host into maintenance, so that it gets no workloads.
+func reserve(ctx context.Context, name string) error {
+	rest, err := clientcmd.BuildConfigFromFlags("", scaling.KubeconfigPath)
+	if err != nil {
+		return err
+	}
+	rest.Timeout = 3 * time.Second
+	live, err := client.New(rest, client.Options{})
+	if err != nil {
+		return err
+	}
+	return (&fleet{live: live}).edit(ctx, name, func(h *scaling.Host) error {
+		if h.Phase != scaling.Standby {
+			return errChanged
+		}
+		h.Phase = scaling.Maintenance
+		return nil
+	})
 }
 
 func machineNamed(config scaling.Config, name string) (scaling.Machine, error) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,6 +26,9 @@ const (
 	// keptAnnotation says why the autoscaler has put Karpenter's do-not-disrupt annotation on a Node.
 	keptAnnotation = classGroup + "/kept-for"
 )
+
+// gpuLabel matches the labels of NVIDIA's feature discovery that describe hardware.
+var gpuLabel = regexp.MustCompile(`^nvidia\.com/gpu\.(count|family|memory|product)$`)
 
 func ready(n *corev1.Node) bool {
 	return n != nil && nodeutils.GetCondition(n, corev1.NodeReady).Status == corev1.ConditionTrue
@@ -60,9 +64,12 @@ func (s *supervisor) syncNode(ctx context.Context) error {
 		}
 		if s.host.Phase != scaling.Stopping {
 			delete(n.Annotations, scaling.PowerOffAnnotation)
+			if n.Labels[corev1.LabelNodeExcludeBalancers] == scaling.Name {
+				delete(n.Labels, corev1.LabelNodeExcludeBalancers)
+			}
 		}
 		_, ours := n.Annotations[keptAnnotation]
-		switch reason := cmp.Or(s.use.volume, s.use.awaited); {
+		switch reason := s.use.keep; {
 		case reason != "" && (ours || n.Annotations[karpv1.DoNotDisruptAnnotationKey] != "true"):
 			metav1.SetMetaDataAnnotation(&n.ObjectMeta, karpv1.DoNotDisruptAnnotationKey, "true")
 			n.Annotations[keptAnnotation] = reason
@@ -87,7 +94,7 @@ func describe(n *corev1.Node, known scaling.Node) scaling.Node {
 	maps.Copy(out.Labels, known.Labels)
 	maps.Copy(out.Allocatable, known.Allocatable)
 	for key, value := range n.Labels {
-		if key != karpv1.NodePoolLabelKey && karpv1.WellKnownLabels.Has(key) || strings.HasPrefix(key, "topology.") {
+		if key != karpv1.NodePoolLabelKey && karpv1.WellKnownLabels.Has(key) || strings.HasPrefix(key, "topology.") || gpuLabel.MatchString(key) {
 			out.Labels[key] = value
 		}
 	}
@@ -99,15 +106,19 @@ func describe(n *corev1.Node, known scaling.Node) scaling.Node {
 	return out
 }
 
-// detach takes the Node away from claims that no longer have the host, and deletes them without a drain.
+// detach takes the Node away from claims that no longer have the host, and deletes them without a drain. A drain that
+// has begun must finish first, because a deleted Node takes its pods with it.
 func (s *supervisor) detach(ctx context.Context) error {
-	if s.host.Claim != "" && s.host.Phase != scaling.Maintenance {
+	if s.host.Claim != "" && s.host.Phase != scaling.Maintenance || ready(s.node) && s.node.DeletionTimestamp != nil && len(s.use.pods) > 0 {
 		return nil
 	}
 	err := s.patchNode(ctx, func(n *corev1.Node) {
 		if controllerutil.RemoveFinalizer(n, karpv1.TerminationFinalizer) {
 			n.OwnerReferences = slices.DeleteFunc(n.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "NodeClaim" })
-			maps.DeleteFunc(n.Labels, func(key, _ string) bool { return key == classLabel || strings.HasPrefix(key, apis.Group+"/") })
+			maps.DeleteFunc(n.Labels, func(key, value string) bool {
+				filledIn := value != "" && value == defaultLabels()[key] && s.host.Installed.Labels[key] == ""
+				return filledIn || key == classLabel || strings.HasPrefix(key, apis.Group+"/")
+			})
 		}
 		if s.host.Phase == scaling.Maintenance {
 			n.Spec.Taints = slices.DeleteFunc(n.Spec.Taints, isDisrupted)

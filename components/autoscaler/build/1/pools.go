@@ -32,10 +32,14 @@ func poolName(host string) string {
 	return fmt.Sprintf("host-%.8x", sha256.Sum256([]byte(host)))
 }
 
-// nodeLabels are the labels that a host's Node will have. Karpenter does not consolidate a Node without the defaults.
+// defaultLabels are those without which Karpenter does not consolidate a Node.
+func defaultLabels() labels.Set {
+	return labels.Set{corev1.LabelInstanceTypeStable: "host", corev1.LabelTopologyZone: "default", karpv1.CapacityTypeLabelKey: karpv1.CapacityTypeOnDemand}
+}
+
+// nodeLabels are the labels that a host's Node will have.
 func nodeLabels(h scaling.Host) map[string]string {
-	defaults := labels.Set{corev1.LabelInstanceTypeStable: "host", corev1.LabelTopologyZone: "default", karpv1.CapacityTypeLabelKey: karpv1.CapacityTypeOnDemand}
-	all := labels.Merge(labels.Merge(defaults, h.Node.Labels), h.Installed.Labels)
+	all := labels.Merge(labels.Merge(defaultLabels(), h.Node.Labels), h.Installed.Labels)
 	delete(all, corev1.LabelHostname)
 	return all
 }
@@ -59,7 +63,8 @@ func nodePool(m scaling.Machine, h scaling.Host, mayStop bool) *karpv1.NodePool 
 			Template: karpv1.NodeClaimTemplate{
 				ObjectMeta: karpv1.ObjectMeta{Labels: nodeLabels(h), Annotations: labels.Merge(h.Installed.Annotations, labels.Set{hostAnnotation: m.Name})},
 				Spec: karpv1.NodeClaimTemplateSpec{
-					Taints: h.Installed.Taints, Requirements: []karpv1.NodeSelectorRequirementWithMinValues{}, ExpireAfter: karpv1.MustParseNillableDuration(karpv1.Never),
+					Taints: h.Installed.Taints, StartupTaints: m.StartupTaints,
+					Requirements: []karpv1.NodeSelectorRequirementWithMinValues{}, ExpireAfter: karpv1.MustParseNillableDuration(karpv1.Never),
 					NodeClassRef: &karpv1.NodeClassReference{Group: classGroup, Kind: classKind, Name: className},
 				},
 			},

@@ -36,28 +36,39 @@ func (provider) Reboot(context.Context, *karpv1.NodeClaim, string) error {
 	return cloudprovider.NewNodeRebootNotImplementedError()
 }
 
-// GetInstanceTypes describes the pool's host. Its price is its number of CPUs.
+// GetInstanceTypes describes the pool's host. Its price is its number of CPUs. Only a host that Create would start is
+// offered, because Karpenter would otherwise choose the same host again and again.
 func (p provider) GetInstanceTypes(ctx context.Context, pool *karpv1.NodePool) ([]*cloudprovider.InstanceType, error) {
 	if p.latest.Load() == nil {
 		if _, err := p.read(ctx); err != nil {
 			return nil, err
 		}
 	}
-	h := p.latest.Load().Hosts[pool.Spec.Template.Annotations[hostAnnotation]]
+	name := pool.Spec.Template.Annotations[hostAnnotation]
+	h := p.latest.Load().Hosts[name]
 	all, capacity := nodeLabels(h), corev1.ResourceList{resources.Node: resource.MustParse("1")}
-	maps.Copy(capacity, h.Node.Allocatable)
+	maps.Copy(capacity, p.capacity(name, h))
 	offering := maps.Clone(all)
 	maps.DeleteFunc(offering, func(key, _ string) bool { return !karpv1.WellKnownLabelsForOfferings.Has(key) })
 	return []*cloudprovider.InstanceType{{
 		Name: all[corev1.LabelInstanceTypeStable], Requirements: scheduling.NewLabelRequirements(all), Capacity: capacity, Overhead: &cloudprovider.InstanceTypeOverhead{},
 		Offerings: cloudprovider.Offerings{{
-			Requirements: scheduling.NewLabelRequirements(offering), Price: float64(capacity.Cpu().Value()), Available: h.Claim != "" || h.Available(time.Now()),
+			Requirements: scheduling.NewLabelRequirements(offering), Price: float64(capacity.Cpu().Value()), Available: h.Available(time.Now()),
 		}},
 	}}, nil
 }
 
-func instance(h scaling.Host) *karpv1.NodeClaim {
-	return &karpv1.NodeClaim{Status: karpv1.NodeClaimStatus{ProviderID: h.Node.ProviderID, Capacity: h.Node.Allocatable, Allocatable: h.Node.Allocatable}}
+func (p provider) capacity(name string, h scaling.Host) corev1.ResourceList {
+	out := corev1.ResourceList{}
+	m, _ := machineNamed(p.config, name) // A host that has left the spec has no devices.
+	maps.Copy(out, m.Devices)
+	maps.Copy(out, h.Node.Allocatable)
+	return out
+}
+
+func (p provider) instance(name string, h scaling.Host) *karpv1.NodeClaim {
+	capacity := p.capacity(name, h)
+	return &karpv1.NodeClaim{Status: karpv1.NodeClaimStatus{ProviderID: h.Node.ProviderID, Capacity: capacity, Allocatable: capacity}}
 }
 
 func (p provider) Create(ctx context.Context, claim *karpv1.NodeClaim) (out *karpv1.NodeClaim, err error) {
@@ -66,13 +77,13 @@ func (p provider) Create(ctx context.Context, claim *karpv1.NodeClaim) (out *kar
 		switch {
 		case h.Claim == claim.Name:
 		case h.Phase == scaling.Released:
-			h.Phase = scaling.Running
+			h.Phase, h.Failure = scaling.Running, ""
 		case h.Available(time.Now()):
 			h.Phase = scaling.Starting
 		default:
 			return errChanged
 		}
-		h.Claim, out = claim.Name, instance(*h)
+		h.Claim, out = claim.Name, p.instance(name, *h)
 		return nil
 	})
 	if errors.Is(err, errChanged) {
@@ -81,13 +92,20 @@ func (p provider) Create(ctx context.Context, claim *karpv1.NodeClaim) (out *kar
 	return out, err
 }
 
-// Delete follows the drain. Karpenter repeats it until the host is off.
+// Delete follows the drain. Karpenter repeats it until the host is off. A run may be changing a drained host, so that host
+// stays on until the run ends.
 func (p provider) Delete(ctx context.Context, claim *karpv1.NodeClaim) error {
 	err := p.edit(ctx, claim.Annotations[hostAnnotation], func(h *scaling.Host) error {
 		if h.Claim != claim.Name || h.Phase == scaling.Maintenance {
 			return errChanged
 		}
-		h.Phase = scaling.Stopping
+		switch {
+		case h.Phase == scaling.Stopping:
+		case h.Awake() && p.unlocked() <= resumeAfter:
+			h.Phase = scaling.Draining
+		default:
+			h.Phase, h.Failure = scaling.Stopping, ""
+		}
 		return nil
 	})
 	if errors.Is(err, errChanged) {
@@ -98,9 +116,9 @@ func (p provider) Delete(ctx context.Context, claim *karpv1.NodeClaim) error {
 
 func (p provider) List(ctx context.Context) (out []*karpv1.NodeClaim, err error) {
 	record, err := p.read(ctx)
-	for _, h := range record.Hosts {
+	for name, h := range record.Hosts {
 		if h.Claim != "" {
-			out = append(out, instance(h))
+			out = append(out, p.instance(name, h))
 		}
 	}
 	return out, err

@@ -28,9 +28,10 @@ type supervisor struct {
 	claims []karpv1.NodeClaim
 	use    usage
 
-	// When this process first saw the current phase, and when it last sent a power request in it.
-	since, requested time.Time
-	stopErr          error // of the last request to stop
+	// When this process first saw the current phase, and when it last sent a power request and a query in it.
+	since, requested, queried time.Time
+	stopErr                   error // of the last request to stop
+	off                       bool  // the machine was off at the last query
 }
 
 func (s *supervisor) step(ctx context.Context, o observation) (err error) {
@@ -39,16 +40,16 @@ func (s *supervisor) step(ctx context.Context, o observation) (err error) {
 	name := s.machine.Name
 	h, known := o.record.Hosts[name]
 	if h.Phase != s.host.Phase {
-		s.since, s.requested, s.stopErr = time.Now(), time.Time{}, nil
+		*s = supervisor{fleet: s.fleet, machine: s.machine, since: time.Now()}
 	}
 	s.host, s.node, s.claims = h, nil, o.claimsOf(name)
 	if i := slices.IndexFunc(o.nodes.Items, func(n corev1.Node) bool { return n.Name == name }); i >= 0 {
 		s.node = o.nodes.Items[i].DeepCopy()
 	}
-	if err := s.detach(ctx); err != nil || !known {
+	if s.use, err = s.usage(ctx, o.volumes.Items); err != nil {
 		return err
 	}
-	if s.use, err = s.usage(ctx, o.volumes.Items); err != nil {
+	if err := s.detach(ctx); err != nil || !known {
 		return err
 	}
 	if err := s.syncNode(ctx); err != nil {
@@ -56,17 +57,19 @@ func (s *supervisor) step(ctx context.Context, o observation) (err error) {
 	}
 	switch h.Phase {
 	case scaling.Standby:
-		return s.standBy(ctx)
+		return s.standBy(ctx, o.unlocked)
 	case scaling.Starting:
 		return s.start(ctx)
 	case scaling.Running, scaling.Draining:
 		return s.followClaim(ctx)
 	case scaling.Stopping:
-		return s.stop(ctx)
+		if !h.Stuck() || o.unlocked > resumeAfter { // A run treats a stuck host as running.
+			return s.stop(ctx)
+		}
 	case scaling.Released:
 		return s.takeOver(ctx)
 	case scaling.Maintenance:
-		if min(o.unlocked, time.Since(s.since)) > abandonAfter {
+		if min(o.unlocked, time.Since(s.since)) > abandonAfter && h.Claim == "" {
 			return s.enter(ctx, scaling.Released)
 		}
 	}
@@ -90,21 +93,33 @@ func (s *supervisor) enter(ctx context.Context, phase scaling.Phase) error {
 	return s.update(ctx, func(h *scaling.Host) { h.Phase = phase })
 }
 
-// standBy handles a Node that should not exist: someone has started the machine, or the Node comes from a backup.
-func (s *supervisor) standBy(ctx context.Context) error {
+// state queries the machine, and does so less often the longer a phase lasts. Between queries, the state is Changing.
+func (s *supervisor) state(ctx context.Context) (power.State, error) {
+	if time.Since(s.queried) < min(time.Since(s.since)/4, maxPoll) {
+		return power.Changing, nil
+	}
+	s.queried = time.Now()
+	return s.power.State(ctx, s.machine)
+}
+
+// standBy handles a Node that should not exist. It comes from a backup, or the machine has booted by itself. Such a host
+// remains available, and is stopped if no pod needs it.
+func (s *supervisor) standBy(ctx context.Context, unlocked time.Duration) error {
 	if s.node == nil {
-		if s.use.volume != "" && s.host.Available(time.Now()) {
+		if s.since = time.Now(); s.use.volume != "" && s.host.Available(time.Now()) {
 			return s.createClaim(ctx)
 		}
 		return nil
 	}
-	switch state, err := s.power.State(ctx, s.machine); {
-	case err != nil || state == power.Changing:
+	switch state, err := s.state(ctx); {
+	case err != nil:
 		return err
-	case state == power.On:
-		return s.enter(ctx, scaling.Maintenance)
+	case state == power.Off:
+		return s.deleteNode(ctx)
+	case state == power.On && (s.use.keep != "" && s.host.Installed.Revision != "" || min(unlocked, time.Since(s.since)) > abandonAfter):
+		return s.enter(ctx, scaling.Released)
 	}
-	return s.deleteNode(ctx)
+	return nil
 }
 
 func (s *supervisor) start(ctx context.Context) (err error) {
@@ -113,7 +128,7 @@ func (s *supervisor) start(ctx context.Context) (err error) {
 		return s.update(ctx, func(h *scaling.Host) { h.Phase, h.Failure = scaling.Running, "" })
 	case time.Since(s.since) > s.machine.StartTimeout:
 		err = fmt.Errorf("its node was not Ready within %s", s.machine.StartTimeout)
-	case s.node == nil && time.Since(s.requested) > repeatStart:
+	case time.Since(s.requested) > max(repeatStart, time.Since(s.since)/4):
 		first := s.requested.IsZero()
 		s.requested = time.Now()
 		if _, err = power.Request(ctx, s.power, s.machine, power.On); !first || errors.Is(err, context.Canceled) {
@@ -137,51 +152,30 @@ func (s *supervisor) followClaim(ctx context.Context) error {
 		if s.claims[i].DeletionTimestamp != nil && s.host.Phase == scaling.Running {
 			return s.enter(ctx, scaling.Draining)
 		}
-		return nil
+		if s.host.Phase == scaling.Running {
+			return nil
+		}
+		failure, err := s.obstacle(ctx)
+		return errors.Join(err, s.report(ctx, failure))
 	}
 	if err := s.live.Get(ctx, client.ObjectKey{Name: s.host.Claim}, &karpv1.NodeClaim{}); !apierrors.IsNotFound(err) {
 		return err
 	}
-	return s.update(ctx, func(h *scaling.Host) { h.Phase, h.Claim = scaling.Released, "" })
+	return s.update(ctx, func(h *scaling.Host) { h.Phase, h.Claim, h.Failure = scaling.Released, "", "" })
 }
 
-// stop deletes the Node only after the machine is off.
-func (s *supervisor) stop(ctx context.Context) error {
-	if err := s.patchNode(ctx, func(n *corev1.Node) { metav1.SetMetaDataAnnotation(&n.ObjectMeta, scaling.PowerOffAnnotation, "true") }); err != nil {
-		return err
-	}
-	state, err := s.power.State(ctx, s.machine)
-	// A machine that seems to be off may only be unreachable, so its Node stays until its stop command has succeeded.
-	if len(s.machine.Stop) > 0 && (s.requested.IsZero() || s.stopErr != nil && s.node != nil) {
-		state = power.On
-	}
-	if err == nil && state == power.On && time.Since(s.requested) > repeatStop {
-		s.requested, s.stopErr = time.Now(), s.power.Stop(ctx, s.machine)
-		err = s.stopErr
-	}
-	if err == nil && state != power.Off && time.Since(s.since) > s.machine.StartTimeout {
-		err = fmt.Errorf("the machine is still on after %s", s.machine.StartTimeout)
-	}
-	switch {
-	case err != nil && s.host.Failure == "":
-		return s.update(ctx, func(h *scaling.Host) { h.Failure = "cannot stop: " + err.Error() })
-	case err != nil || state != power.Off:
-		return nil
-	case s.host.Claim != "":
-		return s.update(ctx, func(h *scaling.Host) { h.Claim = "" })
-	case s.node != nil:
-		return s.deleteNode(ctx)
-	case len(s.claims) > 0: // Such a claim would delete the host's next Node.
+func (s *supervisor) report(ctx context.Context, failure string) error {
+	if failure == s.host.Failure {
 		return nil
 	}
-	return s.enter(ctx, scaling.Standby)
+	return s.update(ctx, func(h *scaling.Host) { h.Failure = failure })
 }
 
 // takeOver hands a host in use to Karpenter, and stops any other. The taint precedes the last look at the host's pods.
 func (s *supervisor) takeOver(ctx context.Context) error {
 	switch {
 	case s.node == nil:
-	case s.use.pods || s.use.volume != "" || s.node.Annotations[karpv1.DoNotDisruptAnnotationKey] == "true":
+	case len(s.use.pods) > 0 || s.use.keep != "" || s.node.Annotations[karpv1.DoNotDisruptAnnotationKey] == "true":
 		if s.host.Node.ProviderID != s.node.Spec.ProviderID {
 			return nil // The record has it in the next round.
 		}
@@ -203,6 +197,9 @@ func (s *supervisor) createClaim(ctx context.Context) error {
 	}
 	pool := nodePool(s.machine, s.host, false)
 	claim := pool.Spec.Template.ToNodeClaim()
+	if s.node != nil { // Its CNI is already running.
+		claim.Spec.StartupTaints = nil
+	}
 	claim.Name, claim.Labels[karpv1.NodePoolLabelKey], claim.Labels[classLabel] = pool.Name, pool.Name, className
 	return client.IgnoreAlreadyExists(s.live.Create(ctx, claim))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -33,6 +34,8 @@ func (s stuckSwitch) State(context.Context, scaling.Machine) (power.State, error
 func (s stuckSwitch) Start(context.Context, scaling.Machine) error { return s.err }
 func (s stuckSwitch) Stop(context.Context, scaling.Machine) error  { return s.err }
 
+func (stuckSwitch) CanStart(context.Context, scaling.Machine) error { return nil }
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -49,7 +52,7 @@ func newFleet(t *testing.T, h scaling.Host, objects ...client.Object) *fleet {
 	must(t, err)
 	api := fake.NewClientBuilder().WithObjects(append(objects, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: scaling.Name}, Data: data})...).
 		WithIndex(&corev1.Pod{}, podsByNode, func(o client.Object) []string { return []string{o.(*corev1.Pod).Spec.NodeName} }).Build()
-	return &fleet{cached: api, live: api, config: scaling.Config{Machines: []scaling.Machine{{Name: "w1", StartTimeout: time.Minute, Stop: []string{"stop"}}}}}
+	return &fleet{locked: func() bool { return false }, cached: api, live: api, config: scaling.Config{Machines: []scaling.Machine{{Name: "w1", StartTimeout: time.Minute, Start: []string{"start"}, Stop: []string{"stop"}}}}}
 }
 
 func TestScaleUpStartsOnlyAvailableHosts(t *testing.T) {
@@ -71,7 +74,7 @@ func TestScaleUpStartsOnlyAvailableHosts(t *testing.T) {
 }
 
 func TestSupervisorMovesAHostThroughItsPhases(t *testing.T) {
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1", Labels: map[string]string{corev1.LabelNodeExcludeBalancers: ""}}}
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "app"}, Spec: corev1.PodSpec{NodeName: "w1"}}
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "data"}, Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound},
 		Spec: corev1.PersistentVolumeSpec{NodeAffinity: &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{
@@ -89,7 +92,7 @@ func TestSupervisorMovesAHostThroughItsPhases(t *testing.T) {
 		"MachineStaysOn":     {scaling.Stopping, on, []client.Object{node}, time.Hour, 0, "Stopping 1 0 cannot stop: the machine is still on after 1m0s"},
 		"StopCommandFails":   {scaling.Stopping, stuckSwitch{power.Off, errors.New("no BMC")}, []client.Object{node}, 0, 0, "Stopping 1 0 cannot stop: no BMC"},
 		"MachineIsOff":       {scaling.Stopping, off, []client.Object{node}, 0, 0, "Standby 0 0 "},
-		"StartedByHand":      {scaling.Standby, on, []client.Object{node}, 0, time.Hour, "Maintenance 1 0 "},
+		"BootedByItself":     {scaling.Standby, on, []client.Object{node}, 0, time.Hour, "Standby 1 0 "},
 		"NodeFromABackup":    {scaling.Standby, off, []client.Object{node}, 0, 0, "Standby 0 0 "},
 		"VolumeNeedsTheHost": {scaling.Standby, off, []client.Object{volume}, 0, 0, "Standby 0 1 "},
 		"RunIsActive":        {scaling.Maintenance, on, []client.Object{node}, time.Hour, 0, "Maintenance 1 0 "},
@@ -105,7 +108,7 @@ func TestSupervisorMovesAHostThroughItsPhases(t *testing.T) {
 			for range 6 {
 				o, err := f.observe(t.Context())
 				must(t, err)
-				o.unlocked = c.unlocked
+				o.unlocked, s.queried = c.unlocked, time.Time{}
 				must(t, s.step(t.Context(), o))
 				got = fmt.Sprintf("%s %d %d %s", s.host.Phase, len(o.nodes.Items), len(o.claims.Items), s.host.Failure)
 			}
@@ -117,8 +120,8 @@ func TestSupervisorMovesAHostThroughItsPhases(t *testing.T) {
 }
 
 func TestScalingPausesOnlyWhileTheLockHolderLives(t *testing.T) {
-	f := &fleet{lockFile: filepath.Join(t.TempDir(), "lock")}
-	holder := exec.CommandContext(t.Context(), "sh", "../../../../phases/lock/hold.sh", f.lockFile, "{}", "60")
+	path := filepath.Join(t.TempDir(), "lock")
+	holder := exec.CommandContext(t.Context(), "sh", "../../../../phases/lock/hold.sh", path, "{}", "60")
 	input, err := holder.StdinPipe()
 	must(t, err)
 	defer func() { _ = input.Close() }()
@@ -127,12 +130,24 @@ func TestScalingPausesOnlyWhileTheLockHolderLives(t *testing.T) {
 	must(t, holder.Start())
 	_, err = output.Read(make([]byte, 1))
 	must(t, err)
-	if !f.locked() {
+	if !lockHeld(path) {
 		t.Error("the lock was not noticed")
 	}
 	must(t, holder.Process.Kill())
 	_ = holder.Wait()
-	if _, err := os.Stat(f.lockFile); err != nil || f.locked() {
+	if _, err := os.Stat(path); err != nil || lockHeld(path) {
 		t.Errorf("the file of a killed holder counts as a lock, or is missing: %v", err)
+	}
+}
+
+func TestGPUsAreOfferedBeforeTheirPluginHasRun(t *testing.T) {
+	const gpu = "nvidia.com/gpu"
+	h := upToDate(scaling.Standby)
+	f := newFleet(t, h)
+	f.config.Machines[0].Devices = corev1.ResourceList{gpu: resource.MustParse("2")}
+	types, err := provider{f}.GetInstanceTypes(t.Context(), nodePool(f.config.Machines[0], h, true))
+	must(t, err)
+	if got := types[0].Capacity[gpu]; got.Value() != 2 {
+		t.Errorf("the capacity is %v", types[0].Capacity)
 	}
 }

@@ -1,10 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	podutils "sigs.k8s.io/karpenter/pkg/utils/pod"
@@ -17,9 +23,9 @@ const podsByNode = "spec.nodeName"
 
 // usage is what needs a host.
 type usage struct {
-	pods    bool   // it runs a pod that does not belong to the node
-	awaited string // a pod that upgradePolicy.waitForPods selects
-	volume  string // a bound volume that exists only there
+	pods   []corev1.Pod // those that do not belong to the node
+	volume string       // a bound volume that exists only there
+	keep   string       // why the host must not be scaled down
 }
 
 func (s *supervisor) usage(ctx context.Context, volumes []corev1.PersistentVolume) (u usage, err error) {
@@ -38,12 +44,51 @@ func (s *supervisor) usage(ctx context.Context, volumes []corev1.PersistentVolum
 		if podutils.IsTerminal(&p) || podutils.IsOwnedByDaemonSet(&p) || podutils.IsOwnedByNode(&p) {
 			continue
 		}
-		u.pods = true
-		if slices.ContainsFunc(s.config.WaitForPods, func(w scaling.PodSelector) bool { return selects(w, &p) }) {
-			u.awaited = max(u.awaited, "Pod "+p.Namespace+"/"+p.Name)
+		u.pods = append(u.pods, p)
+		if metav1.GetControllerOfNoCopy(&p) == nil || slices.ContainsFunc(s.config.WaitForPods, func(w scaling.PodSelector) bool { return selects(w, &p) }) {
+			u.keep = max(u.keep, "Pod "+p.Namespace+"/"+p.Name)
 		}
 	}
+	u.keep = cmp.Or(u.volume, u.keep, s.quarantine())
 	return u, err
+}
+
+// quarantine returns the operator's cordon or taint, which the host would lose with its Node.
+func (s *supervisor) quarantine() string {
+	if s.node == nil {
+		return ""
+	}
+	if s.node.Spec.Unschedulable && s.node.Annotations["clusterctl/cordoned"] == "" {
+		return "a cordon"
+	}
+	for _, t := range s.node.Spec.Taints {
+		domain, _, _ := strings.Cut(t.Key, "/")
+		automatic := slices.Contains([]string{"node.kubernetes.io", "node.cloudprovider.kubernetes.io", "karpenter.sh"}, domain) || strings.HasSuffix(t.Key, "/agent-not-ready")
+		if !automatic && !slices.ContainsFunc(s.host.Installed.Taints, func(own corev1.Taint) bool { return own.MatchTaint(&t) }) {
+			return "the taint " + t.Key
+		}
+	}
+	return ""
+}
+
+// obstacle returns why the host's drain is stuck, or "".
+func (s *supervisor) obstacle(ctx context.Context) (out string, err error) {
+	var budgets policyv1.PodDisruptionBudgetList
+	if err := s.cached.List(ctx, &budgets); err != nil || time.Since(s.since) < stuckAfter {
+		return s.host.Failure, err
+	}
+	for _, p := range s.use.pods {
+		if time.Since(s.since) > s.machine.StartTimeout {
+			out = max(out, fmt.Sprintf("%sPod %s/%s is still on the node", scaling.CannotDrain, p.Namespace, p.Name))
+		}
+		for _, b := range budgets.Items {
+			selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
+			if err == nil && p.DeletionTimestamp == nil && b.Namespace == p.Namespace && b.Status.DisruptionsAllowed == 0 && selector.Matches(labels.Set(p.Labels)) {
+				out = max(out, fmt.Sprintf("%sPodDisruptionBudget %s/%s allows no eviction", scaling.CannotDrain, b.Namespace, b.Name))
+			}
+		}
+	}
+	return out, nil
 }
 
 func selects(w scaling.PodSelector, p *corev1.Pod) bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
 
@@ -30,6 +31,17 @@ func (commands) State(ctx context.Context, m scaling.Machine) (State, error) {
 func (commands) Start(ctx context.Context, m scaling.Machine) error { return run(ctx, m, m.Start) }
 
 func (commands) Stop(ctx context.Context, m scaling.Machine) error { return run(ctx, m, m.Stop) }
+
+func (commands) CanStart(_ context.Context, m scaling.Machine) error {
+	if len(m.Start) == 0 {
+		return errors.New("it has no start command")
+	}
+	if _, err := exec.LookPath(m.Start[0]); err != nil {
+		program, _, _ := strings.Cut(m.Start[0], " ") // The rest may be a password.
+		return fmt.Errorf("the program of power.start (%s) is not installed on the control plane", program)
+	}
+	return nil
+}
 
 func run(ctx context.Context, m scaling.Machine, argv []string) error {
 	if len(argv) == 0 {

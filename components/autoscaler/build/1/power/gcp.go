@@ -68,6 +68,9 @@ func (g gcp) Start(ctx context.Context, m scaling.Machine) error {
 	return nil // The result is unknown, and the machine may well be starting.
 }
 
+// CanStart has nothing to check: one role permits the query, the start and the stop.
+func (gcp) CanStart(context.Context, scaling.Machine) error { return nil }
+
 // Stop discards local SSDs. Compute Engine refuses to stop an instance that has any unless the request decides that.
 func (g gcp) Stop(ctx context.Context, m scaling.Machine) error {
 	_, err := g.inZone(ctx, m, http.MethodPost, "instances/"+m.Name+"/stop?discardLocalSsd=true")

@@ -24,3 +24,6 @@ func (l local) Stop(ctx context.Context, m scaling.Machine) error {
 	_, err := call(ctx, http.DefaultClient, http.MethodPost, l.Endpoint+"/hosts/"+m.Name+"/stop")
 	return err
 }
+
+// CanStart has nothing to check: a service that stops a host also starts it.
+func (local) CanStart(context.Context, scaling.Machine) error { return nil }

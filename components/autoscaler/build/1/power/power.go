@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 
+	"k8s.io/client-go/util/flowcontrol"
+
 	"clusterctl/components/autoscaler/build/1/scaling"
 )
 
@@ -26,6 +28,23 @@ type Switch interface {
 	State(context.Context, scaling.Machine) (State, error)
 	Start(context.Context, scaling.Machine) error
 	Stop(context.Context, scaling.Machine) error
+	// CanStart checks the program or the permission that Start needs.
+	CanStart(context.Context, scaling.Machine) error
+}
+
+// Limit lets all machines together be queried five times a second. A query precedes every other call.
+func Limit(s Switch) Switch { return limited{s, flowcontrol.NewTokenBucketRateLimiter(5, 20)} }
+
+type limited struct {
+	Switch
+	rate flowcontrol.RateLimiter
+}
+
+func (l limited) State(ctx context.Context, m scaling.Machine) (State, error) {
+	if err := l.rate.Wait(ctx); err != nil {
+		return Changing, err
+	}
+	return l.Switch.State(ctx, m)
 }
 
 // New returns the switch of the configured provider.
@@ -36,7 +55,7 @@ func New(ctx context.Context, c scaling.Config) (Switch, error) {
 	case c.GCP != nil:
 		return newGCP(ctx, *c.GCP), nil
 	case c.VSphere != nil:
-		return vsphere{*c.VSphere}, nil
+		return &vsphere{VSphere: *c.VSphere}, nil
 	case c.Local != nil:
 		return local{*c.Local}, nil
 	}
