@@ -49,6 +49,8 @@ includedPermissions:
 - compute.instances.delete
 - compute.instances.detachDisk
 - compute.instances.get
+- compute.instances.getIamPolicy
+- compute.instances.setIamPolicy
 - compute.instances.setLabels
 - compute.instances.setMachineType
 - compute.instances.setMetadata

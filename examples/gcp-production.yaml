@@ -36,6 +36,7 @@ spec:
         - name: gpu
           machineType: n1-standard-8
           accelerators: [{type: nvidia-tesla-t4, count: 1}]
+          image: {project: ubuntu-os-cloud, family: ubuntu-2404-lts-amd64} # NVIDIA's operator has no driver for Debian.
           secureBoot: false # NVIDIA's operator builds an unsigned driver.
           zones: [europe-west3-b]
           tags: {team: ml}

@@ -103,3 +103,6 @@ type Starter interface {
 	// PowerOn starts the cluster's stopped hosts if the named one is among them.
 	PowerOn(ctx context.Context, s *spec.Cluster, host string) error
 }
+
+// NeedsPower ends the Detail of an update that the provider can apply only to a running machine.
+const NeedsPower = ", after starting it if it is on standby"

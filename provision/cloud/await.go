@@ -62,7 +62,7 @@ func (p *Provider) await(ctx context.Context, k known, inv inventory.Inventory, 
 		}
 		handle := fleet.Open(h)
 		defer handle.Close()
-		if visited && (!k.cluster.Seen.Boot[h.Name].Customized() || works(ctx, handle, h.Role) != nil) {
+		if visited && (!k.cluster.Seen.Boot[h.Name].Customized() || !k.responds(ctx, handle)) {
 			return nil // it has let us in before; one that is unreachable now keeps nobody from mending the others
 		}
 		if err := until(ctx, h.Name, "is ready for installation", to, func(ctx context.Context) error { return works(ctx, handle, h.Role) }); err != nil {

@@ -52,6 +52,12 @@ func changes(k known, steps []engine.Step) []provision.Change {
 		if s.Drifted {
 			c.Detail = behind(k.kind, s.Op, c.Detail)
 		}
+		if k.kind.retained.deletedBy(s) {
+			c.Verb, c.Detail = provision.Update, "stop managing it, without deleting it"
+		}
+		if k.needsPower(s) {
+			c.Detail += provision.NeedsPower
+		}
 		out = append(out, c)
 	}
 	return out

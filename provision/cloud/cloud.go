@@ -463,7 +463,7 @@ func (p *Provider) up(ctx context.Context, s *spec.Cluster, t turn, to event.Sin
 	if !t.prunes {
 		leave = append(leave, poolDeletions(steps)...)
 	}
-	if err := errors.Join(k.engine.RecordPlugin(k.kind.plugin), p.clearUnfinished(ctx, k, to)); err != nil {
+	if err := errors.Join(k.engine.RecordPlugin(k.kind.plugin), p.clearUnfinished(ctx, k, to), k.retain(ctx)); err != nil {
 		return k, err
 	}
 	if drifted := slices.DeleteFunc(slices.Clone(steps), func(st engine.Step) bool { return !st.Drifted }); len(drifted) > 0 {
@@ -583,7 +583,7 @@ func (p *Provider) Destroy(ctx context.Context, s *spec.Cluster, to event.Sink) 
 	if err := k.takeOver(ctx, holding, to); err != nil {
 		return err
 	}
-	if err := k.keepVolumes(ctx); err != nil {
+	if err := errors.Join(k.keepVolumes(ctx), k.retain(ctx)); err != nil {
 		return err
 	}
 	if err := k.engine.Destroy(ctx, progress(k, to)); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"clusterctl/provision/cloud/engine"
+	"clusterctl/provision/cloud/gcp"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
@@ -17,8 +18,8 @@ import (
 
 // guard refuses spec changes that would break a running cluster or lock the operator out of it.
 func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) error {
-	if len(k.cluster.Seen.Machines) == 0 {
-		return nil
+	if err := refuseExisting(k, steps); err != nil || len(k.cluster.Seen.Machines) == 0 {
+		return err
 	}
 	if err := refusePermanent(k, steps); err != nil {
 		return err
@@ -31,6 +32,9 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 	var closed []string
 	for _, s := range steps {
 		switch {
+		case s.Op == engine.Create && s.Drifted && s.Type == gcp.OIDCProviderType:
+			return remedy.Refuse("the workload identity pool or its provider was deleted in GCP, which reserves its ID for 30 days; %s",
+				remedy.Text("restore it with the undelete command of gcloud, or run up once without workloadIdentity"))
 		case s.Op == engine.Replace && s.Type == k.kind.keyPair && len(hosts) == 0:
 			return remedy.Refuse("%s.keyPath: cannot test the new SSH key, because the cluster state has no SSH host keys yet; %s", k.kind.field,
 				remedy.Textf("to record the host keys, put the old key back in keyPath and run: clusterctl up %s; then switch to the new key", k.cluster.Spec.Path))

@@ -46,6 +46,9 @@ type kind struct {
 	keyPair    string   // type of the resource that holds the login key; empty: none
 	oidcType   string   // type of the OIDC provider; empty: none
 	oidcName   string   // its output with the name that pods need
+	powered    []string // inputs of a machine that can change only while it runs
+	// A run refuses to delete an existing resource, and forgets a retained one.
+	existing, retained resourceIDs
 	// The following functions are nil if they do not apply to the cloud.
 	permanent  func(cluster, typ, name string) bool
 	sshSources func(inputs map[string]any) []string
@@ -79,6 +82,7 @@ func kindOf(s *spec.Cluster) (kind, error) {
 			machine: aws.MachineType, zone: "availabilityZone", address: textOf("privateIp"), harmless: aws.LiveFields(),
 			field: "spec.provider.aws", access: p.AWS.Access, createOnly: aws.CreateOnlyFields(), keyPair: aws.KeyPairType, permanent: aws.Permanent, sshSources: aws.SSHSources,
 			oidcType: aws.OIDCProviderType, oidcName: "arn",
+			existing: aws.Existing(p.AWS), retained: aws.Retained(p.AWS), powered: []string{"iamInstanceProfile", "metadataOptions"},
 			words: aws.Words(), sought: aws.Sought, program: aws.Program, place: aws.Place, leftovers: aws.Leftovers,
 		}, nil
 	case p.GCP != nil:
@@ -86,7 +90,7 @@ func kindOf(s *spec.Cluster) (kind, error) {
 			name: "GCP", plugin: engine.Plugin{Name: "gcp", Version: gcp.Version},
 			machine: gcp.MachineType, zone: "zone", disk: gcp.DiskType, address: textOf("networkInterfaces", 0, "networkIp"), harmless: gcp.LiveFields(),
 			field: "spec.provider.gcp", access: p.GCP.Access, createOnly: []string{"scheduling.provisioningModel", "guestAccelerators[0].type"}, identity: "serviceAccount.email",
-			permanent: gcp.Permanent, sshSources: gcp.SSHSources, oidcType: gcp.OIDCProviderType, oidcName: "name",
+			permanent: gcp.Permanent, sshSources: gcp.SSHSources, oidcType: gcp.OIDCProviderType, oidcName: "name", existing: gcp.Existing(p.GCP),
 			words: gcp.Words(), sought: gcp.Sought, program: gcp.Program, place: gcp.Place,
 		}, nil
 	case p.VSphere != nil:

@@ -1,12 +1,16 @@
 package cloud
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"clusterctl/provision/cloud/engine"
 	"clusterctl/provision/cloud/layout"
+	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/timescale"
 )
 
 // dataDisks returns the data disks of a host whose machine exists.
@@ -26,4 +30,25 @@ func poolDeletions(steps []engine.Step) []string {
 	return urns(slices.DeleteFunc(slices.Clone(steps), func(s engine.Step) bool {
 		return s.Op != engine.Delete || s.Type != layout.PoolType && !strings.Contains(s.Parent, layout.PoolType+"::")
 	}))
+}
+
+// needsPower reports whether a step would fail on a standby host.
+func (k known) needsPower(s engine.Step) bool {
+	if s.Op != engine.Update || !isHost(k, s) || stops(k, s) {
+		return false
+	}
+	_, autoscaled := k.cluster.Spec.Autoscaled(s.Name)
+	return autoscaled && slices.ContainsFunc(s.Fields, func(path string) bool {
+		return slices.ContainsFunc(k.kind.powered, func(field string) bool { return within(path, field) })
+	})
+}
+
+// responds reports whether a worker runs a command. An autoscaled host gets little time, because it is usually off.
+func (k known) responds(ctx context.Context, h host.Host) bool {
+	if _, autoscaled := k.cluster.Spec.Autoscaled(h.Name()); autoscaled {
+		var cancel context.CancelFunc
+		ctx, cancel = timescale.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+	}
+	return works(ctx, h, inventory.Worker) == nil
 }

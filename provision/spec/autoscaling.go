@@ -6,10 +6,13 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"clusterctl/provision/remedy"
 )
 
 // Autoscaling starts and stops the hosts of a pool with demand. up installs all of them.
@@ -45,19 +48,14 @@ type AutoscaledHost struct {
 // DefaultStartTimeout is the default of Autoscaling.StartTimeout.
 const DefaultStartTimeout = defaultRolloutWait
 
+// maxAutoscaled is how many hosts fit into the autoscaler's record, which is one ConfigMap.
+const maxAutoscaled = 1000
+
 // AutoscaledHosts returns the hosts between each pool's minimum and maximum.
 func (c *Cluster) AutoscaledHosts() (out []AutoscaledHost) {
 	for _, pool := range c.Spec.Workers {
-		a := pool.Autoscaling
-		if a == nil {
-			continue
-		}
-		for i, name := range c.poolNames(pool.Name, pool.Hosts, pool.Replicas) {
-			h := AutoscaledHost{Name: name, Pool: pool.Name, ScaleDownAfter: rolloutWait(a.ScaleDownAfter), StartTimeout: rolloutWait(a.StartTimeout), MaxAwake: cmp.Or(a.MaxAwake, 5)}
-			if i < len(pool.Hosts) && pool.Hosts[i].Power != nil {
-				h.Power = *pool.Hosts[i].Power
-			}
-			if a.Min <= i && i < a.Max {
+		for i := 0; pool.Autoscaling != nil && i < len(pool.Hosts)+pool.Replicas; i++ {
+			if h, ok := c.autoscaledAt(&pool, i); ok {
 				out = append(out, h)
 			}
 		}
@@ -65,11 +63,33 @@ func (c *Cluster) AutoscaledHosts() (out []AutoscaledHost) {
 	return out
 }
 
+func (c *Cluster) autoscaledAt(pool *WorkerPool, i int) (AutoscaledHost, bool) {
+	a := pool.Autoscaling
+	if i < max(a.Min, 0) || i >= min(a.Max, len(pool.Hosts)+pool.Replicas) {
+		return AutoscaledHost{}, false
+	}
+	h := AutoscaledHost{Name: c.HostName(pool.Name, i+1), Pool: pool.Name, ScaleDownAfter: rolloutWait(a.ScaleDownAfter), StartTimeout: rolloutWait(a.StartTimeout), MaxAwake: cmp.Or(a.MaxAwake, 5)}
+	if i < len(pool.Hosts) {
+		h.Name, h.Power = pool.Hosts[i].Name, *cmp.Or(pool.Hosts[i].Power, &Power{})
+	}
+	return h, true
+}
+
 // Autoscaled returns the settings of a host if the autoscaler starts and stops it.
 func (c *Cluster) Autoscaled(host string) (AutoscaledHost, bool) {
-	all := c.AutoscaledHosts()
-	if i := slices.IndexFunc(all, func(h AutoscaledHost) bool { return h.Name == host }); i >= 0 {
-		return all[i], true
+	for _, pool := range c.Spec.Workers {
+		if pool.Autoscaling == nil {
+			continue
+		}
+		number, _ := strconv.Atoi(host[strings.LastIndex(host, "-")+1:])
+		for i := range pool.Hosts {
+			if pool.Hosts[i].Name == host {
+				number = i + 1
+			}
+		}
+		if h, ok := c.autoscaledAt(&pool, number-1); ok && h.Name == host {
+			return h, true
+		}
 	}
 	return AutoscaledHost{}, false
 }
@@ -92,15 +112,18 @@ func (v *validator) checkAutoscaling() {
 			v.checkAutoscaledPool(at("workers").Index(i), pool)
 		}
 	}
+	if n := len(v.c.AutoscaledHosts()); n > maxAutoscaled {
+		v.warn(at("workers"), fmt.Sprintf("%d hosts are autoscaled, but the autoscaler's ConfigMap holds only about %d", n, maxAutoscaled), "")
+	}
 	for h, path := range v.c.hosts() {
 		if _, autoscaled := v.c.Autoscaled(h.Name); autoscaled && h.Power == nil {
 			v.add(path.Child("power"), "is required, because the autoscaler starts and stops this host", "set power.start to a command that powers the host on")
 		}
 		if h.Power != nil {
-			v.checkCommand(path.Child("power", "start"), h.Power.Start)
+			v.checkPowerCommand(path.Child("power", "start"), h.Power.Start)
 		}
 		if h.Power != nil && v.isSet(path.Child("power", "stop")) {
-			v.checkCommand(path.Child("power", "stop"), h.Power.Stop)
+			v.checkPowerCommand(path.Child("power", "stop"), h.Power.Stop)
 		}
 	}
 	if s, path := v.c.Spec.Provider.VSphere, at("provider", "vsphere", "autoscalerCredentials"); s != nil && s.AutoscalerCredentials != nil {
@@ -110,13 +133,26 @@ func (v *validator) checkAutoscaling() {
 	}
 }
 
+func (v *validator) checkPowerCommand(path *field.Path, argv []string) {
+	v.checkCommand(path, argv)
+	if i := slices.IndexFunc(argv, func(arg string) bool { return arg == "%n" || arg == "%h" }); i >= 0 {
+		v.warn(path.Index(i), "is passed as it is, because power commands have no tokens", "read the host's name from the variable CLUSTERCTL_NODE")
+	}
+}
+
 func (v *validator) checkAutoscaledPool(poolPath *field.Path, pool WorkerPool) {
 	a, path, provider := pool.Autoscaling, poolPath.Child("autoscaling"), v.c.Spec.Provider
 	if a.Min > a.Max && a.Max > 0 {
 		v.add(path.Child("min"), fmt.Sprintf("must not exceed max (%d), got %d", a.Max, a.Min), "")
 	}
 	if provider.SSH == nil && v.isSet(poolPath.Child("replicas")) {
-		v.add(poolPath.Child("replicas"), "cannot be used with "+v.where(path), "remove this field")
+		if replicas := poolPath.Child("replicas"); v.position(replicas.String()).file == v.position(path.String()).file {
+			v.add(replicas, "cannot be used with "+v.where(path), "remove this field")
+		} else if v.position(replicas.String()).file == "" {
+			v.add(replicas, "cannot be used with "+v.where(path), removeInherited(pool.Name, "autoscaling"))
+		} else {
+			v.add(path, "cannot be used with "+v.where(replicas), removeInherited(pool.Name, "replicas"))
+		}
 	}
 	if provider.SSH != nil && a.Max > 0 && a.Max != len(pool.Hosts) {
 		v.add(path.Child("max"), fmt.Sprintf("must equal the number of hosts in the pool (%d), got %d", len(pool.Hosts), a.Max), "")
@@ -133,6 +169,10 @@ func (v *validator) checkAutoscaledPool(poolPath *field.Path, pool WorkerPool) {
 	for i, h := range pool.Hosts {
 		v.checkKarpenterLabels(poolPath.Child("hosts").Index(i).Child("labels"), h.Labels)
 	}
+}
+
+func removeInherited(pool, name string) remedy.Text {
+	return remedy.Textf("to drop the base's value, list spec.workers[%s].%s in remove", pool, name)
 }
 
 func (v *validator) checkKarpenterLabels(path *field.Path, labels map[string]string) {

@@ -43,6 +43,7 @@ func (v *validator) checkAWS() {
 	for name, machine := range map[string]AWSEtcdMachine{"controlPlane": a.ControlPlane, "etcd": a.Etcd} {
 		v.checkAWSDisk(path.Child(name, "rootDisk"), machine.RootDisk)
 		v.checkAWSDisk(path.Child(name, "etcdDisk"), machine.EtcdDisk)
+		v.unlessInherited(func() { v.checkAWSPool(path.Child(name), a, machine.AsPool()) })
 	}
 	v.checkAWSDisk(path.Child("workers", "rootDisk"), a.Workers.RootDisk)
 	pools := v.distinct()

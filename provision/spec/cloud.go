@@ -158,6 +158,8 @@ type AWSMachine struct {
 	Spot *bool `json:"spot,omitempty"`
 	// Hop limit of the instance metadata service. With 2, every pod on the host can use its IAM role. Default 1; a pool inherits the setting of workers.
 	MetadataHopLimit int `json:"metadataHopLimit,omitempty" jsonschema:"minimum=1,maximum=64"`
+	// Enable detailed CloudWatch monitoring. Default false; a pool inherits the setting of workers.
+	DetailedMonitoring *bool `json:"detailedMonitoring,omitempty"`
 }
 
 // AWSEtcdMachine is an instance with a disk for etcd.
@@ -165,6 +167,10 @@ type AWSEtcdMachine struct {
 	AWSMachine `json:",inline"`
 	// Dedicated, encrypted etcd disk. Default 20 GiB of gp3 with 3000 IOPS.
 	EtcdDisk CloudDisk `json:"etcdDisk,omitempty"`
+
+	BootScript  `json:",inline"`
+	MachineTags `json:",inline"`
+	AWSFirewall `json:",inline"`
 }
 
 // AWSPool is the machines of one worker pool.
@@ -174,10 +180,9 @@ type AWSPool struct {
 	// The image of the pool. Default: the provider's.
 	Image AWSImage `json:"image,omitempty"`
 	// Dedicated IAM role or existing instance profile of the pool. It replaces iam.workers.
-	IAM *AWSRole `json:"iam,omitempty"`
-	// IDs of existing security groups, in addition to those of all workers.
-	AdditionalSecurityGroups []string `json:"additionalSecurityGroups,omitempty"`
+	IAM *AWSRole `json:"iam,omitempty" omitted:"use the role of all workers; for a dedicated role without more policies, write {}"`
 
+	AWSFirewall       `json:",inline"`
 	AWSMachine        `json:",inline"`
 	ZonalPoolSettings `json:",inline"`
 }

@@ -116,6 +116,9 @@ func (v *validator) checkVSphereDisk(path *field.Path) {
 // checkDiskLimits checks the settings that the disk type has. Settings that it lacks are an error only next to an
 // explicit type: existing specs have them without one, and plan reports that they have no effect.
 func (v *validator) checkDiskLimits(path *field.Path, diskType string, d CloudDisk, limits diskLimits) {
+	if v.unreadable(path.Child("sizeGiB")) || v.unreadable(path.Child("iops")) || v.unreadable(path.Child("type")) {
+		return
+	}
 	check := func(path *field.Path, value int, b bounds, limitedBy string) {
 		switch {
 		case value == 0:

@@ -37,6 +37,8 @@ type AWSSecurityGroups struct {
 	ControlPlane []string `json:"controlPlane,omitempty"`
 	// Security group IDs for dedicated etcd hosts.
 	Etcd []string `json:"etcd,omitempty"`
+	// Security group IDs for the API load balancer.
+	LoadBalancer []string `json:"loadBalancer,omitempty"`
 	// Security group IDs for workers.
 	Workers []string `json:"workers,omitempty"`
 }
@@ -210,8 +212,8 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	if a.IAM.ControlPlane.InstanceProfile == "" {
 		v.checkTagCase(path.Child("tags"), a.Tags)
 	}
-	tunneled := a.HasProxy() && len(a.Access.APIFrom) > 0                                                                          // Session Manager needs no open port.
-	if a.Access.SSH == "bastion" || !tunneled && len(a.Access.AdditionalRules)+len(a.AdditionalSecurityGroups.ControlPlane) == 0 { // nothing else opens SSH
+	tunneled := (a.HasProxy() || v.unreadable(path.Child("proxyCommand"))) && len(a.Access.APIFrom) > 0                                                                         // Session Manager needs no open port.
+	if a.Access.SSH == "bastion" || !tunneled && len(a.Access.AdditionalRules)+len(a.AdditionalSecurityGroups.ControlPlane)+len(a.ControlPlane.AdditionalSecurityGroups) == 0 { // nothing else opens SSH
 		v.checkNotEmpty(path.Child("access", "sshFrom"), a.Access.SSHFrom)
 	}
 	for prefix, resource := range map[string]string{"internal-": "load balancer", "sg-": "security group"} {
@@ -223,7 +225,7 @@ func (v *validator) checkAWSOptions(path *field.Path, a *AWS) {
 	v.checkCredentialProvider(path.Child("ecr"), a.ECR)
 	v.checkDNSZone(path.Child("dnsZone"), `Z[A-Z0-9]{1,31}`, "a hosted zone ID such as Z0123456789ABCDEFGHIJ")
 	groups := a.AdditionalSecurityGroups
-	for role, ids := range map[string][]string{"controlPlane": groups.ControlPlane, "etcd": groups.Etcd, "workers": groups.Workers} {
+	for role, ids := range map[string][]string{"controlPlane": groups.ControlPlane, "etcd": groups.Etcd, "workers": groups.Workers, "loadBalancer": groups.LoadBalancer} {
 		for i, id := range ids {
 			v.checkCloudID(path.Child("additionalSecurityGroups", role).Index(i), id, `sg-[0-9a-f]+`, "a security group ID")
 		}

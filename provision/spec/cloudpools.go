@@ -12,10 +12,33 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-// PoolSettings are the settings that a worker pool has in every cloud.
-type PoolSettings struct {
+// BootScript is the user data of a pool, the control plane or the etcd hosts.
+type BootScript struct {
 	// Script that runs as root at first boot, after the provider's userData. It must start with #!. The cloud stores it unencrypted. Changing it requires replacing the hosts.
 	UserData string `json:"userData,omitempty" jsonschema:"format=multiline" sensitive:"text"`
+}
+
+// MachineTags are the tags of a pool, the control plane or the etcd hosts.
+type MachineTags struct {
+	// Tags (labels on GCP) of these machines and their disks, merged over the provider's tags.
+	Tags map[string]string `json:"tags,omitempty"`
+}
+
+// AWSFirewall has the security groups of a pool, the control plane or the etcd hosts.
+type AWSFirewall struct {
+	// IDs of existing security groups, in addition to the provider's additionalSecurityGroups.
+	AdditionalSecurityGroups []string `json:"additionalSecurityGroups,omitempty"`
+}
+
+// GCPFirewall has the network tags of a pool, the control plane or the etcd hosts.
+type GCPFirewall struct {
+	// Network tags of these machines, for your own firewall rules and routes.
+	NetworkTags []string `json:"networkTags,omitempty"`
+}
+
+// PoolSettings are the settings that a worker pool has in every cloud.
+type PoolSettings struct {
+	BootScript `json:",inline"`
 	// Up to 6 additional disks for each host. They are deleted with the host. Changing them requires replacing the hosts.
 	DataDisks []DataDisk `json:"dataDisks,omitempty"`
 }
@@ -23,9 +46,8 @@ type PoolSettings struct {
 // ZonalPoolSettings are the settings of a worker pool on AWS and GCP.
 type ZonalPoolSettings struct {
 	// Zones for new hosts, from the provider's zones. Existing hosts never move. Default: all zones. Must not be empty if set.
-	Zones []string `json:"zones,omitempty" omitted:"use all of the cluster's zones"`
-	// Tags (labels on GCP) of the pool's machines and data disks, merged over the provider's tags.
-	Tags map[string]string `json:"tags,omitempty"`
+	Zones       []string `json:"zones,omitempty" omitted:"use all of the cluster's zones"`
+	MachineTags `json:",inline"`
 	// GPUs of each host. On GCP, they are attached to N1 machines. Other machine types, and all on AWS, have fixed GPUs, which this field must match.
 	Accelerators []Accelerator `json:"accelerators,omitempty"`
 
@@ -61,6 +83,29 @@ func (g *GCP) Pool(name string) GCPPool {
 // Pool returns the entry of a worker pool, or the zero value if it has none.
 func (v *VSphere) Pool(name string) VSpherePool {
 	return firstMatch(v.Pools, func(p VSpherePool) bool { return p.Name == name })
+}
+
+// AsPool returns the settings that these machines have in common with a pool.
+func (m AWSEtcdMachine) AsPool() (p AWSPool) {
+	p.BootScript, p.MachineTags, p.AWSFirewall = m.BootScript, m.MachineTags, m.AWSFirewall
+	return p
+}
+
+// AsPool returns the settings that these machines have in common with a pool.
+func (m GCPEtcdMachine) AsPool() (p GCPPool) {
+	p.BootScript, p.MachineTags, p.GCPFirewall = m.BootScript, m.MachineTags, m.GCPFirewall
+	return p
+}
+
+// BootScripts returns the user data of the control plane and of the etcd hosts.
+func (p Provider) BootScripts() (controlPlane, etcd BootScript) {
+	switch {
+	case p.AWS != nil:
+		return p.AWS.ControlPlane.BootScript, p.AWS.Etcd.BootScript
+	case p.GCP != nil:
+		return p.GCP.ControlPlane.BootScript, p.GCP.Etcd.BootScript
+	}
+	return p.VSphere.ControlPlane.BootScript, p.VSphere.Etcd.BootScript
 }
 
 func firstMatch[T any](list []T, matches func(T) bool) (found T) {
@@ -156,7 +201,7 @@ func (v *validator) checkPoolSettings(path *field.Path, shared CloudSettings, p 
 		own += bytesPerDisk + len(d.MountPath)
 	}
 	if size := own + shared.firstBootSize(); own > 0 && size > maxFirstBoot {
-		v.add(path.Child("userData"), fmt.Sprintf("the scripts, packages and data disks of this pool need %d bytes of user data (maximum %d)", size, maxFirstBoot), "")
+		v.add(path.Child("userData"), fmt.Sprintf("the scripts, packages and data disks of these hosts need %d bytes of user data (maximum %d)", size, maxFirstBoot), "")
 	}
 }
 
@@ -183,6 +228,9 @@ func (v *validator) checkAWSPool(path *field.Path, a *AWS, p AWSPool) {
 	v.checkAccelerators(path.Child("accelerators"), p.Accelerators, p.InstanceType, awsGPUs)
 	for i, d := range p.DataDisks {
 		v.checkAWSDisk(path.Child("dataDisks").Index(i), d.CloudDisk)
+		if slices.ContainsFunc(p.DataDisks[:i], func(o DataDisk) bool { return o.SizeGiB == d.SizeGiB }) && !strings.HasPrefix(cmp.Or(p.Image.ID, p.Image.Name), "debian-") {
+			v.warn(path.Child("dataDisks").Index(i).Child("sizeGiB"), "equals the size of another disk, so the first boot fails unless the image has Amazon's udev rules", "give each disk a different size")
+		}
 	}
 	for i, id := range p.AdditionalSecurityGroups {
 		v.checkCloudID(path.Child("additionalSecurityGroups").Index(i), id, `sg-[0-9a-f]+`, "a security group ID")
@@ -195,22 +243,26 @@ func (v *validator) checkAWSPool(path *field.Path, a *AWS, p AWSPool) {
 	}
 }
 
+func (v *validator) checkGCPMachines(path *field.Path, g *GCP, p GCPPool) {
+	v.checkZonalPool(path, g.CloudSettings, p.ZonalPoolSettings, maxGCPLabels)
+	v.checkLabelsOfGCP(path.Child("tags"), p.Tags)
+	for j, tag := range p.NetworkTags {
+		v.checkCloudID(path.Child("networkTags").Index(j), tag, `[a-z]([-a-z0-9]{0,61}[a-z0-9])?`, "a lowercase network tag")
+	}
+}
+
 func (v *validator) checkGCPPools(list *field.Path, g *GCP) {
 	const maxAccounts = 10 - 1 // A firewall rule selects up to 10 service accounts, including that of the other workers.
 	accounts := map[string]bool{}
 	for i, p := range g.Pools {
 		path := list.Index(i)
-		v.checkZonalPool(path, g.CloudSettings, p.ZonalPoolSettings, maxGCPLabels)
-		v.checkLabelsOfGCP(path.Child("tags"), p.Tags)
+		v.checkGCPMachines(path, g, p)
 		v.checkAccelerators(path.Child("accelerators"), p.Accelerators, p.MachineType, gcpGPUs)
 		for j, d := range p.DataDisks {
 			v.checkGCPDisk(path, fmt.Sprintf("dataDisks[%d]", j), p.MachineType, d.Type, d.CloudDisk)
 			if name := v.c.HostName(p.Name, 999) + "-" + d.Label(); len(name) > 63 {
 				v.add(path.Child("dataDisks").Index(j).Child("name"), fmt.Sprintf("is too long: the disk name %s has %d characters (maximum 63)", name, len(name)), "")
 			}
-		}
-		for j, tag := range p.NetworkTags {
-			v.checkCloudID(path.Child("networkTags").Index(j), tag, `[a-z]([-a-z0-9]{0,61}[a-z0-9])?`, "a lowercase network tag")
 		}
 		if p.IAM == nil {
 			continue
@@ -231,4 +283,15 @@ func (v *validator) checkVSpherePool(path *field.Path, s *VSphere, p VSpherePool
 	if p.Addresses != nil {
 		v.checkVSphereAddresses(path.Child("addresses"), *p.Addresses)
 	}
+}
+
+// unlessInherited drops the problems of fields that the file does not set. They are reported where they are written.
+func (v *validator) unlessInherited(check func()) {
+	before := len(v.problems)
+	check()
+	own := slices.DeleteFunc(v.problems[before:], func(p Problem) bool {
+		_, set := v.read.at[p.Field]
+		return !set
+	})
+	v.problems = v.problems[:before+len(own)]
 }

@@ -1,6 +1,8 @@
 package spec_test
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,5 +76,63 @@ func TestProxyCommandsComeFromTheTrustedCheckout(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) || err == nil && s.ProxyDir() != checkout {
 			t.Errorf("%+v: error %v, directory %s", c, err, s.ProxyDir())
 		}
+	}
+}
+
+func TestControlPlaneSettingsAndTyposAreReportedOnce(t *testing.T) {
+	for text, want := range map[string]string{
+		aws(", controlPlane: {tags: {Name: a}}"):                                                             "is a tag reserved",
+		gcpWith(", etcd: {networkTags: [A]}"):                                                                "a lowercase network tag",
+		aws(", controlPlane: {userData: '#!" + strings.Repeat("x", 8000) + "'}"):                             "bytes of user data",
+		aws(", controlPlane: {additionalSecurityGroups: [web]}"):                                             "a security group ID",
+		aws(", additionalSecurityGroups: {loadBalancer: [web]}"):                                             "a security group ID",
+		aws(", pools: [{name: default, iam: }]"):                                                             "iam: must not be empty",
+		aws(", pools: [{name: default, dataDisks: [{name: a, mountPath: /a, sizeGiB: 100Gi, iops: 6000}]}]"): "sizeGiB",
+		aws(", proxyCommand: [tunnel, %i]"):                                                                  "put the token in quotes",
+	} {
+		_, err := spec.Parse("f", []byte(text))
+		if invalid, ok := errors.AsType[*spec.Error](err); !ok || len(invalid.Problems) != 1 || invalid.Problems[0].Line != 10 || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want only %q on line 10", err, want)
+		}
+	}
+}
+
+func sshWorker(fields string) string {
+	return `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: a}, spec: {kubernetes: {version: v1.37.3}, provider: {ssh: {proxyCommand: [tunnel]}},
+ controlPlane: {hosts: [{name: c, address: 192.0.2.1}]}, workers: [{name: w, hosts: [{name: w, address: 192.0.2.2, ` + fields + `}]}]}}`
+}
+
+func TestSpecWarnsOfValuesThatCannotWork(t *testing.T) {
+	for text, want := range map[string]string{
+		sshWorker("power: {start: [ipmitool power on]}"):         "write each argument as a separate list entry",
+		sshWorker("power: {start: [./power, $CLUSTERCTL_NODE]}"): "write the value out, or start the command with sh and -c",
+		sshWorker(`power: {start: [./power, "%n"]}`):             "read the host's name from the variable CLUSTERCTL_NODE",
+		sshWorker("proxyCommand: [~/bin/tunnel]"):                "without a shell",
+		sshWorker("power: {start: [sh, -c, $START]}"):            "[]",
+		aws(", image: {name: ubuntu}, pools: [{name: default, dataDisks: [{name: a, mountPath: /a, sizeGiB: 9}, {name: b, mountPath: /b, sizeGiB: 9}]}]"): "give each disk a different size",
+	} {
+		if s, err := spec.Parse("f", []byte(text)); err != nil {
+			t.Error(err)
+		} else if !strings.Contains(fmt.Sprint(s.Warnings), want) {
+			t.Errorf("got %v, want %q", s.Warnings, want)
+		}
+	}
+}
+
+func TestProxyCommandOfAHostMayBeEmpty(t *testing.T) {
+	s, err := spec.Parse("f", []byte(sshWorker("proxyCommand: []")))
+	if err != nil || len(s.Spec.Workers[0].Hosts[0].ProxyCommand) > 0 {
+		t.Errorf("the host does not connect directly: %v", err)
+	}
+}
+
+func TestAutoscalingOverABaseRecommendsRemove(t *testing.T) {
+	base := filepath.Join(t.TempDir(), "base.yaml")
+	if err := os.WriteFile(base, []byte("spec: {kubernetes: {version: v1.37.3}, provider: {local: {}}, controlPlane: {replicas: 1}, workers: [{name: w, replicas: 1}]}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, err := spec.Parse("f", []byte("{apiVersion: clusterctl/v1alpha1, kind: Cluster, extends: "+base+", metadata: {name: a}, spec: {workers: [{name: w, autoscaling: {max: 2}}]}}"))
+	if text := fmt.Sprint(err); !strings.HasPrefix(text, "f:1") || !strings.Contains(text, "to drop the base's value, list spec.workers[w].replicas in remove") {
+		t.Errorf("got %v", err)
 	}
 }

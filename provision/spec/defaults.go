@@ -162,7 +162,7 @@ func (s *SSHSettings) inherit(shared SSHSettings) {
 	}
 	s.InsecureHostKey = s.InsecureHostKey || shared.InsecureHostKey
 	s.SudoPassword = s.SudoPassword || shared.SudoPassword
-	if s.Bastion != nil || len(s.ProxyCommand) > 0 {
+	if s.Bastion != nil || s.ProxyCommand != nil {
 		return
 	}
 	s.ProxyCommand = shared.ProxyCommand
@@ -212,6 +212,7 @@ func (c *Cluster) setAWSDefaults(a *AWS) {
 	for i := range a.Pools {
 		p := &a.Pools[i]
 		p.InstanceType = cmp.Or(p.InstanceType, a.Workers.InstanceType)
+		p.DetailedMonitoring = cmp.Or(p.DetailedMonitoring, a.Workers.DetailedMonitoring)
 		p.MetadataHopLimit = cmp.Or(p.MetadataHopLimit, a.Workers.MetadataHopLimit)
 		p.RootDisk = cmp.Or(p.RootDisk, a.Workers.RootDisk)
 		p.RootDisk.SizeGiB = cmp.Or(p.RootDisk.SizeGiB, a.Workers.RootDisk.SizeGiB)

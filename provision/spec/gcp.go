@@ -93,6 +93,10 @@ type GCPEtcdMachine struct {
 	GCPMachine `json:",inline"`
 	// Dedicated etcd disk. Default 20 GiB of pd-ssd, or hyperdisk-balanced if iops is set or the machine series requires it.
 	EtcdDisk CloudDisk `json:"etcdDisk,omitempty"`
+
+	BootScript  `json:",inline"`
+	MachineTags `json:",inline"`
+	GCPFirewall `json:",inline"`
 }
 
 // GCPPool is the machines of one worker pool.
@@ -102,10 +106,9 @@ type GCPPool struct {
 	// The image of the pool. Default: the provider's.
 	Image GCPImage `json:"image,omitempty"`
 	// Dedicated or existing service account of the pool. It replaces iam.workers, and cannot be added or removed while the pool has hosts.
-	IAM *GCPAccount `json:"iam,omitempty"`
-	// Network tags of the pool's machines, for your own firewall rules and routes.
-	NetworkTags []string `json:"networkTags,omitempty"`
+	IAM *GCPAccount `json:"iam,omitempty" omitted:"use the service account of all workers; for a dedicated account without roles, write {}"`
 
+	GCPFirewall       `json:",inline"`
 	GCPMachine        `json:",inline"`
 	ZonalPoolSettings `json:",inline"`
 }
@@ -199,6 +202,7 @@ func (v *validator) checkGCP() {
 	for name, m := range map[string]GCPEtcdMachine{"controlPlane": g.ControlPlane, "etcd": g.Etcd} {
 		v.checkGCPDisk(path.Child(name), "rootDisk", m.MachineType, m.RootDiskType(), m.RootDisk)
 		v.checkGCPDisk(path.Child(name), "etcdDisk", m.MachineType, m.EtcdDiskType(), m.EtcdDisk)
+		v.unlessInherited(func() { v.checkGCPMachines(path.Child(name), g, m.AsPool()) })
 	}
 	v.checkGCPDisk(path.Child("workers"), "rootDisk", g.Workers.MachineType, g.Workers.RootDiskType(), g.Workers.RootDisk)
 	pools := v.distinct()

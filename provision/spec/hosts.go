@@ -272,7 +272,9 @@ func sshTarget(h *Host) string {
 // where they are written.
 func (v *validator) checkSettings(path *field.Path, s SSHSettings) {
 	v.checkUser(path.Child("user"), s.User)
-	v.checkProxyCommand(path.Child("proxyCommand"), s.ProxyCommand)
+	if s.ProxyCommand == nil || len(s.ProxyCommand) > 0 { // An empty list means a direct connection.
+		v.checkProxyCommand(path.Child("proxyCommand"), s.ProxyCommand)
+	}
 	if b := s.Bastion; b != nil && v.isSet(path.Child("bastion")) {
 		if len(s.ProxyCommand) > 0 {
 			v.add(path.Child("proxyCommand"), "cannot be used with bastion", "")

@@ -3,6 +3,8 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -181,9 +183,19 @@ func (v *validator) checkHook(path *field.Path, h *Hook) {
 	}
 }
 
+var shellSyntax = regexp.MustCompile(`^(--?[-\w]+=)?(\$\{?\w+\}?$|~/)|^(&&|\|\|?|[<>]|2>&1)$`)
+
+// checkCommand also warns of what only a shell would understand.
 func (v *validator) checkCommand(path *field.Path, argv []string) {
 	if len(argv) == 0 || argv[0] == "" {
 		v.add(path, "must start with the program to run", "")
+		return
+	}
+	if strings.Contains(argv[0], " ") {
+		v.warn(path.Index(0), "has a space, which counts as part of the program's name", "write each argument as a separate list entry")
+	}
+	if i := slices.IndexFunc(argv, shellSyntax.MatchString); i >= 0 && !slices.Contains(argv[:i], "-c") {
+		v.warn(path.Index(i), "is passed as it is, because the command runs without a shell", "write the value out, or start the command with sh and -c")
 	}
 }
 

@@ -17,6 +17,9 @@ type emptyScope struct {
 }
 
 func isBlank(v reflect.Value) bool {
+	if v.Kind() == reflect.Pointer {
+		return v.IsNil()
+	}
 	return v.Len() == 0 || v.Kind() == reflect.String && strings.TrimSpace(v.String()) == ""
 }
 

@@ -39,7 +39,7 @@ func TestScopeOfEveryListAndSelectorIsDeclared(t *testing.T) {
 	selector, seen := regexp.MustCompile(`(?i)selector|namespace`), map[string]bool{}
 	eachField(reflect.TypeFor[Cluster](), "", "%s", func(owner reflect.Type, f fieldInfo, _, _ string) {
 		name := owner.Name() + "." + f.name
-		if kind := f.typ.Kind(); seen[name] || kind != reflect.Slice && kind != reflect.Map && !selector.MatchString(f.name) {
+		if kind := f.typ.Kind(); seen[name] || kind != reflect.Slice && kind != reflect.Map && (kind != reflect.Pointer || f.typ.Elem().Kind() != reflect.Struct) && !selector.MatchString(f.name) {
 			return
 		}
 		seen[name] = true

@@ -31,7 +31,7 @@ type Cluster struct {
 	TrustedFile string `json:"-"`
 	// Origins has FILE:LINE by field path if the spec has bases.
 	Origins map[string]string `json:"-"`
-	// Warnings lists valid chart values that may not mean what their author meant.
+	// Warnings lists valid values that may not mean what their author meant.
 	Warnings []Problem `json:"-"`
 }
 

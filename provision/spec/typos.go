@@ -40,12 +40,19 @@ func typos(data []byte) []Problem {
 	return out
 }
 
+var (
+	bareToken       = regexp.MustCompile(`(^- |\[|\[.*,) *%[a-z]`)
+	quotedOrComment = regexp.MustCompile(`"[^"]*"|'[^']*'|#.*`)
+)
+
 func typo(line string, indent int) (Problem, bool) {
 	switch text := line[indent:]; {
 	case strings.HasPrefix(text, "```") || strings.HasPrefix(text, "~~~"):
 		return Problem{Column: indent + 1, Message: "a Markdown code fence is not YAML", Suggestion: "delete this line"}, true
 	case strings.HasPrefix(text, "\t"):
 		return Problem{Column: indent + 1, Message: "the line is indented with a tab", Suggestion: "indent with spaces"}, true
+	case bareToken.MatchString(quotedOrComment.ReplaceAllString(text, "")):
+		return Problem{Column: indent + 1, Message: "a YAML value cannot start with a percent sign", Suggestion: "put the token in quotes"}, true
 	}
 	for i, r := range []rune(structure.FindString(line)) {
 		if r <= unicode.MaxASCII {

@@ -349,3 +349,12 @@ func (v *validator) checkPeers() {
 		seen[name] = true
 	}
 }
+
+// warn reports a valid value that may not mean what its author meant.
+func (v *validator) warn(path *field.Path, message string, suggestion remedy.Text) {
+	at := v.position(path.String())
+	v.c.Warnings = append(v.c.Warnings, Problem{File: at.file, Line: at.line, Column: at.column, Field: path.String(), Message: message, Suggestion: suggestion})
+}
+
+// unreadable reports whether a field's value has been reported already, so that nothing may be concluded from it.
+func (v *validator) unreadable(path *field.Path) bool { return v.read.unread[path.String()] }

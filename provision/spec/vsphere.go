@@ -82,6 +82,8 @@ type VSphereEtcdMachine struct {
 	VSphereMachine `json:",inline"`
 	// Dedicated etcd disk. Default 20 GiB.
 	EtcdDisk CloudDisk `json:"etcdDisk,omitempty"`
+
+	BootScript `json:",inline"`
 }
 
 // VSpherePool is the machines of one worker pool.
@@ -177,6 +179,9 @@ func (v *validator) checkVSphere() {
 	for _, name := range []string{"controlPlane", "etcd", "workers"} {
 		v.checkVSphereDisk(path.Child(name, "rootDisk"))
 		v.checkVSphereDisk(path.Child(name, "etcdDisk"))
+	}
+	for name, m := range map[string]VSphereEtcdMachine{"controlPlane": s.ControlPlane, "etcd": s.Etcd} {
+		v.unlessInherited(func() { v.checkPoolSettings(path.Child(name), s.CloudSettings, PoolSettings{BootScript: m.BootScript}) })
 	}
 	pools := v.distinct()
 	for i, p := range s.Pools {

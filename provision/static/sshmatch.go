@@ -78,7 +78,8 @@ func (s *settings) read(lines []configLine, outer answer, why string) {
 				s.read(file, counts, because)
 			}
 		default:
-			if counts != no {
+			// OpenSSH uses whichever of the two comes first.
+			if counts != no && (l.keyword != "proxyjump" || len(s.values["proxycommand"]) == 0) {
 				v := value{text: strings.Join(l.args, " ")}
 				if counts == unknown {
 					v.unsure = because

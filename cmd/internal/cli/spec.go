@@ -8,14 +8,15 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"clusterctl/cmd/internal/view"
 	"clusterctl/phases/redact"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
-
-	"github.com/spf13/cobra"
 )
 
 // newSpecCommand makes "clusterctl spec". Its commands change no host.
@@ -44,9 +45,13 @@ func newSpecInitCommand(streams Streams) *cobra.Command {
 			"A file that exists is never overwritten.",
 		Example: "  clusterctl spec init --provider local dev.yaml\n  clusterctl spec init --provider ssh --name prod prod.yaml",
 		Args:    cobra.MaximumNArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				o.file = args[0]
+			}
+			if name := o.nameOfFile(); name != o.provider && slices.Contains(spec.ExampleKinds(), name) && !cmd.Flags().Changed("provider") {
+				streams.notes(view.Text)(fmt.Sprintf("warning: %s is a file name, and the spec uses the %s provider; %s", o.file, o.provider,
+					remedy.Textf("to choose the provider, add --provider %s", name)))
 			}
 			return o.run(streams)
 		},
@@ -132,6 +137,9 @@ func newSpecValidateCommand(streams Streams) *cobra.Command {
 		Example: "  clusterctl spec validate cluster.yaml\n  clusterctl spec validate clusters/ -o json",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if i := slices.Index(args, "-"); i >= 0 {
+				args[i] = "/dev/stdin"
+			}
 			return validateSpecs(streams, format, args)
 		},
 	}
@@ -233,7 +241,7 @@ func newSpecShowCommand(streams Streams) *cobra.Command {
 			return err
 		},
 	}
-	addOutputFlag(cmd, &format)
+	addOutputFlag(cmd, &format, "yaml")
 	cmd.Flags().BoolVar(&options.Sources, "sources", false, "add the file and line of each value as a comment")
 	cmd.Flags().BoolVar(&options.Secrets, "show-secrets", false, "print the inline content of secret host files and units")
 	return cmd

@@ -109,6 +109,10 @@ func (b *builder) instance(sh shared, m layout.Machine) instanceArgs {
 		Tags:     b.tags(m.Name),
 	}
 	args.MetadataOptions.HttpPutResponseHopLimit = pulumi.Int(max(size.MetadataHopLimit, 1))
+	// Without a value, the provider leaves the setting as it is.
+	if _, managed := b.c.Seen.Inputs[MachineType][m.Name]["monitoring"]; managed || size.DetailedMonitoring != nil {
+		args.Monitoring = pulumi.Bool(size.DetailedMonitoring != nil && *size.DetailedMonitoring)
+	}
 	groups := b.a.AdditionalSecurityGroups
 	args.VpcSecurityGroupIds = append(args.VpcSecurityGroupIds, pulumi.ToStringArray(layout.ByRole(m.Role, groups.ControlPlane, groups.Etcd, groups.Workers))...)
 	if m.Spot { // by default a one-time request, whose instance is terminated when it is reclaimed
@@ -199,7 +203,8 @@ func (b *builder) balancer() (*ask.Made, error) {
 	name := b.long("api")
 	made, err := b.Make(loadBalancerType, name, loadBalancerArgs{
 		Name: pulumi.String(name), LoadBalancerType: pulumi.String("network"), Internal: pulumi.Bool(b.a.Access.InternalAPI), Subnets: pulumi.StringArray(b.edges),
-		SecurityGroups: pulumi.StringArray{b.groups[layout.Balancer].ID()}, EnableCrossZoneLoadBalancing: pulumi.Bool(true), Tags: b.tags(name),
+		SecurityGroups:               append(pulumi.StringArray{b.groups[layout.Balancer].ID()}, pulumi.ToStringArray(b.a.AdditionalSecurityGroups.LoadBalancer)...),
+		EnableCrossZoneLoadBalancing: pulumi.Bool(true), Tags: b.tags(name),
 	}, pulumi.DependsOn(b.ready))
 	if err != nil {
 		return nil, err

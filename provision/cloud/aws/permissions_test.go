@@ -57,7 +57,7 @@ func TestPolicyFileIsWhatTheProgramNeeds(t *testing.T) {
 		MachineType: {
 			"ec2:RunInstances", "ec2:TerminateInstances", "ec2:StartInstances", "ec2:StopInstances", "ec2:ModifyInstanceAttribute", "ec2:ModifyInstanceMetadataOptions", "iam:PassRole",
 			"ec2:AssociateIamInstanceProfile", "ec2:ReplaceIamInstanceProfileAssociation", "ec2:ModifyNetworkInterfaceAttribute", "ec2:ModifyVolume",
-			"ec2:CancelSpotInstanceRequests", "ec2:GetInstanceUefiData",
+			"ec2:CancelSpotInstanceRequests", "ec2:GetInstanceUefiData", "ec2:DisassociateIamInstanceProfile", "ec2:MonitorInstances", "ec2:UnmonitorInstances",
 		},
 		loadBalancerType: {
 			"elasticloadbalancing:CreateLoadBalancer", "elasticloadbalancing:DeleteLoadBalancer", "elasticloadbalancing:ModifyLoadBalancerAttributes", "elasticloadbalancing:SetSecurityGroups",

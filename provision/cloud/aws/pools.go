@@ -30,14 +30,14 @@ func (b *builder) poolProfiles() (map[string]pulumi.StringInput, error) {
 	return out, nil
 }
 
-// applyPool adds the settings of a worker's pool to its instance.
+// applyPool adds the settings of a host's pool or role to its instance.
 func (b *builder) applyPool(args *instanceArgs, sh shared, m layout.Machine) {
-	pool := b.a.Pool(m.Pool)
+	pool := layout.ByRole(m.Role, b.a.ControlPlane.AsPool(), b.a.Etcd.AsPool(), b.a.Pool(m.Pool))
 	if profile, ok := sh.poolProfiles[m.Pool]; ok {
 		args.IamInstanceProfile = profile
 	}
 	for _, id := range pool.AdditionalSecurityGroups {
-		if !slices.Contains(b.a.AdditionalSecurityGroups.Workers, id) {
+		if !slices.Contains(args.VpcSecurityGroupIds, pulumi.StringInput(pulumi.String(id))) {
 			args.VpcSecurityGroupIds = append(args.VpcSecurityGroupIds, pulumi.String(id))
 		}
 	}
@@ -47,7 +47,9 @@ func (b *builder) applyPool(args *instanceArgs, sh shared, m layout.Machine) {
 	for i, d := range b.c.DataDisks(m.Name) {
 		volume := b.rootDisk(d.CloudDisk, m.Name+"-"+d.Label())
 		volume.DeviceName = pulumi.String(layout.AWSDataDevice(i))
-		maps.Copy(volume.Tags, tags)
 		args.EbsBlockDevices = append(args.EbsBlockDevices, *volume)
+	}
+	for _, volume := range args.EbsBlockDevices {
+		maps.Copy(volume.Tags, tags)
 	}
 }

@@ -115,6 +115,7 @@ type (
 		EbsBlockDevices          []disk             `pulumi:"ebsBlockDevices"`
 		UserData                 pulumi.StringInput `pulumi:"userData"`
 		Tags                     pulumi.StringMap   `pulumi:"tags"`
+		Monitoring               pulumi.BoolInput   `pulumi:"monitoring"`
 		InstanceMarketOptions    *marketOptions     `pulumi:"instanceMarketOptions"`
 	}
 	metadataOptions struct {

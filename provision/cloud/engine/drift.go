@@ -25,7 +25,7 @@ func (e *Engine) drift(ctx context.Context, s auto.Stack, ask []string) ([]Step,
 
 // drift notes what the cloud answered for one thing, as the step that puts it right.
 func (w *watcher) drift(m apitype.StepEventMetadata) {
-	if m.Op != apitype.OpDelete && (m.Op != apitype.OpUpdate || tagged(m)) {
+	if m.Op != apitype.OpDelete && (m.Op != apitype.OpUpdate || tagged(m) || reformatted(m, m.New, m.Old)) {
 		return
 	}
 	s := w.add(m)

@@ -293,6 +293,18 @@ func (e *Engine) edit(ctx context.Context, s auto.Stack, change func(*apitype.De
 
 // EditOutputs changes the recorded outputs of all resources of a type. change reports whether it modified them.
 func (e *Engine) EditOutputs(ctx context.Context, typ string, change func(outputs map[string]any) bool) error {
+	return e.editResources(ctx, func(r *apitype.ResourceV3) bool { return string(r.Type) == typ && change(r.Outputs) })
+}
+
+// Retain marks resources so that deleting them only removes them from the state.
+func (e *Engine) Retain(ctx context.Context, urns []string) error {
+	return e.editResources(ctx, func(r *apitype.ResourceV3) bool {
+		r.RetainOnDelete = r.RetainOnDelete || slices.Contains(urns, string(r.URN))
+		return r.RetainOnDelete
+	})
+}
+
+func (e *Engine) editResources(ctx context.Context, change func(*apitype.ResourceV3) bool) error {
 	s, ok, err := e.present(ctx)
 	if err != nil || !ok {
 		return err
@@ -301,8 +313,8 @@ func (e *Engine) EditOutputs(ctx context.Context, typ string, change func(output
 		return err
 	}
 	return e.edit(ctx, s, func(d *apitype.DeploymentV3) (changed bool, err error) {
-		for _, r := range d.Resources {
-			changed = string(r.Type) == typ && change(r.Outputs) || changed
+		for i := range d.Resources {
+			changed = change(&d.Resources[i]) || changed
 		}
 		return changed, nil
 	})

@@ -123,6 +123,8 @@ func (w *watcher) take(e events.EngineEvent) {
 		s := w.add(e.ResourcePreEvent.Metadata)
 		if s != nil && !e.ResourcePreEvent.Planning {
 			w.begin(s)
+		} else if m := e.ResourcePreEvent.Metadata; s != nil && s.Op == Update && reformatted(m, m.Old, m.New) {
+			s.Op = Same
 		}
 	case e.ResOutputsEvent != nil && e.ResOutputsEvent.Planning:
 		w.imported(e.ResOutputsEvent.Metadata)

@@ -1,6 +1,7 @@
 package gcp
 
 import (
+	"errors"
 	"strconv"
 	"strings"
 
@@ -14,7 +15,7 @@ type condition struct {
 }
 
 // grantAutoscaling lets the control plane start and stop the autoscaled instances, and follow those operations.
-func (b *builder) grantAutoscaling() error {
+func (b *builder) grantAutoscaling() (err error) {
 	var names []string
 	for _, h := range b.c.Spec.AutoscaledHosts() {
 		names = append(names, strconv.Quote(h.Name))
@@ -22,8 +23,34 @@ func (b *builder) grantAutoscaling() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return b.grant("autoscaler", []string{"compute.instances.get", "compute.instances.start", "compute.instances.stop", "compute.zoneOperations.get"}, &condition{
+	power, operations := []string{"compute.instances.get", "compute.instances.start", "compute.instances.stop"}, "compute.zoneOperations.get"
+	// A condition in the project's policy breaks scripts that use gcloud. An existing one stays, because its operator may
+	// lack the permission to set an instance's policy.
+	if b.c.Seen.Inputs[memberType][b.long("autoscaler")]["condition"] == nil {
+		b.powerRole, _, err = b.customRole("power", power)
+		return errors.Join(err, b.grant("autoscaler", []string{operations}, nil))
+	}
+	return b.grant("autoscaler", append(power, operations), &condition{
 		Title:      pulumi.String("autoscaled hosts"),
 		Expression: pulumi.String(`resource.type != "compute.googleapis.com/Instance" || resource.name.extract("/instances/{name}") in [` + strings.Join(names, ", ") + "]"),
 	})
+}
+
+const instanceMemberType = "gcp:compute/instanceIAMMember:InstanceIAMMember"
+
+type instanceMemberArgs struct {
+	InstanceName pulumi.StringInput `pulumi:"instanceName"`
+	Zone         pulumi.StringInput `pulumi:"zone"`
+	Role         pulumi.StringInput `pulumi:"role"`
+	Member       pulumi.StringInput `pulumi:"member"`
+}
+
+// grantPower binds the autoscaler's role on one instance.
+func (b *builder) grantPower(name, zone string, instance, host pulumi.Resource) error {
+	if _, autoscaled := b.c.Spec.Autoscaled(name); !autoscaled || b.powerRole == nil {
+		return nil
+	}
+	args := instanceMemberArgs{pulumi.String(name), pulumi.String(zone), b.powerRole.Name, b.controlPlanesAccount()}
+	_, err := b.Make(instanceMemberType, name, args, pulumi.Parent(host), pulumi.DependsOn([]pulumi.Resource{instance}))
+	return err
 }

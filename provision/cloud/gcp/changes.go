@@ -1,8 +1,11 @@
 package gcp
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+
+	"clusterctl/provision/spec"
 )
 
 // LiveFields are the inputs of an instance that can change while it runs, and the outputs that follow from them.
@@ -26,4 +29,16 @@ func SSHSources(inputs map[string]any) []string {
 		out = append(out, fmt.Sprint(r))
 	}
 	return out
+}
+
+// Existing returns the names of the resources that the spec uses without managing them, by type.
+func Existing(g *spec.GCP) map[string][]string {
+	accounts := []string{g.IAM.ControlPlane.ServiceAccount, g.IAM.Workers.ServiceAccount}
+	for _, p := range g.Pools {
+		accounts = append(accounts, cmp.Or(p.IAM, &spec.GCPAccount{}).ServiceAccount)
+	}
+	for _, r := range cmp.Or(g.WorkloadIdentity, &spec.GCPWorkloadIdentity{}).Roles {
+		accounts = append(accounts, r.Impersonate)
+	}
+	return map[string][]string{networkType: {g.Network.Name}, subnetworkType: {g.Network.Subnetwork}, accountType: accounts}
 }

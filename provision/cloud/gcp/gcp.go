@@ -35,6 +35,7 @@ type builder struct {
 	network, subnetwork pulumi.StringInput
 	accounts            map[layout.Peer]pulumi.StringInput // service accounts of the hosts, and the bastion's
 	poolAccounts        map[string]poolAccount             // by poolAccountName
+	powerRole           *ask.Made                          // see grantPower; may be nil
 	ready               []pulumi.Resource
 	addresses           map[string]pulumi.StringInput // public ones, of hosts that have one
 	controlPlanes       map[string][]pulumi.StringInput
@@ -200,8 +201,8 @@ func (b *builder) controlPlanesAccount() pulumi.StringInput {
 	return pulumi.Sprintf("serviceAccount:%s", b.accounts[layout.ControlPlanes])
 }
 
-// grant gives the control planes a role of the cluster's own.
-func (b *builder) grant(part string, permissions []string, only *condition) error {
+// customRole creates a role of the cluster, and returns its ID.
+func (b *builder) customRole(part string, permissions []string) (*ask.Made, string, error) {
 	name, id := b.long(part), "clusterctl."+strings.ReplaceAll(b.name, "-", "_")+"."+part // a role's id has no hyphens
 	if recorded, ok := b.c.Seen.Inputs[roleType][name]["roleId"].(string); ok {
 		id = recorded
@@ -211,10 +212,16 @@ func (b *builder) grant(part string, permissions []string, only *condition) erro
 	role, err := b.Make(roleType, name, roleArgs{
 		Project: pulumi.String(b.g.Project), RoleId: pulumi.String(id), Title: pulumi.String("clusterctl: " + part + " of " + b.name), Permissions: pulumi.ToStringArray(permissions),
 	})
+	return role, id, err
+}
+
+// grant gives the control planes a role of the cluster's own.
+func (b *builder) grant(part string, permissions []string, only *condition) error {
+	role, id, err := b.customRole(part, permissions)
 	if err != nil {
 		return err
 	}
-	_, err = b.Make(memberType, name, memberArgs{
+	_, err = b.Make(memberType, b.long(part), memberArgs{
 		Project: pulumi.String(b.g.Project), Role: pulumi.String("projects/" + b.g.Project + "/roles/" + id), Member: b.controlPlanesAccount(), Condition: only,
 	}, pulumi.DependsOn([]pulumi.Resource{role}))
 	return err

@@ -70,15 +70,15 @@ func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, e
 			ProvisioningModel: pulumi.String("SPOT"), Preemptible: pulumi.Bool(true), AutomaticRestart: pulumi.Bool(false), InstanceTerminationAction: pulumi.String("DELETE"),
 		}
 	}
+	if err := b.applyPool(&args, m, around); err != nil {
+		return nil, err
+	}
 	if m.MayHoldEtcd() {
 		disk, err := b.disk(m.Name+"-etcd", &args, size.EtcdDiskType(), size.EtcdDisk, around)
 		if err != nil {
 			return nil, err
 		}
 		args.AttachedDisks = []attachedDisk{{Source: disk.SelfLink, DeviceName: pulumi.String("etcd")}}
-	}
-	if err := b.applyPool(&args, m, around); err != nil {
-		return nil, err
 	}
 	b.setMaintenancePolicy(&args, m.Name, size.GCPMachine)
 	// The agent in Google's images makes the host keys before sshd and startup scripts begin.
@@ -91,6 +91,9 @@ func (b *builder) machine(m layout.Machine, image string) (pulumi.StringInput, e
 		pulumi.IgnoreChanges([]string{"attachedDisks"})) // an update would detach the volumes of the CSI driver
 	if err == nil && m.Role == inventory.ControlPlane {
 		b.controlPlanes[zone] = append(b.controlPlanes[zone], made.SelfLink)
+	}
+	if err == nil {
+		err = b.grantPower(m.Name, zone, made, around)
 	}
 	return public, err
 }

@@ -89,9 +89,9 @@ func (b *builder) departingAccounts() (out []string) {
 	return slices.Compact(out)
 }
 
-// applyPool adds the settings of a worker's pool to its instance, and creates its data disks.
+// applyPool adds the settings of a host's pool or role to its instance, and creates its data disks.
 func (b *builder) applyPool(args *instanceArgs, m layout.Machine, host pulumi.Resource) error {
-	pool := b.g.Pool(m.Pool)
+	pool := layout.ByRole(m.Role, b.g.ControlPlane.AsPool(), b.g.Etcd.AsPool(), b.g.Pool(m.Pool))
 	if account, ok := b.poolAccounts[b.poolAccountName(pool)]; ok {
 		args.ServiceAccount.Email = account.email
 	}

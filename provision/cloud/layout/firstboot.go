@@ -9,8 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"clusterctl/provision/spec"
 )
 
 //go:embed first-boot.sh
@@ -26,7 +24,7 @@ func FirstBootDir(nonce string) string {
 // FirstBoot returns the commands that mount a host's data disks, install its packages and run its user data, once.
 func (c Cluster) FirstBoot(host string) []string {
 	s := c.Spec.Spec.Provider.Cloud()
-	disks, pool := c.DataDiskScript(host), c.Spec.Spec.Provider.Pool(c.poolOf(host)).UserData
+	disks, pool := c.DataDiskScript(host), c.ownScript(host)
 	if len(s.Packages) == 0 && s.UserData+disks+pool == "" {
 		return nil
 	}
@@ -50,17 +48,24 @@ func (b BootSettings) Customized() bool {
 }
 
 func customizations() []string {
-	return []string{"dataDisks", "packages", "pools.userData", "userData"}
+	return []string{"dataDisks", "packages", "controlPlane.userData", "etcd.userData", "pools.userData", "userData"}
 }
 
-func (c Cluster) poolOf(host string) string {
+func (c Cluster) machine(host string) Machine {
 	if i := slices.IndexFunc(c.Machines, func(m Machine) bool { return m.Name == host }); i >= 0 {
-		return c.Machines[i].Pool
+		return c.Machines[i]
 	}
-	return ""
+	return Machine{}
 }
 
-func bootSettings(s *spec.Cluster, pool string) BootSettings {
+func (c Cluster) ownScript(host string) string {
+	m, p := c.machine(host), c.Spec.Spec.Provider
+	controlPlane, etcd := p.BootScripts()
+	return ByRole(m.Role, controlPlane, etcd, p.Pool(m.Pool).BootScript).UserData
+}
+
+func bootSettings(cluster Cluster, host string) BootSettings {
+	s, m := cluster.Spec, cluster.machine(host)
 	out, c := BootSettings{}, s.Spec.Provider.Cloud()
 	add := func(field string, values ...string) {
 		if text := strings.Join(values, " "); text != "" {
@@ -69,14 +74,14 @@ func bootSettings(s *spec.Cluster, pool string) BootSettings {
 	}
 	add("packages", slices.Sorted(slices.Values(c.Packages))...)
 	add("userData", c.UserData)
-	own := s.Spec.Provider.Pool(pool)
-	add("pools.userData", own.UserData)
+	own := s.Spec.Provider.Pool(m.Pool)
+	add(ByRole(m.Role, "controlPlane", "etcd", "pools")+".userData", cluster.ownScript(host))
 	if len(own.DataDisks) > 0 {
 		text, _ := json.Marshal(own.DataDisks) // Strings and numbers cannot fail.
 		out["dataDisks"] = string(text)
 	}
 	if v := s.Spec.Provider.VSphere; v != nil {
-		v = v.ForPool(pool)
+		v = v.ForPool(m.Pool)
 		add("addresses", append([]string{v.Addresses.Subnet, v.Addresses.Gateway}, v.Addresses.Nameservers...)...)
 	}
 	return out
@@ -84,14 +89,14 @@ func bootSettings(s *spec.Cluster, pool string) BootSettings {
 
 // BootSettings returns the settings that a host was created with, or will be created with.
 func (c Cluster) BootSettings(host string) BootSettings {
-	out := bootSettings(c.Spec, c.poolOf(host))
+	out := bootSettings(c, host)
 	if c.Seen.Machines[host] != "" {
 		// A host without a record has no packages or user data, and is assumed to have the spec's addresses.
 		for _, field := range customizations() {
 			delete(out, field)
 		}
 		maps.Copy(out, c.Seen.Boot[host])
-	} else if disks := c.Seen.Boot[host]["dataDisks"]; disks != "" && c.Seen.HasDisks[host] && c.Spec.Spec.Provider.Spot(c.poolOf(host)) {
+	} else if disks := c.Seen.Boot[host]["dataDisks"]; disks != "" && c.Seen.HasDisks[host] && c.Spec.Spec.Provider.Spot(c.machine(host).Pool) {
 		out["dataDisks"] = disks // The successor of a reclaimed machine gets its disks.
 	}
 	return out
@@ -99,6 +104,6 @@ func (c Cluster) BootSettings(host string) BootSettings {
 
 // ChangedBootSettings lists the fields that changed in the spec after a host was created.
 func (c Cluster) ChangedBootSettings(host string) []string {
-	have, want := c.BootSettings(host), bootSettings(c.Spec, c.poolOf(host))
+	have, want := c.BootSettings(host), bootSettings(c, host)
 	return slices.DeleteFunc(append([]string{"addresses"}, customizations()...), func(field string) bool { return have[field] == want[field] })
 }

@@ -42,6 +42,8 @@ spec:
   workers:
     - name: default
       replicas: 3
+      # To stop idle machines, use autoscaling instead of replicas. For data disks, workload identity
+      # and proxy commands, see examples/gcp-production.yaml.
 
   addons:
     # The cloud's CSI driver and a default StorageClass. Hosts pull its images from a registry.
