@@ -28,9 +28,6 @@ import (
 	"clusterctl/provision/timescale"
 )
 
-// backupTimeout is for a database as large as the largest quota on a slow link.
-const backupTimeout = 30 * time.Minute
-
 // Record is what stands beside a backup: what it is, and which keys are needed to read it.
 type Record struct {
 	etcdapi.Snapshot
@@ -53,8 +50,6 @@ func Take(ctx context.Context, e *access.Clients, dir *state.Dir, to event.Sink)
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: "backup", Text: path, Took: time.Since(began), Err: err})
 	}()
-	ctx, cancel := timescale.WithTimeout(ctx, backupTimeout)
-	defer cancel()
 	var errs []error
 	for _, name := range sources(ctx, e, to) {
 		path, err := backUp(ctx, e, dir, name, began.UTC())

@@ -170,7 +170,7 @@ func StopAndSave(ctx context.Context, e *access.Clients, dir *state.Dir, member 
 	if err != nil {
 		return "", err
 	}
-	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", "systemctl stop etcd.service || ! systemctl is-active etcd.service"}, Root: true}); err != nil {
+	if _, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", "systemctl stop etcd.service || ! systemctl is-active etcd.service", "stop-etcd"}, Root: true}); err != nil {
 		return "", err
 	}
 	record := newRecord(e)

@@ -11,13 +11,10 @@ import (
 	"clusterctl/phases/access"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/provision/event"
-	"clusterctl/provision/timescale"
 )
 
 // TakeTemporary writes a verified snapshot to f without recording a backup. It first calls fits with the database size.
 func TakeTemporary(ctx context.Context, e *access.Clients, f *os.File, fits func(bytes int64) error, to event.Sink) error {
-	ctx, cancel := timescale.WithTimeout(ctx, backupTimeout)
-	defer cancel()
 	var errs []error
 	for _, name := range sources(ctx, e, to) {
 		status, err := e.EtcdMember(ctx, name)

@@ -2,6 +2,7 @@ package etcdapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -30,6 +31,8 @@ type Snapshot struct {
 // Save streams a snapshot of the member behind dial into w and holds it to the digest that etcd
 // appends. What w has after an error is no snapshot.
 func Save(ctx context.Context, name string, dial Dial, cred Credentials, w io.Writer) (Snapshot, error) {
+	ctx, progress, stop := timescale.WithIdleTimeout(ctx, 2*time.Minute)
+	defer stop()
 	c, err := connect(ctx, dial, cred)
 	if err != nil {
 		return Snapshot{}, err
@@ -50,13 +53,13 @@ func Save(ctx context.Context, name string, dial Dial, cred Credentials, w io.Wr
 		return Snapshot{}, fmt.Errorf("cannot take a snapshot of etcd member %s: %w", name, err)
 	}
 	defer res.Snapshot.Close()
-	sum := newTrailing(w)
+	sum := newTrailing(io.MultiWriter(w, progress))
 	n, err := io.Copy(sum, res.Snapshot)
 	if err == nil {
 		err = sum.check(n)
 	}
 	if err != nil {
-		return Snapshot{}, fmt.Errorf("cannot take a snapshot of etcd member %s: %w", name, err)
+		return Snapshot{}, fmt.Errorf("cannot take a snapshot of etcd member %s: %w", name, cmp.Or(context.Cause(ctx), err))
 	}
 	return Snapshot{SHA256: hex.EncodeToString(sum.hash.Sum(nil)), Bytes: n, Version: st.Version, Storage: res.Version, Revision: st.Header.Revision,
 		ClusterID: fmt.Sprintf("%x", st.Header.ClusterId), Member: name}, nil

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"clusterctl/phases/state"
@@ -29,13 +31,14 @@ const (
 
 // hold is the lock on one host: a session that runs as long as it is held.
 type hold struct {
-	host string
-	said *answers
-	poke chan struct{} // has a line sent now
-	end  func()        // ends the session's input
-	kill context.CancelFunc
-	over chan struct{} // closed when the session is over; err is set by then
-	err  error
+	host      string
+	said      *answers
+	poke      chan struct{} // has a line sent now
+	end       func()        // ends the session's input
+	kill      context.CancelFunc
+	over      chan struct{} // closed when the session is over; err is set by then
+	err       error
+	suspended atomic.Bool // the connection has ended, and the lock is being resumed
 }
 
 // takeOne takes the lock on one host. The session outlives ctx: a run that is cancelled keeps its
@@ -50,7 +53,17 @@ func takeOne(ctx context.Context, h host.Host, who string, o Options) (*hold, er
 	args := []string{"sh", "-c", holdScript, "clusterctl-lock", o.File, who, strconv.FormatFloat(o.Lease.Seconds(), 'f', -1, 64)}
 	go func() {
 		defer close(one.over)
-		_, one.err = h.Run(session, host.Cmd{Args: args, Stdin: pulse{time.NewTicker(o.Renew), one.poke, ended}, Stdout: one.said, Root: true})
+		run := func(ctx context.Context, mode ...string) error {
+			_, err := h.Run(ctx, host.Cmd{Args: slices.Concat(args, mode), Stdin: pulse{time.NewTicker(o.Renew), one.poke, ended}, Stdout: one, Root: true})
+			return err
+		}
+		if o.Reconnect == 0 {
+			one.err = run(session)
+			return
+		}
+		for one.err = run(session, "keep"); one.suspend(session, ended); {
+			one.err = run(session, "resume")
+		}
 	}()
 	select {
 	case <-one.said.locked:
@@ -108,11 +121,16 @@ func (h *hold) refused() error {
 func (h *hold) watch(o Options, lost func(error)) {
 	silence := time.NewTimer(o.Silence)
 	defer silence.Stop()
-	for {
+	for heard := time.Now(); ; {
 		select {
 		case <-h.said.next():
+			heard = time.Now()
 			silence.Reset(o.Silence)
 		case <-silence.C:
+			if h.suspended.Load() && time.Since(heard) < o.Reconnect {
+				silence.Reset(o.Silence)
+				continue
+			}
 			h.kill()
 			lost(fmt.Errorf("%s: no response for %v", h.host, o.Silence))
 			return

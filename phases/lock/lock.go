@@ -35,6 +35,9 @@ type Options struct {
 	Lease   time.Duration // a holder that is silent for so long is given up; default 60 s
 	Need    int           // hosts that must be held; default: the majority
 
+	// Reconnect is how long a run tries to resume the lock on a host whose connection has ended. Default: not at all.
+	Reconnect time.Duration
+
 	// Notice tells a person what is waited for. nil: nobody listens.
 	Notice func(host, text string)
 }

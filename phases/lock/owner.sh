@@ -7,5 +7,5 @@ PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; export PATH
 [ "/proc/$pid/fd/9" -ef "$1" ] || exit 0
 case ${2-} in
 "") printf '%s\n%s\n' "$pid" "$who" ;;
-"$pid") kill "$pid" ;;
+"$pid") : >"$1" && kill "$pid" ;; # The holder must not resume.
 esac

@@ -141,6 +141,9 @@ func (h *Host) connectRetrying(ctx context.Context) (*link, error) {
 			}
 			return nil, failed
 		}
+		if proxy, ok := errors.AsType[*proxyError](err); ok && n == 1 {
+			h.o.Notice(h.name, proxy.text+"; trying again")
+		}
 		h.log.Debug("connect again", "address", h.addr, "attempt", n, "wait", wait, "error", err)
 		if err := pause(ctx, wait); err != nil {
 			return nil, err
@@ -223,6 +226,9 @@ func (h *Host) login(ctx context.Context, creds *credentials, patience time.Dura
 	}
 	if err != nil {
 		_ = conn.Close() // the handshake's error is the one to tell
+		if proxy, ok := conn.(*proxyConn); ok && !proxy.open.Load() {
+			err = &proxyError{proxy.result(), err}
+		}
 		return nil, h.handshakeError(err, check, creds)
 	}
 	return ssh.NewClient(c, channels, requests), nil

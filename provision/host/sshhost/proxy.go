@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -25,8 +26,15 @@ type proxyConn struct {
 	addr    proxyAddr
 	stop    context.CancelFunc
 	exited  chan struct{}
-	result  string // valid when exited is closed
+	outcome string // valid when exited is closed, like stderr
+	stderr  lastBytes
 	closing sync.Once
+
+	// What the command printed before the SSH server's banner. Only Read changes these fields.
+	preamble atomic.Pointer[string]
+	open     atomic.Bool // the banner has arrived
+	closed   atomic.Bool
+	dropped  func()
 }
 
 // dialProxy starts the host's proxy command. It runs until the connection is closed.
@@ -48,45 +56,68 @@ func (h *Host) dialProxy(ctx context.Context) (net.Conn, error) {
 	defer func() { _ = stdout.Close() }()
 
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
-	var stderr lastBytes
+	c := &proxyConn{in: in, out: out, addr: proxyAddr(h.addr), stop: stop, exited: make(chan struct{}), dropped: h.o.drops.note}
+	c.preamble.Store(new(""))
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = h.ssh.Proxy.Dir, stdin, stdout, &stderr, proxyGrace
+	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = h.ssh.Proxy.Dir, stdin, stdout, &c.stderr, proxyGrace
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // After Ctrl-C, the run still needs the connection to release its locks.
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	if err := cmd.Start(); err != nil {
 		stop()
 		return nil, &proxyError{"cannot start the proxy command: " + err.Error(), errors.Join(err, in.Close(), out.Close())}
 	}
-	c := &proxyConn{in: in, out: out, addr: proxyAddr(h.addr), stop: stop, exited: make(chan struct{})}
 	go func() {
 		defer close(c.exited)
 		_ = cmd.Wait() // ProcessState has the result.
-		outcome := "ended with " + cmd.ProcessState.String()
+		c.outcome = "ended with " + cmd.ProcessState.String()
 		if ctx.Err() != nil {
-			outcome = "did not respond and was stopped"
+			c.outcome = "did not respond and was stopped"
 		}
-		c.result = fmt.Sprintf("the proxy command %s: %s", outcome, cmp.Or(strings.Join(strings.Fields(string(stderr)), " "), "no error output"))
 	}()
 	return c, nil
 }
 
 func (c *proxyConn) Read(p []byte) (int, error) {
 	n, err := c.out.Read(p)
+	if !c.open.Load() {
+		text, _, open := strings.Cut(*c.preamble.Load()+string(p[:n]), "SSH-")
+		c.preamble.Store(new(text[max(len(text)-1024, 0):]))
+		c.open.Store(open)
+	}
 	return n, c.explain(err)
 }
 
 func (c *proxyConn) Write(p []byte) (int, error) {
 	n, err := c.in.Write(p)
+	if err != nil && !c.open.Load() { // The command has ended, and the next Read gets its message.
+		return len(p), nil
+	}
 	return n, c.explain(err)
 }
 
 // explain adds the command's own message to the error of a pipe.
 func (c *proxyConn) explain(err error) error {
+	if err != nil && c.open.Load() && !c.closed.Load() {
+		c.dropped()
+	}
 	if err == nil || !c.awaitExit(2*proxyGrace) {
 		return err
 	}
-	return &proxyError{c.result, err}
+	return &proxyError{c.result(), err}
 }
+
+func (c *proxyConn) result() string {
+	said := strings.Join(strings.Fields(*c.preamble.Load()+" "+string(c.stderr)), " ")
+	return fmt.Sprintf("the proxy command %s: %s", c.outcome, cmp.Or(said, "no error output"))
+}
+
+// drops remembers when a proxy command last ended an open connection.
+type drops struct{ last atomic.Int64 }
+
+func (d *drops) note() { d.last.Store(time.Now().UnixNano()) }
+
+// LastDrop returns when a proxy command last ended an open connection.
+func (f *Fleet) LastDrop() time.Time { return time.Unix(0, f.o.drops.last.Load()) }
 
 func (c *proxyConn) awaitExit(limit time.Duration) bool {
 	select {
@@ -100,6 +131,7 @@ func (c *proxyConn) awaitExit(limit time.Duration) bool {
 // Close lets the command end its session at the end of its input, and then terminates it.
 func (c *proxyConn) Close() (err error) {
 	c.closing.Do(func() {
+		c.closed.Store(true)
 		err = errors.Join(c.in.Close(), c.out.Close())
 		c.awaitExit(proxyGrace)
 		c.stop()

@@ -47,6 +47,12 @@ func TestProxyCommandFailuresAreExplained(t *testing.T) {
 	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "sh", "-c", "echo session expired >&2; exit 7"), options)), "exit status 7: session expired", advice)
 	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "sh", "-c", "echo enter a code >&2; sleep 60"), options)), "did not respond and was stopped: enter a code", advice)
 	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "./missing"), options)), "cannot start the proxy command", advice)
+	var notice string
+	options.Notice = func(_, text string) { notice = text }
+	_ = wantUnreachable(t, hello(t, open(t, proxied(t, "echo", "TargetNotConnected"), options)), "exit status 0: TargetNotConnected")
+	if !strings.Contains(notice, "TargetNotConnected") {
+		t.Errorf("the notice of the first attempt is %q", notice)
+	}
 	for _, user := range []string{"$(id)", "a;b", "a'b", "-oOption"} {
 		inv := proxied(t, "sh", "-c", "echo %r")
 		inv.SSH.User = user

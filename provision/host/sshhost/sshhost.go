@@ -54,6 +54,7 @@ type Options struct {
 	// Dial makes the network connection. nil: net.Dialer. Not used behind a bastion.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
+	drops   *drops
 	refused *sync.Map // host name to refusals
 	silent  *sync.Map // hosts that did not answer: all that these options make know of them
 }
@@ -81,7 +82,7 @@ func (o Options) withDefaults() Options {
 	o.KeepAlive = cmp.Or(o.KeepAlive, 5*time.Second)
 	o.MaxSessions = cmp.Or(o.MaxSessions, 8)
 	if o.silent == nil {
-		o.silent, o.refused = new(sync.Map), new(sync.Map)
+		o.silent, o.refused, o.drops = new(sync.Map), new(sync.Map), new(drops)
 	}
 	if o.Notice == nil {
 		o.Notice = func(string, string) {}
