@@ -74,7 +74,7 @@ func (d Diagnosis) states(ctx context.Context) (map[string]*flannel.State, error
 		}
 		ctx, cancel := timescale.WithTimeout(ctx, stateTimeout)
 		defer cancel()
-		if out, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", flannel.StateScript + stateScript}, Root: true}); err == nil && len(out.Stdout) > 0 {
+		if out, err := handle.Run(ctx, host.Cmd{Args: []string{"sh", "-c", flannel.StateScript + stateScript, "flannel-state"}, Root: true}); err == nil && len(out.Stdout) > 0 {
 			mu.Lock()
 			defer mu.Unlock()
 			states[h.Name] = flannel.ParseState(strings.Split(string(out.Stdout), "\n"))

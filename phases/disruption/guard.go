@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/event"
+	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
@@ -43,8 +44,8 @@ type Guard struct {
 	Command Command
 	Events  event.Sink
 
-	admission sync.Mutex // held while one node is checked and admitted
-	writes    sync.Mutex // held while the ConfigMap is created or changed
+	admission fanout.Mutex // held while one node is checked and admitted
+	writes    fanout.Mutex // held while the ConfigMap is created or changed
 
 	mu      sync.Mutex
 	records map[string]*record      // nil until loaded; a stored record is never modified

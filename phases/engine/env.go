@@ -14,6 +14,7 @@ import (
 	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
 )
 
 // Env is a cluster's clients and the progress of one run.
@@ -29,6 +30,7 @@ type Env struct {
 	Starter provision.Starter
 
 	stateAccess sync.Mutex
+	units       sync.Map // see Units
 	disrupting  sync.Map // see Disrupting
 
 	mu       sync.Mutex
@@ -52,6 +54,16 @@ func NewEnv(c *cluster.Model, hosts *host.Pool, runbook []Phase) (*Env, error) {
 func (e *Env) Use(c *cluster.Model) {
 	e.Clients.Use(c)
 	e.deployed = nil
+	e.units.Clear()
+}
+
+// Units returns the names of a host's units. Gates need them often, and finding them renders all of the host's files.
+func (e *Env) Units(c *cluster.Model, h inventory.Host) []string {
+	names, known := e.units.Load(h.Name)
+	if !known {
+		names, _ = e.units.LoadOrStore(h.Name, cluster.Units(c, h))
+	}
+	return slices.Clone(names.([]string))
 }
 
 // Addons returns the add-ons that clusterctl manages. A Helm release that the run has deployed has its actual objects

@@ -119,7 +119,13 @@ func (e *Env) removeNodes(ctx context.Context, phase string, steps []plan.Step, 
 
 func (e *Env) removeNode(ctx context.Context, name string, id types.UID, phase string, to event.Sink) error {
 	err := health.Wait(ctx, []health.Condition{{Name: "node object is gone", Host: name, Timeout: heldTimeout, Every: 250 * time.Millisecond,
-		Check: func(ctx context.Context) error { return e.Kube.RemoveNode(ctx, name, id) },
+		Check: func(ctx context.Context) error {
+			err := e.Kube.RemoveNode(ctx, name, id)
+			if errors.As(err, new(*kube.HeldError)) && !e.Cluster.HasAutoscaler() {
+				return errors.Join(err, kube.DropScalingFinalizer(ctx, e.Kube, name))
+			}
+			return err
+		},
 	}}, phase, to)
 	if _, held := errors.AsType[*kube.HeldError](err); held {
 		return remedy.With(err, `if no controller will remove the node's finalizers, remove them manually: clusterctl kubectl %s -- patch node %s --type=merge -p '{"metadata":{"finalizers":null}}'`,

@@ -59,6 +59,13 @@ func (e *Env) isLost(name string, err error) bool {
 	return ok && away.Host == name && h.Role == inventory.Worker
 }
 
+// ForgetSkipped takes all hosts into the run again.
+func (e *Env) ForgetSkipped() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.left = nil
+}
+
 // Skipped reports whether the run continues without a host.
 func (e *Env) Skipped(name string) bool { return e.whySkipped(name) != nil }
 

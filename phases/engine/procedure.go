@@ -55,6 +55,8 @@ type Disruption struct {
 	Progress state.HostReboot
 	Save     func(state.HostReboot) error
 	Resumed  bool
+
+	tracker *tracker
 }
 
 // Rollout applies disruptions in one phase of a run.
@@ -78,9 +80,16 @@ func (r Rollout) Disrupt(ctx context.Context, d Disruption) error {
 	p, name := &procedure{r, d}, d.Host.Name
 	defer r.disrupting.Delete(name)
 	var err error
-	for _, next := range []func(context.Context) error{p.admit, p.drain, p.baseline, p.change, p.uncordon} {
+	for _, stage := range []struct {
+		name string
+		do   func(context.Context) error
+	}{{"waiting for its turn", p.admit}, {"draining", p.drain}, {"testing before the change", p.baseline}, {"changing", p.change}, {"waiting for workloads", p.uncordon}} {
+		if err == nil {
+			err = r.Lock.Await(ctx)
+		}
 		if err == nil && !r.Skipped(name) {
-			err = next(ctx)
+			d.tracker.reach(name, stage.name)
+			err = stage.do(ctx)
 		}
 	}
 	switch guard := p.guard(); {
@@ -97,6 +106,7 @@ func (r Rollout) Disrupt(ctx context.Context, d Disruption) error {
 		}
 	}
 	p.Progress.Done = true
+	d.tracker.reach(name, "")
 	return p.save()
 }
 
@@ -177,6 +187,7 @@ func (p *procedure) change(ctx context.Context) error {
 	err = p.apply(ctx)
 	applied := err == nil
 	if applied {
+		p.tracker.reach(p.Host.Name, map[bool]string{false: "testing", true: "rebooting and testing"}[p.Reboot != nil])
 		err = p.test(ctx)
 	}
 	stop()

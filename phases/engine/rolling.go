@@ -45,9 +45,11 @@ func (r Rollout) Roll(ctx context.Context, all []Disruption) error {
 			return err
 		}
 	}
+	progress := r.track(len(hosts))
 	return roll(ctx, hosts, r.Parallel, away.window(limits), func(h inventory.Host) error {
 		defer away.release(h)
 		d := byName[h.Name]
+		d.tracker = progress
 		if d.Reboot != nil && h.Role == inventory.Worker && len(r.Cluster.Inventory.Workers()) > 1 {
 			d.Before = append(d.Before, r.workerSlot(h, limits, away))
 		}

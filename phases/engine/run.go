@@ -165,6 +165,9 @@ func (r Rollout) applySteps(ctx context.Context, name string, steps []plan.Step,
 	if r.Skipped(name) || len(steps) == 0 {
 		return nil
 	}
+	if err := r.Lock.Await(ctx); err != nil {
+		return err
+	}
 	say, next := reporter(r.Phase, name, steps, r.Events), 0
 	say(0, nil)
 	err := r.applyHost(ctx, r.Phase, name, steps, r.Events, func(s plan.Step) {

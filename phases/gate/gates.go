@@ -16,7 +16,6 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/optional"
-	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/health"
@@ -183,7 +182,7 @@ func nodeReadyGates(e *engine.Env, h inventory.Host) []health.Condition {
 
 func nodeReadyGate(e *engine.Env, h inventory.Host) health.Condition {
 	return health.Condition{
-		Name: "node Ready", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, cluster.Units(e.Cluster, h)),
+		Name: "node Ready", Host: h.Name, Timeout: nodeTimeout, GiveUp: e.Crashing(h.Name, e.Units(e.Cluster, h)),
 		Busy: e.Busy(h.Name, kubelet), Explain: e.LastLines(h.Name, "kubelet"),
 		Check: func(ctx context.Context) error {
 			_, err := askNode(ctx, e, h, kubelet)

@@ -33,7 +33,7 @@ func working(e *engine.Env, c *cluster.Model, h inventory.Host) (out []health.Co
 		out = slices.Concat(out, APIServer(e, h), Controllers(e, h), VirtualIP(e, h), computeEngineGates(e, h))
 	}
 	if h.Role != inventory.Etcd {
-		out = slices.Concat(out, podNetworkGates(e, h), proxyGates(e, h), steadyGates(e, h, cluster.Units(c, h)), InitialisedGates(e, h))
+		out = slices.Concat(out, podNetworkGates(e, h), proxyGates(e, h), steadyGates(e, h, e.Units(c, h)), InitialisedGates(e, h))
 	}
 	return out
 }
@@ -119,7 +119,7 @@ func (t *hostTest) inbound(ctx context.Context, excused []string) results {
 		return nil
 	}
 	nodes, tests := t.nodes(), map[string][]question{}
-	target, err := networkTarget(ctx, t.Env, []inventory.Host{t.Host})
+	target, err := networkTarget(ctx, t.Env, []inventory.Host{t.Host}, []inventory.Host{t.Host})
 	if err != nil {
 		return results{networkTested: apiError(t.Env, err)}
 	}

@@ -23,6 +23,7 @@ import (
 	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/health"
+	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -73,7 +74,14 @@ func askNetworkExcept(ctx context.Context, e *engine.Env, parallel int, passed m
 
 // askNetworkAmong makes the connections between some hosts that start on the selected ones.
 func askNetworkAmong(ctx context.Context, e *engine.Env, hosts []inventory.Host, parallel int, selected func(string) bool) (map[string][]error, error) {
-	target, err := networkTarget(ctx, e, hosts)
+	var asking []int
+	var routed []inventory.Host
+	for i := range hosts {
+		if selected(hosts[i].Name) {
+			asking, routed = append(asking, i), append(routed, hosts[(i+1)%len(hosts)])
+		}
+	}
+	target, err := networkTarget(ctx, e, hosts, routed)
 	if err != nil {
 		return nil, err
 	}
@@ -82,10 +90,8 @@ func askNetworkAmong(ctx context.Context, e *engine.Env, hosts []inventory.Host,
 		return nil, err
 	}
 	faults, ports := make([][]error, len(hosts)), essentialPorts(e.Cluster, hosts)
-	err = fanout.Each(ctx, parallel, hosts, func(i int, h inventory.Host) error {
-		if !selected(h.Name) {
-			return nil
-		}
+	err = fanout.Each(ctx, parallel, asking, func(_, i int) error {
+		h := hosts[i]
 		handle, err := e.Hosts.Get(h.Name)
 		if err != nil {
 			return err
@@ -175,7 +181,8 @@ func DNSGuarded(ctx context.Context, e *engine.Env) (bool, error) {
 }
 
 // networkTarget returns what each host must reach.
-func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (dataplane.Target, error) {
+// It has the pod network addresses only of the routed hosts.
+func networkTarget(ctx context.Context, e *engine.Env, hosts, routed []inventory.Host) (dataplane.Target, error) {
 	c := e.Cluster.Spec
 	t := dataplane.Target{CA: e.Cluster.Secrets.Trusted(pki.ClusterCA), Domain: c.Spec.Network.ClusterDomain, VXLANPort: c.Spec.Network.VXLANPort}
 	if !ChecksNetwork(e) {
@@ -189,7 +196,7 @@ func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (
 		queries errgroup.Group
 	)
 	queries.Go(func() (err error) {
-		nodes, err = e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+		nodes, err = kube.NodesNamed(ctx, e.Kube, inventory.Inventory{Hosts: routed}.Names())
 		return err
 	})
 	queries.Go(func() (err error) {
@@ -214,7 +221,7 @@ func networkTarget(ctx context.Context, e *engine.Env, hosts []inventory.Host) (
 	}
 	for _, n := range nodes.Items {
 		for _, text := range slices.Compact(append([]string{n.Spec.PodCIDR}, n.Spec.PodCIDRs...)) { // one for each IP family
-			if r, err := netip.ParsePrefix(text); err == nil && asked(n.Name) {
+			if r, err := netip.ParsePrefix(text); err == nil {
 				t.Pods = append(t.Pods, dataplane.Pod{Name: podNetwork, Host: n.Name, Address: netip.AddrPortFrom(r.Addr(), components.KubeletPort), TLS: true})
 			}
 		}

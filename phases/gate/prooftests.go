@@ -129,7 +129,9 @@ func (t *hostTest) dropPod() {
 func (t *hostTest) podNetwork(ctx context.Context, h host.Host, pod testPod, excused []string) results {
 	const service = "a new pod cannot reach a Service"
 	e, hosts := t.Env, t.nodes()
-	target, err := networkTarget(ctx, e, hosts)
+	others := slices.DeleteFunc(slices.Clone(hosts[:min(len(hosts), mostPeers+1)]), func(other inventory.Host) bool { return other.Name == h.Name() })
+	others = others[:min(len(others), mostPeers)]
+	target, err := networkTarget(ctx, e, hosts, others)
 	if err != nil {
 		return results{networkTested: apiError(e, err)}
 	}
@@ -138,8 +140,6 @@ func (t *hostTest) podNetwork(ctx context.Context, h host.Host, pod testPod, exc
 	if len(pod.nameServers) == 0 {
 		pod.nameServers = []string{c.DNSAddress().String()}
 	}
-	others := slices.DeleteFunc(hosts, func(other inventory.Host) bool { return other.Name == h.Name() })
-	others = others[:min(len(others), mostPeers)]
 	var peers, fullSize []question
 	for _, p := range target.Pods {
 		reach := func(ctx context.Context) error { return dataplane.AskPod(ctx, from, p, target) }
@@ -147,7 +147,7 @@ func (t *hostTest) podNetwork(ctx context.Context, h host.Host, pod testPod, exc
 		case p.Host == h.Name():
 		case !p.TLS && len(peers) < mostPeers:
 			peers = append(peers, reach)
-		case p.TLS && slices.ContainsFunc(others, func(other inventory.Host) bool { return other.Name == p.Host }):
+		case p.TLS:
 			fullSize = append(fullSize, reach)
 		}
 	}

@@ -77,7 +77,8 @@ func Wait(ctx context.Context, conditions []Condition, phase string, to event.Si
 func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 	began := time.Now()
 	deadline := began.Add(timescale.Of(ctx, c.Timeout))
-	ticker := time.NewTicker(cmp.Or(c.Every, every))
+	period := c.pause(nil, 0)
+	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	last, told, good, doubted := "", time.Time{}, time.Time{}, began
 	var reason error
@@ -112,12 +113,25 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 				to.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: phase, Host: c.Host, Text: c.Name, Err: err})
 			}
 		}
+		if pause := c.pause(err, time.Since(began)); pause != period {
+			period = pause
+			ticker.Reset(period)
+		}
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-ticker.C:
 		}
 	}
+}
+
+// pause returns the time between two checks. It grows while a condition fails, because the component that a run waits for
+// needs the CPU. That prolongs a wait by at most a tenth.
+func (c Condition) pause(failure error, waited time.Duration) time.Duration {
+	if failure == nil {
+		waited = 0
+	}
+	return max(cmp.Or(c.Every, every), min(waited/10, doubt).Truncate(every))
 }
 
 // unanswered explains a timeout that has no description of its own.

@@ -90,7 +90,7 @@ func NewWithTimeout(dial Dial, cred Credentials, timeout time.Duration) (*Client
 	if err != nil {
 		return nil, fmt.Errorf("kubernetes client: %w", err)
 	}
-	return &Client{Interface: set, config: cfg, dynamic: dyn, metadata: partial, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(set.Discovery()))}, nil
+	return &Client{Interface: set, config: cfg, dynamic: dyn, metadata: partial, mapper: &queuedMapper{ResettableRESTMapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(set.Discovery()))}}, nil
 }
 
 // Preload connects and fills the discovery cache. A failure is not cached: the next request tries again and reports it.

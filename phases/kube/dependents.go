@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -17,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"clusterctl/components/resource"
+	"clusterctl/provision/fanout"
 )
 
 // dataKinds lists the kinds that hold data, and that the garbage collector deletes with their owner.
@@ -34,7 +34,7 @@ var dataKinds = []struct {
 // ownerGraph follows ownerReferences. It lists each resource at most once per namespace, so it serves one decision.
 type ownerGraph struct {
 	client *Client
-	mu     sync.Mutex
+	mu     fanout.Mutex
 	lists  map[listKey]listing
 }
 

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -56,4 +57,13 @@ func EditScaling(ctx context.Context, api kubernetes.Interface, edit func(*scali
 func NodeAnnotations(want resource.Node) map[string]string {
 	record, _ := json.Marshal(ownedOf(want)) // It consists of strings.
 	return map[string]string{ownedAnnotation: string(record)}
+}
+
+// DropScalingFinalizer lets a Node be deleted without the autoscaler. A restore can bring the finalizer back after
+// autoscaling has ended.
+func DropScalingFinalizer(ctx context.Context, api kubernetes.Interface, node string) error {
+	return change(ctx, api, "release", node, func(n *corev1.Node) bool {
+		n.Finalizers = slices.DeleteFunc(n.Finalizers, func(name string) bool { return name == "karpenter.sh/termination" })
+		return metav1.HasLabel(n.ObjectMeta, "autoscaling.clusterctl.local/hostclass")
+	})
 }

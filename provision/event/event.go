@@ -14,6 +14,7 @@ const (
 	StepEnd    Kind = "step-end"    // a step is over on Host; Err when it went wrong
 	Wait       Kind = "wait"        // a gate is not good yet; Text is the condition, Err its last error
 	Transfer   Kind = "transfer"    // artifacts are being transferred; Text is the progress, repeated every second
+	Rollout    Kind = "rollout"     // a host of a rolling change has reached another stage; Progress is set
 	Note       Kind = "note"        // something worth a line
 	Warning    Kind = "warning"     // something a person should look at
 )
@@ -28,6 +29,16 @@ type Event struct {
 	Total int // PhaseStart: steps to come
 	Took  time.Duration
 	Err   error
+
+	Progress *Progress
+}
+
+// Progress says how far a rolling change has come.
+type Progress struct {
+	Done        int               `json:"hostsDone"`
+	Total       int               `json:"hostsTotal"`
+	Current     map[string]string `json:"current"`               // the stage of each host that is being changed
+	SecondsLeft int               `json:"secondsLeft,omitempty"` // estimated from the hosts that are done
 }
 
 // Sink takes events. It is safe for concurrent use and does not block for long.

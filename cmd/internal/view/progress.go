@@ -123,10 +123,11 @@ func (w *work) transferring(now time.Time) bool {
 type phaseWork struct {
 	name        string
 	start       time.Time
-	total, done int        // steps
-	failed      bool       // a step has reported an error
-	steps       []stepWork // running, by host
-	waits       []waitWork // gates that are not good, by host and text
+	total, done int             // steps
+	rollout     *event.Progress // the latest; may be nil
+	failed      bool            // a step has reported an error
+	steps       []stepWork      // running, by host
+	waits       []waitWork      // gates that are not good, by host and text
 }
 
 type stepWork struct {
@@ -160,6 +161,9 @@ func (w *work) apply(e event.Event) (phase *phaseWork, started time.Time) {
 	case event.Wait:
 		phase = w.phase(e)
 		phase.wait(e)
+	case event.Rollout:
+		phase = w.phase(e)
+		phase.roll(e.Progress)
 	case event.Transfer:
 		w.transfer = e
 	}
@@ -308,6 +312,9 @@ func (p *liveProgress) region(now time.Time, height int) []string {
 	}
 	for _, phase := range p.work.phases {
 		out = append(out, p.phaseLine(phase, now))
+		for _, line := range phase.rolloutLines() {
+			out = append(out, "    "+oneLine(line))
+		}
 		for _, w := range phase.freshWaits(now) {
 			out = append(out, fmt.Sprintf("    %s %s", p.color.yellow(oneLine(waitText(w))), p.color.faint(wholeSeconds(now.Sub(w.start)))))
 		}

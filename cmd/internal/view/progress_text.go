@@ -89,7 +89,9 @@ func (p *plainProgress) message(label string, e event.Event) {
 // heartbeat says what a phase waits for: its gates when there are such, else its steps.
 func heartbeat(p *phaseWork, now time.Time) string {
 	text := "running for " + wholeSeconds(now.Sub(p.start))
-	if p.total > 0 {
+	if lines := p.rolloutLines(); lines != nil {
+		text += ", " + strings.Join(lines, "; ")
+	} else if p.total > 0 {
 		text += fmt.Sprintf(", %d of %s done", p.done, plural(p.total, "step"))
 	}
 	var parts []string
@@ -196,7 +198,7 @@ const (
 type ProgressLine struct {
 	Schema string    `json:"schema"` // v1
 	Time   time.Time `json:"time"`
-	// phase-start, phase-end, step-start, step-end, wait, transfer, note, warning, finding or error
+	// phase-start, phase-end, step-start, step-end, wait, transfer, rollout, note, warning, finding or error
 	Kind  event.Kind `json:"kind"`
 	Phase string     `json:"phase,omitempty"`
 	Host  string     `json:"host,omitempty"` // omitted for the cluster as a whole
@@ -211,6 +213,8 @@ type ProgressLine struct {
 	Remedy   remedy.Text `json:"remedy,omitempty"`   // finding, error: what to do next
 	ExitCode int         `json:"exitCode,omitempty"` // error: what the process ends with
 	Cluster  string      `json:"cluster,omitempty"`  // when a command works on several
+
+	Rollout *event.Progress `json:"rollout,omitempty"`
 }
 
 // FindingLines writes what checks found as lines of kind finding.
@@ -235,7 +239,7 @@ type jsonProgress struct{ w io.Writer }
 func (p jsonProgress) event(e event.Event) {
 	line := ProgressLine{
 		Schema: schema, Time: e.Time.UTC(), Kind: e.Kind, Phase: e.Phase, Host: e.Host,
-		Text: e.Text, Total: e.Total, TookSeconds: e.Took.Seconds(),
+		Text: e.Text, Total: e.Total, TookSeconds: e.Took.Seconds(), Rollout: e.Progress,
 	}
 	if e.Err != nil {
 		line.Error = e.Err.Error()
