@@ -98,18 +98,13 @@ func scaleDownKeepsNeededHosts(t *testing.T, c *harness.Cluster) {
 	}
 	applyText(t, c, pod("backup", hosts[0])+pod("protected", hosts[1])+`---
 {apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: protected}, spec: {minAvailable: 1, selector: {matchLabels: {job: protected}}}}
----
-{apiVersion: v1, kind: PersistentVolume, metadata: {name: data}, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], local: {path: /srv},
- nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [`+hosts[2]+`]}]}]}}}}
----
-{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
 `)
-	c.Kubectl(t, "wait", "pv/data", "--for=jsonpath={.status.phase}=Bound")
+	bindVolume(t, c, hosts[2])
 	c.Kubectl(t, "scale", "deployment/burst", "--replicas=0")
 	// A scale-down takes about 30 seconds to begin.
 	c.CLI(t, "kubectl", c.Spec, "--", "wait", "node/"+hosts[2], "--for=delete", "--timeout=50s").Exits(t, 1)
 	awaitRunningHosts(t, c, 3)
-	c.Kubectl(t, "delete", "pdb/protected", "pvc/data", "pv/data")
+	c.Kubectl(t, "delete", "pdb/protected", "pod/protected", "pvc/data", "pv/data")
 	if left := awaitRunningHosts(t, c, 1); left[0] != hosts[0] {
 		t.Errorf("%s runs, but the awaited pod is on %s", left[0], hosts[0])
 	}
@@ -146,4 +141,14 @@ func TestAutoscalingOfSSHHosts(t *testing.T) {
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	verifyStandbyIsNormal(t, c)
 	c.CLI(t, "down", c.Spec, "--yes").Exits(t, 0)
+}
+
+func bindVolume(t *testing.T, c *harness.Cluster, node string) {
+	applyText(t, c, `---
+{apiVersion: v1, kind: PersistentVolume, metadata: {name: data}, spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], local: {path: /srv},
+ nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [`+node+`]}]}]}}}}
+---
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+`)
+	c.Kubectl(t, "wait", "pv/data", "--for=jsonpath={.status.phase}=Bound")
 }

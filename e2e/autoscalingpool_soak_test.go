@@ -147,5 +147,8 @@ func TestAutoscaling(t *testing.T) {
 			c.CLI(t, "reboot", c.Spec, "--plan").Exits(t, 0).Says(t, "on standby")
 			awaitRunningHosts(t, c, 0)
 		}},
+		{Name: "StuckDrainBlocksNoOtherHost", Run: stuckDrainBlocksNoOtherHost},
+		{Name: "ProtectedHostsKeepRunning", Run: protectedHostsKeepRunning},
+		{Name: "StandbyHostsArePatched", Run: standbyHostsArePatched},
 	})
 }

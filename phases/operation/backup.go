@@ -43,7 +43,7 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 	err = o.withHosts(ctx, Inspection(), inv, func(e *engine.Env) error {
 		to, stop := o.Person.Progress()
 		defer stop()
-		path, err := backup.Take(ctx, e.Clients, o.State, to)
+		path, err := o.snapshot(ctx, e, to)
 		if err != nil {
 			for _, restore := range pending.List(pending.Records{Spec: o.Spec.Path, Restore: e.Cluster.Begun}) {
 				err = errors.Join(err, remedy.Refuse("%s", restore.Text()))

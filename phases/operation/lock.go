@@ -87,6 +87,9 @@ func (r *lockedRun) hold(ctx context.Context, inv inventory.Inventory, options l
 		return work(ctx)
 	}
 	options.Notice = r.Notice
+	if slices.ContainsFunc(inv.ControlPlanes(), tunneled) {
+		options.Reconnect = tunnelTimeout
+	}
 	locked, held, err := lock.Take(ctx, hosts, r.holder(), options)
 	if err != nil {
 		return err

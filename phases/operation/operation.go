@@ -72,6 +72,7 @@ type Operation struct {
 	OwnAddons OwnAddons                                                            // nil: the spec brings no add-ons
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error) // from this machine; nil: API addresses are not probed
 	Tunnel    Tunnel                                                               // for the checks and hooks of the spec
+	LastDrop  func() time.Time                                                     // when a proxy command last ended a connection; may be nil
 	Person    Person
 	Notice    func(host, text string) // tells a person what a host is waited for; nil: nobody listens
 	Who       state.Holder            // for those who meet its locks; Command is added
@@ -107,6 +108,7 @@ type Request struct {
 	pause    string             // see pauseOf
 	progress *state.Replacement // saved under the lock before the run's first change; may be nil
 
+	resumes int    // see resumesAfter
 	revokes string // see cluster.Request
 	// lostWorkers collects the unreachable workers of a command that completes without them. If it is nil, they are an error.
 	lostWorkers map[string]bool

@@ -36,6 +36,10 @@ func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(r
 				return err
 			}
 			r.equip(rollout.Env, to)
+			rollout.Survey = func(ctx context.Context) error {
+				_, err := r.observe(ctx, rollout.Env, nil)
+				return err
+			}
 			rebooted, err = rollout.Apply(ctx, p, to, r.record)
 			return err
 		})
@@ -108,6 +112,7 @@ func (o *Operation) checkReboot(ctx context.Context, with checks, e *engine.Env,
 	if err != nil {
 		return nil, err
 	}
-	found, err := with(ctx, check.Reboot, check.Input{Env: e, Observed: seen, Rebooted: p.With(reboot.Verify), Drained: p.With(reboot.Drain), SkipChecks: o.SkipChecks})
+	found, err := with(ctx, check.Reboot, check.Input{Env: e, Observed: seen, SkipChecks: o.SkipChecks,
+		Rebooted: slices.DeleteFunc(p.With(reboot.Verify), e.Cluster.OnStandby), Drained: slices.DeleteFunc(p.With(reboot.Drain), e.Cluster.OnStandby)})
 	return append(unfinished, found...), err
 }

@@ -4,15 +4,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/kube"
 	"clusterctl/phases/standby"
 	"clusterctl/provision"
 	"clusterctl/provision/event"
-	"clusterctl/provision/fanout"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/spec"
 )
 
 // autoscaledKind is the kind of the changes that concern the autoscaler's hosts.
@@ -57,6 +61,29 @@ func (o *Operation) planStandby(v *View) error {
 	return err
 }
 
+// noteAutoscaled says what a scale-down may do to each running host that the run hands to the autoscaler.
+func (v *View) noteAutoscaled(ctx context.Context, e *engine.Env) {
+	c := e.Cluster
+	for _, a := range c.Spec.AutoscaledHosts() {
+		if c.Scaled(a.Name).Phase != "" || !c.Hosts[a.Name].NodeReady || v.run.Operation != check.Up {
+			continue
+		}
+		note, evicted := fmt.Sprintf("the autoscaler may drain and stop %s from now on", a.Name), sets.New[string]()
+		pods, err := kube.NodePods(ctx, e.Kube, a.Name)
+		for _, p := range pods {
+			if owner := disruption.OwnerOf(&p); !kube.PodEnded(&p) && !slices.Contains([]string{"DaemonSet", "Node", "Pod"}, owner.Kind) {
+				evicted.Insert(owner.String())
+			}
+		}
+		if err != nil {
+			note += "; " + err.Error()
+		} else if len(evicted) > 0 {
+			note += "; that evicts the pods of " + strings.Join(sets.List(evicted), ", ")
+		}
+		v.Notes = append(v.Notes, note)
+	}
+}
+
 // pauseScaling precedes the provider's changes, which may take away the autoscaler's right to start a host.
 func (r *lockedRun) pauseScaling(ctx context.Context, v View, to event.Sink) error {
 	c := v.Prepared.Cluster
@@ -68,6 +95,11 @@ func (r *lockedRun) pauseScaling(ctx context.Context, v View, to event.Sink) err
 		return err
 	}
 	defer func() { _ = pool.Close() }()
+	for _, change := range v.Provider {
+		if strings.HasSuffix(change.Detail, provision.NeedsPower) {
+			r.standby.Needed = append(r.standby.Needed, change.Name)
+		}
+	}
 	return r.standby.Begin(ctx, e, r.whole(), to)
 }
 
@@ -93,8 +125,10 @@ func (r *lockedRun) updateStandby(ctx context.Context, v *View, e *engine.Env, t
 
 // startStandby starts the standby hosts so that they can be cleaned up. One that fails is reported as unreachable later.
 func (r *lockedRun) startStandby(ctx context.Context, e *engine.Env, gone map[string]bool, to event.Sink) {
-	hosts := slices.DeleteFunc(r.Spec.AutoscaledHosts(), func(a spec.AutoscaledHost) bool { return gone[a.Name] })
-	_ = fanout.Each(ctx, r.Parallel, hosts, func(_ int, a spec.AutoscaledHost) error { return standby.Start(ctx, e, a.Name, to) })
+	standby.StartAll(ctx, e, slices.DeleteFunc(e.Cluster.Inventory.Names(), func(name string) bool {
+		_, autoscaled := r.Spec.Autoscaled(name)
+		return gone[name] || !autoscaled
+	}), to)
 }
 
 // withoutStandby drops the standby hosts that are up to date, and so have the same binaries as the other workers.

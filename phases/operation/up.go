@@ -121,7 +121,7 @@ func (r *lockedRun) up(ctx context.Context, v View, to *screen) (result *Result,
 			e.Guard = nil
 		}
 		autoscales := scales(e.Cluster) && r.whole() && v.Changes()
-		if err = r.apply(ctx, &v, e, to); err == nil && autoscales {
+		if err = r.applyAcrossDrops(ctx, &v, e, to); err == nil && autoscales {
 			err = r.updateStandby(ctx, &v, e, to)
 		}
 		if err != nil {
@@ -224,6 +224,7 @@ func (r *lockedRun) settle(ctx context.Context, v *View, e *engine.Env, to event
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	clear(r.lostWorkers) // An earlier run of the command may have missed a host that this one has updated.
 	v.left = slices.DeleteFunc(v.left, r.excuses)
 	if c := e.Cluster; len(v.left) > 0 || r.lostWorkers == nil && (len(c.Untouched) > 0 || len(c.InScope(c.Inventory.Hosts)) < len(c.Awake(c.Inventory.Hosts))) {
 		return nil

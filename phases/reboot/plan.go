@@ -5,11 +5,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"clusterctl/components/autoscaler/scaling"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
@@ -53,6 +55,8 @@ type Target struct {
 	inventory.Host
 	Steps []Step
 	Note  string
+	// Standby is set if the host is started for its steps, after all others.
+	Standby bool
 }
 
 // Plan lists the selected hosts in order.
@@ -133,6 +137,9 @@ func (r *Rollout) Plan(ctx context.Context, seen cluster.Snapshot) (Plan, error)
 
 // rank puts hosts first that an interrupted run had started.
 func (r *Rollout) rank(h inventory.Host) int {
+	if r.Env.Cluster.OnStandby(h.Name) {
+		return math.MaxInt
+	}
 	if _, started := r.progress.Hosts[h.Name]; started {
 		return 0
 	}
@@ -142,7 +149,9 @@ func (r *Rollout) rank(h inventory.Host) int {
 func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) {
 	t := Target{Host: h}
 	progress, started := r.progress.Hosts[h.Name]
-	if r.Env.Cluster.OnStandby(h.Name) {
+	off := r.Env.Cluster.OnStandby(h.Name)
+	settings, autoscaled := r.Env.Cluster.Spec.Autoscaled(h.Name)
+	if off && (r.Command == "" || !autoscaled) {
 		t.Note = "on standby"
 		return t, nil
 	}
@@ -150,13 +159,16 @@ func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) 
 		t.Note = "already done"
 		return t, nil
 	}
+	if t.Standby = off || started && autoscaled && r.Env.Cluster.Scaled(h.Name).Phase == scaling.Maintenance; off {
+		t.Note = fmt.Sprintf("started from standby, at most %d of its pool at a time", settings.MaxAwake)
+	}
 	finish := []Step{Verify, Uncordon}
 	if h.Role == inventory.Etcd {
 		finish = []Step{Verify}
 	}
-	if progress.Boot != "" {
+	if progress.Boot != "" && !off {
 		if boot, err := r.Env.BootID(ctx, h.Name); err != nil || boot != progress.Boot {
-			return Target{h, finish, "already rebooted"}, err
+			return Target{Host: h, Steps: finish, Note: "already rebooted", Standby: t.Standby}, err
 		}
 	}
 	if r.IfNeeded && r.Command == "" && !started {
@@ -165,7 +177,7 @@ func (r *Rollout) target(ctx context.Context, h inventory.Host) (Target, error) 
 			return t, err
 		}
 	}
-	if r.Env.Cluster.OnlySchedulable(h.Name) {
+	if !off && r.Env.Cluster.OnlySchedulable(h.Name) {
 		t.Note = "not drained: no other node can run its pods"
 	} else if h.Role != inventory.Etcd {
 		t.Steps = append(t.Steps, Drain)

@@ -2,9 +2,11 @@ package reboot
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"clusterctl/phases/engine"
+	"clusterctl/phases/standby"
 	"clusterctl/phases/state"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
@@ -19,6 +21,8 @@ type Rollout struct {
 	Env      *engine.Env
 	State    *state.Dir
 	Parallel int
+	// Survey updates Env after standby hosts have started.
+	Survey func(context.Context) error
 
 	discards bool // the state has the progress of a different request
 	progress state.Reboot
@@ -27,20 +31,38 @@ type Rollout struct {
 // Apply carries out a plan and returns the hosts that were rebooted. It starts no further host after a failure.
 func (r *Rollout) Apply(ctx context.Context, p Plan, to event.Sink, record engine.Record) (rebooted []string, err error) {
 	began, total := time.Now(), 0
-	var all []engine.Disruption
+	byStandby := map[bool][]string{}
 	for _, t := range p.Targets {
 		if total += len(t.Steps); len(t.Steps) > 0 {
-			all = append(all, r.disruption(t, to))
+			byStandby[t.Standby] = append(byStandby[t.Standby], t.Name)
 		}
 	}
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: phase, Text: "drain, reboot and verify hosts", Total: total})
 	defer func() {
 		to.Emit(event.Event{Time: time.Now(), Kind: event.PhaseEnd, Phase: phase, Took: time.Since(began), Err: err})
 	}()
-	if err := (engine.Rollout{Env: r.Env, Phase: phase, Parallel: r.Parallel, Events: to, Record: record}).Roll(ctx, all); err != nil {
+	roll := func(names []string) error {
+		var all []engine.Disruption
+		for _, t := range p.Targets {
+			if slices.Contains(names, t.Name) {
+				all = append(all, r.disruption(t, to))
+			}
+		}
+		if err := (engine.Rollout{Env: r.Env, Phase: phase, Parallel: r.Parallel, Events: to, Record: record}).Roll(ctx, all); err != nil {
+			return err
+		}
+		return r.Env.Guard.Finish(ctx, phase)
+	}
+	if err := roll(byStandby[false]); err != nil {
 		return nil, err
 	}
-	if err := r.Env.Guard.Finish(ctx, phase); err != nil {
+	err = standby.Visit(ctx, r.Env, byStandby[true], to, func(batch []string) error {
+		if err := r.Survey(ctx); err != nil {
+			return err
+		}
+		return roll(batch)
+	})
+	if err != nil {
 		return nil, err
 	}
 	for _, t := range p.Targets {

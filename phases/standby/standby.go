@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/components/autoscaler/scaling"
@@ -31,6 +32,9 @@ const (
 
 // Run is the part of one run that concerns autoscaled hosts.
 type Run struct {
+	// Needed lists the hosts whose machines the provider can change only while they run.
+	Needed []string
+
 	tried  map[string]bool  // hosts that are not started again
 	failed map[string]error // why a host did not start
 }
@@ -68,7 +72,7 @@ func (s session) await(ctx context.Context, what string, timeout time.Duration, 
 			record, err = kube.Scaling(ctx, s.Kube)
 			for _, name := range slices.Sorted(maps.Keys(record.Hosts)) {
 				if h := record.Hosts[name]; !holds(name, h) {
-					return fmt.Errorf("%s is in phase %s", name, h.Phase)
+					return errors.New(strings.TrimSuffix(fmt.Sprintf("%s is in phase %s: %s", name, h.Phase, h.Failure), ": "))
 				}
 			}
 			return err
@@ -126,7 +130,7 @@ func (r *Run) Begin(ctx context.Context, e *engine.Env, update bool, to event.Si
 	_, err := s.edit(ctx, func(record *scaling.Record) {
 		taken = nil
 		for name, h := range record.Hosts {
-			if withdrawn(c, name) {
+			if withdrawn(c, name) || h.Phase == scaling.Standby && slices.Contains(r.Needed, name) {
 				h.Phase, taken = scaling.Maintenance, append(taken, name)
 				record.Hosts[name] = h
 			}
@@ -149,7 +153,7 @@ func (r *Run) Begin(ctx context.Context, e *engine.Env, update bool, to event.Si
 		}
 		taken = append(taken, batch...)
 	}
-	err = r.start(ctx, s, taken)
+	err = r.start(ctx, s, slices.Compact(slices.Sorted(slices.Values(taken))))
 	for name, cause := range r.failed { // The run may yet repair a power command or a permission.
 		r.tried[name] = !errors.As(cause, new(refusedError))
 	}
@@ -181,7 +185,7 @@ func (r *Run) nextBatch(ctx context.Context, s session) (batch []string, err err
 			if r.tried[a.Name] || awake[a.Pool] >= a.MaxAwake || !h.Settled() && h.Phase != scaling.Released {
 				continue
 			}
-			if h.Phase != scaling.Running {
+			if !h.Awake() {
 				h.Phase = scaling.Maintenance
 			}
 			record.Hosts[a.Name], batch = h, append(batch, a.Name)
@@ -262,6 +266,10 @@ func Release(ctx context.Context, e *engine.Env, to event.Sink) (err error) {
 	if err != nil || len(released) == 0 {
 		return err
 	}
+	return s.awaitStop(ctx, released, timeout)
+}
+
+func (s session) awaitStop(ctx context.Context, released []string, timeout time.Duration) error {
 	return s.inPhase("stop the autoscaled hosts that have no workloads", func() error {
 		record, err := s.await(ctx, "idle hosts are stopped", timeout+settleTimeout, func(name string, h scaling.Host) bool {
 			return h.Settled() || h.Phase == scaling.Starting || !slices.Contains(released, name)
@@ -273,10 +281,10 @@ func Release(ctx context.Context, e *engine.Env, to event.Sink) (err error) {
 			if h := record.Hosts[name]; h.Failure != "" {
 				s.emit(event.Warning, name, h.Failure)
 			} else if h.Phase == scaling.Running {
-				s.emit(event.Note, name, "keeps running, because it has workloads")
+				s.emit(event.Note, name, "keeps running, because it has workloads, a cordon or a taint")
 			}
 		}
-		e.Clients.Use(c.WithScaling(&record))
+		s.Clients.Use(s.Cluster.WithScaling(&record))
 		return nil
 	})
 }

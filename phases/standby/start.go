@@ -35,10 +35,11 @@ func (r *Run) start(ctx context.Context, s session, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	errs := make([]error, len(names))
+	var errs []error
 	err := s.inPhase("start standby hosts", func() error {
+		errs = StartAll(ctx, s.Env, names, s.to)
 		return fanout.Each(ctx, len(names), names, func(i int, name string) error {
-			if errs[i] = Start(ctx, s.Env, name, s.to); errs[i] == nil {
+			if errs[i] == nil {
 				s.prepareNode(ctx, name)
 			}
 			return context.Cause(ctx)
@@ -64,9 +65,27 @@ func (r *Run) start(ctx context.Context, s session, names []string) error {
 	return err
 }
 
-// Start powers a host on from a control-plane host, and waits for its SSH server. It does not need the Kubernetes API.
-func Start(ctx context.Context, e *engine.Env, name string, to event.Sink) error {
-	s, began := session{e, to}, time.Now()
+// rejectedError says that the provider has rejected the autoscaler's password.
+type rejectedError struct{ error }
+
+// StartAll powers hosts on from a control-plane host, waits for their SSH servers, and returns the error of each. It does
+// not need the Kubernetes API.
+func StartAll(ctx context.Context, e *engine.Env, names []string, to event.Sink) []error {
+	s, errs := session{e, to}, make([]error, len(names))
+	if len(names) > 1 && e.Cluster.Spec.Spec.Provider.VSphere != nil { // A wrong password in parallel logins would lock the account.
+		if err := s.powerOn(ctx, names[0]); errors.As(err, new(rejectedError)) {
+			return slices.Repeat([]error{refusedError{err}}, len(names))
+		}
+	}
+	_ = fanout.Each(ctx, len(names), names, func(i int, name string) error { // The caller notices a canceled context.
+		errs[i] = s.startHost(ctx, name)
+		return nil
+	})
+	return errs
+}
+
+func (s session) startHost(ctx context.Context, name string) error {
+	e, began := s.Env, time.Now()
 	settings, _ := e.Cluster.Spec.Autoscaled(name)
 	timeout := cmp.Or(settings.StartTimeout, spec.DefaultStartTimeout)
 	s.emit(event.Note, name, "starting the standby host")
@@ -96,7 +115,9 @@ func (s session) powerOn(ctx context.Context, name string) error {
 		if _, err = h.Run(ctx, host.Cmd{Args: autoscaler.StartCommand(s.Cluster.Node(from), name), Root: true}); err == nil {
 			return nil
 		}
-		if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code != notFound {
+		if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == scaling.ExitLoginRejected {
+			return rejectedError{errors.New(exit.Said())}
+		} else if ok && exit.Code != notFound {
 			return errors.New(exit.Said())
 		}
 	}

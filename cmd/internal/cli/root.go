@@ -237,6 +237,8 @@ type Streams struct {
 	Out io.Writer
 	Err io.Writer
 
+	Network Network // nil: SSH and TCP
+
 	filter *redact.Filter // learns the secrets of each spec that the command reads
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -132,9 +131,10 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
+	fleet := o.network(c)
 	s := &session{o, &operation.Operation{
-		Spec: c, State: dir, Login: o.near(c, sshhost.NewFleet(o.ssh().Scaled(c.Spec.Host.Scaled)).Open), Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
-		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: new(net.Dialer).DialContext, Getenv: os.Getenv,
+		Spec: c, State: dir, Login: o.near(c, fleet.Open), LastDrop: fleet.LastDrop, Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
+		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
 		SkipChecks: o.skipChecks, Resume: o.resume, Tunnel: throughTunnel,
 		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
