@@ -36,6 +36,13 @@ func networkFault(name, script string) fault {
 	return fault{name, shell(script), shell(load.Reconnect)}
 }
 
+// inNetworkOf uses this machine's tools, because a dedicated etcd host has no nft.
+func inNetworkOf(script string) hostAction {
+	return func(ctx context.Context, h inventory.Host) error {
+		return exec.CommandContext(ctx, "sh", "-c", `ip netns exec "$(basename /run/netns/cc-*-"$0")" sh -c "$1"`, h.Name, script).Run()
+	}
+}
+
 func frozen(unit string) fault {
 	return fault{unit + " frozen", shell("systemctl kill --signal STOP " + unit), shell("systemctl kill --signal CONT " + unit)}
 }
@@ -50,7 +57,7 @@ func (c vipCluster) faults() []fault {
 		frozen("etcd"),
 		stalledDisk(),
 		// The hosts share a file system, so a file size limit makes etcd's writes fail.
-		{"disk full", shell("mkdir -p " + limit + ` && printf '[Service]\nLimitFSIZE=1\n' >` + limit + "/full.conf && systemctl daemon-reload && prlimit --fsize=1 --pid $(systemctl show --value -p MainPID etcd)"),
+		{"disk full", shell("mkdir -p " + limit + ` && printf '[Service]\nLimitFSIZE=1\n' >` + limit + "/full.conf && systemctl daemon-reload && runuser -u etcd -- prlimit --fsize=1 --pid $(systemctl show --value -p MainPID etcd)"),
 			shell("rm -r " + limit + " && systemctl daemon-reload && systemctl restart etcd")},
 		frozen("kube-apiserver"),
 		networkFault("large packets dropped", load.Drop("meta length > 1000")),
@@ -232,7 +239,7 @@ func silentNodes(ctx context.Context, api kubernetes.Interface, bad string, sinc
 
 func measureIsolationElsewhere(ctx context.Context, b *bench) (out []row, err error) {
 	out, err = b.partialFailures(ctx, "  etcd: {replicas: 3}\n", func(vipCluster) []fault {
-		return []fault{networkFault("dedicated etcd, peer port cut", load.IsolatePeer)}
+		return []fault{{"dedicated etcd, peer port cut", inNetworkOf(load.IsolatePeer), inNetworkOf(load.Reconnect)}}
 	})
 	if err != nil {
 		return out, err
