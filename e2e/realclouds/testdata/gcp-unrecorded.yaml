@@ -18,6 +18,9 @@ includedPermissions:
 - iam.roles.undelete
 - iam.roles.update
 - iam.serviceAccounts.update
+# Only for autoscaled hosts.
+- compute.instances.getIamPolicy
+- compute.instances.setIamPolicy
 # Lookups that depend on the spec or on the provider's version.
 - compute.diskTypes.get
 - compute.images.get

@@ -1,0 +1,78 @@
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"clusterctl/e2e/history"
+)
+
+const length = 8 // of a generated history
+
+// TestReplay plays the seed or the actions in the variable HISTORY. The other tests run it in a process for each history.
+func TestReplay(t *testing.T) {
+	actions := strings.Fields(os.Getenv("HISTORY"))
+	if len(actions) == 0 {
+		t.Skip("HISTORY is not set")
+	}
+	if seed, err := strconv.ParseUint(actions[0], 10, 64); err == nil {
+		actions = history.Generate(seed, length)
+	}
+	simulate(t, slices.Concat(history.Planes, history.Workers), func(t *testing.T, s *site) {
+		p := history.Player{Site: s, T: t, Dir: s.dir, Name: "sim", Login: s.login, Versions: versions, Image: "web"}
+		p.Play(actions)
+		t.Log("trace:", strings.Join(p.Trace, " "))
+	})
+}
+
+var invariant = regexp.MustCompile(`invariant: [^:]*`)
+
+// play returns the invariant that a history breaks, or "", and its log.
+func play(t *testing.T, actions []string) (broken, log string) {
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestReplay$", "-test.v", "-test.timeout=5m")
+	cmd.Env = append(os.Environ(), "HISTORY="+strings.Join(actions, " "), "GOMAXPROCS=1", "GOGC=400")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		broken = cmp.Or(string(invariant.Find(out)), err.Error())
+	}
+	return broken, string(out)
+}
+
+// TestHistories plays the seeds in the variable SEEDS, such as 1-1000.
+func TestHistories(t *testing.T) {
+	var first, last uint64
+	_, err := fmt.Sscanf(cmp.Or(os.Getenv("SEEDS"), "1-20"), "%d-%d", &first, &last)
+	must(t, err)
+	for seed := first; seed <= last; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			actions := history.Generate(seed, length)
+			broken, log := play(t, actions)
+			if broken == "" {
+				return
+			}
+			actions = history.Shrink(actions, func(part []string) bool {
+				again, shorter := play(t, part)
+				if again == broken {
+					log = shorter
+				}
+				return again == broken
+			})
+			t.Errorf("%s\nseed %d: %s\nreplay: make history HISTORY='%s'", log, seed, broken, strings.Join(actions, " "))
+		})
+	}
+}
+
+func TestHistoryOfReference(t *testing.T) {
+	t.Parallel()
+	if _, log := play(t, history.ActionsOf(history.Reference)); !strings.Contains(log, history.Reference+"\n") {
+		t.Errorf("want the trace %s:\n%s", history.Reference, log)
+	}
+}

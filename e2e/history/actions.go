@@ -1,0 +1,171 @@
+package history
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+func (p *Player) act(action string) {
+	name, arg, _ := strings.Cut(action, ":")
+	do := p.commands(arg)[name]
+	if do == nil {
+		do = p.events(arg)[name]
+	}
+	if do == nil {
+		p.T.Fatalf("unknown action %s", action)
+		return
+	}
+	do()
+}
+
+func (p *Player) commands(arg string) map[string]func() {
+	apply := func(change func(*settings)) func() {
+		return func() {
+			p.edit(change)
+			p.up()
+		}
+	}
+	return map[string]func(){
+		"found":     func() { p.found(arg) },
+		"up":        p.up,
+		"grow":      apply(func(s *settings) { s.planes = Planes }),
+		"add":       apply(func(s *settings) { s.workers = Workers }),
+		"configure": apply(func(s *settings) { s.maxPods++ }),
+		"shrink": apply(func(s *settings) {
+			if slices.Contains(s.planes, arg) {
+				s.planes = []string{arg}
+			}
+		}),
+		"remove":  func() { p.removeWorker(arg) },
+		"upgrade": func() { p.upgrade(arg) },
+		"job":     func() { p.runJob(arg) },
+		"rotate": func() {
+			if p.rotating = []string{"certs rotate SPEC --yes --ca", arg}; strings.HasSuffix(arg, "-key") {
+				p.rotating = []string{"certs rotate SPEC --yes", "--" + arg}
+			}
+			p.keepsPause(p.rotating...)
+		},
+		"finish-rotation": func() {
+			if p.rotating != nil && p.cli(append(p.rotating, "--restart-pods")...).Code == 0 {
+				p.cli(append(p.rotating, "--drop-previous")...)
+			}
+		},
+		"revoke":  func() { p.cli("certs revoke SPEC --yes --leaked", arg) },
+		"reboot":  func() { p.keepsPause("reboot SPEC --yes", arg) },
+		"replace": func() { p.cli("replace SPEC --force --yes", arg) },
+		"restore": p.restore,
+		"repair":  p.repair,
+	}
+}
+
+func (p *Player) events(arg string) map[string]func() {
+	state := filepath.Join(p.Dir, ".clusterctl")
+	return map[string]func(){
+		string(PowerOff):  func() { p.inflict(PowerOff, arg) },
+		string(LoseLogin): func() { p.inflict(LoseLogin, arg) },
+		string(Partition): func() { p.inflict(Partition, arg) },
+		string(LoseDisk):  func() { p.loseDisk(arg) },
+		"heal":            p.heal,
+		"months":          func() { p.Pass(100 * 24 * time.Hour) },
+		"older-state":     func() { p.must(Copy(state, p.Dir+".older")) },
+		"older-spec": func() {
+			older := p.earlier
+			p.edit(func(s *settings) { *s = older })
+			if p.cli("up SPEC --yes").Code != 0 {
+				newer := p.earlier
+				p.edit(func(s *settings) { *s = newer })
+			}
+		},
+		"lose-state": func() {
+			p.must(Copy(p.Dir+".lost", state))
+			p.must(os.RemoveAll(state))
+			if p.cli("state recover SPEC --yes").Code == 3 { // The operator has to find a copy.
+				p.must(Copy(state, p.Dir+".lost"))
+			}
+		},
+		"lose-majority": func() {
+			for _, name := range without(Planes, arg) {
+				p.inflict(PowerOff, name)
+			}
+		},
+		"hourly-backup": func() {
+			for _, name := range p.spec.planes {
+				_, _ = p.shell(name, "systemctl", "start", "etcd-backup.service") // It fails without a quorum.
+			}
+		},
+		"second-operator": func() {
+			dir := p.Dir + ".second"
+			p.must(Copy(dir, p.Dir))
+			p.T.Logf("the second operator's up: exit code %d", p.Run(dir, []string{"up", filepath.Join(dir, "cluster.yaml"), "--yes"}, nil).Code)
+		},
+	}
+}
+
+func (p *Player) found(planes string) {
+	n, err := strconv.Atoi(planes)
+	p.must(err)
+	p.edit(func(s *settings) { *s = settings{Planes[:n], Workers, p.Versions[0], 100} })
+	if p.earlier = p.spec; p.cli("up SPEC --yes").Code != 0 {
+		p.broken("the cluster is created")
+	}
+	p.addTenant()
+	p.runJob("backup")
+	p.must(Copy(p.Dir+".older", filepath.Join(p.Dir, ".clusterctl")))
+}
+
+// up applies the spec, with the operator's consent to remove control planes.
+func (p *Player) up() {
+	words := []string{"up SPEC --yes"}
+	for _, name := range without(Planes, p.spec.planes...) {
+		words = append(words, "--allow-remove", name)
+	}
+	p.paused = false
+	p.cli(words...)
+}
+
+func (p *Player) upgrade(pauseAfter string) {
+	p.edit(func(s *settings) { s.version = p.Versions[1] })
+	if p.paused = false; pauseAfter == "" {
+		p.cli("upgrade SPEC --yes")
+	} else {
+		p.paused = p.cli("upgrade SPEC --yes --pause-after", pauseAfter).Code == 0
+	}
+}
+
+func (p *Player) runJob(name string) {
+	p.keepsPause(map[string]string{"certificates": "certs rotate SPEC --yes", "repair": "replace SPEC --unhealthy --yes", "backup": "etcd backup SPEC -o json"}[name])
+	var out struct{ Backups []struct{ Path string } }
+	if json.Unmarshal([]byte(p.last.Stdout), &out) == nil && len(out.Backups) > 0 {
+		p.backup = backup{out.Backups[0].Path, p.written}
+	}
+}
+
+var ends = map[Fault]Fault{PowerOff: PowerOn, LoseLogin: RegainLogin, Partition: Reconnect}
+
+func (p *Player) inflict(f Fault, name string) {
+	if p.faults[name] == "" {
+		p.faults[name] = f
+		p.Inflict(f, name)
+	}
+}
+
+func (p *Player) heal() {
+	for _, name := range slices.Sorted(maps.Keys(p.faults)) {
+		p.Inflict(ends[p.faults[name]], name)
+		delete(p.faults, name)
+	}
+	p.Pass(30 * time.Second)
+}
+
+func (p *Player) loseDisk(name string) {
+	if p.faults[name] == "" {
+		p.Inflict(LoseDisk, name)
+		p.Pass(10 * time.Second)
+	}
+}

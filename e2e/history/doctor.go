@@ -1,0 +1,103 @@
+package history
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// step is one of doctor's next steps.
+type step struct {
+	Action, Command string
+	Hosts           []string
+	EditsSpec       bool
+	Fallback        bool
+}
+
+var (
+	prompts     = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
+	lastCommand = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
+)
+
+// doctor returns the next steps, and whether the cluster is healthy. Without a report, the step is the command in the error.
+func (p *Player) doctor() ([]step, bool) {
+	r := p.cli("doctor SPEC -o json")
+	var report struct {
+		NextSteps []step
+		Findings  []struct{ Host, Severity, Message string }
+	}
+	if json.Unmarshal([]byte(r.Stdout), &report) != nil {
+		p.T.Log(r.Stderr)
+		return []step{{Command: lastCommand.FindString(r.Stderr)}}, false
+	}
+	for _, f := range report.Findings {
+		if f.Severity == "error" {
+			p.T.Logf("finding: %s: %.200s", f.Host, f.Message)
+		}
+	}
+	return report.NextSteps, r.Code == 0
+}
+
+// follow does what an operator does who knows only doctor's steps.
+func (p *Player) follow(steps []step) {
+	p.paused = false
+	succeeded := false
+	for _, s := range steps {
+		p.T.Logf("next step: %+v", s)
+		if s.EditsSpec {
+			p.giveUp(s.Hosts)
+		}
+		if !prompts.MatchString(s.Command) || s.Fallback && succeeded {
+			continue
+		}
+		if strings.Contains(s.Command, " restore ") {
+			p.excuseUnreachable()
+		}
+		succeeded = p.cli(strings.TrimPrefix(s.Command, "clusterctl "), "--yes").Code == 0
+	}
+}
+
+// giveUp takes control planes out of the spec. Their number must stay odd.
+func (p *Player) giveUp(names []string) {
+	if left := without(p.spec.planes, names...); len(left) > 0 && len(left) < len(p.spec.planes) {
+		p.edit(func(s *settings) { s.planes = left[:1] })
+	}
+}
+
+// repair follows doctor while the faults last. The operator takes the control planes that are off for lost.
+func (p *Player) repair() {
+	p.giveUp(slices.DeleteFunc(slices.Clone(Planes), func(name string) bool { return p.faults[name] != PowerOff }))
+	steps, _ := p.doctor()
+	p.follow(steps)
+}
+
+// converge requires that doctor's steps reach one healthy cluster in two rounds, and that the spec can then be applied.
+func (p *Player) converge() {
+	p.T.Log("the faults stop")
+	p.heal()
+	for round := 0; ; round++ {
+		steps, healthy := p.doctor()
+		if healthy {
+			break
+		}
+		if round == 2 {
+			p.broken("doctor's steps repair the cluster in two rounds", fmt.Sprint(steps))
+		}
+		p.follow(steps)
+		p.Pass(time.Minute)
+	}
+	if p.cli("plan SPEC --detailed-exitcode").Code != 0 {
+		if p.up(); p.last.Code != 0 || p.cli("plan SPEC --detailed-exitcode").Code != 0 {
+			p.broken("a healthy cluster reaches an empty plan")
+		}
+	}
+	p.checkOneCluster()
+	var status struct{ Members []struct{ Name string } }
+	p.must(json.Unmarshal([]byte(p.cli("etcd status SPEC -o json").Stdout), &status))
+	for _, m := range status.Members {
+		p.Trace = append(p.Trace, m.Name)
+	}
+}

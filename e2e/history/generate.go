@@ -1,0 +1,82 @@
+package history
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+)
+
+// A history is a list of actions. An action is NAME[:ARGUMENT][@STEPS[:ACTION]]: after so many steps, its first
+// command is killed, or another action happens. An action that does not apply does nothing, so any part of a history is one.
+
+// Generate returns the history of a seed. Each history uses only some kinds of actions, which makes their meetings likely
+// (Groce et al., "Swarm Testing").
+func Generate(seed uint64, length int) []string {
+	random := rand.New(rand.NewPCG(seed, 0))
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	plane, machine := func() string { return pick(Planes...) }, func() string { return pick(slices.Concat(Planes, Workers)...) }
+	command := func(from ...string) string {
+		if random.IntN(3) > 0 {
+			return pick(from...)
+		}
+		return fmt.Sprintf("%s@%d%s", pick(from...), 1+random.IntN(1<<(3+random.IntN(6))), pick("", "", "", ":power-off:"+machine(), ":second-operator"))
+	}
+	commands := []func() string{
+		func() string { return command("grow", "grow", "shrink:"+plane()) },
+		func() string { return command("remove:w-2", "remove:"+pick(Workers...), "add:"+pick(Workers...)) },
+		func() string { return command("upgrade", "upgrade:"+machine(), "upgrade:"+plane(), "configure") },
+		func() string { return command("job:certificates", "job:certificates", "job:backup", "job:repair") },
+		func() string {
+			return command("rotate:etcd", "rotate:cluster", "rotate:front-proxy", "rotate:service-account-key", "rotate:encryption-key", "finish-rotation")
+		},
+		func() string { return command("revoke:kubeconfig", "revoke:state", "up") },
+		func() string { return command("reboot:"+machine(), "replace:"+machine(), "replace:"+plane()) },
+		func() string { return command("job:backup", "restore") },
+		func() string { return command("repair") },
+	}
+	events := []func() string{
+		func() string { return pick("power-off:"+machine(), "power-off:"+plane(), "heal") },
+		func() string { return pick("lose-majority:"+plane(), "hourly-backup", "repair") },
+		func() string { return "lose-disk:" + plane() },
+		func() string { return pick("lose-login:"+machine(), "lose-login:w-2", "partition:"+machine(), "heal") },
+		func() string { return pick("older-state", "older-spec", "lose-state", "months") },
+	}
+	var chosen []func() string
+	for _, kinds := range [][]func() string{commands, events} {
+		for _, i := range random.Perm(len(kinds))[:len(kinds)/3+random.IntN(2)] {
+			chosen = append(chosen, kinds[i])
+		}
+	}
+	out := strings.Fields(pick("found:3", "found:1 grow", "found:1 "+command("grow")))
+	for len(out) < length {
+		out = append(out, chosen[random.IntN(len(chosen))]())
+	}
+	return out
+}
+
+// Shrink returns a part of a failing history from which no action or interruption can be taken without it passing.
+func Shrink(actions []string, fails func([]string) bool) []string {
+	for i := len(actions) - 1; i > 0; i-- {
+		whole, _, interrupted := strings.Cut(actions[i], "@")
+		if shorter := slices.Concat(actions[:i], actions[i+1:]); fails(shorter) {
+			actions = shorter
+		} else if simpler := slices.Concat(actions[:i], []string{whole}, actions[i+1:]); interrupted && fails(simpler) {
+			actions = simpler
+		}
+	}
+	return actions
+}
+
+// Reference is the trace that one history must have in the simulated world and on real hosts.
+const Reference = "found:1=0 grow=0 lose-disk:cp-1=0 up=3 replace:cp-1=0 rotate:etcd@6=-1 rotate:etcd=0 lose-login:w-2=0 remove:w-2=1 cp-1 cp-2 cp-3"
+
+// ActionsOf returns the history of a trace.
+func ActionsOf(trace string) (out []string) {
+	for word := range strings.FieldsSeq(trace) {
+		if action, _, ok := strings.Cut(word, "="); ok {
+			out = append(out, action)
+		}
+	}
+	return out
+}

@@ -1,0 +1,129 @@
+package history
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Player plays one history.
+type Player struct {
+	Site
+	T        testing.TB
+	Dir      string    // of the spec and the state
+	Name     string    // of the cluster
+	Login    string    // the settings of the SSH provider
+	Versions [2]string // of Kubernetes, before and after an upgrade
+	Image    string    // of the tenant's pods
+
+	// Trace has the exit code of each action's last command, and the members at the end.
+	Trace []string
+
+	spec, earlier settings
+	faults        map[string]Fault // that last, by machine
+	during        *Interruption
+	last          Result
+	rotating      []string // the flags of the last rotation
+	paused        bool
+	ledger
+}
+
+// settings are what histories change in the spec.
+type settings struct {
+	planes, workers []string
+	version         string
+	maxPods         int
+}
+
+// Play fails the test with a message that starts with "invariant: " when one is broken.
+func (p *Player) Play(actions []string) {
+	p.faults = map[string]Fault{}
+	for _, action := range actions {
+		p.T.Logf("action %s", action)
+		whole, interruption, interrupted := strings.Cut(action, "@")
+		if p.during, p.last = nil, (Result{}); interrupted {
+			steps, event, _ := strings.Cut(interruption, ":")
+			after, err := strconv.Atoi(steps)
+			if p.must(err); event == "" {
+				p.during = &Interruption{After: after}
+			} else {
+				p.during = &Interruption{after, func() { p.act(event) }}
+			}
+		}
+		p.act(whole)
+		p.Trace = append(p.Trace, fmt.Sprintf("%s=%d", action, p.last.Code))
+		p.Pass(5 * time.Second)
+		p.checkWrites()
+	}
+	p.during = nil
+	p.converge()
+}
+
+func (p *Player) must(err error) {
+	if err != nil {
+		p.T.Helper()
+		p.T.Fatal(err)
+	}
+}
+
+func (p *Player) broken(invariant string, details ...string) {
+	p.T.Fatalf("invariant: %s: %s", invariant, strings.Join(details, ", "))
+}
+
+func (p *Player) path() string { return filepath.Join(p.Dir, "cluster.yaml") }
+
+func (p *Player) edit(change func(*settings)) {
+	p.earlier = p.spec
+	change(&p.spec)
+	hosts := func(names []string) (out string) {
+		for _, name := range names {
+			out += fmt.Sprintf("{name: %s, address: %s}, ", name, p.Address(name))
+		}
+		return out
+	}
+	p.must(os.WriteFile(p.path(), fmt.Appendf(nil, `apiVersion: clusterctl/v1alpha1
+kind: Cluster
+metadata: {name: %s}
+spec:
+  kubernetes: {version: %s, kubeletConfig: {maxPods: %d}}
+  provider: {ssh: {%s}}
+  addons: {metrics: none}
+  controlPlane: {hosts: [%s]}
+  workers: [{name: default, hosts: [%s]}]
+`, p.Name, p.spec.version, p.spec.maxPods, p.Login, hosts(p.spec.planes), hosts(p.spec.workers)), 0o600))
+}
+
+// announcesOutage matches the plans and the warnings that tell the operator of an outage.
+var announcesOutage = regexp.MustCompile(`API downtime: +[^n ]|API will be unavailable|not (be )?drained`)
+
+// cli runs a command, in which SPEC stands for the spec.
+func (p *Player) cli(words ...string) Result {
+	line, during := strings.ReplaceAll(strings.Join(words, " "), "SPEC", p.path()), p.during
+	if strings.Contains(line, "--yes") {
+		p.during = nil
+	} else {
+		during = nil
+	}
+	p.last = p.Run(p.Dir, strings.Fields(line), during)
+	said := p.last.Stdout + p.last.Stderr
+	if p.T.Logf("clusterctl %s: exit code %d", line, p.last.Code); p.last.Code > 0 && !strings.Contains(line, "-o json") {
+		p.T.Log(said[max(len(said)-1500, 0):])
+	}
+	for _, v := range p.Violations() {
+		if !v.Outage || !announcesOutage.MatchString(said) {
+			p.T.Log(said[:min(len(said), 1000)])
+			p.broken(v.Text)
+		}
+	}
+	return p.last
+}
+
+func without(all []string, some ...string) []string {
+	return slices.DeleteFunc(slices.Clone(all), func(name string) bool { return slices.Contains(some, name) })
+}

@@ -1,0 +1,75 @@
+// Package history generates and plays histories of a cluster, on simulated or on real hosts, and checks invariants that
+// know nothing of single cases. See docs/design/histories.md.
+package history
+
+import (
+	"fmt"
+	"net/netip"
+	"os/exec"
+	"time"
+
+	"clusterctl/provision/host"
+)
+
+// The machines of a site.
+var (
+	Planes  = []string{"cp-1", "cp-2", "cp-3"}
+	Workers = []string{"w-1", "w-2"}
+)
+
+// Fault is something that happens to a machine.
+type Fault string
+
+// The faults, and their ends.
+const (
+	PowerOff    Fault = "power-off"
+	PowerOn     Fault = "power-on"
+	LoseDisk    Fault = "lose-disk" // The machine boots with an empty etcd disk.
+	LoseLogin   Fault = "lose-login"
+	RegainLogin Fault = "regain-login"
+	Partition   Fault = "partition" // from the other machines, but not from the operator
+	Reconnect   Fault = "reconnect"
+)
+
+// Violation is an invariant that a step of a run has broken.
+type Violation struct {
+	Text   string
+	Outage bool // It is allowed if the plan has announced it.
+}
+
+// Interruption happens during a run, after a number of its steps.
+type Interruption struct {
+	After int
+	Do    func() // nil: the run is killed
+}
+
+// Killed is the exit code of a killed run.
+const Killed = -1
+
+// Result is how a command has ended.
+type Result struct {
+	Code           int
+	Stdout, Stderr string
+}
+
+// Site is a set of machines, and the CLI.
+type Site interface {
+	Address(name string) netip.Addr
+	// Console reaches a machine that is on, also after it has lost its login.
+	Console(name string) host.Host
+	// Run runs the CLI for the cluster whose spec and state are in dir. during may be nil.
+	Run(dir string, args []string, during *Interruption) Result
+	Inflict(Fault, string)
+	// Pass lets time pass, as far as the site's clock allows.
+	Pass(time.Duration)
+	// Violations returns what the site has seen since the last call. Real hosts cannot judge single steps.
+	Violations() []Violation
+}
+
+// Copy replaces a directory with a copy of another, with the modes of a state.
+func Copy(to, from string) error {
+	if out, err := exec.Command("sh", "-c", `rm -rf "$0" && cp -a "$1" "$0"`, to, from).CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+//go:build soak
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"clusterctl/components/release"
+	"clusterctl/e2e/harness"
+	"clusterctl/e2e/history"
+	"clusterctl/e2e/kill"
+	"clusterctl/e2e/suite/resume"
+	"clusterctl/provision/host"
+	"clusterctl/provision/host/sshhost"
+	"clusterctl/provision/inventory"
+)
+
+// rackSite plays histories on real hosts.
+type rackSite struct {
+	t        *testing.T
+	rack     *harness.Rack
+	machines inventory.Inventory
+	consoles map[string]host.Host
+}
+
+func (s rackSite) Address(name string) netip.Addr {
+	h, _ := s.machines.Get(name)
+	return h.Address
+}
+
+func (s rackSite) Console(name string) host.Host { return s.consoles[name] }
+func (rackSite) Violations() []history.Violation { return nil }
+func (rackSite) Pass(d time.Duration)            { <-time.After(min(d, time.Minute)) }
+
+func (s rackSite) Run(_ string, args []string, during *history.Interruption) history.Result {
+	if during == nil {
+		r := harness.Command{Args: args, Timeout: time.Hour}.Run(s.t)
+		return history.Result{Code: r.Code, Stdout: r.Stdout, Stderr: r.Stderr}
+	}
+	run := kill.Up{Program: harness.Paths.Program, Command: args[0], Spec: args[1], Args: args[2:]}
+	out, err := run.Run(s.t.Context(), kill.Moment{Steps: during.After}, func(p *os.Process) error {
+		if during.Do == nil {
+			return p.Kill()
+		}
+		during.Do()
+		return nil
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return history.Result{Code: out.Code, Stderr: out.Text}
+}
+
+func (s rackSite) shell(name, script string) {
+	harness.Eventually(s.t, time.Minute, name+" runs "+script, func(ctx context.Context) error {
+		_, err := s.consoles[name].Run(ctx, host.Cmd{Args: []string{"sh", "-c", script}, Root: true})
+		return err
+	})
+}
+
+func (s rackSite) Inflict(fault history.Fault, name string) {
+	switch fault {
+	case history.PowerOff:
+		_ = s.consoles[name].Close()
+		s.rack.PowerOff(s.t, name)
+	case history.PowerOn:
+		s.rack.PowerOn(s.t, name)
+		s.shell(name, "true")
+	case history.LoseDisk:
+		s.shell(name, "systemctl stop etcd; rm -rf /var/lib/etcd/*")
+		s.Inflict(history.PowerOff, name)
+		s.Inflict(history.PowerOn, name)
+	case history.LoseLogin: // The console's connection outlasts it.
+		s.shell(name, "systemctl stop ssh.service")
+	case history.RegainLogin:
+		s.shell(name, "systemctl start ssh.service")
+	case history.Partition, history.Reconnect:
+		for _, other := range s.machines.Hosts {
+			s.shell(name, fmt.Sprintf("ip route %s blackhole %s || true", map[bool]string{true: "add", false: "del"}[fault == history.Partition], other.Address))
+		}
+	}
+}
+
+func playOnRealHosts(t *testing.T, actions []string) (trace string) {
+	const name = "e2e-lives"
+	s := rackSite{t: t, rack: harness.NewRack(t, name+"-rack"), consoles: map[string]host.Host{}}
+	s.rack.Layout.Spec.Workers = nil
+	s.machines = s.rack.Machines(t, slices.Concat(history.Planes, history.Workers)...)
+	for _, h := range s.machines.Hosts {
+		s.consoles[h.Name] = sshhost.New(h, sshhost.Options{})
+		t.Cleanup(func() { _ = s.consoles[h.Name].Close() })
+	}
+	login := s.machines.Hosts[0].SSH
+	p := history.Player{
+		Site: s, T: t, Dir: t.TempDir(), Name: name, Login: fmt.Sprintf("user: root, keyPath: %s, knownHostsPath: %s", login.KeyPath, login.KnownHostsPath),
+		Versions: [2]string{harness.FormerVersion, harness.KubernetesVersion}, Image: release.NewFormat().ImageName(release.PauseImage),
+	}
+	t.Logf("replay: make real-history HISTORY='%s'", strings.Join(actions, " "))
+	p.Play(actions)
+	return strings.Join(p.Trace, " ")
+}
+
+// TestHistoriesOnRealHosts plays the variable HISTORY, or else generated histories.
+func TestHistoriesOnRealHosts(t *testing.T) {
+	if actions := strings.Fields(os.Getenv("HISTORY")); len(actions) > 0 {
+		t.Log(playOnRealHosts(t, actions))
+		return
+	}
+	resume.EachSeed(t, func(t *testing.T, seed uint64) { t.Log(playOnRealHosts(t, history.Generate(seed, 8))) })
+}
+
+func TestHistoryOfReferenceOnRealHosts(t *testing.T) {
+	if got := playOnRealHosts(t, history.ActionsOf(history.Reference)); got != history.Reference {
+		t.Errorf("got  %s\nwant %s", got, history.Reference)
+	}
+}

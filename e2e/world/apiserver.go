@@ -1,0 +1,145 @@
+package world
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/yaml"
+)
+
+type encryptionKey struct{ Name, Secret, provider string }
+
+func (p *process) startAPIServer() error {
+	members := p.flag("etcd-servers")
+	if strings.HasSuffix(members, ":7445") { // The balancer restarts with its API server.
+		members = p.read("/etc/kubernetes/etcd-balancer.json")
+	}
+	p.backends = p.machinesIn(members)
+	var config struct {
+		Resources []struct {
+			Providers []map[string]struct{ Keys []encryptionKey }
+		}
+	}
+	if err := yaml.Unmarshal(p.now("encryption-provider-config").bytes(), &config); err != nil {
+		return err
+	}
+	for _, provider := range config.Resources[0].Providers {
+		for name, settings := range provider {
+			for _, key := range settings.Keys {
+				p.keys = append(p.keys, encryptionKey{key.Name, key.Secret, name})
+			}
+		}
+	}
+	return nil
+}
+
+// decrypts reports whether an API server can read every Secret.
+func (p *process) decrypts() bool {
+	return len(list(p.storage, "secrets", "", func(o object) bool {
+		return !slices.Contains(p.keys, p.storage.in("secrets", o.GetNamespace())[o.GetName()].key)
+	})) == 0
+}
+
+var clusterScoped = regexp.MustCompile(`^(Namespace|Node|PersistentVolume|Cluster.*|.*Class|CSI(Driver|Node)|VolumeAttachment|.*Configuration|.*AdmissionPolicy.*|FlowSchema|ServiceCIDR|IPAddress)$`)
+
+// kinds has the stable kinds that can be listed, by group version and resource.
+var kinds = sync.OnceValue(func() map[string]map[string]schema.GroupVersionKind {
+	out := map[string]map[string]schema.GroupVersionKind{}
+	for kind := range scheme.Scheme.AllKnownTypes() {
+		if gv := kind.GroupVersion(); gv.Version == "v1" && kind.Kind != "APIGroup" && scheme.Scheme.Recognizes(gv.WithKind(kind.Kind+"List")) {
+			if out[gv.String()] == nil {
+				out[gv.String()] = map[string]schema.GroupVersionKind{}
+			}
+			plural, _ := meta.UnsafeGuessKindToResource(kind)
+			out[gv.String()][plural.Resource] = kind
+		}
+	}
+	return out
+})
+
+func encode(o runtime.Object, mediaType string) []byte {
+	format, _ := runtime.SerializerInfoForMediaType(scheme.Codecs.SupportedMediaTypes(), mediaType)
+	return must(runtime.Encode(scheme.Codecs.WithoutConversion().EncoderForVersion(format.Serializer, nil), o))
+}
+
+var resourcePath = regexp.MustCompile(`^/(?:api/(v1)|apis/([^/]+/[^/]+))(?:/namespaces/([^/]+))?/([^/]+)(?:/([^/]+))?(?:/([^/]+))?$`)
+
+func (at endpoint) serveAPI(to http.ResponseWriter, r *http.Request, body []byte) {
+	out, err := at.answer(r, body)
+	mediaType, code := runtime.ContentTypeJSON, http.StatusOK
+	if err != nil {
+		failure, ok := errors.AsType[*apierrors.StatusError](err)
+		if !ok {
+			failure = apierrors.NewInternalError(err)
+		}
+		out, code = &failure.ErrStatus, int(failure.ErrStatus.Code)
+	}
+	raw, encoded := out.(*runtime.Unknown)
+	if accept := r.Header.Get("Accept"); !encoded && strings.HasPrefix(accept, runtime.ContentTypeProtobuf) && !strings.Contains(accept, "as=") {
+		mediaType = runtime.ContentTypeProtobuf
+	}
+	if !encoded {
+		raw = &runtime.Unknown{Raw: encode(out, mediaType)}
+	}
+	to.Header().Set("Content-Type", mediaType)
+	to.WriteHeader(code)
+	_, _ = to.Write(raw.Raw)
+}
+
+func literal(text string) runtime.Object { return &runtime.Unknown{Raw: []byte(text)} }
+
+func (at endpoint) answer(r *http.Request, body []byte) (runtime.Object, error) {
+	path := r.URL.Path
+	switch healthCheck := strings.HasSuffix(path, "z") && strings.Count(path, "/") == 1; {
+	case healthCheck && (at.storage != nil || r.URL.Query().Has("exclude")):
+		return literal("ok"), nil
+	case !healthCheck && !at.trusts(at.now("client-ca-file"), nil, r.TLS.PeerCertificates...):
+		return nil, apierrors.NewUnauthorized("Unauthorized")
+	case path == "/version":
+		return literal(fmt.Sprintf(`{"major": "1", "minor": %q, "gitVersion": %q}`, strings.Split(at.version(), ".")[1], at.version())), nil
+	case path == "/metrics":
+		return literal(""), nil
+	case discovery()[path] != nil:
+		return discovery()[path], nil
+	case at.storage == nil:
+		return nil, errNoStorage
+	}
+	m := resourcePath.FindStringSubmatch(path)
+	if m == nil {
+		return nil, at.unknown(path)
+	}
+	q := request{endpoint: at, Request: r, objectName: objectName{m[4], m[3], m[5]}, kind: kinds()[m[1]+m[2]][m[4]], part: m[6], body: body}
+	return q.serve()
+}
+
+var errNoStorage = errors.New("etcdserver: request timed out")
+
+// discovery has the discovery documents, by path.
+var discovery = sync.OnceValue(func() map[string]runtime.Object {
+	groups := &metav1.APIGroupList{}
+	out := map[string]runtime.Object{"/api": &metav1.APIVersions{Versions: []string{"v1"}}, "/apis": groups}
+	for gv, resources := range kinds() {
+		all := &metav1.APIResourceList{GroupVersion: gv}
+		for name, kind := range resources {
+			all.APIResources = append(all.APIResources, metav1.APIResource{Name: name, Kind: kind.Kind, Namespaced: !clusterScoped.MatchString(kind.Kind), Verbs: []string{"get", "list", "delete", "patch"}})
+		}
+		if name, _, grouped := strings.Cut(gv, "/"); grouped {
+			only := metav1.GroupVersionForDiscovery{GroupVersion: gv, Version: "v1"}
+			out["/apis/"+gv], groups.Groups = all, append(groups.Groups, metav1.APIGroup{Name: name, Versions: []metav1.GroupVersionForDiscovery{only}, PreferredVersion: only})
+		} else {
+			out["/api/v1"] = all
+		}
+	}
+	return out
+})

@@ -1,0 +1,216 @@
+package world
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"clusterctl/provision/host"
+)
+
+type exitCode int
+
+func (exitCode) Error() string { return "" }
+
+func exitUnless(holds bool, code exitCode) error {
+	if holds {
+		return nil
+	}
+	return code
+}
+
+// command is one of clusterctl's scripts, which the world knows by its name.
+type command struct {
+	shell
+	ctx    context.Context
+	args   []string // after the name
+	in     io.Reader
+	out    bytes.Buffer
+	stream io.Writer // receives out at the end; it can block
+}
+
+func (c *command) printf(format string, values ...any) { fmt.Fprintf(&c.out, format+"\n", values...) }
+
+func (c *command) lines() []string {
+	return strings.FieldsFunc(string(must(io.ReadAll(c.in))), func(r rune) bool { return r == '\n' })
+}
+
+func (c *command) run() error {
+	if c.args[0] == "sh" {
+		c.args = c.args[min(3, len(c.args)-1):]
+	}
+	name := c.args[0]
+	c.args = c.args[1:]
+	if read := c.readers()[name]; read != nil {
+		read()
+		return nil
+	}
+	if do := c.actions()[name]; do != nil {
+		return do()
+	}
+	return c.unknown("the command " + name)
+}
+
+func (c *command) readers() map[string]func() {
+	nothing := func() {}
+	each := func(names []string, format string) {
+		for _, name := range names {
+			fmt.Fprintf(&c.out, format, c.read(name))
+		}
+	}
+	return map[string]func(){
+		"true": nothing, "busy": nothing, "offsite": nothing, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "flannel-state": nothing,
+		"probe": c.probe, "starts": c.starts, "versions": c.versions, "certificates": c.certificates, "backups": c.listBackups,
+		"cat":          func() { each(c.args, "%s") },
+		"authorities":  func() { each(c.args[:1], "%s") },
+		"read":         func() { each(c.args, "%s\x00") },
+		"contents":     func() { each(c.lines(), "%s\x00") },
+		"hash":         func() { c.checksums(c.args) },
+		"uname":        func() { c.printf("aarch64") },
+		"gateway":      func() { c.printf("%s", c.address) },
+		"name-servers": func() { c.printf("nameserver %s", c.address) },
+		"journalctl":   func() { c.printf("%s", c.unitNamed(strings.TrimSuffix(c.args[1], ".service")+".service").failure) },
+		"clusterctl-owner": func() {
+			if c.lock != nil && c.lock.session.holdsLock() {
+				c.printf("1\n%s", c.lock.who)
+			}
+		},
+	}
+}
+
+func (c *command) actions() map[string]func() error {
+	data := c.memberIn(memberDir)
+	return map[string]func() error{
+		"apply": c.apply, "clusterctl-lock": c.holdLock, "clusterctl-boot": c.reboot, "listen": c.listen, "relay": c.relay, "sandbox": c.sandbox,
+		"remove":    func() error { return c.change("remove the cluster", c.remove) },
+		"stop-etcd": func() error { return c.change("stop etcd", func() error { c.stop(etcd); return nil }) },
+		"systemctl": func() error { c.backUp(); return exitUnless(c.session.console, 1) },
+		"grep":      func() error { return exitUnless(strings.Contains(c.read(c.args[2]), c.args[1]), 1) },
+		"checksum":  func() error { return exitUnless(c.files[c.args[0]] != nil, 1) },
+		"etcd-data": func() error { return exitUnless(c.running(etcd) != nil && c.running(etcd).member == data, 1) },
+		"copy":      func() error { c.out.WriteString(c.read(c.args[0])); return exitUnless(data != nil, 4) },
+		"revision": func() error {
+			if data != nil {
+				c.printf(`{"revision": %d}`, data.db.revision)
+			}
+			return exitUnless(data != nil, 4)
+		},
+	}
+}
+
+func (c *command) checksums(names []string) {
+	for _, name := range names {
+		if f := c.files[name]; f != nil && f.kind == "f" {
+			c.printf("%s  %s", checksum(c.read(name)), name)
+		}
+	}
+}
+
+func (c *command) listBackups() {
+	for _, name := range c.below(c.args[0]) {
+		if path.Ext(name) == ".db" {
+			c.printf("%s %s", path.Base(name), c.read(name+c.args[1]))
+		}
+	}
+}
+
+// converse runs a dialog until it ends, or until the connection is lost.
+func (c *command) converse(dialog func()) error {
+	done, power := make(chan struct{}), c.power
+	go func() {
+		defer close(done)
+		dialog()
+	}()
+	c.outside(func() {
+		select {
+		case <-done:
+		case <-c.ctx.Done():
+		case <-power.Done():
+		case <-c.session.alive.Done():
+		}
+	})
+	if power.Err() != nil {
+		return &host.UnreachableError{Host: c.name, Err: errors.New("connection lost")}
+	}
+	return c.ctx.Err()
+}
+
+func (c *command) echo(greeting string) error {
+	return c.converse(func() { _, _ = io.Copy(c.stream, io.MultiReader(strings.NewReader(greeting+"\n"), c.in)) })
+}
+
+type lock struct {
+	session *Session
+	who     string
+}
+
+func (c *command) holdLock() error {
+	if c.lock != nil && c.lock.session.holdsLock() {
+		c.printf("%s", c.lock.who)
+		return exitCode(75)
+	}
+	held := &lock{c.session, c.args[1]}
+	c.lock = held
+	c.session.locks++
+	err := c.echo("locked")
+	if c.session.locks--; c.lock == held {
+		c.lock = nil
+	}
+	return err
+}
+
+const listeningMark = "/run/listening"
+
+func (c *command) listen() error {
+	if c.running(etcd) != nil {
+		c.printf("Address already in use")
+		return nil
+	}
+	c.write(listeningMark, "")
+	defer delete(c.files, listeningMark)
+	return c.echo("Listening on " + c.args[0])
+}
+
+func (c *command) relay() error {
+	conn, err := c.connect(c.args[1], netip.MustParseAddrPort(net.JoinHostPort(c.args[2], c.args[3])))
+	if err != nil {
+		return fmt.Errorf("connect: %w", err)
+	}
+	go func() {
+		_, _ = io.CopyBuffer(conn, c.in, make([]byte, 2048))
+		_ = conn.Close()
+	}()
+	return c.converse(func() {
+		_, _ = io.WriteString(c.stream, "+")
+		_, _ = io.CopyBuffer(c.stream, conn, make([]byte, 2048))
+	})
+}
+
+func (c *command) sandbox() error {
+	if c.args[0] == "connect" {
+		c.printf(`{"ips": [{"address": "%s/24"}]}`, c.podNet.Next())
+	} else {
+		c.printf("1 %s", c.podNet.Next())
+	}
+	return exitUnless(c.running("containerd.service") != nil, 1)
+}
+
+func (c *command) reboot() error {
+	id := c.bootID + "/1"
+	if c.printf("%s", id); !slices.Contains(c.args, id) {
+		return nil
+	}
+	return c.change("reboot", func() error {
+		c.halt()
+		c.bootAt = time.Now().Add(bootTime)
+		return nil
+	})
+}

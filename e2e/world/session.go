@@ -1,0 +1,163 @@
+package world
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"syscall"
+	"time"
+
+	"clusterctl/e2e/history"
+	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
+)
+
+// Session is the network as one run of clusterctl sees it.
+type Session struct {
+	*World
+	// Before is called before each change of a host, of etcd's members or of an API object. It may be nil.
+	Before func()
+	// Cut ends all connections, as the death of the process does.
+	Cut func()
+
+	locks   int // sessions that hold the lock of a host
+	alive   context.Context
+	console bool // it needs no login, and its changes are not judged
+}
+
+// Connect begins a run.
+func (w *World) Connect() *Session {
+	alive, cut := context.WithCancel(context.Background())
+	return &Session{World: w, alive: alive, Cut: cut}
+}
+
+// Console returns a test's own access to a machine.
+func (w *World) Console(name string) host.Host {
+	s := w.Connect()
+	s.console = true
+	return shell{w.byName[name], s}
+}
+
+// Open returns the machine at a host's address.
+func (s *Session) Open(h inventory.Host) host.Host { return shell{s.byAddress[h.Address], s} }
+
+// LastDrop returns the zero time, because the world has no tunnels.
+func (s *Session) LastDrop() time.Time { return time.Time{} }
+
+// DialContext connects from the operator's machine.
+func (s *Session) DialContext(_ context.Context, network, address string) (net.Conn, error) {
+	defer s.enter()()
+	if to, err := netip.ParseAddrPort(address); err == nil && s.byAddress[to.Addr()] != nil {
+		return shell{s.byAddress[to.Addr()], s}.connect(network, to)
+	}
+	return nil, syscall.EHOSTUNREACH
+}
+
+// change makes one change on a machine, and records the invariants that it breaks.
+func (s *Session) change(m *machine, what string, do func() error) error {
+	if s.console {
+		return do()
+	}
+	if s.Before != nil {
+		s.outside(s.Before)
+	}
+	if err := (shell{m, s}).reachable(); err != nil {
+		return err
+	}
+	s.settle()
+	before := s.vitals()
+	err := do()
+	s.settle()
+	for name, holds := range s.vitals() {
+		if before[name] && !holds {
+			s.violations = append(s.violations, history.Violation{Text: fmt.Sprintf("a step costs %s: %.80s on %s", name, what, m.name), Outage: true})
+		}
+	}
+	return err
+}
+
+// shell is a login to a machine.
+type shell struct {
+	*machine
+	session *Session
+}
+
+func (h shell) Name() string { return h.name }
+func (h shell) Close() error { return nil }
+
+func (h shell) reachable() error {
+	failure := &host.UnreachableError{Host: h.name, Addr: h.address.String() + ":22"}
+	switch {
+	case h.session.alive.Err() != nil || !h.on():
+		failure.Err, failure.Silent = syscall.EHOSTUNREACH, true
+	case h.lockedOut && !h.session.console:
+		failure.Err = syscall.ECONNREFUSED
+	default:
+		return nil
+	}
+	return failure
+}
+
+// change requires that the run has the cluster lock to itself.
+func (h shell) change(what string, do func() error) error {
+	return h.session.change(h.machine, what, func() error {
+		if !h.session.holdsLock() || h.changer != h.session && h.changer.holdsLock() {
+			h.violations = append(h.violations, history.Violation{Text: fmt.Sprintf("a run changes a host without the lock: %.80s on %s", what, h.name)})
+		}
+		h.changer = h.session
+		return do()
+	})
+}
+
+func (s *Session) holdsLock() bool { return s != nil && s.alive.Err() == nil && s.locks > 0 }
+
+func (h shell) Put(ctx context.Context, files ...host.File) error {
+	defer h.enter()()
+	h.usage.Commands++
+	for _, f := range files {
+		err := h.change("write "+f.Path, func() error {
+			content, err := f.Open()
+			if err != nil {
+				return err
+			}
+			h.put(f.Path, file{mode: f.Mode, owner: f.Owner, text: string(must(io.ReadAll(content)))})
+			return content.Close()
+		})
+		if err != nil || ctx.Err() != nil {
+			return cmp.Or(err, ctx.Err())
+		}
+	}
+	return nil
+}
+
+func (h shell) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	defer h.enter()()
+	to, err := netip.ParseAddrPort(address)
+	if err = cmp.Or(err, ctx.Err(), h.reachable()); err != nil {
+		return nil, err
+	}
+	return h.connect(network, to)
+}
+
+func (h shell) Run(ctx context.Context, cmd host.Cmd) (host.Result, error) {
+	var printed bytes.Buffer
+	c := &command{shell: h, ctx: ctx, args: cmd.Args, in: cmp.Or[io.Reader](cmd.Stdin, &bytes.Buffer{}), stream: cmp.Or[io.Writer](cmd.Stdout, &printed)}
+	leave := h.enter()
+	h.usage.Commands++
+	err := cmp.Or(ctx.Err(), h.reachable())
+	if err == nil {
+		err = c.run()
+	}
+	leave()
+	_, _ = c.out.WriteTo(c.stream)
+	if err != nil && !host.IsTransport(err) && ctx.Err() == nil {
+		code, _ := errors.AsType[exitCode](err)
+		err = &host.ExitError{Host: h.name, Args: cmd.Args, Code: max(int(code), 1), Stderr: err.Error()}
+	}
+	return host.Result{Stdout: printed.Bytes()}, err
+}

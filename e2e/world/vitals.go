@@ -1,0 +1,76 @@
+package world
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+)
+
+// mostJudged is the number of machines up to which every step is judged. The cost grows with the square of that number.
+const mostJudged = 20
+
+// vitals returns what no step of a run may take from the cluster, and whether it holds. One that does not apply is left out.
+func (w *World) vitals() map[string]bool {
+	if len(w.machines) > mostJudged {
+		return nil
+	}
+	out, servers := map[string]bool{}, w.all(apiServer)
+	var newest *database
+	installed := 0
+	for _, m := range w.planes {
+		if data := m.memberIn(memberDir); data != nil && (newest == nil || cmp.Or(cmp.Compare(data.db.revision, newest.revision), cmp.Compare(data.db.index, newest.index)) > 0) {
+			newest = data.db
+		}
+		if m.unitNamed(apiServer).enabled && m.on() && !m.isolated {
+			installed++
+		}
+	}
+	if newest == nil {
+		return nil
+	}
+	servers = slices.DeleteFunc(servers, func(p *process) bool { return p.storage == nil || p.storage.id != newest.id })
+	if newest.voters() > 2 {
+		out["the quorum"] = slices.ContainsFunc(w.all(etcd), func(p *process) bool { return p.leader != nil && p.member.db.id == newest.id })
+		if installed > 1 {
+			out["the last API server"] = len(servers) > 0
+		}
+	}
+	for _, server := range servers {
+		out["the decryption of Secrets by "+server.name] = server.decrypts()
+		for _, m := range w.machines {
+			if p, db := m.running(kubelet), server.storage; p != nil && !m.lockedOut && nodeReady(get[*corev1.Node](db, "nodes", "", m.name)) && db.hasPeer(server.name) {
+				out["the trust between "+m.name+" and "+server.name] = p.mayUse(server)
+			}
+		}
+	}
+	out["the version skew"] = w.skewHolds(newest)
+	for _, b := range list[*policyv1.PodDisruptionBudget](newest, "poddisruptionbudgets", "default", nil) {
+		s, pods := newest.budget(b)
+		out["the budget "+b.Name] = s.CurrentHealthy > 0 && s.DesiredHealthy <= count(pods, func(p *corev1.Pod) bool {
+			m := w.byName[p.Spec.NodeName]
+			return podReady(p) && m.bootAt.IsZero() && m.bootID == p.Status.ContainerStatuses[0].ContainerID
+		})
+	}
+	return out
+}
+
+func (db *database) hasPeer(name string) bool {
+	return slices.ContainsFunc(db.peers, func(p peer) bool { return p.name == name })
+}
+
+// skewHolds reports whether no component is newer than an API server of the cluster.
+func (w *World) skewHolds(db *database) bool {
+	for _, plane := range w.planes {
+		server := plane.unitNamed(apiServer).process
+		for _, m := range w.machines {
+			for _, name := range []string{kubelet, manager, "kube-scheduler.service", "kube-proxy.service"} {
+				if p := m.unitNamed(name).process; p != nil && server != nil && db.hasPeer(plane.name) && minor(p.version()) > minor(server.version()) {
+					return false
+				}
+			}
+		}
+	}
+	return true
+}
