@@ -12,7 +12,6 @@ import (
 // step is one of doctor's next steps.
 type step struct {
 	Action, Command string
-	Hosts           []string
 	EditsSpec       bool
 	Fallback        bool
 }
@@ -33,7 +32,7 @@ func (p *Player) doctor() ([]step, bool) {
 		p.T.Log(r.Stderr)
 		return []step{{Command: lastCommand.FindString(r.Stderr)}}, false
 	}
-	for _, f := range report.Findings {
+	for _, f := range report.Findings[:min(len(report.Findings), 5)] {
 		if f.Severity == "error" {
 			p.T.Logf("finding: %s: %.200s", f.Host, f.Message)
 		}
@@ -48,7 +47,7 @@ func (p *Player) follow(steps []step) {
 	for _, s := range steps {
 		p.T.Logf("next step: %+v", s)
 		if s.EditsSpec {
-			p.giveUp(s.Hosts)
+			p.giveUp(slices.DeleteFunc(slices.Clone(Planes), func(name string) bool { return !strings.Contains(s.Action, name) }))
 		}
 		if !prompts.MatchString(s.Command) || s.Fallback && succeeded {
 			continue
@@ -63,6 +62,9 @@ func (p *Player) follow(steps []step) {
 // giveUp takes control planes out of the spec. Their number must stay odd.
 func (p *Player) giveUp(names []string) {
 	if left := without(p.spec.planes, names...); len(left) > 0 && len(left) < len(p.spec.planes) {
+		if !p.hasCopy(left[0], "/registry/") {
+			slices.Reverse(left)
+		}
 		p.edit(func(s *settings) { s.planes = left[:1] })
 	}
 }

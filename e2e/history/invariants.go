@@ -93,12 +93,15 @@ func (p *Player) checkOneCluster() {
 	})
 }
 
+// hasCopy reports whether a reachable host's etcd database has a key.
+func (p *Player) hasCopy(name, key string) bool {
+	_, err := p.shell(name, "grep", "-q", key, "/var/lib/etcd/member/snap/db")
+	return err == nil && p.faults[name] != LoseLogin
+}
+
 // excuseUnreachable forgets the writes of which no reachable member has a copy.
 func (p *Player) excuseUnreachable() {
-	for len(p.owed) > 0 && !slices.ContainsFunc(Planes, func(name string) bool {
-		_, err := p.shell(name, "grep", "-q", secretName(p.owed[len(p.owed)-1]), "/var/lib/etcd/member/snap/db")
-		return err == nil && p.faults[name] != LoseLogin
-	}) {
+	for len(p.owed) > 0 && !slices.ContainsFunc(Planes, func(name string) bool { return p.hasCopy(name, secretName(p.owed[len(p.owed)-1])) }) {
 		p.owed = p.owed[:len(p.owed)-1]
 	}
 }

@@ -113,7 +113,7 @@ func (p *Player) cli(words ...string) Result {
 	p.last = p.Run(p.Dir, strings.Fields(line), during)
 	said := p.last.Stdout + p.last.Stderr
 	if p.T.Logf("clusterctl %s: exit code %d", line, p.last.Code); p.last.Code > 0 && !strings.Contains(line, "-o json") {
-		p.T.Log(said[max(len(said)-1500, 0):])
+		p.T.Log(said[max(strings.Index(said, "\nerror"), len(said)-1500, 0):])
 	}
 	for _, v := range p.Violations() {
 		if !v.Outage || !announcesOutage.MatchString(said) {
