@@ -71,7 +71,7 @@ func slowTunnelIsCut(t *testing.T, c *harness.Cluster) {
 		t.Fatal(err)
 	}
 	c.Edit(t, "kubernetes: {", "kubernetes: {kubeletConfig: {maxPods: 50}, apiServerArgs: {event-ttl: 2h}, ")
-	for moment, args := range map[string][]string{"restart unit kube-apiserver": {"up", c.Spec, "--yes"}, "take and verify": {"etcd", "backup", c.Spec}} {
+	for moment, args := range map[string][]string{"restart kube-apiserver": {"up", c.Spec, "--yes"}, "take and verify": {"etcd", "backup", c.Spec}} {
 		run := harness.Command{Args: append(args, "-o", "json")}.Start(t)
 		run.Prints(t, 3*time.Minute, `"text":"`+moment)
 		cut := exec.CommandContext(t.Context(), "sh", "-c", `sleep 1.5; touch "$0"; sleep 5; rm "$0"`, filepath.Join(dir, "cut"))

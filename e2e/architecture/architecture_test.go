@@ -125,7 +125,7 @@ var layers = []struct {
 	{"phases/extract", append(below, "phases/backup", "phases/replica")},
 	{"phases/rehearsal", append(below, "phases/access", "phases/backup", "phases/health", "phases/replica")},
 	{"phases/defrag", append(below, "phases/access", "phases/engine", "phases/etcdapi", "phases/gate")},
-	{"phases/reboot", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/state")},
+	{"phases/reboot", append(below, "phases/cluster", "phases/engine", "phases/health", "phases/standby", "phases/state")},
 	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/inputs", "phases/kube", "phases/state")},
 	{"phases/kubeadm", append(below, "phases/cluster", "phases/fileuse", "phases/kube", "phases/observe", "phases/state")},
 	{"phases/standby", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube")},

@@ -46,7 +46,9 @@ func (p *Player) follow(steps []step) {
 	succeeded := false
 	for _, s := range steps {
 		p.T.Logf("next step: %+v", s)
-		if s.EditsSpec {
+		if s.EditsSpec && strings.HasPrefix(s.Action, "keep") {
+			p.edit(func(s *settings) { s.planes = slices.Clone(Planes) })
+		} else if s.EditsSpec {
 			p.giveUp(slices.DeleteFunc(slices.Clone(Planes), func(name string) bool { return !strings.Contains(s.Action, name) }))
 		}
 		if !prompts.MatchString(s.Command) || s.Fallback && succeeded {

@@ -26,6 +26,12 @@ func switchesMachines(t *testing.T, s *simulator, provider, stopped string, env 
   controlPlane: {replicas: 1}, workers: [{name: burst, autoscaling: {min: 1, max: 2}}], provider: {` + provider + `, user: root, access: {ssh: private, sshFrom: [198.51.100.0/24]}}}}}`}
 	f.edit(t)
 	i := newInfrastructure(t, s, f)
+	switchesMachine(t, s, i, "dev-burst-1", "dev-burst-2", stopped, env...)
+	return i
+}
+
+// switchesMachine requires an empty plan while one host is on standby.
+func switchesMachine(t *testing.T, s *simulator, i infrastructure, fixed, standby, stopped string, env ...string) {
 	inv, err := i.Ensure(t.Context(), i.load(t), event.Discard)
 	must(t, err)
 	config, path := autoscaler.Config(i.load(t), inv), filepath.Join(s.dir, "autoscaler.json")
@@ -39,10 +45,10 @@ func switchesMachines(t *testing.T, s *simulator, provider, stopped string, env 
 	must(t, err)
 	binary, _ := b.Artifact(scaling.Name)
 	set := func(flag, want string) {
-		cmd := exec.CommandContext(t.Context(), b.Path(binary), "--config", path, flag, "dev-burst-2")
+		cmd := exec.CommandContext(t.Context(), b.Path(binary), "--config", path, flag, standby)
 		cmd.Env = slices.Concat(s.env, env)
 		out, err := cmd.CombinedOutput()
-		if got := strings.ToLower(s.instance(t, "dev-burst-1").State + " " + s.instance(t, "dev-burst-2").State); err != nil || got != "running "+want {
+		if got := strings.ToLower(s.instance(t, fixed).State + " " + s.instance(t, standby).State); err != nil || got != "running "+want {
 			t.Fatalf("%s: the hosts are %s; %v: %s", flag, got, err, out)
 		}
 	}
@@ -52,7 +58,6 @@ func switchesMachines(t *testing.T, s *simulator, provider, stopped string, env 
 		t.Errorf("the plan with a standby host is %v, error %v", changes, err)
 	}
 	set("--start", "running")
-	return i
 }
 
 func TestAWSAutoscaling(t *testing.T) {
@@ -71,14 +76,16 @@ func TestGCPAutoscaling(t *testing.T) {
 	t.Parallel()
 	s := startGCP(t)
 	i := switchesMachines(t, s, "gcp: {project: my-project, region: europe-west3, zones: [europe-west3-a]", "terminated")
-	wantHosts := func(list string) {
-		policy, err := s.call(http.MethodPost, "/projects/my-project:getIamPolicy", "", nil)
-		must(t, err)
-		wantParts(t, "the project's policy", strings.ReplaceAll(string(policy), `\"`, ""), "in ["+list+"]")
+	granted := func(host string) bool {
+		return strings.Contains(s.get(t, "/projects/my-project/zones/europe-west3-a/instances/"+host+"/getIamPolicy"), "dev-cp@")
 	}
-	wantHosts("dev-burst-2")
+	policy, err := s.call(http.MethodPost, "/projects/my-project:getIamPolicy", "", nil)
+	if must(t, err); granted("dev-burst-1") || !granted("dev-burst-2") || strings.Contains(string(policy), "condition") {
+		t.Errorf("the role is not bound on the autoscaled instance alone; the project's policy is %s", policy)
+	}
 	i.edit(t, "min: 1", "min: 0")
-	i.converge(t)
-	wantHosts("dev-burst-1, dev-burst-2")
+	if i.converge(t); !granted("dev-burst-1") {
+		t.Error("the role is not bound on the second instance")
+	}
 	checkGCPRequests(t, s)
 }

@@ -81,6 +81,7 @@ func controlPlaneRoles(t *testing.T, requests []request) map[string][]string {
 			}
 		}
 	}
+	granted["autoscaler"] = append(granted["autoscaler"], granted["power"]...)
 	return granted
 }
 

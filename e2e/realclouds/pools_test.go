@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -124,7 +125,7 @@ func TestGCPPools(t *testing.T) {
 	keys, err := i.keys.ServiceAccountKeySet()
 	must(t, err)
 	provider := s.get(t, "/projects/my-project/"+strings.TrimPrefix(inv.OIDCProvider, "projects/123456/"))
-	wantParts(t, "the OIDC provider", provider, fmt.Sprintf("%q", keys))
+	wantParts(t, "the OIDC provider", provider, regexp.MustCompile(`[-\w]{40,}`).FindAllString(keys, -1)...)
 	policy, err := s.call(http.MethodPost, "/projects/my-project:getIamPolicy", "", nil)
 	must(t, err)
 	wantParts(t, "the project's policy", string(policy), "principal://iam.googleapis.com/"+strings.Replace(inv.OIDCProvider, "providers/kubernetes", "subject/system:serviceaccount:shop:worker", 1))

@@ -37,7 +37,7 @@ func newSpec(t *testing.T, dir, name string, pairs ...string) *specFile {
 	t.Helper()
 	text, err := os.ReadFile("testdata/" + name)
 	must(t, err)
-	f := &specFile{filepath.Join(dir, name), string(text)}
+	f := &specFile{filepath.Join(dir, filepath.Base(name)), string(text)}
 	f.edit(t, pairs...)
 	return f
 }
@@ -65,6 +65,7 @@ type infrastructure struct {
 	*cloud.Provider
 	*specFile
 	keys *pki.Secrets
+	sshd string // the address of that server
 }
 
 func newInfrastructure(t *testing.T, s *simulator, f *specFile) infrastructure {
@@ -103,7 +104,7 @@ func newInfrastructure(t *testing.T, s *simulator, f *specFile) infrastructure {
 	keys, err := pki.New(pki.Options{}, time.Now(), rand.Reader)
 	must(t, err)
 	options.ServiceAccountKeys = keys.ServiceAccountKeySet
-	return infrastructure{cloud.New(options), f, keys}
+	return infrastructure{cloud.New(options), f, keys, server.Addr().String()}
 }
 
 // converge applies the spec and requires that the next plan is empty.

@@ -112,7 +112,7 @@ func startSimulator(t *testing.T, cloud string) *simulator {
 		"PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION=true", "CHECKPOINT_DISABLE=1", "GOGC=400", "PULUMI_HOME=" + filepath.Join(s.dir, "pulumi"),
 	}
 	cmd := exec.Command(tool(t, "env/bin/python"), "testdata/"+cloud+".py", strconv.Itoa(free.Addr().(*net.TCPAddr).Port), filepath.Join(s.dir, "requests.json"))
-	cmd.Env = []string{"MOTO_AMIS_PATH=testdata/amis.json", "AWS_EC2_METADATA_DISABLED=true"}
+	cmd.Env = []string{"MOTO_IAM_LOAD_MANAGED_POLICIES=true", "MOTO_AMIS_PATH=testdata/amis.json", "AWS_EC2_METADATA_DISABLED=true"}
 	start(t, cmd, filepath.Join(s.dir, "simulator.log"))
 	deadline := time.Now().Add(3 * time.Minute)
 	for range time.Tick(200 * time.Millisecond) {

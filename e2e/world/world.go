@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"net/netip"
 	"sync"
-	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
 	"k8s.io/apimachinery/pkg/util/managedfields"
 
@@ -49,7 +49,7 @@ type World struct {
 // Usage counts what runs have asked of the world.
 type Usage struct {
 	Commands, Requests, Bytes int
-	Busy                      time.Duration // real time that the model itself has taken
+	Busy                      time.Duration // CPU time that the model itself has taken
 }
 
 // New returns a world without machines. recorded is the output of the probe on a fresh host.
@@ -77,16 +77,17 @@ func (w *World) Add(name string) netip.Addr {
 	return m.address
 }
 
-func realTime() time.Duration {
-	var now syscall.Timeval
-	_ = syscall.Gettimeofday(&now)
+// cpuTime is that of the whole process. On one CPU, nothing else runs while the lock is held.
+func cpuTime() time.Duration {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &now)
 	return time.Duration(now.Nano())
 }
 
 // enter takes the lock, and lets everything happen that is due. The world has no timers, so months pass at no cost.
 func (w *World) enter() (leave func()) {
 	w.mu.Lock()
-	if w.entered = realTime(); time.Since(w.ticked) >= tick {
+	if w.entered = cpuTime(); time.Since(w.ticked) >= tick {
 		w.ticked = time.Now()
 		for _, m := range w.machines {
 			m.supervise()
@@ -98,7 +99,7 @@ func (w *World) enter() (leave func()) {
 }
 
 func (w *World) leave() {
-	w.usage.Busy += realTime() - w.entered
+	w.usage.Busy += cpuTime() - w.entered
 	w.mu.Unlock()
 }
 

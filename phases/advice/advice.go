@@ -67,7 +67,7 @@ const (
 	rankSecondCluster = -1
 )
 
-var specEdit = regexp.MustCompile(`^remove [^;]* from the spec$`)
+var specEdit = regexp.MustCompile(`^remove [^;]* from the spec$|^keep this host in the spec`)
 
 // Steps returns what to do, in order. Findings that only suggest an inspection get a step if nothing else is left.
 func Steps(in Input) []Step {
@@ -80,7 +80,7 @@ func Steps(in Input) []Step {
 	var steps, inspections []Step
 	for _, f := range in.Findings {
 		found := in.stepsOf(f)
-		manual := Step{Action: f.Remedy, Hosts: strings.Fields(f.Host), rank: rankManual}
+		manual := Step{Action: f.Remedy, Hosts: strings.Fields(f.Host), EditsSpec: specEdit.MatchString(string(f.Remedy)), rank: rankManual}
 		switch {
 		case f.Remedy == "" || in.Outage != nil && (len(found) > 0 || slices.Contains(in.Outage.Unreachable, f.Host)):
 		case len(found) > 0:
@@ -108,7 +108,7 @@ func (in Input) stepsOf(f finding.Finding) (out []Step) {
 		rank := slices.IndexFunc(repairs, func(r repair) bool { return r.pattern.MatchString(c.Command) })
 		switch {
 		case specEdit.MatchString(c.Text):
-			out = append(out, Step{Action: remedy.Text(c.Text), EditsSpec: true, rank: rankManual})
+			out = append(out, Step{Action: remedy.Text(c.Text), Hosts: strings.Fields(f.Host), EditsSpec: true, rank: rankManual})
 		case c.Command == "":
 			action = append(action, c.Text)
 		case rank >= 0 && !strings.HasSuffix(c.Command, "--verify-only"):

@@ -113,7 +113,7 @@ func wait(ctx context.Context, c Condition, phase string, to event.Sink) error {
 				to.Emit(event.Event{Time: time.Now(), Kind: event.Wait, Phase: phase, Host: c.Host, Text: c.Name, Err: err})
 			}
 		}
-		if pause := c.pause(err, time.Since(began)); pause != period {
+		if pause := c.pause(err, min(time.Since(began), 5*time.Until(deadline))); pause != period {
 			period = pause
 			ticker.Reset(period)
 		}

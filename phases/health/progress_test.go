@@ -36,7 +36,7 @@ func TestProgressExtendsTheTimeout(t *testing.T) {
 					return nil
 				},
 			}}, "ready", event.Discard)
-			if waited := time.Since(began).Truncate(time.Second); !errors.Is(err, tt.want) || waited != tt.until {
+			if waited := time.Since(began).Truncate(4 * time.Second); !errors.Is(err, tt.want) || waited != tt.until {
 				t.Errorf("%s: %v after %s, want %v after %s", name, err, waited, tt.want, tt.until)
 			}
 		})

@@ -82,7 +82,7 @@ func TestProxyCommandsComeFromTheTrustedCheckout(t *testing.T) {
 func TestControlPlaneSettingsAndTyposAreReportedOnce(t *testing.T) {
 	for text, want := range map[string]string{
 		aws(", controlPlane: {tags: {Name: a}}"):                                                             "is a tag reserved",
-		gcpWith(", etcd: {networkTags: [A]}"):                                                                "a lowercase network tag",
+		gcpWith(", controlPlane: {networkTags: [A]}"):                                                        "a lowercase network tag",
 		aws(", controlPlane: {userData: '#!" + strings.Repeat("x", 8000) + "'}"):                             "bytes of user data",
 		aws(", controlPlane: {additionalSecurityGroups: [web]}"):                                             "a security group ID",
 		aws(", additionalSecurityGroups: {loadBalancer: [web]}"):                                             "a security group ID",

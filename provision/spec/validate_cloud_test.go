@@ -1,6 +1,7 @@
 package spec_test
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -94,7 +95,7 @@ func TestCloudDefaults(t *testing.T) {
 	if cp := a.ControlPlane; cp.InstanceType != "m6i.large" || cp.RootDisk.SizeGiB != 50 || cp.EtcdDisk.SizeGiB != 20 || cp.EtcdDisk.IOPS != 3000 {
 		t.Errorf("control plane %+v", cp)
 	}
-	if a.Etcd != a.ControlPlane {
+	if !reflect.DeepEqual(a.Etcd, a.ControlPlane) {
 		t.Errorf("hosts for etcd are made as %+v", a.Etcd)
 	}
 	if pool := a.Machine("default"); pool.InstanceType != "c6i.large" || pool.RootDisk.IOPS != 4000 || pool.RootDisk.SizeGiB != 50 {
@@ -113,7 +114,7 @@ func TestHostsForEtcdAreLikeControlPlanes(t *testing.T) {
 	}
 	want := c.Spec.Provider.AWS.ControlPlane
 	want.EtcdDisk.SizeGiB = 40
-	if got := c.Spec.Provider.AWS.Etcd; got != want || got.InstanceType != "c6i.large" || got.EtcdDisk.IOPS != 6000 {
+	if got := c.Spec.Provider.AWS.Etcd; !reflect.DeepEqual(got, want) || got.InstanceType != "c6i.large" || got.EtcdDisk.IOPS != 6000 {
 		t.Errorf("they are made as %+v, want %+v", got, want)
 	}
 }

@@ -13,6 +13,7 @@ from moto.ec2.models.elastic_network_interfaces import NetworkInterface
 from moto.ec2.models.instances import Instance
 from moto.ec2.models.security_groups import SecurityGroupRule
 from moto.ec2.responses.instances import InstanceResponse
+from moto.ec2.responses.monitoring import Monitoring
 from moto.ec2.responses.spot_instances import SpotInstances
 from moto.ec2.responses.subnets import Subnets
 from moto.elb.models import FakeHealthCheck, LoadBalancer, elb_backends
@@ -62,6 +63,13 @@ def create_classic(balancer, *args, create=LoadBalancer.__init__, **named):
     balancer.health_check = FakeHealthCheck("5", "10", "2", "30", "TCP:80")
 
 
+def monitor(request):
+    """moto does not implement detailed monitoring."""
+    request.ec2_backend.get_instance(request.querystring["InstanceId.1"][0]).monitoring_state = "enabled"
+    return ActionResult({})
+
+
+Monitoring.monitor_instances = monitor
 # The ID of a real hosted zone starts with Z.
 route53_models.create_route53_zone_id = lambda *args, create=route53_models.create_route53_zone_id, **named: "Z" + create(*args, **named)[1:]
 LoadBalancer.__init__ = create_classic

@@ -40,6 +40,10 @@ def children(path):
 def get(path, query):
     if "/operations/" in path:
         return done(path)
+    if path.endswith("/getIamPolicy"):
+        return post(path, query, {})
+    if oidc := resources.get(path, {}).get("oidc"):  # IAM returns the keys in its own format
+        oidc["jwksJson"] = json.dumps(json.loads(oidc["jwksJson"]), indent=2, sort_keys=True) + "\n"
     if path.endswith("/zones"):
         return {"items": [{"name": "europe-west3-" + zone, "region": BASE + REGION} for zone in "abc"]}
     if path.endswith(("/instances", "/addresses")):
@@ -52,7 +56,8 @@ def get(path, query):
     if "/managedZones/" in path:
         return {"name": path.rpartition("/")[2], "dnsName": "example.test."}
     if "/images/" in path:
-        return {"name": "debian-12-bookworm-v1", "selfLink": BASE + "projects/debian-cloud/global/images/debian-12-bookworm-v1"}
+        name = "ubuntu-2404-noble-amd64-v1" if "ubuntu" in path else "debian-12-bookworm-v1"
+        return {"name": name, "selfLink": f"{BASE}{path.partition('/images/')[0]}/images/{name}"}
     if re.search(r"(zones|regions|machineTypes|diskTypes|projects)/[^/]+$", path):
         return {"name": path.rpartition("/")[2], "selfLink": BASE + path}
     return resources[path]

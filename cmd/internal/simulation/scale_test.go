@@ -1,0 +1,62 @@
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"clusterctl/e2e/history"
+)
+
+func cpuTime() time.Duration {
+	var used syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used)
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
+}
+
+// TestRolloutCost upgrades as many workers as the variable WORKERS says, with 20 pods each, and prints the cost.
+func TestRolloutCost(t *testing.T) {
+	workers, err := strconv.Atoi(os.Getenv("WORKERS"))
+	if err != nil {
+		t.Skip("WORKERS is not set")
+	}
+	names := slices.Clone(history.Planes)
+	for i := range workers {
+		names = append(names, fmt.Sprintf("w-%04d", i))
+	}
+	simulate(t, names, func(t *testing.T, s *site) {
+		s.apply(names, "up", versions[0])
+		api, disconnect, err := history.Client(t.Context(), s.Console(names[0]))
+		must(t, err)
+		for i := range 2 * workers {
+			must(t, history.Deploy(t.Context(), api, fmt.Sprint("team-", i), "web", 10))
+		}
+		disconnect()
+		s.Pass(10 * time.Second)
+		s.Usage()
+		began := cpuTime()
+		s.apply(names, "upgrade", versions[1])
+		used := s.Usage()
+		t.Logf("cost: %d requests, %d bytes, %d commands, %.1f CPU seconds", used.Requests, used.Bytes, used.Commands, (cpuTime() - began - used.Busy).Seconds())
+	})
+}
+
+func (s *site) apply(names []string, command, version string) {
+	var hosts []string
+	for _, name := range names {
+		hosts = append(hosts, fmt.Sprintf("{name: %s, address: %s}", name, s.Address(name)))
+	}
+	path := filepath.Join(s.dir, "cluster.yaml")
+	must(s.t, os.WriteFile(path, fmt.Appendf(nil, `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: sim}, spec: {kubernetes: {version: %s},
+ provider: {ssh: {%s}}, network: {podCIDR: 10.240.0.0/12}, addons: {metrics: none}, upgradePolicy: {maxUnavailable: "10"}, controlPlane: {hosts: [%s]}, workers: [{name: default, hosts: [%s]}]}}`,
+		version, s.login, strings.Join(hosts[:3], ", "), strings.Join(hosts[3:], ", ")), 0o600))
+	if r := s.Run(s.dir, []string{command, path, "--yes"}, nil); r.Code != 0 {
+		s.t.Fatal(r.Stderr[max(len(r.Stderr)-2000, 0):])
+	}
+}
