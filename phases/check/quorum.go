@@ -21,6 +21,9 @@ const logTimeout = 3 * time.Second
 // lostQuorum explains for each reachable member why etcd is down.
 func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	c := in.Cluster
+	if in.Fresh && c.HasNamesake(in.Observed) { // etcd rejects the new keys. Preflight reports the missing state.
+		return nil
+	}
 	if !slices.ContainsFunc(c.Inventory.Members(), func(h inventory.Host) bool { _, reached := in.Observed.Reports[h.Name]; return reached }) {
 		return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityError, Message: "cannot determine whether etcd has a quorum: no etcd host is reachable",
 			Remedy: remedy.Textf("check the SSH connections first; if the hosts are lost, restore a backup: %s", c.RestoreNewest())}}

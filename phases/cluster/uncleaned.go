@@ -75,3 +75,13 @@ func (c *Model) CleanSuperseded(names []string) remedy.Text {
 	}
 	return do
 }
+
+// HasNamesake reports whether a host belongs to a cluster with this name and other keys, as when the state is missing.
+func (c *Model) HasNamesake(seen Snapshot) bool {
+	for _, r := range seen.Reports {
+		if r.Identity.Cluster == c.Spec.Metadata.Name && r.Identity.UID != c.Secrets.ClusterUID() {
+			return true
+		}
+	}
+	return false
+}

@@ -365,7 +365,7 @@ func TestHookFailureStopsTheRun(t *testing.T) {
 func TestCheckBlocksOnlyNodesThatServe(t *testing.T) {
 	inBubble(t, func(c *tenants) {
 		c.policy.Checks = []spec.RolloutCheck{{Name: "replication", Command: []string{"false"}, Timeout: "1m"}}
-		c.fails(c.drain(c.guard(), "w1"), `timed out after 1m2s waiting for "check replication"`, "the primary is here",
+		c.fails(c.drain(c.guard(), "w1"), `timed out after 1m0s waiting for "check replication"`, "the primary is here",
 			"fix the cause and run the same command again; to continue without this check, add --skip-check replication")
 		g := c.guard("replication")
 		c.must(c.drain(g, "w1"))

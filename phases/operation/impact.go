@@ -63,7 +63,7 @@ func (v View) evictions() []Eviction {
 
 func (v View) impact() *Impact {
 	c := v.Prepared.Cluster
-	out := &Impact{NewCluster: v.fresh && c.Restore == nil, Version: c.Release.Kubernetes, Incomplete: v.unreached || v.Unsure() != nil, APIDowntime: apiDowntime(c, v.Planned)}
+	out := &Impact{NewCluster: v.fresh && c.Restore == nil && !c.HasNamesake(v.observed), Version: c.Release.Kubernetes, Incomplete: v.unreached || v.Unsure() != nil, APIDowntime: apiDowntime(c, v.Planned)}
 	if h, _ := c.Inventory.Get(c.Replace.Host); c.Replace.Reinstalls() &&
 		(h.Role == inventory.ControlPlane && len(c.Inventory.ControlPlanes()) == 1 || c.Inventory.RunsEtcd(h) && len(c.Inventory.Members()) == 1) {
 		out.APIDowntime = append(out.APIDowntime, h.Name+" is reinstalled")

@@ -192,8 +192,8 @@ func (r Request) backwards(to *version.Version, all []seen) []string {
 	case s == nil || !to.LessThan(s.behaves()):
 		return nil
 	case release.Minor(to) < release.Minor(s.behaves()):
-		return []string{fmt.Sprintf("cannot downgrade to v%s: %s; an older minor version might be unable to read the objects in etcd; %s",
-			to, s, toVersion("v"+s.v.String()))}
+		return []string{fmt.Sprintf("cannot downgrade to v%s: %s; an older minor version might be unable to read the objects in etcd; %s; %s",
+			to, s, toVersion("v"+s.v.String()), remedy.Text("to undo the upgrade instead, restore the backup from before it"))}
 	case !r.Older:
 		return []string{fmt.Sprintf("v%s is a downgrade: %s; the older patch version lacks fixes that the cluster has; %s", to, s, r.older())}
 	}
