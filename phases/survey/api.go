@@ -34,6 +34,8 @@ func (s *survey) observeAPI(ctx context.Context, want []resource.Resource) error
 	out := &s.snapshot
 	runs, err := cluster.APIServerRuns(s.Cluster, out.Facts), errors.New("no API server is running")
 	switch {
+	case runs && out.EtcdDown && s.Cluster.HasNamesake(*out):
+		err = errors.New("the hosts have other keys than the cluster state")
 	case runs && out.EtcdDown: // Every query would time out.
 		err = errors.New("etcd has no quorum")
 	case runs:

@@ -86,7 +86,8 @@ func TestWaysThatAreClosed(t *testing.T) {
 		"the lowest API server decides": {upgrade.Request{Running: with(base(), "cp-2", "kube-apiserver", "v1.34.2"), To: of("v1.35.1", "v3.6.40"), Supported: supported},
 			"cannot be skipped, so the next version must be v1.34"},
 		"the highest decides about back": {upgrade.Request{Running: with(base(), "cp-2", "kube-scheduler", "v1.34.2"), To: of("v1.33.9", "v3.6.40")},
-			"cannot downgrade to v1.33.9: cp-2 runs kube-scheduler v1.34.2; an older minor version might be unable to read the objects in etcd; set spec.kubernetes.version: v1.34.2; to undo the upgrade instead, restore the backup from before it"},
+			"cannot downgrade to v1.33.9: cp-2 runs kube-scheduler v1.34.2; an older minor version might be unable to read the objects in etcd; set spec.kubernetes.version: v1.34.2" +
+				"; to undo the upgrade instead, restore the backup from before it"},
 		"a kubelet that is newer": {upgrade.Request{Running: with(base(), "w-1", "kubelet", "v1.35.0"), To: of("v1.34.2", "v3.6.40")}, "w-1 runs kubelet v1.35.0"},
 		"etcd back": {upgrade.Request{Running: live("v1.33.4", "v3.7.40"), To: of("v1.34.2", "v3.6.40")},
 			"etcd cannot be downgraded to an older minor version; use a newer release of clusterctl"},

@@ -82,7 +82,7 @@ func sshOf(s *spec.Cluster, h spec.Host) inventory.SSH {
 		SudoPassword:   h.SudoPassword || shared.SudoPassword,
 	}
 	route := h.SSHSettings
-	if route.Bastion == nil && len(route.ProxyCommand) == 0 {
+	if route.Bastion == nil && route.ProxyCommand == nil {
 		route = shared
 	}
 	out.Proxy = inventory.NewProxy(route.ProxyCommand, s.ProxyDir())

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/provision/inventory"
+	"clusterctl/provision/spec"
 )
 
 func TestProxyCommandOfTheSSHConfiguration(t *testing.T) {
@@ -33,4 +34,26 @@ Host i-*
 		t.Fatal(err)
 	}
 	want(machine.Login(), `sh -c "ssm --target i-01"`)
+}
+
+func TestProxyCommandThatIsEmptyConnectsDirectly(t *testing.T) {
+	for _, route := range []string{"proxyCommand: [tunnel]", "bastion: {address: 192.0.2.9}"} {
+		s, err := spec.Parse("f", []byte(`{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: dev}, spec: {kubernetes: {version: v1.37.3},
+ provider: {ssh: {`+route+`}}, controlPlane: {hosts: [{name: cp-1, address: 192.0.2.1, proxyCommand: []}]}}}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := sshOf(s, s.Spec.ControlPlane.Hosts[0]); got.Proxy != nil || got.Bastion != nil {
+			t.Errorf("%s: %+v", route, got)
+		}
+	}
+}
+
+func TestProxyCommandAndProxyJumpApplyInTheirOrder(t *testing.T) {
+	for lines, proxied := range map[string]bool{"ProxyCommand tunnel\nProxyJump edge": true, "ProxyJump edge\nProxyCommand tunnel": false} {
+		got, err := readSSHConfig(homeWith(t, map[string]string{"config": "Host db\n" + lines}), "").reach(inventory.SSH{Address: "db"}, "root", 0)
+		if err != nil || (got.Proxy != nil) != proxied || (got.Bastion != nil) == proxied {
+			t.Errorf("%q: %+v, %v", lines, got, err)
+		}
+	}
 }
