@@ -119,6 +119,9 @@ func (in Input) stepsOf(f finding.Finding) (out []Step) {
 			}
 			s := Step{Action: remedy.Text(strings.Join(append(action, strings.TrimSuffix(c.Text, ":")), "; ")), Command: remedy.Text(c.Command),
 				Hosts: strings.Fields(f.Host), DiscardsData: repairs[rank].discards, rank: rank}
+			if _, ok := pending.Find(in.Unfinished, pending.PausedUpgrade); ok && repairs[rank].command == pending.Up && !strings.Contains(string(s.Action), "paused") {
+				s.Action = remedy.Textf("%s, which also continues the paused upgrade", s.Action)
+			}
 			if f.Check == finding.SecondCluster {
 				s.rank = rankSecondCluster
 			}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	"clusterctl/components"
@@ -46,6 +47,8 @@ var (
 func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, deleted []string, skip func(member string, why error)) (string, error) {
 	record := newRecord(e)
 	var copies []memberCopy
+	var members []inventory.Host
+	var files []*state.Backup
 	for _, member := range dataHosts(e.Cluster) {
 		if slices.Contains(deleted, member.Name) {
 			skip(member.Name, errNoDatabase)
@@ -56,7 +59,16 @@ func FromMembers(ctx context.Context, e *access.Clients, dir *state.Dir, deleted
 			return "", err
 		}
 		defer func() { _ = b.Cleanup() }() // no effect after Commit
-		read, err := readMember(ctx, e, member, b)
+		members, files = append(members, member), append(files, b)
+	}
+	reads, failures := make([]memberCopy, len(members)), make([]error, len(members))
+	var all sync.WaitGroup
+	for i, member := range members { // Each lost host costs a timeout.
+		all.Go(func() { reads[i], failures[i] = readMember(ctx, e, member, files[i]) })
+	}
+	all.Wait()
+	for i, member := range members {
+		read, err := reads[i], failures[i]
 		switch _, stays := e.Cluster.Inventory.Get(member.Name); {
 		case err == nil:
 			copies = append(copies, read)

@@ -117,7 +117,7 @@ func greet(ctx context.Context, dial Dial, cred Credentials) error {
 }
 
 // remade are the resources whose objects controllers make again, or that say what happens now.
-var remade = []string{"events", "leases", "masterleases", "pods", "replicasets", "controllerrevisions", "endpoints", "endpointslices", "ranges", "csinodes", "nodepools", "nodeclaims"}
+var remade = []string{"events", "leases", "masterleases", "peerserverleases", "pods", "replicasets", "controllerrevisions", "endpoints", "endpointslices", "ranges", "csinodes", "nodepools", "nodeclaims"}
 
 // Objects returns the names of Kubernetes' objects by resource, as the member behind dial knows them by itself: it needs no
 // quorum. Names are NAMESPACE/NAME where the object has one. What is made again by itself is left out.
