@@ -62,7 +62,6 @@ type elector struct {
 	leases         leaseClient
 	name, identity string
 	addr           address
-	loss           lossDetector
 	reads, writes  timeout
 	unreadable     bool // the previous read failed
 
@@ -84,7 +83,7 @@ type elector struct {
 
 // campaign takes part in the election whenever the local API server is ready, until ctx ends or the interface fails.
 func (e *elector) campaign(ctx context.Context, ready func(context.Context) error) error {
-	for await(ctx, ready, func(err error) bool { return err == nil && !recent(e.loss.reported) }) {
+	for await(ctx, ready, func(err error) bool { return err == nil }) {
 		term, end := context.WithCancel(ctx)
 		var running sync.WaitGroup
 		running.Go(func() {
@@ -123,9 +122,6 @@ func (e *elector) serve(ctx context.Context, running *sync.WaitGroup) error {
 	for ctx.Err() == nil {
 		began, pause := time.Now(), retryPeriod
 		lease, err := e.read(ctx)
-		if e.stepsAside(time.Since(began)) {
-			return nil
-		}
 		if err == nil {
 			if pause, err = e.step(ctx, running, lease, began); err != nil {
 				return err
@@ -140,17 +136,6 @@ func (e *elector) serve(ctx context.Context, running *sync.WaitGroup) error {
 		}
 	}
 	return nil
-}
-
-// stepsAside reports whether this host holds the address on a lossy link. It then sits out one Lease duration.
-func (e *elector) stepsAside(read time.Duration) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if !recent(e.held) || !e.loss.lossy(read) {
-		return false
-	}
-	klog.InfoS("Giving up the address, because packets are being lost")
-	return true
 }
 
 // readFailed cancels the write in progress once the address has expired. A late commit would displace the next holder.

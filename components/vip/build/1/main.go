@@ -73,7 +73,7 @@ func run(ctx context.Context, o options) error {
 	if _, err := daemon.SdNotify(false, daemon.SdNotifyReady); err != nil {
 		return err
 	}
-	e := &elector{leases: client.Leases(metav1.NamespaceSystem), name: o.lease, identity: o.node, addr: addr, loss: lossDetector{retransmitted: retransmittedSegments}}
+	e := &elector{leases: client.Leases(metav1.NamespaceSystem), name: o.lease, identity: o.node, addr: addr}
 	go func() { e.fail(addr.listen(e.observe)) }()
 	// With an external etcd, the etcd checks fail on every API server when one member dies. Reading the Lease verifies access to etcd instead.
 	return e.campaign(ctx, func(ctx context.Context) error {
