@@ -9,7 +9,6 @@ import (
 
 	"clusterctl/components/offsite"
 	"clusterctl/phases/state"
-	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
 )
@@ -165,13 +164,14 @@ const Latest = "latest"
 // UnpackState brings back the state from beside the backup, where it is lost.
 func (s Store) UnpackState(from string) error { return s.withPackedState(from, s.State.Unpack) }
 
-// PackedSecrets returns the keys that UnpackState would store, or nil.
-func (s Store) PackedSecrets(from string) (keys *pki.Secrets, err error) {
+// BorrowState is UnpackState for a read-only command, which must call release even after an error.
+func (s Store) BorrowState(from string) (release func(), err error) {
+	release = func() {}
 	err = s.withPackedState(from, func(sealed []byte) (err error) {
-		keys, err = s.State.PackedSecrets(sealed)
+		release, err = s.State.Borrow(sealed)
 		return err
 	})
-	return keys, err
+	return release, err
 }
 
 func (s Store) withPackedState(from string, use func(sealed []byte) error) error {

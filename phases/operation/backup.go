@@ -163,7 +163,7 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	result, err := o.Reconcile(ctx, o.afterRestoreRun(v.Prepared.Cluster.Leaving))
 	if after := o.objects(ctx); err == nil && len(after) > 0 {
 		if gone := missing(before, after); gone != "" {
-			o.warn("backup", "these objects were created after the backup and are now lost; %s", gone)
+			o.warn("backup", "these objects were created after the backup or belonged to a removed host, and are now lost; %s", gone)
 		}
 	}
 	return result, err
@@ -211,7 +211,12 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 	if from, err = o.backups().Locate(from); err != nil {
 		return proof, err
 	}
-	if err := o.unpackState(from); err != nil {
+	release, err := o.backups().BorrowState(from)
+	defer release()
+	if err == nil {
+		_, err = o.keys()
+	}
+	if err != nil {
 		return proof, err
 	}
 	_, missing := os.Stat(from)

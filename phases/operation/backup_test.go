@@ -324,6 +324,12 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 	}
 	p.answer = func(string) error { return errNo }
 	o.State.Sealed.Identities = identities
+	if _, err := o.Prove(t.Context(), backup.Latest); err != nil && strings.Contains(err.Error(), "state") {
+		t.Errorf("the restore test does not use the state of the backup: %v", err)
+	}
+	if files, _ := os.ReadDir(o.State.Path()); len(files) != 1 {
+		t.Errorf("the restore test has left %v", files)
+	}
 	if _, err := o.Restore(t.Context(), backup.Latest, RestoreOptions{}); !errors.Is(err, errNo) {
 		t.Errorf("error %v", err)
 	}

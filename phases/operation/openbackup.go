@@ -57,9 +57,10 @@ func (o *Operation) indexBackup(ctx context.Context, source BackupSource) (*back
 	if err != nil {
 		return nil, err
 	}
-	keys, err := o.backups().PackedSecrets(from)
-	if err == nil && keys == nil {
-		keys, err = o.keys()
+	release, err := o.backups().BorrowState(from)
+	defer release()
+	if err == nil {
+		_, err = o.keys()
 	}
 	if err != nil {
 		return nil, err
@@ -71,7 +72,7 @@ func (o *Operation) indexBackup(ctx context.Context, source BackupSource) (*back
 	if err := o.backups().VerifyToOpen(kept, source.Database); err != nil {
 		return nil, err
 	}
-	return o.backups().Index(kept, keys)
+	return o.index(kept)
 }
 
 func (o *Operation) index(kept backup.Kept) (*backup.Index, error) {

@@ -7,6 +7,7 @@ package state
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -55,6 +56,8 @@ type Dir struct {
 	path    string
 	decided map[string]string // versions of files by name, empty for one that is not there; see decide
 	opened  opened
+
+	borrowed map[string]json.RawMessage // files by name; see Borrow
 }
 
 // Store keeps small files that several machines share, each replaced as a whole.

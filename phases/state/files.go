@@ -93,6 +93,9 @@ func (d *Dir) openPrivate(name string, flag int) (*os.File, error) {
 
 // read returns a file's bytes; false when it is not there.
 func (d *Dir) read(name string) ([]byte, bool, error) {
+	if data, ok := d.borrowed[name]; ok {
+		return data, data != nil, nil
+	}
 	data, version, err := d.load(name)
 	if err == nil {
 		err = d.decide(name, version)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 
@@ -102,14 +103,8 @@ func (d *Dir) Unpack(sealed []byte) error {
 	if err := file.Write(d.file(unpackedName), nil, fileMode); err != nil {
 		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
-	for name, data := range all.SSH {
-		path := filepath.Join(d.file(sshName), name)
-		if !filepath.IsLocal(name) {
-			return fmt.Errorf("cannot restore the cluster state from the backup: the path %q is outside the state directory", name)
-		}
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), dirMode), file.Write(path, data, fileMode)); err != nil {
-			return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
-		}
+	if err := d.writeSSH(all); err != nil {
+		return err
 	}
 	for name, data := range all.Files {
 		if err := d.write(name, data); err != nil {
@@ -119,10 +114,35 @@ func (d *Dir) Unpack(sealed []byte) error {
 	return d.SaveSecrets(keys) // last: with them there is a state
 }
 
-// PackedSecrets returns the keys in what Pack returned, and stores nothing.
-func (d *Dir) PackedSecrets(sealed []byte) (*pki.Secrets, error) {
-	_, keys, err := d.openPacked(sealed)
-	return keys, err
+func (d *Dir) writeSSH(all packed) error {
+	for name, data := range all.SSH {
+		path := filepath.Join(d.file(sshName), name)
+		if !filepath.IsLocal(name) {
+			return fmt.Errorf("cannot restore the cluster state from the backup: the path %q is outside the state directory", name)
+		}
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), dirMode), file.Write(path, data, fileMode)); err != nil {
+			return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
+		}
+	}
+	return nil
+}
+
+// Borrow reads the state from what Pack returned until release is called. Only missing SSH keys are on disk meanwhile.
+func (d *Dir) Borrow(sealed []byte) (release func(), err error) {
+	all, _, err := d.openPacked(sealed)
+	_, missing := os.Lstat(d.file(sshName))
+	writes := err == nil && errors.Is(missing, fs.ErrNotExist) && len(all.SSH) > 0
+	if writes {
+		err = errors.Join(d.make(), d.writeSSH(all))
+	}
+	d.borrowed = map[string]json.RawMessage{secretsName: all.Secrets, sealedName: nil}
+	maps.Copy(d.borrowed, all.Files)
+	return func() {
+		d.borrowed = nil
+		if _, found, err := d.Secrets(); writes && !found && err == nil && !d.Unpacked() { // A restore may have begun meanwhile.
+			_ = os.RemoveAll(d.file(sshName))
+		}
+	}, err
 }
 
 func (d *Dir) openPacked(sealed []byte) (all packed, keys *pki.Secrets, err error) {
