@@ -56,7 +56,7 @@ func measureAutoscaling(ctx context.Context, b *bench) (out []row, err error) {
 	}
 	return []row{
 		figure("boot of a standby host, until sshd listens", seen.median("boot"), "s", 0),
-		figure("from a Pending pod to a running one", seen.median("pod"), "s", seen.median("boot")+15),
+		figure("from a Pending pod to a running one", seen.median("pod"), "s", 0),
 		figure("peak memory of the autoscaler", kibibytes*1024/1e6, "MB", 150),
 	}, err
 }

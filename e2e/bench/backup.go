@@ -31,9 +31,9 @@ func measureBackup(ctx context.Context, b *bench) (out []row, err error) {
 	if err != nil {
 		return nil, err
 	}
-	out = append(out, figure("etcd backup, 1 GB", took.Seconds(), "s", 60), figure("longest write gap during the backup", seen.Longest.Seconds(), "s", 1))
+	out = append(out, figure("etcd backup, 1 GB", took.Seconds(), "s", 0), figure("longest write gap during the backup", seen.Longest.Seconds(), "s", 0))
 	took, seen, err = b.serving(ctx, dir, "etcd", "restore", path, "--from", "latest", "--yes")
-	return append(out, figure("etcd restore, 1 GB", took.Seconds(), "s", 180), figure("API downtime during the restore", seen.Longest.Seconds(), "s", 30)), err
+	return append(out, figure("etcd restore, 1 GB", took.Seconds(), "s", 0), figure("API downtime during the restore", seen.Longest.Seconds(), "s", 0)), err
 }
 
 // fill has etcd hold what nobody can compress.

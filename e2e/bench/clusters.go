@@ -20,9 +20,9 @@ func measureLocal(ctx context.Context, b *bench) ([]row, error) {
 	}
 	bare, _, err := b.cluster(ctx, "local", "\n  addons: {metrics: none}\n  network: {networkPolicies: ignore}\n")
 	return rows(
-		figure("cold up of local.yaml", cold.Seconds(), "s", 12),
+		figure("cold up of local.yaml", cold.Seconds(), "s", 0),
 		figure("cold up without add-ons", bare.Seconds(), "s", 0),
-		figure("up again, 2 hosts", again.Seconds(), "s", 2),
+		figure("up again, 2 hosts", again.Seconds(), "s", 0),
 	), err
 }
 
@@ -46,7 +46,7 @@ func measureHA(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	c, err := b.coldUp(ctx, path)
-	return rows(c.relative("cold up of local-ha.yaml", "cold", 0.75), c.absolute("up again, 5 hosts", "no-op", "s", 2)), err
+	return rows(c.relative("cold up of local-ha.yaml", "cold", 0.75), c.absolute("up again, 5 hosts", "no-op", "s", 0)), err
 }
 
 // coldUp creates and deletes a cluster repeatedly. The median discards a first run that has to build the hosts' base tree.

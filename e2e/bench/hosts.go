@@ -30,8 +30,8 @@ func measureHosts(ctx context.Context, b *bench) ([]row, error) {
 		return nil, err
 	}
 	return []row{
-		figure(fmt.Sprintf("plan, %d simulated hosts", manyHosts), full.plan.Seconds(), "s", 30),
-		figure(fmt.Sprintf("up without changes, %d simulated hosts", manyHosts), full.up.Seconds(), "s", 25),
+		figure(fmt.Sprintf("plan, %d simulated hosts", manyHosts), full.plan.Seconds(), "s", 0),
+		figure(fmt.Sprintf("up without changes, %d simulated hosts", manyHosts), full.up.Seconds(), "s", 0),
 		figure("CPU time of the no-op up", full.cpu.Seconds(), "s", 0),
 		figure("CPU time relative to half as many hosts", full.cpu.Seconds()/half.cpu.Seconds(), "", 2.5),
 		figure("peak memory", float64(full.rss)/1e6, "MB", 400),

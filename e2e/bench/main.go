@@ -47,6 +47,8 @@ var measurements = []measurement{
 	{"upgrade", "upgrade of examples/local-ha.yaml by one minor version, under writes", measureUpgrade},
 	{"rollout", "the same upgrade, compared with the last release that did not wait for workloads", measureRollout},
 	{"host-tests", "first up, no-op up and minor upgrade, compared with the latest release", measureHostTests},
+	{"kubeadm", "creation, minor upgrade and certificate renewal of 3+2 hosts, compared with kubeadm", measureKubeadm},
+	{"cpu", "CPU time of a first up, an idle cluster, an upgrade and a new CA, compared with the latest release", measureCPUTime},
 	{"tenant", "upgrade, rolling reboot and CA rotation of 3+3 hosts, while a client writes to an etcd StatefulSet", measureTenant},
 	{"postgres", "upgrade, reboots, CA rotation and replacement of 3+3 hosts, while a client commits rows to CloudNativePG", measurePostgres},
 	{"postgres-adoption", "adoption of a kubeadm cluster, while a client commits rows to CloudNativePG", measurePostgresAdoption},
@@ -68,6 +70,7 @@ var measurements = []measurement{
 	{"scaling", "plan for 100 and 1,000 simulated SSH hosts", measureScaling},
 	{"plan", "plan for 1,000 SSH hosts, as a model", measurePlan},
 	{"hosts", "plan and up without changes with 1,000 simulated SSH hosts", measureHosts},
+	{"rollout-cost", "upgrade of 100 and 1,000 simulated workers with 20 pods each", measureRolloutCost},
 	{"window", "rollout of 50 simulated workers in a sliding window and in fixed batches", measureWindow},
 	{"cloud", "Pulumi's engine with 50 mock machines", measureCloud},
 }
@@ -80,6 +83,7 @@ type bench struct {
 	verbose bool          // show what the program says
 	seed    uint64        // of what is left to chance
 	cuts    int           // of the operator's link
+	fault   string        // see the flag
 	maxRSS  int64         // bytes, of all runs of the program
 	maxRun  string        // the run that took so much
 	cpu     time.Duration // of the last run of the program, on all processors
@@ -102,13 +106,14 @@ func main() {
 func run(ctx context.Context) error {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError) // Pulumi's SDK has put its own into flag's
 	only := flags.String("only", "", "comma-separated `names` of the benchmarks to run: "+names())
-	limit := flags.Duration("timeout", 3*time.Hour, "give up after this `time`")
+	limit := flags.Duration("timeout", 6*time.Hour, "give up after this `time`")
 	verbose := flags.Bool("v", false, "show clusterctl's output")
 	seed := flags.Uint64("seed", uint64(time.Now().UnixNano()), "random `seed` for the timing of faults")
 	cuts := flags.Int("cuts", 30, "`number` of link failures in the links benchmark")
 	previous := flags.String("baseline", os.Getenv("CLUSTERCTL_PREVIOUS_BIN"), "`path` of the "+baselineCommit+" binary to compare with, or none (default: built from the Git history)")
 	batches := flags.String("rollout-baseline", "", "`path` of the "+batchesCommit+" binary that rollout compares with, or none (default: built from the Git history)")
-	latest := flags.String("host-tests-baseline", "", "`path` of the "+latestCommit+" binary that host-tests compares with, or none (default: built from the Git history)")
+	latest := flags.String("host-tests-baseline", "", "`path` of the "+latestCommit+" binary that host-tests and cpu compare with, or none (default: built from the Git history)")
+	fault := flags.String("fault", "", "apply only the partial failures whose name contains this `text`")
 	runs := flags.Int("runs", 3, "`number` of repetitions for each median")
 	if err := flags.Parse(os.Args[1:]); err != nil {
 		return err
@@ -126,7 +131,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.verbose, b.seed, b.cuts = *verbose, *seed, *cuts
+	b.verbose, b.seed, b.cuts, b.fault = *verbose, *seed, *cuts, *fault
 	b.baseline, b.batches, b.runs = &baseline{baselineCommit, *previous}, &baseline{batchesCommit, *batches}, *runs
 	b.latest = &baseline{latestCommit, *latest}
 	defer os.RemoveAll(b.work)

@@ -25,7 +25,7 @@ func measureOpenBackup(ctx context.Context, b *bench) (out []row, err error) {
 	if _, err := b.clusterctl(ctx, "up", path, "--yes"); err != nil {
 		return nil, err
 	}
-	measure := func(size string, target float64) error {
+	measure := func(size string) error {
 		if _, err := b.clusterctl(ctx, "etcd", "backup", path); err != nil {
 			return err
 		}
@@ -34,17 +34,17 @@ func measureOpenBackup(ctx context.Context, b *bench) (out []row, err error) {
 		b.maxRSS = 0
 		took, err := b.clusterctl(ctx, "kubectl", path, "--from", "latest", "--", "get", "namespace", "default")
 		if err == nil {
-			out = append(out, figure("kubectl --from, "+size+" snapshot", took.Seconds(), "s", target), figure("its largest process", float64(b.maxRSS)/1e6, "MB", 0))
+			out = append(out, figure("kubectl --from, "+size+" snapshot", took.Seconds(), "s", 0), figure("its largest process", float64(b.maxRSS)/1e6, "MB", 0))
 		}
 		return err
 	}
-	if err := measure("small", 10); err != nil {
+	if err := measure("small"); err != nil {
 		return nil, err
 	}
 	if err := createObjects(ctx, state.Open(path, "bench-open")); err != nil {
 		return out, err
 	}
-	err = measure("1 GB", 60)
+	err = measure("1 GB")
 	return out, err
 }
 

@@ -115,6 +115,9 @@ func (b *bench) partialFailures(ctx context.Context, more string, faults func(vi
 	worker := sshhost.New(inv.Workers()[0], sshhost.Options{})
 	defer func() { _ = worker.Close() }()
 	for _, f := range faults(c) {
+		if !strings.Contains(f.name, b.fault) {
+			continue
+		}
 		for _, role := range []string{"leader", "follower"} {
 			bad, err := c.memberAs(ctx, inv.Members(), role == "leader")
 			if err != nil {

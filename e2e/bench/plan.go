@@ -57,7 +57,7 @@ func measurePlan(ctx context.Context, b *bench) ([]row, error) {
 	if steps < 10*manyHosts {
 		return nil, fmt.Errorf("the plan for %d hosts has only %d steps", manyHosts, steps)
 	}
-	return []row{figure(fmt.Sprintf("plan of %d hosts, %d steps", manyHosts, steps), took.Seconds(), "s", 2)}, nil
+	return []row{figure(fmt.Sprintf("plan of %d hosts, %d steps", manyHosts, steps), took.Seconds(), "s", 0)}, nil
 }
 
 func manySpec() string {

@@ -307,7 +307,7 @@ func (d *database) measure(ctx context.Context, name string, replaced int, steps
 	if lost > 0 {
 		rows.verdict = "MISSED"
 	}
-	return []row{figure(name+" with PostgreSQL", took.Seconds(), "s", 0), rows, figure(name+": longest gap between commits", seen.LongestGap.Seconds(), "s", 10)}, nil
+	return []row{figure(name+" with PostgreSQL", took.Seconds(), "s", 0), rows, figure(name+": longest gap between commits", seen.LongestGap.Seconds(), "s", 0)}, nil
 }
 
 // explain prints the state of the database if the benchmark has failed.

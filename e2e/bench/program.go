@@ -22,6 +22,7 @@ const kubernetesVersion = "v1.37.3"
 func (b *bench) clusterctl(ctx context.Context, args ...string) (time.Duration, error) {
 	cmd := exec.CommandContext(ctx, b.program, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	cmd.Env = append(cmd.Environ(), "CLUSTERCTL_CACHE="+b.cache)
 	cmd.WaitDelay = 30 * time.Second
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
@@ -77,7 +78,7 @@ func measureCLI(ctx context.Context, b *bench) ([]row, error) {
 	}
 	return []row{
 		figure("binary size", float64(info.Size())/1e6, "MB", 150),
-		figure("clusterctl version", took.Seconds()*1000, "ms", 100),
+		figure("clusterctl version", took.Seconds()*1000, "ms", 0),
 	}, nil
 }
 

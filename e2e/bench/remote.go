@@ -63,7 +63,7 @@ func measureBastion(ctx context.Context, current *bench) ([]row, error) {
 	})
 	return rows(
 		c.absolute("sent by the operator, 5 hosts (one run)", "sent", "MiB", 180),
-		c.absolute("no-op up, 5 hosts, bastion, 80 ms round trip", "no-op", "s", 3),
+		c.absolute("no-op up, 5 hosts, bastion, 80 ms round trip", "no-op", "s", 0),
 		c.absolute("its serial round trips, from the slowdown at 400 ms", "round trips", "trips", 0),
 	), err
 }

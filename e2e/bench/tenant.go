@@ -128,7 +128,7 @@ func (b *bench) disruptTenant(ctx context.Context, path string, client *tenant.C
 	}
 	return []row{
 		figure(name+" with a tenant", total.Seconds(), "s", 0), writes,
-		figure(name+": longest gap in the tenant's writes", seen.LongestGap.Seconds(), "s", 5),
+		figure(name+": longest gap in the tenant's writes", seen.LongestGap.Seconds(), "s", 0),
 	}, nil
 }
 

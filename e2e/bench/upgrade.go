@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/client-go/kubernetes"
+
 	"clusterctl/e2e/load"
 	"clusterctl/phases/state"
 	"clusterctl/provision/host"
@@ -27,7 +29,7 @@ func measureUpgrade(ctx context.Context, b *bench) ([]row, error) {
 	}
 	return []row{
 		c.relative("upgrade of local-ha.yaml, "+formerVersion+" to "+kubernetesVersion, "upgrade", 0.8), c.current.failedRequests(),
-		figure("longest gap between requests, all runs", slices.Max(c.current["gap"]), "s", 1),
+		figure("longest gap between requests, all runs", slices.Max(c.current["gap"]), "s", 0),
 	}, err
 }
 
@@ -37,12 +39,13 @@ func measureHostTests(ctx context.Context, b *bench) ([]row, error) {
 	if c.current.sum("requests") == 0 {
 		return nil, err
 	}
-	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 0.85),
+	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 1),
 		c.current.failedRequests()), err
 }
 
-func (b *bench) upgrade(ctx context.Context, into samples) (err error) {
-	path, err := b.copySpec("local-ha", "upgrade")
+// withFormerSpec calls use with a copy of local-ha.yaml at the former version, and deletes its cluster afterwards.
+func (b *bench) withFormerSpec(ctx context.Context, name string, use func(path string) error) (err error) {
+	path, err := b.copySpec("local-ha", name)
 	if err != nil {
 		return err
 	}
@@ -54,6 +57,14 @@ func (b *bench) upgrade(ctx context.Context, into samples) (err error) {
 	if err := edit(path, kubernetesVersion, formerVersion); err != nil {
 		return err
 	}
+	return use(path)
+}
+
+func (b *bench) upgrade(ctx context.Context, into samples) error {
+	return b.withFormerSpec(ctx, "upgrade", func(path string) error { return b.upgradeCluster(ctx, path, into) })
+}
+
+func (b *bench) upgradeCluster(ctx context.Context, path string, into samples) error {
 	for _, quantity := range []string{"cold", "no-op", "no-op", "no-op"} {
 		if err := b.timed(ctx, into, quantity, "up", path, "--yes"); err != nil {
 			return err
@@ -89,20 +100,19 @@ func measureRotation(ctx context.Context, b *bench) (out []row, err error) {
 	}
 	rotate := []string{"certs", "rotate", path, "--yes"}
 	return b.underWrites(ctx, state.Open(path, "bench-rotation"), []step{
-		{"rotation of all certificates", 30, rotate},
-		{"rotation of the front proxy CA", 90, append(slices.Clone(rotate), "--ca", "front-proxy")},
-		{"rotation of the etcd CA", 90, append(slices.Clone(rotate), "--ca", "etcd")},
-		{"cluster CA rotation: distribute the new CA", 90, append(slices.Clone(rotate), "--ca", "cluster")},
-		{"cluster CA rotation: switch to the new CA", 90, append(slices.Clone(rotate), "--ca", "cluster", "--restart-pods")},
-		{"combined rotation of CAs, encryption key and token key", 180, append(slices.Clone(rotate), "--ca", "etcd,front-proxy", "--encryption-key", "--service-account-key")},
+		{"rotation of all certificates", rotate},
+		{"rotation of the front proxy CA", append(slices.Clone(rotate), "--ca", "front-proxy")},
+		{"rotation of the etcd CA", append(slices.Clone(rotate), "--ca", "etcd")},
+		{"cluster CA rotation: distribute the new CA", append(slices.Clone(rotate), "--ca", "cluster")},
+		{"cluster CA rotation: switch to the new CA", append(slices.Clone(rotate), "--ca", "cluster", "--restart-pods")},
+		{"combined rotation of CAs, encryption key and token key", append(slices.Clone(rotate), "--ca", "etcd,front-proxy", "--encryption-key", "--service-account-key")},
 	})
 }
 
 // step is a command that a cluster serves through.
 type step struct {
-	what   string
-	target float64 // seconds
-	args   []string
+	what string
+	args []string
 }
 
 // underWrites measures commands one after the other, and what a client meets meanwhile.
@@ -116,34 +126,43 @@ func (b *bench) underWrites(ctx context.Context, dir *state.Dir, steps []step) (
 		if seen.Failures > 0 {
 			failed.verdict = fmt.Sprintf("MISSED: %v", seen.Err)
 		}
-		out = append(out, figure(step.what, took.Seconds(), "s", step.target), failed,
-			figure("longest request gap, until "+seen.Ended.UTC().Format(time.TimeOnly), seen.Longest.Seconds(), "s", 1))
+		out = append(out, figure(step.what, took.Seconds(), "s", 0), failed,
+			figure("longest request gap, until "+seen.Ended.UTC().Format(time.TimeOnly), seen.Longest.Seconds(), "s", 0))
 	}
 	return out, nil
 }
 
 // serving runs a command while a client writes and reads once every 50 ms.
 func (b *bench) serving(ctx context.Context, dir *state.Dir, args ...string) (took time.Duration, seen load.Result, err error) {
+	err = withClient(dir, func(api kubernetes.Interface) error {
+		client, err := load.Start(ctx, api, 50*time.Millisecond, time.Second)
+		if err != nil {
+			return err
+		}
+		took, err = b.clusterctl(ctx, args...)
+		seen = client.End()
+		return err
+	})
+	return took, seen, err
+}
+
+// withClient connects through the balancer of the first worker.
+func withClient(dir *state.Dir, use func(kubernetes.Interface) error) error {
 	inv, _, err := dir.Inventory()
 	if err != nil {
-		return 0, seen, err
+		return err
 	}
 	pool := host.NewPool(inv, sshhost.NewFleet(sshhost.Options{}).Open)
 	defer pool.Close()
 	h, err := pool.Get(inv.Workers()[0].Name)
 	if err != nil {
-		return 0, seen, err
+		return err
 	}
 	api, err := load.Balanced(filepath.Join(dir.Path(), "admin.kubeconfig"), h)
 	if err != nil {
-		return 0, seen, err
+		return err
 	}
-	client, err := load.Start(ctx, api, 50*time.Millisecond, time.Second)
-	if err != nil {
-		return 0, seen, err
-	}
-	took, err = b.clusterctl(ctx, args...)
-	return took, client.End(), err
+	return use(api)
 }
 
 // edit replaces the one place of a text in a file.

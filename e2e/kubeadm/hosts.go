@@ -38,21 +38,25 @@ func (c *Cluster) createHosts(ctx context.Context) error {
 
 // uploadPrograms gives an existing machine the files that container hosts share.
 func (c *Cluster) uploadPrograms(ctx context.Context) error {
-	programs, err := c.programs(ctx)
+	files, err := c.programFiles(ctx)
 	if err != nil {
 		return err
 	}
-	var files []host.File
+	return c.install(ctx, c.options.Machine.Name, files, "true")
+}
+
+func (c *Cluster) programFiles(ctx context.Context) (files []host.File, err error) {
+	programs, err := c.programs(ctx)
 	for _, p := range programs {
 		info, err := os.Stat(p.Source)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		files = append(files, host.File{
 			Path: p.Path, Mode: p.Mode, Size: info.Size(), SHA256: p.SHA256, Open: func() (io.ReadCloser, error) { return os.Open(p.Source) },
 		})
 	}
-	return c.install(ctx, c.options.Machine.Name, files, "true")
+	return files, err
 }
 
 func (c *Cluster) createContainers(ctx context.Context) error {

@@ -98,14 +98,25 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 // Create replaces any earlier cluster of this name and directory. It returns when the nodes, the CNI, kube-proxy and
 // CoreDNS are ready. The hosts outlive this process, and stay after an error.
 func (c *Cluster) Create(ctx context.Context) error {
-	for _, step := range []struct {
-		name string
-		run  func(context.Context) error
-	}{
+	if err := c.Prepare(ctx); err != nil {
+		return err
+	}
+	return c.Bootstrap(ctx)
+}
+
+// Prepare is the first half of Create. It leaves hosts with their binaries and images.
+func (c *Cluster) Prepare(ctx context.Context) error {
+	return c.run(ctx, []step{
 		{"remove earlier hosts", c.Destroy},
 		{"create hosts", c.createHosts},
 		{"configure hosts", c.configureHosts},
 		{"prepare the edits", c.prepareEdits},
+	})
+}
+
+// Bootstrap is the second half of Create.
+func (c *Cluster) Bootstrap(ctx context.Context) error {
+	return c.run(ctx, []step{
 		{"run kubeadm init", c.initialize},
 		{"run kubeadm join", c.join},
 		{"apply the edits", c.applyEdits},
@@ -113,7 +124,16 @@ func (c *Cluster) Create(ctx context.Context) error {
 		{"install CoreDNS", c.installCoreDNS},
 		{"create the objects of the edits", c.createEditObjects},
 		{"wait for the cluster", c.AwaitReady},
-	} {
+	})
+}
+
+type step struct {
+	name string
+	run  func(context.Context) error
+}
+
+func (c *Cluster) run(ctx context.Context, steps []step) error {
+	for _, step := range steps {
 		began := time.Now()
 		if err := step.run(ctx); err != nil {
 			return fmt.Errorf("%s: %w", step.name, err)

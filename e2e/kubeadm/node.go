@@ -58,11 +58,7 @@ func (c *Cluster) configureNode(ctx context.Context, h inventory.Host) error {
 	if err != nil {
 		return err
 	}
-	archive := workerArchive
-	if h.Role == inventory.ControlPlane {
-		archive = controlPlaneArchive
-	}
-	return c.install(ctx, h.Name, files, fmt.Sprintf(startNode, archive, imageDir, names.Pause, kubeadmPause+" "+olderKubeadmPause))
+	return c.install(ctx, h.Name, files, fmt.Sprintf(startNode, archiveOf(h), imageDir, names.Pause, kubeadmPause+" "+olderKubeadmPause))
 }
 
 func (c *Cluster) configureSpare(ctx context.Context, h inventory.Host) error {
@@ -72,4 +68,11 @@ func (c *Cluster) configureSpare(ctx context.Context, h inventory.Host) error {
 	_, err := c.Shell(ctx, h.Name, `systemctl disable --now kubelet containerd
 rm -rf /usr/lib/systemd/system/kubelet.service* /usr/lib/systemd/system/containerd.service /run/containerd/containerd.sock; systemctl daemon-reload`)
 	return err
+}
+
+func archiveOf(h inventory.Host) string {
+	if h.Role == inventory.ControlPlane {
+		return controlPlaneArchive
+	}
+	return workerArchive
 }

@@ -56,7 +56,9 @@ func (c *Model) wantsEmpty(h inventory.Host) bool {
 
 // hasRefuge reports whether another worker can take a worker's pods.
 func (c *Model) hasRefuge(h inventory.Host) bool {
-	return c.Refuge(h.Name, c.Inventory.Workers()) == RefugeAvailable
+	return slices.ContainsFunc(c.Inventory.Hosts, func(other inventory.Host) bool { // A plan asks for each worker, so this copies no list.
+		return other.Role == inventory.Worker && c.Refuge(h.Name, []inventory.Host{other}) == RefugeAvailable
+	})
 }
 
 // Undrained are the workers whose pods should go before the kubelet is restarted, and have nowhere to go.

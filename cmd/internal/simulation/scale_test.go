@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
+	"runtime/metrics"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +23,13 @@ func cpuTime() time.Duration {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
+// liveHeap returns the bytes that survived the last garbage collection.
+func liveHeap() uint64 {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(sample)
+	return sample[0].Value.Uint64()
+}
+
 // TestRolloutCost upgrades as many workers as the variable WORKERS says, with 20 pods each, and prints the cost.
 func TestRolloutCost(t *testing.T) {
 	workers, err := strconv.Atoi(os.Getenv("WORKERS"))
@@ -30,6 +40,12 @@ func TestRolloutCost(t *testing.T) {
 	for i := range workers {
 		names = append(names, fmt.Sprintf("w-%04d", i))
 	}
+	var peak atomic.Uint64
+	go func() { // It follows the real clock.
+		for range time.Tick(100 * time.Millisecond) {
+			peak.Store(max(peak.Load(), liveHeap()))
+		}
+	}()
 	simulate(t, names, func(t *testing.T, s *site) {
 		s.apply(names, "up", versions[0])
 		api, disconnect, err := history.Client(t.Context(), s.Console(names[0]))
@@ -40,10 +56,13 @@ func TestRolloutCost(t *testing.T) {
 		disconnect()
 		s.Pass(10 * time.Second)
 		s.Usage()
-		began := cpuTime()
+		runtime.GC()
+		began, world := cpuTime(), liveHeap()
+		peak.Store(world)
 		s.apply(names, "upgrade", versions[1])
 		used := s.Usage()
-		t.Logf("cost: %d requests, %d bytes, %d commands, %.1f CPU seconds", used.Requests, used.Bytes, used.Commands, (cpuTime() - began - used.Busy).Seconds())
+		t.Logf("cost: %d requests, %.1f MB, %d commands, %.1f CPU seconds, %d MB", used.Requests, float64(used.Bytes)/1e6, used.Commands,
+			(cpuTime() - began - used.Busy).Seconds(), (peak.Load()-world)/1e6)
 	})
 }
 
