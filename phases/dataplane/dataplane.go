@@ -159,7 +159,7 @@ func askPort(ctx context.Context, h host.Host, k Pod) error {
 		return nil
 	}
 	return about(ctx, fmt.Sprintf("cannot reach %s on %s (%s)", k.Name, k.Host, k.Address),
-		remedy.With(silence(ctx, err), "check that TCP port %d is reachable from %s", k.Address.Port(), h.Name()))
+		remedy.With(silence(ctx, err), "check that TCP port %d on %s is reachable from %s", k.Address.Port(), k.Host, h.Name()))
 }
 
 // fill connects, and sends a greeting that takes several packets of full size: small ones pass where the way carries less

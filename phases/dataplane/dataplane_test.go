@@ -52,8 +52,8 @@ func TestEverythingThatDoesNotAnswerIsNamed(t *testing.T) {
 		"full-size packets to worker-2 (10.244.2.0:10250) are lost on the pod network, but small ones arrive; the path MTU may be lower than " +
 			"the hosts' interface MTU; lower spec.network.mtu or the MTU of all hosts, then reboot the hosts",
 		"cannot reach worker-4 (10.244.4.0:10250) over the pod network: no response within 3s; check that UDP port 8473 (VXLAN) is open between the hosts; on VMware with NSX, change spec.network.vxlanPort",
-		"cannot reach the kubelet on worker-4 (10.244.4.1:10250): no response within 3s; check that TCP port 10250 is reachable from worker-1",
-		"cannot reach the kubelet on worker-5 (192.0.2.5:10250): ssh: rejected: connect failed (No route to host); check that TCP port 10250 is reachable from worker-1"}
+		"cannot reach the kubelet on worker-4 (10.244.4.1:10250): no response within 3s; check that TCP port 10250 on worker-4 is reachable from worker-1",
+		"cannot reach the kubelet on worker-5 (192.0.2.5:10250): ssh: rejected: connect failed (No route to host); check that TCP port 10250 on worker-5 is reachable from worker-1"}
 	if len(got) != len(want) {
 		t.Fatalf("got %q", got)
 	}

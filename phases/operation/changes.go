@@ -10,7 +10,6 @@ import (
 
 	"clusterctl/components/resource"
 	"clusterctl/components/resource/diff"
-	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
@@ -20,9 +19,6 @@ import (
 // readContents completes the survey with the live content of the files that the plan updates. Only the plan tells which
 // files differ, because the desired content depends on the resolved model.
 func (o *Operation) readContents(ctx context.Context, v *View, e *engine.Env) (err error) {
-	if v.run.Operation == check.None { // Its plan is not shown.
-		return nil
-	}
 	var files []resource.File
 	for s := range engine.Each(v.Planned) {
 		if f, ok := s.Want.(resource.File); ok && s.Verb == plan.Update {

@@ -151,6 +151,9 @@ func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
 	if err := o.evaluate(ctx, v, e, seen, with); err != nil {
 		return err
 	}
+	if v.run.Operation == check.None { // Its plan is not shown.
+		return nil
+	}
 	return o.readContents(ctx, v, e)
 }
 
