@@ -56,7 +56,10 @@ func TestAutoscalingWithOtherOperations(t *testing.T) {
 			run.Prints(t, time.Minute, "starting the standby host")
 			run.Signal(t, syscall.SIGKILL)
 			run.Wait(t)
+			c.Kubectl(t, "scale", "deployment/burst", "--replicas=1") // The pod is Pending during the next run.
 			c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+			scaleBurst(t, c, 1)
+			scaleBurst(t, c, 0)
 			verifyStandbyIsNormal(t, c)
 		}},
 		{Name: "RestoreCorrectsTheRecord", Run: func(t *testing.T, c *harness.Cluster) {
@@ -86,6 +89,30 @@ func TestAutoscalingWithOtherOperations(t *testing.T) {
 			}
 		}},
 	})
+}
+
+//suite:make with-autoscaler
+func TestAutoscaledPoolShrinksAndIsRemoved(t *testing.T) {
+	c := newAutoscaledCluster(t, "e2e-ebb", "10.89.153.0/24", harness.KubernetesVersion)
+	c.Edit(t, "max: 3, scaleDownAfter: 0s, maxAwake: 2", "max: 1, scaleDownAfter: 0s")
+	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	verifyStandbyIsNormal(t, c)
+
+	c.CLI(t, "certs", "revoke", c.Spec, "--leaked", "kubeconfig", "--yes").Exits(t, 0)
+	verifyStandbyIsNormal(t, c)
+	scaleBurst(t, c, 1)
+
+	c.Kubectl(t, "delete", "pdb/burst")
+	c.CLI(t, "etcd", "backup", c.Spec).Exits(t, 0)
+	c.Edit(t, "{"+burstPool+", autoscaling: {min: 0, max: 1, scaleDownAfter: 0s}}", "")
+	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove-all-workers").Exits(t, 0)
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+
+	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 0) // The backup has a Node with Karpenter's finalizer.
+	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+	if nodes := strings.Fields(c.Kubectl(t, "get", "nodes", "-o", "name")); len(nodes) != 1 {
+		t.Errorf("the nodes are %s", nodes)
+	}
 }
 
 // scaleDownKeepsNeededHosts gives each host another reason to stay. The pods would fit on one host.

@@ -66,7 +66,7 @@ const (
 
 // secondEtcd is the founder of a cluster that an earlier release created, after a start without its data. Its start file
 // has another token, as it does after a restore. With the same token, etcd panics when the real leader reaches it.
-var secondEtcd = damage{name: "SecondEtcdCluster", diagnosis: []string{"runs a separate etcd cluster"}, loss: "writes that it accepts do not reach the other members",
+var secondEtcd = damage{name: "SecondEtcdCluster", forks: true, diagnosis: []string{"runs a separate etcd cluster"}, loss: "writes that it accepts do not reach the other members",
 	inflict: onTarget("sed -i s/TOKEN=/TOKEN=old-/ " + startFile + " && rm /etc/systemd/system/etcd.service.d/require-data.conf && systemctl daemon-reload && " + loseData)}
 
 var controlPlaneDamage = []damage{
@@ -121,6 +121,7 @@ var clusterDamage = []damage{
 	}},
 	{name: "InterruptedReplacement", diagnosis: []string{`"clusterctl replace" was interrupted`}, inflict: func(t *testing.T, s *damageSite, target string) {
 		s.killWhen(t, target, "! test -e /etc/systemd/system/etcd.service", "replace", s.Spec, target, "--force", "--yes")
+		s.CLI(t, "replace", s.Spec, target).Says(t, "if that run has already reset the host, finish its installation instead: clusterctl up ")
 	}},
 }
 

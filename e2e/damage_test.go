@@ -8,9 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components"
 	"clusterctl/e2e/harness"
@@ -31,7 +34,8 @@ type damage struct {
 	name      string
 	inflict   func(t *testing.T, s *damageSite, target string)
 	diagnosis []string // what doctor must print
-	loss      string   // the announcement that permits the loss of acknowledged writes; empty if none may be lost
+	loss      string   // the announcement that permits the loss of writes that no reachable source has; empty if none may be lost
+	forks     bool     // the target runs another etcd cluster, so it is no source
 }
 
 const (
@@ -89,10 +93,17 @@ func (s *damageSite) scenario(d damage, role, target string) harness.Scenario {
 		}
 		ledger := s.StartLedger(t)
 		d.inflict(t, s, target)
+		var recoverable sets.Set[string]
+		if d.loss != "" {
+			recoverable = ledger.Recoverable(t, slices.DeleteFunc(slices.Clone(s.planes), func(name string) bool { return d.forks && name == target })...)
+		}
 		said := s.FollowDoctor(t, d.diagnosis...)
 		acknowledged, lost := ledger.Close(t)
-		t.Logf("%d of %d acknowledged writes were lost", lost, acknowledged)
-		if lost > 0 && (d.loss == "" || !strings.Contains(said, d.loss)) {
+		t.Logf("%d of %d acknowledged writes were lost; sources had %d", len(lost), acknowledged, len(recoverable))
+		if needless := lost.Intersection(recoverable); len(needless) > 0 {
+			t.Errorf("a reachable source had the lost writes %s:\n%s", sets.List(needless), said)
+		}
+		if len(lost) > 0 && (d.loss == "" || !strings.Contains(said, d.loss)) {
 			t.Errorf("the loss was not announced:\n%s", said)
 		}
 	}}

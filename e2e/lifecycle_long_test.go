@@ -24,8 +24,8 @@ func TestLifecycle(t *testing.T) {
 	s := foundSite(t, "e2e-life", harness.FormerVersion, 1, len(lifeWorkers))
 	ledger := s.StartLedger(t)
 	s.grow(t)
-	if acknowledged, lost := ledger.Close(t); lost > 0 {
-		t.Errorf("%d of %d acknowledged writes were lost while the control plane grew", lost, acknowledged)
+	if acknowledged, lost := ledger.Close(t); len(lost) > 0 {
+		t.Errorf("%d of %d acknowledged writes were lost while the control plane grew", len(lost), acknowledged)
 	}
 	s.Run(t, []harness.Scenario{
 		{Name: "KilledUpgradeResumes", Run: upgradeUnderLoad},

@@ -2,7 +2,9 @@ package harness
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -80,8 +82,20 @@ func (l *Ledger) write(ctx context.Context, api kubernetes.Interface) error {
 	return err
 }
 
-// Close stops the writers. It returns the number of acknowledged writes, and how many of them any API server lacks.
-func (l *Ledger) Close(t *testing.T) (acknowledged, lost int) {
+// Recoverable returns the writes that are in a backup or in the database of a reachable member.
+func (l *Ledger) Recoverable(t *testing.T, members ...string) sets.Set[string] {
+	t.Helper()
+	const search = "grep -ahos 'ledger-[a-z0-9]\\{5\\}' %s | sort -u"
+	found := Command{Program: "sh", Args: []string{"-c", fmt.Sprintf(search, `"$0"/backups/*.db`), l.cluster.StateDir()}}.Run(t).Stdout
+	for _, name := range members {
+		more, _ := l.cluster.TryShell(t.Context(), name, fmt.Sprintf(search, "/var/lib/etcd/member/snap/db /var/lib/etcd/backups/*.db")) // The host may be off.
+		found += " " + more
+	}
+	return sets.New(strings.Fields(found)...)
+}
+
+// Close stops the writers. It returns the number of acknowledged writes, and those that any API server lacks.
+func (l *Ledger) Close(t *testing.T) (acknowledged int, lost sets.Set[string]) {
 	t.Helper()
 	l.stop()
 	missing := sets.New[string]()
@@ -101,5 +115,5 @@ func (l *Ledger) Close(t *testing.T) (acknowledged, lost int) {
 		missing = missing.Union(lacks)
 	}
 	l.cluster.Shell(t, l.servers[0].Name, components.Etcdctl+" del --prefix /registry/configmaps/default/ledger-") // The API would delete them one by one.
-	return len(l.acknowledged), len(missing)
+	return len(l.acknowledged), missing
 }
