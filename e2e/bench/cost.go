@@ -61,13 +61,3 @@ func (b *bench) command(args ...string) func(context.Context) error {
 		return err
 	}
 }
-
-// inOrder stops at the first error.
-func inOrder(steps ...func() error) error {
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
