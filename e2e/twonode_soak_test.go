@@ -42,7 +42,8 @@ func TestRemovalOfAWorkerThatJustFailed(t *testing.T) {
 	c := newTwoNodeCluster(t)
 	c.Shell(t, trueWorker, "systemctl stop kubelet && systemd-run --on-active=100ms --timer-property=AccuracySec=1ms ip link set eth0 down")
 	c.Edit(t, "- name: default\n      replicas: 1", "- name: default\n      replicas: 0")
-	t.Log(harness.Command{Args: []string{"up", c.Spec, "--yes", "--allow-remove-all-workers"}}.Run(t).Exits(t, 0).Stderr)
+	c.Edit(t, "\nspec:\n", "\nspec:\n  upgradePolicy: {workloadTimeout: 2m}\n") // Kubernetes replaces the pod after five minutes.
+	c.CLI(t, "up", c.Spec, "--yes", "--allow-remove-all-workers").Exits(t, 0)
 	serving := c.Kubectl(t, "get", "endpointslices", "--namespace=kube-system", "--selector=kubernetes.io/service-name=kube-dns", "--output=jsonpath={..endpoints[?(@.conditions.ready==true)].nodeName}")
 	if !strings.Contains(serving, truePlane) || strings.Contains(serving, trueWorker) {
 		t.Errorf("cluster DNS is served by %q", serving)

@@ -43,6 +43,8 @@ type Guard struct {
 	Skip    []string // names of checks to skip, and spec.WorkloadsCheck to skip the wait for workloads
 	Command Command
 	Events  event.Sink
+	// Lost reports whether the run removes a node that it cannot reach. It may be nil.
+	Lost func(node string) bool
 
 	admission fanout.Mutex // held while one node is checked and admitted
 	writes    fanout.Mutex // held while the ConfigMap is created or changed

@@ -389,3 +389,18 @@ func TestCompileRejectsInvalidExpressions(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkloadWaitIgnoresThePodsOfALostNode(t *testing.T) {
+	for _, staysReady := range []bool{false, true} {
+		inBubble(t, func(c *tenants) {
+			c.run("Deployment", "dns", "w1", "w2")
+			g := c.guard()
+			g.Lost = func(node string) bool { return node == "w2" }
+			c.must(c.drain(g, "w1"))
+			c.set("dns-w2", staysReady, "first")
+			c.set("dns-w1", false, "second")
+			time.AfterFunc(time.Minute, func() { c.set("dns-w1", true, "second") })
+			c.takes(time.Minute, func() error { return c.end(g, "w1") })
+		})
+	}
+}

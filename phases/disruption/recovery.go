@@ -140,7 +140,7 @@ func (g *Guard) awaitWorkloads(ctx context.Context, phase, name string, r *recor
 // recovered returns a check that each workload of a record has its ready replicas back.
 func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 	counts := func(p *corev1.Pod) bool {
-		return !slices.ContainsFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return slices.Contains(r.Containers, c.ContainerID) })
+		return g.awaits(node, p) && !slices.ContainsFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return slices.Contains(r.Containers, c.ContainerID) })
 	}
 	left := r.Workloads
 	return func(ctx context.Context) error {

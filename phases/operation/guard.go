@@ -13,6 +13,7 @@ import (
 
 	"clusterctl/components/release"
 	"clusterctl/phases/access"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/gate"
@@ -32,6 +33,9 @@ func (o *Operation) guard(clients *access.Clients, to event.Sink) *disruption.Gu
 	return &disruption.Guard{
 		API: func() *kube.Client { return clients.Kube }, Spec: o.Spec, Skip: o.SkipChecks, Events: to,
 		Strict: o.Spec.Spec.UpgradePolicy.WorkloadTimeout != "" || clients.Cluster.Format.CreatedSince(release.Format3),
+		Lost: func(node string) bool {
+			return slices.ContainsFunc(clients.Cluster.Leaving, func(l cluster.Leaver) bool { return l.Away && l.Host.Name == node })
+		},
 		Command: func(ctx context.Context, node string, argv []string) ([]byte, error) {
 			return o.runCommand(ctx, clients, node, argv)
 		},
