@@ -52,13 +52,14 @@ func (c *Cluster) Stage(ctx context.Context, version string) error {
 // Upgrade moves the nodes to the staged version one by one, as
 // https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-upgrade/ describes.
 func (c *Cluster) Upgrade(ctx context.Context) error {
+	const newerCoreDNS = ",CoreDNSUnsupportedPlugins,CoreDNSMigration" // kubeadm does not know the bundle's version.
 	var planes, nodes []step
 	for i, h := range c.Nodes() {
 		verb := "node"
 		if i == 0 {
 			verb = "apply --yes " + c.options.Version
 		}
-		upgrade := c.shellStep("run kubeadm upgrade", h, "mv "+stageDir+"kubeadm /usr/bin; kubeadm upgrade "+verb+preflightFlags+" >>/root/kubeadm.log")
+		upgrade := c.shellStep("run kubeadm upgrade", h, "mv "+stageDir+"kubeadm /usr/bin; kubeadm upgrade "+verb+preflightFlags+newerCoreDNS+" >>/root/kubeadm.log")
 		if h.Role == inventory.ControlPlane {
 			planes = append(planes, upgrade)
 		} else {
