@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 
 	"k8s.io/client-go/kubernetes"
@@ -57,7 +58,7 @@ func (b *bench) ownLife(ctx context.Context, into samples) error {
 func (b *bench) kubeadmLife(ctx context.Context, into samples) (err error) {
 	options := kubeadm.Options{Name: "bench-kubeadm", Dir: filepath.Join(b.work, "kubeadm"), Cache: b.cache, Version: formerVersion, ControlPlanes: 3, Workers: 2}
 	if b.verbose {
-		options.Log = slog.Default()
+		options.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
 	k, err := kubeadm.New(ctx, options)
 	if err != nil {

@@ -66,10 +66,14 @@ func (c *Cluster) Upgrade(ctx context.Context) error {
 			nodes = append(nodes, upgrade)
 		}
 		nodes = append(nodes, c.kubectlStep("drain", h.Name, "--ignore-daemonsets"),
-			c.shellStep("restart the kubelet", h, "mv "+stageDir+"kubelet /usr/bin; systemctl daemon-reload; systemctl restart kubelet"), c.kubectlStep("uncordon", h.Name))
+			c.shellStep("restart the kubelet", h, "mv "+stageDir+"kubelet /usr/bin; systemctl daemon-reload; systemctl restart kubelet"),
+			c.kubectlStep("wait", "node/"+h.Name, "--for=jsonpath={.status.nodeInfo.kubeletVersion}="+c.options.Version))
+		if h.Role == inventory.ControlPlane {
+			nodes = append(nodes, c.controlPlaneReady(h))
+		}
+		nodes = append(nodes, c.kubectlStep("uncordon", h.Name))
 	}
-	return c.run(ctx, append(slices.Concat(planes, nodes),
-		c.kubectlStep("wait", "nodes", "--all", "--timeout=2m", "--for=jsonpath={.status.nodeInfo.kubeletVersion}="+c.options.Version), step{"wait for the cluster", c.AwaitReady}))
+	return c.run(ctx, append(slices.Concat(planes, nodes), step{"wait for the cluster", c.AwaitReady}))
 }
 
 // RenewCertificates follows https://kubernetes.io/docs/tasks/administer-cluster/kubeadm/kubeadm-certs/ on each control plane.
@@ -77,15 +81,11 @@ func (c *Cluster) Upgrade(ctx context.Context) error {
 func (c *Cluster) RenewCertificates(ctx context.Context) error {
 	var steps []step
 	for _, h := range c.Inventory.ControlPlanes() {
-		until := func(name, script string) step {
-			check := c.shellStep(name, h, script)
-			return step{check.name, func(ctx context.Context) error { return await(ctx, name, check.run) }}
-		}
 		steps = append(steps,
 			c.shellStep("renew the certificates", h, "kubeadm certs renew all; mkdir -p /root/stopped; mv /etc/kubernetes/manifests/*.yaml /root/stopped"),
-			until("the static pods have stopped", "! pgrep '^(etcd|kube-(api|con|sch))'"),
+			repeated(c.shellStep("the static pods have stopped", h, "! pgrep '^(etcd|kube-(api|con|sch))'")),
 			c.shellStep("start the static pods", h, "mv /root/stopped/*.yaml /etc/kubernetes/manifests"),
-			until("the control plane is ready", "for at in 6443/readyz 10257/healthz 10259/healthz; do curl --fail --insecure --silent https://127.0.0.1:$at; done"))
+			c.controlPlaneReady(h))
 	}
 	return c.run(ctx, steps)
 }
@@ -97,9 +97,20 @@ func (c *Cluster) shellStep(name string, h inventory.Host, script string) step {
 	}}
 }
 
+func (c *Cluster) controlPlaneReady(h inventory.Host) step {
+	return repeated(c.shellStep("the control plane is ready", h,
+		"for at in 6443/readyz 10257/healthz 10259/healthz; do curl --fail --insecure --silent https://127.0.0.1:$at; done"))
+}
+
+// kubectlStep is repeated, because the API can be unavailable during an upgrade.
 func (c *Cluster) kubectlStep(args ...string) step {
-	return step{fmt.Sprint("kubectl ", args), func(ctx context.Context) error {
+	return repeated(step{fmt.Sprint("kubectl ", args), func(ctx context.Context) error {
 		_, err := c.Kubectl(ctx, args...)
 		return err
-	}}
+	}})
+}
+
+// repeated returns a step that runs until it succeeds.
+func repeated(s step) step {
+	return step{s.name, func(ctx context.Context) error { return await(ctx, s.name, s.run) }}
 }
