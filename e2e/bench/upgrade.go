@@ -39,7 +39,7 @@ func measureHostTests(ctx context.Context, b *bench) ([]row, error) {
 	if c.current.sum("requests") == 0 {
 		return nil, err
 	}
-	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 1),
+	return rows(c.relative("first up of local-ha.yaml", "cold", 1), c.relative("no-op up", "no-op", 1), c.relative("minor upgrade", "upgrade", 0.85),
 		c.current.failedRequests()), err
 }
 

@@ -127,7 +127,7 @@ func (g *Guard) baseline(n Node, pods []corev1.Pod, workloads []replicas) *recor
 	defer g.mu.Unlock()
 	out := &record{Drained: n.Drained, Removed: n.Removed}
 	for _, w := range workloads {
-		ready := w.ready(func(p *corev1.Pod) bool { return g.awaits(n.Name, p) })
+		ready := w.ready(anyPod)
 		for name, other := range g.records {
 			if name == n.Name || g.active[name] && !w.is("DaemonSet") {
 				ready = max(ready, other.expects(w.Workload))
@@ -153,9 +153,4 @@ func (g *Guard) baseline(n Node, pods []corev1.Pod, workloads []replicas) *recor
 		}
 	}
 	return out
-}
-
-// awaits reports whether a pod counts for the recovery of a node. The pods of a lost node look ready for a minute.
-func (g *Guard) awaits(node string, p *corev1.Pod) bool {
-	return g.Lost == nil || p.Spec.NodeName == node || !g.Lost(p.Spec.NodeName)
 }

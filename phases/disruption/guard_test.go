@@ -397,10 +397,25 @@ func TestWorkloadWaitIgnoresThePodsOfALostNode(t *testing.T) {
 			g := c.guard()
 			g.Lost = func(node string) bool { return node == "w2" }
 			c.must(c.drain(g, "w1"))
-			c.set("dns-w2", staysReady, "first")
+			if c.set("dns-w2", staysReady, "first"); !staysReady {
+				_, err := c.api.CoreV1().Nodes().Update(c.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w2"}}, metav1.UpdateOptions{})
+				c.must(err)
+			}
 			c.set("dns-w1", false, "second")
 			time.AfterFunc(time.Minute, func() { c.set("dns-w1", true, "second") })
 			c.takes(time.Minute, func() error { return c.end(g, "w1") })
 		})
 	}
+}
+
+func TestWorkloadWaitCountsThePodsOfANodeThatOnlyLostItsLogin(t *testing.T) {
+	inBubble(t, func(c *tenants) {
+		c.run("Deployment", "dns", "w1", "w2")
+		c.must(c.drain(c.guard(), "w1"))
+		next := c.guard()
+		next.Lost = func(node string) bool { return node == "w2" }
+		c.set("dns-w2", false, "second")
+		time.AfterFunc(time.Minute, func() { c.set("dns-w2", true, "second") })
+		c.takes(time.Minute, func() error { return c.end(next, "w1") })
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
@@ -140,7 +141,7 @@ func (g *Guard) awaitWorkloads(ctx context.Context, phase, name string, r *recor
 // recovered returns a check that each workload of a record has its ready replicas back.
 func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 	counts := func(p *corev1.Pod) bool {
-		return g.awaits(node, p) && !slices.ContainsFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return slices.Contains(r.Containers, c.ContainerID) })
+		return !slices.ContainsFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return slices.Contains(r.Containers, c.ContainerID) })
 	}
 	left := r.Workloads
 	return func(ctx context.Context) error {
@@ -150,7 +151,7 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 				return err
 			}
 			now := read[0]
-			short := &NotRecoveredError{Workload: now.Workload, Ready: now.ready(counts), Want: min(left[0].Ready, now.most)}
+			short := &NotRecoveredError{Workload: now.Workload, Ready: now.ready(counts), Want: min(left[0].Ready, now.most-g.stranded(ctx, now.pods))}
 			if short.Ready >= short.Want {
 				continue
 			}
@@ -163,4 +164,17 @@ func (g *Guard) recovered(node string, r *record) func(context.Context) error {
 		}
 		return nil
 	}
+}
+
+// stranded counts the pods on lost nodes that are down. Kubernetes replaces them only after five minutes.
+func (g *Guard) stranded(ctx context.Context, pods []corev1.Pod) (count int) {
+	for _, p := range pods {
+		if g.Lost == nil || !g.Lost(p.Spec.NodeName) || kube.PodReady(&p) || kube.PodEnded(&p) || p.DeletionTimestamp != nil {
+			continue
+		}
+		if n, err := g.API().CoreV1().Nodes().Get(ctx, p.Spec.NodeName, metav1.GetOptions{}); err == nil && !serving(n) {
+			count++
+		}
+	}
+	return count
 }

@@ -79,7 +79,7 @@ func readTree(dir string) (map[string][]byte, error) {
 // backup may take its place.
 func (d *Dir) Unpacked() bool {
 	_, err := os.Stat(d.file(unpackedName))
-	return err == nil
+	return err == nil || d.borrowed != nil
 }
 
 // Accept notes that hosts may get what the state says from now on.
