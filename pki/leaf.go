@@ -2,6 +2,7 @@ package pki
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
@@ -12,8 +13,10 @@ import (
 	"log/slog"
 	"math/big"
 	"slices"
+	"sync"
 	"time"
 	"unicode/utf8"
+	"weak"
 )
 
 // Leaf is an issued certificate with its key.
@@ -149,8 +152,18 @@ func issue(r Request, ca CA, serial *big.Int, life time.Duration, now time.Time,
 	return Leaf{Host: r.Host, Name: r.Name, CertPEM: slices.Concat(encodeCert(der), ca.voucher), KeyPEM: keyPEM, cert: cert}, nil
 }
 
+// checkedPairs maps the digests of a certificate and its key to a weak pointer to the parsed certificate. A run holds
+// several copies of the secrets, which would otherwise take a fifth of its memory.
+var checkedPairs sync.Map
+
 // readLeaf puts a leaf together from its stored parts.
 func readLeaf(host, name string, certPEM []byte, keyPEM Secret) (Leaf, error) {
+	pair := [2][sha256.Size]byte{sha256.Sum256(certPEM), sha256.Sum256(keyPEM.Reveal())}
+	if known, ok := checkedPairs.Load(pair); ok {
+		if cert := known.(weak.Pointer[x509.Certificate]).Value(); cert != nil {
+			return Leaf{Host: host, Name: name, CertPEM: certPEM, KeyPEM: keyPEM, cert: cert}, nil
+		}
+	}
 	cert, err := decodeCert(certPEM)
 	if err != nil {
 		return Leaf{}, fmt.Errorf("%s: %w", title(host, name), err)
@@ -162,5 +175,6 @@ func readLeaf(host, name string, certPEM []byte, keyPEM Secret) (Leaf, error) {
 	if !samePublic(cert.PublicKey, key.Public()) {
 		return Leaf{}, fmt.Errorf("%s: %w", title(host, name), errForeignKey)
 	}
+	checkedPairs.Store(pair, weak.Make(cert))
 	return Leaf{Host: host, Name: name, CertPEM: certPEM, KeyPEM: keyPEM, cert: cert}, nil
 }

@@ -50,21 +50,17 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
-	pods, err := remadePods(ctx, e)
-	if err != nil {
-		return unchecked("", "whether running pods pass Pod Security admission", err)
-	}
-	refused := func(p corev1.Pod, level api.Level) string {
+	refused := func(p *corev1.Pod, level api.Level) string {
 		at := api.LevelVersion{Level: level, Version: api.LatestVersion()}
 		result := policy.AggregateCheckResults(judge.EvaluatePod(at, &p.ObjectMeta, &p.Spec))
 		return result.ForbiddenDetail()
 	}
 	wanted, complies := api.Level(e.Cluster.Spec.Spec.Kubernetes.PodSecurity), api.LevelBaseline
 	first, ends, namespaces := "", false, []string(nil)
-	for _, p := range pods {
+	err = remadePods(ctx, e, func(p *corev1.Pod) {
 		why := refused(p, wanted)
 		if why == "" {
-			continue
+			return
 		}
 		if first == "" {
 			first = fmt.Sprintf("%s/%s: %s", p.Namespace, p.Name, why)
@@ -72,8 +68,11 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 		if refused(p, complies) != "" {
 			complies = api.LevelPrivileged
 		}
-		ends = ends || moves && metav1.GetControllerOf(&p).Kind != "DaemonSet"
+		ends = ends || moves && metav1.GetControllerOf(p).Kind != "DaemonSet"
 		namespaces = append(namespaces, p.Namespace)
+	})
+	if err != nil {
+		return unchecked("", "whether running pods pass Pod Security admission", err)
 	}
 	if first == "" {
 		return nil
@@ -91,10 +90,10 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 }
 
 // remadePods are those that a controller makes again when they end, in namespaces that go by the API servers' level.
-func remadePods(ctx context.Context, e *engine.Env) ([]corev1.Pod, error) {
+func remadePods(ctx context.Context, e *engine.Env, visit func(*corev1.Pod)) error {
 	namespaces, err := e.Kube.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	own := map[string]bool{metav1.NamespaceSystem: true}
 	for _, n := range namespaces.Items {
@@ -102,15 +101,13 @@ func remadePods(ctx context.Context, e *engine.Env) ([]corev1.Pod, error) {
 			own[n.Name] = true
 		}
 	}
-	var out []corev1.Pod
 	exempt := e.Cluster.Spec.Spec.Kubernetes.PodSecurityExemptions
-	err = kube.EachPod(ctx, e.Kube, metav1.NamespaceAll, metav1.ListOptions{}, func(p *corev1.Pod) {
+	return kube.EachPod(ctx, e.Kube, metav1.NamespaceAll, metav1.ListOptions{}, func(p *corev1.Pod) {
 		if class := p.Spec.RuntimeClassName; slices.Contains(exempt.Namespaces, p.Namespace) || class != nil && slices.Contains(exempt.RuntimeClasses, *class) {
 			return
 		}
 		if owner := metav1.GetControllerOf(p); !own[p.Namespace] && owner != nil && owner.Kind != "Node" && !kube.PodEnded(p) {
-			out = append(out, *p)
+			visit(p)
 		}
 	})
-	return out, err
 }

@@ -23,6 +23,7 @@ type workersAway struct {
 	mu      sync.Mutex
 	down    []inventory.Host // not Ready at the last query
 	claimed []inventory.Host // being rebooted
+	expires time.Time        // of the last query
 }
 
 // admits reports whether a worker may start in addition to others. A worker that is down already adds nothing.
@@ -33,19 +34,50 @@ func (w *workersAway) admits(limits plan.Limits, others []inventory.Host, next i
 	return slices.ContainsFunc(away, named(next)) || limits.Admits(away, next)
 }
 
-func (w *workersAway) claim(limits plan.Limits, down []inventory.Host, next inventory.Host) bool {
+// queryLifetime, for each worker, is how long one list of the nodes serves all reboots. The cost of a rollout then grows
+// linearly. With 1,000 workers, this adds 10 s to the 50 s that Kubernetes takes to notice a silent node.
+const queryLifetime = 10 * time.Millisecond
+
+// refresh finds the workers that are not Ready, unless a recent query has.
+func (w *workersAway) refresh(ctx context.Context, e *Env) error {
+	w.mu.Lock()
+	began, expires := time.Now(), w.expires
+	w.mu.Unlock()
+	if began.Before(expires) {
+		return nil
+	}
+	nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	ready, networked := map[string]bool{}, e.Cluster.HasNetwork()
+	for _, n := range nodes.Items {
+		ready[n.Name] = !networked || kube.NodeReady(&n) == nil
+	}
+	workers := e.Cluster.Awake(e.Cluster.Inventory.Workers())
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.down = down; !w.admits(limits, w.claimed, next) {
-		return false
-	}
-	w.claimed = append(w.claimed, next)
-	return true
+	w.expires = began.Add(time.Duration(len(workers)) * queryLifetime)
+	w.down = slices.DeleteFunc(workers, func(h inventory.Host) bool { return ready[h.Name] })
+	return nil
 }
 
-func (w *workersAway) release(h inventory.Host) {
+func (w *workersAway) claim(limits plan.Limits, next inventory.Host) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !w.admits(limits, w.claimed, next) {
+		return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limits.Shared, strings.Join(inventory.Inventory{Hosts: w.down}.Names(), ", "))
+	}
+	w.claimed = append(w.claimed, next)
+	return nil
+}
+
+func (w *workersAway) release(h inventory.Host, skipped bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if skipped { // It may still be down.
+		w.expires = time.Time{}
+	}
 	w.claimed, w.down = slices.DeleteFunc(w.claimed, named(h)), slices.DeleteFunc(slices.Clone(w.down), named(h))
 }
 
@@ -65,18 +97,9 @@ func named(h inventory.Host) func(inventory.Host) bool {
 // workerSlot holds when a worker may go down in addition to those that are not Ready.
 func (e *Env) workerSlot(h inventory.Host, limits plan.Limits, away *workersAway) health.Condition {
 	return health.Condition{Name: "other workers Ready", Timeout: UnitTimeout, Every: time.Second, Check: func(ctx context.Context) error {
-		nodes, err := e.Kube.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
-		if err != nil {
+		if err := away.refresh(ctx, e); err != nil {
 			return err
 		}
-		ready, networked := map[string]bool{}, e.Cluster.HasNetwork()
-		for _, n := range nodes.Items {
-			ready[n.Name] = !networked || kube.NodeReady(&n) == nil
-		}
-		down := slices.DeleteFunc(e.Cluster.Awake(e.Cluster.Inventory.Workers()), func(h inventory.Host) bool { return ready[h.Name] })
-		if !away.claim(limits, down, h) {
-			return fmt.Errorf("spec.upgradePolicy.maxUnavailable is %d, and these workers are not Ready: %s", limits.Shared, strings.Join(inventory.Inventory{Hosts: down}.Names(), ", "))
-		}
-		return nil
+		return away.claim(limits, h)
 	}}
 }

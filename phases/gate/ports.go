@@ -30,14 +30,14 @@ func (l link) address() netip.AddrPort { return netip.AddrPortFrom(l.to.Address,
 // once the client and once the server, so the number of connections grows linearly.
 func links(c *cluster.Model) (out []link) {
 	roles := map[layout.Peer]inventory.Role{layout.ControlPlanes: inventory.ControlPlane, layout.EtcdHosts: inventory.Etcd, layout.Workers: inventory.Worker}
-	online := c.Online(c.Inventory.Hosts)
-	hosts := func(peer layout.Peer, onlyMembers bool) (out []*inventory.Host) {
-		for i, h := range online {
-			if h.Role == roles[peer] && (!onlyMembers || c.Inventory.RunsEtcd(h)) {
-				out = append(out, &online[i])
-			}
+	online := map[inventory.Role][]*inventory.Host{}
+	for i := range c.Inventory.Hosts {
+		if h := &c.Inventory.Hosts[i]; c.Hosts[h.Name].Online() {
+			online[h.Role] = append(online[h.Role], h)
 		}
-		return out
+	}
+	hosts := func(peer layout.Peer, onlyMembers bool) []*inventory.Host {
+		return slices.DeleteFunc(slices.Clone(online[roles[peer]]), func(h *inventory.Host) bool { return onlyMembers && !c.Inventory.RunsEtcd(*h) })
 	}
 	for _, r := range layout.Rules(c.Spec, spec.CloudAccess{}, false) {
 		if r.Protocol != "tcp" || r.First != r.Last || r.First == components.TransferPort { // The test pod uses the tunnels' UDP ports.

@@ -144,9 +144,12 @@ func (inv Inventory) Nodes() []Host { return inv.role(ControlPlane, Worker) }
 
 func (inv Inventory) role(any ...Role) []Host {
 	var out []Host
-	for _, h := range inv.Hosts {
-		if slices.Contains(any, h.Role) {
-			out = append(out, h)
+	if slices.Contains(any, Worker) && slices.ContainsFunc(inv.Hosts, func(h Host) bool { return h.Role == Worker }) {
+		out = make([]Host, 0, len(inv.Hosts))
+	}
+	for i := range inv.Hosts {
+		if slices.Contains(any, inv.Hosts[i].Role) {
+			out = append(out, inv.Hosts[i])
 		}
 	}
 	return out
@@ -154,11 +157,12 @@ func (inv Inventory) role(any ...Role) []Host {
 
 // Get finds a host by name.
 func (inv Inventory) Get(name string) (Host, bool) {
-	i := slices.IndexFunc(inv.Hosts, func(h Host) bool { return h.Name == name })
-	if i < 0 {
-		return Host{}, false
+	for i := range inv.Hosts {
+		if inv.Hosts[i].Name == name {
+			return inv.Hosts[i], true
+		}
 	}
-	return inv.Hosts[i], true
+	return Host{}, false
 }
 
 // Names gives all host names, sorted.
