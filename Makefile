@@ -85,6 +85,11 @@ former-with-%: build
 package-%:
 	@$(call INSTALL,$*)
 
+.PHONY: arm64-compiler
+arm64-compiler:
+	@dpkg --print-foreign-architectures | grep -qx arm64 || dpkg --add-architecture arm64
+	@$(call INSTALL,gcc-aarch64-linux-gnu libc6-dev-arm64-cross libseccomp-dev:arm64)
+
 .PHONY: bundle
 bundle: with-storage,ingress,autoscaler,aws,conformance former-with-storage,autoscaler ## Build both bundles with the optional parts that tests use
 
@@ -184,8 +189,8 @@ soak-status: toolchain ## Show the last result of each test of the pool, and its
 real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64 (as root; not part of CI)
 	@$(call INSTALL,e2fsprogs mmdebstrap qemu-system-x86)
 ifeq ($(PROFILE),arm64)
-	@dpkg --print-foreign-architectures | grep -qx arm64 || dpkg --add-architecture arm64
-	@$(call INSTALL,arch-test device-tree-compiler gcc-aarch64-linux-gnu libc6-dev-arm64-cross libseccomp-dev:arm64 qemu-system-arm qemu-user-static)
+	@$(MAKE) --no-print-directory arm64-compiler
+	@$(call INSTALL,arch-test device-tree-compiler qemu-system-arm qemu-user-static)
 endif
 	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) e2e/realvm/run.sh
 

@@ -15,6 +15,7 @@ import (
 	"clusterctl/components/release"
 )
 
+//suite:make arm64-compiler
 func TestRuncAndPauseBuildForARM64(t *testing.T) {
 	r, err := release.For(release.Supported()[0])
 	check(t, err)
@@ -61,6 +62,7 @@ func TestOtherPatchesAndTheOldestMinorResolve(t *testing.T) {
 	}
 }
 
+//suite:make arm64-compiler
 func TestNetfilterToolsForARM64Run(t *testing.T) {
 	qemu, err := emulator("linux", "arm64")
 	if enabled, _ := exec.CommandContext(t.Context(), "dpkg", "--print-foreign-architectures").Output(); err != nil || !bytes.Contains(enabled, []byte("arm64")) {
