@@ -24,6 +24,12 @@ func (m *Machine) serve(s hosttest.Session) int {
 	return code
 }
 
+func (m *Machine) command(args ...string) *exec.Cmd {
+	cmd := exec.Command("nsenter", "--target", m.pid, "--user", "--preserve-credentials", "--mount", "--pid", "--net", "--root", "--wd", "--")
+	cmd.Args, cmd.Env = append(cmd.Args, args...), []string{searchPath}
+	return cmd
+}
+
 // execute runs a command line in the namespaces and returns its exit code.
 func (m *Machine) execute(line string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if m.halted {
@@ -33,8 +39,8 @@ func (m *Machine) execute(line string, stdin io.Reader, stdout, stderr io.Writer
 	m.check(err)
 	shimIn, replies, err := os.Pipe()
 	m.check(err)
-	cmd := exec.Command("nsenter", "--target", m.pid, "--user", "--preserve-credentials", "--mount", "--pid", "--net", "--root", "--wd", "--", "/bin/sh", "-c", line)
-	cmd.Env, cmd.Stdout, cmd.Stderr = []string{searchPath}, stdout, stderr
+	cmd := m.command("/bin/sh", "-c", line)
+	cmd.Stdout, cmd.Stderr = stdout, stderr
 	cmd.ExtraFiles = []*os.File{8 - 3: shimOut, 9 - 3: shimIn}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	input, err := cmd.StdinPipe() // With cmd.Stdin, Wait would wait for a client that sends nothing.

@@ -4,12 +4,12 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/sandbox"
 )
 
 // The sha256sum of the Rust coreutils 0.0.30 behaves like this one.
 func TestChecksumsContinueAfterAMissingFile(t *testing.T) {
-	h := hosttest.Rooted(t, "h", map[string]string{
+	h := sandbox.Bare(t, "h", map[string]string{
 		"/bin/sha256sum": "#!/bin/sh\nshift\nfor f; do /usr/bin/sha256sum -- \"$f\" || exit 1; done\n",
 	})
 	missing, present := resource.File{Host: "h", Path: "/no/such/file"}, resource.File{Host: "h", Path: "/proc/version"}

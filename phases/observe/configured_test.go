@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"clusterctl/components/resource"
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/sandbox"
 )
 
 // foreign describes a host that has these files. Its systemctl says what a manager with a proxy does.
@@ -17,7 +17,7 @@ func foreign(t *testing.T, files map[string]string) Report {
 	files["/bin/dpkg"] = "#!/bin/sh\ncase $2 in *10-kubeadm.conf) echo 'kubeadm: /lib/systemd/system/kubelet.service.d/10-kubeadm.conf' ;; *) exit 1 ;; esac\n"
 	files["/bin/modprobe"] = "#!/bin/sh\necho 'install /bin/false '\n" // kmod 30 names no module
 	want := []resource.Resource{resource.Unit{Name: "kubelet.service"}, resource.Unit{Name: "kube-proxy.service"}, resource.Module{Name: "made_up"}}
-	_, report, err := Host(t.Context(), hosttest.Rooted(t, "h", files), want, true)
+	_, report, err := Host(t.Context(), sandbox.Bare(t, "h", files), want, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,9 +93,10 @@ func TestAHostWithNothingOfOthersHasNothingMerged(t *testing.T) {
 
 func TestRedHatsUnitEndsAllOtherRules(t *testing.T) {
 	const unit = `Id=nftables.service\nActiveState=active\nExecReload={ path=/sbin/nft ; argv[]=/sbin/nft flush ruleset; include "/etc/sysconfig/nftables.conf"; ; }\n`
-	_, report, err := Host(t.Context(), hosttest.Rooted(t, "h", map[string]string{
-		"/bin/systemctl":               "#!/bin/sh\ncase $* in *,ExecReload*) printf '" + unit + "' ;; esac\n",
-		"/etc/sysconfig/nftables.conf": "table inet mine\n",
+	_, report, err := Host(t.Context(), sandbox.Bare(t, "h", map[string]string{
+		"/bin/systemctl":                       "#!/bin/sh\ncase $* in *,ExecReload*) printf '" + unit + "' ;; esac\n",
+		"/etc/systemd/system/nftables.service": "",
+		"/etc/sysconfig/nftables.conf":         "table inet mine\n",
 	}), nil, true)
 	if err != nil || report.NFTFlush != NFTUnit {
 		t.Errorf("%q, %v", report.NFTFlush, err)

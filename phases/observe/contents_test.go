@@ -1,31 +1,26 @@
 package observe
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"clusterctl/components/resource"
-	"clusterctl/provision/host/hosttest"
+	"clusterctl/e2e/sandbox"
 )
 
 func TestContentsReadsOnlySmallRegularFiles(t *testing.T) {
-	dir := t.TempDir()
+	const dir = "/tmp"
 	files := map[string]string{"a b": "no final newline", "empty": "", "large": strings.Repeat("x", 300<<10), "target": "secret\n", "last": "a\nb\n"}
+	onHost := map[string]string{dir + "/link": "->target"}
 	for name, text := range files {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := os.Symlink("target", filepath.Join(dir, "link")); err != nil {
-		t.Fatal(err)
+		onHost[filepath.Join(dir, name)] = text
 	}
 	var paths []string
 	for _, name := range []string{"a b", "missing", "empty", "large", "link", ".", "last"} {
 		paths = append(paths, filepath.Join(dir, name))
 	}
-	h := hosttest.Rooted(t, "h", nil)
+	h := sandbox.Bare(t, "h", onHost)
 	got := Contents(t.Context(), h, paths)
 	for name, want := range map[string]bool{"a b": true, "empty": true, "last": true, "large": false, "target": false} {
 		if _, read := got[resource.Sum([]byte(files[name]))]; read != want {

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
+	"clusterctl/e2e/sandbox"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/cloud/layout"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
@@ -83,10 +83,11 @@ const ufwTable = `table ip filter {
 `
 
 func TestPodsAreLetThroughTheWayOfUFW(t *testing.T) {
-	h := hosttest.Rooted(t, "w1", map[string]string{
-		"/etc/ufw/ufw.conf": "ENABLED=yes\n",
-		"/bin/systemctl":    "#!/bin/sh\nprintf 'Id=ufw.service\\nActiveState=active\\n'\n",
-		"/bin/nft":          "#!/bin/sh\ncat <<'end'\n" + ufwTable + "end\ncat \"$0.rules\" 2>/dev/null; printf '\\t}\\n}\\n'\n",
+	h := sandbox.Bare(t, "w1", map[string]string{
+		"/etc/systemd/system/ufw.service": "",
+		"/etc/ufw/ufw.conf":               "ENABLED=yes\n",
+		"/bin/systemctl":                  "#!/bin/sh\nprintf 'Id=ufw.service\\nActiveState=active\\n'\n",
+		"/bin/nft":                        "#!/bin/sh\ncat <<'end'\n" + ufwTable + "end\ncat \"$0.rules\" 2>/dev/null; printf '\\t}\\n}\\n'\n",
 		"/bin/ufw": "#!/bin/sh\n[ \"$1 $2\" = 'route allow' ] && case $3 in from) way=saddr ;; to) way=daddr ;; esac &&\n" +
 			"printf '\\t\\tip %s %s counter packets 0 bytes 0 accept\\n' $way \"$4\" >>\"${0%ufw}nft.rules\"\n",
 	})

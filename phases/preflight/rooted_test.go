@@ -2,14 +2,12 @@ package preflight
 
 import (
 	"maps"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/sandbox"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/host"
-	"clusterctl/provision/host/hosttest"
 )
 
 // droppingChain answers as nft 1.0.6 does behind "iptables -P FORWARD DROP", and keeps one rule.
@@ -24,13 +22,10 @@ esac
 
 // TestWhatOthersLeftOnAHostIsFoundThere has the probe look at real files and judges what it reports.
 func TestWhatOthersLeftOnAHostIsFoundThere(t *testing.T) {
-	dir := t.TempDir()
-	for name, text := range map[string]string{"web": "LANG=C\n https_proxy='http://192.0.2.99:3128'\n", "none": "PROXY_ENABLED=\"no\"\nHTTP_PROXY=\"\"\n"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
+	const dir = "/tmp"
 	harmless := map[string]string{
+		dir + "/web":  "LANG=C\n https_proxy='http://192.0.2.99:3128'\n",
+		dir + "/none": "PROXY_ENABLED=\"no\"\nHTTP_PROXY=\"\"\n",
 		"/etc/systemd/system/service.d/environment.conf":      "[Service]\nEnvironmentFile=-" + dir + "/none\nEnvironmentFile=\n",
 		"/etc/systemd/system/containerd.service.d/proxy.conf": "[Service]\nEnvironment=HTTPS_PROXY=http://192.0.2.99:3128\n",
 		"/etc/cni/net.d/87-podman-bridge.conflist":            `{"name":"podman","plugins":[{"type":"bridge"}]}`,
@@ -65,7 +60,7 @@ func TestWhatOthersLeftOnAHostIsFoundThere(t *testing.T) {
 	} {
 		files := maps.Clone(harmless)
 		files[c.file], files["/bin/systemctl"] = c.text, "#!/bin/sh\n"
-		h := hosttest.Rooted(t, "w1", files)
+		h := sandbox.Bare(t, "w1", files)
 		look := func(want []found) {
 			t.Helper()
 			units := []resource.Resource{resource.Unit{Name: "kubelet.service"}, resource.Unit{Name: "containerd.service"}}
@@ -96,9 +91,9 @@ func TestWhatOthersLeftOnAHostIsFoundThere(t *testing.T) {
 // host handles them the kernel takes none, and the route stays.
 func TestAHostKeepsADefaultRouteFromAdvertisements(t *testing.T) {
 	accepts := func(device string) string { return "/proc/sys/net/ipv6/conf/" + device + "/accept_ra" }
-	h := hosttest.Rooted(t, "w1", map[string]string{
+	h := sandbox.Bare(t, "w1", map[string]string{
 		"/bin/ip":         "#!/bin/sh\n[ \"$*\" != '-6 route show default proto ra' ] || printf 'default via fe80::1 dev %s proto ra metric 1024 pref medium\\n' eth0.7 eth0.7 eth1\n",
-		"/bin/sysctl":     "#!/bin/sh\n[ \"$1\" = -w ] && echo \"${2#*=}\" >\"${0%/bin/sysctl}/proc/sys/${2%=*}\"\n",
+		"/bin/sysctl":     "#!/bin/sh\n[ \"$1\" = -w ] && echo \"${2#*=}\" >\"/proc/sys/${2%=*}\"\n",
 		accepts("eth0.7"): "1", accepts("eth1"): "0", // as a shell reads them, which takes a byte at a time
 	})
 	look := func(services string, want []found) {
