@@ -1,8 +1,10 @@
 package components
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 
 	"sigs.k8s.io/yaml"
@@ -10,35 +12,21 @@ import (
 	"clusterctl/components/resource"
 )
 
-// Written keeps texts that were made once: a thousand nodes share most of their files, and YAML is
-// what takes the time. It changes no result. It is safe for concurrent use; nil keeps nothing.
-type Written struct {
-	mu    sync.Mutex
-	texts map[string][]byte
-}
+// rendered maps the digest of a text's inputs to the text. A run renders the files of each node many times, and YAML takes
+// most of that time and memory.
+var rendered sync.Map
 
-// once gives the text of key, which make makes when it is not there.
-func (w *Written) once(key string, make func() ([]byte, error)) ([]byte, error) {
-	if w == nil {
-		return make()
+// renderOnce returns a text that depends only on inputs. The caller must not change it.
+func renderOnce(inputs []byte, render func() ([]byte, error)) ([]byte, error) {
+	key := sha256.Sum256(inputs)
+	if text, ok := rendered.Load(key); ok {
+		return text.([]byte), nil
 	}
-	w.mu.Lock()
-	text, ok := w.texts[key]
-	w.mu.Unlock()
-	if ok {
-		return text, nil
+	text, err := render()
+	if text = slices.Clip(text); err == nil {
+		rendered.Store(key, text)
 	}
-	text, err := make()
-	if err != nil {
-		return nil, err
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.texts == nil {
-		w.texts = map[string][]byte{}
-	}
-	w.texts[key] = text
-	return text, nil
+	return text, err
 }
 
 // YAML is a file of the node with v marshalled through its JSON tags.
@@ -47,7 +35,7 @@ func (n Node) YAML(path string, v any) (resource.File, error) {
 	if err != nil {
 		return resource.File{}, fmt.Errorf("cannot write %s: %w", path, err)
 	}
-	text, err := n.Written.once("yaml "+string(fields), func() ([]byte, error) { return yaml.JSONToYAML(fields) })
+	text, err := renderOnce(fields, func() ([]byte, error) { return yaml.JSONToYAML(fields) })
 	if err != nil {
 		return resource.File{}, fmt.Errorf("cannot write %s: %w", path, err)
 	}

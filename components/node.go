@@ -168,9 +168,8 @@ type Node struct {
 	Identity  Identity
 	EtcdStart EtcdStart // zero: the node's member founds the cluster with those of the identity
 	Binaries  map[string]Binary
-	Written   *Written // texts that nodes of one plan share; may be nil
-	Emulated  string   // minor version that the control plane behaves as, such as 1.36; empty: its own
-	Texts     Texts    // where nothing will be installed those of an external etcd
+	Emulated  string // minor version that the control plane behaves as, such as 1.36; empty: its own
+	Texts     Texts  // where nothing will be installed those of an external etcd
 
 	Reversible bool // the cluster was adopted from kubeadm and can still return to it
 }

@@ -110,8 +110,9 @@ func (n Node) Login(name, server, path string) ([]resource.Resource, error) {
 	if n.Reversible { // kubeadm's API servers have no certificate for the loopback address.
 		endpoint.ServerName = pki.ServerName
 	}
-	text, err := n.Written.once("kubeconfig "+name+" "+server, func() ([]byte, error) {
-		return pki.KubeconfigOf(name, cert.Path, n.Spec.Metadata.Name, endpoint, n.Secrets.Trusted(pki.ClusterCA)), nil
+	cluster, ca := n.Spec.Metadata.Name, n.Secrets.Trusted(pki.ClusterCA)
+	text, err := renderOnce(fmt.Appendf(nil, "kubeconfig %q %q %q %#v %s", name, cert.Path, cluster, endpoint, ca), func() ([]byte, error) {
+		return pki.KubeconfigOf(name, cert.Path, cluster, endpoint, ca), nil
 	})
 	return []resource.Resource{Secret(n.Host.Name, path, text), cert}, err
 }

@@ -31,7 +31,6 @@ import (
 type made struct {
 	mu      sync.Mutex
 	byOwner map[owner][]resource.Resource
-	written components.Written
 }
 
 func (m *made) get(o owner) ([]resource.Resource, bool) {
@@ -84,9 +83,6 @@ func (c *Model) Node(h inventory.Host) components.Node {
 		Texts: c.Texts, Format: c.Format, Reversible: c.Reversible(),
 	}
 	n.Leaving = c.leavingHosts()
-	if c.made != nil {
-		n.Written = &c.made.written
-	}
 	return n
 }
 
