@@ -31,6 +31,9 @@ func LookForUpgrade(ctx context.Context, e *engine.Env, parallel int) upgrade.Se
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
 	planes, members := e.Cluster.Inventory.ControlPlanes(), e.EtcdNames()
+	if c := e.Cluster; c.Etcd.Members.Alive() > 0 && !c.Inventory.ExternalEtcd { // A host that has yet to join is no part of the quorum.
+		members = slices.DeleteFunc(members, func(name string) bool { m, _ := c.Etcd.Members.Find(name, ""); return !m.Voter })
+	}
 	out := upgrade.Seen{Spec: e.Cluster.Spec.Path, Quota: e.Cluster.Spec.EtcdQuota(), Members: make([]upgrade.Member, len(members))}
 	err := fanout.Each(ctx, parallel, members, func(i int, name string) error {
 		st, err := e.EtcdMember(ctx, name)

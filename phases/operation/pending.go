@@ -36,6 +36,7 @@ func (o *Operation) records(c *cluster.Model) (pending.Records, error) {
 	id, _, _ := o.State.Identity()
 	r := pending.Records{Spec: o.Spec.Path, Restore: ptr.Deref(id.Restore, state.Restore{}), Adoption: id.Adoption, Leaked: id.Leaked, Rotations: map[pki.Material]pki.Stage{}}
 	if c != nil {
+		r.UnrecordedUpgrade = unrecordedUpgrade(c, id.Bundles)
 		if r.Adoption = c.Adoption; c.Begun.ID == "" {
 			r.Restore = state.Restore{}
 		}
@@ -59,6 +60,14 @@ func (o *Operation) records(c *cluster.Model) (pending.Records, error) {
 	}
 	r.Runs = slices.DeleteFunc(r.Runs, func(run state.Run) bool { return run.ID == o.running })
 	return r, err
+}
+
+// unrecordedUpgrade reports whether only some hosts run the spec's version, which no run with this state has applied.
+func unrecordedUpgrade(c *cluster.Model, applied []state.BundleRecord) bool {
+	version := c.Release.Of("kube-apiserver").Kubernetes
+	return len(applied) > 0 && !slices.ContainsFunc(applied, func(b state.BundleRecord) bool { return b.Kubernetes == version }) &&
+		slices.ContainsFunc(c.Inventory.Hosts, func(h inventory.Host) bool { return c.Running[h.Name]["kube-apiserver"] == version }) &&
+		len(c.AwaitingUpgrade(c.Inventory.Hosts)) > 0
 }
 
 // Unfinished lists the operations that earlier commands have not ended.

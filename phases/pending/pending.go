@@ -57,14 +57,15 @@ func (o Operation) Text() string { return o.Message + "; " + string(o.Advice()) 
 
 // Records are the parts of the state that outlive a command.
 type Records struct {
-	Spec        string // its path
-	Restore     state.Restore
-	Adoption    *state.Adoption
-	Leaked      []string
-	Rotations   map[pki.Material]pki.Stage
-	Reboot      state.Reboot
-	Replacement state.Replacement
-	Runs        []state.Run // oldest first, from the last one that Settles
+	Spec              string // its path
+	Restore           state.Restore
+	Adoption          *state.Adoption
+	Leaked            []string
+	Rotations         map[pki.Material]pki.Stage
+	Reboot            state.Reboot
+	Replacement       state.Replacement
+	UnrecordedUpgrade bool        // the hosts are partly upgraded, by a run that used another copy of the state
+	Runs              []state.Run // oldest first, from the last one that Settles
 }
 
 // List returns the unfinished operations, in the order in which they should be ended.

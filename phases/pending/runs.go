@@ -71,6 +71,9 @@ func (r Records) rollout() []Operation {
 	}
 	run := r.last(Up)
 	if run.ID == "" || run.Result == state.Done {
+		if r.UnrecordedUpgrade {
+			return []Operation{{Kind: PausedUpgrade, Message: "an upgrade is not finished, and this copy of the state has no record of it", Resume: r.command(Up)}}
+		}
 		return nil
 	}
 	return []Operation{{Kind: StoppedRollout, Since: run.Started, Hosts: run.Restarted, Message: fmt.Sprintf("the last run of %q has not finished", run.Command), Resume: cmp.Or(r.resume(run), r.command(Up))}}
