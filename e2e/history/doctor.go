@@ -17,8 +17,9 @@ type step struct {
 }
 
 var (
-	prompts     = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
-	lastCommand = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
+	prompts       = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
+	wantedVersion = regexp.MustCompile(`set spec.kubernetes.version to (v\d+\.\d+\.\d+)`)
+	lastCommand   = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
 )
 
 // doctor returns the next steps, and whether the cluster is healthy. Without a report, the step is the command in the error.
@@ -46,7 +47,7 @@ func (p *Player) follow(steps []step) {
 	succeeded := false
 	for _, s := range steps {
 		p.T.Logf("next step: %+v", s)
-		if s.EditsSpec && strings.HasPrefix(s.Action, "keep") {
+		if s.EditsSpec && (strings.HasPrefix(s.Action, "keep") || strings.HasPrefix(s.Action, "get the updated spec")) {
 			p.edit(func(s *settings) { s.planes = slices.Clone(Planes) })
 		} else if s.EditsSpec {
 			p.giveUp(slices.DeleteFunc(slices.Clone(Planes), func(name string) bool { return !strings.Contains(s.Action, name) }))
@@ -57,8 +58,21 @@ func (p *Player) follow(steps []step) {
 		if strings.Contains(s.Command, " restore ") {
 			p.excuseUnreachable()
 		}
-		succeeded = p.cli(strings.TrimPrefix(s.Command, "clusterctl "), "--yes").Code == 0
+		succeeded = p.consenting(strings.TrimPrefix(s.Command, "clusterctl "), "--yes").Code == 0
 	}
+}
+
+// consenting repeats a command that leaves a decision to the operator: to remove control planes, or to change the version.
+func (p *Player) consenting(words ...string) Result {
+	r := p.cli(words...)
+	if version := wantedVersion.FindStringSubmatch(r.Stderr); version != nil {
+		p.edit(func(s *settings) { s.version = version[1] })
+		r = p.cli(words...)
+	}
+	if strings.Contains(r.Stderr, "to confirm the removal") {
+		p.up()
+	}
+	return p.last
 }
 
 // giveUp takes control planes out of the spec. Their number must stay odd.

@@ -3,12 +3,19 @@ package history
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 // A history is a list of actions. An action is NAME[:ARGUMENT][@STEPS[:ACTION]]: after so many steps, its first
 // command is killed, or another action happens. An action that does not apply does nothing, so any part of a history is one.
+
+// unsettling matches the actions that leave an operation unfinished, or a fault behind.
+var unsettling = regexp.MustCompile(`@|^(upgrade:|rotate:cluster|lose-|power-off|partition|older-state)`)
+
+// failedHost matches a fault of a worker, which an operator is likely to act on next.
+var failedHost = regexp.MustCompile(`(?:lose-login|power-off|partition):(w-.)$`)
 
 // Generate returns the history of a seed. Each history uses only some kinds of actions, which makes their meetings likely
 // (Groce et al., "Swarm Testing").
@@ -50,7 +57,14 @@ func Generate(seed uint64, length int) []string {
 	}
 	out := strings.Fields(pick("found:3", "found:1 grow", "found:1 "+command("grow")))
 	for len(out) < length {
-		out = append(out, chosen[random.IntN(len(chosen))]())
+		next := chosen[random.IntN(len(chosen))]()
+		if unsettling.MatchString(out[len(out)-1]) && random.IntN(3) == 0 { // Scheduled jobs and repairs belong to every history.
+			next = command("job:certificates", "job:certificates", "job:repair", "repair", "repair", "up")
+		}
+		if hit := failedHost.FindStringSubmatch(out[len(out)-1]); hit != nil && random.IntN(3) == 0 {
+			next = command("replace:"+hit[1], "reboot:"+hit[1], "remove:"+hit[1], "remove:"+hit[1])
+		}
+		out = append(out, next)
 	}
 	return out
 }

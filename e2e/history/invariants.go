@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
@@ -135,19 +136,24 @@ func (p *Player) removeWorker(name string) {
 	if len(p.spec.workers) < len(Workers) {
 		return
 	}
-	ready := false
-	p.eachServer(p.spec.planes, func(_ string, api kubernetes.Interface) {
-		n, err := api.CoreV1().Nodes().Get(p.T.Context(), name, metav1.GetOptions{})
-		ready = err == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-		})
-	})
+	ready, _ := p.node(name)
 	p.edit(func(s *settings) { s.workers = without(s.workers, name) })
-	switch p.up(); {
-	case p.last.Code != 0 && (p.last.Code != Killed || name == volumeHost):
-		p.edit(func(s *settings) { s.workers = Workers })
-		p.earlier = p.spec
-	case name == volumeHost && ready && (p.faults[name] == "" || p.faults[name] == LoseLogin):
+	p.up()
+	if _, deleted := p.node(name); name == volumeHost && ready && (deleted || p.last.Code == 0) && (p.faults[name] == "" || p.faults[name] == LoseLogin) {
 		p.broken("no bound volume is lost", name)
 	}
+	if p.last.Code != 0 && (p.last.Code != Killed || name == volumeHost) {
+		p.edit(func(s *settings) { s.workers = Workers })
+		p.earlier = p.spec
+	}
+}
+
+func (p *Player) node(name string) (ready, deleted bool) {
+	p.eachServer(p.spec.planes, func(_ string, api kubernetes.Interface) {
+		n, err := api.CoreV1().Nodes().Get(p.T.Context(), name, metav1.GetOptions{})
+		ready, deleted = err == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+		}), apierrors.IsNotFound(err)
+	})
+	return ready, deleted
 }

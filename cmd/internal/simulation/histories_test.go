@@ -36,7 +36,11 @@ var invariant = regexp.MustCompile(`invariant: [^:]*`)
 
 // play returns the invariant that a history breaks, or "", and its log.
 func play(t *testing.T, actions []string) (broken, log string) {
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestReplay$", "-test.v", "-test.timeout=5m")
+	return playWith(t, os.Args[0], actions)
+}
+
+func playWith(t *testing.T, binary string, actions []string) (broken, log string) {
+	cmd := exec.CommandContext(t.Context(), binary, "-test.run=^TestReplay$", "-test.v", "-test.timeout=5m")
 	cmd.Env = append(os.Environ(), "HISTORY="+strings.Join(actions, " "), "GOMAXPROCS=1", "GOGC=400")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -74,5 +78,20 @@ func TestHistoryOfReference(t *testing.T) {
 	t.Parallel()
 	if _, log := play(t, history.ActionsOf(history.Reference)); !strings.Contains(log, history.Reference+"\n") {
 		t.Errorf("want the trace %s:\n%s", history.Reference, log)
+	}
+}
+
+// TestHistoriesThatOnceFailed does not depend on the generator.
+func TestHistoriesThatOnceFailed(t *testing.T) {
+	for _, actions := range []string{
+		"found:1 upgrade:cp-1 older-state job:certificates",
+		"found:1 grow@35 upgrade",
+	} {
+		t.Run(actions, func(t *testing.T) {
+			t.Parallel()
+			if broken, log := play(t, strings.Fields(actions)); broken != "" {
+				t.Error(log)
+			}
+		})
 	}
 }

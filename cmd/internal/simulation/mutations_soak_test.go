@@ -1,0 +1,88 @@
+//go:build soak
+
+package simulation
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"clusterctl/e2e/history"
+)
+
+type edit struct{ file, from, to string }
+
+// mutations take past fixes out of the product. To save time, only the generated histories that match a pattern are played.
+var mutations = []struct {
+	name, histories string
+	edits           []edit
+}{
+	{"EmptyEtcd", `^found:1 grow.* lose-disk:cp-1`, []edit{
+		{"components/etcd/etcd.go", "guard(host), permit(host)", ""},
+		{"phases/plan/plan.go", "(resource.Clearing); ok", "(resource.Clearing); ok && false"},
+		{"phases/join.go", "append(stop, rollback...)", "append(stop[:0], rollback...)"},
+		{"phases/etcdapi/split.go", "return a.status != nil && best", "return false && best"},
+	}},
+	{"RestoreSource", `lose-majority.* repair`, []edit{
+		{"phases/operation/observe.go", "o.backups().Sources(ctx, e.Clients).From()", `"latest"`},
+	}},
+	{"ReturningMajority", `lose-majority.* repair`, []edit{
+		{"phases/cluster/uncleaned.go", "seen observe.Evidence) bool {", "seen observe.Evidence) bool { return false"},
+		{"phases/etcdapi/split.go", "case a.recorded != b.recorded:", "case false:"},
+	}},
+	{"RotationEndsAPause", `upgrade:.* job:certificates`, []edit{
+		{"phases/operation/rotate.go", " || paused && o.row == pending.RotateCertificates;", ";"},
+	}},
+	{"VolumeOfAnUnreachableHost", `lose-login:w-2.* remove:w-2`, []edit{
+		{"phases/check/volumes.go", "if l.Host.Role == inventory.Etcd {", "if l.Host.Role == inventory.Etcd || l.Away {"},
+	}},
+}
+
+func TestHistoriesFindPastFaults(t *testing.T) {
+	for _, m := range mutations {
+		t.Run(m.name, func(t *testing.T) {
+			binary, relevant := mutate(t, m.edits), regexp.MustCompile(m.histories)
+			for seed := uint64(1); seed <= 500; seed++ {
+				actions := history.Generate(seed, length)
+				if !relevant.MatchString(strings.Join(actions, " ")) {
+					continue
+				}
+				broken, _ := playWith(t, binary, actions)
+				if t.Logf("seed %d: %s", seed, broken); !invariant.MatchString(broken) {
+					continue
+				}
+				if broken, log := play(t, actions); broken != "" {
+					t.Errorf("the history also fails with the fix:\n%s", log)
+				}
+				return
+			}
+			t.Error("no history finds the fault")
+		})
+	}
+}
+
+// mutate builds this package's tests with edits, and leaves the checkout unchanged.
+func mutate(t *testing.T, edits []edit) (binary string) {
+	overlay := struct{ Replace map[string]string }{map[string]string{}}
+	for _, e := range edits {
+		path := filepath.Join("../../..", e.file)
+		source, err := os.ReadFile(path)
+		if must(t, err); strings.Count(string(source), e.from) != 1 {
+			t.Fatalf("%s must contain %q once", e.file, e.from)
+		}
+		overlay.Replace[path] = filepath.Join(t.TempDir(), "edited.go")
+		must(t, os.WriteFile(overlay.Replace[path], []byte(strings.Replace(string(source), e.from, e.to, 1)), 0o600))
+	}
+	binary = filepath.Join(t.TempDir(), "mutant")
+	text, err := json.Marshal(overlay)
+	must(t, errors.Join(err, os.WriteFile(binary+".json", text, 0o600)))
+	if out, err := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", binary+".json", "-o", binary).CombinedOutput(); err != nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
+	return binary
+}
