@@ -1,14 +1,11 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"strings"
 	"time"
-
-	"clusterctl/e2e/load"
 )
 
 // runWithPeak runs a command and returns the peak of its resident memory in bytes. The figure of getrusage(2) is not
@@ -18,14 +15,18 @@ func runWithPeak(cmd *exec.Cmd) (peak int64, err error) {
 		return 0, err
 	}
 	status := fmt.Sprintf("/proc/%d/status", cmd.Process.Pid)
-	stop := load.Every(context.Background(), 10*time.Millisecond, func(context.Context) {
+	began, ended := time.Now(), make(chan error)
+	go func() { ended <- cmd.Wait() }()
+	for {
 		text, _ := os.ReadFile(status) // The process may have ended.
 		_, value, _ := strings.Cut(string(text), "VmHWM:")
 		var kib int64
 		_, _ = fmt.Sscan(value, &kib)
 		peak = max(peak, kib<<10)
-	})
-	err = cmd.Wait()
-	stop()
-	return peak, err
+		select {
+		case err := <-ended:
+			return peak, err
+		case <-time.After(max(10*time.Millisecond, time.Since(began)/100)): // Sampling counts as the machine's CPU time.
+		}
+	}
 }

@@ -187,7 +187,7 @@ while IFS=$tab read -r op a b c d; do
       systemctl stop "$b" || [ "$(property "$b" LoadState)" = not-found ] || die "stop $b"
       [ ! -e "$a" ] || mv -T -- "$a" "$a.$(date -u +%Y%m%dT%H%M%SZ)" || die "rename $a"
       rm -f "$state/units/$b" ;;
-    image) ctr --namespace k8s.io images import --label io.cri-containerd.pinned=pinned "$a" >/dev/null || die "import image $b from $a" ;;
+    image) ctr --namespace k8s.io images import --local --label io.cri-containerd.pinned=pinned "$a" >/dev/null || die "import image $b from $a" ;;
     image-as) # with another base name, ctr ignores the name in the archive and uses the digest
       ctr --namespace k8s.io images import --label io.cri-containerd.pinned=pinned --base-name "${b%:*}" --digests "$a" >/dev/null &&
         ctr --namespace k8s.io images tag --local --force "${b%:*}@$c" "$b" >/dev/null || die "import image $b from $a" ;;

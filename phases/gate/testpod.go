@@ -157,7 +157,7 @@ func mutated(got, want corev1.PodSpec) bool {
 // awaitPod returns when a pod runs, or with the kubelet's first warning about it.
 func awaitPod(ctx context.Context, e *engine.Env, pod *corev1.Pod) error {
 	limit := timescale.Of(ctx, podStartLimit)
-	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, limit, false, func(ctx context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, limit, false, func(ctx context.Context) (bool, error) {
 		now, err := e.Kube.CoreV1().Pods(pod.Namespace).Get(ctx, pod.Name, metav1.GetOptions{})
 		if err != nil {
 			return false, inconclusiveError{err}
