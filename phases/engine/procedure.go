@@ -88,7 +88,9 @@ func (r Rollout) Disrupt(ctx context.Context, d Disruption) error {
 			err = r.Lock.Await(ctx)
 		}
 		if err == nil && !r.Skipped(name) {
-			d.tracker.reach(name, stage.name)
+			if stage.name != "draining" || d.Drain != nil {
+				d.tracker.reach(name, stage.name)
+			}
 			err = stage.do(ctx)
 		}
 	}

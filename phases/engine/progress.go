@@ -18,9 +18,6 @@ type tracker struct {
 }
 
 func (r Rollout) track(hosts int) *tracker {
-	if hosts < 2 {
-		return nil
-	}
 	return &tracker{Rollout: r, progress: event.Progress{Total: hosts, Current: map[string]string{}}, ends: []time.Time{time.Now()}}
 }
 
