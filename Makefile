@@ -195,7 +195,7 @@ endif
 	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) e2e/realvm/run.sh
 
 .PHONY: bench
-bench: bundle pulumi ## Run the benchmarks; ONLY=NAME,NAME selects some
+bench: base-bundle former-bundle $(if $(ONLY),$(if $(findstring autoscaling,$(ONLY))$(findstring postgres,$(ONLY)),bundle) $(if $(findstring cloud,$(ONLY)),pulumi),bundle pulumi) ## Run the benchmarks; ONLY=NAME,NAME selects some
 	@$(call INSTALL,mmdebstrap strace)
 	go run ./e2e/bench -only '$(ONLY)'
 

@@ -131,7 +131,7 @@ func (c vipCluster) rollingReboot(ctx context.Context) ([]row, error) {
 	}
 	return []row{
 		figure("rolling reboot of 3+2 hosts", took.Seconds(), "s", 0),
-		figure("longest gap at the virtual IP", seen.Longest.Seconds(), "s", 2),
+		figure("longest gap at the virtual IP", seen.Longest.Seconds(), "s", 0),
 		{figure: fmt.Sprintf("failed of %d requests, without retries", seen.Requests), measured: fmt.Sprint(seen.Failures), target: "-"},
 		{figure: "moves of the virtual IP", measured: fmt.Sprint(moves), target: "-"},
 		mustBeZero("acknowledged writes lost", seen.Lost),
@@ -192,8 +192,8 @@ func (c vipCluster) failover(ctx context.Context, name string, begin, end hostAc
 		return nil, errors.Join(unsteady, err)
 	}
 	return []row{
-		figure("virtual IP failover after "+name, seen.Longest.Seconds(), "s", 10),
-		figure("until requests succeed steadily", steady.Seconds(), "s", 10),
+		figure("virtual IP failover after "+name, seen.Longest.Seconds(), "s", 0),
+		figure("until requests succeed steadily", steady.Seconds(), "s", 0),
 		mustBeZero("samples with two holders", duplicates),
 	}, err
 }

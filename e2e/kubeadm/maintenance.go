@@ -59,11 +59,11 @@ func (c *Cluster) Upgrade(ctx context.Context) error {
 		if i == 0 {
 			verb = "apply --yes " + c.options.Version
 		}
-		upgrade := c.shellStep("run kubeadm upgrade", h, "mv "+stageDir+"kubeadm /usr/bin; kubeadm upgrade "+verb+preflightFlags+newerCoreDNS+" >>/root/kubeadm.log")
+		upgrade := c.shellStep("run kubeadm upgrade", h, "ln -sf "+stageDir+"kubeadm /usr/bin; kubeadm upgrade "+verb+preflightFlags+newerCoreDNS+" >>/root/kubeadm.log")
 		if h.Role == inventory.ControlPlane {
 			planes = append(planes, upgrade)
 		} else {
-			nodes = append(nodes, upgrade)
+			nodes = append(nodes, repeated(upgrade)) // An API server may still be restarting.
 		}
 		nodes = append(nodes, c.kubectlStep("drain", h.Name, "--ignore-daemonsets"),
 			c.shellStep("restart the kubelet", h, "mv "+stageDir+"kubelet /usr/bin; systemctl daemon-reload; systemctl restart kubelet"),
