@@ -37,6 +37,7 @@ var mutations = []struct {
 	}},
 	{"RotationEndsAPause", `upgrade:.* job:certificates`, []edit{
 		{"phases/operation/rotate.go", " || paused && o.row == pending.RotateCertificates;", ";"},
+		{"phases/operation/pending.go", "if len(others) == 0 {", "if true {"},
 	}},
 	{"VolumeOfAnUnreachableHost", `lose-login:w-2.* remove:w-2`, []edit{
 		{"phases/check/volumes.go", "if l.Host.Role == inventory.Etcd {", "if l.Host.Role == inventory.Etcd || l.Away {"},
