@@ -72,10 +72,10 @@ func (w *workersAway) claim(limits plan.Limits, next inventory.Host) error {
 	return nil
 }
 
-func (w *workersAway) release(h inventory.Host, skipped bool) {
+func (w *workersAway) release(h inventory.Host, mayBeDown bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if skipped { // It may still be down.
+	if mayBeDown {
 		w.expires = time.Time{}
 	}
 	w.claimed, w.down = slices.DeleteFunc(w.claimed, named(h)), slices.DeleteFunc(slices.Clone(w.down), named(h))

@@ -46,8 +46,8 @@ func (r Rollout) Roll(ctx context.Context, all []Disruption) error {
 		}
 	}
 	progress := r.track(len(hosts))
-	return roll(ctx, hosts, r.Parallel, away.window(limits), func(h inventory.Host) error {
-		defer func() { away.release(h, r.Skipped(h.Name)) }()
+	return roll(ctx, hosts, r.Parallel, away.window(limits), func(h inventory.Host) (err error) {
+		defer func() { away.release(h, err != nil || r.Skipped(h.Name)) }()
 		d := byName[h.Name]
 		d.tracker = progress
 		if d.Reboot != nil && h.Role == inventory.Worker && len(r.Cluster.Inventory.Workers()) > 1 {
