@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -52,7 +53,7 @@ func (s rackSite) Run(_ string, args []string, during *history.Interruption) his
 		during.Do()
 		return nil
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, os.ErrProcessDone) {
 		s.t.Fatal(err)
 	}
 	return history.Result{Code: out.Code, Stderr: out.Text}

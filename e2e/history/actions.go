@@ -56,7 +56,7 @@ func (p *Player) commands(arg string) map[string]func() {
 				p.cli(append(p.rotating, "--drop-previous")...)
 			}
 		},
-		"revoke":  func() { p.cli("certs revoke SPEC --yes --leaked", arg) },
+		"revoke":  func() { p.revoke(arg) },
 		"reboot":  func() { p.keepsPause("reboot SPEC --yes", arg) },
 		"replace": func() { p.cli("replace SPEC --force --yes", arg) },
 		"restore": p.restore,

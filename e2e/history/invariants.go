@@ -92,6 +92,52 @@ func (p *Player) checkOneCluster() {
 			p.broken("one cluster serves", name)
 		}
 	})
+	p.eachServer(p.spec.planes[:1], p.checkNodes)
+}
+
+// checkNodes requires that the nodes are those of the spec, and in service.
+func (p *Player) checkNodes(_ string, api kubernetes.Interface) {
+	nodes, err := api.CoreV1().Nodes().List(p.T.Context(), metav1.ListOptions{})
+	p.must(err)
+	var names []string
+	for _, n := range nodes.Items {
+		if names = append(names, n.Name); !isReady(&n) || n.Spec.Unschedulable || n.Status.NodeInfo.KubeletVersion != p.spec.version {
+			p.broken("all nodes of a healthy cluster are in service", fmt.Sprintf("%s: ready %t, cordoned %t", n.Name, isReady(&n), n.Spec.Unschedulable), n.Status.NodeInfo.KubeletVersion)
+		}
+	}
+	if !slices.Equal(names, slices.Concat(p.spec.planes, p.spec.workers)) {
+		p.broken("a healthy cluster has the nodes of its spec", names...)
+	}
+}
+
+// revoke requires that no API server accepts an earlier client certificate after a revocation has succeeded.
+func (p *Player) revoke(leak string) {
+	ctx := p.T.Context()
+	p.eachServer(p.spec.planes, func(name string, _ kubernetes.Interface) {
+		if p.leaked == nil { // Otherwise the command may continue an earlier revocation.
+			p.leaked, _ = credentials(ctx, p.Console(name))
+		}
+	})
+	if p.cli("certs revoke SPEC --yes --leaked", leak).Code != 0 || p.leaked == nil {
+		return
+	}
+	defer func() { p.leaked = nil }()
+	p.eachServer(p.spec.planes, func(name string, _ kubernetes.Interface) {
+		config, err := credentials(ctx, p.Console(name))
+		p.must(err)
+		config.Certificates = p.leaked.Certificates
+		api, disconnect, _ := connect(ctx, p.Console(name), config)
+		defer disconnect()
+		if _, err := p.missing(api); err == nil {
+			p.broken("a revoked credential fails", name)
+		}
+	})
+}
+
+func isReady(n *corev1.Node) bool {
+	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+	})
 }
 
 // hasCopy reports whether a reachable host's etcd database has a key.
@@ -151,9 +197,7 @@ func (p *Player) removeWorker(name string) {
 func (p *Player) node(name string) (ready, deleted bool) {
 	p.eachServer(p.spec.planes, func(_ string, api kubernetes.Interface) {
 		n, err := api.CoreV1().Nodes().Get(p.T.Context(), name, metav1.GetOptions{})
-		ready, deleted = err == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-		}), apierrors.IsNotFound(err)
+		ready, deleted = err == nil && isReady(n), apierrors.IsNotFound(err)
 	})
 	return ready, deleted
 }

@@ -1,10 +1,10 @@
 package history
 
 import (
+	"crypto/tls"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +31,7 @@ type Player struct {
 	last          Result
 	rotating      []string // the flags of the last rotation
 	paused        bool
+	leaked        *tls.Config // a credential from before a revocation
 	ledger
 }
 
@@ -99,9 +100,6 @@ spec:
 `, p.Name, p.spec.version, p.spec.maxPods, p.Login, hosts(p.spec.planes), hosts(p.spec.workers)), 0o600))
 }
 
-// announcesOutage matches the plans and the warnings that tell the operator of an outage.
-var announcesOutage = regexp.MustCompile(`API downtime: +[^n ]|API will be unavailable|not (be )?drained`)
-
 // cli runs a command, in which SPEC stands for the spec.
 func (p *Player) cli(words ...string) Result {
 	line, during := strings.ReplaceAll(strings.Join(words, " "), "SPEC", p.path()), p.during
@@ -116,7 +114,7 @@ func (p *Player) cli(words ...string) Result {
 		p.T.Log(said[max(strings.Index(said, "\nerror"), len(said)-1500, 0):])
 	}
 	for _, v := range p.Violations() {
-		if !v.Outage || !announcesOutage.MatchString(said) {
+		if v.Unless == nil || !v.Unless.MatchString(said) {
 			p.T.Log(said[:min(len(said), 1000)])
 			p.broken(v.Text)
 		}

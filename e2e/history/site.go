@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os/exec"
+	"regexp"
 	"time"
 
 	"clusterctl/provision/host"
@@ -34,8 +35,15 @@ const (
 // Violation is an invariant that a step of a run has broken.
 type Violation struct {
 	Text   string
-	Outage bool // It is allowed if the plan has announced it.
+	Unless *regexp.Regexp // matches the output of a run that has told the operator; nil if nothing excuses the step
 }
+
+// What a run must print before it may take something from the cluster.
+var (
+	AnnouncesOutage  = regexp.MustCompile(`API downtime: +[^n ]|API will be unavailable`)
+	AnnouncesNoDrain = regexp.MustCompile(`not (be )?drained|etcd is restored from a backup`)
+	AnnouncesRestore = regexp.MustCompile(`etcd is restored from a backup`)
+)
 
 // Interruption happens during a run, after a number of its steps.
 type Interruption struct {

@@ -28,9 +28,17 @@ const volumeHost = "w-2"
 
 // Client connects to a host's API server if it is ready. It signs its certificate with the host's CA, so it needs no state.
 func Client(ctx context.Context, h host.Host) (api kubernetes.Interface, disconnect func(), err error) {
-	files, err := h.Run(ctx, host.Cmd{Args: []string{"cat", "/etc/kubernetes/pki/ca.crt", "/etc/kubernetes/pki/ca.key"}, Root: true})
+	config, err := credentials(ctx, h)
 	if err != nil {
 		return nil, nil, err
+	}
+	return connect(ctx, h, config)
+}
+
+func credentials(ctx context.Context, h host.Host) (*tls.Config, error) {
+	files, err := h.Run(ctx, host.Cmd{Args: []string{"cat", "/etc/kubernetes/pki/ca.crt", "/etc/kubernetes/pki/ca.key"}, Root: true})
+	if err != nil {
+		return nil, err
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
 	cas, _ := certutil.ParseCertsPEM(files.Stdout) // Without any, the request fails.
@@ -43,10 +51,14 @@ func Client(ctx context.Context, h host.Host) (api kubernetes.Interface, disconn
 		leaf := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "tenant", Organization: []string{"system:masters"}}, NotBefore: ca.NotBefore, NotAfter: ca.NotAfter}
 		der, err := x509.CreateCertificate(rand.Reader, leaf, ca, ca.PublicKey, pair.PrivateKey)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		config.Certificates = []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: pair.PrivateKey}}
 	}
+	return config, nil
+}
+
+func connect(ctx context.Context, h host.Host, config *tls.Config) (api kubernetes.Interface, disconnect func(), err error) {
 	transport := &http.Transport{DialContext: h.Dial, TLSClientConfig: config}
 	if api, err = kubernetes.NewForConfig(&rest.Config{Host: "https://127.0.0.1:6443", Transport: transport, Timeout: 10 * time.Second, QPS: -1}); err == nil {
 		err = api.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()

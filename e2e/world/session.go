@@ -73,9 +73,9 @@ func (s *Session) change(m *machine, what string, do func() error) error {
 	before := s.vitals()
 	err := do()
 	s.settle()
-	for name, holds := range s.vitals() {
-		if before[name] && !holds {
-			s.violations = append(s.violations, history.Violation{Text: fmt.Sprintf("a step costs %s: %.80s on %s", name, what, m.name), Outage: true})
+	for v, holds := range s.vitals() {
+		if before[v] && !holds {
+			s.violations = append(s.violations, history.Violation{Text: fmt.Sprintf("a step costs %s: %.80s on %s", v.name, what, m.name), Unless: v.unless})
 		}
 	}
 	return err

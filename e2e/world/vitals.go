@@ -2,21 +2,29 @@ package world
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+
+	"clusterctl/e2e/history"
 )
 
 // mostJudged is the number of machines up to which every step is judged. The cost grows with the square of that number.
 const mostJudged = 20
 
+type vital struct {
+	name   string
+	unless *regexp.Regexp // see history.Violation
+}
+
 // vitals returns what no step of a run may take from the cluster, and whether it holds. One that does not apply is left out.
-func (w *World) vitals() map[string]bool {
+func (w *World) vitals() map[vital]bool {
 	if len(w.machines) > mostJudged {
 		return nil
 	}
-	out, servers := map[string]bool{}, w.all(apiServer)
+	out, servers := map[vital]bool{}, w.all(apiServer)
 	var newest *database
 	installed := 0
 	for _, m := range w.planes {
@@ -32,23 +40,23 @@ func (w *World) vitals() map[string]bool {
 	}
 	servers = slices.DeleteFunc(servers, func(p *process) bool { return p.storage == nil || p.storage.id != newest.id })
 	if newest.voters() > 2 {
-		out["the quorum"] = slices.ContainsFunc(w.all(etcd), func(p *process) bool { return p.leader != nil && p.member.db.id == newest.id })
+		out[vital{"the quorum", history.AnnouncesOutage}] = slices.ContainsFunc(w.all(etcd), func(p *process) bool { return p.leader != nil && p.member.db.id == newest.id })
 		if installed > 1 {
-			out["the last API server"] = len(servers) > 0
+			out[vital{"the last API server", history.AnnouncesOutage}] = len(servers) > 0
 		}
 	}
 	for _, server := range servers {
-		out["the decryption of Secrets by "+server.name] = server.decrypts()
+		out[vital{"the decryption of Secrets by " + server.name, history.AnnouncesRestore}] = server.decrypts()
 		for _, m := range w.machines {
 			if p, db := m.running(kubelet), server.storage; p != nil && !m.lockedOut && nodeReady(get[*corev1.Node](db, "nodes", "", m.name)) && db.hasPeer(server.name) {
-				out["the trust between "+m.name+" and "+server.name] = p.mayUse(server)
+				out[vital{"the trust between " + m.name + " and " + server.name, history.AnnouncesRestore}] = p.mayUse(server)
 			}
 		}
 	}
-	out["the version skew"] = w.skewHolds(newest)
+	out[vital{"the version skew", history.AnnouncesRestore}] = w.skewHolds(newest)
 	for _, b := range list[*policyv1.PodDisruptionBudget](newest, "poddisruptionbudgets", "default", nil) {
 		s, pods := newest.budget(b)
-		out["the budget "+b.Name] = s.CurrentHealthy > 0 && s.DesiredHealthy <= count(pods, func(p *corev1.Pod) bool {
+		out[vital{"the budget " + b.Name, history.AnnouncesNoDrain}] = s.CurrentHealthy > 0 && s.DesiredHealthy <= count(pods, func(p *corev1.Pod) bool {
 			m := w.byName[p.Spec.NodeName]
 			return podReady(p) && m.bootAt.IsZero() && m.bootID == p.Status.ContainerStatuses[0].ContainerID
 		})

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,7 +24,7 @@ func TestReplay(t *testing.T) {
 	if seed, err := strconv.ParseUint(actions[0], 10, 64); err == nil {
 		actions = history.Generate(seed, length)
 	}
-	simulate(t, slices.Concat(history.Planes, history.Workers), func(t *testing.T, s *site) {
+	simulate(t, machines, func(t *testing.T, s *site) {
 		p := history.Player{Site: s, T: t, Dir: s.dir, Name: "sim", Login: s.login, Versions: versions, Image: "web"}
 		p.Play(actions)
 		t.Log("trace:", strings.Join(p.Trace, " "))

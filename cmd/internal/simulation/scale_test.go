@@ -66,7 +66,8 @@ func TestRolloutCost(t *testing.T) {
 	})
 }
 
-func (s *site) apply(names []string, command, version string) {
+// apply writes a spec, and returns the progress output of a command that must succeed.
+func (s *site) apply(names []string, command, version string, flags ...string) string {
 	var hosts []string
 	for _, name := range names {
 		hosts = append(hosts, fmt.Sprintf("{name: %s, address: %s}", name, s.Address(name)))
@@ -75,7 +76,9 @@ func (s *site) apply(names []string, command, version string) {
 	must(s.t, os.WriteFile(path, fmt.Appendf(nil, `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: sim}, spec: {kubernetes: {version: %s},
  provider: {ssh: {%s}}, network: {podCIDR: 10.240.0.0/12}, addons: {metrics: none}, upgradePolicy: {maxUnavailable: "10"}, controlPlane: {hosts: [%s]}, workers: [{name: default, hosts: [%s]}]}}`,
 		version, s.login, strings.Join(hosts[:3], ", "), strings.Join(hosts[3:], ", ")), 0o600))
-	if r := s.Run(s.dir, []string{command, path, "--yes"}, nil); r.Code != 0 {
+	r := s.Run(s.dir, append([]string{command, path, "--yes"}, flags...), nil)
+	if r.Code != 0 {
 		s.t.Fatal(r.Stderr[max(len(r.Stderr)-2000, 0):])
 	}
+	return r.Stderr
 }

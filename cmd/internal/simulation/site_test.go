@@ -8,9 +8,11 @@ import (
 	"errors"
 	"net/netip"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime/debug"
 	"runtime/pprof"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -69,6 +71,21 @@ func simulate(t *testing.T, machines []string, test func(*testing.T, *site)) {
 		}
 		test(t, s)
 	})
+}
+
+var machines = slices.Concat(history.Planes, history.Workers)
+
+// scenario simulates a test in a process of its own.
+func scenario(t *testing.T, test func(*testing.T, *site)) {
+	if os.Getenv("OWN_PROCESS") != "" {
+		simulate(t, machines, test)
+	}
+	t.Parallel()
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), "OWN_PROCESS=1")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v:\n%s", err, out)
+	}
 }
 
 func (s *site) Address(name string) netip.Addr { return s.addresses[name] }
