@@ -153,6 +153,9 @@ func (p *procedure) drain(ctx context.Context) error {
 		return nil
 	}
 	name, o := p.Host.Name, *p.Drain
+	if !p.Leaves && !p.Cluster.Hosts[name].NodeReady { // The change may be what repairs the kubelet.
+		o.UntilSilent = true
+	}
 	return p.report(Drain, func() error {
 		if p.Leaves {
 			if err := p.withdraw(ctx, name); err != nil {
