@@ -282,7 +282,7 @@ func (s *Secrets) issueAll(reqs []Request, begin func(i int) time.Time, rand io.
 	leaves := make([]Leaf, len(reqs))
 	rand = &sharedReader{r: rand}
 	err := fanout.Compute(reqs, func(i int, r Request) error {
-		leaf, err := issue(r, s.Signer(r.CA), serials[i], r.life(), begin(i), rand)
+		leaf, err := issue(r, s.issuer(r.CA), serials[i], r.life(), begin(i), rand)
 		if err != nil {
 			return fmt.Errorf("cannot issue %s: %w", r.title(), err)
 		}

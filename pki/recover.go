@@ -134,3 +134,16 @@ func (s *Secrets) LostAuthorities() (out []Material) {
 	}
 	return out
 }
+
+// issuer returns the CA that signs a new certificate. While the signer is Lost, its successor signs for hosts that join.
+func (s *Secrets) issuer(name Authority) CA {
+	if g := s.authorities[name]; g.current.Lost() && len(g.next) > 0 {
+		return g.next[0]
+	}
+	return s.Signer(name)
+}
+
+// AwaitsTrust reports whether the successor of a Lost CA has signed a certificate. Hosts may not trust it yet.
+func (s *Secrets) AwaitsTrust(name Authority, l Leaf) bool {
+	return s.Signer(name).Lost() && l.cert.CheckSignatureFrom(s.issuer(name).cert) == nil
+}

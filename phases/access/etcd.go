@@ -55,7 +55,7 @@ func (e *Clients) EtcdEndpoints() ([]etcdapi.Endpoint, etcdapi.Credentials) {
 	cred := etcdapi.Credentials{CA: e.Cluster.Secrets.Trusted(pki.EtcdCA)}
 	var ends []etcdapi.Endpoint
 	for _, h := range e.Cluster.Known().MayHoldEtcd() {
-		if leaf, ok := e.Cluster.Secrets.Leaf(h.Name, pki.APIServerEtcdClient); ok {
+		if leaf, ok := e.Cluster.Secrets.Leaf(h.Name, pki.APIServerEtcdClient); ok && !e.Cluster.Secrets.AwaitsTrust(pki.EtcdCA, leaf) {
 			cred.Cert, cred.Key = leaf.CertPEM, leaf.KeyPEM.Reveal()
 		}
 		if e.Cluster.Hosts[h.Name].Superseded {

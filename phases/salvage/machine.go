@@ -30,7 +30,7 @@ const savedManifest = adoption.SavedDir + "/kube-apiserver.yaml"
 // readScript prints each file, followed by a NUL byte. A missing file is empty.
 const readScript = `for path; do [ ! -f "$path" ] || head -c 4194304 -- "$path" || exit 1; printf '\000'; done`
 
-// machine is one host of the cluster. It is zero for a worker that could not be read.
+// machine is one host of the cluster. It is zero for a host that has yet to join, and for a worker that could not be read.
 type machine struct {
 	inventory.Host
 	identity linux.IdentityFile
@@ -49,6 +49,9 @@ func readMachine(ctx context.Context, handle host.Host, h inventory.Host, cluste
 	}
 	if err != nil {
 		return machine{}, err
+	}
+	if bytes.Equal(printed.Bytes(), make([]byte, len(paths))) {
+		return machine{}, nil
 	}
 	contents := bytes.Split(printed.Bytes(), []byte{0})
 	if len(contents) != len(paths)+1 {

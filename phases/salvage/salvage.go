@@ -39,7 +39,12 @@ func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.
 }
 
 func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
-	planes := slices.DeleteFunc(slices.Clone(machines), func(m machine) bool { return m.Role != inventory.ControlPlane })
+	planes := slices.DeleteFunc(slices.Clone(machines), func(m machine) bool {
+		return m.Role != inventory.ControlPlane || len(m.files[components.ServiceKeyPath])+len(m.files[kubernetes.EncryptionPath]) == 0
+	})
+	if len(planes) == 0 {
+		return nil, remedy.Refuse("no control-plane host of the spec has the keys of a cluster")
+	}
 	first := planes[0]
 	out := &cluster.Salvage{Identity: first.identity, Adopted: len(first.files[adoption.MarkerPath]) > 0}
 	out.Keys = pki.Salvage{ClusterUID: first.identity.UID, Trusted: map[pki.Authority][]byte{}, Chains: first.files[kubernetes.ChainsPath],
