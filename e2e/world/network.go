@@ -125,8 +125,8 @@ func (m *machine) machinesIn(text string) (out []*machine) {
 	return out
 }
 
-// apiServer returns the server that the node's balancer chooses, or nil.
-func (m *machine) apiServer() *process {
+// balanced returns the backends of the node's balancer.
+func (m *machine) balanced() []*machine {
 	b := m.running(balancer)
 	if b == nil {
 		return nil
@@ -134,7 +134,12 @@ func (m *machine) apiServer() *process {
 	if name := b.flag("config"); b.saw[name] != m.files[name] { // It reloads the file.
 		b.saw[name], b.backends = m.files[name], m.machinesIn(m.read(name))
 	}
-	for _, plane := range b.backends {
+	return b.backends
+}
+
+// apiServer returns the server that the node's balancer chooses, or nil.
+func (m *machine) apiServer() *process {
+	for _, plane := range m.balanced() {
 		if p := plane.running(apiServer); p != nil && p.storage != nil && m.reaches(plane) {
 			return p
 		}

@@ -68,13 +68,13 @@ func (db *database) hasPeer(name string) bool {
 	return slices.ContainsFunc(db.peers, func(p peer) bool { return p.name == name })
 }
 
-// skewHolds reports whether no component is newer than an API server of the cluster.
+// skewHolds reports whether no component is newer than an API server of the cluster that it may connect to.
 func (w *World) skewHolds(db *database) bool {
 	for _, plane := range w.planes {
 		server := plane.unitNamed(apiServer).process
 		for _, m := range w.machines {
 			for _, name := range []string{kubelet, manager, "kube-scheduler.service", "kube-proxy.service"} {
-				if p := m.unitNamed(name).process; p != nil && server != nil && db.hasPeer(plane.name) && minor(p.version()) > minor(server.version()) {
+				if p := m.unitNamed(name).process; p != nil && server != nil && db.hasPeer(plane.name) && minor(p.version()) > minor(server.version()) && slices.Contains(m.balanced(), plane) {
 					return false
 				}
 			}

@@ -39,6 +39,7 @@ type World struct {
 	managers  map[string]*managedfields.FieldManager
 	serial    int
 	ticked    time.Time
+	faulted   time.Time // the last fault
 
 	changer    *Session // the run that has changed a host last
 	violations []history.Violation
@@ -127,6 +128,7 @@ func (w *World) Pass(d time.Duration) {
 // Inflict changes a machine from outside.
 func (w *World) Inflict(fault history.Fault, name string) {
 	defer w.enter()()
+	w.faulted = time.Now()
 	switch m := w.byName[name]; fault {
 	case history.PowerOff:
 		m.halt()

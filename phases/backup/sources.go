@@ -93,10 +93,11 @@ func (s Sources) Newer(specPath, from string, chosen Kept) string {
 
 // dataHosts returns the hosts that may have etcd data, including those that have left the spec.
 func dataHosts(c *cluster.Model) []inventory.Host {
-	return slices.DeleteFunc(c.Known().MayHoldEtcd(), func(h inventory.Host) bool {
+	return slices.DeleteFunc(c.WithRemoved().MayHoldEtcd(), func(h inventory.Host) bool {
 		_, stays := c.Inventory.Get(h.Name)
 		was, known := c.Before.Get(h.Name)
-		member := stays && c.Inventory.RunsEtcd(h) || known && c.Before.RunsEtcd(was)
+		_, removed := c.UncleanedMembers().Get(h.Name)
+		member := removed || stays && c.Inventory.RunsEtcd(h) || known && c.Before.RunsEtcd(was)
 		return !member || h.SSH.Address == ""
 	})
 }

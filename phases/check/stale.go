@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/provision"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/timescale"
 )
@@ -80,12 +81,18 @@ func unknownMachines(in Input) []string {
 }
 
 // onlyInBackup reports whether a restore brought a Node back and its kubelet has not renewed its Lease since.
+// The kubelet of a host that was removed while it was unreachable may renew it.
 func onlyInBackup(ctx context.Context, e *engine.Env, node string) bool {
 	if e.Cluster.RestoredAt.IsZero() {
 		return false
 	}
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
+	if _, removed := (inventory.Inventory{Hosts: e.Cluster.Uncleaned}).Get(node); removed {
+		if n, err := e.Node(ctx, node); err == nil && n.CreationTimestamp.Time.Before(e.Cluster.RestoredAt) {
+			return true
+		}
+	}
 	lease, err := e.Kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, node, metav1.GetOptions{})
 	if err != nil {
 		return apierrors.IsNotFound(err)

@@ -44,6 +44,17 @@ func (c *Model) UncleanedMembers() (out inventory.Inventory) {
 	return out
 }
 
+// WithRemoved returns the Known hosts, and the removed ones that may still have etcd data.
+func (c *Model) WithRemoved() inventory.Inventory {
+	out := c.Known()
+	for _, h := range c.UncleanedMembers().Hosts {
+		if _, known := out.Get(h.Name); !known {
+			out.Hosts = append(out.Hosts, h)
+		}
+	}
+	return out
+}
+
 // HasOtherEtcd reports whether a host of this cluster has the data of an etcd cluster that the state does not record.
 func (c *Model) HasOtherEtcd(name string, seen observe.Evidence) bool {
 	return seen.EtcdClusterID != "" && !c.RecordsEtcd(seen.EtcdClusterID) && seen.Identity.Host == name && seen.Identity.UID == c.Secrets.ClusterUID()

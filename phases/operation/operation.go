@@ -213,7 +213,7 @@ func (o *Operation) preload(c *cluster.Model) error {
 // Env returns the hands for a prepared cluster, with the connections of a look where there was one at the same hosts.
 // The pool must be closed.
 func (o *Operation) Env(run Run, c *cluster.Model) (*engine.Env, *host.Pool, error) {
-	pool := host.NewPool(c.Known(), o.Login)
+	pool := host.NewPool(c.WithRemoved(), o.Login)
 	var earlier *engine.Env
 	if o.looked != nil && reflect.DeepEqual(o.looked.inv, c.Known()) {
 		pool, earlier, o.looked = o.looked.pool, o.lookEnv, nil

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -80,15 +81,20 @@ func TestHistoryOfReference(t *testing.T) {
 	}
 }
 
-// TestHistoriesThatOnceFailed does not depend on the generator.
+// TestHistoriesThatOnceFailed does not depend on the generator. An action can end with the exit code that it must have.
 func TestHistoriesThatOnceFailed(t *testing.T) {
+	exitCode := regexp.MustCompile(`(\S+)=\d`)
 	for _, actions := range []string{
 		"found:1 upgrade:cp-1 older-state job:certificates",
 		"found:1 grow@35 upgrade",
+		"found:3 power-off:cp-3 shrink:cp-1=0 lose-disk:cp-1",
+		"found:1 grow@1 lose-state=0",
+		"found:1 lose-login:w-2 upgrade revoke:kubeconfig=0 heal up=0",
 	} {
 		t.Run(actions, func(t *testing.T) {
 			t.Parallel()
-			if broken, log := play(t, strings.Fields(actions)); broken != "" {
+			broken, log := play(t, strings.Fields(exitCode.ReplaceAllString(actions, "$1")))
+			if broken != "" || slices.ContainsFunc(exitCode.FindAllString(actions, -1), func(want string) bool { return !strings.Contains(log, want) }) {
 				t.Error(log)
 			}
 		})
