@@ -24,6 +24,11 @@ func leaveWaves(now cluster.Departure) func(*cluster.Model) ([]engine.Wave, erro
 				waves = append(waves, engine.Wave{Resources: []resource.Resource{r}})
 			}
 		}
+		for _, l := range c.Leaving {
+			if l.AwaitsAPI && now == cluster.Early {
+				waves = append(waves, withoutMember(l.Host))
+			}
+		}
 		for _, l := range c.LeaveOrder(now) {
 			waves = append(waves, leave(c, l)...)
 		}

@@ -17,6 +17,8 @@ type Leaver struct {
 	// First is a host that goes before others come: one of the spec takes its address, or its etcd
 	// member is dead and would count when the next one joins.
 	First bool
+	// AwaitsAPI is set if only the host's dead member goes first, because the run has to repair the API before the node can leave.
+	AwaitsAPI bool
 }
 
 // SucceededError says that a host which leaves cannot be reached, since its address leads to another one of the cluster.
@@ -100,7 +102,7 @@ func Departures() []Departure { return []Departure{Early, Gone, Late} }
 
 func (l Leaver) departure() Departure {
 	switch {
-	case l.First:
+	case l.First && !l.AwaitsAPI:
 		return Early
 	case l.Away:
 		return Gone

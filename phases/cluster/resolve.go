@@ -89,6 +89,7 @@ func (c *Model) resolveMembership(snapshot Snapshot) {
 		m, ok := c.Etcd.Members.Find(l.Host.Name, PeerURL(l.Host))
 		c.Leaving[i].Away = l.Host.SSH.Address == "" || snapshot.Away[l.Host.Name] != nil || c.OnStandby(l.Host.Name)
 		c.Leaving[i].First = l.First || ok && !m.Alive || c.Hosts[l.Host.Name].Superseded && c.Restore == nil
+		c.Leaving[i].AwaitsAPI = c.Leaving[i].First && !l.First && !c.Hosts[l.Host.Name].Superseded && snapshot.APIError != nil
 	}
 	if c.Restore != nil { // Their addresses belong to other machines now.
 		c.Leaving = slices.DeleteFunc(c.Leaving, func(l Leaver) bool { return l.First })
