@@ -55,19 +55,26 @@ func (p *Player) follow(steps []step) {
 		if !prompts.MatchString(s.Command) || s.Fallback && succeeded {
 			continue
 		}
-		if strings.Contains(s.Command, " restore ") {
+		if strings.Contains(s.Action, "interrupted restore") && strings.HasSuffix(s.Command, " "+p.chosen.path) {
+			p.returnTo(p.chosen)
+		} else if strings.Contains(s.Command, " restore ") {
 			p.excuseUnreachable()
 		}
 		succeeded = p.consenting(strings.TrimPrefix(s.Command, "clusterctl "), "--yes").Code == 0
 	}
 }
 
-// consenting repeats a command that leaves a decision to the operator: to remove control planes, or to change the version.
+// consenting repeats a command that leaves a decision to the operator: to remove control planes, to change the version,
+// or to keep a host with a volume.
 func (p *Player) consenting(words ...string) Result {
 	r := p.cli(words...)
 	if version := wantedVersion.FindStringSubmatch(r.Stderr); version != nil {
 		p.edit(func(s *settings) { s.version = version[1] })
 		r = p.cli(words...)
+	}
+	if strings.Contains(r.Stderr, `"local-volumes" check failed`) {
+		p.edit(func(s *settings) { s.workers = Workers })
+		p.up()
 	}
 	if strings.Contains(r.Stderr, "to confirm the removal") {
 		p.up()

@@ -48,7 +48,7 @@ func (w *World) vitals() map[vital]bool {
 	for _, server := range servers {
 		out[vital{"the decryption of Secrets by " + server.name, history.AnnouncesRestore}] = server.decrypts()
 		for _, m := range w.machines {
-			if p, db := m.running(kubelet), server.storage; p != nil && !m.lockedOut && nodeReady(get[*corev1.Node](db, "nodes", "", m.name)) && db.hasPeer(server.name) {
+			if p, db := m.running(kubelet), server.storage; p != nil && !m.lockedOut && db.manages(m.name) && db.hasPeer(server.name) {
 				out[vital{"the trust between " + m.name + " and " + server.name, history.AnnouncesRestore}] = p.mayUse(server)
 			}
 		}
@@ -81,4 +81,10 @@ func (w *World) skewHolds(db *database) bool {
 		}
 	}
 	return true
+}
+
+// manages reports whether a node is Ready and has been labeled. A removed host that registers again has not.
+func (db *database) manages(name string) bool {
+	n := get[*corev1.Node](db, "nodes", "", name)
+	return nodeReady(n) && len(n.ManagedFields) > 0
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"clusterctl/components/linux"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/rotation"
@@ -15,6 +16,7 @@ import (
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
@@ -78,7 +80,10 @@ func (o *Operation) recoveryRun(ctx context.Context, stored *pki.Secrets) (*Run,
 		}
 		return nil, err
 	}
-	if keys := &run.Salvage.Keys; stored != nil {
+	if keys := &run.Salvage.Keys; stored != nil && keys.Turns == stored.Turns() && o.missedRestore(run.Salvage.Identity) {
+		run.Question, run.Notes = "Record the hosts' etcd cluster in the state?", []string{"the state is from before a restore; its keys stay unchanged"}
+		return &run, nil
+	} else if stored != nil {
 		if keys.ClusterUID != stored.ClusterUID() || keys.Turns <= stored.Turns() {
 			return nil, errors.New("no host has newer keys of that cluster")
 		}
@@ -89,6 +94,13 @@ func (o *Operation) recoveryRun(ctx context.Context, stored *pki.Secrets) (*Run,
 	run.Notes = append(run.Salvage.Notes, "further runs switch to any new etcd and front-proxy CAs, and restart the control plane again",
 		string(remedy.Textf("afterwards, take a backup: clusterctl etcd backup %s", o.Spec.Path)))
 	return &run, nil
+}
+
+// missedRestore reports whether a control plane names an etcd cluster of which the state knows nothing.
+func (o *Operation) missedRestore(seen linux.IdentityFile) bool {
+	id, _, err := o.State.Identity()
+	_, removed := inventory.Inventory{Hosts: id.Uncleaned}.Get(seen.Host)
+	return err == nil && id.ClusterUID == seen.UID && id.EtcdClusterID != seen.EtcdClusterID && id.Restore == nil && !removed
 }
 
 // repeatsUnfinishedRun reports whether the last run was of the same command, and did not succeed.

@@ -176,7 +176,7 @@ func TestIdentity(t *testing.T) {
 		{"another etcd cluster", func(in *Input) {
 			as("w1", ours)(in)
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
-		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches the etcd data on the host")},
+		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches the etcd data on the host; if there is none, update this one from the hosts: clusterctl state recover ")},
 		{"an etcd cluster that never started", with(func(id *linux.IdentityFile) { id.EtcdClusterID = "def" }), nil},
 		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if you are sure that w1 belongs to this cluster", "uid-1")},
 		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if you are sure that w1 belongs")},

@@ -48,7 +48,7 @@ func identity(m machine) []Finding {
 		if m.in.hasRecordedEtcd() {
 			return otherEtcdData(m)
 		}
-		return failure("restore the state directory that matches the etcd data on the host; nothing was changed",
+		return failure(remedy.Textf("restore the state directory that matches the etcd data on the host; if there is none, update this one from the hosts: clusterctl state recover %s", m.in.Spec.Path),
 			"the host holds data of etcd cluster %s, but the cluster state records etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
