@@ -28,21 +28,14 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
-	"clusterctl/e2e/suite/resume"
 	"clusterctl/pki"
 )
 
-// TestDamageOfAGrownCluster runs each control-plane case on a cluster that grew from one member to three. The seed selects the members.
+// TestDamageOfAGrownCluster has the case that needs a single founder. Generated histories damage grown clusters in other ways.
 func TestDamageOfAGrownCluster(t *testing.T) {
 	s := foundSite(t, "e2e-grown", harness.KubernetesVersion, 1, 1)
 	s.grow(t)
-	scenarios := []harness.Scenario{s.scenario(secondEtcd, "OnTheFounder", s.planes[0])}
-	seed, _ := resume.Seeds(t)
-	for i, d := range controlPlaneDamage {
-		member := (int(seed) + i) % len(s.planes)
-		scenarios = append(scenarios, s.scenario(d, []string{"OnTheFounder", "OnTheMiddleMember", "OnTheLastMember"}[member], s.planes[member]))
-	}
-	s.Run(t, scenarios)
+	s.Run(t, []harness.Scenario{s.scenario(secondEtcd, "OnTheFounder", s.planes[0])})
 }
 
 // TestDamageOfAClusterWithThreeFounders runs the whole catalogue.

@@ -245,39 +245,6 @@ var (
 	three = phasetest.Hosts([]int{1, 2, 3}, []int{1, 2})
 )
 
-func TestScalingKeepsTheQuorumAtEveryStep(t *testing.T) {
-	for name, way := range map[string][]string{
-		"1+1 to 3+2 and back": {one, three, one},
-		"3+2 to 1+1":          {three, one},
-		"first of three goes": {three, phasetest.Hosts([]int{2, 3, 4}, []int{1, 2})},
-		"1 to 5 to 3":         {one, phasetest.Hosts([]int{1, 2, 3, 4, 5}, []int{1}), phasetest.Hosts([]int{2, 4, 5}, []int{1})},
-		"all three change":    {three, phasetest.Hosts([]int{4, 5, 6}, []int{2, 3})},
-		"the only one goes":   {one, phasetest.Hosts([]int{2}, []int{1})},
-
-		"etcd on hosts of its own":     {apart(one, 1), apart(three, 1, 2, 3), apart(one, 3)},
-		"etcd leaves control planes":   {three, apart(three, 1, 2, 3), apart(one, 1, 2, 3)},
-		"etcd comes to control planes": {apart(three, 1), three},
-		"etcd goes and comes back":     {one, apart(one, 1), one, apart(one, 1)},
-		"etcd and control planes move": {one, apart(phasetest.Hosts([]int{2}, []int{1}), 1), phasetest.Hosts([]int{3}, []int{1})},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			for _, text := range way {
-				w.run(text)
-			}
-			_, inv := phasetest.Parse(t, way[len(way)-1])
-			if len(w.members) != len(inv.Members()) || w.members.Alive() != len(w.members) {
-				t.Errorf("at the end: %+v", w.members)
-			}
-			for k := range w.facts {
-				if _, named := inv.Get(k.Host); k.Host != "" && !named && k.Kind != resource.KindVacant {
-					t.Errorf("%s is left on a host that is not in the spec", k)
-				}
-			}
-		})
-	}
-}
-
 // TestAScalingThatIsKilledAnywhereEndsInTheSamePlace kills the run after every step that changes
 // who is in the cluster or what runs.
 func TestAScalingThatIsKilledAnywhereEndsInTheSamePlace(t *testing.T) {

@@ -82,21 +82,29 @@ func Deploy(ctx context.Context, api kubernetes.Interface, namespace, image stri
 
 // addTenant creates a Deployment and a bound local volume.
 func (p *Player) addTenant() {
-	ctx, name := p.T.Context(), metav1.ObjectMeta{Name: "data"}
+	ctx := p.T.Context()
 	api, disconnect, err := Client(ctx, p.Console(Planes[0]))
 	p.must(err)
 	defer disconnect()
 	p.must(Deploy(ctx, api, "default", p.Image, 2))
+	p.must(BindVolume(ctx, api, volumeHost))
+	p.Pass(10 * time.Second)
+}
+
+// BindVolume creates a local volume and its claim, which are both named data.
+func BindVolume(ctx context.Context, api kubernetes.Interface, node string) error {
+	name := metav1.ObjectMeta{Name: "data"}
 	size, modes := corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}, []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
-	where := []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{volumeHost}}}}}
-	_, err = api.CoreV1().PersistentVolumes().Create(ctx, &corev1.PersistentVolume{ObjectMeta: name, Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound}, Spec: corev1.PersistentVolumeSpec{
+	where := []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: corev1.LabelHostname, Operator: corev1.NodeSelectorOpIn, Values: []string{node}}}}}
+	_, err := api.CoreV1().PersistentVolumes().Create(ctx, &corev1.PersistentVolume{ObjectMeta: name, Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeBound}, Spec: corev1.PersistentVolumeSpec{
 		Capacity: size, AccessModes: modes, ClaimRef: &corev1.ObjectReference{Namespace: "default", Name: name.Name},
 		PersistentVolumeSource: corev1.PersistentVolumeSource{Local: &corev1.LocalVolumeSource{Path: "/srv"}},
 		NodeAffinity:           &corev1.VolumeNodeAffinity{Required: &corev1.NodeSelector{NodeSelectorTerms: where}},
 	}}, metav1.CreateOptions{})
-	p.must(err)
+	if err != nil {
+		return err
+	}
 	_, err = api.CoreV1().PersistentVolumeClaims("default").Create(ctx, &corev1.PersistentVolumeClaim{ObjectMeta: name, Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound},
 		Spec: corev1.PersistentVolumeClaimSpec{AccessModes: modes, VolumeName: name.Name, Resources: corev1.VolumeResourceRequirements{Requests: size}}}, metav1.CreateOptions{})
-	p.must(err)
-	p.Pass(10 * time.Second)
+	return err
 }
