@@ -86,6 +86,9 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 				string(remedy.Textf("if that run has already reset the host, finish its installation instead: clusterctl up %s", o.Spec.Path)))
 		}
 	}
+	if c := v.Prepared.Cluster; c.Hosts[name].NodeReady && !c.DrainsBeforeReset(h) && (c.Replace.Reinstalls() || c.MachineToDelete() != "") {
+		v.Notes = append(v.Notes, name+" is not drained: its pods stop regardless of their PodDisruptionBudgets")
+	}
 	if p, ok := o.Provider.(provision.ReplacementChecker); ok && v.Prepared.Cluster.MachineToDelete() != "" {
 		notes, err := p.CheckReplacement(ctx, o.Spec, name)
 		if err != nil {

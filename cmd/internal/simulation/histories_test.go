@@ -89,6 +89,7 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 grow@35 upgrade",
 		"found:3 power-off:cp-3 shrink:cp-1=0 lose-disk:cp-1",
 		"found:1 grow@1 lose-state=0",
+		"found:1 remove:w-1=0 replace:w-2=0",
 		"found:1 restore=0 older-state",
 		"found:3 power-off:cp-2 lose-disk:cp-3 repair@7",
 		"found:1 lose-login:w-2 upgrade revoke:kubeconfig=0 heal up=0",
