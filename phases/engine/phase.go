@@ -163,6 +163,8 @@ func order(c *cluster.Model, w Wave, steps []plan.Step, limits plan.Limits) plan
 	})
 	if etcd {
 		last = []string{c.Etcd.Leader}
+	} else if w.Before != nil { // A working host may stop only after the others are repaired.
+		last = slices.DeleteFunc(c.Inventory.Names(), func(name string) bool { return !c.Hosts[name].NodeReady })
 	}
 	return plan.Order{
 		Limits:   limits,
