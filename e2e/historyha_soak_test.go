@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"clusterctl/e2e/harness"
 	"clusterctl/e2e/history"
 	"clusterctl/e2e/kill"
+	"clusterctl/e2e/load"
 	"clusterctl/e2e/suite/resume"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/sshhost"
@@ -29,6 +31,7 @@ type rackSite struct {
 	rack     *harness.Rack
 	machines inventory.Inventory
 	consoles map[string]host.Host
+	off      *sync.Map // by name
 }
 
 func (s rackSite) Address(name string) netip.Addr {
@@ -38,9 +41,25 @@ func (s rackSite) Address(name string) netip.Addr {
 
 func (s rackSite) Console(name string) host.Host { return s.consoles[name] }
 func (rackSite) Violations() []history.Violation { return nil }
-func (rackSite) Pass(d time.Duration)            { <-time.After(min(d, time.Minute)) }
+
+func (s rackSite) Pass(d time.Duration) {
+	<-time.After(min(d, time.Minute))
+	s.finishReboots(s.t.Context())
+}
+
+// finishReboots starts the machines whose containers have ended in a reboot.
+func (s rackSite) finishReboots(context.Context) {
+	for name := range s.consoles {
+		if _, off := s.off.Load(name); !off {
+			s.rack.Only(name).PowerOn(s.t, name)
+		}
+	}
+}
 
 func (s rackSite) Run(_ string, args []string, during *history.Interruption) history.Result {
+	if args[0] == "reboot" {
+		defer load.Every(s.t.Context(), 2*time.Second, s.finishReboots)()
+	}
 	if during == nil {
 		r := harness.Command{Args: args, Timeout: time.Hour}.Run(s.t)
 		return history.Result{Code: r.Code, Stdout: r.Stdout, Stderr: r.Stderr}
@@ -69,10 +88,12 @@ func (s rackSite) shell(name, script string) {
 func (s rackSite) Inflict(fault history.Fault, name string) {
 	switch fault {
 	case history.PowerOff:
+		s.off.Store(name, true)
 		_ = s.consoles[name].Close()
 		s.rack.PowerOff(s.t, name)
 	case history.PowerOn:
-		s.rack.PowerOn(s.t, name)
+		s.rack.Only(name).PowerOn(s.t, name)
+		s.off.Delete(name)
 		s.shell(name, "true")
 	case history.LoseDisk:
 		s.shell(name, "systemctl stop etcd; rm -rf /var/lib/etcd/*")
@@ -91,7 +112,7 @@ func (s rackSite) Inflict(fault history.Fault, name string) {
 
 func playOnRealHosts(t *testing.T, actions []string) (trace string) {
 	const name = "e2e-lives"
-	s := rackSite{t: t, rack: harness.NewRack(t, name+"-rack"), consoles: map[string]host.Host{}}
+	s := rackSite{t: t, off: &sync.Map{}, rack: harness.NewRack(t, name+"-rack"), consoles: map[string]host.Host{}}
 	s.rack.Layout.Spec.Workers = nil
 	s.machines = s.rack.Machines(t, slices.Concat(history.Planes, history.Workers)...)
 	for _, h := range s.machines.Hosts {
