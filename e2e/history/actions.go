@@ -85,7 +85,7 @@ func (p *Player) events(arg string) map[string]func() {
 		"lose-state": func() {
 			p.must(Copy(p.Dir+".lost", state))
 			p.must(os.RemoveAll(state))
-			if p.cli("state recover SPEC --yes").Code == 3 { // The operator has to find a copy.
+			if r := p.cli("state recover SPEC --yes"); r.Code == 3 && !strings.Contains(r.Stderr, "the state is saved") { // The operator has to find a copy.
 				p.must(Copy(state, p.Dir+".lost"))
 			}
 		},

@@ -7,8 +7,12 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"clusterctl/components/linux"
+	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/rotation"
@@ -39,7 +43,7 @@ func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error
 	resumes := stored != nil && (len(stored.LostAuthorities()) > 0 || o.repeatsUnfinishedRun())
 	switch run, err := o.recoveryRun(ctx, stored); {
 	case err == nil:
-		if result, err = o.Reconcile(ctx, *run); err != nil {
+		if result, err = o.applyRecovery(ctx, *run); err != nil {
 			return result, err
 		}
 	case stored == nil:
@@ -52,6 +56,26 @@ func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error
 	}
 	err = o.rotateTo(ctx, o.rotator(&result), rotation.Request{Materials: stored.LostAuthorities()})
 	return result, cmp.Or(err, o.saveKeys(ctx))
+}
+
+// applyRecovery only stores the state if etcd members have lost their data, because their repair needs a state.
+func (o *Operation) applyRecovery(ctx context.Context, run Run) (*Result, error) {
+	v, err := o.look(ctx, run, check.Plan)
+	if err != nil {
+		return nil, err
+	}
+	lostData := func(f finding.Finding) bool { return v.Prepared.Cluster.Hosts[f.Host].EtcdData == cluster.NoData }
+	if !slices.ContainsFunc(v.Refusals, lostData) || finding.Verdict(v.Findings) != nil {
+		return o.CarryOut(ctx, v)
+	}
+	if err := o.confirm(ctx, run, "etcd must be repaired first. Save the rebuilt state without changing any host?"); err != nil {
+		return nil, err
+	}
+	refused := v.Verdict()
+	v.Refusals, v.Planned = nil, nil
+	return o.carryOut(ctx, v, func(r *lockedRun, _ context.Context, v View, _ *screen) (*Result, error) {
+		return nil, cmp.Or(v.Prepared.Save(r.State), fmt.Errorf("the state is saved; run this command again after the repair; %w", refused))
+	})
 }
 
 // recoveryRun returns the run that stores the state and makes the hosts trust the new CAs. stored is nil if the state is lost.

@@ -89,6 +89,8 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 grow@35 upgrade",
 		"found:3 power-off:cp-3 shrink:cp-1=0 lose-disk:cp-1",
 		"found:1 grow@1 lose-state=0",
+		"found:3 rotate:etcd older-state lose-disk:cp-2",
+		"found:3 power-off:cp-2 shrink:cp-1 revoke:kubeconfig=0 heal grow=0",
 		"found:1 remove:w-1=0 replace:w-2=0",
 		"found:1 restore=0 older-state",
 		"found:3 power-off:cp-2 lose-disk:cp-3 repair@7",
