@@ -17,10 +17,6 @@ func (p *Player) act(action string) {
 	if do == nil {
 		do = p.events(arg)[name]
 	}
-	if do == nil {
-		p.T.Fatalf("unknown action %s", action)
-		return
-	}
 	do()
 }
 

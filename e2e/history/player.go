@@ -44,6 +44,7 @@ type settings struct {
 
 // Play fails the test with a message that starts with "invariant: " when one is broken.
 func (p *Player) Play(actions []string) {
+	p.must(Validate(actions))
 	p.faults = map[string]Fault{}
 	for _, action := range actions {
 		p.T.Logf("action %s", action)

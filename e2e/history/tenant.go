@@ -59,7 +59,7 @@ func credentials(ctx context.Context, h host.Host) (*tls.Config, error) {
 }
 
 func connect(ctx context.Context, h host.Host, config *tls.Config) (api kubernetes.Interface, disconnect func(), err error) {
-	transport := &http.Transport{DialContext: h.Dial, TLSClientConfig: config}
+	transport := &http.Transport{DialContext: h.Dial, TLSClientConfig: config, ForceAttemptHTTP2: true} // An HTTP/1 server's read deadlines race in bufconn.
 	if api, err = kubernetes.NewForConfig(&rest.Config{Host: "https://127.0.0.1:6443", Transport: transport, Timeout: 10 * time.Second, QPS: -1}); err == nil {
 		err = api.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
 	}

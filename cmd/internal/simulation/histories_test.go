@@ -51,13 +51,17 @@ func playWith(t *testing.T, binary string, actions []string) (broken, log string
 
 // TestHistories plays the seeds in the variable SEEDS, such as 1-1000.
 func TestHistories(t *testing.T) {
-	var first, last uint64
-	_, err := fmt.Sscanf(cmp.Or(os.Getenv("SEEDS"), "1-20"), "%d-%d", &first, &last)
-	must(t, err)
+	from, to, _ := strings.Cut(cmp.Or(os.Getenv("SEEDS"), "1-20"), "-")
+	first, badFirst := strconv.ParseUint(from, 10, 64)
+	last, badLast := strconv.ParseUint(cmp.Or(to, from), 10, 64)
+	if badFirst != nil || badLast != nil || first > last {
+		t.Fatal("SEEDS must be a number or FIRST-LAST, such as 1-100")
+	}
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			actions := history.Generate(seed, length)
+			t.Log(actions)
 			broken, log := play(t, actions)
 			if broken == "" {
 				return
@@ -103,5 +107,16 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 				t.Error(log)
 			}
 		})
+	}
+}
+
+func TestHistorySyntax(t *testing.T) {
+	for seed := range uint64(1000) {
+		must(t, history.Validate(history.Generate(seed, length)))
+	}
+	for _, actions := range []string{"grow", "found:3 backup", "found:3 replace:nosuch", "found:1 grow@x", "found:1 up@3:explode"} {
+		if history.Validate(strings.Fields(actions)) == nil {
+			t.Errorf("%q is accepted", actions)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"slices"
@@ -46,6 +47,7 @@ func must(t *testing.T, err error) {
 
 // simulate runs a test under a fake clock, and ends the process: the CLI leaves goroutines behind, as it may.
 func simulate(t *testing.T, machines []string, test func(*testing.T, *site)) {
+	runtime.GOMAXPROCS(1) // Goroutine order varies less.
 	dir := t.TempDir()
 	t.Setenv("HOME", dir)
 	t.Setenv("CLUSTERCTL_CACHE", dir)
