@@ -74,7 +74,7 @@ func (o *Operation) applyRecovery(ctx context.Context, run Run) (*Result, error)
 	refused := v.Verdict()
 	v.Refusals, v.Planned = nil, nil
 	return o.carryOut(ctx, v, func(r *lockedRun, _ context.Context, v View, _ *screen) (*Result, error) {
-		return nil, cmp.Or(v.Prepared.Save(r.State), fmt.Errorf("the state is saved; run this command again after the repair; %w", refused))
+		return nil, cmp.Or(v.Prepared.Save(r.State), fmt.Errorf("the state is saved, but its recovery is not finished; %w", refused))
 	})
 }
 
