@@ -65,17 +65,22 @@ func (o *Operation) applyRecovery(ctx context.Context, run Run) (*Result, error)
 		return nil, err
 	}
 	lostData := func(f finding.Finding) bool { return v.Prepared.Cluster.Hosts[f.Host].EtcdData == cluster.NoData }
-	if !slices.ContainsFunc(v.Refusals, lostData) || finding.Verdict(v.Findings) != nil {
-		return o.CarryOut(ctx, v)
+	do := (*lockedRun).up
+	if refused := v.Verdict(); slices.ContainsFunc(v.Refusals, lostData) && finding.Verdict(v.Findings) == nil {
+		v.Refusals, v.Planned, run.Question = nil, nil, "etcd must be repaired first. Save the rebuilt state without changing any host?"
+		do = func(r *lockedRun, _ context.Context, v View, _ *screen) (*Result, error) {
+			return nil, cmp.Or(v.Prepared.Save(r.State), fmt.Errorf("the state is saved, but its recovery is not finished; %w", refused))
+		}
 	}
-	if err := o.confirm(ctx, run, "etcd must be repaired first. Save the rebuilt state without changing any host?"); err != nil {
-		return nil, err
+	if !v.Changes() && v.Verdict() == nil { // carryOut prompts only for changes to hosts.
+		if err := o.Person.ShowPlan(v.Plan()); err != nil {
+			return nil, err
+		}
+		if err := o.confirm(ctx, run, run.Question); err != nil {
+			return nil, err
+		}
 	}
-	refused := v.Verdict()
-	v.Refusals, v.Planned = nil, nil
-	return o.carryOut(ctx, v, func(r *lockedRun, _ context.Context, v View, _ *screen) (*Result, error) {
-		return nil, cmp.Or(v.Prepared.Save(r.State), fmt.Errorf("the state is saved, but its recovery is not finished; %w", refused))
-	})
+	return o.carryOut(ctx, v, do)
 }
 
 // recoveryRun returns the run that stores the state and makes the hosts trust the new CAs. stored is nil if the state is lost.
