@@ -51,7 +51,7 @@ func (s rackSite) Pass(d time.Duration) {
 func (s rackSite) finishReboots(context.Context) {
 	for name := range s.consoles {
 		if _, off := s.off.Load(name); !off {
-			s.rack.Only(name).PowerOn(s.t, name)
+			s.rack.PowerOn(s.t, name)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func (s rackSite) Inflict(fault history.Fault, name string) {
 		_ = s.consoles[name].Close()
 		s.rack.PowerOff(s.t, name)
 	case history.PowerOn:
-		s.rack.Only(name).PowerOn(s.t, name)
+		s.rack.PowerOn(s.t, name)
 		s.off.Delete(name)
 		s.shell(name, "true")
 	case history.LoseDisk:

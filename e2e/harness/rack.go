@@ -110,14 +110,6 @@ func (r *Rack) PowerOn(t *testing.T, name string) {
 	}
 }
 
-// Only returns a rack that starts one of the control planes. PowerOn would also start all other machines that are off.
-func (r *Rack) Only(name string) *Rack {
-	one := *r
-	one.Options.Log = slog.New(slog.DiscardHandler)
-	one.Layout.Spec.ControlPlane.Hosts = slices.DeleteFunc(slices.Clone(r.Layout.Spec.ControlPlane.Hosts), func(h spec.Host) bool { return h.Name != name })
-	return &one
-}
-
 // Spec is a spec of the machines.
 func (r *Rack) Spec(name string, inv inventory.Inventory) string {
 	var planes, workers strings.Builder

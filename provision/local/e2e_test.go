@@ -221,6 +221,11 @@ func TestPowerCutKeepsTheDisk(t *testing.T) {
 	if out, err := try(t, inv.Hosts[1], "ping -c1 -W1 "+h.SSH.Address); err == nil {
 		t.Errorf("a stopped host still answers its neighbours: %s", out)
 	}
+	// Starting another host leaves this one off.
+	if err := errors.Join(p.Stop(t.Context(), s, inv.Hosts[1].Name), p.PowerOn(t.Context(), s, inv.Hosts[1].Name)); err != nil {
+		t.Fatal(err)
+	}
+	run(t, inv.Hosts[1], "true")
 	if changes, err := p.Preview(t.Context(), s); err != nil || !slices.Contains(changes, provision.Change{Verb: provision.Start, Kind: "host", Name: h.Name, Detail: h.SSH.Address}) {
 		t.Errorf("preview: %v %v", changes, err)
 	}

@@ -160,6 +160,10 @@ func presence(there bool) provision.Verb {
 // Ensure makes the hosts that are missing, starts those that are off, and returns when the sshd
 // of each answers; systemd may still be at work then. Hosts outlive this process.
 func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, to event.Sink) (inventory.Inventory, error) {
+	return p.ensure(ctx, s, to, func(inventory.Host) bool { return false })
+}
+
+func (p *Provider) ensure(ctx context.Context, s *spec.Cluster, to event.Sink, skip func(inventory.Host) bool) (inventory.Inventory, error) {
 	l, err := newLayout(s)
 	if err != nil {
 		return inventory.Inventory{}, err
@@ -197,7 +201,7 @@ func (p *Provider) Ensure(ctx context.Context, s *spec.Cluster, to event.Sink) (
 	if err := p.ensurePowerService(l, s.Spec.Provider.Local.PowerService()); err != nil {
 		return inventory.Inventory{}, err
 	}
-	if err := fanout.Each(ctx, parallel, l.hosts.Hosts, func(_ int, h inventory.Host) error { return mk.ensureHost(ctx, h) }); err != nil {
+	if err := fanout.Each(ctx, parallel, slices.DeleteFunc(slices.Clone(l.hosts.Hosts), skip), func(_ int, h inventory.Host) error { return mk.ensureHost(ctx, h) }); err != nil {
 		return inventory.Inventory{}, err
 	}
 	return p.Inventory(ctx, s)

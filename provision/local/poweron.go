@@ -5,6 +5,7 @@ import (
 
 	"clusterctl/provision"
 	"clusterctl/provision/event"
+	"clusterctl/provision/inventory"
 	"clusterctl/provision/spec"
 )
 
@@ -19,6 +20,6 @@ func (p *Provider) PowerOn(ctx context.Context, s *spec.Cluster, host string) er
 	if verb, err := p.verb(ctx, l, host); err != nil || verb != provision.Start {
 		return err
 	}
-	_, err = p.Ensure(ctx, s, event.Discard)
+	_, err = p.ensure(ctx, s, event.Discard, func(h inventory.Host) bool { return h.Name != host })
 	return err
 }
