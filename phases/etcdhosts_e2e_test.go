@@ -33,6 +33,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/bundle"
+	"clusterctl/components/etcd"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
@@ -430,4 +431,11 @@ func (l *link) set(f fault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.breaks, l.broken = f, false
+}
+
+// consumeSeeds adds the facts that the probe reports for a member with data.
+func consumeSeeds(facts resource.Facts, name string) {
+	for _, seed := range []string{"/etc/kubernetes/etcd-start.env", etcd.PermitPath} {
+		facts[resource.Key{Host: name, Kind: resource.KindSeed, Name: seed}] = resource.Consumed(components.EtcdMemberDir + "/wal")
+	}
 }

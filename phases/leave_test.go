@@ -116,16 +116,17 @@ func TestANodeOfARemovedHostIsEvacuatedWhileThereIsAnotherWorker(t *testing.T) {
 		"a control plane":    {three, phasetest.Hosts([]int{2, 3, 4}, []int{1, 2}), []string{"cp-1"}},
 		"the only one moves": {one, phasetest.Hosts([]int{1}, []int{2}), []string{"worker-1"}},
 	} {
-		w := newWorld(t)
-		w.run(c.from)
-		cluster, _ := w.look(c.to)
-		if got := check.Evacuated(phasetest.PlanOf(t, cluster, phases.Up(), w.facts)); !slices.Equal(got, c.want) {
+		before := phasetest.ClusterOf(t, c.from, phasetest.NewSecrets(t))
+		m, facts := phasetest.ClusterOf(t, c.to, before.Secrets), phasetest.Installed(t, before)
+		m.Before, m.Leaving = before.Inventory, cluster.Leavers(m.Inventory, before.Inventory.Hosts)
+		m = phasetest.Resolve(t, m, cluster.Snapshot{Facts: facts})
+		if got := check.Evacuated(phasetest.PlanOf(t, m, phases.Up(), facts)); !slices.Equal(got, c.want) {
 			t.Errorf("%s: nodes %v, want %v", name, got, c.want)
 		}
 		for _, node := range c.want {
-			w.facts[resource.NoPods{Node: node}.Key()] = resource.Gone() // or its kubelet is dead
+			facts[resource.NoPods{Node: node}.Key()] = resource.Gone() // or its kubelet is dead
 		}
-		planned := phasetest.PlanOf(t, cluster, phases.Up(), w.facts)
+		planned := phasetest.PlanOf(t, m, phases.Up(), facts)
 		if nodes, emptied := check.Evacuated(planned), check.Emptied(planned); len(nodes) > 0 || !slices.Equal(emptied, c.want) {
 			t.Errorf("%s, without a kubelet: drained %v, emptied %v, want %v", name, nodes, emptied, c.want)
 		}

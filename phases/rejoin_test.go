@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"clusterctl/components"
 	"clusterctl/components/etcd"
 	"clusterctl/components/resource"
 	"clusterctl/phases"
@@ -16,30 +15,6 @@ import (
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/plan"
 )
-
-func TestReplacedMemberStartsWithTheCurrentMemberList(t *testing.T) {
-	three := phasetest.SSHSpec("v1.37.3", 3, 0, "")
-	for _, founders := range []int{1, 3} {
-		w := newWorld(t)
-		w.run(phasetest.SSHSpec("v1.37.3", founders, 0, ""))
-		w.run(three)
-		for _, name := range []string{"cp-1", "cp-2", "cp-3"} {
-			_, steps := w.clone().look(three, func(c *cluster.Model) { c.Replace = cluster.Replacement{Host: name, Force: true} })
-			var seeds []resource.File
-			for _, s := range steps {
-				if seed, ok := s.Want.(resource.Seed); ok {
-					seeds = append(seeds, seed.File)
-				}
-			}
-			if len(seeds) != 2 || seeds[1].Path != etcd.PermitPath {
-				t.Fatalf("%d founders, %s: steps %q", founders, name, describe(steps))
-			}
-			if list := string(seeds[0].Content); !strings.Contains(list, "STATE=existing") || strings.Count(list, "https://") != 3 {
-				t.Errorf("%d founders, %s starts with:\n%s", founders, name, list)
-			}
-		}
-	}
-}
 
 func TestStartGuardIsAddedWithoutARestart(t *testing.T) {
 	c := phasetest.ClusterOf(t, phasetest.SSHSpec("v1.37.3", 1, 0, ""), phasetest.NewSecrets(t))
@@ -78,12 +53,5 @@ func TestNewMemberWithAnotherMemberListIsStoppedAtOnce(t *testing.T) {
 	})
 	if !slices.Contains(s.Log, "done cp-2 stop etcd.service") || len(members.Members) != 1 {
 		t.Errorf("steps %q, members %+v", s.Log, members.Members)
-	}
-}
-
-// consumeSeeds adds the facts that the probe reports for a member with data.
-func consumeSeeds(facts resource.Facts, name string) {
-	for _, seed := range []string{"/etc/kubernetes/etcd-start.env", etcd.PermitPath} {
-		facts[resource.Key{Host: name, Kind: resource.KindSeed, Name: seed}] = resource.Consumed(components.EtcdMemberDir + "/wal")
 	}
 }

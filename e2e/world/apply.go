@@ -13,9 +13,13 @@ import (
 
 var imageDigest = regexp.MustCompile(`sha256:[0-9a-f]{64}`)
 
+func operands(line string) []string {
+	return append(strings.FieldsFunc(line, func(r rune) bool { return r == '\t' || r == '\n' }), "", "", "", "")
+}
+
 func (c *command) apply() error {
 	for i, line := range c.lines() {
-		f := append(strings.FieldsFunc(line, func(r rune) bool { return r == '\t' }), "", "", "", "")
+		f := operands(line)
 		if f[0] == "installed" { // It only caches a checksum, which needs no lock.
 			if have := c.files[f[1]]; have != nil {
 				c.write(stateDir+"artifacts/"+f[3], fmt.Sprintln(f[1], f[2], len(have.text), seconds(have.written), seconds(have.written), c.bootID))
@@ -69,6 +73,8 @@ func (m *machine) operate(verb, name string, args []string) error {
 		return m.operateUnit(verb, name, args[0], args[1])
 	case "former", "keep", "restore", "forget", "undo-starts", "undo-rest":
 		m.operateRollback(verb, name, args[0])
+	case "save":
+		m.saveOriginal(name, args[0], args[1], args[2])
 	case "aside":
 		m.stop(etcd)
 		m.rename(name, name+"."+timestamp())

@@ -67,7 +67,7 @@ func (c *command) readers() map[string]func() {
 		}
 	}
 	return map[string]func(){
-		"true": nothing, "busy": nothing, "offsite": nothing, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "flannel-state": nothing,
+		"true": nothing, "busy": nothing, "offsite": nothing, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing,
 		"probe": c.probe, "starts": c.starts, "versions": c.versions, "certificates": c.certificates, "backups": c.listBackups,
 		"cat":          func() { each(c.args, "%s") },
 		"authorities":  func() { each(c.args[:1], "%s") },
@@ -89,7 +89,8 @@ func (c *command) readers() map[string]func() {
 func (c *command) actions() map[string]func() error {
 	data := c.memberIn(memberDir)
 	return map[string]func() error{
-		"apply": c.apply, "clusterctl-lock": c.holdLock, "clusterctl-boot": c.reboot, "listen": c.listen, "relay": c.relay, "sandbox": c.sandbox,
+		"apply": c.apply, "clusterctl-lock": c.holdLock, "clusterctl-boot": c.reboot, "listen": c.listen, "relay": c.relay, "sandbox": c.sandbox, "trial": c.trial,
+		"test":      func() error { return exitUnless(c.files[c.args[len(c.args)-1]] == nil == (c.args[0] == "!"), 1) },
 		"remove":    func() error { return c.change("remove the cluster", c.remove) },
 		"stop-etcd": func() error { return c.change("stop etcd", func() error { c.stop(etcd); return nil }) },
 		"systemctl": func() error { c.backUp(); return exitUnless(c.session.console, 1) },
@@ -200,7 +201,7 @@ func (c *command) sandbox() error {
 	} else {
 		c.printf("1 %s", c.podNet.Next())
 	}
-	return exitUnless(c.running("containerd.service") != nil, 1)
+	return exitUnless(c.running("containerd.service") != nil && !c.podsFail, 1)
 }
 
 func (c *command) reboot() error {

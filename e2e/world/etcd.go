@@ -114,6 +114,16 @@ func (etcdServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (*pb.Me
 	})
 }
 
+func (etcdServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
+	return reconfigure[pb.MemberUpdateResponse](ctx, func(db *database, _ []uint64) error {
+		if slices.ContainsFunc(db.peers, func(p peer) bool { return p.id != r.ID && p.url == r.PeerURLs[0] }) {
+			return rpctypes.ErrGRPCPeerURLExist
+		}
+		db.peer(r.ID).url = r.PeerURLs[0]
+		return nil
+	})
+}
+
 func (etcdServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
 	return reconfigure[pb.MemberPromoteResponse](ctx, func(db *database, connected []uint64) error {
 		if db.peer(r.ID) == nil || !slices.Contains(connected, r.ID) {

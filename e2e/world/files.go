@@ -46,6 +46,7 @@ type machine struct {
 	bootID              string
 	bootAt              time.Time // set during a reboot
 	lockedOut, isolated bool
+	podsFail            bool // no new pod starts
 	lock                *lock
 }
 

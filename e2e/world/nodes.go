@@ -109,13 +109,14 @@ func (db *database) runPods(connected map[string]*machine) {
 	}) {
 		if m := connected[p.Spec.NodeName]; p.DeletionTimestamp != nil {
 			db.remove("pods", p)
-		} else if time.Since(p.CreationTimestamp.Time) >= podStartTime {
+		} else if time.Since(p.CreationTimestamp.Time) >= podStartTime && !m.podsFail {
 			started := *p
 			started.Status = corev1.PodStatus{
 				Phase: corev1.PodRunning, PodIP: m.podNet.Next().String(), Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
 				ContainerStatuses: []corev1.ContainerStatus{{ContainerID: m.bootID, Ready: true, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}}}},
 			}
 			db.put("pods", &started)
+			m.mountCA(db, p)
 		}
 	}
 }
@@ -149,12 +150,24 @@ func (db *database) watchNodes() {
 	}
 }
 
-const caConfigMap = "kube-root-ca.crt"
+const (
+	caConfigMap = "kube-root-ca.crt"
+	podCAs      = "/run/pods/"
+)
 
 func (db *database) publishCA(ca string) {
 	for namespace := range db.in("namespaces", "") {
 		if have := get[*corev1.ConfigMap](db, "configmaps", namespace, caConfigMap); have == nil || have.Data["ca.crt"] != ca {
-			db.put("configmaps", &corev1.ConfigMap{ObjectMeta: named(namespace, caConfigMap), Data: map[string]string{"ca.crt": ca}})
+			meta := named(namespace, caConfigMap)
+			meta.ManagedFields = []metav1.ManagedFieldsEntry{{Time: new(metav1.Now())}}
+			db.put("configmaps", &corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"ca.crt": ca}})
 		}
+	}
+}
+
+// mountCA records the CAs of a tenant's pod, which reads them only when it starts.
+func (m *machine) mountCA(db *database, p *corev1.Pod) {
+	if ca := get[*corev1.ConfigMap](db, "configmaps", p.Namespace, caConfigMap); ca != nil && p.Namespace == "default" {
+		m.write(podCAs+p.Name, ca.Data["ca.crt"])
 	}
 }

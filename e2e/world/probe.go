@@ -35,6 +35,7 @@ func (c *command) probe() {
 	}
 	c.section("sum")
 	c.checksums(asked["file"])
+	c.probeSettings()
 	c.section("tree")
 	for _, dir := range asked["tree"] {
 		if len(c.below(dir)) > 0 {
@@ -49,7 +50,7 @@ func (c *command) probe() {
 	}
 	c.grep(slices.Concat(c.below("/proc/sys"), c.below(stateDir+"units"), c.below(stateDir+"reloads"), c.below(stateDir+"artifacts"))...)
 	c.grep(stateDir+"installed", stateDir+"identity.json", "/etc/kubernetes/pki/ca.crt", unitDir+apiServer, unitDir+manager, unitDir+"clusterctl-policies.service")
-	c.printf("/proc/sys/kernel/random/boot_id:%s\n/proc/sys/kernel/hostname:%s\n/etc/machine-id:%x\n@\timage", c.bootID, c.name, c.address.As16())
+	c.printf("/proc/sys/kernel/random/boot_id:%s\n/proc/sys/kernel/hostname:%s\n/etc/machine-id:%x\n@\timage", c.bootID, c.name, c.podNet.As16())
 	for name, digest := range c.images {
 		if c.unitNamed("containerd.service").process != nil {
 			c.printf("%s manifest %s", name, digest)

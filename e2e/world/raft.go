@@ -80,6 +80,9 @@ func (db *database) voters() (n int) {
 }
 
 func (p *process) startEtcd() error {
+	if !p.isAt(p.flag("listen-peer-urls")) {
+		return errors.New("bind: cannot assign requested address")
+	}
 	if p.member = p.memberIn(memberDir); p.member != nil {
 		return nil
 	}
@@ -158,9 +161,17 @@ func (w *World) all(name string) (out []*process) {
 func (p *process) peers() []*process {
 	return slices.DeleteFunc(p.all(etcd), func(o *process) bool {
 		alone := o.member.db != p.member.db && len(o.member.db.peers) == 1 // It accepts no message from a member that it does not know.
-		return o != p && (alone || o.member.db.id != p.member.db.id || !p.reaches(o.machine) || !p.mayUse(o))
+		return o != p && (alone || o.member.db.id != p.member.db.id || !p.reaches(o.machine) || !p.mayUse(o) || p.misdials(o) && o.misdials(p))
 	})
 }
+
+// misdials reports whether the member list has an outdated address of a peer. One direction suffices for a connection.
+func (p *process) misdials(o *process) bool {
+	entry := p.member.db.peer(o.member.id)
+	return entry != nil && !o.isAt(entry.url)
+}
+
+func (m *machine) isAt(url string) bool { return strings.Contains(url, "/"+m.address.String()+":") }
 
 // settle elects leaders, replicates their data, and connects the API servers.
 func (w *World) settle() {

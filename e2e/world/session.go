@@ -21,7 +21,7 @@ import (
 type Session struct {
 	*World
 	// Before is called before each change of a host, of etcd's members or of an API object. It may be nil.
-	Before func()
+	Before func(host, change string)
 	// Cut ends all connections, as the death of the process does.
 	Cut func()
 
@@ -64,7 +64,7 @@ func (s *Session) change(m *machine, what string, do func() error) error {
 		return do()
 	}
 	if s.Before != nil {
-		s.outside(s.Before)
+		s.outside(func() { s.Before(m.name, what) })
 	}
 	if err := (shell{m, s}).reachable(); err != nil {
 		return err
@@ -105,6 +105,9 @@ func (h shell) reachable() error {
 
 // change requires that the run has the cluster lock to itself.
 func (h shell) change(what string, do func() error) error {
+	if h.session.console {
+		return do()
+	}
 	return h.session.change(h.machine, what, func() error {
 		if !h.session.holdsLock() || h.changer != h.session && h.changer.holdsLock() {
 			h.violations = append(h.violations, history.Violation{Text: fmt.Sprintf("a run changes a host without the lock: %.80s on %s", what, h.name)})

@@ -144,7 +144,11 @@ func (p *process) initialize() error {
 		return p.startEtcd()
 	case apiServer:
 		return p.startAPIServer()
-	case kubelet, manager:
+	case kubelet:
+		p.name = cmp.Or(p.flag("hostname-override"), p.name)
+		p.byName[p.name] = p.machine
+		return p.readKubeconfig()
+	case manager:
 		return p.readKubeconfig()
 	}
 	return nil

@@ -52,6 +52,11 @@ func (w *World) vitals() map[vital]bool {
 				out[vital{"the trust between " + m.name + " and " + server.name, history.AnnouncesRestore}] = p.mayUse(server)
 			}
 		}
+		for _, p := range list(server.storage, "pods", "default", podReady) {
+			if m := w.byName[p.Spec.NodeName]; !m.isolated && m.files[podCAs+p.Name] != nil && server.storage.hasPeer(server.name) {
+				out[vital{"the trust of a pod: " + p.Name + " in " + server.name, history.AnnouncesRestore}] = w.trusts(m.files[podCAs+p.Name], server.now("tls-cert-file"))
+			}
+		}
 	}
 	out[vital{"the version skew", history.AnnouncesRestore}] = w.skewHolds(newest)
 	for _, b := range list[*policyv1.PodDisruptionBudget](newest, "poddisruptionbudgets", "default", nil) {

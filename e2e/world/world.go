@@ -78,6 +78,23 @@ func (w *World) Add(name string) netip.Addr {
 	return m.address
 }
 
+// Move reboots a machine with another address.
+func (w *World) Move(name string, to netip.Addr) {
+	defer w.enter()()
+	m := w.byName[name]
+	if m.halt(); w.byAddress[m.address] == m {
+		delete(w.byAddress, m.address)
+	}
+	m.address, w.byAddress[to] = to, m
+	m.boot()
+}
+
+// FailPods sets whether new pods fail to start on a machine. Its node stays Ready.
+func (w *World) FailPods(name string, fail bool) {
+	defer w.enter()()
+	w.byName[name].podsFail = fail
+}
+
 // cpuTime is that of the whole process. On one CPU, nothing else runs while the lock is held.
 func cpuTime() time.Duration {
 	var now unix.Timespec

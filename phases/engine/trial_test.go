@@ -138,3 +138,13 @@ func TestProofRollsBackTheFirstNodeOfAnUpdate(t *testing.T) {
 		t.Errorf("the next host got %v", paths)
 	}
 }
+
+func TestTrialOnAnotherHostBlocksADisruption(t *testing.T) {
+	s := phasetest.NewStage(t)
+	s.Env.Tester = phasetest.Tester(func(string) error { return nil })
+	planned := phasetest.PlanOf(t, s.Env.Cluster, []engine.Phase{phasetest.Phase("kubelet", nil, "worker-1")}, phasetest.Running("kubelet", "worker-1"))
+	s.Env.Cluster.Hosts = map[string]cluster.HostStatus{"worker-2": {OnTrial: true}}
+	if err := s.Run(t.Context(), planned); err == nil || !strings.Contains(err.Error(), "on trial on worker-2") || len(s.Fakes["worker-1"].Paths()) > 0 {
+		t.Errorf("error %v, files %q", err, s.Fakes["worker-1"].Paths())
+	}
+}

@@ -1,71 +1,18 @@
 package simulation
 
 import (
-	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
-	"slices"
+	"regexp"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 
-	"clusterctl/components"
 	"clusterctl/e2e/history"
-	"clusterctl/provision/host"
 )
-
-// layOut writes a spec with these hosts, whose names begin with their roles. It allows the removal of all others.
-func (s *site) layOut(layout string) {
-	hosts, etcd, removed := map[string]string{}, "", ""
-	for name := range strings.FieldsSeq(layout) {
-		if !s.addresses[name].IsValid() {
-			s.addresses[name] = s.Add(name)
-		}
-		role, _, _ := strings.Cut(name, "-")
-		hosts[role] += fmt.Sprintf("{name: %s, address: %s}, ", name, s.Address(name))
-	}
-	for name := range s.addresses {
-		if !strings.Contains(layout, name) {
-			removed += name + ", "
-		}
-	}
-	if hosts["etcd"] != "" {
-		etcd = "etcd: {hosts: [" + hosts["etcd"] + "]},"
-	}
-	must(s.t, os.WriteFile(filepath.Join(s.dir, "cluster.yaml"), fmt.Appendf(nil, `{apiVersion: clusterctl/v1alpha1, kind: Cluster, metadata: {name: sim},
- spec: {kubernetes: {version: %s}, provider: {ssh: {%s}}, addons: {metrics: none}, allowRemove: [%s], %s controlPlane: {hosts: [%s]}, workers: [{name: default, hosts: [%s]}]}}`,
-		versions[0], s.login, removed, etcd, hosts["cp"], hosts["w"]), 0o600))
-}
-
-// exits runs a command on the spec, and requires its exit code and the invariants.
-func (s *site) exits(code int, command string) history.Result {
-	s.t.Helper()
-	r := s.Run(s.dir, append(strings.Fields(command), filepath.Join(s.dir, "cluster.yaml")), nil)
-	broken := slices.DeleteFunc(s.Violations(), func(v history.Violation) bool { return v.Unless != nil && v.Unless.MatchString(r.Stderr) })
-	if r.Code != code || len(broken) > 0 {
-		s.t.Fatalf("%s: exit code %d, violations %v:\n%s", command, r.Code, broken, r.Stderr[max(len(r.Stderr)-1500, 0):])
-	}
-	return r
-}
-
-func (s *site) api(plane string) kubernetes.Interface {
-	api, _, err := history.Client(s.t.Context(), s.Console(plane))
-	must(s.t, err)
-	return api
-}
-
-func (s *site) requireInstalledOnly(layout string) {
-	for name := range s.addresses {
-		identity, err := s.Console(name).Run(s.t.Context(), host.Cmd{Args: []string{"cat", components.IdentityPath}})
-		if must(s.t, err); len(identity.Stdout) > 0 != strings.Contains(layout, name) {
-			s.t.Errorf("%s: %s has the identity %q", layout, name, identity.Stdout)
-		}
-	}
-}
 
 // TestMembershipChangesKeepTheQuorumAndTheData covers the layouts that generated histories lack.
 func TestMembershipChangesKeepTheQuorumAndTheData(t *testing.T) {
@@ -79,16 +26,13 @@ func TestMembershipChangesKeepTheQuorumAndTheData(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			scenario(t, func(t *testing.T, s *site) {
 				for i, layout := range layouts {
-					s.layOut(layout + " w-1")
-					s.exits(0, "up --yes")
-					s.exits(0, "plan --detailed-exitcode")
+					s.reach(layout + " w-1")
 					s.requireInstalledOnly(layout + " w-1")
-					var status struct{ Members []struct{ Name string } }
-					must(t, json.Unmarshal([]byte(s.exits(0, "etcd status -o json").Stdout), &status))
+					s.requireMembers(layout[max(strings.Index(layout, "etcd"), 0):])
 					secrets := s.api(strings.Fields(layout)[0]).CoreV1().Secrets("default")
 					kept, err := secrets.List(t.Context(), metav1.ListOptions{})
-					if must(t, err); len(kept.Items) != i || len(status.Members) != len(strings.Fields(layout[max(strings.Index(layout, "etcd"), 0):])) {
-						t.Errorf("%s: %d of %d Secrets, members %v", layout, len(kept.Items), i, status.Members)
+					if must(t, err); len(kept.Items) != i {
+						t.Errorf("%s: %d of %d Secrets", layout, len(kept.Items), i)
 					}
 					_, err = secrets.Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{GenerateName: "kept"}}, metav1.CreateOptions{})
 					must(t, err)
@@ -104,9 +48,7 @@ func TestSwapOfTheOnlyControlPlaneReadsTheOutgoingAPI(t *testing.T) {
 		s.exits(0, "up --yes")
 		must(t, history.BindVolume(t.Context(), s.api("cp-1"), "cp-1"))
 		s.layOut("cp-2 w-1")
-		if r := s.exits(1, "plan"); !strings.Contains(r.Stdout+r.Stderr, "the data of PVC default/data exists only on this host") {
-			t.Error(r)
-		}
+		s.exits(1, "plan", "the data of PVC default/data exists only on this host")
 		must(t, s.api("cp-1").CoreV1().PersistentVolumes().Delete(t.Context(), "data", metav1.DeleteOptions{}))
 		if r := s.exits(2, "plan --detailed-exitcode"); strings.Contains(r.Stdout+r.Stderr, "cannot check") {
 			t.Error(r)
@@ -116,5 +58,119 @@ func TestSwapOfTheOnlyControlPlaneReadsTheOutgoingAPI(t *testing.T) {
 		}
 		_, err := s.api("cp-2").CoreV1().PersistentVolumeClaims("default").Get(t.Context(), "data", metav1.GetOptions{})
 		must(t, err)
+	})
+}
+
+const three = "cp-1 cp-2 cp-3"
+
+var membershipChange = regexp.MustCompile(`Member(Add|Promote|Remove).*|.*(etcd\.service|etcd-start|: aside |remove the cluster)|DELETE /api/v1/nodes.*`)
+
+// killThroughout kills a command after each change to etcd or to the list of hosts, and repeats it until it succeeds.
+func (s *site) killThroughout(command string) {
+	s.t.Helper()
+	var mu sync.Mutex
+	seen := map[string]bool{}
+	for kills := 0; ; kills++ {
+		kill, steps := &history.Interruption{}, 0
+		s.watch = func(change string) {
+			mu.Lock()
+			defer mu.Unlock()
+			key := membershipChange.FindString(change)
+			if steps++; kill.After == 0 && key != "" && !seen[key] {
+				kill.After, seen[key] = steps+1, true
+			}
+		}
+		if r := s.run(command, kill); r.Code == 0 && kills > 0 {
+			break
+		} else if r.Code != history.Killed {
+			s.t.Fatalf("%s: exit code %d after the kills %v:\n%s", command, r.Code, seen, tail(r))
+		}
+	}
+	s.watch = nil
+	s.exits(0, "plan --detailed-exitcode")
+}
+
+func TestMembershipChangesResumeAfterKills(t *testing.T) {
+	for name, c := range map[string]struct{ from, to, members string }{
+		"Growth":   {"cp-1 w-1", three + " w-1 w-2", three},
+		"Rename":   {three, "cp-9 cp-2 cp-3", "cp-2 cp-3 cp-9"},
+		"Exchange": {three + " w-1 w-2", "cp-2 cp-3 cp-4 w-2", "cp-2 cp-3 cp-4"},
+		"EtcdHost": {three, three + " etcd-1", "etcd-1"},
+		"Stacking": {three + " etcd-1", "cp-2", "cp-2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, func(_ *testing.T, s *site) {
+				s.reach(c.from)
+				s.addresses["cp-9"] = s.Address("cp-1")
+				s.layOut(c.to)
+				s.killThroughout("up --yes")
+				s.requireMembers(c.members)
+				delete(s.addresses, map[bool]string{true: "cp-1", false: "cp-9"}[name == "Rename"])
+				s.requireInstalledOnly(c.to)
+			})
+		})
+	}
+}
+
+func TestReplacementOfALostMemberResumesAfterKills(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1")
+		s.exits(3, "replace SPEC cp-1 --force --yes", "first add more hosts that run etcd to the spec, then run: clusterctl up cluster.yaml")
+		s.reach(three)
+		s.Inflict(history.LoseDisk, "cp-1")
+		s.Pass(time.Minute)
+		s.exits(3, "up --yes", "replace the host: clusterctl replace cluster.yaml cp-1")
+		s.killThroughout("replace SPEC cp-1 --force --yes")
+		s.requireMembers(three)
+	})
+}
+
+func TestGrowthRestartsOnlyTheAPIServerAndUpdatesBalancersFirst(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		changes := s.record(`^(cp|w)-1: (restart .*service|write /etc/kubernetes/balancer.json)`)
+		s.reach(three + " w-1")
+		if len(*changes) != 3 || (*changes)[2] != "cp-1: restart kube-apiserver.service" || strings.Count(fmt.Sprint(changes), "balancer.json") != 2 {
+			t.Errorf("changes %q", *changes)
+		}
+	})
+}
+
+func TestGrowthDuringAnUpgradeKeepsTheVersionSkew(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		s.version = versions[1]
+		s.reach(three + " w-1 w-2")
+		s.requireMembers(three)
+	})
+}
+
+func TestRemovalPlanSaysWhatHappensToEtcdData(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach(three + " w-1 w-2")
+		s.layOut("cp-2 cp-3 cp-4 w-2")
+		s.exits(0, "plan -o json", `"Kubernetes components and pods on cp-1, keeping its etcd data"`, `"Kubernetes components and pods on w-1"`)
+		s.exits(0, "plan -o json --purge", `"Kubernetes components, pods and etcd data on cp-1"`, `"Kubernetes components and pods on w-1"`)
+	})
+}
+
+func TestMembershipChangesWithFailedMembers(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach(three)
+		s.Inflict(history.LoseDisk, "cp-3")
+		s.Pass(time.Minute)
+		s.exits(3, "replace SPEC cp-2 --force --yes", "repair or replace the etcd members that do not respond first")
+		s.layOut("cp-3")
+		s.exits(3, "up --yes", "keep this host in the spec until enough other etcd members are healthy")
+		s.reach("cp-1 cp-2 cp-4") // etcd accepts cp-4 only after the removal of cp-3.
+		s.requireMembers("cp-1 cp-2 cp-4")
+
+		s.Inflict(history.LoseDisk, "cp-2")
+		s.Inflict(history.LoseDisk, "cp-4")
+		s.Pass(time.Minute)
+		const advice = "start etcd.service on every other host where it is stopped, then retry; if etcd still has no quorum, remove any lost hosts from the spec and restore the newest data: clusterctl etcd restore cluster.yaml --from members; for other options, see docs/guides/disaster-recovery.md"
+		s.exits(3, "replace SPEC cp-2 --force --yes", advice)
+		s.layOut("cp-1")
+		s.exits(3, "up --yes", advice)
 	})
 }

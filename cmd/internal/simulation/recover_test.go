@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"clusterctl/e2e/history"
@@ -17,9 +16,7 @@ func TestStateRecoveryAfterAMissedRestoreNeedsConfirmation(t *testing.T) {
 		must(t, history.Copy(older, state))
 		s.exits(0, "etcd restore --from latest --yes")
 		must(t, history.Copy(state, older))
-		if r := s.exits(3, "state recover"); !strings.Contains(r.Stderr, "the state is from before a restore") {
-			t.Error(r)
-		}
+		s.exits(3, "state recover", "the state is from before a restore")
 		s.exits(0, "state recover --yes") // It would be refused if the first run had changed the state.
 		s.exits(0, "plan --detailed-exitcode")
 	})

@@ -33,9 +33,11 @@ var versions = [2]string{"v1.36.8", "v1.37.3"}
 // site runs the CLI in this process.
 type site struct {
 	*world.World
-	t          *testing.T
-	addresses  map[string]netip.Addr
-	dir, login string
+	t             *testing.T
+	addresses     map[string]netip.Addr
+	dir, login    string
+	version, more string              // of the spec that layOut writes
+	watch         func(change string) // may be nil
 }
 
 func must(t *testing.T, err error) {
@@ -67,7 +69,7 @@ func simulate(t *testing.T, machines []string, test func(*testing.T, *site)) {
 			syscall.Exit(map[bool]int{true: 1}[t.Failed()])
 		}()
 		<-time.After(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
-		s := &site{World: world.New(dir, recorded), t: t, addresses: map[string]netip.Addr{}, dir: filepath.Join(dir, "cluster"), login: "user: root"}
+		s := &site{World: world.New(dir, recorded), t: t, addresses: map[string]netip.Addr{}, dir: filepath.Join(dir, "cluster"), login: "user: root", version: versions[0]}
 		for _, name := range machines {
 			s.addresses[name] = s.Add(name)
 		}
@@ -119,7 +121,10 @@ func (s *site) Run(dir string, args []string, during *history.Interruption) hist
 	session := s.Connect()
 	var steps atomic.Int64
 	var killed atomic.Bool
-	session.Before = func() {
+	session.Before = func(host, change string) {
+		if s.watch != nil {
+			s.watch(host + ": " + change)
+		}
 		switch {
 		case during == nil || steps.Add(1) != int64(during.After):
 		case during.Do != nil:
