@@ -15,7 +15,7 @@ import (
 	"clusterctl/components/release"
 )
 
-//suite:make arm64-compiler
+//suite:make arm64-compiler package-qemu-user
 func TestRuncAndPauseBuildForARM64(t *testing.T) {
 	r, err := release.For(release.Supported()[0])
 	check(t, err)
@@ -62,7 +62,7 @@ func TestOtherPatchesAndTheOldestMinorResolve(t *testing.T) {
 	}
 }
 
-//suite:make arm64-compiler
+//suite:make arm64-compiler package-qemu-user
 func TestNetfilterToolsForARM64Run(t *testing.T) {
 	qemu, err := emulator("linux", "arm64")
 	if enabled, _ := exec.CommandContext(t.Context(), "dpkg", "--print-foreign-architectures").Output(); err != nil || !bytes.Contains(enabled, []byte("arm64")) {
