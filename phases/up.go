@@ -68,7 +68,7 @@ func programWaves(c *cluster.Model) ([]engine.Wave, error) {
 func apiServerWaves(c *cluster.Model) ([]engine.Wave, error) {
 	servers, err := detached(gate.SteadyAPIServer, "kube-apiserver")(c)
 	for i := range servers {
-		servers[i].Before = gate.OtherAPIServers
+		servers[i].Before, servers[i].Serves = gate.OtherAPIServers, (*engine.Env).Serving
 		servers[i].Entry = func(e *engine.Env) []health.Condition { return append(gate.KMSPlugins(e), gate.EtcdReachable(e)...) }
 	}
 	var before []engine.Wave

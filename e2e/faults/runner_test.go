@@ -60,7 +60,7 @@ func (h *target) restrict(runbook []engine.Phase) (out []engine.Phase) {
 			waves, err := phase.Waves(c)
 			for i := range waves {
 				w := &waves[i]
-				w.Gates, w.Before, w.Restarted, w.Entry = nil, nil, nil, nil
+				w.Gates, w.Before, w.Restarted, w.Entry, w.Serves = nil, nil, nil, nil, nil
 				w.Resources, w.Rollback = h.supported(w.Resources), h.supported(w.Rollback)
 			}
 			return waves, err

@@ -137,14 +137,14 @@ func (m *machine) balanced() []*machine {
 	return b.backends
 }
 
-// apiServer returns the server that the node's balancer chooses, or nil.
-func (m *machine) apiServer() *process {
+// apiServer returns the server that the node's balancer chooses, or nil. The balancer prefers its own host.
+func (m *machine) apiServer() (chosen *process) {
 	for _, plane := range m.balanced() {
-		if p := plane.running(apiServer); p != nil && p.storage != nil && m.reaches(plane) {
-			return p
+		if p := plane.running(apiServer); p != nil && p.storage != nil && m.reaches(plane) && (chosen == nil || plane == m) {
+			chosen = p
 		}
 	}
-	return nil
+	return chosen
 }
 
 // serveDNS resolves every name to the API's Service.

@@ -4,6 +4,7 @@ package engine
 
 import (
 	"cmp"
+	"context"
 	"iter"
 	"maps"
 	"slices"
@@ -39,6 +40,8 @@ type Wave struct {
 	Gates func(e *Env, h inventory.Host) []health.Condition
 	// Before must hold for each host of a batch that restarts or stops something, before it does. May be nil.
 	Before func(e *Env, h inventory.Host) []health.Condition
+	// Serves returns nil if the wave's component works on a host. The other hosts go first, because Before may wait for them. May be nil.
+	Serves func(e *Env, ctx context.Context, host string) error
 	// Restarted is gates for a wave that restarts or stops something. On a first start a later phase waits
 	// for the same, and other work continues meanwhile. May be nil.
 	Restarted func(e *Env, h inventory.Host) []health.Condition
@@ -163,8 +166,6 @@ func order(c *cluster.Model, w Wave, steps []plan.Step, limits plan.Limits) plan
 	})
 	if etcd {
 		last = []string{c.Etcd.Leader}
-	} else if w.Before != nil { // A working host may stop only after the others are repaired.
-		last = slices.DeleteFunc(c.Inventory.Names(), func(name string) bool { return !c.Hosts[name].NodeReady })
 	}
 	return plan.Order{
 		Limits:   limits,

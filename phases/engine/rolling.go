@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -144,4 +145,22 @@ func (e *Env) eviction(phase, node string, only func(*corev1.Pod) bool) Disrupti
 	options := e.Evacuation(phase)
 	options.Only = only
 	return Disruption{Host: inventory.Host{Name: node}, AffectsPods: true, Drain: &options, Uncordon: true}
+}
+
+// servesTimeout limits the wait for a component that accepts connections but does not respond.
+const servesTimeout = 10 * time.Second
+
+// repairsFirst moves the hosts whose component does not work to the front.
+func (r Rollout) repairsFirst(ctx context.Context, w Wave, all []Disruption) []Disruption {
+	if w.Serves == nil || len(all) < 2 {
+		return all
+	}
+	byHealth := map[bool][]Disruption{}
+	for _, d := range all {
+		attempt, cancel := context.WithTimeout(ctx, servesTimeout)
+		works := w.Serves(r.Env, attempt, d.Host.Name) == nil
+		cancel()
+		byHealth[works] = append(byHealth[works], d)
+	}
+	return append(byHealth[false], byHealth[true]...)
 }

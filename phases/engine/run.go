@@ -72,7 +72,7 @@ func (r Rollout) applyWave(ctx context.Context, w PlannedWave) error {
 			if w.Wave.Reboots {
 				slices.SortStableFunc(all, func(a, b Disruption) int { return r.RebootRank(a.Host) - r.RebootRank(b.Host) })
 			}
-			err = r.Roll(ctx, all)
+			err = r.Roll(ctx, r.repairsFirst(ctx, w.Wave, all))
 		} else {
 			err = r.applyTogether(ctx, w, batches[0])
 		}
