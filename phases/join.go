@@ -35,7 +35,8 @@ func etcdWaves(c *cluster.Model) ([]engine.Wave, error) {
 	if moved := moved(c); len(moved.Resources) > 0 && len(c.Etcd.Members.Voters()) > 1 && !c.Etcd.Members.Lost() {
 		waves = []engine.Wave{moved, voting} // the others must know where it will be
 	} else if len(moved.Resources) > 0 {
-		waves = []engine.Wave{voting, moved} // alone, or needed for the quorum, it must run before the list can be changed
+		// The list can change only with a quorum, and two moved members cannot reach each other until it has changed.
+		waves = []engine.Wave{{Resources: voting.Resources, Gates: gate.EtcdQuorum, Before: gate.EtcdCanSpare}, moved, voting}
 	}
 	for _, h := range c.Joiners() {
 		waves = append(waves, join(c, h, byHost[h.Name])...)

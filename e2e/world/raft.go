@@ -176,6 +176,9 @@ func (m *machine) isAt(url string) bool { return strings.Contains(url, "/"+m.add
 // settle elects leaders, replicates their data, and connects the API servers.
 func (w *World) settle() {
 	members := w.all(etcd)
+	if i := slices.IndexFunc(members, func(p *process) bool { return p.leader == p }); i > 0 {
+		members[0], members[i] = members[i], members[0] // A member that cannot reach the leader does not depose it.
+	}
 	slices.SortStableFunc(members, func(a, b *process) int { return cmp.Compare(b.member.db.index, a.member.db.index) })
 	led := map[*process]bool{}
 	for _, p := range members {

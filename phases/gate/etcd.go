@@ -95,3 +95,17 @@ func EtcdReachable(e *engine.Env) []health.Condition {
 	}
 	return out
 }
+
+// EtcdQuorum requires that the host's member, or any other, is healthy.
+func EtcdQuorum(e *engine.Env, h inventory.Host) []health.Condition {
+	quorum := EtcdMember(e, h)
+	quorum[0].Name, quorum[0].Check = "etcd quorum", func(ctx context.Context) (err error) {
+		for _, member := range append(e.Cluster.Standing(), h) {
+			if err = EtcdMember(e, member)[0].Check(ctx); err == nil {
+				break
+			}
+		}
+		return err
+	}
+	return quorum
+}
