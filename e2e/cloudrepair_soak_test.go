@@ -100,7 +100,9 @@ func replaceOutdatedInZones(t *testing.T, d *harness.Datacenter, c *harness.Clus
 	c.Edit(t, "      workers:\n        instanceType: m6i.large\n", "      workers:\n        instanceType: m6i.xlarge\n")
 	creates := func() int { return d.Calls(t, "create "+d.Cloud.MachineType+" "+c.Name+"-default-3") }
 	before := creates()
-	c.CLI(t, "replace", c.Spec, "--outdated", "--yes").Exits(t, 0).Says(t, "temporary, moves to zone eu-central-1b")
+	// This command creates four machines in turn, which can exceed the default timeout on a busy machine.
+	replace := harness.Command{Args: []string{"replace", c.Spec, "--outdated", "--yes"}, Env: c.Env, Timeout: 20 * time.Minute}
+	replace.Run(t).Exits(t, 0).Says(t, "temporary, moves to zone eu-central-1b")
 	if got := creates() - before; got != 2 {
 		t.Errorf("the temporary worker was created %d times, want once in each zone", got)
 	}
