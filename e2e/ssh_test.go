@@ -182,7 +182,7 @@ func lostState(t *testing.T, m *harness.Site, c *harness.Cluster) {
 	if err := os.Rename(c.StateDir(), away); err != nil {
 		t.Fatal(err)
 	}
-	before := m.Content(t)
+	before := m.SettledContent(t)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 1).Says(t, id.ClusterUID, "state is missing", harness.SitePlane, harness.SiteWorker)
 	c.CLI(t, "down", c.Spec, "--yes").Exits(t, 1).Says(t, "restore the cluster state from a copy, and run \"down\" again", harness.SitePlane, harness.SiteWorker)
 	noState(t, c)
@@ -199,7 +199,7 @@ func hostsOfAnother(t *testing.T, m *harness.Site, c *harness.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := m.Content(t)
+	before := m.SettledContent(t)
 	v := harness.UnmanagedCluster(t, "e2e-other", m.Spec("e2e-other", "ops", m.KnownHosts), c.Env...)
 	v.CLI(t, "up", v.Spec, "--yes").Exits(t, 1).Says(t, "belongs to another cluster", c.Name, id.ClusterUID, id.EtcdClusterID, harness.SitePlane, harness.SiteWorker)
 	noState(t, v)

@@ -1,15 +1,18 @@
 package harness
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/tools/txtar"
@@ -216,6 +219,27 @@ sysctl net.ipv4.ip_forward net.ipv4.conf.all.rp_filter`
 		out[h.Name] = lines
 	}
 	return out
+}
+
+// SettledContent is Content for machines that run a cluster. The kubelet deletes the files of ended pods once a minute,
+// so SettledContent waits until none is left and two readings are equal.
+func (m *Site) SettledContent(t *testing.T) map[string][]string {
+	t.Helper()
+	var content map[string][]string
+	Eventually(t, 3*time.Minute, "the machines no longer change", func(context.Context) error {
+		for _, h := range m.inv.Hosts {
+			if ended := m.Run(t, h.Name, "crictl pods --quiet --state notready", ""); ended != "" {
+				return fmt.Errorf("%s has ended pods: %s", h.Name, ended)
+			}
+		}
+		first := m.Content(t)
+		content = m.Content(t)
+		if d := Differences(first, content); d != "" {
+			return errors.New(d)
+		}
+		return nil
+	})
+	return content
 }
 
 // VerifyUnchanged fails the test when a refused command has changed anything.
