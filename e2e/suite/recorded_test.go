@@ -64,6 +64,7 @@ func TestPoolResultsAddUpInTheGitHistory(t *testing.T) {
 		"EditsAreNeitherTestedNorCommitted": {
 			{before: "touch empty.go && git add .", ran: "A " + allOfB, status: "pass    TestA: before the uncommitted changes"},
 		},
+		"CasesOutliveACrash":          {{fails: "exit in TestB/part_2", ran: "A B/part_1 B/part_2", status: "pass    TestB/part_1"}},
 		"FailedBuildFailsOnlyItsTest": {{fails: "tool", ran: "A", status: "fail    TestB"}},
 		"ResultsOfAKilledRunAreCommitted": {
 			{before: "printf 'Tested: TestA pass commit=abc seed=1-2 seconds=90 ended=2020-01-01T00:00:00Z\\nTested: Te' >.git/soak-results",
@@ -76,7 +77,7 @@ func TestPoolResultsAddUpInTheGitHistory(t *testing.T) {
 				shell(t, s.before)
 				t.Setenv("FAILS", s.fails)
 				t.Setenv("IS_SLOW", s.slow)
-				s.tag, s.commit, s.goFlags = "soak", "HEAD", []string{"-vet=off", "-count=1"}
+				s.tag, s.commit, s.goFlags = "soak", "HEAD", []string{"-vet=off", "-count=1", "-v"}
 				var out strings.Builder
 				err := run(t.Context(), s.options, &out)
 				shell(t, "test ! -e .git/soak-results")

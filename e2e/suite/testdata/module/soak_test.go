@@ -15,6 +15,9 @@ func step(t *testing.T) {
 	if os.Getenv("FAILS") == t.Name() {
 		t.Fail()
 	}
+	if os.Getenv("FAILS") == "exit in "+t.Name() {
+		os.Exit(1)
+	}
 	if os.Getenv("IS_SLOW") == t.Name() {
 		os.Setenv(resume.DeadlineVariable, "2000-01-01T00:00:00Z")
 	}
