@@ -78,7 +78,8 @@ func wasOff(t *testing.T, c *harness.Cluster, long time.Duration) {
 	units := map[string]string{}
 	for _, h := range p.Cluster.Inventory.Hosts {
 		units[h.Name] = strings.Join(wanted.Units(p.Cluster, h), " ")
-		c.Shell(t, h.Name, "systemctl stop "+units[h.Name])
+		// Unlike a shutdown, stopping a timer does not stop its service.
+		c.Shell(t, h.Name, "systemctl stop "+units[h.Name]+" && systemctl stop "+strings.ReplaceAll(units[h.Name], ".timer", ".service"))
 	}
 	for _, r := range files {
 		f := r.(resource.File)

@@ -123,8 +123,8 @@ while IFS=$tab read -r op a b c d; do
       stamp units "$a" "$b" || die "record the state of $a" ;;
     restart) as_planned "$c"
       start_unit restart "$a" "$d"
-      # A renewal that ran between new certificates and their new store has failed. Repeat it; status reports the result.
-      [ "$a" != clusterctl-renewal.timer ] || ! systemctl is-failed --quiet clusterctl-renewal.service || systemctl start clusterctl-renewal.service
+      # A renewal that read the previous store has failed or will fail. Repeat it; status reports the result.
+      [ "$a" != clusterctl-renewal.timer ] || [ "$(property clusterctl-renewal.service ActiveState)" = inactive ] || systemctl restart clusterctl-renewal.service
       stamp units "$a" "$b" || die "record the state of $a" ;;
     stop) # systemd may not know the unit any more
       systemctl stop "$a" || [ "$(property "$a" LoadState)" = not-found ] || die "stop $a"
