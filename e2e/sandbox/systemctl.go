@@ -38,6 +38,8 @@ func (m *Machine) systemctl(verb string, args []string) (output string, code int
 		}
 	case "reboot":
 		m.jobs = append(m.jobs, m.boot)
+	case "is-system-running":
+		return "running\n", 0 // A reboot ends before the next command starts.
 	default:
 		if flags.NArg() == 0 {
 			m.t.Errorf("the sandbox does not simulate systemctl %s without a unit", verb)
