@@ -85,7 +85,10 @@ finish() {
 case $1 in
   arm) shift; arm "$@" ;;
   renew) [ -e "$trial/armed" ] && systemctl restart clusterctl-trial.timer ;;
-  confirm) advance armed confirmed || { echo "the host has already rolled the change back" >&2; exit 1; }; finish ;;
+  confirm)
+    if advance armed confirmed; then finish
+    elif [ -e "$trial/armed" ] || [ -e "$trial/confirmed" ]; then echo "the host could not write to $trial" >&2; exit 1
+    else echo "the host has already rolled the change back" >&2; exit 1; fi ;;
   expire) # clusterctl-trial.service runs this.
     if advance armed undoing || [ -e "$trial/undoing" ]; then roll_back
     elif [ -e "$trial/armed" ]; then systemctl restart clusterctl-trial.timer; exit 1 # The rename failed, so the timer tries again.

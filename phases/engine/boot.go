@@ -88,7 +88,7 @@ func (p *procedure) reboot(ctx context.Context) error {
 		defer cancel()
 		_, err := h.Run(order, host.Cmd{Args: []string{"sh", "-c", bootScript, "clusterctl-boot", p.Progress.Boot}, Root: true})
 		if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == codeRefused { // A broken connection is expected.
-			return fmt.Errorf("systemctl reboot failed: %s", exit.Said())
+			return fmt.Errorf("systemctl reboot failed: %s", cmp.Or(exit.Said(), "it printed no reason"))
 		}
 		return p.wait(ctx, p.Rebooted(name, p.Progress.Boot, p.Reboot.Timeout))
 	}
