@@ -123,7 +123,7 @@ test: check e2e ## Run "make check" and the end-to-end tests (as root)
 .PHONY: vet
 vet: deps toolchain ## Check formatting and run go vet
 	@unformatted="$$("$$(go env GOROOT)/bin/gofmt" -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
-	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak,realclouds ./...
+	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak,realclouds,conformance ./...
 	@go vet -tags soak ./... # CI does not run these tests, which must compile without the other tags
 
 # Tests that create network namespaces run in a user namespace unless make runs as root.
@@ -200,9 +200,8 @@ bench: base-bundle former-bundle $(if $(ONLY),$(if $(findstring autoscaling,$(ON
 	go run ./e2e/bench -only '$(ONLY)'
 
 .PHONY: conformance
-conformance: with-conformance ## Run the full Kubernetes conformance suite on five hosts
-	$(CLI) up examples/local-ha.yaml --yes
-	$(CLI) conformance examples/local-ha.yaml; code=$$?; $(CLI) down examples/local-ha.yaml --yes; exit $$code
+conformance: deps toolchain ## Run the full Kubernetes conformance suite on five hosts; the report is in bin/conformance
+	@$(call TAGGED,conformance,4h)
 
 # This module and the nested ones, which the programs on hosts are built from.
 MODULES ?= $(dir $(shell git ls-files '*go.mod'))

@@ -50,7 +50,7 @@ func TestSuiteSelectsOnlyTaggedTests(t *testing.T) {
 // A test in a file with two tags would run twice.
 func TestSuitesDoNotOverlap(t *testing.T) {
 	suiteOf := map[string]string{}
-	for _, tag := range []string{"e2e", "long", "soak", "realclouds"} {
+	for _, tag := range []string{"e2e", "long", "soak", "realclouds", "conformance"} {
 		packages, err := findTests("../..", tag)
 		if err != nil || len(packages) == 0 {
 			t.Fatalf("tag %s has %d packages, error %v", tag, len(packages), err)
