@@ -192,7 +192,7 @@ ifeq ($(PROFILE),arm64)
 	@$(MAKE) --no-print-directory arm64-compiler
 	@$(call INSTALL,arch-test device-tree-compiler qemu-system-arm qemu-user-static)
 endif
-	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) e2e/realvm/run.sh
+	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) go run ./e2e/offline/isolate e2e/realvm/run.sh
 
 .PHONY: bench
 bench: base-bundle former-bundle $(if $(ONLY),$(if $(findstring autoscaling,$(ONLY))$(findstring postgres,$(ONLY)),bundle) $(if $(findstring cloud,$(ONLY)),pulumi),bundle pulumi) ## Run the benchmarks; ONLY=NAME,NAME selects some
