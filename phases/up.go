@@ -213,7 +213,10 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 		if c.Hosts[h.Name].OtherNetwork { // The node is Ready at once, so its pods must already wait for the right network.
 			first = append(first, f)
 		}
-		if c.Hosts[h.Name].StaleBridge {
+		switch s := c.Hosts[h.Name]; {
+		case s.BridgeFirst && s.NodeReady: // The rollout waits for workloads, whose pods may need this bridge.
+			first = append(first, resource.Bridge{Host: h.Name})
+		case s.StaleBridge:
 			conflists = append(conflists, resource.Bridge{Host: h.Name})
 		}
 	}

@@ -88,6 +88,15 @@ func Compare(hosts []inventory.Host, states map[string]*State, nodes []corev1.No
 	return out
 }
 
+// HoldsLease reports whether the host has the subnet file and the VXLAN device for each pod CIDR of its Node.
+// repair_bridge needs both.
+func (s *State) HoldsLease(h inventory.Host, n corev1.Node) bool {
+	return !slices.ContainsFunc(h.Addresses(), func(a netip.Addr) bool {
+		o := s.overlay(a)
+		return o.MAC == "" || !o.Subnet.IsValid() || o.Subnet != leaseOf(n, a).subnet
+	})
+}
+
 // familyState is a host's State in one IP family.
 type familyState struct {
 	*State

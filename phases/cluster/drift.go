@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -41,7 +42,10 @@ func (c *Model) startupDrift(seen Snapshot) {
 	for _, h := range hosts {
 		restart(h.Name, daemon, drift[h.Name].Daemon)
 		if why := drift[h.Name].Bridge; why != "" {
-			c.update(h.Name, func(s *HostStatus) { s.StaleBridge = true })
+			active := func(unit string) bool { return c.Facts[resource.Unit{Host: h.Name, Name: unit}.Key()].Active }
+			first := active("containerd.service") && active("kubelet.service") &&
+				slices.ContainsFunc(seen.Nodes.Items, func(n corev1.Node) bool { return n.Name == h.Name && states[h.Name].HoldsLease(h, n) })
+			c.update(h.Name, func(s *HostStatus) { s.StaleBridge, s.BridgeFirst = true, first })
 			c.Facts[resource.Bridge{Host: h.Name}.Key()] = resource.Fact{Exists: true, Detail: why}
 		}
 	}

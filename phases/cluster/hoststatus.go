@@ -28,6 +28,7 @@ type HostStatus struct {
 	RunsAgent      bool // the DaemonSet of a CNI other than flannel is installed and must be ready on this node
 	StaleNode      bool // the Node object belongs to a machine that no longer exists
 	StaleBridge    bool // the pod bridge needs repair
+	BridgeFirst    bool // that repair depends on no other change of the host
 }
 
 // Reachability is the result of probing a host.
