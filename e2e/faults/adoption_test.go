@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"io/fs"
 	"testing"
 
 	"clusterctl/components/adoption"
@@ -61,6 +62,14 @@ func adoptionFinalized(t *testing.T) scenario {
 	s.interrupted = command{adopt.desired, cluster.Request{AdoptionStep: cluster.Finalize}, phases.Finalize()}
 	s.next = s.interrupted
 	return s.after(t, adopt)
+}
+
+// An interrupted run can leave a directory of kubeadm empty. A mount point also stays.
+func TestAdoptionFinalizingIgnoresAnEmptyDirectory(t *testing.T) {
+	s := adoptionFinalized(t)
+	s = s.after(t, s.next)
+	s.files["/var/lib/kubelet/pki"] = sandbox.File{Mode: fs.ModeDir | 0o755}
+	s.boot(t).requireEmptyPlan(s.next)
 }
 
 func TestAdoptionRollbackRestoresEveryFile(t *testing.T) {

@@ -49,7 +49,7 @@ func (r raw) retired(want resource.Retired) resource.RetiredState {
 	switch {
 	case r.has(resource.RetiredPath):
 		return resource.Hidden
-	case slices.ContainsFunc(want.Paths, r.has):
+	case slices.ContainsFunc(want.Paths, func(path string) bool { return r.has(path) || slices.Contains(r.sections["tree"], path) }):
 		return resource.InPlace
 	}
 	return resource.Deleted

@@ -95,7 +95,13 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 		case resource.KindPin:
 			fmt.Fprintf(&b, "path\t%s\n", resource.PinnedPath)
 		case resource.KindRetired:
-			fmt.Fprintf(&b, "path\t%s\n", strings.Join(append([]string{name}, r.(resource.Retired).Paths...), "\npath\t"))
+			for _, path := range append([]string{name}, r.(resource.Retired).Paths...) {
+				if strings.HasSuffix(path, "/") {
+					fmt.Fprintf(&b, "tree\t%s\n", path)
+				} else {
+					fmt.Fprintf(&b, "path\t%s\n", path)
+				}
+			}
 		case resource.KindUninstall:
 			fmt.Fprintf(&b, "tree\t%s/\n", components.StampDir)
 		case resource.KindDir: // a link to a directory is as good as one
