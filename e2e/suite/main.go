@@ -27,7 +27,7 @@ func main() {
 	flag.StringVar(&o.pattern, "run", "", "select tests and subtests, like go test -run")
 	flag.StringVar(&o.commit, "commit", "", "test a worktree of this `commit`, and add the results to the Git history")
 	flag.BoolVar(&o.status, "status", false, "print the last result of each test, and run nothing")
-	flag.DurationVar(&o.budget, "budget", 0, "start no test that is expected to end after this `time`")
+	flag.DurationVar(&o.budget, "budget", 0, "start no test that is expected to end after this `time`, such as 60m; 0 means no limit")
 	flag.Parse()
 	if flag.NArg() == 0 || o.budget < 0 || o.commit == "" && o.budget > 0 {
 		fmt.Fprintln(os.Stderr, "usage: suite [-list | -status | -commit COMMIT [-budget TIME]] [-run PATTERN] TAG [GO TEST FLAGS]")

@@ -43,7 +43,7 @@ type recordedRun struct {
 func runRecorded(ctx context.Context, o options, out io.Writer) (err error) {
 	r := &recordedRun{options: o, began: time.Now(), out: out}
 	if r.commit, err = git("rev-parse", "--verify", "--short=12", o.commit+"^{commit}"); err != nil {
-		return err
+		return fmt.Errorf("cannot find the commit %q: %w", o.commit, err)
 	}
 	if r.record, err = openRecord(); err != nil {
 		return err
@@ -64,12 +64,21 @@ func runRecorded(ctx context.Context, o options, out io.Writer) (err error) {
 func (r *recordedRun) runAll(ctx context.Context, tests []poolTest) error {
 	slices.SortStableFunc(tests, func(a, b poolTest) int { return r.progress(a.name).compare(r.progress(b.name)) })
 	var failures []error
+	var postponed []string
 	for _, t := range tests {
 		p := r.progress(t.name)
 		current := p.summary().outcome == passed && sameSource(p.summary().commit, r.commit)
-		if ctx.Err() == nil && (!current || r.pattern != "") && r.hasTime(p) {
+		switch {
+		case ctx.Err() != nil || current && r.pattern == "":
+		case r.hasTime(p):
 			failures = append(failures, r.runOne(ctx, t, p))
+		default:
+			postponed = append(postponed, t.name)
 		}
+	}
+	if len(postponed) > 0 {
+		_, err := fmt.Fprintf(r.out, "tests that did not fit in the budget of %v: %d, beginning with %s\n", r.budget, len(postponed), postponed[0])
+		failures = append(failures, err)
 	}
 	return errors.Join(append(failures, ctx.Err())...)
 }

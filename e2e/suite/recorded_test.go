@@ -52,6 +52,7 @@ func TestPoolResultsAddUpInTheGitHistory(t *testing.T) {
 			{before: edit, ran: "B/part_2 B A", status: "pass    TestB/part_1: 1 commit ago"},
 			{before: edit, options: options{budget: time.Nanosecond}, status: "pass    TestA: 1 commit ago"},
 		},
+		"SpentBudgetIsNamed": {{options: options{budget: time.Nanosecond}, status: "did not fit in the budget of 1ns: 2, beginning with TestA"}},
 		"RetryIsNamed": {
 			{fails: "TestB", ran: "A " + allOfB, status: "1 passed, 1 failed"},
 			{ran: allOfB, status: "passed only on a retry"},
