@@ -9,5 +9,7 @@
 // the originals of its settings, and a second cluster with an open adoption (format 4).
 // Since format 6, it also holds specs with a base, a bundle with chosen versions, a finalized adoption and a host with a
 // change on trial, but no Helm revision.
+// Release 203ce93a has its specs, its identity and keys in each form, and the records of removed and autoscaled hosts. Its
+// other files are those of 44ac0d1c.
 // The keys belong to no real cluster. The snapshots and the artifact digests are placeholders.
 package compat

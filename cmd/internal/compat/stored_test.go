@@ -35,7 +35,11 @@ func read(t *testing.T, path string) []byte {
 }
 
 // createdFormat is the format of the clusters that each release created.
-var createdFormat = map[string]int{"9df3ef0": release.Format1, "4abefdb": release.Format1, "427cb431": release.Format2, "3c9427d3": release.Format3, "44ac0d1c": release.Format6}
+var createdFormat = map[string]int{"9df3ef0": release.Format1, "4abefdb": release.Format1, "427cb431": release.Format2, "3c9427d3": release.Format3, "44ac0d1c": release.Format6,
+	"203ce93a": release.Format7}
+
+// continues names the release whose fixtures fill in those that a later release lacks.
+var continues = map[string]string{"203ce93a": "44ac0d1c"}
 
 // eachRelease runs test in a writable copy of each release's fixtures.
 func eachRelease(t *testing.T, test func(t *testing.T, name string)) {
@@ -45,10 +49,28 @@ func eachRelease(t *testing.T, test func(t *testing.T, name string)) {
 		t.Run(r.Name(), func(t *testing.T) {
 			dir := t.TempDir()
 			must(t, os.CopyFS(dir, os.DirFS("testdata/releases/"+r.Name())))
+			if earlier := continues[r.Name()]; earlier != "" {
+				must(t, copyMissing(dir, os.DirFS("testdata/releases/"+earlier)))
+			}
 			t.Chdir(dir)
 			test(t, r.Name())
 		})
 	}
+}
+
+// copyMissing copies the files that dir lacks.
+func copyMissing(dir string, from fs.FS) error {
+	return fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
+		to := filepath.Join(dir, name)
+		if _, missing := os.Stat(to); err != nil || missing == nil {
+			return err
+		}
+		if entry.IsDir() {
+			return os.Mkdir(to, 0o755)
+		}
+		data, err := fs.ReadFile(from, name)
+		return errors.Join(err, os.WriteFile(to, data, 0o644))
+	})
 }
 
 // leaves maps the path of each scalar in a JSON document to its value.
