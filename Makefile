@@ -2,6 +2,8 @@
 SHELL       := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
+# Prerequisites run in their order, so that checks come before builds. Go uses all cores by itself.
+.NOTPARALLEL:
 
 KUBERNETES ?= v1.37.3
 FORMER     ?= v1.36.8
@@ -23,11 +25,14 @@ export CGO_ENABLED := 0
 # In a checkout of somebody else git answers nobody, root neither, and Go would not build without its answer.
 export GOFLAGS := -trimpath -gcflags=all=-dwarf=false$(shell git rev-parse 2>/dev/null || echo " -buildvcs=false")
 
-# What a bare Debian machine lacks: a C compiler and libseccomp for runc, debootstrap for local
-# hosts, a real sshd, sudo and csh for the tests of the transport, an HSM in software for those of authorities.
-PACKAGES := ca-certificates csh curl debootstrap gcc git iproute2 ipset iptables libc6-dev libseccomp-dev nftables opensc openssh-client openssh-server pkg-config procps qemu-user softhsm2 sudo
+# Tests skip if a tool is missing, unless this variable is set.
+export CLUSTERCTL_TEST_TOOLS := required
+
+# A bundle needs a C compiler and libseccomp for runc, and copies the packet filter tools. Local hosts need debootstrap.
+PACKAGES := ca-certificates debootstrap gcc ipset iptables libc6-dev libseccomp-dev nftables openssh-client pkg-config
+TEST_PACKAGES := csh curl git iproute2 opensc openssl procps qemu-user softhsm2
 # Tests check cloud requests against botocore's API models and cloud-init, which needs these libraries.
-PACKAGES += $(addprefix python3-,botocore configobj jinja2 jsonpatch jsonschema netifaces requests serial yaml)
+TEST_PACKAGES += $(addprefix python3-,botocore configobj jinja2 jsonpatch jsonschema netifaces requests serial yaml)
 
 # With an empty cache Go compiles for minutes: of the packages that it names, every 500th is told of.
 COUNTED := awk 'NF == 1 && /^[^:]+$$/ { if (++n % 500 == 0) print n " packages compiled"; fflush(); next } { print } { fflush() }'
@@ -43,17 +48,43 @@ HUGE_PAGES := /sys/kernel/mm/transparent_hugepage/enabled
 WITH_HUGE_PAGES := if [ -w $(HUGE_PAGES) ] && grep -q '\[madvise\]' $(HUGE_PAGES); then \
 	trap 'echo madvise >$(HUGE_PAGES)' EXIT; echo always >$(HUGE_PAGES); fi;
 
+CHECK_MACHINE := GOALS='$(MAKECMDGOALS)' provision/local/check-machine.sh
+MEMORY_MIB = $(or $(shell $(CHECK_MACHINE) memory),4096)
+# Compilers and linkers collect less garbage, as long as each uses less than a third of the memory. components/bundle does the same.
+WITH_LARGE_HEAP = GOGC=$${GOGC:-1000} GOMEMLIMIT=$${GOMEMLIMIT:-$$(($(MEMORY_MIB) / 3))MiB}
+# With enough memory, a second build uses the cores that are idle while the first one downloads, links or packs.
+BUILD_BUNDLE = $(CLI) bundle build --parallel $$(($(MEMORY_MIB) < 7000 ? 1 : 2))
+# The tests themselves run with Go's default settings.
+GO_TEST = $(WITH_LARGE_HEAP) go test -vet=off -timeout 20m
+DEFAULT_HEAP := env -u GOGC -u GOMEMLIMIT
+
+INSTALLED = dpkg-query -W -f='$${Status}' $(1) 2>/dev/null | grep -q 'ok installed'
 # Installs those of the given Debian packages that are missing. Root is needed only then.
-INSTALL = missing=""; for p in $(1); do dpkg-query -W -f='$${Status}' $$p 2>/dev/null | grep -q 'ok installed' || missing="$$missing $$p"; done; \
+INSTALL = command -v dpkg-query >/dev/null || { echo "this target requires Debian or Ubuntu; \"make build\", \"make install\" and \"make quick\" work on other systems" >&2; exit 1; }; \
+	missing=""; for p in $(1); do $(call INSTALLED,$$p) || missing="$$missing $$p"; done; \
 	if [ -n "$$missing" ]; then \
-	  [ "$$(id -u)" = 0 ] || { echo "packages are missing; run: sudo apt-get install$$missing" >&2; exit 1; }; \
+	  [ "$$(id -u)" = 0 ] || { echo "packages are missing:$$missing; run: sudo env \"PATH=\$$PATH\" make $@" >&2; exit 1; }; \
 	  echo "installing:$$missing"; \
 	  apt-get update -qq; DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $$missing >/dev/null; \
 	fi
 
 .PHONY: deps
-deps: ## Install the OS packages for builds and local clusters (Debian, Ubuntu)
+deps: ## Install the OS packages for bundles and local clusters (Debian, Ubuntu)
 	@$(call INSTALL,$(PACKAGES))
+
+.PHONY: test-deps
+test-deps: ## Install those packages, and the tools that tests use
+	@$(call INSTALL,$(PACKAGES) $(TEST_PACKAGES))
+
+# Debian's service, socket and init script do not start sshd while this file exists. Purging the package deletes it.
+SSHD_OFF := /etc/ssh/sshd_not_to_be_run
+
+# The tests of the SSH transport start sshd on a loopback port.
+.PHONY: ssh-test-deps
+ssh-test-deps: test-deps
+	@if [ "$$(id -u)" = 0 ] && ! $(call INSTALLED,openssh-server) && ! command -v sshd >/dev/null; then \
+	  echo "The tests of clusterctl installed sshd without its service. To allow the service, delete $(SSHD_OFF)." | tee $(SSHD_OFF); fi
+	@$(call INSTALL,openssh-server sudo)
 
 .PHONY: toolchain
 toolchain:
@@ -61,27 +92,28 @@ toolchain:
 	@go version >/dev/null || { echo "$(GOTOOLCHAIN) is not available; to use the installed Go, set GOTOOLCHAIN=$$(GOTOOLCHAIN=local go env GOVERSION)" >&2; exit 1; }
 
 .PHONY: recipes
-recipes: $(if $(filter install dist,$(MAKECMDGOALS)),,deps) toolchain
-	@go run ./cmd/packaging/recipes
+recipes: toolchain
+	@$(CHECK_MACHINE) cli
+	@$(WITH_HUGE_PAGES) $(WITH_LARGE_HEAP) go run ./cmd/packaging/recipes
 
 .PHONY: build
 build: recipes ## Build bin/clusterctl
 	@mkdir -p bin
-	@$(WITH_HUGE_PAGES) go build -v $(BUILD_FLAGS) -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
+	@$(WITH_HUGE_PAGES) $(WITH_LARGE_HEAP) go build -v $(BUILD_FLAGS) -o $(CLI) ./cmd/clusterctl 2>&1 | $(COUNTED)
 
 .PHONY: base-bundle
-base-bundle: build ## Build the bundle that "make up" and "make test" use
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES)
+base-bundle: deps build ## Build the bundle that "make up" and "make test" use
+	@$(WITH_HUGE_PAGES) $(BUILD_BUNDLE) --kubernetes $(KUBERNETES)
 
 .PHONY: former-bundle
-former-bundle: build ## Build the bundle of the previous minor version, which upgrades and adoptions start from
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER)
+former-bundle: deps build ## Build the bundle of the previous minor version, which upgrades and adoptions start from
+	@$(WITH_HUGE_PAGES) $(BUILD_BUNDLE) --kubernetes $(FORMER)
 
 # Tests name these targets in //suite:make directives: an optional part of either bundle, and a Debian package.
-with-%: build
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(KUBERNETES) --with $*
-former-with-%: build
-	@$(WITH_HUGE_PAGES) $(CLI) bundle build --kubernetes $(FORMER) --with $*
+with-%: deps build
+	@$(WITH_HUGE_PAGES) $(BUILD_BUNDLE) --kubernetes $(KUBERNETES) --with $*
+former-with-%: deps build
+	@$(WITH_HUGE_PAGES) $(BUILD_BUNDLE) --kubernetes $(FORMER) --with $*
 package-%:
 	@$(call INSTALL,$*)
 
@@ -98,14 +130,18 @@ pulumi: build ## Build the Pulumi CLI for the cloud providers
 	@$(WITH_HUGE_PAGES) $(CLI) bundle pulumi
 
 .PHONY: check-machine
-check-machine: ## If SPEC uses the local provider, check that this machine can run it
-	@if grep -qE '^[^#]*\blocal:( |$$)' $(SPEC); then provision/local/check-machine.sh; fi
+check-machine: ## Check that this machine can build and run the cluster in SPEC
+	@$(CHECK_MACHINE) $(if $(BUNDLE),cli,bundle) $$(! grep -qE '^[^#]*\blocal:( |$$)' $(SPEC) || echo cluster)
+
+.PHONY: check-test-machine
+check-test-machine:
+	@$(CHECK_MACHINE) tests cluster
 
 include $(wildcard e2e/*/targets.mk)
 
 .PHONY: up
-up: check-machine build ## Create the cluster in SPEC and list its nodes and pods; BUNDLE and BUNDLE_KEY select a prebuilt bundle and its public key
-	@$(WITH_HUGE_PAGES) $(if $(BUNDLE),$(CLI) bundle $(if $(filter oci://%,$(BUNDLE)),pull,import) $(BUNDLE) $(if $(BUNDLE_KEY),--key $(BUNDLE_KEY)),$(CLI) bundle build --kubernetes $(KUBERNETES))
+up: check-machine deps build ## Create the cluster in SPEC and list its nodes and pods; BUNDLE and BUNDLE_KEY select a prebuilt bundle and its public key
+	@$(WITH_HUGE_PAGES) $(if $(BUNDLE),$(CLI) bundle $(if $(filter oci://%,$(BUNDLE)),pull,import) $(BUNDLE) $(if $(BUNDLE_KEY),--key $(BUNDLE_KEY)),$(BUILD_BUNDLE) --kubernetes $(KUBERNETES))
 	$(CLI) up $(SPEC) --yes
 	@$(CLI) kubectl $(SPEC) -- get nodes -o wide
 	@$(CLI) kubectl $(SPEC) -- get pods --all-namespaces -o wide
@@ -115,48 +151,60 @@ down: build ## Remove SPEC's cluster and its hosts
 	$(CLI) down $(SPEC) --yes
 
 .PHONY: check
-check: vet lint unit ## Check formatting, vet, lint and run the unit tests
+check: vet lint unit host-programs simulations ## Check formatting, vet, lint and run all tests that need no cluster
 
 .PHONY: test
-test: check e2e ## Run "make check" and the end-to-end tests (as root)
+test: check-test-machine test-deps quick unit e2e-ha ## Run the unit tests and the life of an HA cluster (as root)
+
+.PHONY: extended
+extended: check-test-machine check e2e-others long ## Run what CI runs in addition to "make test" (as root)
 
 .PHONY: vet
-vet: deps toolchain ## Check formatting and run go vet
+vet: test-deps toolchain ## Check formatting and run go vet
 	@unformatted="$$("$$(go env GOROOT)/bin/gofmt" -l $$(git ls-files '*.go'))"; [ -z "$$unformatted" ] || { echo "gofmt would change:" $$unformatted >&2; exit 1; }
-	@$(WITH_HUGE_PAGES) go vet -tags e2e,long,soak,realclouds,conformance ./...
-	@go vet -tags soak ./... # CI does not run these tests, which must compile without the other tags
+	@$(WITH_HUGE_PAGES) $(WITH_LARGE_HEAP) go vet -tags e2e,long,soak,realclouds,conformance ./...
+	@$(WITH_LARGE_HEAP) go vet -tags soak ./... # CI does not run these tests, which must compile without the other tags
 
 # Tests that create network namespaces run in a user namespace unless make runs as root.
-AS_NAMESPACE_ROOT = $(if $(filter 0,$(shell id -u)),,-exec 'unshare --map-root-user')
+AS_NAMESPACE_ROOT = $(if $(filter 0,$(shell id -u)),,unshare --map-root-user)
 
 .PHONY: lint
-lint: deps ## Run shellcheck and golangci-lint on all files that .ci/*-exempt do not list
+lint: test-deps ## Run shellcheck and golangci-lint on all files that .ci/*-exempt do not list
 	@$(call INSTALL,shellcheck)
 	.ci/shellcheck
-	.ci/lint
+	@$(WITH_HUGE_PAGES) $(WITH_LARGE_HEAP) .ci/lint
 
-# The vet target covers the main module. Vetting it again in go test would analyze every dependency a second time.
-.PHONY: unit
-unit: deps host-programs ## Run the unit tests
-	@$(WITH_HUGE_PAGES) go test -vet=off -timeout 20m ./...
-
+# These packages run whole workflows on simulated hosts, for several minutes each.
+SIMULATIONS := cmd/internal/simulation e2e/faults
 # The nested modules that have tests. "go test ./..." does not enter them.
 TESTED_MODULES = $(foreach module,$(dir $(wildcard components/*/build/*/go.mod)),$(if $(shell find $(module) -name '*_test.go'),$(module)))
+# These compile large libraries that neither the CLI nor the base bundle uses.
+LARGE_MODULES := components/autoscaler/% components/conformance/%
+TEST_MODULES = $(foreach module,$(1),(cd $(module); $(GO_TEST) -exec '$(DEFAULT_HEAP) $(if $(findstring /policies/,$(module)),$(AS_NAMESPACE_ROOT))' ./...);)
+
+.PHONY: unit
+unit: test-deps toolchain ## Run the unit tests, except for the simulations and the large host programs
+	@$(WITH_HUGE_PAGES) $(GO_TEST) -exec '$(DEFAULT_HEAP)' $$(go list ./... | grep -vx $(addprefix -e clusterctl/,$(SIMULATIONS)))
+	@$(call TEST_MODULES,$(filter-out $(LARGE_MODULES),$(TESTED_MODULES)))
+
+.PHONY: simulations
+simulations: test-deps toolchain ## Run generated histories and injected faults on simulated hosts
+	@$(WITH_HUGE_PAGES) $(GO_TEST) -exec '$(DEFAULT_HEAP)' $(addprefix ./,$(SIMULATIONS))
 
 .PHONY: host-programs
-host-programs: deps ## Run the unit tests of the programs that run on hosts
-	$(foreach module,$(TESTED_MODULES),go test -C $(module) $(if $(findstring /policies/,$(module)),$(AS_NAMESPACE_ROOT)) ./... &&) true
+host-programs: test-deps toolchain ## Run the unit tests of all programs that run on hosts
+	@$(WITH_HUGE_PAGES) $(call TEST_MODULES,$(TESTED_MODULES))
 
 .PHONY: quick
 quick: toolchain ## Test the planner, engine, spec and PKI; needs only Go
-	go test -vet=off ./phases ./phases/cluster ./phases/engine ./phases/plan ./pki ./provision/spec
+	@$(WITH_HUGE_PAGES) $(GO_TEST) -exec '$(DEFAULT_HEAP)' ./phases ./phases/cluster ./phases/engine ./phases/plan ./pki ./provision/spec
 
 # The race detector needs cgo and compiles every dependency again, so no package here may import the Pulumi SDKs.
 # TestRaceDetectorOnPackages in soak adds the packages that take a minute or more.
 RACE_PACKAGES := $(addprefix ./phases/,disruption drain engine etcdapi gate health lock reboot survey) ./provision/fanout ./provision/host
 
 .PHONY: race
-race: deps toolchain ## Test the concurrent packages with the race detector
+race: test-deps toolchain ## Test the concurrent packages with the race detector
 	@$(WITH_HUGE_PAGES) CGO_ENABLED=1 go test -race -vet=off $(RACE_PACKAGES) $(SLOW_PACKAGES)
 	CGO_ENABLED=1 go test -C components/balancer/build/1 -race -vet=off ./...
 
@@ -164,29 +212,43 @@ race: deps toolchain ## Test the concurrent packages with the race detector
 race-cli: recipes ## Build bin/clusterctl-race with the race detector
 	@$(WITH_HUGE_PAGES) CGO_ENABLED=1 go build -race $(BUILD_FLAGS) -o $(CLI)-race ./cmd/clusterctl
 
+# Unlike "go run", exec lets the SIGTERM that make passes on reach the runner.
+SUITE = go build -o bin/suite ./e2e/suite; exec bin/suite
 # Runs the tests of a build tag, without the unit tests of their packages. RUN selects tests, like go test -run.
-TAGGED = go run ./e2e/suite -run '$(value RUN)' $(1) -vet=off -count=1 -v -timeout $(2)
+TAGGED = $(SUITE) -run '$(or $(value RUN),$(3))' $(1) -vet=off -count=1 -v -timeout $(2)
 
 .PHONY: e2e
-e2e: base-bundle ## Run the end-to-end tests of the main paths; RUN=TEST/SCENARIO selects one
+e2e: check-test-machine ssh-test-deps base-bundle ## Run the end-to-end tests of the main paths; RUN=TEST/SCENARIO selects one
 	@$(call TAGGED,e2e,80m)
 
+# "make test" and "make extended" divide the tests of "make e2e" between them.
+HA_TEST := ^TestHA$$
+.PHONY: e2e-ha e2e-others
+e2e-ha: test-deps $(if $(value RUN),ssh-test-deps) base-bundle
+	@$(call TAGGED,e2e,80m,$(HA_TEST))
+e2e-others: ssh-test-deps base-bundle
+	@$(call TAGGED,e2e,80m) -skip '$(HA_TEST)'
+
 .PHONY: long
-long: base-bundle former-bundle ## Run the long tests: the life of an HA cluster, an adoption, reboots and the latest release
+long: check-test-machine ssh-test-deps base-bundle former-bundle ## Run the long tests: upgrades, failures, an adoption, reboots and the latest release
 	@$(call TAGGED,long,80m) -parallel 2
 
 COMMIT ?= HEAD
 
 .PHONY: soak
-soak: deps toolchain ## Run the test pool on COMMIT and commit the results; BUDGET=60m and RUN limit the run
+soak: ssh-test-deps toolchain ## Run the test pool on COMMIT; the results join your next commit. BUDGET=60m and RUN limit the run
 	@$(call TAGGED,-commit '$(COMMIT)' $(if $(BUDGET),-budget $(BUDGET)) soak,12h)
 
 .PHONY: soak-status
 soak-status: toolchain ## Show the last result of each test of the pool, and its age
-	@go run ./e2e/suite -run '$(value RUN)' -status soak
+	@$(SUITE) -run '$(value RUN)' -status soak
+
+.PHONY: soak-commit
+soak-commit: toolchain ## Commit the results of the pool that have not joined a commit
+	@$(SUITE) -save soak
 
 .PHONY: real-vm
-real-vm: base-bundle ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64 (as root; not part of CI)
+real-vm: test-deps base-bundle ## Test up, a reboot, a power cut and down on an emulated VM; PROFILE=ubuntu, selinux, kubeadm or arm64 (as root; not part of CI)
 	@$(call INSTALL,e2fsprogs mmdebstrap qemu-system-x86)
 ifeq ($(PROFILE),arm64)
 	@$(MAKE) --no-print-directory arm64-compiler
@@ -195,19 +257,19 @@ endif
 	@KUBERNETES=$(KUBERNETES) FORMER=$(FORMER) PROFILE=$(PROFILE) go run ./e2e/offline/isolate e2e/realvm/run.sh
 
 .PHONY: bench
-bench: base-bundle former-bundle $(if $(ONLY),$(if $(findstring autoscaling,$(ONLY))$(findstring postgres,$(ONLY)),bundle) $(if $(findstring cloud,$(ONLY)),pulumi),bundle pulumi) ## Run the benchmarks; ONLY=NAME,NAME selects some
+bench: test-deps base-bundle former-bundle $(if $(ONLY),$(if $(findstring autoscaling,$(ONLY))$(findstring postgres,$(ONLY)),bundle) $(if $(findstring cloud,$(ONLY)),pulumi),bundle pulumi) ## Run the benchmarks; ONLY=NAME,NAME selects some
 	@$(call INSTALL,mmdebstrap strace)
 	go run ./e2e/bench -only '$(ONLY)'
 
 .PHONY: conformance
-conformance: deps toolchain ## Run the full Kubernetes conformance suite on five hosts; the report is in bin/conformance
+conformance: test-deps toolchain ## Run the full Kubernetes conformance suite on five hosts; the report is in bin/conformance
 	@$(call TAGGED,conformance,4h)
 
 # This module and the nested ones, which the programs on hosts are built from.
 MODULES ?= $(dir $(shell git ls-files '*go.mod'))
 
 .PHONY: vuln
-vuln: deps ## Scan all modules for known vulnerabilities; GOVULNDB overrides the database URL
+vuln: toolchain ## Scan all modules for known vulnerabilities; GOVULNDB overrides the database URL
 	@failed=; for module in $(MODULES); do echo "$$module"; \
 	  go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -scan package $${GOVULNDB:+-db "$$GOVULNDB"} -C "$$module" ./... || failed=1; done; [ -z "$$failed" ]
 
@@ -234,22 +296,36 @@ STAGE      := bin/stage
 # stage-OS-ARCH assembles one platform's files in the layout of a prefix.
 stage-%: recipes
 	@rm -rf $(STAGE)/$*
-	@umask 022; GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) \
+	@umask 022; $(WITH_HUGE_PAGES) $(WITH_LARGE_HEAP) GOOS=$(word 1,$(subst -, ,$*)) GOARCH=$(word 2,$(subst -, ,$*)) \
 	  go build -v $(BUILD_FLAGS) -o $(STAGE)/$*/bin/clusterctl ./cmd/clusterctl 2>&1 | $(COUNTED)
-	@umask 022; go run $(BUILD_FLAGS) ./cmd/packaging/assets $(STAGE)/$*
+	@umask 022; $(WITH_LARGE_HEAP) go run $(BUILD_FLAGS) ./cmd/packaging/assets $(STAGE)/$*
 	@gzip -9n $(STAGE)/$*/share/man/man1/*.1
 	@umask 022; { ls examples/*.yaml; find docs examples/gitops -name .clusterctl -prune -o -type f -print; } | while read -r file; do \
 	  mode=644; [ ! -x "$$file" ] || mode=755; to="$(STAGE)/$*/share/doc/clusterctl/$$file"; \
 	  mkdir -p "$${to%/*}"; install -m $$mode "$$file" "$$to"; \
 	done
 
+.PHONY: check-prefix
+check-prefix:
+	@cmd/packaging/prefix.sh check "$(DESTDIR)$(PREFIX)"
+
 .PHONY: install
-install: stage-$(NATIVE) ## Install the binary, man pages and completions below DESTDIR and PREFIX
-	@umask 022; for file in $$(cd $(STAGE)/$(NATIVE) && find bin share -type f); do \
-	  mode=644; [ ! -x $(STAGE)/$(NATIVE)/$$file ] || mode=755; \
-	  mkdir -p "$(DESTDIR)$(PREFIX)/$${file%/*}"; install -m $$mode $(STAGE)/$(NATIVE)/$$file "$(DESTDIR)$(PREFIX)/$$file"; \
-	done
+install: check-prefix stage-$(NATIVE) ## Install the binary, man pages and completions below DESTDIR and PREFIX
+	@cmd/packaging/prefix.sh install "$(DESTDIR)$(PREFIX)" $(STAGE)/$(NATIVE)
 	@echo "installed clusterctl $(VERSION) as $(DESTDIR)$(PREFIX)/bin/clusterctl"
+
+.PHONY: uninstall
+uninstall: ## Delete the unchanged files that "make install" wrote below DESTDIR and PREFIX
+	@cmd/packaging/prefix.sh uninstall "$(DESTDIR)$(PREFIX)"
+
+# Files are named one by one, because a state directory or a backup can be anywhere.
+.PHONY: clean
+clean: ## Delete the binaries and packages in this checkout; keeps states, backups and caches
+	@[ ! -d $(STAGE) ] || { find $(STAGE) -name .clusterctl -prune -o -type f \( -name clusterctl -o -path '*/share/*' \) -exec rm {} +; \
+	  find $(STAGE) -type d -empty -not -path '*/.clusterctl*' -delete; }
+	rm -f $(CLI) $(CLI)-race bin/suite bin/*.test bin/release-time.key bin/release-time.pub components/bundle/recipes/recipes.zip
+	rm -f dist/clusterctl-*-{linux,darwin}-*.tar.gz dist/clusterctl_*.deb dist/clusterctl-*.rpm dist/SHA256SUMS
+	@rmdir bin dist 2>/dev/null || true
 
 .PHONY: dist
 dist: $(addprefix stage-,$(PLATFORMS)) ## Write archives, .deb and .rpm packages and checksums for PLATFORMS to dist/

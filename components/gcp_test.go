@@ -17,6 +17,7 @@ import (
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/testenv"
 	"clusterctl/provision/inventory"
 )
 
@@ -51,6 +52,7 @@ func TestAWSControlPlanesLeaveLoadBalancersOnlyInNewClusters(t *testing.T) {
 }
 
 func TestArtifactRegistryProviderReturnsTheInstanceToken(t *testing.T) {
+	testenv.Commands(t, "curl")
 	n := inCloud(t, gcpProvider+", artifactRegistry: true", inventory.Place{})[1]
 	resources, err := kubernetes.Kubelet{}.Resources(n)
 	i := slices.IndexFunc(resources, func(r resource.Resource) bool { return path.Base(r.Key().Name) == "artifact-registry" })

@@ -36,7 +36,7 @@ func userShell(t *testing.T, dir, prefix string) func(script string) harness.Res
 	return func(script string) harness.Result {
 		t.Helper()
 		args := []string{"--chdir", dir}
-		for _, name := range []string{"MAKEFLAGS", "MAKELEVEL", "MFLAGS", "RUN", "GOFLAGS", "GOROOT", "CGO_ENABLED"} {
+		for _, name := range []string{"MAKEFLAGS", "MAKELEVEL", "MFLAGS", "RUN", "GOFLAGS", "GOROOT", "CGO_ENABLED", "DESTDIR"} {
 			args = append(args, "--unset", name)
 		}
 		if os.Getenv("GOTOOLCHAIN") == release.GoToolchain() {
@@ -46,7 +46,7 @@ func userShell(t *testing.T, dir, prefix string) func(script string) harness.Res
 	}
 }
 
-// TestQuickStart runs the README's commands in a fresh clone with an empty prefix, and then installs the Debian package. It
+// TestQuickStart runs the README's commands in a fresh clone, and then installs the CLI from source and from the Debian package. It
 // is not parallel, because "make up" rewrites the bundle's manifest.
 func TestQuickStart(t *testing.T) {
 	root, err := filepath.Abs("..")
@@ -77,8 +77,7 @@ func TestQuickStart(t *testing.T) {
 	for _, line := range quickStart(t, filepath.Join(dir, "README.md")) {
 		sh(line).Exits(t, 0)
 		if strings.HasPrefix(line, "make up") {
-			sh(`test "$(command -v clusterctl)" = "$PREFIX/bin/clusterctl"`).Exits(t, 0)
-			nodes := sh("clusterctl kubectl examples/local.yaml -- get nodes --no-headers").Exits(t, 0).Stdout
+			nodes := sh("bin/clusterctl kubectl examples/local.yaml -- get nodes --no-headers").Exits(t, 0).Stdout
 			ready = strings.Count(nodes, " Ready ") == 2
 		}
 	}
@@ -88,6 +87,7 @@ func TestQuickStart(t *testing.T) {
 	if _, err := os.Stat("/var/lib/clusterctl/local/local"); err == nil {
 		t.Error("the quick start left its cluster behind")
 	}
+	sh(`make install; test "$(command -v clusterctl)" = "$PREFIX/bin/clusterctl"`).Exits(t, 0)
 	installed := sh("clusterctl version").Exits(t, 0).Says(t, os.Getenv("GOTOOLCHAIN")).Stdout
 
 	sh(`make dist PLATFORMS=linux-amd64
@@ -98,4 +98,5 @@ dpkg --root "$PREFIX/root" --log /dev/null --install clusterctl_*_amd64.deb`).Ex
 		t.Errorf("the package has\n%s\nbut make install gave\n%s", packaged, installed)
 	}
 	sh(`cd "$PREFIX"; root/usr/bin/clusterctl bundle build --kubernetes `+harness.KubernetesVersion).Exits(t, 0) // It needs no checkout.
+	sh(`make uninstall clean; test -z "$(find "$PREFIX/bin" "$PREFIX/share" -type f)"; test ! -e bin; test ! -e dist`).Exits(t, 0)
 }

@@ -63,9 +63,8 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: make test long
+      - run: make test extended
       - run: make real-clouds
-      - run: git config user.name "$GITHUB_ACTOR" && git config user.email "$GITHUB_ACTOR@users.noreply.github.com"
       - run: make soak
 
   bundles:

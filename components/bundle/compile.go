@@ -90,7 +90,7 @@ func (t toolchain) compile(ctx context.Context, dir string, a release.Artifact, 
 func (t toolchain) environment(dir string, cgo bool) []string {
 	decisive := []string{"GOFLAGS", "GOWORK", "GOTOOLCHAIN", "GOOS", "GOARCH", "GOAMD64", "GOARM64", "GOEXPERIMENT", "GODEBUG", "GO111MODULE",
 		"CGO_ENABLED", "CGO_CFLAGS", "CGO_CPPFLAGS", "CGO_LDFLAGS", "CC", "PWD"}
-	env := slices.DeleteFunc(os.Environ(), func(e string) bool {
+	env := slices.DeleteFunc(append(largeHeap(), os.Environ()...), func(e string) bool {
 		name, _, _ := strings.Cut(e, "=")
 		return slices.Contains(decisive, name)
 	})
@@ -101,6 +101,23 @@ func (t toolchain) environment(dir string, cgo bool) []string {
 	env = append(env, "GOFLAGS=-mod=readonly", "GOWORK=off", "GOTOOLCHAIN="+t.name, "GOOS="+t.goos, "GOARCH="+t.goarch,
 		"GOAMD64=v1", "GOARM64=v8.0", "CGO_ENABLED="+enabled, "CGO_CFLAGS=-g -O2", "CGO_LDFLAGS=-g -O2", "CC=gcc", "PWD="+dir)
 	return append(env, t.crossEnvironment()...)
+}
+
+// largeHeap returns the defaults that let compilers and linkers collect less garbage, as long as each uses less than a
+// third of the memory. They change neither the result nor Go's cache keys. Later entries of an environment override them.
+func largeHeap() []string {
+	var kib, limit int64
+	text, _ := os.ReadFile("/proc/meminfo")
+	if _, err := fmt.Sscanf(string(text), "MemTotal: %d", &kib); err != nil {
+		return nil
+	}
+	for _, path := range []string{"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"} {
+		text, _ := os.ReadFile(path)
+		if _, err := fmt.Sscan(string(text), &limit); err == nil {
+			kib = min(kib, limit>>10)
+		}
+	}
+	return []string{"GOGC=1000", fmt.Sprintf("GOMEMLIMIT=%dKiB", kib/3)}
 }
 
 func lastLines(s string, n int) string {

@@ -11,12 +11,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"clusterctl/components/release"
+	"clusterctl/e2e/testenv"
 )
 
 func TestBundledNetfilterToolsUseOnlyTheirOwnLibraries(t *testing.T) {
 	if !canPackage(release.Netfilter()) {
 		t.Skip("requires a distribution of the Debian family")
 	}
+	testenv.Commands(t, release.Netfilter().Artifacts[0].Payload.Binaries...)
 	r := release.Release{Kubernetes: "v1.0.0", Components: []release.Component{release.Netfilter()}}
 	b, err := build(t.Context(), r, Options{Root: "../..", Dir: t.TempDir(), OS: "linux", Arch: runtime.GOARCH})
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"clusterctl/e2e/testenv"
 )
 
 func TestToolchainBuildsEveryModule(t *testing.T) {
@@ -27,6 +29,7 @@ func TestToolchainBuildsEveryModule(t *testing.T) {
 }
 
 func TestToolchainIsSelectedByMakeAndNamedInTheManual(t *testing.T) {
+	testenv.Commands(t, "make")
 	for set, want := range map[string]string{"": GoToolchain(), "local": GoToolchain(), "auto": GoToolchain(), "go1.26.8": "go1.26.8"} {
 		cmd := exec.CommandContext(t.Context(), "make", "-s", "--no-print-directory", "--eval", "selected: ; @echo $$GOTOOLCHAIN", "selected", "NATIVE=linux-amd64")
 		cmd.Dir, cmd.Env = "../..", append(os.Environ(), "GOTOOLCHAIN="+set, "MAKEFLAGS=")

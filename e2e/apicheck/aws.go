@@ -16,6 +16,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"clusterctl/e2e/testenv"
 )
 
 // DebianBotocore is the model directory of Debian's python3-botocore.
@@ -41,8 +43,11 @@ type shape struct {
 func LoadAWS(t testing.TB, dir, service string) *AWSModel {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, service, "*", "service-2.json"))
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("no API model of %s in %s (%v); run: make deps", service, dir, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(paths) == 0 {
+		testenv.Missing(t, "the API model of %s in %s; run: make test-deps", service, dir)
 	}
 	return readJSON[AWSModel](t, slices.Max(paths))
 }

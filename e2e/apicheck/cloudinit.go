@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"clusterctl/e2e/testenv"
 )
 
 // CacheDir is clusterctl's cache directory, in which make installs the test tools.
@@ -28,7 +30,7 @@ func cloudInit(t testing.TB, input string, args ...string) error {
 	t.Helper()
 	root, file := filepath.Join(CacheDir(t), "cloud-init"), filepath.Join(t.TempDir(), "input")
 	if _, err := os.Stat(root); err != nil {
-		t.Fatalf("%v; run: make cloud-init", err)
+		testenv.Missing(t, "cloud-init in %s; run: make cloud-init", root)
 	}
 	if err := os.WriteFile(file, []byte(input), 0o600); err != nil {
 		t.Fatal(err)

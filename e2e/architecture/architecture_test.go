@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"clusterctl/e2e/testenv"
 )
 
 const module = "clusterctl/"
@@ -282,6 +284,7 @@ func eachSelector(t *testing.T, keep func(pkg) bool, do func(where, selector str
 
 // TestMakeBuildsInACheckoutOfSomebodyElse: git refuses to answer there, and Go to build without git's answer.
 func TestMakeBuildsInACheckoutOfSomebodyElse(t *testing.T) {
+	testenv.Commands(t, "make", "git")
 	cmd := exec.CommandContext(t.Context(), "make", "-s", "--eval", "flags: ; @echo $$GOFLAGS", "flags")
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GIT_CONFIG_NOSYSTEM=1", "GIT_TEST_ASSUME_DIFFERENT_OWNER=1")
 	out, err := cmd.CombinedOutput()

@@ -4,7 +4,8 @@ REAL_CLOUDS_PACKAGES = terraform-provider-aws=5.100.0 terraform-provider-google=
 UNOPTIMIZED_SDKS     = $(foreach path,github.com/aws/aws-sdk-go-v2/service google.golang.org/api github.com/GoogleCloudPlatform,-gcflags='$(path)/...=-N -l -dwarf=false')
 
 .PHONY: real-clouds
-real-clouds: build pulumi ## Test AWS and GCP with the real Terraform providers, cloud controllers and CSI drivers against simulated APIs (needs root and micromamba); RUN selects tests
+real-clouds: test-deps cloud-init build pulumi ## Test AWS and GCP with the real Terraform providers, cloud controllers and CSI drivers against simulated APIs (needs root and micromamba); RUN selects tests
+	@go run ./e2e/suite -list -run '$(value RUN)' realclouds >/dev/null
 	@grep -qsxF '$(REAL_CLOUDS_PACKAGES)' "$(REAL_CLOUDS)/packages" || { \
 	  command -v micromamba >/dev/null || { echo "micromamba is not installed: it provides the Terraform providers and moto" >&2; exit 1; }; \
 	  micromamba create -q -y -p "$(REAL_CLOUDS)/env" -c conda-forge $(REAL_CLOUDS_PACKAGES); \

@@ -7,7 +7,7 @@ BUILD_FLAGS := $(subst -ldflags ',-ldflags '$(RELEASE_STAMPS) ,$(BUILD_FLAGS))
 endif
 
 .PHONY: release-time
-release-time: base-bundle ## Time a first cluster from a package, on hosts without compilers
+release-time: test-deps base-bundle ## Time a first cluster from a package, on hosts without compilers
 	@openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out bin/release-time.key
 	@openssl pkey -in bin/release-time.key -pubout -out bin/release-time.pub
 	@$(MAKE) dist PLATFORMS=$(NATIVE) BUNDLE_REPOSITORY=oci://127.0.0.1:5079/bundle BUNDLE_KEY=bin/release-time.pub

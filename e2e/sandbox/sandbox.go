@@ -22,6 +22,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/testenv"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
@@ -58,6 +59,7 @@ type Machine struct {
 // New returns a machine that has the files and has not booted. It is deleted at the end of the test.
 func New(t *testing.T, files Files) *Machine {
 	t.Helper()
+	testenv.UserNamespaces(t)
 	m := &Machine{t: t, keyPath: filepath.Join(t.TempDir(), "key")}
 	m.createNamespaces()
 	m.Write("/etc/passwd", "root:x:0:0::/:/bin/sh\n")

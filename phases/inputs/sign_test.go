@@ -20,6 +20,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/bundle"
 	"clusterctl/components/resource"
+	"clusterctl/e2e/testenv"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/phasetest"
 	"clusterctl/phases/state"
@@ -31,6 +32,7 @@ const hsm = "pkcs11-tool --module /usr/lib/softhsm/libsofthsm2.so --token-label 
 // TestAnAuthorityWhoseKeyNobodySees signs for a cluster in an HSM, or behind any other program. The key comes neither to
 // the state nor to a host, and the command is needed whenever something is signed.
 func TestAnAuthorityWhoseKeyNobodySees(t *testing.T) {
+	testenv.Commands(t, "softhsm2-util", "pkcs11-tool", "openssl")
 	dir := t.TempDir()
 	t.Setenv("SOFTHSM2_CONF", filepath.Join(dir, "softhsm2.conf"))
 	t.Setenv("HSM_PIN", "1234")

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"slices"
 	"testing"
+
+	"clusterctl/e2e/testenv"
 )
 
 // foreignUnitsHost hides this machine's units, and adds one unit of each kind. Its systemctl reports each requested unit.
@@ -23,6 +25,7 @@ chmod +x /usr/local/sbin/systemctl
 exec "$@"`
 
 func TestProbeQueriesPackagedMaskedAndTransientUnitsOnly(t *testing.T) {
+	testenv.UserNamespaces(t)
 	cmd := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--mount", "--net", "sh", "-c", foreignUnitsHost, "host",
 		"sh", "-c", script, "probe", SwapServices)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(request(nil, true)), t.Output()

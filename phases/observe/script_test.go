@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"clusterctl/components/resource"
+	"clusterctl/e2e/testenv"
 )
 
 // ask runs the script on this machine, as Host does on another.
@@ -18,6 +19,7 @@ func ask(t *testing.T, want []resource.Resource, report bool) (raw, Report) {
 	before := time.Now()
 	cmd := exec.Command("sh", "-c", script, "probe", SwapServices)
 	if report && os.Geteuid() != 0 { // the disk probe writes to /var/lib
+		testenv.UserNamespaces(t)
 		cmd = exec.Command("unshare", append([]string{"--map-root-user", "--mount", "sh", "-c", `mount --bind "$0" /var/lib && exec "$@"`, t.TempDir()}, cmd.Args...)...)
 	}
 	cmd.Stdin = bytes.NewReader(request(want, report))

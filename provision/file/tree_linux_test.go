@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"clusterctl/e2e/testenv"
 )
 
 // inMountNamespace reports whether the test may mount. If not, it runs the test again in a process that may.
@@ -18,6 +20,7 @@ func inMountNamespace(t *testing.T) bool {
 	if os.Getenv(marker) != "" {
 		return true
 	}
+	testenv.UserNamespaces(t)
 	args := []string{"--mount", os.Args[0], "-test.run=^" + t.Name() + "$"}
 	if os.Geteuid() != 0 {
 		args = append([]string{"--map-root-user"}, args...)

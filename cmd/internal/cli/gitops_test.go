@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"clusterctl/e2e/testenv"
 	"clusterctl/phases/audit"
 	"clusterctl/phases/state"
 	"clusterctl/provision/spec"
@@ -178,6 +179,7 @@ func newCheckout(t *testing.T, code string) *checkout {
 		"CI_COMMIT_BRANCH=main", "CI_JOB_ID=12", "GITHUB_RUN_ID=12", "PUSH_TOKEN=t0ken", "CI_SERVER_HOST=gitlab.example", "CI_PROJECT_PATH=ops/clusters",
 		"GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=init.defaultBranch", "GIT_CONFIG_VALUE_0=main",
 		"GIT_CONFIG_KEY_1=url."+c.origin+".insteadOf", "GIT_CONFIG_VALUE_1=https://clusterctl:t0ken@gitlab.example/ops/clusters.git")
+	testenv.Commands(t, "curl", "git")
 	c.bash(t, 0, root, "git init --quiet --bare origin.git && git clone --quiet origin.git work 2>/dev/null && mkdir work/clusters")
 	if err := os.WriteFile(filepath.Join(c.dir, "clusters", "dev.yaml"), spec.Example("local"), 0o644); err != nil {
 		t.Fatal(err)

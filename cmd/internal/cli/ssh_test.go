@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"clusterctl/e2e/testenv"
 	"clusterctl/phases/operation"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
@@ -23,6 +24,7 @@ import (
 
 // TestShellThroughABastionKnowsItsKeyAndHosts has the real ssh say what it would do.
 func TestShellThroughABastionKnowsItsKeyAndHosts(t *testing.T) {
+	testenv.Commands(t, "ssh")
 	dir := filepath.Join(t.TempDir(), "it's 100% mine")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -44,6 +46,7 @@ func TestShellThroughABastionKnowsItsKeyAndHosts(t *testing.T) {
 
 // TestShellThroughTwoBastions has the real ssh read the way to the second out of the way to the first.
 func TestShellThroughTwoBastions(t *testing.T) {
+	testenv.Commands(t, "ssh")
 	dir := t.TempDir()
 	second := filepath.Join(dir, "second")
 	if err := os.WriteFile(second, nil, 0o600); err != nil {

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"clusterctl/e2e/testenv"
 	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
@@ -45,7 +46,7 @@ func startSSHD(t testing.TB, config ...string) *sshd {
 	}
 	path, err := exec.LookPath("/usr/sbin/sshd")
 	if err != nil {
-		t.Skip("openssh-server is not installed")
+		testenv.Missing(t, "sshd; run: make ssh-test-deps")
 	}
 	dir := publicDir(t)
 	s := &sshd{port: freePort(t), home: publicDir(t), key: newKey(t), log: filepath.Join(dir, "log")}
@@ -134,9 +135,7 @@ func (s *sshd) inventory(user string) inventory.Host {
 // sudoUser makes a user with a line of sudoers (%s is the name) and a password for sudo.
 func sudoUser(t *testing.T, name, password, sudoers string) {
 	t.Helper()
-	if _, err := exec.LookPath("sudo"); err != nil {
-		t.Skip("sudo is not installed")
-	}
+	testenv.Commands(t, "sudo")
 	must := func(stdin string, args ...string) {
 		t.Helper()
 		cmd := exec.Command(args[0], args[1:]...)

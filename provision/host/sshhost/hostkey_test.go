@@ -20,6 +20,7 @@ import (
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"clusterctl/e2e/testenv"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
@@ -224,6 +225,7 @@ func TestBastionsKeyIsCheckedToo(t *testing.T) {
 
 // TestAdviceToAcceptAHostKeyLeadsThroughTheBastions has the real ssh do it, where each bastion takes its own key alone.
 func TestAdviceToAcceptAHostKeyLeadsThroughTheBastions(t *testing.T) {
+	testenv.Commands(t, "ssh")
 	t.Setenv("SSH_AUTH_SOCK", "")
 	bastion := func() (*hosttest.Server, inventory.SSH) {
 		key := newKey(t)
