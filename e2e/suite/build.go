@@ -1,10 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"go/ast"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 )
@@ -40,12 +40,12 @@ type builder struct {
 	built []string
 }
 
-func (b *builder) build(targets []string) error {
+func (b *builder) build(ctx context.Context, targets []string) error {
 	targets = slices.DeleteFunc(targets, func(name string) bool { return slices.Contains(b.built, name) })
 	if len(targets) == 0 {
 		return nil
 	}
-	cmd := exec.Command("make", append([]string{"--silent"}, targets...)...)
+	cmd := command(ctx, "make", append([]string{"--silent"}, targets...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = b.root, os.Stdout, os.Stderr
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("make %s: %w", strings.Join(targets, " "), err)

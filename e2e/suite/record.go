@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -45,25 +46,37 @@ func parseTrailer(line string) (r result, err error) {
 	return r, err
 }
 
-// record has the results in the Git history, and those that a run has yet to commit.
+// record has the results in the Git history, and those that wait for the next commit.
 type record struct {
-	spool   string   // a file in the Git directory, which keeps the results of a killed run for the next one
+	spool   string   // a file in the Git directory of this worktree; the commit-msg hook reads it
 	results []result // oldest first
 }
 
 func openRecord() (*record, error) {
-	log, err := git("log", "--reverse", "--grep=^Tested:", "--format=%(trailers:key=Tested)")
-	if err != nil {
-		return nil, err
-	}
 	r := &record{}
+	var err error
 	if r.spool, err = git("rev-parse", "--git-path", "soak-results"); err != nil {
 		return nil, err
 	}
-	uncommitted, err := r.uncommitted()
-	r.results = append(parseTrailers(log), uncommitted...)
+	committed, err := committedResults()
+	if err != nil {
+		return nil, err
+	}
+	waiting, err := r.waiting()
+	r.results = append(committed, waiting...)
 	slices.SortStableFunc(r.results, func(a, b result) int { return a.ended.Compare(b.ended) })
 	return r, err
+}
+
+// committedResults returns each result once, although several merged branches can have it.
+func committedResults() ([]result, error) {
+	log, err := git("log", "--reverse", "--grep=^Tested:", "--format=%(trailers:key=Tested)")
+	seen := map[result]bool{}
+	return slices.DeleteFunc(parseTrailers(log), func(one result) bool {
+		repeated := seen[one]
+		seen[one] = true
+		return repeated
+	}), err
 }
 
 // parseTrailers ignores other lines. A killed run can leave part of one.
@@ -76,12 +89,15 @@ func parseTrailers(text string) (out []result) {
 	return out
 }
 
-func (r *record) uncommitted() ([]result, error) {
+// waiting returns the results of the spool that no commit of this branch has. The spool keeps the others too, so that
+// they wait again if their commit is amended or dropped.
+func (r *record) waiting() ([]result, error) {
 	text, err := os.ReadFile(r.spool)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return parseTrailers(string(text)), err
+	committed, logErr := committedResults()
+	return slices.DeleteFunc(parseTrailers(string(text)), func(one result) bool { return slices.Contains(committed, one) }), errors.Join(err, logErr)
 }
 
 func (r *record) add(one result) error {
@@ -94,18 +110,21 @@ func (r *record) add(one result) error {
 	return errors.Join(err, f.Close())
 }
 
-// save adds an empty commit with the new results to the current branch. Staged changes stay staged.
-func (r *record) save() error {
-	results, err := r.uncommitted()
-	if err != nil || len(results) == 0 {
+// save adds an empty commit with the waiting results to the current branch. Staged changes stay staged.
+func (r *record) save(out io.Writer) error {
+	results, err := r.waiting()
+	if err != nil {
 		return err
 	}
 	var trailers []string
 	for _, one := range results {
 		trailers = append(trailers, one.trailer())
 	}
-	if _, err := git("commit", "--allow-empty", "--only", "--message=Record soak results", "--message="+strings.Join(trailers, "\n")); err != nil {
-		return fmt.Errorf("the results stay in %s for the next run: %w", r.spool, err)
+	if len(trailers) > 0 {
+		if _, err := git("commit", "--allow-empty", "--only", "--message=Record soak results", "--message="+strings.Join(trailers, "\n")); err != nil {
+			return fmt.Errorf("the results stay in %s: %w", r.spool, err)
+		}
 	}
-	return os.Remove(r.spool)
+	_, err = fmt.Fprintf(out, "committed results: %d\n", len(results))
+	return err
 }

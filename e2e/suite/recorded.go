@@ -39,9 +39,10 @@ type recordedRun struct {
 	out   io.Writer
 }
 
-// runRecorded runs the most urgent tests and commits their results. When ctx ends, it starts no further test.
+// runRecorded runs the most urgent tests and keeps their results for the next commit. When ctx ends, it stops the running test.
 func runRecorded(ctx context.Context, o options, out io.Writer) (err error) {
-	r := &recordedRun{options: o, began: time.Now(), out: out}
+	subtests := &subtestWatcher{pattern: o.pattern}
+	r := &recordedRun{options: o, began: time.Now(), out: io.MultiWriter(out, subtests)}
 	if r.commit, err = git("rev-parse", "--verify", "--short=12", o.commit+"^{commit}"); err != nil {
 		return fmt.Errorf("cannot find the commit %q: %w", o.commit, err)
 	}
@@ -58,7 +59,10 @@ func runRecorded(ctx context.Context, o options, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.runAll(ctx, poolTests(packages)), r.save())
+	if err = r.runAll(ctx, poolTests(packages)); err == nil {
+		err = subtests.check()
+	}
+	return errors.Join(err, r.offerHook(out))
 }
 
 func (r *recordedRun) runAll(ctx context.Context, tests []poolTest) error {
@@ -99,12 +103,12 @@ func (r *recordedRun) seeds(p progress) string {
 	return cmp.Or(os.Getenv(resume.SeedsVariable), seeds)
 }
 
-func (r *recordedRun) command(t poolTest, p progress) *exec.Cmd {
+func (r *recordedRun) command(ctx context.Context, t poolTest, p progress) *exec.Cmd {
 	pattern := testPackage{tests: []string{t.name}, subtests: t.in.subtests}.pattern()
 	// With -v, go test -json reports the results of subtests only when the top-level test ends.
 	flags := slices.DeleteFunc(slices.Clone(r.goFlags), func(flag string) bool { return flag == "-v" })
 	// With -o, go test links each package only once.
-	cmd := exec.Command("go", slices.Concat([]string{"test", "-json", "-o", "bin/", "-tags", r.tag}, flags, []string{"-run", pattern, t.in.dir})...)
+	cmd := command(ctx, "go", slices.Concat([]string{"test", "-json", "-o", "bin/", "-tags", r.tag}, flags, []string{"-run", pattern, t.in.dir})...)
 	var done []string
 	if t.in.subtests == "" {
 		done = p.with(passed)
@@ -125,13 +129,13 @@ func (r *recordedRun) runOne(ctx context.Context, t poolTest, p progress) error 
 		}
 		return r.add(result{test: name, outcome: o, commit: r.commit, seeds: r.seeds(p), took: took, ended: time.Now()})
 	}
-	if err := r.build(t.in.targets(t.name)); err != nil {
+	if err := r.build(ctx, t.in.targets(t.name)); err != nil {
 		return errors.Join(fmt.Errorf("%s: %w", t.name, err), store(t.name, failed, 0))
 	}
 	if !r.hasTime(p) {
 		return nil
 	}
-	cmd, began := r.command(t, p), time.Now()
+	cmd, began := r.command(ctx, t, p), time.Now()
 	events, err := cmd.StdoutPipe()
 	if err = errors.Join(err, cmd.Start()); err != nil {
 		return err

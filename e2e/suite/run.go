@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -31,17 +33,22 @@ func testRuns(packages []testPackage) [][]string {
 }
 
 // runTests continues after a failure.
-func runTests(packages []testPackage, tag string, flags []string) error {
+func runTests(ctx context.Context, packages []testPackage, o options, out io.Writer) error {
 	var targets, failed []string
 	for _, p := range packages {
 		targets = append(targets, p.targets(p.tests...)...)
 	}
-	if err := new(builder).build(targets); err != nil {
+	if err := new(builder).build(ctx, targets); err != nil {
 		return err
 	}
+	subtests := &subtestWatcher{pattern: o.pattern}
+	flags := o.goFlags
+	if strings.Contains(o.pattern, "/") {
+		flags, out = append(slices.Clone(flags), "-v"), io.MultiWriter(out, subtests)
+	}
 	for _, args := range testRuns(packages) {
-		cmd := exec.Command("go", slices.Concat([]string{"test", "-tags", tag}, flags, args)...)
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		cmd := command(ctx, "go", slices.Concat([]string{"test", "-tags", o.tag}, flags, args)...)
+		cmd.Stdout, cmd.Stderr = out, os.Stderr
 		var exit *exec.ExitError
 		if err := cmd.Run(); errors.As(err, &exit) && exit.Exited() {
 			failed = append(failed, strings.Join(args[2:], " or "))
@@ -50,7 +57,7 @@ func runTests(packages []testPackage, tag string, flags []string) error {
 		}
 	}
 	if len(failed) > 0 {
-		return fmt.Errorf("%s tests failed in %s", tag, strings.Join(failed, ", "))
+		return fmt.Errorf("%s tests failed in %s", o.tag, strings.Join(failed, ", "))
 	}
-	return nil
+	return subtests.check()
 }

@@ -5,6 +5,7 @@ package module
 import (
 	"os"
 	"testing"
+	"time"
 
 	"clusterctl/resume"
 )
@@ -17,6 +18,10 @@ func step(t *testing.T) {
 	}
 	if os.Getenv("FAILS") == "exit in "+t.Name() {
 		os.Exit(1)
+	}
+	if pipe, err := os.OpenFile(os.Getenv("HANGS_ON"), os.O_WRONLY, 0); err == nil {
+		defer pipe.Close()
+		<-time.After(2 * time.Minute)
 	}
 	if os.Getenv("IS_SLOW") == t.Name() {
 		os.Setenv(resume.DeadlineVariable, "2000-01-01T00:00:00Z")
