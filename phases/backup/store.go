@@ -161,10 +161,8 @@ func (s Store) rankCopies(of owner) ([]Kept, error) {
 // Latest names the newest backup of the state directory.
 const Latest = "latest"
 
-// UnpackState brings back the state from beside the backup, where it is lost.
-func (s Store) UnpackState(from string) error { return s.withPackedState(from, s.State.Unpack) }
-
-// BorrowState is UnpackState for a read-only command, which must call release even after an error.
+// BorrowState uses the state from beside a backup if the cluster's own is lost; see state.Dir.Borrow. The caller must call
+// release even after an error.
 func (s Store) BorrowState(from string) (release func(), err error) {
 	release = func() {}
 	err = s.withPackedState(from, func(sealed []byte) (err error) {

@@ -141,7 +141,7 @@ func (t *translation) report(m *Machine, f finding.Finding) {
 
 // save adds a file for the spec to reference, and returns its path.
 func (t *translation) save(name string, content []byte) string {
-	name = path.Join(t.Dir, name)
+	name = path.Join(t.Dir, path.Clean("/"+name)) // Parts of the name come from hosts.
 	t.Files[name] = content
 	return name
 }

@@ -91,13 +91,16 @@ func (o *Operation) PruneBackups(keep time.Duration) error {
 // Backups lists the backups in the state directory and the bucket.
 func (o *Operation) Backups() ([]backup.Kept, error) { return o.backups().All() }
 
-// unpackState recovers a lost state from beside a backup. It fails if there is no state afterwards.
-func (o *Operation) unpackState(from string) error {
-	if err := o.backups().UnpackState(from); err != nil {
-		return err
+// locate returns the source that --from names, and borrows its packed state if the cluster's own is lost. It fails if there
+// is no state afterwards. The caller must call release even after an error.
+func (o *Operation) locate(source string) (from string, release func(), err error) {
+	if from, err = o.backups().Locate(source); err != nil {
+		return "", func() {}, err
 	}
-	_, err := o.keys()
-	return err
+	if release, err = o.backups().BorrowState(from); err == nil {
+		_, err = o.keys()
+	}
+	return from, release, err
 }
 
 // ownsEtcd refuses what is for members that this program runs.
@@ -118,11 +121,9 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	if err := o.ownsEtcd(); err != nil {
 		return nil, err
 	}
-	from, err := o.backups().Locate(source)
+	from, release, err := o.locate(source)
+	defer release()
 	if err != nil {
-		return nil, err
-	}
-	if err := o.unpackState(from); err != nil {
 		return nil, err
 	}
 	kept, err := o.choose(ctx, from)
@@ -146,7 +147,7 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.refuseOlderBackup(v, source, wrote, options), v.keepsVersion()); err != nil {
+	if err := cmp.Or(o.refuseOlderBackup(v, source, wrote, options), v.keepsVersion(), o.authenticateState(&v)); err != nil {
 		return nil, err
 	}
 	if newer := o.backups().Sources(ctx, o.lookEnv.Clients).Newer(o.Spec.Path, source, kept); newer != "" {
@@ -208,14 +209,8 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 	if err := o.ownsEtcd(); err != nil {
 		return proof, err
 	}
-	if from, err = o.backups().Locate(from); err != nil {
-		return proof, err
-	}
-	release, err := o.backups().BorrowState(from)
+	from, release, err := o.locate(from)
 	defer release()
-	if err == nil {
-		_, err = o.keys()
-	}
 	if err != nil {
 		return proof, err
 	}

@@ -333,8 +333,8 @@ func TestABackupBringsTheStateBack(t *testing.T) {
 	if _, err := o.Restore(t.Context(), backup.Latest, RestoreOptions{}); !errors.Is(err, errNo) {
 		t.Errorf("error %v", err)
 	}
-	if now, found, err := o.State.Secrets(); !found || err != nil || now.ClusterUID() != stored.ClusterUID() {
-		t.Errorf("state %v, %v", found, err)
+	if files, _ := os.ReadDir(o.State.Path()); len(files) != 1 {
+		t.Errorf("the declined restore has left %v", files)
 	}
 }
 

@@ -53,15 +53,8 @@ func (o *Operation) WithBackup(ctx context.Context, source BackupSource, use fun
 }
 
 func (o *Operation) indexBackup(ctx context.Context, source BackupSource) (*backup.Index, error) {
-	from, err := o.backups().Locate(source.From)
-	if err != nil {
-		return nil, err
-	}
-	release, err := o.backups().BorrowState(from)
+	from, release, err := o.locate(source.From)
 	defer release()
-	if err == nil {
-		_, err = o.keys()
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -58,6 +58,7 @@ type Dir struct {
 	opened  opened
 
 	borrowed map[string]json.RawMessage // files by name; see Borrow
+	loan     []byte                     // the packed state that they came from
 }
 
 // Store keeps small files that several machines share, each replaced as a whole.

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"clusterctl/pki"
 	"clusterctl/provision/file"
+	"clusterctl/provision/inventory"
 )
 
 // packed is what runs plan by, in one piece.
@@ -22,6 +23,9 @@ type packed struct {
 
 // sshName is where providers keep the keys that they have made: of logins, and of hosts.
 const sshName = "ssh"
+
+// packedNames are the only files that a packed state may have, apart from the cluster's keys and the SSH keys.
+var packedNames = []string{identityName, inventoryName, madeName}
 
 // unpackedName says that the state came from beside a backup, and that nothing was done with it yet.
 const unpackedName = "unpacked"
@@ -37,7 +41,7 @@ func (d *Dir) Pack() ([]byte, error) {
 		return nil, err
 	}
 	all := packed{Secrets: keys, Files: map[string]json.RawMessage{}}
-	for _, name := range []string{identityName, inventoryName, madeName} {
+	for _, name := range packedNames {
 		data, found, err := d.read(name)
 		if err != nil {
 			return nil, err
@@ -82,8 +86,11 @@ func (d *Dir) Unpacked() bool {
 	return err == nil || d.borrowed != nil
 }
 
-// Accept notes that hosts may get what the state says from now on.
+// Accept notes that hosts may get what the state says from now on. It stores a borrowed state.
 func (d *Dir) Accept() error {
+	if err := d.endLoan(); err != nil {
+		return err
+	}
 	if err := os.Remove(d.file(unpackedName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("cannot start changing the cluster, because the temporary file %s cannot be deleted: %w", d.file(unpackedName), errors.Unwrap(err))
 	}
@@ -114,47 +121,61 @@ func (d *Dir) Unpack(sealed []byte) error {
 	return d.SaveSecrets(keys) // last: with them there is a state
 }
 
+// writeSSH follows no link that leads out of the directory of the SSH keys.
 func (d *Dir) writeSSH(all packed) error {
-	for name, data := range all.SSH {
-		path := filepath.Join(d.file(sshName), name)
-		if !filepath.IsLocal(name) {
-			return fmt.Errorf("cannot restore the cluster state from the backup: the path %q is outside the state directory", name)
-		}
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), dirMode), file.Write(path, data, fileMode)); err != nil {
-			return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
-		}
+	if len(all.SSH) == 0 {
+		return nil
+	}
+	if err := file.WriteTree(d.file(sshName), all.SSH); err != nil {
+		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
 	return nil
 }
 
-// Borrow reads the state from what Pack returned until release is called. Only missing SSH keys are on disk meanwhile.
-func (d *Dir) Borrow(sealed []byte) (release func(), err error) {
-	all, _, err := d.openPacked(sealed)
-	_, missing := os.Lstat(d.file(sshName))
-	writes := err == nil && errors.Is(missing, fs.ErrNotExist) && len(all.SSH) > 0
-	if writes {
-		err = errors.Join(d.make(), d.writeSSH(all))
-	}
-	d.borrowed = map[string]json.RawMessage{secretsName: all.Secrets, sealedName: nil}
-	maps.Copy(d.borrowed, all.Files)
-	return func() {
-		d.borrowed = nil
-		if _, found, err := d.Secrets(); writes && !found && err == nil && !d.Unpacked() { // A restore may have begun meanwhile.
-			_ = os.RemoveAll(d.file(sshName))
-		}
-	}, err
-}
-
+// openPacked decrypts and validates a packed state. Encryption does not authenticate it: anyone who knows the recipients
+// can write one.
 func (d *Dir) openPacked(sealed []byte) (all packed, keys *pki.Secrets, err error) {
 	text, err := d.Sealed.open(sealed)
 	if err != nil {
 		return all, nil, err
 	}
 	if err = json.Unmarshal(text, &all); err == nil {
+		err = all.checkNames()
+	}
+	if err == nil {
 		keys, err = pki.Decode(all.Secrets)
 	}
 	if err != nil {
 		return all, nil, fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
 	return all, keys, nil
+}
+
+// checkNames rejects the names that Pack never writes, among all those that become part of a path.
+func (p packed) checkNames() error {
+	for name := range p.SSH {
+		if !fs.ValidPath(name) || name == "." {
+			return fmt.Errorf("the path %q is outside the state directory", name)
+		}
+	}
+	var id Identity
+	var inv inventory.Inventory
+	records := map[string]any{identityName: &id, inventoryName: &inv, madeName: new([]string)}
+	for name, data := range p.Files {
+		if !slices.Contains(packedNames, name) {
+			return fmt.Errorf("%q is not a file of a cluster state", name)
+		}
+		if err := json.Unmarshal(data, records[name]); err != nil {
+			return fmt.Errorf("%s is damaged: %w", name, err)
+		}
+	}
+	for _, h := range slices.Concat(inv.Hosts, id.Uncleaned) {
+		if !plainElement(h.Name) {
+			return fmt.Errorf("%q is not a valid host name", h.Name)
+		}
+	}
+	if id.Restore != nil && !plainElement(id.Restore.ID) {
+		return fmt.Errorf("%q is not a valid ID of a restore", id.Restore.ID)
+	}
+	return nil
 }

@@ -51,7 +51,7 @@ func (a *Archive) Add(name string, content []byte, failure error) {
 
 func (a *Archive) write(name, text string) {
 	if a.err == nil {
-		a.err = a.tar.WriteHeader(&tar.Header{Name: path.Join(a.root, name), Mode: 0o600, Size: int64(len(text)), ModTime: a.created})
+		a.err = a.tar.WriteHeader(&tar.Header{Name: path.Join(a.root, path.Clean("/"+name)), Mode: 0o600, Size: int64(len(text)), ModTime: a.created})
 	}
 	if a.err == nil {
 		_, a.err = io.WriteString(a.tar, text)

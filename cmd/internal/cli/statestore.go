@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"sync"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
@@ -30,7 +31,7 @@ const ageVariable = "CLUSTERCTL_AGE_IDENTITY"
 func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state.Dir, error) {
 	d := state.Open(c.File, c.Metadata.Name)
 	d.Events = view.Notes(o.streams.Err, o.format)
-	d.Sealed.Identities = o.identities
+	d.Sealed.Identities = sync.OnceValues(o.identities)
 	for _, text := range c.Spec.State.AgeRecipients {
 		r, err := spec.ParseAgeRecipient(text)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/url"
 	"slices"
 	"strings"
@@ -153,7 +154,7 @@ func (s *Store) Remove(name string) error {
 	return nil
 }
 
-// List gives the names that begin with prefix, sorted.
+// List gives the names that begin with prefix, sorted. It omits those with elements such as "..".
 func (s *Store) List(prefix string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, requestTime)
 	defer cancel()
@@ -162,7 +163,9 @@ func (s *Store) List(prefix string) ([]string, error) {
 		if o.Err != nil {
 			return nil, s.explain("list", prefix, o.Err)
 		}
-		out = append(out, strings.TrimPrefix(o.Key, s.object("")))
+		if name, below := strings.CutPrefix(o.Key, s.object("")); below && fs.ValidPath(name) { // Others may write to the bucket.
+			out = append(out, name)
+		}
 	}
 	slices.Sort(out)
 	return out, nil

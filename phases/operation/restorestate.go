@@ -1,0 +1,45 @@
+package operation
+
+import (
+	"fmt"
+	"strings"
+
+	"clusterctl/phases/finding"
+	"clusterctl/pki"
+	"clusterctl/provision/remedy"
+)
+
+// authenticateState lets the operator and the surviving hosts judge a state that came with a backup. Anyone who can write to
+// the backup bucket can supply such a state.
+func (o *Operation) authenticateState(v *View) error {
+	if !o.State.Unpacked() {
+		return nil
+	}
+	c := v.Prepared.Cluster
+	var agree, differ []string
+	for _, h := range c.Inventory.Hosts {
+		switch trusted := v.Reports[h.Name].CA; {
+		case trusted == "":
+		case c.Secrets.Controls(pki.ClusterCA, []byte(trusted)):
+			agree = append(agree, h.Name)
+		default:
+			differ = append(differ, h.Name)
+		}
+	}
+	fingerprint := "SHA-256 fingerprint " + strings.Join(c.Secrets.CertificateFingerprints(pki.ClusterCA), " and ")
+	if len(differ) > 0 {
+		problem := fmt.Sprintf("the cluster CA in the backup's state (%s) is not the CA of %s", fingerprint, firstOf(differ))
+		if len(differ) >= len(agree) {
+			return remedy.Refuse("%s; the backup may be forged, or from before a CA rotation; %s", problem,
+				remedy.Textf("if these hosts missed a CA rotation, remove them from the spec; otherwise choose another backup: clusterctl etcd backups %s", o.Spec.Path))
+		}
+		v.Findings = append(v.Findings, finding.Finding{Check: "keys", Code: "backup-ca", Severity: finding.SeverityWarning, Message: problem})
+	}
+	evidence := "no surviving host confirms it; " + string(remedy.Text("compare it with the CA certificate in one of your kubeconfigs"))
+	if len(agree) > 0 {
+		evidence = "it matches the CA of " + firstOf(agree)
+	}
+	v.Notes = append(v.Notes, fmt.Sprintf("the cluster state is taken from the backup; its cluster CA has the %s; %s", fingerprint, evidence))
+	v.run.Question = fmt.Sprintf("Trust the cluster CA with the %s, and overwrite the data of cluster %q with the backup?", fingerprint, o.Spec.Metadata.Name)
+	return nil
+}
