@@ -378,11 +378,6 @@ func (s *Secrets) Finish(m Material) error {
 	return nil
 }
 
-// Served reports whether a key that was dropped is that of a key service, which may be gone.
-func (s *Secrets) Served(name string) bool {
-	return slices.ContainsFunc(s.encryption.dropped, func(k EncryptionKey) bool { return k.Name == name && k.Socket != "" })
-}
-
 // Recall has a dropped encryption key read again, for the data of a backup that was written with it. That is a
 // rotation which is at Switched: when all Secrets are written again the key can be dropped again. A key that is read
 // stays as it is.

@@ -26,6 +26,8 @@ type Salvage struct {
 	Encryption     []EncryptionKey // the first one writes
 	Leaves         []SalvagedLeaf
 	Outdated       *Secrets // an earlier state of the same cluster; may be nil
+
+	ServiceAccountPublic []byte // the keys that verify tokens, as PEM; only Lacks and Refreshed read them
 }
 
 // SalvagedLeaf is a certificate followed by its pre-issued successors, each in the form of Leaf.Bundle.
@@ -45,11 +47,7 @@ func (s *Secrets) Recover(from Salvage) error {
 	s.uid, s.turns = from.ClusterUID, from.Turns+1
 	if old := from.Outdated; old != nil {
 		s.etcdToken = old.etcdToken
-		for _, key := range slices.Concat(old.encryption.dropped, old.Encryption()) { // Older backups need them.
-			if !slices.Contains(s.EncryptionNames(), key.Name) {
-				s.encryption.dropped = append(s.encryption.dropped, key)
-			}
-		}
+		s.KeepEncryptionKeys(slices.Concat(old.encryption.dropped, old.Encryption())...) // Older backups need them.
 	}
 	for name := range from.Trusted {
 		if s.authorities[name], err = from.authority(s.Signer(name)); err != nil {

@@ -26,6 +26,8 @@ const (
 	drillUnit    = "etcd-drill"
 	// keysPath names the keys that Secrets were ever encrypted with; drill.sh reads it.
 	keysPath = components.StampDir + "/encryption-keys"
+	// PackedKeysPath names the encryption keys that "etcd backup" has saved in a packed state; drill.sh reads it.
+	PackedKeysPath = components.StampDir + "/packed-keys"
 	// BackupReport and DrillReport have metrics for Prometheus: of the last backup, and of the last that was proven.
 	BackupReport = components.StampDir + "/etcd-backup.prom"
 	DrillReport  = components.StampDir + "/etcd-drill.prom"
@@ -57,10 +59,14 @@ func backups(n components.Node) ([]res.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
+	drillArgs := BackupDir + " " + DrillReport
+	if len(n.Spec.Spec.State.AgeRecipients) > 0 {
+		drillArgs += " " + PackedKeysPath
+	}
 	return slices.Concat(
 		helpers,
 		scheduled(n, save, backupUnit, "Backup of etcd", BackupDir+" "+BackupReport, fmt.Sprintf("OnUnitActiveSec=%ds", int(every.Seconds())), first),
-		scheduled(n, prove, drillUnit, "Restore test of the newest etcd backup", BackupDir+" "+DrillReport, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
+		scheduled(n, prove, drillUnit, "Restore test of the newest etcd backup", drillArgs, "OnCalendar="+nights(i, len(members))+" 02:30:00"),
 	), nil
 }
 

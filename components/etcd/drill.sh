@@ -44,10 +44,13 @@ keys=$(count '')
 secrets=$(count /registry/secrets/)
 revision=$(sed -n 's/^"Revision" : //p' "$dir/said")
 [ "$keys" -gt 0 ] && [ "$revision" ] || { echo "it is empty" >&2; exit 1; }
-# Secrets are encrypted with a key that API servers read, or with a former one, which a restore has them read again.
-ask get /registry/secrets/ --prefix --print-value-only >"$dir/secrets"
+# Secrets are encrypted with a key that API servers read, or with a former one, which a restore has them read again. Without
+# the state, it has only the keys in packed states, which the file $3 names. Without $2, clusterctl tries the keys itself.
+: >"$dir/secrets"
+[ -z "${2-}" ] || ask get /registry/secrets/ --prefix --print-value-only >"$dir/secrets"
 for key in $(grep -ao '^k8s:enc:[a-z]*:v[12]:[^:]*:' "$dir/secrets" | cut -d: -f5 | sort -u); do
   grep -qs "name: $key\$" /etc/kubernetes/encryption.yaml /var/lib/clusterctl/encryption-keys || { echo "no API server has the key $key, which Secrets are encrypted with" >&2; exit 1; }
+  [ ! -e "${3-}" ] || grep -qxF -- "$key" "$3" || { echo "no backup has a packed state with the key $key, which Secrets are encrypted with" >&2; exit 1; }
 done
 now=$(date +%s)
 echo "$file: revision $revision, $keys keys, $secrets Secrets, restored in $((now - began)) s"

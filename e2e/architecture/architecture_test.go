@@ -121,7 +121,7 @@ var layers = []struct {
 		"provision/cloud/layout")},
 	{"phases/check", append(below, "phases/access", "phases/disruption", "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
 		"phases/fileuse", "phases/gate", "phases/kube", "phases/kubeadm", "phases/observe", "phases/pending", "phases/plan", "phases/state", "phases/triage", "phases/upgrade")},
-	{"phases/backup", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/inputs", "phases/observe", "phases/state")},
+	{"phases/backup", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/inputs", "phases/observe", "phases/salvage", "phases/state")},
 	{"phases/isolation", []string{"provision/file"}},
 	{"phases/replica", append(below, "phases/backup", "phases/cluster", "phases/etcdapi", "phases/health", "phases/isolation")},
 	{"phases/extract", append(below, "phases/backup", "phases/replica")},

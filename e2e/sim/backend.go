@@ -178,12 +178,15 @@ func (l list) MemberList(context.Context, *etcdserverpb.MemberListRequest) (*etc
 // Snapshots has etcd members send snapshots; before, they refuse.
 func (c *Cluster) Snapshots() { c.back.saves.Store(true) }
 
-// Snapshot is a page and its digest, as etcd sends it.
+// Snapshot is a database with one object and its digest, as etcd sends it.
 func (m *member) Snapshot(r *etcdserverpb.SnapshotRequest, to etcdserverpb.Maintenance_SnapshotServer) error {
 	if !m.saves.Load() {
 		return m.UnimplementedMaintenanceServer.Snapshot(r, to)
 	}
-	page := make([]byte, 4096)
+	page, err := Database(map[string]string{"/registry/namespaces/default": "k8s\x00"})
+	if err != nil {
+		return err
+	}
 	sum := sha256.Sum256(page)
 	return to.Send(&etcdserverpb.SnapshotResponse{Blob: append(page, sum[:]...), Version: "3.7.0"})
 }

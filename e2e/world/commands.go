@@ -67,13 +67,14 @@ func (c *command) readers() map[string]func() {
 		}
 	}
 	return map[string]func(){
-		"true": nothing, "busy": nothing, "offsite": nothing, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing,
+		"true": nothing, "busy": nothing, "offsite": nothing, "list-jobs": nothing, "read-files": nothing, "bash": nothing, "check-settings": nothing, "flannel-state": nothing, "packed-keys": nothing,
 		"probe": c.probe, "starts": c.starts, "versions": c.versions, "certificates": c.certificates, "backups": c.listBackups,
 		"cat":          func() { each(c.args, "%s") },
 		"authorities":  func() { each(c.args[:1], "%s") },
 		"read":         func() { each(c.args, "%s\x00") },
 		"contents":     func() { each(c.lines(), "%s\x00") },
 		"hash":         func() { c.checksums(c.args) },
+		"etcd-drill":   c.drill,
 		"uname":        func() { c.printf("aarch64") },
 		"gateway":      func() { c.printf("%s", c.address) },
 		"name-servers": func() { c.printf("nameserver %s", c.address) },
@@ -121,6 +122,20 @@ func (c *command) listBackups() {
 			c.printf("%s %s", path.Base(name), c.read(name+c.args[1]))
 		}
 	}
+}
+
+// drill reports a successful restore test, which does not look at keys. It gets a directory, or a script and the snapshot.
+func (c *command) drill() {
+	name := "snapshot"
+	if c.in != nil {
+		must(io.Copy(io.Discard, c.in))
+	}
+	for _, file := range c.below(c.args[0]) {
+		if path.Ext(file) == ".db" {
+			name = max(strings.TrimPrefix(name, "snapshot"), file)
+		}
+	}
+	c.printf("%s: revision 1, 1 keys, 1 Secrets, restored in 0 s", name)
 }
 
 // converse runs a dialog until it ends, or until the connection is lost.

@@ -2,7 +2,10 @@ package world
 
 import (
 	"cmp"
+	"context"
+	"crypto/aes"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -18,6 +21,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apiserver/pkg/storage/value"
+	aescbc "k8s.io/apiserver/pkg/storage/value/encrypt/aes"
+	"k8s.io/apiserver/pkg/storage/value/encrypt/secretbox"
 
 	"clusterctl/components/offsite/retention"
 )
@@ -32,7 +38,8 @@ type objectName struct{ resource, namespace, name string }
 
 type entry struct {
 	object
-	key encryptionKey // of a Secret
+	key        encryptionKey // of a Secret
+	ciphertext []byte
 }
 
 // database is what etcd replicates.
@@ -92,7 +99,11 @@ func (db *database) store(resource string, o object, key encryptionKey) {
 	if o.SetResourceVersion(fmt.Sprint(db.revision)); db.in(resource, o.GetNamespace()) == nil {
 		db.objects[objectName{resource, o.GetNamespace(), ""}] = map[string]entry{}
 	}
-	db.in(resource, o.GetNamespace())[o.GetName()] = entry{o, key}
+	stored := entry{object: o, key: key}
+	if key.Name != "" {
+		stored.ciphertext = key.encrypt([]byte("k8s\x00"))
+	}
+	db.in(resource, o.GetNamespace())[o.GetName()] = stored
 }
 
 func (db *database) put(resource string, o object) { db.store(resource, o, encryptionKey{}) }
@@ -137,7 +148,7 @@ func (db *database) keys() (out []*mvccpb.KeyValue) {
 			if kv.ModRevision = must(strconv.ParseInt(e.GetResourceVersion(), 10, 64)); in.resource == "nodes" || in.resource == "leases" {
 				kv.Value = encode(e.object, runtime.ContentTypeProtobuf)
 			} else if e.key.Name != "" {
-				kv.Value = []byte("k8s:enc:" + e.key.provider + ":v1:" + e.key.Name + ":")
+				kv.Value = e.ciphertext
 			}
 			out = append(out, kv)
 		}
@@ -147,6 +158,16 @@ func (db *database) keys() (out []*mvccpb.KeyValue) {
 	}
 	slices.SortFunc(out, func(a, b *mvccpb.KeyValue) int { return cmp.Compare(a.ModRevision, b.ModRevision) })
 	return out
+}
+
+// encrypt returns a value as an API server stores it.
+func (k encryptionKey) encrypt(plain []byte) []byte {
+	secret := must(base64.StdEncoding.DecodeString(k.Secret))
+	upstream := secretbox.NewSecretboxTransformer([32]byte(secret))
+	if k.provider == "aescbc" {
+		upstream = aescbc.NewCBCTransformer(must(aes.NewCipher(secret)))
+	}
+	return append([]byte("k8s:enc:"+k.provider+":v1:"+k.Name+":"), must(upstream.TransformToStorage(context.Background(), plain, value.DefaultContext{}))...)
 }
 
 // dump returns a bbolt file, and remembers what a restore of that file yields.

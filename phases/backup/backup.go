@@ -2,6 +2,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,7 +44,8 @@ type Record struct {
 }
 
 // Take keeps a snapshot of etcd in the state directory and returns its path. It takes the first member that can give
-// one; the leader is asked last, since it has the most to do.
+// one; the leader is asked last, since it has the most to do. An error together with a path says why the saved snapshot
+// would not restore.
 func Take(ctx context.Context, e *access.Clients, dir *state.Dir, to event.Sink) (path string, err error) {
 	began := time.Now()
 	to.Emit(event.Event{Time: began, Kind: event.PhaseStart, Phase: "backup", Text: "take and verify an etcd snapshot"})
@@ -52,9 +54,9 @@ func Take(ctx context.Context, e *access.Clients, dir *state.Dir, to event.Sink)
 	}()
 	var errs []error
 	for _, name := range sources(ctx, e, to) {
-		path, err := backUp(ctx, e, dir, name, began.UTC())
-		if err == nil {
-			return path, nil
+		path, err := backUp(ctx, e, dir, name, began.UTC(), to)
+		if path != "" {
+			return path, err
 		}
 		errs = append(errs, access.At(name, err))
 		if ctx.Err() != nil {
@@ -135,7 +137,7 @@ func served(ctx context.Context, e *access.Clients) string {
 	return v.GitVersion
 }
 
-func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string, now time.Time) (string, error) {
+func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string, now time.Time, to event.Sink) (string, error) {
 	if _, err := e.EtcdMember(ctx, name); err != nil {
 		return "", err
 	}
@@ -152,21 +154,25 @@ func backUp(ctx context.Context, e *access.Clients, dir *state.Dir, name string,
 		return "", errors.Join(err, b.Cleanup())
 	}
 	c := e.Cluster
+	needed, unusable := sample(c.Spec, b.Name())
+	if unusable == nil {
+		b.Keys, unusable = keysToPack(ctx, e, dir, needed, func(text string) {
+			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "backup", Text: text})
+		})
+	}
+	keys := cmp.Or(b.Keys, c.Secrets)
 	record := Record{Snapshot: snap, Cluster: c.Spec.Metadata.Name, ClusterUID: c.Secrets.ClusterUID(), Taken: now,
-		Kubernetes: served(ctx, e), Turns: c.Secrets.Turns(), BeforeAdoption: c.StartsAdoption()}
+		Kubernetes: served(ctx, e), Keys: sharedFingerprints(keys), Turns: keys.Turns(), BeforeAdoption: c.StartsAdoption()}
 	if seen, err := version.NewSemver(record.Kubernetes); err == nil { // Only one API server was asked.
 		target, _ := etcdapi.GetVersion(ctx, dial, cred) // The snapshot is worth keeping without it.
 		record.Kubernetes = duringUpgrade(seen, target).Original()
 	}
-	for _, k := range c.Secrets.Encryption() {
+	for _, k := range keys.Encryption() {
 		record.Encryption = append(record.Encryption, k.Name)
 	}
-	for _, f := range c.Secrets.Fingerprints() {
-		if f.Host == "" && slices.Contains(pki.Materials(), pki.Material(f.Name)) {
-			record.Keys = append(record.Keys, f)
-		}
-	}
-	return b.Commit(record)
+	record.Encryption = append(record.Encryption, slices.DeleteFunc(needed.names(), func(name string) bool { return slices.Contains(record.Encryption, name) })...)
+	path, err := b.Commit(record)
+	return path, cmp.Or(err, unusable)
 }
 
 // Kept is a backup that a file holds.

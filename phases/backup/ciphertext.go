@@ -4,13 +4,15 @@ import (
 	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
-	"fmt"
 	"maps"
+	"path"
 	"slices"
 
 	"golang.org/x/crypto/nacl/secretbox"
 
 	"clusterctl/pki"
+	"clusterctl/provision/remedy"
+	"clusterctl/provision/spec"
 )
 
 // ciphertext is a stored value of the form "k8s:enc:PROVIDER:VERSION:KEY:DATA" (k8s.io/apiserver,
@@ -48,20 +50,66 @@ func (c ciphertext) opensWith(key []byte) bool {
 	return bytes.HasPrefix(start, []byte(protobufPrefix)) || bytes.HasPrefix(start, []byte(`{"kind"`))
 }
 
-// keysFor returns the current or rotated key for each sample. It tries each key, because the keys of different adopted
-// clusters can have the same name.
-func keysFor(samples map[string]ciphertext, stored *pki.Secrets) ([]pki.EncryptionKey, error) {
-	var out []pki.EncryptionKey
-	for _, name := range slices.Sorted(maps.Keys(samples)) {
-		if err := stored.Recall(name); err != nil {
-			return nil, err
-		}
-		all := stored.Encryption()
-		i := slices.IndexFunc(all, func(k pki.EncryptionKey) bool { return k.Name == name && samples[name].opensWith(k.Key.Reveal()) })
-		if i < 0 {
-			return nil, fmt.Errorf("encryption key %q in the cluster state does not decrypt them", name)
-		}
-		out = append(out, all[i])
+// samples has, for each encryption key that the current objects use, a few of their values. One that decrypts proves the key,
+// even if another is damaged.
+type samples map[string][]ciphertext
+
+func (s samples) add(c ciphertext) {
+	if len(s[c.key]) < 3 {
+		s[c.key] = append(s[c.key], c)
 	}
-	return out, nil
+}
+
+func (s samples) names() []string { return slices.Sorted(maps.Keys(s)) }
+
+// usesKMS reports whether a name is that of a KMS plugin.
+func (s samples) usesKMS(name string) bool { return s[name][0].provider == "kms" }
+
+// keyFor returns the key that decrypts the values of a name. Of a KMS plugin, only the name can be compared.
+func (s samples) keyFor(name string, keys []pki.EncryptionKey) (pki.EncryptionKey, bool) {
+	for _, k := range keys {
+		if k.Name == name && (s.usesKMS(name) && k.Socket != "" || slices.ContainsFunc(s[name], func(c ciphertext) bool { return c.opensWith(k.Key.Reveal()) })) {
+			return k, true
+		}
+	}
+	return pki.EncryptionKey{}, false
+}
+
+// missingIn returns the names whose values the keys do not decrypt.
+func (s samples) missingIn(keys *pki.Secrets) []string {
+	return slices.DeleteFunc(s.names(), func(name string) bool {
+		_, ok := s.keyFor(name, keys.AllEncryptionKeys())
+		return ok
+	})
+}
+
+// sample reads which keys the data of a snapshot needs. A restore compacts the earlier revisions, so their keys are not needed.
+func sample(c *spec.Cluster, file string) (samples, error) {
+	out, objects := samples{}, 0
+	err := eachCurrent(file, registryPrefix(c), func(_ string, value []byte) {
+		objects++
+		if c, encrypted := parseCiphertext(value); encrypted {
+			out.add(c)
+		}
+	})
+	return out, checkData(file, objects, err)
+}
+
+// checkData refuses a snapshot that could not be read, or that has no objects.
+func checkData(file string, objects int, unreadable error) error {
+	switch {
+	case unreadable != nil:
+		return remedy.Refuse("%s is not a readable etcd database: %v", file, unreadable)
+	case objects == 0:
+		return remedy.Refuse("%s contains no Kubernetes data", file)
+	}
+	return nil
+}
+
+// registryPrefix returns what the keys of the cluster's objects start with.
+func registryPrefix(c *spec.Cluster) string {
+	if external := c.Spec.Etcd.External; external != nil {
+		return path.Join("/", external.Prefix) + "/"
+	}
+	return "/registry/"
 }

@@ -103,6 +103,11 @@ func CopiesIn(from Copies) ([]Kept, error) {
 	if err != nil {
 		return nil, err
 	}
+	return readRecords(from, out)
+}
+
+// readRecords adds the records to listed backups, and drops those that were pruned meanwhile.
+func readRecords(from Copies, out []Kept) ([]Kept, error) {
 	for batch := range slices.Chunk(out, parallelReads) {
 		var reads sync.WaitGroup
 		for i := range batch {

@@ -20,7 +20,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/pki"
-	"clusterctl/provision/remedy"
 )
 
 // The first bytes of a stored value tell its encoding (Kubernetes API Concepts, "HTTP media types").
@@ -54,33 +53,31 @@ func (s Store) Index(k Kept, stored *pki.Secrets) (*Index, error) {
 			return nil, err
 		}
 	}
-	prefix := "/registry/"
-	if external := s.Spec.Spec.Etcd.External; external != nil {
-		prefix = path.Join("/", external.Prefix) + "/"
-	}
-	out, samples := &Index{Kept: k}, map[string]ciphertext{}
+	out, needed, prefix := &Index{Kept: k}, samples{}, registryPrefix(s.Spec)
 	err := eachCurrent(k.Path, prefix, func(key string, value []byte) {
 		o := identify(value)
 		if c, encrypted := parseCiphertext(value); encrypted && strings.HasPrefix(key, prefix+"secrets/") {
 			o = Object{Type: corev1.SchemeGroupVersion.WithKind("Secret"), Namespace: path.Base(path.Dir(key)), Name: path.Base(key), KMS: c.provider == "kms"}
 			if !o.KMS {
-				samples[c.key] = c
+				needed.add(c)
 			}
 		}
 		if o.Key = key; o.Name == path.Base(key) { // The API server's internal records have no name.
 			out.Objects = append(out.Objects, o)
 		}
 	})
-	switch {
-	case err != nil:
-		return nil, remedy.Refuse("%s is not a readable etcd database: %v", k.Path, err)
-	case len(out.Objects) == 0:
-		return nil, remedy.Refuse("%s contains no Kubernetes data", k.Path)
+	if err := checkData(k.Path, len(out.Objects), err); err != nil {
+		return nil, err
 	}
 	slices.SortFunc(out.Objects, func(a, b Object) int { return cmp.Compare(a.Key, b.Key) })
-	if out.Keys, err = keysFor(samples, stored.Clone()); err != nil {
-		return nil, s.undecryptable(k.Path, err)
+	keys, notes, err := s.findKeys(k, needed, stored)
+	if err != nil {
+		return nil, err
 	}
+	for _, note := range notes {
+		warn(s.State, note)
+	}
+	out.Keys = keys
 	return out, nil
 }
 

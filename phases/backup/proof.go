@@ -2,8 +2,11 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +21,8 @@ type Proof struct {
 	Revision      int64
 	Keys, Secrets int
 	Took          time.Duration
+	File          string   // the snapshot on the host
+	Notes         []string // where its keys come from, and what could not be checked
 }
 
 // receive has $2 bytes from standard input proven by the script $1, and leaves no file behind. It takes none where the
@@ -45,6 +50,35 @@ func Prove(ctx context.Context, h host.Host, path string, content io.Reader, siz
 	if _, err := fmt.Sscanf(said[strings.LastIndex(said, ": ")+1:], " revision %d, %d keys, %d Secrets, restored in %d s", &p.Revision, &p.Keys, &p.Secrets, &seconds); err != nil {
 		return Proof{}, fmt.Errorf("cannot verify the snapshot: the restore test on %s printed unexpected output %q", h.Name(), said)
 	}
+	p.File = said[:max(strings.LastIndex(said, ": "), 0)]
 	p.Took = time.Duration(seconds) * time.Second
 	return p, nil
+}
+
+// ProveKeys checks that a restore would decrypt a backup, and returns the notes of Keys about that. The store must have no
+// HostKeys, because a backup has to outlive the hosts.
+func (s Store) ProveKeys(k Kept) ([]string, error) {
+	change, err := s.Keys(k)
+	if err != nil {
+		return nil, err
+	}
+	return change.Notes[1:], nil
+}
+
+// ProveKeysOn is ProveKeys for a file on a host, which never gets the keys. It leaves no copy on this machine.
+func (s Store) ProveKeysOn(ctx context.Context, h host.Host, file string) ([]string, error) {
+	dir, err := os.MkdirTemp("", "clusterctl-verify-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	f, err := os.Create(filepath.Join(dir, "etcd.db"))
+	if err != nil {
+		return nil, err
+	}
+	_, err = h.Run(ctx, host.Cmd{Args: []string{"cat", file}, Stdout: f, Root: true})
+	if err := errors.Join(err, f.Close()); err != nil {
+		return nil, fmt.Errorf("cannot download the backup: %w", err)
+	}
+	return s.ProveKeys(Kept{Path: f.Name()})
 }

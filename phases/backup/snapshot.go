@@ -6,16 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"maps"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
 	coordinationv1 "k8s.io/api/coordination/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"clusterctl/phases/etcdapi"
@@ -23,15 +20,12 @@ import (
 
 // contents summarizes an etcd database.
 type contents struct {
-	revision   int64            // the highest one stored
-	kubernetes bool             // it contains Kubernetes objects
-	keys       sets.Set[string] // names of the encryption keys that the current objects use
-	storage    string           // version of etcd's data format, such as 3.6.0; empty: unknown
+	revision int64  // the highest one stored
+	storage  string // version of etcd's data format, such as 3.6.0; empty: unknown
 
 	upgrade   string            // the value of etcdapi.VersionKey
 	heartbeat []byte            // the Lease that a control-plane component wrote last
 	nodes     map[string][]byte // by key
-	encrypted map[string]string // for each encrypted object, the name of its encryption key
 	checksums map[string]uint32 // of each stored revision
 }
 
@@ -54,7 +48,7 @@ func viewDatabase(path string, read func(*bolt.Tx) error) (err error) {
 
 // scan reads every revision in the "key" bucket of a snapshot or a member's database.
 func scan(path string) (out contents, err error) {
-	out.encrypted, out.nodes = map[string]string{}, map[string][]byte{}
+	out.nodes = map[string][]byte{}
 	out.checksums = map[string]uint32{}
 	err = viewDatabase(path, func(tx *bolt.Tx) error {
 		if meta := tx.Bucket([]byte("meta")); meta != nil {
@@ -72,7 +66,6 @@ func scan(path string) (out contents, err error) {
 			return out.add(value)
 		})
 	})
-	out.keys = sets.New(slices.Collect(maps.Values(out.encrypted))...)
 	return out, err
 }
 
@@ -85,19 +78,11 @@ func (c *contents) add(revision []byte) error {
 	if string(kv.Key) == etcdapi.VersionKey {
 		c.upgrade = string(kv.Value)
 	}
-	if !bytes.HasPrefix(kv.Key, []byte("/registry/")) {
-		return nil
-	}
-	c.kubernetes = true
 	switch {
 	case bytes.HasPrefix(kv.Key, []byte("/registry/minions/")):
 		c.nodes[string(kv.Key)] = kv.Value // empty after a deletion
 	case bytes.HasPrefix(kv.Key, []byte("/registry/leases/kube-system/")) && len(kv.Value) > 0:
 		c.heartbeat = kv.Value
-	}
-	delete(c.encrypted, string(kv.Key)) // A restore compacts the earlier revisions, so their keys are not needed.
-	if value, encrypted := parseCiphertext(kv.Value); encrypted {
-		c.encrypted[string(kv.Key)] = value.key
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/components/offsite"
+	"clusterctl/phases/salvage"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
 	"clusterctl/provision/spec"
@@ -18,6 +19,8 @@ type Store struct {
 	Spec   *spec.Cluster
 	State  *state.Dir
 	Copies Copies // nil: the spec names no bucket
+
+	HostKeys func() salvage.Keys // asks the control planes for keys that no state has; nil: they are not asked
 }
 
 // Keep copies a new backup to where the spec says, returns each, and deletes older ones where that was asked for. It does so also
@@ -166,7 +169,9 @@ const Latest = "latest"
 func (s Store) BorrowState(from string) (release func(), err error) {
 	release = func() {}
 	err = s.withPackedState(from, func(sealed []byte) (err error) {
-		release, err = s.State.Borrow(sealed)
+		if sealed, err = s.bestPack(from, sealed); err == nil {
+			release, err = s.State.Borrow(sealed)
+		}
 		return err
 	})
 	return release, err

@@ -1,28 +1,17 @@
 package backup
 
 import (
-	"maps"
+	"slices"
 	"testing"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/proto"
+	"clusterctl/provision/spec"
 )
 
 func TestRestoreNeedsNoKeyOfASupersededRevision(t *testing.T) {
-	c := contents{encrypted: map[string]string{}}
-	for _, revision := range [][2]string{
-		{"rewritten", "k8s:enc:kms:v2:vault:data"}, {"deleted", "k8s:enc:kms:v2:vault:data"}, {"kept", "k8s:enc:aescbc:v1:old:data"},
-		{"rewritten", "k8s:enc:secretbox:v1:new:data"}, {"deleted", ""},
-	} {
-		stored, err := proto.Marshal(&mvccpb.KeyValue{Key: []byte("/registry/secrets/" + revision[0]), Value: []byte(revision[1])})
-		if err == nil {
-			err = c.add(stored)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if want := map[string]string{"/registry/secrets/rewritten": "new", "/registry/secrets/kept": "old"}; !maps.Equal(c.encrypted, want) {
-		t.Errorf("got %v, want %v", c.encrypted, want)
+	needed, err := sample(new(spec.Cluster), revisions(t,
+		"secrets/rewritten", "k8s:enc:kms:v2:vault:data", "secrets/deleted", "k8s:enc:kms:v2:vault:data", "secrets/kept", "k8s:enc:aescbc:v1:old:data",
+		"secrets/rewritten", "k8s:enc:secretbox:v1:new:data", "secrets/deleted", "").Path)
+	if want := []string{"new", "old"}; err != nil || !slices.Equal(needed.names(), want) {
+		t.Errorf("got %v and error %v, want %v", needed.names(), err, want)
 	}
 }

@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-version"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/etcdapi"
@@ -49,38 +47,36 @@ func (s Store) VerifyToOpen(k Kept, bare bool) error {
 	return err
 }
 
-// Keys refuses a backup that this cluster's keys do not fit, and returns what has its API servers read it. What was
-// written by etcdctl says nothing of its cluster.
+// Keys refuses a backup of another cluster, and one whose data no available key decrypts. It returns the change that lets the
+// API servers read the data. The first note is the age of the data.
 func (s Store) Keys(k Kept) (inputs.KeyChange, error) {
 	stored, _, err := s.State.Secrets()
 	if err != nil {
 		return inputs.KeyChange{}, err
 	}
-	data, unreadable := scan(k.Path)
-	note := fmt.Sprintf("cannot check whether the cluster can decrypt the Secrets in %s, because the snapshot has no metadata file", k.Path)
+	age := fmt.Sprintf("%s has no metadata file, so its cluster and its age are unknown", k.Path)
 	if r := k.Record; r != nil {
-		note = describeAge(r, data.lastWrite(), time.Now())
-		err = s.fits(k.Path, r, stored)
-	}
-	if err != nil {
-		return inputs.KeyChange{}, err
-	}
-	names, err := encryptedWith(k, data, unreadable, stored)
-	if err != nil {
-		return inputs.KeyChange{}, err
-	}
-	recall := func(keys *pki.Secrets, _ inputs.Sources) error {
-		for _, name := range names {
-			if err := keys.Recall(name); err != nil {
-				return s.undecryptable(k.Path, err)
-			}
+		if err := s.fits(k.Path, r, stored); err != nil {
+			return inputs.KeyChange{}, err
 		}
-		return nil
+		data, _ := scan(k.Path) // sample reports a damaged file.
+		age = describeAge(r, data.lastWrite(), time.Now())
 	}
-	if err := recall(stored, inputs.Sources{}); err != nil {
+	needed, err := sample(s.Spec, k.Path)
+	if err != nil {
 		return inputs.KeyChange{}, err
 	}
-	return inputs.KeyChange{Apply: recall, Notes: []string{note}}, nil
+	keys, notes, err := s.findKeys(k, needed, stored)
+	if err != nil {
+		return inputs.KeyChange{}, err
+	}
+	return inputs.KeyChange{Notes: append([]string{age}, notes...), Apply: func(state *pki.Secrets, _ inputs.Sources) (err error) {
+		state.KeepEncryptionKeys(keys...)
+		for _, key := range keys { // Only these: an API server does not become ready without each KMS plugin that it is given.
+			err = errors.Join(err, state.Recall(key.Name))
+		}
+		return err
+	}}, nil
 }
 
 // staleAfter is well above the interval at which Leases are renewed, plus a tolerable clock skew.
@@ -97,11 +93,6 @@ func describeAge(r *Record, lastWrite, now time.Time) string {
 			r.Cluster, at(lastWrite), r.Taken.Sub(lastWrite).Round(time.Second))
 	}
 	return fmt.Sprintf("the backup of cluster %s was taken at %s: all later changes will be lost", r.Cluster, at(r.Taken))
-}
-
-func (s Store) undecryptable(path string, err error) error {
-	return remedy.Refuse("Secrets in %s cannot be read: %v; %s", path, err, remedy.Textf(
-		"use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups %s", s.Spec.Path))
 }
 
 func (s Store) sameCluster(path string, r *Record, stored *pki.Secrets) error {
@@ -123,21 +114,4 @@ func (s Store) fits(path string, r *Record, stored *pki.Secrets) error {
 			s.Spec.Spec.Kubernetes.Version, remedy.Textf("set spec.kubernetes.version to %s before restoring", r.Kubernetes))
 	}
 	return nil
-}
-
-// encryptedWith returns the names of the keys that Secrets in a backup may be encrypted with. A previous KMS plugin is
-// included only if the data uses it, because an API server does not become ready without its plugins.
-func encryptedWith(k Kept, data contents, unreadable error, stored *pki.Secrets) ([]string, error) {
-	if k.Record != nil && !slices.ContainsFunc(k.Record.Encryption, stored.Served) {
-		return k.Record.Encryption, nil
-	}
-	switch {
-	case unreadable != nil:
-		return nil, remedy.Refuse("%s is not a readable etcd database: %v", k.Path, unreadable)
-	case !data.kubernetes:
-		return nil, remedy.Refuse("%s contains no Kubernetes data", k.Path)
-	case k.Record == nil:
-		return sets.List(data.keys), nil
-	}
-	return slices.DeleteFunc(slices.Clone(k.Record.Encryption), func(name string) bool { return stored.Served(name) && !data.keys.Has(name) }), nil
 }

@@ -15,11 +15,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"clusterctl/components/etcd"
+	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/pending"
+	"clusterctl/phases/salvage"
 	"clusterctl/provision/event"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
@@ -44,14 +46,26 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 		to, stop := o.Person.Progress()
 		defer stop()
 		path, err := o.snapshot(ctx, e, to)
-		if err != nil {
+		if path == "" {
 			for _, restore := range pending.List(pending.Records{Spec: o.Spec.Path, Restore: e.Cluster.Begun}) {
 				err = errors.Join(err, remedy.Refuse("%s", restore.Text()))
 			}
 			return err
 		}
+		unusable := err
+		if unusable != nil {
+			prune = nil // Older backups may be the only ones that restore.
+		}
 		if out, err = o.backups().Keep(path, prune); err != nil {
-			return fmt.Errorf("%w; the snapshot was saved locally as %s", err, path)
+			return errors.Join(unusable, fmt.Errorf("%w; the snapshot was saved locally as %s", err, path))
+		}
+		if unusable != nil {
+			return fmt.Errorf("the snapshot was saved as %s, but %w", path, unusable)
+		}
+		if len(o.State.Sealed.Recipients) > 0 {
+			if err := backup.NotePackedKeys(ctx, e.Clients, out[0].Record.Encryption); err != nil {
+				o.Log.Debug("note the packed keys", "error", err)
+			}
 		}
 		return nil
 	})
@@ -78,6 +92,20 @@ func (o *Operation) backupHosts(ctx context.Context) (inventory.Inventory, error
 
 func (o *Operation) backups() backup.Store {
 	return backup.Store{Spec: o.Spec, State: o.State, Copies: o.Copies}
+}
+
+// backupsAndHosts is backups for a command that may ask the control planes for an encryption key.
+func (o *Operation) backupsAndHosts(ctx context.Context) backup.Store {
+	store := o.backups()
+	store.HostKeys = func() (keys salvage.Keys) {
+		err := o.withClients(ctx, func(c *access.Clients) error {
+			keys = backup.HostKeys(ctx, c)
+			return nil
+		})
+		keys.Unread = errors.Join(keys.Unread, err)
+		return keys
+	}
+	return store
 }
 
 // PruneBackups applies the retention policy to the state directory and the bucket. Backups younger than keep stay.
@@ -134,7 +162,7 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	if err != nil {
 		return nil, err
 	}
-	keys, err := o.backups().Keys(kept)
+	keys, err := o.backupsAndHosts(ctx).Keys(kept)
 	if err != nil {
 		return nil, err
 	}
@@ -145,6 +173,9 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	o.Policy.Backup = wrote
 	v, err := o.look(ctx, o.restoreRun(snapshot, keys), check.Plan)
 	if err != nil {
+		for _, note := range keys.Notes[1:] { // No plan shows where the keys are.
+			o.warn("backup", "%s", note)
+		}
 		return nil, err
 	}
 	if err := cmp.Or(o.refuseOlderBackup(v, source, wrote, options), v.keepsVersion(), o.authenticateState(&v)); err != nil {
@@ -226,7 +257,9 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 			if name != backup.Latest {
 				path += "/" + filepath.Base(name)
 			}
-			proof, err = backup.Prove(ctx, h, path, nil, 0)
+			if proof, err = backup.Prove(ctx, h, path, nil, 0); err == nil {
+				proof.Notes, err = o.backups().ProveKeysOn(ctx, h, proof.File)
+			}
 			return err
 		}
 		kept, err := o.choose(ctx, from)
@@ -236,7 +269,8 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 		if _, err := o.backups().Verify(kept, false); err != nil {
 			return err
 		}
-		if _, err := o.backups().Keys(kept); err != nil {
+		notes, err := o.backups().ProveKeys(kept)
+		if err != nil {
 			return err
 		}
 		f, err := os.Open(kept.Path)
@@ -248,6 +282,7 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 		if err == nil {
 			proof, err = backup.Prove(ctx, h, "", f, kept.Size)
 		}
+		proof.Notes = notes
 		return err
 	})
 	return proof, err

@@ -13,11 +13,10 @@ import (
 	"time"
 
 	"filippo.io/age"
-	bolt "go.etcd.io/bbolt"
-	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/proto"
+	"golang.org/x/crypto/nacl/secretbox"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"clusterctl/e2e/sim"
 	"clusterctl/e2e/standin/buckettest"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/cluster"
@@ -35,14 +34,7 @@ import (
 // snapshot writes a file that is whole, and what stands beside it.
 func snapshot(t *testing.T, path string, about *backup.Record) {
 	t.Helper()
-	data := make([]byte, 4096)
-	sum := sha256.Sum256(data)
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, append(data, sum[:]...), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	database(t, path, map[string]string{"/registry/namespaces/default": "k8s\x00"})
 	if about == nil {
 		return
 	}
@@ -57,12 +49,20 @@ func snapshot(t *testing.T, path string, about *backup.Record) {
 
 // bare writes a snapshot without metadata whose Secret is encrypted with a key, and returns its path. A ConfigMap in it
 // quotes a Secret with another key.
-func bare(t *testing.T, dir, key string) string {
+func bare(t *testing.T, dir string, key pki.EncryptionKey) string {
 	t.Helper()
 	return database(t, filepath.Join(dir, "bare.db"), map[string]string{
 		"/registry/configmaps/shop/notes": "k8s\x00/registry/secrets/shop/x\x10\x01k8s:enc:aescbc:v1:example:",
-		"/registry/secrets/shop/db":       "k8s:enc:secretbox:v1:" + key + ":\xff\x00",
+		"/registry/secrets/shop/db":       encryptedWith(key),
 	})
+}
+
+// encryptedWith returns a Secret as an API server stores it.
+func encryptedWith(key pki.EncryptionKey) string {
+	var nonce [24]byte
+	var secret [32]byte
+	copy(secret[:], key.Key.Reveal())
+	return "k8s:enc:secretbox:v1:" + key.Name + ":" + string(secretbox.Seal(nonce[:], []byte("k8s\x00"), &nonce, &secret))
 }
 
 // database writes an etcd snapshot with the given values and returns its path.
@@ -71,21 +71,9 @@ func database(t *testing.T, path string, values map[string]string) string {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	db, err := bolt.Open(path, 0o600, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = db.Update(func(tx *bolt.Tx) error {
-		revisions, err := tx.CreateBucket([]byte("key"))
-		for key, value := range values {
-			data, invalid := proto.Marshal(&mvccpb.KeyValue{Key: []byte(key), Value: []byte(value)})
-			err = errors.Join(err, invalid, revisions.Put([]byte(key), data))
-		}
-		return err
-	})
-	data, unreadable := os.ReadFile(path)
+	data, err := sim.Database(values)
 	sum := sha256.Sum256(data)
-	if err := errors.Join(err, unreadable, db.Close(), os.WriteFile(path, append(data, sum[:]...), 0o600)); err != nil {
+	if err := errors.Join(err, os.WriteFile(path, append(data, sum[:]...), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	return path
@@ -123,16 +111,21 @@ func TestABackupThatDoesNotFitIsRefused(t *testing.T) {
 			return database(t, filepath.Dir(path)+"/x.db", map[string]string{"/notes": "see /registry/pods"})
 		},
 		"x.db is not a readable etcd database": func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
-			snapshot(t, filepath.Dir(path)+"/x.db", nil)
+			page := make([]byte, 4096)
+			sum := sha256.Sum256(page)
+			snapshot(t, path, nil)
+			noError(t, os.WriteFile(filepath.Dir(path)+"/x.db", append(page, sum[:]...), 0o600))
 			return filepath.Dir(path) + "/x.db"
 		},
-		`encryption key "key-other" is not in the cluster state; use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups `: func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
-			return bare(t, filepath.Dir(path), "key-other")
+		`encryption key "key-other" is not in the cluster state or in another backup`: func(t *testing.T, _ *Operation, path string, _ backup.Record) string {
+			return bare(t, filepath.Dir(path), pki.EncryptionKey{Name: "key-other"})
 		},
-		"use a copy of the cluster state from the time of the backup": func(t *testing.T, _ *Operation, path string, r backup.Record) string {
-			r.Encryption = []string{"lost"}
+		"in the cluster state does not decrypt them; use a copy of the cluster state from the time of the backup, or choose another backup: clusterctl etcd backups ": func(t *testing.T, o *Operation, path string, r backup.Record) string {
+			stored, err := o.keys()
+			noError(t, err)
+			r.Encryption = stored.EncryptionNames()
 			snapshot(t, path, &r)
-			return path
+			return database(t, path, map[string]string{"/registry/secrets/shop/db": encryptedWith(pki.EncryptionKey{Name: r.Encryption[0]})})
 		},
 	} {
 		o, p, hosts := living(t)
@@ -464,7 +457,7 @@ func TestABackupComesBackFromABucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept, err := backup.Read(path)
-	if err != nil || kept.Record == nil || kept.Record.Cluster != "dev" || kept.Size != 4096+32 {
+	if err != nil || kept.Record == nil || kept.Record.Cluster != "dev" || kept.Size%4096 != 32 {
 		t.Errorf("%+v, %v", kept, err)
 	}
 	if packed, err := os.ReadFile(path + state.PackedSuffix); string(packed) != "1m0s" {
@@ -519,8 +512,8 @@ func TestAKeyServiceThatABackupDoesNotNeedIsNotAskedAgain(t *testing.T) {
 	if err := o.State.SaveSecrets(stored); err != nil {
 		t.Fatal(err)
 	}
-	for text, want := range map[string]pki.Stage{"k8s:enc:secretbox:v1:key:": pki.Idle, "k8s:enc:kms:v2:vault:": pki.Switched} {
-		path := database(t, filepath.Join(t.TempDir(), "etcd.db"), map[string]string{"/registry/secrets/shop/db": text + "y"})
+	for text, want := range map[string]pki.Stage{encryptedWith(stored.Encryption()[0]): pki.Idle, "k8s:enc:kms:v2:vault:y": pki.Switched} {
+		path := database(t, filepath.Join(t.TempDir(), "etcd.db"), map[string]string{"/registry/secrets/shop/db": text})
 		turn, err := o.backups().Keys(backup.Kept{Path: path, Record: &backup.Record{ClusterUID: stored.ClusterUID(), Encryption: []string{"vault"}}})
 		keys := stored.Clone()
 		if err == nil {
@@ -528,6 +521,9 @@ func TestAKeyServiceThatABackupDoesNotNeedIsNotAskedAgain(t *testing.T) {
 		}
 		if err != nil || keys.Stage(pki.EncryptionKeys) != want {
 			t.Errorf("%s: %q, %v", text, keys.Stage(pki.EncryptionKeys), err)
+		}
+		if says := strings.Contains(strings.Join(turn.Notes, "\n"), `cannot check the Secrets that KMS plugin "vault" encrypted`); says != (want == pki.Switched) {
+			t.Errorf("%s: notes %q", text, turn.Notes)
 		}
 	}
 }
@@ -539,7 +535,7 @@ func TestABackupOfWhichNothingIsSaidIsReadWithAFormerKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	former := stored.Encryption()[0].Name
+	former := stored.Encryption()[0]
 	for range 2 {
 		if err := errors.Join(stored.Introduce(pki.EncryptionKeys, "", time.Now(), rand.Reader), stored.Promote(pki.EncryptionKeys, time.Now()),
 			stored.Drop(pki.EncryptionKeys), stored.Finish(pki.EncryptionKeys)); err != nil {
@@ -553,7 +549,7 @@ func TestABackupOfWhichNothingIsSaidIsReadWithAFormerKey(t *testing.T) {
 	if err != nil || turn.Apply == nil {
 		t.Fatalf("nothing changes: %v", err)
 	}
-	if err := turn.Apply(stored, inputs.Sources{}); err != nil || len(stored.Encryption()) != 2 || stored.Encryption()[1].Name != former {
+	if err := turn.Apply(stored, inputs.Sources{}); err != nil || len(stored.Encryption()) != 2 || stored.Encryption()[1].Name != former.Name {
 		t.Errorf("API servers have %d keys, %v", len(stored.Encryption()), err)
 	}
 }

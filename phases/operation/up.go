@@ -305,8 +305,11 @@ func (r *lockedRun) reconfirm(ctx context.Context, v *View, confirmed View, e *e
 // A place that takes no copy keeps nobody from an upgrade.
 func (o *Operation) saveEtcd(ctx context.Context, e *engine.Env, to event.Sink) error {
 	path, err := backup.Take(ctx, e.Clients, o.State, to)
-	if err != nil {
+	if path == "" {
 		return err
+	}
+	if err != nil {
+		to.Emit(event.Event{Kind: event.Warning, Phase: "backup", Text: "the snapshot may not restore", Err: err})
 	}
 	to.Emit(event.Event{Time: time.Now(), Kind: event.Note, Phase: "backup", Text: "saved an etcd snapshot to " + path})
 	if _, err := o.backups().Keep(path, nil); err != nil {

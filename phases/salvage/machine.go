@@ -70,6 +70,11 @@ func readMachine(ctx context.Context, handle host.Host, h inventory.Host, cluste
 	return m, nil
 }
 
+// hasKeys reports whether the machine is a control plane that has been set up.
+func (m machine) hasKeys() bool {
+	return m.Role == inventory.ControlPlane && len(m.files[components.ServiceKeyPath])+len(m.files[kubernetes.EncryptionPath]) > 0
+}
+
 // addKeys adds what a control plane trusts. After an interrupted rotation, the control planes can differ.
 func (m machine) addKeys(to *pki.Salvage) error {
 	for name, trustFile := range map[pki.Authority]string{pki.ClusterCA: components.ClusterCAPath, pki.EtcdCA: components.EtcdCAPath, pki.FrontProxyCA: components.FrontProxyCAPath} {

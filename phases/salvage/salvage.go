@@ -39,9 +39,7 @@ func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.
 }
 
 func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {
-	planes := slices.DeleteFunc(slices.Clone(machines), func(m machine) bool {
-		return m.Role != inventory.ControlPlane || len(m.files[components.ServiceKeyPath])+len(m.files[kubernetes.EncryptionPath]) == 0
-	})
+	planes := slices.DeleteFunc(slices.Clone(machines), func(m machine) bool { return !m.hasKeys() })
 	if len(planes) == 0 {
 		return nil, remedy.Refuse("no control-plane host of the spec has the keys of a cluster")
 	}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"clusterctl/pki"
 	"clusterctl/provision/file"
 )
 
@@ -18,6 +19,9 @@ const backupsName = "backups"
 // Backup is a snapshot that is being written. It has its name only when it is whole.
 type Backup struct {
 	*file.Pending
+	// Keys replace the stored ones in the packed state. It may be nil.
+	Keys *pki.Secrets
+
 	dir  *Dir
 	name string
 }
@@ -44,6 +48,9 @@ func (d *Dir) NewBackup(name string) (*Backup, error) {
 	return &Backup{Pending: f, dir: d, name: name}, nil
 }
 
+// BackupDir returns the directory of the backups, whether it exists or not.
+func (d *Dir) BackupDir() string { return d.file(backupsName) }
+
 // BackupPath makes the directory of backups, and returns the path of one with this name in it.
 func (d *Dir) BackupPath(name string) (string, error) {
 	b, err := d.NewBackup(name)
@@ -56,8 +63,8 @@ func (d *Dir) BackupPath(name string) (string, error) {
 // PackedSuffix is the end of the name of the state that stands beside a backup, see Pack.
 const PackedSuffix = ".state.age"
 
-func (d *Dir) packBeside(name string) error {
-	sealed, err := d.Pack()
+func (d *Dir) packBeside(name string, newer *pki.Secrets) error {
+	sealed, err := d.pack(newer)
 	if err != nil || sealed == nil {
 		return err
 	}
@@ -69,7 +76,7 @@ func (b *Backup) Commit(about any) (string, error) {
 	path := filepath.Join(b.dir.file(backupsName), b.name)
 	err := b.dir.writeJSON(filepath.Join(backupsName, b.name+".json"), about)
 	if err == nil {
-		err = b.dir.packBeside(b.name)
+		err = b.dir.packBeside(b.name, b.Keys)
 	}
 	if err == nil {
 		err = b.Pending.Commit()

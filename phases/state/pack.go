@@ -32,11 +32,17 @@ const unpackedName = "unpacked"
 
 // Pack returns all that runs plan by, encrypted for the recipients that the spec names: without it a backup of etcd is of
 // no use where the state is lost. It is nil where the spec names nobody.
-func (d *Dir) Pack() ([]byte, error) {
+func (d *Dir) Pack() ([]byte, error) { return d.pack(nil) }
+
+// pack is Pack with newer keys than the stored ones, unless newer is nil.
+func (d *Dir) pack(newer *pki.Secrets) ([]byte, error) {
 	if !d.Sealed.on() {
 		return nil, nil
 	}
 	keys, _, found, err := d.plainSecrets()
+	if err == nil && newer != nil {
+		keys, err = newer.Encode()
+	}
 	if err != nil || !found {
 		return nil, err
 	}
@@ -130,6 +136,12 @@ func (d *Dir) writeSSH(all packed) error {
 		return fmt.Errorf("cannot restore the cluster state from the backup: %w", err)
 	}
 	return nil
+}
+
+// PackedKeys returns the keys in what Pack returned, and stores nothing.
+func (d *Dir) PackedKeys(sealed []byte) (*pki.Secrets, error) {
+	_, keys, err := d.openPacked(sealed)
+	return keys, err
 }
 
 // openPacked decrypts and validates a packed state. Encryption does not authenticate it: anyone who knows the recipients

@@ -59,7 +59,9 @@ func newEtcdBackupCommand(o *clusterOptions) *cobra.Command {
 		Long: "Streams a snapshot from one member, preferably a follower, verifies it and stores it in the state\n" +
 			"directory. If spec.etcd.backupBucket is set, also uploads it. Works while the API is down and does\n" +
 			"not lock the cluster.\n\n" +
-			"A restore also needs the keys in the state directory, so keep a copy of that directory elsewhere.",
+			"A restore also needs the keys in the state directory, so keep a copy of that directory elsewhere.\n" +
+			"If the state is outdated and the backup lacks a current key, the command saves the snapshot and\n" +
+			"exits with 5.",
 		Example: "  clusterctl etcd backup cluster.yaml\n  clusterctl etcd backup cluster.yaml --prune    # on a schedule",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -246,6 +248,6 @@ func (s *session) prove(ctx context.Context, from string) error {
 		return err
 	}
 	return view.NewOutput(s.streams.Out, s.format).Proof(view.Proof{
-		Cluster: s.Spec.Metadata.Name, Host: p.Host, Revision: p.Revision, Keys: p.Keys, Secrets: p.Secrets, Seconds: int(p.Took.Seconds()),
+		Cluster: s.Spec.Metadata.Name, Host: p.Host, Revision: p.Revision, Keys: p.Keys, Secrets: p.Secrets, Seconds: int(p.Took.Seconds()), Notes: p.Notes,
 	})
 }

@@ -14,10 +14,13 @@ import (
 	"time"
 
 	"filippo.io/age"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/e2e/history"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
+	"clusterctl/provision/host"
 )
 
 // encryptState gives the specs that layOut writes a recipient, and returns its key.
@@ -98,5 +101,112 @@ func TestRestoreRefusesAPackedStateWithAnotherCA(t *testing.T) {
 		if _, err := os.Stat(s.stateDir()); err == nil || len(*changes) > 0 {
 			t.Errorf("the state directory exists: %v; changes on hosts: %q", err == nil, *changes)
 		}
+	})
+}
+
+// outdate rotates keys as a colleague does whose state is not merged yet. It returns the current keys.
+func (s *site) outdate(sealed state.Sealed, rotations ...string) *pki.Secrets {
+	s.createSecret()
+	must(s.t, history.Copy(s.dir+".older", s.stateDir()))
+	for _, flags := range rotations {
+		s.exits(0, "certs rotate --yes "+flags)
+	}
+	current := s.keys(sealed)
+	must(s.t, history.Copy(s.dir+".current", s.stateDir()))
+	must(s.t, history.Copy(s.stateDir(), s.dir+".older"))
+	return current
+}
+
+func (s *site) createSecret() {
+	_, err := s.api("cp-1").CoreV1().Secrets("default").Create(s.t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "kept"}}, metav1.CreateOptions{})
+	must(s.t, err)
+}
+
+func (s *site) requireSecret(plane string) {
+	s.t.Helper()
+	_, err := s.api(plane).CoreV1().Secrets("default").Get(s.t.Context(), "kept", metav1.GetOptions{})
+	must(s.t, err)
+}
+
+func TestBackupWithAnOutdatedStatePacksTheCurrentKeys(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		sealed := s.encryptState()
+		s.reach("cp-1 w-1")
+		current := s.outdate(sealed, "--encryption-key", "--service-account-key")
+		from := s.backUp("this state lacks the newer service account key and encryption key")
+		s.exits(0, "etcd restore --verify-only --from "+from, "is taken from", "so a restore would return to the previous service account key",
+			"to keep the newer keys, use the current state, or move this one away so that the backup's is used")
+
+		s.Inflict(history.PowerOff, "cp-1")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.layOut("cp-2 w-1")
+		s.exits(0, "etcd restore --yes --from "+from)
+		s.requireSecret("cp-2")
+		if got := s.keys(sealed); !bytes.Equal(got.ServiceAccount().PublicPEM, current.ServiceAccount().PublicPEM) || got.Encryption()[0].Name != current.Encryption()[0].Name {
+			t.Error("the restore has returned to a previous key")
+		}
+	})
+}
+
+func TestBackupWithAnOutdatedStateNamesWhatIsMissing(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		sealed := s.encryptState()
+		s.reach("cp-1")
+		s.outdate(sealed, "")
+		s.exits(0, "etcd backup")
+		must(t, history.Copy(s.stateDir(), s.dir+".current"))
+		must(t, s.api("cp-1").CoreV1().Secrets("default").Delete(t.Context(), "kept", metav1.DeleteOptions{}))
+		s.outdate(sealed, "--ca front-proxy")
+		s.exits(5, "etcd backup", "the snapshot was saved as", "the backup lacks the current front proxy CA",
+			"take another backup with the current state; if there is none, update this one from the hosts: clusterctl state recover")
+	})
+}
+
+func TestRestoreStopsWithoutTheEncryptionKey(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1")
+		key := s.outdate(state.Sealed{}, "--encryption-key").Encryption()[0].Name
+		s.exits(5, "etcd backup", "lacks the key that decrypts its Secrets ("+key+")")
+		_, err := s.Console("cp-1").Run(t.Context(), host.Cmd{Args: []string{"systemctl", "start", "etcd-backup.service"}})
+		must(t, err)
+		changes := s.record(".")
+		for _, from := range []string{"latest", "cp-1:latest"} {
+			s.exits(3, "etcd restore --verify-only --from "+from, key+`" is not in the cluster state or in another backup`)
+		}
+		s.exits(5, "etcd restore --yes --from latest", "is taken from the control-plane hosts (cp-1)", "clusterctl state recover")
+		s.Inflict(history.PowerOff, "cp-1")
+		s.layOut("cp-2")
+		s.exits(3, "etcd restore --yes --from latest", key, "nor on a control-plane host; 1 of the possible sources could not be read")
+		if len(*changes) > 0 {
+			t.Errorf("changes on hosts: %q", *changes)
+		}
+	})
+}
+
+// Earlier releases packed the outdated keys.
+func TestRestoreFindsTheEncryptionKeyInAnotherBackup(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		sealed := s.encryptState()
+		s.reach("cp-1")
+		s.outdate(sealed, "--encryption-key")
+		dir := state.Open(filepath.Join(s.dir, "cluster.yaml"), "sim")
+		dir.Sealed = sealed
+		outdated, err := dir.Pack()
+		must(t, err)
+		must(t, history.Copy(s.stateDir(), s.dir+".current"))
+		from := s.backUp()
+		must(t, os.WriteFile(from+state.PackedSuffix, outdated, 0o600))
+		s.Inflict(history.PowerOff, "cp-1")
+
+		must(t, history.Copy(s.stateDir(), s.dir+".older"))
+		s.layOut("cp-2")
+		s.exits(0, "etcd restore --yes --from "+from, "is not in the cluster state, and is taken from "+s.dir+".backups/etcd-")
+		s.requireSecret("cp-2")
+
+		s.Inflict(history.PowerOff, "cp-2")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.layOut("cp-3")
+		s.exits(0, "etcd restore --yes --from "+from, "the state that was saved with the backup is outdated")
+		s.requireSecret("cp-3")
 	})
 }

@@ -55,6 +55,8 @@ type Proof struct {
 	Keys     int    `json:"keys"`
 	Secrets  int    `json:"secrets"`
 	Seconds  int    `json:"seconds"` // that the restore and the reading took
+
+	Notes []string `json:"notes,omitempty"` // where its keys come from, and what could not be checked
 }
 
 // Proof writes one sentence, or the fields of [Proof].
@@ -64,7 +66,11 @@ func (o Output) Proof(p Proof) error {
 		Proof
 	}{schema, p}
 	return o.write(answer, func() string {
-		return fmt.Sprintf("The backup can be restored: revision %d, %d keys, %s, in %d s on %s.\n", p.Revision, p.Keys, plural(p.Secrets, "Secret"), p.Seconds, p.Host)
+		text := fmt.Sprintf("The backup can be restored: revision %d, %d keys, %s, in %d s on %s.\n", p.Revision, p.Keys, plural(p.Secrets, "Secret"), p.Seconds, p.Host)
+		for _, note := range p.Notes {
+			text += o.message("note: ", note)
+		}
+		return text
 	})
 }
 

@@ -59,7 +59,7 @@ func TestSilentEtcdMemberShowsNoValues(t *testing.T) {
 }
 
 func TestProof(t *testing.T) {
-	goldens(t, "proof", func(o Output) error { return o.Proof(Proof{"dev", "cp-2", 184467, 12345, 120, 41}) }, "txt", "json")
+	goldens(t, "proof", func(o Output) error { return o.Proof(Proof{"dev", "cp-2", 184467, 12345, 120, 41, nil}) }, "txt", "json")
 }
 
 func TestStatusOfNothingYet(t *testing.T) {
