@@ -55,9 +55,7 @@ func (p *Player) follow(steps []step) {
 		if !prompts.MatchString(s.Command) || s.Fallback && succeeded {
 			continue
 		}
-		if strings.Contains(s.Action, "interrupted restore") && strings.HasSuffix(s.Command, " "+p.chosen.path) {
-			p.returnTo(p.chosen)
-		} else if strings.Contains(s.Command, " restore ") {
+		if strings.Contains(s.Command, " restore ") {
 			p.excuseUnreachable()
 		}
 		succeeded = p.consenting(strings.TrimPrefix(s.Command, "clusterctl "), "--yes").Code == 0

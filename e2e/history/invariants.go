@@ -19,7 +19,6 @@ type ledger struct {
 	written int
 	owed    []int // those that must exist
 	backup  backup
-	chosen  backup // of the operator's last restore
 }
 
 type backup struct {
@@ -157,13 +156,8 @@ func (p *Player) excuseUnreachable() {
 // restore returns to the last backup, by which the operator gives up the writes since.
 func (p *Player) restore() {
 	if p.paused = false; p.cli("etcd restore SPEC --yes --from", p.backup.path).Code != 3 {
-		p.returnTo(p.backup)
+		p.owed = slices.DeleteFunc(p.owed, func(n int) bool { return n > p.backup.written })
 	}
-}
-
-// returnTo forgets the writes since a backup that the operator has chosen.
-func (p *Player) returnTo(b backup) {
-	p.owed, p.chosen = slices.DeleteFunc(p.owed, func(n int) bool { return n > b.written }), b
 }
 
 // keepsPause runs a command that must leave a paused upgrade where it is.

@@ -107,6 +107,9 @@ type EtcdStatus struct {
 	NewestData          string // the value of --from for the newest reachable data; see MayNeedRestore
 	// Unchecked lists unreachable hosts that left the spec and might hold the only copy of the data.
 	Unchecked []string
+
+	UnappliedRestore state.Restore // an unfinished restore that left the previous cluster with a quorum; zero if there is none
+	PartlyRestored   bool          // an unfinished restore has replaced the data of only some members
 }
 
 // LiveSettings are the cluster-wide settings of the running components. A field is zero if its component runs nowhere.

@@ -76,7 +76,7 @@ func (c *Model) resolveIdentity(snapshot Snapshot) {
 	if leader, ok := snapshot.Members.Leader(); ok {
 		c.Etcd.Leader = leader.Name
 	}
-	c.spared(snapshot.Reports)
+	c.judgeRestore(snapshot)
 	c.learnFormat(snapshot.Reports)
 	c.lookForData(snapshot.Facts)
 	c.found(snapshot)

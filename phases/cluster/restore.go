@@ -8,7 +8,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
-	"clusterctl/phases/observe"
+	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/state"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -30,19 +30,48 @@ type Restore struct {
 	state.Restore
 }
 
-// spared returns to the etcd cluster that a backup was to replace, where that has a quorum and each host that was to get the
-// backup's data has the former: the restore ended before it touched anything.
-func (c *Model) spared(reports map[string]observe.Report) {
+// judgeRestore lets the hosts overrule the record of an unfinished restore. The restore never took effect if the previous
+// etcd cluster has a quorum, and too few hosts can have the backup's data for another. It is complete if the restored
+// cluster serves the API.
+func (c *Model) judgeRestore(snapshot Snapshot) {
 	b := c.Begun
-	if c.Restore != nil || b.Token == "" || c.Etcd.Members.Alive() < c.Etcd.Members.Quorum() {
+	if c.Restore != nil || len(b.Former) == 0 {
 		return
 	}
-	former := b.Former[len(b.Former)-1]
-	if slices.ContainsFunc(c.Identity.EtcdMembers, func(m components.EtcdMember) bool { return reports[m.Name].EtcdClusterID != former }) {
-		return
+	former, reports := b.Former[len(b.Former)-1], snapshot.Reports
+	var restored, unknown, previous int
+	for _, m := range c.Identity.EtcdMembers {
+		switch r, seen := reports[m.Name]; {
+		case !seen:
+			unknown++
+		case r.EtcdClusterID == c.Identity.EtcdClusterID:
+			restored++
+		case r.EtcdClusterID != "":
+			previous++
+		}
 	}
-	c.Identity = EtcdIdentity(state.Identity{EtcdToken: b.Token, EtcdMembers: b.Members, EtcdClusterID: former})
-	c.Begun = state.Restore{}
+	serves := func(id string) bool {
+		others := slices.ContainsFunc(c.Etcd.Members, func(m etcdapi.Entry) bool { return m.Alive && reports[m.Endpoint].EtcdClusterID != id })
+		return !others && c.Etcd.Members.Alive() >= c.Etcd.Members.Quorum()
+	}
+	switch {
+	case b.Token != "" && serves(former) && 2*(restored+unknown) <= len(c.Identity.EtcdMembers):
+		c.Identity = EtcdIdentity(state.Identity{EtcdToken: b.Token, EtcdMembers: b.Members, EtcdClusterID: former})
+		c.Begun, c.Etcd.UnappliedRestore = state.Restore{}, b
+	case serves(c.Identity.EtcdClusterID) && previous == 0 && snapshot.Nodes != nil && b.Revision > 0:
+		c.Begun, c.RestoredAt = state.Restore{}, time.UnixMicro(b.Revision)
+	default:
+		c.Etcd.PartlyRestored = restored > 0 && previous > 0
+	}
+}
+
+// NewerThanRestore returns the value of --from for the data that repeating an unfinished restore might discard: the cluster
+// may have accepted writes since. It is empty if that is impossible, because the restore stopped between two hosts.
+func (c *Model) NewerThanRestore() string {
+	if c.Etcd.PartlyRestored {
+		return ""
+	}
+	return c.Etcd.NewestData
 }
 
 // RestoredOn is how a control plane's member gets the data of the backup, as resources in order: the file, the member's

@@ -233,7 +233,7 @@ func (p Prepared) Save(dir *state.Dir) error {
 	id, now := p.identity, p.Cluster.Identity // as it was seen on the hosts since
 	id.EtcdToken, id.EtcdMembers, id.EtcdClusterID, id.EtcdPrefix = now.EtcdToken, cluster.Founders(now), now.EtcdClusterID, now.EtcdPrefix
 	if p.Cluster.Begun.ID == "" {
-		id.Restore = nil
+		id.Restore, id.RestoredAt = nil, p.Cluster.RestoredAt
 	}
 	id.AdoptionFinalized = id.Finalized() // before the format can change
 	id.Format, id.Adoption = p.Cluster.Format, p.Cluster.NextAdoption()

@@ -36,3 +36,6 @@ func (p Prepared) Restored(dir *state.Dir) error {
 	id.Restore, id.RestoredAt = nil, p.Cluster.Restore.Begun
 	return dir.SaveIdentity(id)
 }
+
+// EndsRestore reports whether the hosts have overruled the record of a restore, which Save then deletes.
+func (p Prepared) EndsRestore() bool { return p.identity.Restore != nil && p.Cluster.Begun.ID == "" }

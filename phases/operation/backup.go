@@ -184,6 +184,7 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	if newer := o.backups().Sources(ctx, o.lookEnv.Clients).Newer(o.Spec.Path, source, kept); newer != "" {
 		v.Findings = append(v.Findings, finding.Finding{Check: "etcd-members", Code: "newer-data", Severity: finding.SeverityWarning, Message: newer})
 	}
+	o.warnOfUnappliedRestore(ctx, &v)
 	v.noteVersionChange()
 	v.noteFormer()
 	before := o.objects(ctx)

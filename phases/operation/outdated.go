@@ -63,7 +63,7 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	if len(steps) == 0 && begun == (state.Replacement{}) {
 		return nil, nil
 	}
-	if err := o.admit(nil, pending.ReplaceOutdated); err != nil {
+	if err := o.admit(o.restoreEvidence(ctx), pending.ReplaceOutdated); err != nil {
 		return nil, err
 	}
 	final := *o

@@ -2,12 +2,14 @@ package operation
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"k8s.io/utils/ptr"
 
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/state"
@@ -37,8 +39,9 @@ func (o *Operation) records(c *cluster.Model) (pending.Records, error) {
 	r := pending.Records{Spec: o.Spec.Path, Restore: ptr.Deref(id.Restore, state.Restore{}), Adoption: id.Adoption, Leaked: id.Leaked, Rotations: map[pki.Material]pki.Stage{}}
 	if c != nil {
 		r.UnrecordedUpgrade = unrecordedUpgrade(c, id.Bundles)
-		if r.Adoption = c.Adoption; c.Begun.ID == "" {
-			r.Restore = state.Restore{}
+		r.Adoption, r.Unapplied, r.NewerData = c.Adoption, c.Etcd.UnappliedRestore.ID != "", c.NewerThanRestore()
+		if c.Begun.ID == "" {
+			r.Restore = c.Etcd.UnappliedRestore
 		}
 	}
 	var keys *pki.Secrets
@@ -60,6 +63,25 @@ func (o *Operation) records(c *cluster.Model) (pending.Records, error) {
 	}
 	r.Runs = slices.DeleteFunc(r.Runs, func(run state.Run) bool { return run.ID == o.running })
 	return r, err
+}
+
+// restoreEvidence returns a surveyed model if the state records an unfinished restore, which only the hosts can judge.
+// Otherwise, or if the survey fails, it returns nil.
+func (o *Operation) restoreEvidence(ctx context.Context) (c *cluster.Model) {
+	if id, _, _ := o.State.Identity(); id.Restore == nil {
+		return nil
+	}
+	if o.lookEnv != nil && o.lookEnv.Cluster.Restore == nil {
+		return o.lookEnv.Cluster
+	}
+	_ = o.withCluster(ctx, func(e *engine.Env) error {
+		_, err := o.observe(ctx, e, nil)
+		if err == nil {
+			c = e.Cluster
+		}
+		return err
+	})
+	return c
 }
 
 // unrecordedUpgrade reports whether only some hosts run the spec's version, which no run with this state has applied.
@@ -110,7 +132,7 @@ func (o *Operation) judgePending(v *View) (found []finding.Finding, err error) {
 		switch rule := pending.RuleFor(op.Kind, command); {
 		case rule == pending.Allow:
 			v.Notes = append(v.Notes, op.Text())
-		case rule == pending.Continue && command == pending.Up && op.Abandon != "":
+		case rule == pending.Continue && command == pending.Up && op.Abandon != "", op.Kind == pending.UnappliedRestore:
 			v.Notes = append(v.Notes, op.Message+"; applying the whole spec abandons it")
 		case rule == pending.Continue && command == pending.Up:
 			v.Notes = append(v.Notes, op.Message+"; applying the spec continues it")

@@ -1,10 +1,12 @@
 package operation
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
 	"clusterctl/phases/finding"
+	"clusterctl/phases/pending"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )
@@ -42,4 +44,12 @@ func (o *Operation) authenticateState(v *View) error {
 	v.Notes = append(v.Notes, fmt.Sprintf("the cluster state is taken from the backup; its cluster CA has the %s; %s", fingerprint, evidence))
 	v.run.Question = fmt.Sprintf("Trust the cluster CA with the %s, and overwrite the data of cluster %q with the backup?", fingerprint, o.Spec.Metadata.Name)
 	return nil
+}
+
+// warnOfUnappliedRestore tells an operator who repeats an interrupted restore that the cluster has served since.
+func (o *Operation) warnOfUnappliedRestore(ctx context.Context, v *View) {
+	records, _ := o.records(o.restoreEvidence(ctx)) // The plan reports an unreadable journal.
+	if op, ok := pending.Find(pending.List(records), pending.UnappliedRestore); ok {
+		v.Findings = append(v.Findings, op.Finding())
+	}
 }

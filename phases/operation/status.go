@@ -75,7 +75,7 @@ const again remedy.Text = "run that command again to continue"
 // lastRun tells of the run that began last: when it ended, if it was an up that saw everything answer, or that it did
 // not come to its end. there are the hosts that answer.
 func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there openHosts) error {
-	records, err := o.records(nil)
+	records, err := o.records(o.restoreEvidence(ctx))
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there open
 	}
 	switch {
 	case last.Result != state.Done:
-		seen.UnfinishedRun, seen.Interrupted = o.unfinished(last), last.Result != state.Failed
+		seen.UnfinishedRun, seen.Interrupted = o.unfinished(last, records), last.Result != state.Failed
 	case last.Command == "up":
 		seen.Verified = last.Ended
 	}
@@ -111,11 +111,15 @@ func (o *Operation) lastRun(ctx context.Context, seen *status.Status, there open
 }
 
 // unfinished tells of a run that did not come to its end.
-func (o *Operation) unfinished(last state.Run) string {
+func (o *Operation) unfinished(last state.Run, records pending.Records) string {
 	command := "clusterctl " + last.Command
 	run := fmt.Sprintf("run %s, started %s", last.ID, last.Started.Format("2006-01-02 15:04:05"))
 	again := again
-	if id, _, err := o.State.Identity(); err == nil && last.Command == "etcd restore" && id.Restore == nil { // again it would lose what was written since
+	switch {
+	case last.Command != "etcd restore":
+	case records.Restore.ID != "" && (records.Unapplied || records.NewerData != ""):
+		again = pending.List(records)[0].Advice()
+	case records.Restore.ID == "": // again it would lose what was written since
 		again = remedy.Textf("the etcd data is already restored, and restoring it again would discard newer writes; finish the remaining steps: clusterctl up %s", o.Spec.Path)
 	}
 	outcome := "was interrupted"

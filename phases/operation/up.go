@@ -161,7 +161,7 @@ func (o *Operation) ensureHosts(ctx context.Context, v *View, to event.Sink) err
 
 // apply observes under the lock and carries the plan out.
 func (r *lockedRun) apply(ctx context.Context, v *View, e *engine.Env, to *screen) error {
-	if v.Changes() || !v.probedAll() {
+	if v.Changes() || !v.probedAll() || v.Prepared.EndsRestore() {
 		if err := r.check(ctx, v, e, nil, to); err != nil {
 			return err
 		}

@@ -21,7 +21,8 @@ type Kind string
 // Values of Kind.
 const (
 	InterruptedRestore Kind = "restore"
-	PartialAdoption    Kind = "partial-adoption" // converting or rolling back
+	UnappliedRestore   Kind = "unapplied-restore" // the previous etcd cluster still has a quorum; it blocks no command
+	PartialAdoption    Kind = "partial-adoption"  // converting or rolling back
 	OpenAdoption       Kind = "open-adoption"
 	FinalizingAdoption Kind = "finalizing-adoption"
 	Revocation         Kind = "revocation"
@@ -59,6 +60,8 @@ func (o Operation) Text() string { return o.Message + "; " + string(o.Advice()) 
 type Records struct {
 	Spec              string // its path
 	Restore           state.Restore
+	Unapplied         bool   // Restore is an UnappliedRestore
+	NewerData         string // the value of --from for data that repeating Restore might discard; may be empty
 	Adoption          *state.Adoption
 	Leaked            []string
 	Rotations         map[pki.Material]pki.Stage
@@ -91,8 +94,17 @@ func (r Records) restore() []Operation {
 		return nil
 	}
 	resume := cluster.RestoreCommand(r.Spec, r.Restore.From)
-	return []Operation{{Kind: InterruptedRestore, Since: r.last(Restore).Started, Message: "an etcd restore was interrupted before it finished on all hosts", Resume: resume,
-		advice: remedy.Textf("continue with the same backup: %s; if that backup does not work, choose another: clusterctl etcd backups %s", resume, r.Spec)}}
+	o := Operation{Kind: InterruptedRestore, Since: r.last(Restore).Started, Message: "an etcd restore was interrupted before it finished on all hosts", Resume: resume,
+		advice: remedy.Textf("continue with the same backup: %s; if that backup does not work, choose another: clusterctl etcd backups %s", resume, r.Spec)}
+	switch {
+	case r.Unapplied:
+		o.Kind, o.Message, o.Abandon = UnappliedRestore, "an etcd restore was interrupted, and etcd still has a quorum with the data from before it", r.command(Up)
+		o.advice = remedy.Textf("to keep that data, abandon the restore: %s; only to discard all changes since the backup: %s", o.Abandon, resume)
+	case r.NewerData != "":
+		o.Resume = cluster.RestoreCommand(r.Spec, r.NewerData)
+		o.advice = remedy.Textf("finish it with the newest data: %s; only to discard all changes since the backup that it began with: %s", o.Resume, resume)
+	}
+	return []Operation{o}
 }
 
 func (r Records) adoption() []Operation {

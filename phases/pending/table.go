@@ -74,6 +74,9 @@ func Table() []Row {
 
 // RuleFor returns a cell of the table, or "" for a command without a row.
 func RuleFor(kind Kind, command Command) Rule {
+	if kind == UnappliedRestore { // Every run that applies the spec abandons it.
+		return Continue
+	}
 	for _, row := range Table() {
 		if row.Command == command {
 			return row.Rules[slices.Index(Kinds(), kind)]

@@ -28,6 +28,11 @@ func unfinishedReference(_ *testing.T, p *referencePage) {
 	}
 	p.row(codes...)
 	p.paragraphs("The refusal of `reboot` during a restore has the code `reboot-restore`.",
+		"## After an interrupted restore",
+		"The hosts overrule the record of a restore:",
+		"- If the previous etcd cluster still has a quorum, the kind is `unapplied-restore`. It blocks no command, and every run that applies the spec abandons it.\n"+
+			"- If the restored cluster serves the API, the restore counts as finished, and `up` does the rest.\n"+
+			"- If neither has a quorum, `resume` restores the [newest data](../guides/backup.md#which-backup-is-the-newest), unless the restore stopped between two hosts.",
 		"## During a paused upgrade",
 		"An upgrade is paused after `--pause-after`, and after `--control-plane-only` or `--workers` has left workers at their version.",
 		"- `certs rotate` acts as with `--certificates-only`.\n"+

@@ -99,6 +99,9 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:1 restore=0 older-state",
 		"found:3 power-off:cp-2 lose-disk:cp-3 repair@7",
 		"found:1 lose-login:w-2 upgrade revoke:kubeconfig=0 heal up=0",
+		"found:3 restore@8 months lose-disk:cp-2",
+		"found:3 restore@8 months power-off:cp-2 repair",
+		"found:3 restore@8 months lose-majority:cp-1 repair",
 	} {
 		t.Run(actions, func(t *testing.T) {
 			t.Parallel()

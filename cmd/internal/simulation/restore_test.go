@@ -1,0 +1,41 @@
+package simulation
+
+import (
+	"strings"
+	"testing"
+
+	"clusterctl/e2e/history"
+)
+
+func (s *site) killRestore(step int) {
+	s.reach("cp-1 cp-2 cp-3")
+	s.exits(0, "etcd backup")
+	if r := s.run("etcd restore --from latest --yes", &history.Interruption{After: step}); r.Code != history.Killed {
+		s.t.Fatalf("the restore was not killed:\n%s", tail(r))
+	}
+}
+
+func TestInterruptedRestoreYieldsToAQuorum(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.killRestore(8)
+		const abandon = "to keep that data, abandon the restore: clusterctl up cluster.yaml; only to discard all changes since the backup: clusterctl etcd restore"
+		s.exits(0, "status", abandon)
+		s.exits(3, "etcd restore --from latest", abandon)
+		s.exits(0, "plan", "applying the whole spec abandons it")
+		s.Inflict(history.LoseDisk, "cp-2")
+		s.exits(3, "up --yes", "clusterctl replace cluster.yaml cp-2")
+		s.exits(0, "replace SPEC cp-2 --yes", "applying the whole spec abandons it")
+		if r := s.exits(0, "doctor -o json"); strings.Contains(r.Stdout, "restore\"") {
+			t.Errorf("the restore is still recorded:\n%s", r.Stdout)
+		}
+	})
+}
+
+func TestInterruptedRestoreResumesWithTheNewestData(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.killRestore(8)
+		s.Inflict(history.LoseDisk, "cp-2")
+		s.Inflict(history.LoseDisk, "cp-3")
+		s.exits(3, "up --yes", "finish it with the newest data: clusterctl etcd restore cluster.yaml --from members; only to discard all changes since the backup that it began with: ")
+	})
+}
