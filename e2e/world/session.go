@@ -24,6 +24,8 @@ type Session struct {
 	Before func(host, change string)
 	// Cut ends all connections, as the death of the process does.
 	Cut func()
+	// Slow has the time that each command needs to start, by machine.
+	Slow map[string]time.Duration
 
 	locks   int // sessions that hold the lock of a host
 	alive   context.Context
@@ -150,6 +152,12 @@ func (h shell) Dial(ctx context.Context, network, address string) (net.Conn, err
 func (h shell) Run(ctx context.Context, cmd host.Cmd) (host.Result, error) {
 	var printed bytes.Buffer
 	c := &command{shell: h, ctx: ctx, args: cmd.Args, in: cmp.Or[io.Reader](cmd.Stdin, &bytes.Buffer{}), stream: cmp.Or[io.Writer](cmd.Stdout, &printed)}
+	if delay := h.session.Slow[h.name]; delay > 0 {
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+		}
+	}
 	leave := h.enter()
 	h.usage.Commands++
 	err := cmp.Or(ctx.Err(), h.reachable())

@@ -46,15 +46,18 @@ const revisionScript = `[ -e "$1" ] || exit 4
 [ "$(df -kP /var/tmp | awk 'NR == 2 { print $4 }')" -gt $(($(stat -c %s "$1") / 512)) ] && cat "$1" >&3 || exit 1
 "$2" snapshot status /dev/fd/3 --write-out=json || { [ "$(sha256sum <"$1")" != "$(sha256sum </dev/fd/3)" ] || exit 5; }`
 
-// databaseRevision returns the revision of a member's database, zero if it is missing or damaged, or unreadRevision.
-func databaseRevision(ctx context.Context, h host.Host) int64 {
+// databaseRevision returns the revision of a member's database, zero if it is missing or damaged, or unreadRevision and why.
+func databaseRevision(ctx context.Context, h host.Host) (int64, error) {
 	out, err := h.Run(ctx, host.Cmd{Args: []string{"sh", "-c", revisionScript, "revision", databasePath, components.LinkDir + "/etcdutl"}, Root: true})
 	if exit, exited := errors.AsType[*host.ExitError](err); exited && (exit.Code == codeMissing || exit.Code == codeDamaged) {
-		return 0
+		return 0, nil
 	}
 	var status struct{ Revision int64 }
-	if err != nil || json.Unmarshal(out.Stdout, &status) != nil {
-		return unreadRevision
+	if err == nil {
+		err = json.Unmarshal(out.Stdout, &status)
 	}
-	return status.Revision
+	if err != nil {
+		return unreadRevision, err
+	}
+	return status.Revision, nil
 }

@@ -38,6 +38,7 @@ var (
 	errNoDatabase      = errors.New("has no etcd data")
 	errDamagedDatabase = errors.New("has a damaged etcd database")
 	errOtherHistory    = errors.New("has the data of an etcd cluster that the state does not record")
+	errOtherCluster    = remedy.Refuse("the host does not belong to this cluster")
 	errOutvoted        = errors.New("has etcd data that differs from the majority")
 )
 
@@ -136,7 +137,7 @@ func identifyMember(ctx context.Context, e *access.Clients, member inventory.Hos
 	case observe.Nobody: // a new machine
 		return nil, "", errNoDatabase
 	}
-	return nil, "", remedy.Refuse("the host does not belong to this cluster")
+	return nil, "", errOtherCluster
 }
 
 // readMember copies a member's database and returns its contents.

@@ -1,10 +1,13 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/components/offsite/retention"
@@ -19,7 +22,8 @@ import (
 // Source is a copy of the cluster's data that "etcd restore" can use.
 type Source struct {
 	retention.Backup        // Name describes the source in messages
-	From             string // the value of --from
+	From             string // the value of --from; empty if it is unknown whether the source has data
+	Unread           error  // why the source could not be inspected; nil if it was
 }
 
 // Sources are ranked, the newest data first.
@@ -30,7 +34,7 @@ const (
 	// data than any backup, and a restore reads the database before it asks for confirmation.
 	unreadRevision = math.MaxInt64
 
-	contactTimeout = 5 * time.Second // the delay that an unreachable host adds
+	contactTimeout = 5 * time.Second // the delay that a host adds which no survey has reached
 	inspectTimeout = time.Minute     // for reading the databases on one host
 )
 
@@ -39,7 +43,7 @@ const (
 func (s Store) Sources(ctx context.Context, e *access.Clients) Sources {
 	c, now := e.Cluster, time.Now()
 	_, noQuorum := e.Etcd().Agreed(ctx, contactTimeout)
-	hosts := c.Where(dataHosts(c), func(s cluster.HostStatus) bool { return s.Reach == cluster.Reachable || s.Reach == cluster.NotProbed })
+	hosts := c.Where(dataHosts(c), func(s cluster.HostStatus) bool { return s.Reach != cluster.Absent })
 	found := make([][]Source, len(hosts))
 	_ = fanout.Each(ctx, len(hosts), hosts, func(i int, h inventory.Host) error {
 		found[i] = sourcesOn(ctx, e, h, noQuorum != nil, now)
@@ -55,10 +59,15 @@ func rankSources(all []Source, history string, now time.Time) (out Sources) {
 	for _, s := range all {
 		backups = append(backups, s.Backup)
 	}
+	var unknown Sources
 	for _, b := range retention.Rank(backups, history, now) {
-		out = append(out, all[slices.Index(backups, b)])
+		if s := all[slices.Index(backups, b)]; s.From != "" {
+			out = append(out, s)
+		} else {
+			unknown = append(unknown, s)
+		}
 	}
-	return out
+	return append(out, unknown...)
 }
 
 // From returns the value of --from for the newest data, or "" if there is no source.
@@ -69,9 +78,24 @@ func (s Sources) From() string {
 	return s[0].From
 }
 
+// Unread names the sources that could not be inspected. It is empty if there are none.
+func (s Sources) Unread() string {
+	var parts []string
+	for _, source := range s {
+		if source.Unread != nil {
+			why, _, _ := strings.Cut(source.Unread.Error(), "; ") // without its remedy
+			parts = append(parts, fmt.Sprintf("%s (%s)", source.Name, why))
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return "these sources could not be read, and may have newer data: " + strings.Join(parts, ", ")
+}
+
 // Newer describes the source with newer data than the backup that --from has selected. It is empty if none is known.
 func (s Sources) Newer(specPath, from string, chosen Kept) string {
-	if len(s) == 0 || s[0].From == from {
+	if s.From() == "" || s.From() == from {
 		return ""
 	}
 	best, own := s[0], retention.Backup{Name: chosen.Path}
@@ -88,7 +112,11 @@ func (s Sources) Newer(specPath, from string, chosen Kept) string {
 	if numbered && best.Revision != unreadRevision {
 		detail = fmt.Sprintf(" (revision %d instead of %d)", best.Revision, own.Revision)
 	}
-	return fmt.Sprintf("%s has newer data%s; %s", best.Name, detail, remedy.Textf("to keep that data: %s", cluster.RestoreCommand(specPath, best.From)))
+	has := "has"
+	if best.Unread != nil {
+		has = "may have"
+	}
+	return fmt.Sprintf("%s %s newer data%s; %s", best.Name, has, detail, remedy.Textf("to keep that data: %s", cluster.RestoreCommand(specPath, best.From)))
 }
 
 // dataHosts returns the hosts that may have etcd data, including those that have left the spec.
@@ -104,28 +132,49 @@ func dataHosts(c *cluster.Model) []inventory.Host {
 
 // sourcesOn returns a host's newest intact backup, and optionally its member's database.
 func sourcesOn(ctx context.Context, e *access.Clients, member inventory.Host, withDatabase bool, now time.Time) (out []Source) {
-	contact, cancel := timescale.WithTimeout(ctx, contactTimeout)
+	reach, wait := e.Cluster.Hosts[member.Name].Reach, contactTimeout
+	if reach == cluster.Reachable {
+		wait = inspectTimeout
+	}
+	unread := func(what string, err error) Source {
+		return Source{Backup: retention.Backup{Name: what + " on " + member.Name}, Unread: err}
+	}
+	database := func(history string, revision int64, err error) Source {
+		return Source{retention.Backup{Name: "the etcd member on " + member.Name, Taken: now, History: history, Revision: revision}, Members, err}
+	}
+	if reach == cluster.Unreachable {
+		return []Source{unread("the data", errors.New("the host is unreachable"))}
+	}
+	contact, cancel := timescale.WithTimeout(ctx, wait)
 	defer cancel()
 	h, history, err := identifyMember(contact, e, member)
-	if err != nil {
+	switch {
+	case errors.Is(err, errNoDatabase), errors.Is(err, errOtherCluster):
 		return nil
+	case err != nil && withDatabase && e.Cluster.Hosts[member.Name].EtcdData == cluster.HasData:
+		return []Source{database(e.Cluster.Identity.EtcdClusterID, unreadRevision, err), unread("the backups", err)}
+	case err != nil:
+		return []Source{unread("the data", err)}
 	}
-	all, _ := snapshotsOn(contact, h) // The database may be readable without them.
 	ctx, cancel = timescale.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
+	all, err := snapshotsOn(ctx, h)
+	if err != nil {
+		out = append(out, unread("the backups", err))
+	}
 	for i, b := range slices.Backward(all) {
 		if !snapshotDamaged(ctx, h, b.Name) {
 			from := member.Name + ":" + latestOr(i == len(all)-1, b.Name)
 			b.Name = "a backup on " + member.Name
-			out = append(out, Source{b, from})
+			out = append(out, Source{Backup: b, From: from})
 			break
 		}
 	}
 	if !withDatabase || !e.Cluster.RecordsEtcd(history) {
 		return out
 	}
-	if revision := databaseRevision(ctx, h); revision > 0 {
-		out = append(out, Source{retention.Backup{Name: "the etcd member on " + member.Name, Taken: now, History: history, Revision: revision}, Members})
+	if revision, err := databaseRevision(ctx, h); revision > 0 {
+		out = append(out, database(history, revision, err))
 	}
 	return out
 }
@@ -137,33 +186,48 @@ func latestOr(isLatest bool, name string) string {
 	return name
 }
 
-func (s Store) localSource(of owner, now time.Time) []Source {
-	all, _ := List(s.State) // An unreadable directory offers nothing.
+func (s Store) localSource(of owner, now time.Time) (out []Source) {
+	all, err := List(s.State)
+	if err = cmp.Or(err, firstUnreadable(all)); err != nil {
+		out = append(out, Source{Backup: retention.Backup{Name: "some backups on this machine"}, Unread: err})
+	}
 	for i, k := range rank(of.filter(all), of.history, now) {
 		if _, err := s.Verify(k, false); err == nil {
 			b := k.ranking()
 			b.Name = "a backup on this machine"
-			return []Source{{b, latestOr(i == 0, k.Path)}}
+			return append(out, Source{Backup: b, From: latestOr(i == 0, k.Path)})
 		}
+	}
+	return out
+}
+
+func firstUnreadable(kept []Kept) error {
+	if i := slices.IndexFunc(kept, func(k Kept) bool { return k.Unreadable != nil }); i >= 0 {
+		return kept[i].Unreadable
 	}
 	return nil
 }
 
 // offSiteSource ranks the bucket by its records and downloads no snapshot. A bucket that cannot be read ranks last.
-func (s Store) offSiteSource(of owner, now time.Time) []Source {
+func (s Store) offSiteSource(of owner, now time.Time) (out []Source) {
 	if s.Copies == nil {
 		return nil
 	}
+	in := &search{from: s.Copies, of: of, now: now}
 	ranked, err := listCopies(s.Copies)
 	if err == nil {
-		ranked, err = (&search{from: s.Copies, of: of, now: now}).newest(ranked)
+		ranked, err = in.newest(ranked)
 	}
-	var b retention.Backup
-	if err == nil && len(ranked) == 0 {
-		return nil
-	} else if err == nil {
-		b = ranked[0].ranking()
+	if err != nil {
+		return []Source{{retention.Backup{Name: "the backups in the bucket"}, s3 + Latest, err}}
 	}
-	b.Name = "a backup in the bucket"
-	return []Source{{b, s3 + Latest}}
+	if err := firstUnreadable(in.skipped); err != nil {
+		out = append(out, Source{Backup: retention.Backup{Name: "some backups in the bucket"}, Unread: err})
+	}
+	if len(ranked) > 0 {
+		b := ranked[0].ranking()
+		b.Name = "a backup in the bucket"
+		out = append(out, Source{Backup: b, From: s3 + Latest})
+	}
+	return out
 }

@@ -15,7 +15,7 @@ import (
 func TestSourcesRankByLineageThenRevision(t *testing.T) {
 	now := time.Now()
 	source := func(from, history string, revision int64, age time.Duration) Source {
-		return Source{retention.Backup{Name: from, History: history, Revision: revision, Taken: now.Add(-age)}, from}
+		return Source{retention.Backup{Name: from, History: history, Revision: revision, Taken: now.Add(-age)}, from, nil}
 	}
 	hourly := source("cp-3:latest", "b", 5000, 40*time.Minute)
 	for name, c := range map[string]struct {
@@ -37,7 +37,7 @@ func TestSourcesRankByLineageThenRevision(t *testing.T) {
 }
 
 func TestRestoreNamesANewerSource(t *testing.T) {
-	sources := Sources{{retention.Backup{Name: "the etcd member on cp-3", History: "b", Revision: 852}, Members}}
+	sources := Sources{{retention.Backup{Name: "the etcd member on cp-3", History: "b", Revision: 852}, Members, nil}}
 	for revision, want := range map[int64]string{
 		846: "the etcd member on cp-3 has newer data (revision 852 instead of 846); to keep that data: clusterctl etcd restore dev.yaml --from members",
 		852: "",

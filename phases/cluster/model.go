@@ -105,6 +105,7 @@ type EtcdStatus struct {
 	NeverStarted        bool   // no host has a member or its data
 	Replacing           string // the host whose member this run replaces
 	NewestData          string // the value of --from for the newest reachable data; see MayNeedRestore
+	UnreadSources       string // describes the sources that may be newer than NewestData
 	// Unchecked lists unreachable hosts that left the spec and might hold the only copy of the data.
 	Unchecked []string
 

@@ -122,3 +122,10 @@ func (c *Model) WithNewestData(from string) *Model {
 	next.Etcd.NewestData = from
 	return &next
 }
+
+// WithUnreadSources returns the model with a description of the sources that were not compared with the newest data.
+func (c *Model) WithUnreadSources(text string) *Model {
+	next := *c
+	next.Etcd.UnreadSources = text
+	return &next
+}

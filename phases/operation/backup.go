@@ -181,7 +181,13 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 	if err := cmp.Or(o.refuseOlderBackup(v, source, wrote, options), v.keepsVersion(), o.authenticateState(&v)); err != nil {
 		return nil, err
 	}
-	if newer := o.backups().Sources(ctx, o.lookEnv.Clients).Newer(o.Spec.Path, source, kept); newer != "" {
+	sources := o.backups().Sources(ctx, o.lookEnv.Clients)
+	v.Findings = append(v.Findings, unreadSources(sources.Unread())...)
+	if source == backup.Members {
+		v.Notes = append(v.Notes, "a member's database can lack the writes of about the last 100 ms before etcd was killed; only etcd's log has them, and the restore does not replay it; "+
+			string(remedy.Text("to keep them, start and stop etcd.service on the member first")))
+	}
+	if newer := sources.Newer(o.Spec.Path, source, kept); newer != "" {
 		v.Findings = append(v.Findings, finding.Finding{Check: "etcd-members", Code: "newer-data", Severity: finding.SeverityWarning, Message: newer})
 	}
 	o.warnOfUnappliedRestore(ctx, &v)
@@ -200,6 +206,14 @@ func (o *Operation) Restore(ctx context.Context, source string, options RestoreO
 		}
 	}
 	return result, err
+}
+
+// unreadSources returns the warning for the result of backup.Sources.Unread, if it is not empty.
+func unreadSources(text string) []finding.Finding {
+	if text == "" {
+		return nil
+	}
+	return []finding.Finding{{Check: "etcd-members", Code: "unread-sources", Severity: finding.SeverityWarning, Message: text}}
 }
 
 // completeRestore records that every etcd member has the data of the backup.

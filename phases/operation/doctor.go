@@ -69,7 +69,7 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 		}
 	}
 	_, offSite := o.backups().OffSite(ctx, e.Clients, seen.At)
-	checks := slices.Concat(o.secondCluster(ctx, e.Cluster), v.checks(), offSite)
+	checks := slices.Concat(o.secondCluster(ctx, e.Cluster), v.checks(), offSite, unreadSources(v.Prepared.Cluster.Etcd.UnreadSources))
 	cutOff := o.cutOffRun(ctx, seen, onlineHosts(e))
 	if len(cutOff) > 0 { // It says more about the same run.
 		checks = slices.DeleteFunc(checks, func(f finding.Finding) bool { return f.Code == pending.StoppedRollout.Code() })

@@ -131,7 +131,11 @@ func (o *Operation) members(ctx context.Context, e *engine.Env) (out Etcd, err e
 
 // revive is what helps when etcd does not work.
 func (o *Operation) revive(ctx context.Context, e *engine.Env) remedy.Text {
-	restore := cluster.RestoreCommand(o.Spec.Path, o.backups().Sources(ctx, e.Clients).From())
+	sources := o.backups().Sources(ctx, e.Clients)
+	if unread := sources.Unread(); unread != "" {
+		o.warn("backup", "%s", unread)
+	}
+	restore := cluster.RestoreCommand(o.Spec.Path, sources.From())
 	return remedy.Textf("start the stopped members: clusterctl up %s; if they are lost, restore the newest data: %s", o.Spec.Path, restore)
 }
 

@@ -23,7 +23,8 @@ func (o *Operation) observe(ctx context.Context, e *engine.Env, absent map[strin
 		return snapshot, err
 	}
 	if e.Use(model); model.MayNeedRestore() {
-		e.Use(model.WithNewestData(o.backups().Sources(ctx, e.Clients).From()))
+		sources := o.backups().Sources(ctx, e.Clients)
+		e.Use(model.WithNewestData(sources.From()).WithUnreadSources(sources.Unread()))
 	}
 	return snapshot, nil
 }

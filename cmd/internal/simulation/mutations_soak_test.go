@@ -29,7 +29,7 @@ var mutations = []struct {
 		{"phases/etcdapi/split.go", "return a.status != nil && best", "return false && best"},
 	}},
 	{"RestoreSource", `lose-majority.* repair`, []edit{
-		{"phases/operation/observe.go", "o.backups().Sources(ctx, e.Clients).From()", `"latest"`},
+		{"phases/operation/observe.go", "sources.From()", `"latest"`},
 	}},
 	{"ReturningMajority", `lose-majority.* repair`, []edit{
 		{"phases/cluster/uncleaned.go", "seen observe.Evidence) bool {", "seen observe.Evidence) bool { return false"},

@@ -3,6 +3,7 @@ package simulation
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/e2e/history"
 )
@@ -37,5 +38,20 @@ func TestInterruptedRestoreResumesWithTheNewestData(t *testing.T) {
 		s.Inflict(history.LoseDisk, "cp-2")
 		s.Inflict(history.LoseDisk, "cp-3")
 		s.exits(3, "up --yes", "finish it with the newest data: clusterctl etcd restore cluster.yaml --from members; only to discard all changes since the backup that it began with: ")
+	})
+}
+
+func TestRestoreRanksASlowSurvivor(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1 cp-2 cp-3")
+		s.exits(0, "etcd backup")
+		s.exits(0, "certs rotate --yes") // The members have newer data than the backup.
+		s.Inflict(history.LoseDisk, "cp-2")
+		s.Inflict(history.PowerOff, "cp-3")
+		s.slow = map[string]time.Duration{"cp-1": 8 * time.Second}
+		s.exits(1, "doctor", "--from members", "these sources could not be read, and may have newer data: the data on cp-3 (the host is unreachable)")
+		s.layOut("cp-1")
+		s.exits(3, "etcd restore --from latest", "the etcd member on cp-1 has newer data")
+		s.exits(3, "etcd restore --from members", "only etcd's log has them", "to keep them, start and stop etcd.service on the member first")
 	})
 }

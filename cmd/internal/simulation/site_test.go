@@ -36,8 +36,9 @@ type site struct {
 	t             *testing.T
 	addresses     map[string]netip.Addr
 	dir, login    string
-	version, more string              // of the spec that layOut writes
-	watch         func(change string) // may be nil
+	version, more string                   // of the spec that layOut writes
+	watch         func(change string)      // may be nil
+	slow          map[string]time.Duration // see world.Session
 }
 
 func must(t *testing.T, err error) {
@@ -119,6 +120,7 @@ func (o *output) String() string {
 func (s *site) Run(dir string, args []string, during *history.Interruption) history.Result {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 24*time.Hour)
 	session := s.Connect()
+	session.Slow = s.slow
 	var steps atomic.Int64
 	var killed atomic.Bool
 	session.Before = func(host, change string) {
