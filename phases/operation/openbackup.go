@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/backup"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/extract"
+	"clusterctl/phases/pending"
 	"clusterctl/phases/replica"
 	"clusterctl/provision/host"
 	"clusterctl/provision/remedy"
@@ -116,15 +117,24 @@ func (o *Operation) ImportObjects(ctx context.Context, path string) (int, error)
 	if _, err := o.keys(); err != nil {
 		return 0, err
 	}
-	return len(objects), o.withCluster(ctx, func(e *engine.Env) (failed error) {
-		for _, u := range objects {
-			if err := e.Kube.Import(ctx, u); err != nil {
-				failed = errors.Join(failed, fmt.Errorf("cannot import %s %s: %w", u.GetKind(), u.GetName(), err))
+	inv, err := o.Provider.Inventory(ctx, o.Spec)
+	if err != nil {
+		return 0, err
+	}
+	if err := o.admit(o.restoreEvidence(ctx), pending.Import); err != nil {
+		return 0, err
+	}
+	return len(objects), o.exclusively(ctx, inv, func(ctx context.Context, r *lockedRun) error {
+		return r.withHosts(ctx, Inspection(), inv, func(e *engine.Env) (failed error) {
+			for _, u := range objects {
+				if err := e.Kube.Import(ctx, u); err != nil {
+					failed = errors.Join(failed, fmt.Errorf("cannot import %s %s: %w", u.GetKind(), u.GetName(), err))
+				}
+				if ctx.Err() != nil || host.IsTransport(failed) {
+					break
+				}
 			}
-			if ctx.Err() != nil || host.IsTransport(failed) {
-				break
-			}
-		}
-		return cmp.Or(failed, ctx.Err())
+			return cmp.Or(failed, ctx.Err())
+		})
 	})
 }

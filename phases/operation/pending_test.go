@@ -94,6 +94,10 @@ func invoke(t *testing.T, o *Operation, command pending.Command) (err error) {
 		_, err = o.Backup(ctx, nil)
 	case pending.Defragment:
 		_, err = o.Defragment(ctx)
+	case pending.Import:
+		file := filepath.Join(t.TempDir(), "objects.yaml")
+		noError(t, os.WriteFile(file, []byte("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"), 0o600))
+		_, err = o.ImportObjects(ctx, file)
 	case pending.Restore:
 		id, _, _ := o.State.Identity()
 		file := filepath.Join(t.TempDir(), "etcd.db")

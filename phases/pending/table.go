@@ -23,6 +23,7 @@ const (
 	ReplaceOutdated    Command = "replace --outdated"
 	Backup             Command = "etcd backup"
 	Defragment         Command = "etcd defrag"
+	Import             Command = "etcd import"
 	Restore            Command = "etcd restore"
 	Adopt              Command = "adopt"
 	Down               Command = "down"
@@ -66,6 +67,7 @@ func Table() []Row {
 		{ReplaceOutdated, []Rule{r, r, r, a, w, a, r, w, w, c}},
 		{Backup, []Rule{a, a, a, a, a, a, a, a, a, a}},
 		{Defragment, []Rule{w, a, a, a, a, a, a, a, a, a}},
+		{Import, []Rule{r, a, a, a, a, a, a, a, a, a}},
 		{Restore, []Rule{c, r, a, a, w, a, c, c, a, a}},
 		{Adopt, []Rule{r, c, c, c, w, a, w, a, a, a}},
 		{Down, []Rule{a, r, r, r, a, a, a, a, a, a}},

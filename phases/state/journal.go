@@ -62,9 +62,10 @@ type Journal struct {
 	dir *Dir
 
 	mu      sync.Mutex
-	file    *os.File // opened by the first write
-	run     []byte   // the lines of this run, where the state is shared
-	version string   // of its file there
+	file    *os.File  // opened by the first write
+	run     []byte    // the lines of this run, where the state is shared
+	version string    // of its file there
+	due     time.Time // when the next step is uploaded
 }
 
 // Journal gives the journal without touching it. The error is for a state directory that
@@ -283,6 +284,9 @@ func (l *runList) add(e Entry) bool {
 // machines never write the same.
 const journalPrefix = "journal/"
 
+// uploadInterval is the least time between two uploads of steps, which a killed run would otherwise lose.
+const uploadInterval = 10 * time.Second
+
 func journalFile(run string) string { return journalPrefix + run + ".jsonl" }
 
 // isRun reports whether a file of the store is the journal of a run, and not the state of a cluster named journal.
@@ -291,16 +295,24 @@ func isRun(name string) bool {
 	return inside && strings.HasSuffix(run, ".jsonl") && plainElement(run)
 }
 
-// share adds a line to the run's file in the store, which gets it when it must be safe.
+// share adds a line to the run's file in the store, which gets it when it must be safe, and otherwise at intervals.
 func (j *Journal) share(run string, line []byte, flush bool) error {
 	if j.dir.Shared == nil {
 		return nil
 	}
 	j.run = append(append(j.run, line...), '\n')
-	if !flush {
+	if !flush && time.Now().Before(j.due) {
 		return nil
 	}
 	version, err := j.dir.Shared.Write(journalFile(run), j.run, j.version)
+	if _, changed := errors.AsType[*ChangedError](err); changed { // An earlier upload may have succeeded unnoticed.
+		if _, now, _ := j.dir.Shared.Read(journalFile(run)); now != "" {
+			version, err = j.dir.Shared.Write(journalFile(run), j.run, now)
+		}
+	}
+	if !flush {
+		j.due = time.Now().Add(uploadInterval)
+	}
 	if _, removed := errors.AsType[*ChangedError](err); removed {
 		return nil // with the whole state, by this very run: nobody else writes its file
 	}

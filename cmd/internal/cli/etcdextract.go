@@ -98,6 +98,7 @@ func newEtcdImportCommand(o *clusterOptions) *cobra.Command {
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return o.on(args[0], func(s *session) error {
+				s.Request = operation.Request{Command: "etcd import"}
 				count, err := s.ImportObjects(cmd.Context(), args[1])
 				if err != nil {
 					return err

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
@@ -53,6 +54,7 @@ func stateAt(ctx context.Context, c *spec.Cluster, d *state.Dir, b *spec.Bucket)
 	if err != nil {
 		return nil, err
 	}
+	store.Grace = 10 * time.Second // An interrupted run still has to save its state and its history.
 	store.Warn = func(text string) { d.Events.Emit(event.Event{Kind: event.Warning, Text: text}) }
 	d.Shared, d.URL = store, b.URL()
 	return d, nil

@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -53,5 +55,22 @@ func TestRestoreRanksASlowSurvivor(t *testing.T) {
 		s.layOut("cp-1")
 		s.exits(3, "etcd restore --from latest", "the etcd member on cp-1 has newer data")
 		s.exits(3, "etcd restore --from members", "only etcd's log has them", "to keep them, start and stop etcd.service on the member first")
+	})
+}
+
+func TestImportTakesTheClusterLock(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1")
+		other, objects := s.dir+".other", s.dir+".yaml"
+		must(t, history.Copy(other, s.dir))
+		must(t, os.WriteFile(objects, []byte("{apiVersion: v1, kind: Namespace, metadata: {name: shop}}"), 0o600))
+		var during history.Result
+		s.layOut("cp-1 w-1")
+		s.run("up --yes", &history.Interruption{After: 2, Do: func() {
+			during = s.Run(other, []string{"etcd", "import", filepath.Join(other, "cluster.yaml"), objects}, nil)
+		}})
+		if during.Code != 5 {
+			t.Errorf("exit code %d during another run:\n%s", during.Code, tail(during))
+		}
 	})
 }

@@ -41,6 +41,8 @@ type Place struct {
 type Store struct {
 	// Warn prints a warning. Open sets one that discards it.
 	Warn func(text string)
+	// Grace is how long each request for a small object may still take once the command is interrupted.
+	Grace time.Duration
 
 	conditional func() error // runs checkConditions once
 	ctx         context.Context
@@ -62,7 +64,7 @@ func Open(ctx context.Context, p Place) (*Store, error) {
 		via, retries = unusable{err}, 1
 	}
 	client, err := minio.New(u.Host, &minio.Options{
-		Creds:      newCredentials(ctx, p.Region),
+		Creds:      newCredentials(context.WithoutCancel(ctx), p.Region),
 		Secure:     u.Scheme == "https",
 		Region:     p.Region,
 		MaxRetries: retries,
@@ -74,6 +76,19 @@ func Open(ctx context.Context, p Place) (*Store, error) {
 	s := &Store{Warn: func(string) {}, ctx: ctx, client: client, place: p}
 	s.conditional = sync.OnceValue(s.checkConditions)
 	return s, nil
+}
+
+// request returns the context of a request for a small object.
+func (s *Store) request() (context.Context, context.CancelFunc) {
+	if s.Grace == 0 {
+		return context.WithTimeout(s.ctx, requestTime)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), requestTime)
+	stop := context.AfterFunc(s.ctx, func() { time.AfterFunc(s.Grace, cancel) })
+	return ctx, func() {
+		stop()
+		cancel()
+	}
 }
 
 // putOptions sends Content-MD5, which a bucket with Object Lock requires.
@@ -90,7 +105,7 @@ func (s *Store) object(name string) string {
 
 // Read returns an object and its version; both are empty when it is not there.
 func (s *Store) Read(name string) ([]byte, string, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, requestTime)
+	ctx, cancel := s.request()
 	defer cancel()
 	o, err := s.client.GetObject(ctx, s.place.Bucket, s.object(name), minio.GetObjectOptions{})
 	if err != nil {
@@ -124,7 +139,7 @@ func (s *Store) Write(name string, data []byte, version string) (string, error) 
 	} else {
 		opts.SetMatchETagExcept("*")
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, requestTime)
+	ctx, cancel := s.request()
 	defer cancel()
 	info, err := s.client.PutObject(ctx, s.place.Bucket, s.object(name), bytes.NewReader(data), int64(len(data)), opts)
 	if err == nil {
@@ -146,7 +161,7 @@ func (s *Store) Write(name string, data []byte, version string) (string, error) 
 
 // Remove deletes an object; one that is not there is no error.
 func (s *Store) Remove(name string) error {
-	ctx, cancel := context.WithTimeout(s.ctx, requestTime)
+	ctx, cancel := s.request()
 	defer cancel()
 	if err := s.client.RemoveObject(ctx, s.place.Bucket, s.object(name), minio.RemoveObjectOptions{}); err != nil {
 		return s.explain("remove", name, err)
@@ -156,7 +171,7 @@ func (s *Store) Remove(name string) error {
 
 // List gives the names that begin with prefix, sorted. It omits those with elements such as "..".
 func (s *Store) List(prefix string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(s.ctx, requestTime)
+	ctx, cancel := s.request()
 	defer cancel()
 	var out []string
 	for o := range s.client.ListObjects(ctx, s.place.Bucket, minio.ListObjectsOptions{Prefix: s.object(prefix), Recursive: true}) {

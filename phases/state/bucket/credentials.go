@@ -43,7 +43,9 @@ func (c *sdkChain) Retrieve() (credentials.Value, error) {
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("cannot load the AWS configuration: %w", err)
 	}
-	key, err := cfg.Credentials.Retrieve(c.ctx)
+	ctx, cancel := context.WithTimeout(c.ctx, requestTime)
+	defer cancel()
+	key, err := cfg.Credentials.Retrieve(ctx)
 	if err == nil {
 		return credentials.Value{AccessKeyID: key.AccessKeyID, SecretAccessKey: key.SecretAccessKey, SessionToken: key.SessionToken, SignerType: credentials.SignatureV4}, nil
 	}

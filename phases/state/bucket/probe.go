@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"context"
 	"crypto/rand"
 	"fmt"
 	"strings"
@@ -35,7 +34,7 @@ func (s *Store) checkConditions() error {
 // ignores, or nothing. Any error counts as a refusal: the real write reports a fault of the server.
 func (s *Store) ignoredCondition() (string, error) {
 	name := "write-test-" + rand.Text()
-	ctx, cancel := context.WithTimeout(s.ctx, requestTime)
+	ctx, cancel := s.request()
 	defer cancel()
 	put := func(content string, opts minio.PutObjectOptions) error {
 		_, err := s.client.PutObject(ctx, s.place.Bucket, s.object(name), strings.NewReader(content), int64(len(content)), opts)
