@@ -145,3 +145,24 @@ func (s *Secrets) issuer(name Authority) CA {
 func (s *Secrets) AwaitsTrust(name Authority, l Leaf) bool {
 	return s.Signer(name).Lost() && l.cert.CheckSignatureFrom(s.issuer(name).cert) == nil
 }
+
+// RecoverLeaves replaces certificates that await trust with those that the Lost CA has signed for the same host.
+func (s *Secrets) RecoverLeaves(from []SalvagedLeaf) {
+	for _, l := range from {
+		own, issued := s.Leaf(l.Host, l.Name)
+		leaf, ok := l.read()
+		if issued && ok && slices.ContainsFunc(Authorities(), func(ca Authority) bool { return s.AwaitsTrust(ca, own) && s.Signer(ca).signed(leaf.cert) }) {
+			s.leaves[leafKey{l.Host, l.Name}] = leaf
+		}
+	}
+}
+
+// HostAwaitsTrust reports whether any certificate of a host does; see AwaitsTrust.
+func (s *Secrets) HostAwaitsTrust(host string) bool {
+	for key, l := range s.leaves {
+		if key.host == host && slices.ContainsFunc(Authorities(), func(ca Authority) bool { return s.AwaitsTrust(ca, l) }) {
+			return true
+		}
+	}
+	return false
+}

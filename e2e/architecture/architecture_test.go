@@ -131,7 +131,7 @@ var layers = []struct {
 	{"phases/rotation", append(below, "phases/access", "phases/cluster", "phases/health", "phases/inputs", "phases/kube", "phases/state")},
 	{"phases/kubeadm", append(below, "phases/cluster", "phases/fileuse", "phases/kube", "phases/observe", "phases/state")},
 	{"phases/standby", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health", "phases/kube")},
-	{"phases/salvage", append(below, "phases/cluster")},
+	{"phases/salvage", append(below, "phases/cluster", "phases/observe")},
 	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
 	{"phases/status", append(below, "phases/pending", "phases/access", "phases/disruption", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe", "phases/state")},

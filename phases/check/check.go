@@ -95,6 +95,11 @@ func Blocking(ctx context.Context, op Operation, in Input) ([]finding.Finding, e
 	return run(ctx, in, func(c Check) bool { return c.Blocks&op != 0 })
 }
 
+// State runs the checks of how the state is stored, which need no survey.
+func State(ctx context.Context, in Input) ([]finding.Finding, error) {
+	return run(ctx, in, func(c Check) bool { return c.Code == "state-encryption" })
+}
+
 // AfterRun runs the checks that warn at the end of a run.
 func AfterRun(ctx context.Context, in Input) ([]finding.Finding, error) {
 	in.dnsTimeout = time.Second // An air-gapped cluster waits this long in every run.

@@ -40,6 +40,11 @@ func (o *Operation) exclusively(ctx context.Context, inv inventory.Inventory, do
 
 // exclusivelyWith is exclusively with options for the cluster's lock.
 func (o *Operation) exclusivelyWith(ctx context.Context, inv inventory.Inventory, options lock.Options, do func(context.Context, *lockedRun) error) error {
+	return o.withLocks(ctx, inv, options, func(ctx context.Context, r *lockedRun) error { return r.journalled(ctx, do) })
+}
+
+// withLocks is exclusivelyWith without a run in the journal.
+func (o *Operation) withLocks(ctx context.Context, inv inventory.Inventory, options lock.Options, do func(context.Context, *lockedRun) error) error {
 	if err := inputs.CheckFormat(o.State); err != nil {
 		return err
 	}
@@ -49,7 +54,7 @@ func (o *Operation) exclusivelyWith(ctx context.Context, inv inventory.Inventory
 		return err
 	}
 	defer unlock()
-	return r.hold(ctx, inv, options, func(ctx context.Context) error { return r.journalled(ctx, do) })
+	return r.hold(ctx, inv, options, func(ctx context.Context) error { return do(ctx, r) })
 }
 
 // holder says who holds the lock and what for.

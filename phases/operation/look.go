@@ -84,7 +84,7 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
 		return View{}, err
 	}
-	v.fresh = v.Prepared.Fresh && run.Import == nil && run.Salvage == nil
+	v.fresh = v.Prepared.Fresh && run.Import == nil
 	if len(v.absent) > 0 {
 		v.Notes = append(v.Notes, "the plan assumes that nothing is installed on these hosts, which are not running yet: "+strings.Join(slices.Sorted(maps.Keys(v.absent)), ", "))
 	}

@@ -188,7 +188,11 @@ func (o *Operation) Prepare(ctx context.Context, run Run, inv inventory.Inventor
 			return o.OwnAddons(ctx, c, before, run.KeepChartSecrets) // charts may need passwords and a registry, which nothing else should
 		}
 	}
-	return inputs.Prepare(ctx, src)
+	p, err := inputs.Prepare(ctx, src)
+	if err == nil && run.Salvage == nil {
+		o.recoverLeaves(ctx, p.Cluster)
+	}
+	return p, err
 }
 
 // balance names the load balancer that the provider made, as the last inventory found it, where the spec names no endpoint.

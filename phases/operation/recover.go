@@ -8,20 +8,26 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"clusterctl/components/linux"
+	"clusterctl/phases/access"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
+	"clusterctl/phases/lock"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/rotation"
 	"clusterctl/phases/salvage"
 	"clusterctl/phases/state"
 	"clusterctl/pki"
+	"clusterctl/provision"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
+	"clusterctl/provision/timescale"
 )
 
 // RecoverState rebuilds a lost state from the hosts, and replaces the CAs whose keys no host has. An existing state must be
@@ -41,14 +47,17 @@ func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error
 		stored = nil
 	}
 	resumes := stored != nil && (len(stored.LostAuthorities()) > 0 || o.repeatsUnfinishedRun())
-	switch run, err := o.recoveryRun(ctx, stored); {
+	switch run, inv, err := o.recoveryRun(ctx, stored); {
 	case err == nil:
-		if result, err = o.applyRecovery(ctx, *run); err != nil {
-			return result, err
+		if err := o.saveRecovered(ctx, run, inv); err != nil {
+			return nil, err
+		}
+		if result, err = o.Reconcile(ctx, o.rotationRun(inputs.KeyChange{}, false)); err != nil {
+			return result, fmt.Errorf("the state is saved, but its recovery is not finished; %w", err)
 		}
 	case stored == nil:
 		return nil, err
-	case !resumes:
+	case !resumes && !errors.Is(err, errStateAhead):
 		return nil, remedy.Refuse("cluster %s already has a state in %v; %v", o.Spec.Metadata.Name, o.State, err)
 	}
 	if stored, err = o.keys(); err != nil {
@@ -58,71 +67,110 @@ func (o *Operation) RecoverState(ctx context.Context) (result *Result, err error
 	return result, cmp.Or(err, o.saveKeys(ctx))
 }
 
-// applyRecovery only stores the state if etcd members have lost their data, because their repair needs a state.
-func (o *Operation) applyRecovery(ctx context.Context, run Run) (*Result, error) {
-	v, err := o.look(ctx, run, check.Plan)
+// errStateAhead is the evidence of a recovery that has saved the state and changed no host yet.
+var errStateAhead = errors.New("the state has newer keys than the hosts")
+
+// saveRecovered stores the rebuilt state. It depends on no bundle and no check of the spec, because every repair needs a state.
+func (o *Operation) saveRecovered(ctx context.Context, run Run, inv inventory.Inventory) error {
+	p, err := o.Prepare(ctx, run, inv)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	lostData := func(f finding.Finding) bool { return v.Prepared.Cluster.Hosts[f.Host].EtcdData == cluster.NoData }
-	do := (*lockedRun).up
-	if refused := v.Verdict(); slices.ContainsFunc(v.Refusals, lostData) && finding.Verdict(v.Findings) == nil {
-		v.Refusals, v.Planned, run.Question = nil, nil, "etcd must be repaired first. Save the rebuilt state without changing any host?"
-		do = func(r *lockedRun, _ context.Context, v View, _ *screen) (*Result, error) {
-			return nil, cmp.Or(v.Prepared.Save(r.State), fmt.Errorf("the state is saved, but its recovery is not finished; %w", refused))
-		}
+	found, err := check.State(ctx, check.Input{Env: &engine.Env{Clients: &access.Clients{Cluster: p.Cluster}}, State: o.State, Fresh: p.Fresh})
+	if err := cmp.Or(err, finding.Verdict(found)); err != nil {
+		return err
 	}
-	if !v.Changes() && v.Verdict() == nil { // carryOut prompts only for changes to hosts.
-		if err := o.Person.ShowPlan(v.Plan()); err != nil {
-			return nil, err
-		}
-		if err := o.confirm(ctx, run, run.Question); err != nil {
-			return nil, err
-		}
+	if err := o.Person.ShowPlan(Plan{Cluster: o.Spec.Metadata.Name, Notes: run.Notes}); err != nil {
+		return err
 	}
-	return o.carryOut(ctx, v, do)
+	if err := o.Person.Confirm(ctx, run.Question); err != nil {
+		return err
+	}
+	return o.withLocks(ctx, inv, lock.Options{Need: lock.Any}, func(context.Context, *lockedRun) error {
+		if !p.Fresh { // Otherwise, Found keeps the copy.
+			if err := o.State.KeepCopy(p.Cluster.Secrets.Turns()); err != nil {
+				return err
+			}
+		}
+		if err := p.Found(o.State); err != nil {
+			return err
+		}
+		if err := p.Save(o.State); err != nil {
+			return err
+		}
+		return o.recordAction(nil)
+	})
 }
 
-// recoveryRun returns the run that stores the state and makes the hosts trust the new CAs. stored is nil if the state is lost.
-func (o *Operation) recoveryRun(ctx context.Context, stored *pki.Secrets) (*Run, error) {
+// existingHosts returns the hosts of the spec that have a machine.
+func (o *Operation) existingHosts(ctx context.Context) (inventory.Inventory, error) {
+	var changes []provision.Change
+	refuse := func(err error) error {
+		return remedy.Refuse("cannot find the cluster's machines: %v; the hosts have no copy of the Pulumi state or of generated SSH keys; %s", err,
+			remedy.Text("restore these first, or list the machines in a spec with the ssh provider; see docs/guides/disaster-recovery.md"))
+	}
 	if o.Spec.Spec.Provider.MakesHosts() {
-		changes, err := o.Provider.Preview(ctx, o.Spec)
-		if err == nil && len(absent(changes)) > 0 {
-			err = errors.New("the provider would create or start machines")
-		}
-		if err != nil {
-			return nil, remedy.Refuse("cannot find the cluster's machines: %v; the hosts have no copy of the Pulumi state or of generated SSH keys; %s", err,
-				remedy.Text("restore these first, or list the machines in a spec with the ssh provider; see docs/guides/disaster-recovery.md"))
+		var err error
+		if changes, err = o.Provider.Preview(ctx, o.Spec); err != nil {
+			return inventory.Inventory{}, refuse(err)
 		}
 	}
 	inv, err := o.Provider.Inventory(ctx, o.Spec)
-	if err != nil {
-		return nil, err
+	if missing := absent(changes); len(missing) > 0 && len(running(inv, missing).ControlPlanes()) == 0 {
+		err = refuse(cmp.Or(err, errors.New("the provider would create or start machines")))
+	}
+	inv.Hosts = slices.DeleteFunc(slices.Clone(inv.Hosts), func(h inventory.Host) bool { return slices.Contains(created(changes), h.Name) })
+	return inv, err
+}
+
+// recoveryRun reads the hosts, and returns them with what saveRecovered needs. stored is nil if the state is lost.
+func (o *Operation) recoveryRun(ctx context.Context, stored *pki.Secrets) (run Run, inv inventory.Inventory, err error) {
+	if inv, err = o.existingHosts(ctx); err != nil {
+		return run, inv, err
 	}
 	pool := host.NewPool(inv, o.Login)
 	defer func() { _ = pool.Close() }()
-	run := o.rotationRun(inputs.KeyChange{}, false)
 	if run.Salvage, err = salvage.Read(ctx, o.Spec.Metadata.Name, inv, pool, o.Parallel); err != nil {
 		err = fmt.Errorf("cannot recover the state: %w", err)
 		if errors.Is(err, fs.ErrNotExist) && o.Spec.Spec.Provider.MakesHosts() {
 			err = remedy.With(err, "the hosts have no copy of a generated SSH key; if the spec has no keyPath, restore %s from a backup", filepath.Join(o.State.Path(), "ssh"))
 		}
-		return nil, err
+		return run, inv, err
 	}
-	if keys := &run.Salvage.Keys; stored != nil && keys.Turns == stored.Turns() && o.missedRestore(run.Salvage.Identity) {
-		run.Question, run.Notes = "Record the hosts' etcd cluster in the state?", []string{"the state is from before a restore; its keys stay unchanged"}
-		return &run, nil
-	} else if stored != nil {
-		if keys.ClusterUID != stored.ClusterUID() || keys.Turns <= stored.Turns() {
-			return nil, errors.New("no host has newer keys of that cluster")
-		}
+	switch keys := &run.Salvage.Keys; {
+	case stored == nil:
+	case keys.Turns == stored.Turns() && o.missedRestore(run.Salvage.Identity):
+		run.Question = "Record the hosts' etcd cluster in the state?"
+		run.Notes = []string{"the state is from before a restore; its keys stay unchanged, and a copy of it is kept in " + o.State.CopyPath(stored.Turns())}
+		return run, inv, nil
+	case keys.ClusterUID != stored.ClusterUID() || keys.Turns == stored.Turns():
+		return run, inv, errors.New("no host has newer keys of that cluster")
+	case keys.Turns < stored.Turns():
+		return run, inv, errStateAhead
+	default:
 		keys.Outdated = stored
 		run.Salvage.Notes[0] = "the state is outdated; its encryption keys stay available for older backups, and a copy of it is kept in " + o.State.CopyPath(stored.Turns())
 	}
-	run.Question = fmt.Sprintf("Rebuild the state of cluster %q, and replace the CAs whose keys are lost?", o.Spec.Metadata.Name)
-	run.Notes = append(run.Salvage.Notes, "further runs switch to any new etcd and front-proxy CAs, and restart the control plane again",
+	run.Question = fmt.Sprintf("Save the rebuilt state of cluster %q?", o.Spec.Metadata.Name)
+	run.Notes = append(run.Salvage.Notes, "further runs apply the spec, switch to any new etcd and front-proxy CAs, and restart the control plane",
 		string(remedy.Textf("afterwards, take a backup: clusterctl etcd backup %s", o.Spec.Path)))
-	return &run, nil
+	return run, inv, nil
+}
+
+// returnTimeout is the delay that a host adds to each command while a recovery waits for it.
+const returnTimeout = 15 * time.Second
+
+// recoverLeaves completes the keys of an unfinished recovery with the certificates of the hosts that it could not read.
+func (o *Operation) recoverLeaves(ctx context.Context, c *cluster.Model) {
+	if len(c.Secrets.LostAuthorities()) == 0 {
+		return
+	}
+	hosts := slices.DeleteFunc(c.Inventory.MayHoldEtcd(), func(h inventory.Host) bool { return h.SSH.Address == "" || !c.Secrets.HostAwaitsTrust(h.Name) })
+	pool := host.NewPool(c.Inventory, o.Login)
+	defer func() { _ = pool.Close() }()
+	ctx, cancel := timescale.WithTimeout(ctx, returnTimeout)
+	defer cancel()
+	c.Secrets.RecoverLeaves(salvage.Leaves(ctx, o.Spec.Metadata.Name, hosts, pool))
 }
 
 // missedRestore reports whether a control plane names an etcd cluster of which the state knows nothing.

@@ -32,7 +32,7 @@ type Run struct {
 
 	Adoption cluster.AdoptionStep
 	Import   *cluster.Import   // the running cluster, for the first run of an adoption
-	Salvage  *cluster.Salvage  // the running cluster, for the first run of a state recovery
+	Salvage  *cluster.Salvage  // the running cluster, when a recovery saves the state
 	Findings []finding.Finding // from before the run, shown with its plan
 	Notes    []string          // for the plan
 

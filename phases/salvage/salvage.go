@@ -4,38 +4,79 @@ package salvage
 import (
 	"bytes"
 	"context"
+	"errors"
+	"maps"
 	"slices"
+	"strings"
 
 	"clusterctl/components"
 	"clusterctl/components/adoption"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/renewal"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/observe"
 	"clusterctl/pki"
-	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
 )
 
-// Read reads all hosts. It needs every control-plane and etcd host, because their certificates cannot be reissued until
-// the lost CAs are replaced.
+// Read reads all hosts. One control plane is enough: see Leaves for the certificates of those that are unreachable.
 func Read(ctx context.Context, name string, inv inventory.Inventory, pool *host.Pool, parallel int) (*cluster.Salvage, error) {
-	machines := make([]machine, len(inv.Hosts))
-	err := fanout.Each(ctx, parallel, inv.Hosts, func(i int, h inventory.Host) error {
-		handle, err := pool.Get(h.Name)
-		if err == nil {
-			machines[i], err = readMachine(ctx, handle, h, name)
+	machines, errs := readAll(ctx, name, inv.Hosts, pool, parallel)
+	var unread []string
+	for i, h := range inv.Hosts {
+		switch {
+		case h.Role == inventory.Worker: // The run's own checks report a worker.
+			errs[i] = nil
+		case host.IsTransport(errs[i]):
+			unread = append(unread, h.Name)
+		case errs[i] != nil:
+			return nil, errs[i]
 		}
-		if h.Role == inventory.Worker { // The run's own checks report a worker.
-			return nil
-		}
-		return err
-	})
+	}
+	if len(unread) > 0 && !slices.ContainsFunc(machines, machine.hasKeys) {
+		return nil, errors.Join(errs...)
+	}
+	out, err := combine(machines, inv.ExternalEtcd)
 	if err != nil {
 		return nil, err
 	}
-	return combine(machines, inv.ExternalEtcd)
+	if len(unread) > 0 {
+		out.Notes = append(out.Notes, "these hosts are unreachable, and were not read: "+strings.Join(unread, ", "))
+	}
+	members := slices.DeleteFunc(machines, func(m machine) bool { return m.identity.UID != out.Identity.UID || !inv.RunsEtcd(m.Host) })
+	out.Identity.EtcdClusterID = etcdClusterID(ctx, members, pool, out.Identity.EtcdClusterID)
+	return out, nil
+}
+
+// etcdClusterID returns the ID that most members have in their data. The identity files only break a tie, because a restore
+// rewrites them before the data.
+func etcdClusterID(ctx context.Context, members []machine, pool *host.Pool, recorded string) string {
+	best, votes := recorded, map[string]int{}
+	for _, m := range members {
+		if handle, err := pool.Get(m.Name); err == nil {
+			if seen, err := observe.Whose(ctx, handle); err == nil && seen.EtcdClusterID != "" {
+				votes[seen.EtcdClusterID]++
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(votes)) {
+		if votes[id] > votes[best] {
+			best = id
+		}
+	}
+	return best
+}
+
+// Leaves returns the certificates on those of the hosts that respond. A recovery needs them from a host that it could not
+// read at first, because the other hosts accept no new ones until the lost CAs are replaced.
+func Leaves(ctx context.Context, name string, hosts []inventory.Host, pool *host.Pool) (out []pki.SalvagedLeaf) {
+	machines, _ := readAll(ctx, name, hosts, pool, len(hosts)) // The run's own checks report a host.
+	for _, m := range machines {
+		out = append(out, renewal.Salvage(m.Name, m.files[renewal.StorePath])...)
+	}
+	return out
 }
 
 func combine(machines []machine, externalEtcd bool) (*cluster.Salvage, error) {

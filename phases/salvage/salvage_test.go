@@ -40,6 +40,9 @@ func read(t *testing.T, c *cluster.Model, emptied string) (*cluster.Salvage, err
 	return salvage.Read(t.Context(), c.Spec.Metadata.Name, c.Inventory, host.NewPool(c.Inventory, func(h inventory.Host) host.Host {
 		fake := hosttest.NewFake(h.Name)
 		fake.Handle(func(_ context.Context, cmd host.Cmd) (host.Result, error) {
+			if cmd.Args[3] == "probe" {
+				return host.Result{}, errors.New("the etcd data cannot be read")
+			}
 			for _, name := range cmd.Args[4:] {
 				_, _ = fmt.Fprintf(cmd.Stdout, "%s\x00", files[[2]string{h.Name, name}])
 			}

@@ -14,7 +14,9 @@ func newStateRecoverCommand(o *clusterOptions) *cobra.Command {
 		Short: "Rebuild a lost or outdated cluster state from the hosts",
 		Long: "Reads the cluster's identity, keys and certificates from its hosts over SSH. No host has the keys of\n" +
 			"the etcd CA and the front-proxy CA, so the command replaces both with rolling restarts. Existing\n" +
-			"kubeconfigs keep working. All control-plane and etcd hosts must be reachable.\n\n" +
+			"kubeconfigs keep working.\n\n" +
+			"The state is saved first, for which one reachable control-plane host is enough. The command then\n" +
+			"applies the spec. If that fails, the state stays saved.\n\n" +
 			"It cannot recover a cloud's Pulumi state, generated SSH keys, the run history or local backups.\n\n" +
 			"An existing state is updated only if the hosts have newer keys. The command keeps a copy of it.\n" +
 			"To resume after an interruption, run it again.",

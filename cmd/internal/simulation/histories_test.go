@@ -102,6 +102,11 @@ func TestHistoriesThatOnceFailed(t *testing.T) {
 		"found:3 restore@8 months lose-disk:cp-2",
 		"found:3 restore@8 months power-off:cp-2 repair",
 		"found:3 restore@8 months lose-majority:cp-1 repair",
+		"found:3 restore@8 lose-state=0",
+		"found:3 power-off:cp-3 lose-state repair",
+		"found:3 power-off:cp-1 lose-state heal up=0",
+		"found:3 remove:w-1@2 lose-state",
+		"found:3 job:certificates shrink:cp-1 older-state",
 	} {
 		t.Run(actions, func(t *testing.T) {
 			t.Parallel()

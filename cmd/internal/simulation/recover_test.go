@@ -1,10 +1,14 @@
 package simulation
 
 import (
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/e2e/history"
+	"clusterctl/phases/state"
 )
 
 func TestStateRecoveryAfterAMissedRestoreNeedsConfirmation(t *testing.T) {
@@ -19,5 +23,32 @@ func TestStateRecoveryAfterAMissedRestoreNeedsConfirmation(t *testing.T) {
 		s.exits(3, "state recover", "the state is from before a restore")
 		s.exits(0, "state recover --yes") // It would be refused if the first run had changed the state.
 		s.exits(0, "plan --detailed-exitcode")
+		if copies, _ := filepath.Glob(filepath.Join(state, "sim", "outdated-*", "identity.json")); len(copies) != 1 {
+			t.Errorf("the copies of the previous identity are %q", copies)
+		}
+	})
+}
+
+func TestStateRecoverySavesTheStateWhateverTheSpecSays(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 cp-2 cp-3 w-1")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.Inflict(history.PowerOff, "cp-1")
+		s.version = "v1.37.0" // There is no such bundle.
+		s.layOut("cp-1 cp-2 cp-3 w-1")
+		changes := s.record(".")
+		if r := s.run("state recover --yes", nil); r.Code == 0 || len(*changes) > 0 || !strings.Contains(r.Stderr, "the state is saved") {
+			t.Fatalf("exit code %d, changes %q:\n%s", r.Code, *changes, tail(r))
+		}
+		s.exits(0, "etcd backup")
+		s.Inflict(history.PowerOn, "cp-1")
+		s.Pass(time.Minute)
+		s.version = versions[0]
+		s.layOut("cp-1 cp-2 cp-3 w-1")
+		s.exits(0, "state recover --yes")
+		s.exits(0, "plan --detailed-exitcode")
+		if lost := s.keys(state.Sealed{}).LostAuthorities(); len(lost) > 0 {
+			t.Errorf("the lost CAs are still trusted: %v", lost)
+		}
 	})
 }
