@@ -139,6 +139,7 @@ func (p *Player) runJob(name string) {
 	var out struct{ Backups []struct{ Path string } }
 	if json.Unmarshal([]byte(p.last.Stdout), &out) == nil && len(out.Backups) > 0 {
 		p.backup = backup{out.Backups[0].Path, p.written}
+		p.checkBackup(p.backup.path)
 	}
 }
 

@@ -19,6 +19,7 @@ type step struct {
 var (
 	prompts       = regexp.MustCompile(`^clusterctl (up|upgrade|reboot|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
 	wantedVersion = regexp.MustCompile(`set spec.kubernetes.version to (v\d+\.\d+\.\d+)`)
+	removedWorker = regexp.MustCompile(`--allow-remove w-\d`)
 	lastCommand   = regexp.MustCompile(`clusterctl [a-z][^"\\;]*`)
 )
 
@@ -47,7 +48,9 @@ func (p *Player) follow(steps []step) {
 	succeeded := false
 	for _, s := range steps {
 		p.T.Logf("next step: %+v", s)
-		if s.EditsSpec && (strings.HasPrefix(s.Action, "keep") || strings.HasPrefix(s.Action, "get the updated spec")) {
+		if removed := removedWorker.FindString(s.Action + " " + s.Command); removed != "" && strings.HasPrefix(s.Action, "get the updated spec") {
+			p.cli("up SPEC --yes", removed) // The operator took the worker out of the spec, and has lost the state since.
+		} else if s.EditsSpec && (strings.HasPrefix(s.Action, "keep") || strings.HasPrefix(s.Action, "get the updated spec")) {
 			p.edit(func(s *settings) { s.planes = slices.Clone(Planes) })
 		} else if s.EditsSpec {
 			p.giveUp(slices.DeleteFunc(slices.Clone(Planes), func(name string) bool { return !strings.Contains(s.Action, name) }))

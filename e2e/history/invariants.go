@@ -156,8 +156,12 @@ func (p *Player) excuseUnreachable() {
 // restore returns to the last backup, by which the operator gives up the writes since.
 func (p *Player) restore() {
 	if p.paused = false; p.cli("etcd restore SPEC --yes --from", p.backup.path).Code != 3 {
-		p.owed = slices.DeleteFunc(p.owed, func(n int) bool { return n > p.backup.written })
+		p.forgetSinceBackup()
 	}
+}
+
+func (p *Player) forgetSinceBackup() {
+	p.owed = slices.DeleteFunc(p.owed, func(n int) bool { return n > p.backup.written })
 }
 
 // keepsPause runs a command that must leave a paused upgrade where it is.

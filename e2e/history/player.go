@@ -65,6 +65,7 @@ func (p *Player) Play(actions []string) {
 	}
 	p.during = nil
 	p.converge()
+	p.restoreAtTheEnd(actions)
 }
 
 func (p *Player) must(err error) {

@@ -27,7 +27,7 @@ func unfinishedReference(_ *testing.T, p *referencePage) {
 		p.row(cells...)
 	}
 	p.row(codes...)
-	p.paragraphs("The refusal of `reboot` during a restore has the code `reboot-restore`.",
+	p.paragraphs("The refusal of `reboot` during a restore has the code `reboot-restore`. `state recover` saves a rebuilt state before it refuses.",
 		"## After an interrupted restore",
 		"The hosts overrule the record of a restore:",
 		"- If the previous etcd cluster still has a quorum, the kind is `unapplied-restore`. It blocks no command, and every run that applies the spec abandons it.\n"+

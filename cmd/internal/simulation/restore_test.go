@@ -47,7 +47,7 @@ func TestRestoreRanksASlowSurvivor(t *testing.T) {
 	scenario(t, func(_ *testing.T, s *site) {
 		s.reach("cp-1 cp-2 cp-3")
 		s.exits(0, "etcd backup")
-		s.exits(0, "certs rotate --yes") // The members have newer data than the backup.
+		s.createSecret()
 		s.Inflict(history.LoseDisk, "cp-2")
 		s.Inflict(history.PowerOff, "cp-3")
 		s.slow = map[string]time.Duration{"cp-1": 8 * time.Second}
