@@ -52,7 +52,7 @@ spec:
       credentials: {username: csi@vsphere.local, passwordVariable: VSPHERE_CSI_PASSWORD}
 
   state:
-    ageRecipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
+    ageRecipients: [REPLACE_WITH_YOUR_PUBLIC_KEY]   # from age-keygen
 
   etcd:
     backupBucket: {bucket: example-cluster-backups, endpoint: "https://s3.example.com"}

@@ -51,6 +51,7 @@ type Input struct {
 
 	Fresh       bool     // this run creates the cluster
 	Changes     bool     // the plan is not empty
+	Unattended  bool     // --yes confirms the plan
 	AllowRemove []string // hosts named with --allow-remove
 	SkipChecks  []string // the values of --skip-check
 

@@ -38,6 +38,9 @@ func (o *Operation) Backup(ctx context.Context, prune *time.Duration) (out []bac
 	if err := o.admit(nil, pending.Backup); err != nil {
 		return nil, err
 	}
+	if err := o.refuseUnsafeRecipients(o.State); err != nil {
+		return nil, err
+	}
 	inv, err := o.backupHosts(ctx)
 	if err != nil {
 		return nil, err

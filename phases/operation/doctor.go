@@ -159,6 +159,9 @@ func (v View) drift(spec string) []finding.Finding {
 			todo[""] = append(todo[""], fmt.Sprintf("%s %s %s", c.Verb, c.Kind, c.Name))
 		}
 	}
+	if v.Recipients.Changes() {
+		todo[""] = append(todo[""], describeRecipients(v.Recipients))
+	}
 	for s := range engine.Each(v.Planned) {
 		title := s.Want.Title()
 		switch {

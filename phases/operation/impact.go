@@ -12,6 +12,7 @@ import (
 	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/plan"
+	"clusterctl/phases/state"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 )
@@ -28,6 +29,7 @@ type Impact struct {
 	Restarts, Stops          []Interruption
 	APIDowntime              []string // the reasons; empty if the API stays available
 	Grants                   []resource.Grant
+	Recipients               state.Recipients // who can decrypt the cluster's keys
 	DeletedData              []string
 	RequiredFlags            []string // that "up" needs to apply the plan
 	Incomplete               bool     // some resources could not be inspected, so the impact may be larger
@@ -70,7 +72,7 @@ func (v View) impact() *Impact {
 	}
 	v.addVersions(out)
 	v.addHosts(out)
-	out.Evictions = v.evictions()
+	out.Evictions, out.Recipients = v.evictions(), v.Recipients
 	out.Grants = newGrants(c.OurAddons(), v.Planned)
 	purges := false
 	for s := range engine.Each(v.Planned) {

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/observe"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/preflight"
+	"clusterctl/phases/state"
 	"clusterctl/phases/survey"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
@@ -36,6 +37,7 @@ type View struct {
 	Reports    map[string]observe.Report // by host
 	Notes      []string
 	Unfinished []pending.Operation
+	Recipients state.Recipients
 	Path       upgrade.Path // from what runs to what the spec says
 
 	run       Run
@@ -82,6 +84,9 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	}
 	v.Provider, v.run.Notes = run.machines(changes)
 	if v.Prepared, err = o.Prepare(ctx, run, inv); err != nil {
+		return View{}, err
+	}
+	if v.Recipients, err = o.State.Recipients(); err != nil {
 		return View{}, err
 	}
 	v.fresh = v.Prepared.Fresh && run.Import == nil
@@ -201,7 +206,7 @@ func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 	return check.Input{
 		Env: e, Drained: drained, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
 		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
-		Fresh: v.fresh || v.Prepared.Fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow, SkipChecks: o.SkipChecks,
+		Fresh: v.fresh || v.Prepared.Fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow, SkipChecks: o.SkipChecks, Unattended: o.Unattended,
 	}
 }
 
@@ -321,7 +326,10 @@ func (v *View) skipLost(errs map[string]error) (lost []string) {
 	return lost
 }
 
-// Changes reports whether up would change anything.
+// HasPlan reports whether up would change anything, including who can decrypt the keys.
+func (v View) HasPlan() bool { return v.Changes() || v.Recipients.Changes() }
+
+// Changes reports whether up would change a machine, a host or an API object.
 func (v View) Changes() bool {
 	return engine.Steps(v.Planned) > 0 || slices.ContainsFunc(v.Provider, func(c provision.Change) bool { return c.Verb != provision.Keep })
 }

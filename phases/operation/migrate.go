@@ -49,7 +49,7 @@ func (o *Operation) MigrateState(ctx context.Context, from *state.Dir, keepDesti
 	if err != nil {
 		return Migrated{}, err
 	}
-	if err := errors.Join(inputs.CheckOwner(o.Spec, current.State), inputs.CheckFormat(current.State)); err != nil {
+	if err := errors.Join(inputs.CheckOwner(o.Spec, current.State), inputs.CheckFormat(current.State), o.refuseUnsafeRecipients(current.State)); err != nil {
 		return Migrated{}, err
 	}
 	inv, _, err := current.lastHosts(ctx)

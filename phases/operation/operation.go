@@ -84,6 +84,7 @@ type Operation struct {
 
 	SkipChecks []string // rollout checks that the user overrides
 	Resume     string   // see state.Rollout
+	Unattended bool     // --yes confirms every plan
 
 	Request
 

@@ -53,6 +53,10 @@ func (v View) Plan() Plan {
 	if err := errors.Join(v.Verdict(), v.Unsure()); err != nil {
 		out.Errors = strings.Split(err.Error(), "\n")
 	}
+	if len(v.Recipients.Removed) > 0 {
+		out.Notes = append(slices.Clone(out.Notes), "a removed recipient still knows the cluster's keys, and can decrypt older copies of the state and older backups; "+
+			string(remedy.Textf("to replace the keys after this run: clusterctl certs revoke %s --leaked state", v.Prepared.Cluster.Spec.Path)))
+	}
 	for _, f := range v.Findings {
 		if !f.Blocks() {
 			out.Warnings = append(out.Warnings, f.String())

@@ -44,7 +44,10 @@ func (o *Operation) reissue(ctx context.Context, change inputs.KeyChange) (resul
 	if err := o.planReissue(ctx, &v, e); err != nil {
 		return nil, err
 	}
-	if v.Changes() {
+	if err := o.checkRecipients(&v); err != nil {
+		return nil, err
+	}
+	if v.HasPlan() {
 		if err := cmp.Or(o.readContents(ctx, &v, e), o.Person.ShowPlan(v.Plan())); err != nil {
 			return nil, err
 		}

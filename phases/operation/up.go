@@ -16,6 +16,7 @@ import (
 	"clusterctl/phases/lock"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/standby"
+	"clusterctl/phases/state"
 	"clusterctl/phases/teardown"
 	"clusterctl/pki"
 	"clusterctl/provision"
@@ -64,7 +65,7 @@ func (o *Operation) carryOut(ctx context.Context, v View, do func(*lockedRun, co
 	if err := o.busy(ctx, v); err != nil {
 		return nil, err
 	}
-	if v.Changes() && (v.Verdict() == nil || v.Unsure() == nil) { // A blocked plan of hosts that were not inspected only hides the cause.
+	if v.HasPlan() && (v.Verdict() == nil || v.Unsure() == nil) { // A blocked plan of hosts that were not inspected only hides the cause.
 		if err := o.Person.ShowPlan(v.Plan()); err != nil {
 			return nil, err
 		}
@@ -72,7 +73,7 @@ func (o *Operation) carryOut(ctx context.Context, v View, do func(*lockedRun, co
 	if err := errors.Join(o.Person.ShowFindings(v.Findings), v.permitted()); err != nil {
 		return nil, err
 	}
-	if v.Changes() {
+	if v.HasPlan() {
 		if err := o.confirm(ctx, v.run, v.run.Question); err != nil {
 			return nil, err
 		}
@@ -111,6 +112,9 @@ func (r *lockedRun) up(ctx context.Context, v View, to *screen) (result *Result,
 	work := func(ctx context.Context) error {
 		if err := r.saveAndPublish(ctx, v, to); err != nil {
 			return err
+		}
+		if v.Recipients.Changes() {
+			r.record("state", "", describeRecipients(v.Recipients), state.Done)
 		}
 		e, pool, err := r.Env(v.run, v.Prepared.Cluster)
 		if err != nil {

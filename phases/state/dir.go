@@ -145,7 +145,7 @@ func (d *Dir) stored() ([]string, error) {
 	}
 	names, err := d.Shared.List("")
 	return slices.DeleteFunc(names, func(name string) bool {
-		return !isSecrets(name) && !slices.Contains(committed, name) && !isRun(name) && name != migrationName
+		return !isSecrets(name) && !slices.Contains(committed, name) && !slices.Contains(previousNames, name) && !isRun(name) && name != migrationName
 	}), err
 }
 

@@ -222,7 +222,7 @@ func (d *Dir) clear() error {
 			return err
 		}
 	}
-	if err := d.drop(append(plainFiles(), readersName, journalName)...); err != nil || d.Shared != nil {
+	if err := d.drop(slices.Concat(plainFiles(), previousNames, []string{readersName, journalName})...); err != nil || d.Shared != nil {
 		return err
 	}
 	return file.Sync(d.path)

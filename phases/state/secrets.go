@@ -93,6 +93,9 @@ func (d *Dir) cannotOpen(err error) error {
 	}
 	if _, locked := errors.AsType[*SealedError](err); locked {
 		readers, _, _ := d.read(readersName) // only for the message
+		if _, kept, _ := d.read(sealedName + previousSuffix); kept {
+			err = remedy.With(err, "if the last change of recipients was a mistake, use the copy in %s (docs/guides/state.md)", d.PreviousKeys())
+		}
 		return remedy.With(fmt.Errorf("cannot open %s: %w", d.where(sealedName), err), "set CLUSTERCTL_AGE_IDENTITY to the private key, or key file, for one of these recipients:\n%s", bytes.TrimSpace(readers))
 	}
 	return damaged(d.where(sealedName), err)
@@ -128,10 +131,13 @@ func (d *Dir) SaveSecrets(s *pki.Secrets) error {
 	if _, changed := errors.AsType[*ChangedError](err); changed && !found { // keys of two runs, one's encrypted: theirs stay
 		return errors.Join(err, d.remove(name))
 	}
-	if err != nil || !d.Sealed.on() {
+	if err == nil && d.Sealed.on() {
+		err = d.write(readersName, d.Sealed.readers())
+	}
+	if err != nil {
 		return err
 	}
-	return d.write(readersName, d.Sealed.readers())
+	return d.dropPrevious()
 }
 
 func (d *Dir) savePlain(data []byte) error { return d.write(secretsName, data) }
@@ -149,6 +155,9 @@ func (d *Dir) saveSealed(data []byte) error {
 		return nil
 	}
 	sealed, err := d.Sealed.seal(data)
+	if err == nil {
+		err = d.keepPrevious()
+	}
 	if err != nil {
 		return err
 	}

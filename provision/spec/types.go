@@ -27,7 +27,7 @@ type Cluster struct {
 	File string `json:"-"`
 	Path string `json:"-"`
 	Hash string `json:"-"`
-	// TrustedFile is set by RestrictProxyCommands.
+	// TrustedFile is set by LoadUntrusted.
 	TrustedFile string `json:"-"`
 	// Origins has FILE:LINE by field path if the spec has bases.
 	Origins map[string]string `json:"-"`
@@ -425,7 +425,7 @@ type State struct {
 	AgeRecipients []string `json:"ageRecipients,omitempty" omitted:"store the keys unencrypted"`
 	// Store the state in an S3-compatible bucket, to share it between operators and CI jobs.
 	S3 *Bucket `json:"s3,omitempty"`
-	// Allow a new cluster's keys to be stored in the bucket unencrypted. Read access to the bucket then gives full control of the cluster.
+	// Allow a new cluster's keys to be stored in the bucket unencrypted, and a run with --yes to remove the encryption. Read access to the state then gives full control of the cluster.
 	Unencrypted bool `json:"unencrypted,omitempty"`
 }
 

@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strings"
 
-	"filippo.io/age"
-	"filippo.io/age/agessh"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
@@ -279,11 +277,7 @@ var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 // checkState checks where the state is kept.
 func (v *validator) checkState() {
 	state := at("state")
-	for i, text := range v.c.Spec.State.AgeRecipients {
-		if _, err := ParseAgeRecipient(text); err != nil {
-			v.add(state.Child("ageRecipients").Index(i), "is not a valid age recipient: "+strings.TrimPrefix(err.Error(), "error at line 1: "), "use a public key from age-keygen (age1...), or a line of an SSH .pub file")
-		}
-	}
+	v.checkRecipients()
 	v.checkBucket(state.Child("s3"), v.c.Spec.State.S3)
 	v.checkBucket(at("etcd", "backupBucket"), v.c.Spec.Etcd.BackupBucket)
 }
@@ -304,18 +298,6 @@ func (v *validator) checkBucket(path *field.Path, b *Bucket) {
 	if strings.HasPrefix(b.Prefix, "/") || strings.Contains(b.Prefix, "..") || strings.Contains(b.Prefix, "//") {
 		v.add(path.Child("prefix"), "must not start with \"/\" or contain \"..\" or \"//\"", "")
 	}
-}
-
-// ParseAgeRecipient reads a recipient: age's own or an SSH public key.
-func ParseAgeRecipient(text string) (age.Recipient, error) {
-	if strings.HasPrefix(text, "ssh-") {
-		return agessh.ParseRecipient(text)
-	}
-	list, err := age.ParseRecipients(strings.NewReader(text))
-	if err != nil {
-		return nil, err
-	}
-	return list[0], nil
 }
 
 // checkAuthorities: each has one way to its key.

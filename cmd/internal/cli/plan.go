@@ -58,7 +58,7 @@ func (s *session) plan(ctx context.Context, full, detailed bool) error {
 	if err := errors.Join(show[0](), show[1](), v.Verdict(), v.Unsure()); err != nil {
 		return s.saidOnce(err, v.Findings)
 	}
-	if detailed && v.Changes() {
+	if detailed && v.HasPlan() {
 		return ErrChanges
 	}
 	return nil

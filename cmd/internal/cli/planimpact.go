@@ -4,6 +4,7 @@ import (
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/resource"
 	"clusterctl/phases/operation"
+	"clusterctl/phases/state"
 	"clusterctl/provision/inventory"
 )
 
@@ -16,7 +17,22 @@ func shownImpact(i *operation.Impact) *view.Impact {
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
 		Drains: i.Drains, Evictions: shownEvictions(i.Evictions), Restarts: shownInterruptions(i.Restarts), Stops: shownInterruptions(i.Stops),
 		APIDowntime: i.APIDowntime, Grants: shownGrants(i.Grants), DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
+		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,
 	}
+}
+
+// recipientsPhase shows the change of the state that precedes all phases.
+func recipientsPhase(r state.Recipients) view.PhasePlan {
+	step := view.Step{Verb: view.Update, Kind: "file", Title: "secrets.age", Why: "spec.state.ageRecipients changed"}
+	switch {
+	case r.Decrypts:
+		step.Verb, step.Why = view.Delete, "the keys will be stored without encryption"
+	case r.WasPlain:
+		step.Verb, step.Why = view.Create, "it replaces the unencrypted keys"
+	case len(r.Stored) == 0:
+		step.Verb, step.Why = view.Create, "missing"
+	}
+	return view.PhasePlan{Name: "state", Doc: "change who can decrypt the cluster's keys", Hosts: []view.HostPlan{{Steps: []view.Step{step}}}}
 }
 
 func plannedHosts(hosts []inventory.Host) []view.PlannedHost {

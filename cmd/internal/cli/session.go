@@ -135,7 +135,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	s := &session{o, &operation.Operation{
 		Spec: c, State: dir, Login: o.near(c, fleet.Open), LastDrop: fleet.LastDrop, Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
 		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
-		SkipChecks: o.skipChecks, Resume: o.resume, Tunnel: throughTunnel,
+		SkipChecks: o.skipChecks, Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel,
 		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
 	s.Bundle = s.orPublished(s.Bundle, true)
@@ -280,6 +280,9 @@ func shownPlan(p operation.Plan) view.Plan {
 	out := view.Plan{Cluster: p.Cluster, Impact: shownImpact(p.Impact), Notes: p.Notes, Unfinished: p.Unfinished, Errors: p.Errors, FullCommand: p.FullCommand}
 	for _, c := range p.Provider {
 		out.Provider = append(out.Provider, view.Change{Verb: view.Verb(c.Verb), Kind: c.Kind, Name: c.Name, Detail: c.Detail})
+	}
+	if p.Impact != nil && p.Impact.Recipients.Changes() && !p.Impact.NewCluster {
+		out.Phases = append(out.Phases, recipientsPhase(p.Impact.Recipients))
 	}
 	for _, phase := range p.Phases {
 		shown := view.PhasePlan{Name: phase.Name, Doc: phase.Doc}

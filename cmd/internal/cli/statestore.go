@@ -32,11 +32,12 @@ const ageVariable = "CLUSTERCTL_AGE_IDENTITY"
 func (o *clusterOptions) openState(ctx context.Context, c *spec.Cluster) (*state.Dir, error) {
 	d := state.Open(c.File, c.Metadata.Name)
 	d.Events = view.Notes(o.streams.Err, o.format)
-	d.Sealed.Identities = sync.OnceValues(o.identities)
-	for _, text := range c.Spec.State.AgeRecipients {
+	d.Sealed.Identities = sync.OnceValues(o.identities) // A key with a passphrase prompts once.
+	for i, text := range c.Spec.State.AgeRecipients {
 		r, err := spec.ParseAgeRecipient(text)
 		if err != nil {
-			return nil, usagef("spec.state.ageRecipients: %v", err) // the spec was checked: not met
+			return nil, remedy.Refuse("%s: spec.state.ageRecipients[%d] %v; %s", c.Origin("spec.state.ageRecipients"), i, err,
+				remedy.Text("replace it with a public key from age-keygen (docs/guides/state.md)"))
 		}
 		d.Sealed.Names = append(d.Sealed.Names, text)
 		d.Sealed.Recipients = append(d.Sealed.Recipients, r)

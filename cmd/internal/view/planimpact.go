@@ -23,6 +23,11 @@ type Impact struct {
 	DeletedData      []string       `json:"deletedData"`
 	RequiredFlags    []string       `json:"requiredFlags"`
 	Incomplete       bool           `json:"incomplete"` // some resources could not be inspected
+
+	// The public keys for which the cluster's keys are now encrypted, or no longer.
+	AddedRecipients   []string `json:"addedRecipients"`
+	RemovedRecipients []string `json:"removedRecipients"`
+	DecryptsState     bool     `json:"decryptsState"` // the keys will be stored without encryption
 }
 
 // PlannedHost is a host that a run adds, removes or replaces.
@@ -72,6 +77,7 @@ func (i Impact) complete() *Impact {
 	i.Evictions, i.Restarts, i.Stops = orEmpty(i.Evictions), orEmpty(i.Restarts), orEmpty(i.Stops)
 	i.PreviousVersions, i.Drains, i.APIDowntime = orEmpty(i.PreviousVersions), orEmpty(i.Drains), orEmpty(i.APIDowntime)
 	i.Grants, i.DeletedData, i.RequiredFlags = orEmpty(i.Grants), orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
+	i.AddedRecipients, i.RemovedRecipients = orEmpty(i.AddedRecipients), orEmpty(i.RemovedRecipients)
 	return &i
 }
 
@@ -83,6 +89,9 @@ type impactRow struct {
 
 // mostImpactItems is how many items of a topic are listed, unless the plan is shown whole.
 const mostImpactItems = 8
+
+// keyAccessLabel is the topic that is never truncated, because no step repeats its items.
+const keyAccessLabel = "Key access"
 
 // rows returns the topics that apply. An incomplete plan does not claim that there is no restart or downtime.
 func (i Impact) rows(much detail) []impactRow {
@@ -121,11 +130,12 @@ func (i Impact) rows(much detail) []impactRow {
 		{"Stops", interruptions(i.Stops, names)},
 		{"API downtime", downtime},
 		{"Access granted", grantItems(i.Grants)},
+		{keyAccessLabel, i.keyAccess()},
 		{"Data deleted", i.DeletedData},
 		{"Required flags", flags},
 	}, func(r impactRow) bool { return len(r.items) == 0 })
 	for n, r := range rows {
-		if more := len(r.items) - mostImpactItems + 1; much != whole && more > 1 {
+		if more := len(r.items) - mostImpactItems + 1; much != whole && more > 1 && r.label != keyAccessLabel {
 			rows[n].items = append(slices.Clone(r.items[:mostImpactItems-1]), fmt.Sprintf("and %d more", more))
 		}
 	}
@@ -133,6 +143,20 @@ func (i Impact) rows(much detail) []impactRow {
 		rows = append(rows, impactRow{"Incomplete", []string{"some resources could not be inspected, so the impact may be larger"}})
 	}
 	return rows
+}
+
+// keyAccess lists who gains or loses the ability to decrypt the cluster's keys.
+func (i Impact) keyAccess() (out []string) {
+	if i.DecryptsState {
+		out = append(out, "granted to everyone who can read the state, because it is no longer encrypted")
+	}
+	for _, r := range i.AddedRecipients {
+		out = append(out, "granted to "+r)
+	}
+	for _, r := range i.RemovedRecipients {
+		out = append(out, "removed from "+r)
+	}
+	return out
 }
 
 func orWord(items []string, word string) []string {

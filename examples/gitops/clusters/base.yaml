@@ -35,10 +35,10 @@ spec:
 
   state:
     s3: {bucket: corp-cluster-states, region: eu-central-1}
-    # These keys also encrypt the backups. Keep one private key offline.
+    # Create each key with age-keygen. These keys also encrypt the backups. Keep one private key offline.
     ageRecipients:
-      - age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p
-      - ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN recovery
+      - REPLACE_WITH_THE_PIPELINE_PUBLIC_KEY
+      - REPLACE_WITH_A_RECOVERY_PUBLIC_KEY
 
   etcd:
     backupBucket: {bucket: corp-cluster-backups, region: eu-central-1}

@@ -1,0 +1,67 @@
+package spec
+
+import (
+	"errors"
+	"strings"
+
+	"filippo.io/age"
+	"filippo.io/age/agessh"
+	"golang.org/x/crypto/ssh"
+)
+
+// Sample keys that the examples of earlier releases contained.
+const (
+	// PublishedRecipient is a test key of age libraries. Its private key is in many public repositories.
+	PublishedRecipient = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHsKLqeplhpW+uObz5dvMgjz1OxfM/XXUB+VHtZ6isGN"
+	// SampleRecipient is the key in age's README. No user has its private key.
+	SampleRecipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
+)
+
+// ErrPlaceholder reports a recipient of the examples that the user has yet to replace.
+var ErrPlaceholder = errors.New("is a placeholder")
+
+// ParseAgeRecipient reads an age or SSH public key.
+func ParseAgeRecipient(text string) (age.Recipient, error) {
+	switch {
+	case strings.HasPrefix(text, "REPLACE_"):
+		return nil, ErrPlaceholder
+	case strings.HasPrefix(text, "ssh-"):
+		return agessh.ParseRecipient(text)
+	}
+	list, err := age.ParseRecipients(strings.NewReader(text))
+	if err != nil {
+		return nil, err
+	}
+	return list[0], nil
+}
+
+// RecipientKey returns the public key that a recipient encrypts for, without comments and extra white space.
+func RecipientKey(text string) string {
+	if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(text)); err == nil && strings.HasPrefix(text, "ssh-") {
+		return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(key)))
+	}
+	if r, err := ParseAgeRecipient(text); err == nil {
+		if key, ok := r.(*age.X25519Recipient); ok {
+			return key.String()
+		}
+	}
+	return strings.TrimSpace(text)
+}
+
+// checkRecipients only warns about samples, because released specs contain them.
+func (v *validator) checkRecipients() {
+	const replace = "use a public key from age-keygen (age1...), or a line of an SSH .pub file"
+	for i, text := range v.c.Spec.State.AgeRecipients {
+		path := at("state", "ageRecipients").Index(i)
+		switch _, err := ParseAgeRecipient(text); {
+		case errors.Is(err, ErrPlaceholder):
+			v.warn(path, "is a placeholder, so no command can use this spec", replace)
+		case err != nil:
+			v.add(path, "is not a valid age recipient: "+strings.TrimPrefix(err.Error(), "error at line 1: "), replace)
+		case RecipientKey(text) == PublishedRecipient:
+			v.warn(path, "is a test key whose private key is published, so anyone can decrypt the state and the backups", replace)
+		case RecipientKey(text) == SampleRecipient:
+			v.warn(path, "is the sample key of age's documentation, whose private key you do not have", replace)
+		}
+	}
+}
