@@ -16,6 +16,11 @@ func TestUpdatingTheCLIFromFormat3RestartsNothing(t *testing.T) {
 	updateRestartsNothing(t, previousBinary(t, "3c9427d3"))
 }
 
+// TestUpdatingTheCLIKeepsAnOlderBundle starts from a release whose bundle has an older balancer.
+func TestUpdatingTheCLIKeepsAnOlderBundle(t *testing.T) {
+	updateRestartsNothing(t, previousBinary(t, "d376ff78"))
+}
+
 // TestAClusterOfThePreviousReleaseContinues starts from the last release of cluster format 1.
 func TestAClusterOfThePreviousReleaseContinues(t *testing.T) {
 	continuesFrom(t, previousBinary(t, "4abefdbfcfde97a90c797635ef8e4cba3e02bd58"), release.Format1)

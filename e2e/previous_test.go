@@ -5,7 +5,10 @@ package e2e
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"clusterctl/components/release"
 	"clusterctl/e2e/harness"
@@ -77,7 +80,8 @@ spec:
 	withoutBundle("down", "--yes")
 }
 
-// updateRestartsNothing creates a cluster with an earlier binary, and applies the same spec with the current one.
+// updateRestartsNothing creates a cluster with an earlier binary and that binary's own bundle, and applies the same spec
+// with the current binary. Read-only commands must keep their exit codes.
 func updateRestartsNothing(t *testing.T, previous string) {
 	c := harness.NewCluster(t, "e2e-latest", `apiVersion: clusterctl/v1alpha1
 kind: Cluster
@@ -90,15 +94,31 @@ spec:
     files: [{path: /etc/private.conf, mode: "0600", content: "a", restart: [idle]}]
     units: [{name: idle, content: "[Service]\nExecStart=/bin/sleep infinity\n"}]
 `)
-	harness.Command{Program: previous, Args: []string{"up", c.Spec, "--yes"}}.Run(t).Exits(t, 0)
+	bundles := []string{"--bundle-dir", t.TempDir()}
+	run := func(program, command string) harness.Result {
+		t.Helper()
+		return harness.Command{Program: program, Args: slices.Concat(strings.Fields(command), []string{c.Spec}, bundles)}.Run(t)
+	}
+	build := append([]string{"bundle", "build", "--kubernetes", harness.KubernetesVersion, "--source", filepath.Dir(previous)}, bundles...)
+	harness.Command{Program: previous, Args: build, Timeout: time.Hour}.Run(t).Exits(t, 0)
+	run(previous, "up --yes").Exits(t, 0)
+	run("", "status").Exits(t, run(previous, "status").Code)
+	readOnly := []string{"status", "doctor", "plan --detailed-exitcode", "certs check", "etcd status", "etcd backups", "history", "upgrade plan"}
+	codes := map[string]int{}
+	for _, command := range readOnly {
+		codes[command] = run(previous, command).Code
+	}
 	running := func() string {
 		return c.Shell(t, "e2e-latest-cp-1", "systemctl show --property Id,InvocationID etcd containerd kubelet 'kube-*.service' idle | sort") +
 			c.Kubectl(t, "get", "pods", "--all-namespaces", "--output=jsonpath={..containerID}")
 	}
 	before := running()
-	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
+	run("", "up --yes").Exits(t, 0)
 	if after := running(); after != before {
 		t.Errorf("services or pods were restarted:\n%s\nthen\n%s", before, after)
 	}
-	c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
+	for _, command := range readOnly {
+		run("", command).Exits(t, codes[command])
+	}
+	run("", "plan --detailed-exitcode").Exits(t, 0)
 }

@@ -14,7 +14,7 @@ import (
 const (
 	baselineCommit = "4abefdb"
 	batchesCommit  = "427cb431" // the last release that did not wait for workloads
-	latestCommit   = "d376ff78" // the latest release
+	latestCommit   = "203ce93a" // the latest release
 )
 
 // baseline is an earlier release and the path of its binary. An empty path is built from the Git history, and "none"

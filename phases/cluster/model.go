@@ -46,6 +46,8 @@ type Recorded struct {
 	Adoption   *state.Adoption     // nil unless an adoption is open
 	Leaked     []string            // see state.Identity
 	Uncleaned  []inventory.Host    // see state.Identity
+
+	Applied []state.BundleRecord // the bundles of the last run
 }
 
 // Request is what a run was asked to do in addition to applying the spec.

@@ -200,7 +200,7 @@ func Prepare(ctx context.Context, src Sources) (Prepared, error) {
 	c, err := cluster.Provisional(cluster.Desired{
 		Spec: src.Spec, Inventory: src.Inventory, Release: rel, Secrets: secrets, Identity: cluster.EtcdIdentity(id),
 		Programs: programs, CloudObjects: cloud, Addons: addons, Restore: restore, Texts: texts, Format: id.Format.Upgraded(),
-		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked},
+		Recorded: cluster.Recorded{Before: before, EtcdRan: id.EtcdRan, Begun: begun, RestoredAt: id.RestoredAt, Adoption: id.Adoption, Uncleaned: id.Uncleaned, Leaked: id.Leaked, Applied: id.Bundles},
 	}, cluster.Snapshot{Bundles: src.Bundles}, src.Request)
 	return Prepared{Cluster: c, Fresh: !found, Issued: issued, identity: id, outdated: outdated}, err
 }

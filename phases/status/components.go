@@ -37,7 +37,8 @@ func (s *Status) readComponents(c *cluster.Model, note func(finding.Finding)) {
 		note(faultf("", "%v", err))
 	}
 	s.Former = wanted.FormerVersion()
-	wanted = runningPatches(wanted, s.Hosts)
+	wanted = appliedVersions(wanted, c.Applied, s.Hosts)
+	s.Warnings = append(s.Warnings, newerVersions(wanted, s.Hosts)...)
 	for i, h := range s.Hosts {
 		s.Hosts[i].Components = componentVersions(h.answer, wanted)
 	}
