@@ -54,31 +54,6 @@ func TestPoolsProxiesAndPodRolesAreValidated(t *testing.T) {
 	}
 }
 
-func TestProxyCommandsComeFromTheTrustedCheckout(t *testing.T) {
-	with := func(command string) []byte {
-		return []byte(strings.Replace(aws(", proxyCommand: "+command), "sshFrom", "ssh: private, sshFrom", 1))
-	}
-	checkout := t.TempDir()
-	if err := os.WriteFile(filepath.Join(checkout, "dev.yaml"), with("[./tunnel, a]"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct{ path, command, want string }{
-		{"dev.yaml", "[./tunnel, a]", ""},
-		{"dev.yaml", "[./tunnel, b]", "review the command, and merge it in a separate pull request"},
-		{"new.yaml", "[./tunnel, a]", "is new or differs"},
-		{"../dev.yaml", "[./tunnel, a]", "below the working directory"},
-	} {
-		s, err := spec.Parse(c.path, with(c.command))
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = s.RestrictProxyCommands(checkout)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) || err == nil && s.ProxyDir() != checkout {
-			t.Errorf("%+v: error %v, directory %s", c, err, s.ProxyDir())
-		}
-	}
-}
-
 func TestControlPlaneSettingsAndTyposAreReportedOnce(t *testing.T) {
 	for text, want := range map[string]string{
 		aws(", controlPlane: {tags: {Name: a}}"):                                                             "is a tag reserved",

@@ -1,16 +1,11 @@
 package spec
 
 import (
-	"cmp"
-	"errors"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
-
-	"clusterctl/provision/remedy"
 )
 
 var proxyToken = regexp.MustCompile(`%.?`)
@@ -45,41 +40,3 @@ func (v *validator) checkCloudProxy(path *field.Path, c CloudSettings, access Cl
 
 // HasProxy reports whether a proxy command may reach the hosts.
 func (c CloudSettings) HasProxy() bool { return c.UseSSHConfig || len(c.ProxyCommand) > 0 }
-
-// ProxyDir returns the directory in which the spec's proxy commands run.
-func (c *Cluster) ProxyDir() string { return filepath.Dir(cmp.Or(c.TrustedFile, c.File)) }
-
-func (c *Cluster) proxyCommands() (out [][]string) {
-	if cloud := c.Spec.Provider.Cloud(); cloud != nil {
-		out = append(out, cloud.ProxyCommand)
-	}
-	for h := range c.hosts() {
-		out = append(out, h.ProxyCommand)
-	}
-	return slices.DeleteFunc(out, func(argv []string) bool { return len(argv) == 0 })
-}
-
-// RestrictProxyCommands refuses the proxy commands that the same spec lacks in checkout, which is a trusted version of the
-// working directory. The others will run in that checkout, so they use its scripts.
-func (c *Cluster) RestrictProxyCommands(checkout string) error {
-	commands := c.proxyCommands()
-	if len(commands) == 0 {
-		return nil
-	}
-	if !filepath.IsLocal(c.Path) {
-		return remedy.Refuse("%s: with a trusted checkout, the spec's path must be relative and below the working directory", c.Path)
-	}
-	path := filepath.Join(checkout, c.Path)
-	trusted, err := Load(path)
-	if invalid, ok := errors.AsType[*Error](err); ok { // It may name files that are not in Git.
-		trusted = invalid.cluster
-	}
-	for _, argv := range commands {
-		if trusted == nil || !slices.ContainsFunc(trusted.proxyCommands(), func(known []string) bool { return slices.Equal(known, argv) }) {
-			return remedy.Refuse("%s: proxyCommand is new or differs from the trusted checkout, so it was not run; %s", c.Path,
-				remedy.Text("review the command, and merge it in a separate pull request"))
-		}
-	}
-	c.TrustedFile = path
-	return nil
-}

@@ -85,7 +85,7 @@ func sshOf(s *spec.Cluster, h spec.Host) inventory.SSH {
 	if route.Bastion == nil && route.ProxyCommand == nil {
 		route = shared
 	}
-	out.Proxy = inventory.NewProxy(route.ProxyCommand, s.ProxyDir())
+	out.Proxy = inventory.NewProxy(route.ProxyCommand, s.CommandDir())
 	if b := route.Bastion; b != nil {
 		out.Bastion = &inventory.SSH{
 			Address:        b.Address,

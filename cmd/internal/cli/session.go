@@ -93,7 +93,7 @@ func (o *clusterOptions) checked(s *session, err error) (*session, error) {
 
 // openUnchecked is open for commands that must work while the state is not where the spec says.
 func (o *clusterOptions) openUnchecked(path string) (*session, error) {
-	c, invalid := spec.Load(path)
+	c, invalid := loadSpec(path)
 	if c = cmp.Or(c, spec.Inspectable(invalid)); c == nil {
 		return nil, invalid
 	}
@@ -181,15 +181,18 @@ func (o *clusterOptions) notice(host, text string) {
 	to.Emit(event.Event{Kind: event.Note, Host: host, Text: o.filter.Message(text)})
 }
 
-// trustedCheckoutVariable names a reviewed version of the working directory, from which proxy commands must come.
+// trustedCheckoutVariable names a reviewed version of the working directory, which limits what a spec may run, read and send.
 const trustedCheckoutVariable = "CLUSTERCTL_TRUSTED_CHECKOUT"
 
-func (s *session) chooseProvider() error {
+// loadSpec reads the spec of a command that connects to a cluster.
+func loadSpec(path string) (*spec.Cluster, error) {
 	if checkout := os.Getenv(trustedCheckoutVariable); checkout != "" {
-		if err := s.Spec.RestrictProxyCommands(checkout); err != nil {
-			return err
-		}
+		return spec.LoadUntrusted(path, checkout)
 	}
+	return spec.Load(path)
+}
+
+func (s *session) chooseProvider() error {
 	if s.Spec.Spec.Provider.SSH != nil {
 		s.Provider = static.New()
 		return nil

@@ -112,7 +112,7 @@ esac
 case $job in
 check) clusterctl spec validate clusters/ ;;
 plan)
-  # HEAD is the main branch, and clusters/ has the request's files. Proxy commands and their scripts must come from HEAD.
+  # HEAD is the main branch, and clusters/ has the request's files. Commands, variables and private files must come from HEAD.
   mkdir "$work/trusted"
   git archive HEAD | tar -x -C "$work/trusted"
   CLUSTERCTL_TRUSTED_CHECKOUT=$work/trusted clusterctl plan clusters/ -o markdown >plan.md

@@ -204,7 +204,7 @@ func Inventory(s *spec.Cluster, machines []Machine, out Outputs, login Login) in
 	for _, m := range machines {
 		ssh := inventory.SSH{Address: m.Address.String(), Port: spec.DefaultSSHPort, User: login.User, KeyPath: login.KeyPath, KnownHostsPath: login.KnownHostsPath}
 		settings := cmp.Or(s.Spec.Provider.Cloud(), &spec.CloudSettings{})
-		ssh.Proxy = inventory.NewProxy(settings.ProxyCommand, s.ProxyDir())
+		ssh.Proxy = inventory.NewProxy(settings.ProxyCommand, s.CommandDir())
 		if out.Bastion != "" && !settings.HasProxy() {
 			bastion := ssh
 			bastion.Address = out.Bastion
