@@ -233,12 +233,12 @@ func URL(scheme, host string, port int) string {
 func (n Node) Binary(name string) (Binary, error) {
 	b, ok := n.Binaries[name]
 	if !ok {
-		with := ""
+		args := []string{n.Release.Kubernetes}
 		if part := n.Release.PartOf(name); part != "" {
-			with = " --with " + part
+			args = append(args, "--with", part)
 		}
 		return Binary{}, remedy.With(fmt.Errorf("the bundle for %s has no artifact %q", n.Release.Kubernetes, name),
-			"rebuild the bundle: clusterctl bundle build --kubernetes %s%s", n.Release.Kubernetes, with)
+			"rebuild the bundle: clusterctl bundle build --kubernetes %s", args)
 	}
 	return b, nil
 }

@@ -65,18 +65,18 @@ var secondEtcd = damage{name: "SecondEtcdCluster", forks: true, diagnosis: []str
 var controlPlaneDamage = []damage{
 	divergedData, lostDataDisk,
 	// https://github.com/etcd-io/etcd/issues/10722
-	{name: "CorruptEtcdDatabase", diagnosis: []string{"etcd is in a crash loop", "its last error was: "},
+	{name: "CorruptEtcdDatabase", destroys: true, diagnosis: []string{"etcd is in a crash loop", "its last error was: "},
 		inflict: onTarget("systemctl stop etcd && " + shred("/var/lib/etcd/member/snap/db") + " && systemctl start --no-block etcd")},
-	{name: "DeletedWriteAheadLog", diagnosis: []string{"the etcd data is missing"},
+	{name: "DeletedWriteAheadLog", destroys: true, diagnosis: []string{"the etcd data is missing"},
 		inflict: onTarget("systemctl stop etcd && rm /var/lib/etcd/member/wal/* && systemctl start --no-block etcd")},
-	{name: "CorruptAlarm", diagnosis: []string{"has found corrupt data"}, inflict: func(t *testing.T, s *damageSite, target string) {
+	{name: "CorruptAlarm", destroys: true, diagnosis: []string{"has found corrupt data"}, inflict: func(t *testing.T, s *damageSite, target string) {
 		s.raise(t, etcdserverpb.AlarmType_CORRUPT, s.memberID(t, target))
 	}},
 	{name: "RemovedMember", diagnosis: []string{"etcd member"}, inflict: func(t *testing.T, s *damageSite, target string) {
 		other := s.planes[(slices.Index(s.planes, target)+1)%len(s.planes)]
 		s.Shell(t, other, fmt.Sprintf("%s member remove %x", components.Etcdctl, s.memberID(t, target)))
 	}},
-	{name: "NewOperatingSystem", diagnosis: []string{"has lost its data"}, inflict: func(t *testing.T, s *damageSite, target string) {
+	{name: "NewOperatingSystem", destroys: true, diagnosis: []string{"has lost its data"}, inflict: func(t *testing.T, s *damageSite, target string) {
 		_ = s.Host(target).Close()
 		s.rack.Destroy(t, target)
 		s.rack.Machines(t, s.planes...)
@@ -88,15 +88,15 @@ var controlPlaneDamage = []damage{
 }
 
 var clusterDamage = []damage{
-	{name: "DeletedDefaultBindings", diagnosis: []string{"restart an API server, which recreates the default roles and bindings: clusterctl up "},
+	{name: "DeletedDefaultBindings", first: "the default ", diagnosis: []string{"restart an API server, which recreates the default roles and bindings: clusterctl up "},
 		inflict: withKubectl("delete", "--raw", "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings")},
-	{name: "DeletedClusterDNS", diagnosis: []string{"coredns"}, inflict: withKubectl("delete", "--namespace=kube-system", "deployment/coredns", "configmap/coredns")},
+	{name: "DeletedClusterDNS", first: "coredns", diagnosis: []string{"coredns"}, inflict: withKubectl("delete", "--namespace=kube-system", "deployment/coredns", "configmap/coredns")},
 	// https://github.com/etcd-io/etcd/issues/9992
-	{name: "FullEtcd", diagnosis: []string{"NOSPACE"}, inflict: func(t *testing.T, s *damageSite, target string) {
+	{name: "FullEtcd", first: "etcd is full", diagnosis: []string{"NOSPACE"}, inflict: func(t *testing.T, s *damageSite, target string) {
 		s.raise(t, etcdserverpb.AlarmType_NOSPACE, s.memberID(t, target))
 	}},
 	// An alarm outlives its member: https://github.com/etcd-io/etcd/issues/14379
-	{name: "AlarmOfARemovedMember", diagnosis: []string{"clear the alarm: clusterctl ssh ", " alarm disarm"}, inflict: func(t *testing.T, s *damageSite, _ string) {
+	{name: "AlarmOfARemovedMember", first: "CORRUPT", diagnosis: []string{"clear the alarm: clusterctl ssh ", " alarm disarm"}, inflict: func(t *testing.T, s *damageSite, _ string) {
 		s.raise(t, etcdserverpb.AlarmType_CORRUPT, 1)
 	}},
 	{name: "StoppedMajority", diagnosis: []string{"etcd has no quorum"}, inflict: onPlanes(2, "systemctl disable --now etcd")},
@@ -106,7 +106,7 @@ var clusterDamage = []damage{
 		s.raise(t, etcdserverpb.AlarmType_CORRUPT, 1)
 		onPlanes(2, loseData)(t, s, target)
 	}},
-	{name: "MajorityLostItsData", diagnosis: []string{"; if too many members are lost, restore the newest data: clusterctl etcd restore ", "--from members"},
+	{name: "MajorityLostItsData", destroys: true, diagnosis: []string{"; if too many members are lost, restore the newest data: clusterctl etcd restore ", "--from members"},
 		inflict: onPlanes(2, loseData)},
 	{name: "AllMembersLostTheirData", diagnosis: []string{"etcd has no quorum", "etcd data is missing on every", "--from cp-3:latest"}, loss: restoreLoses, inflict: func(t *testing.T, s *damageSite, target string) {
 		onPlanes(3, "systemctl start etcd-backup.service")(t, s, target)
@@ -121,9 +121,9 @@ var clusterDamage = []damage{
 var workerDamage = []damage{
 	corruptRuntime,
 	// https://github.com/kubernetes/kubernetes/issues/135711
-	{name: "CorruptKubeletCheckpoint", diagnosis: []string{"kubelet is in a crash loop", "its last error was: "},
+	{name: "CorruptKubeletCheckpoint", destroys: true, diagnosis: []string{"kubelet is in a crash loop", "its last error was: "},
 		inflict: onTarget("systemctl stop kubelet && echo garbage >/var/lib/kubelet/allocated_pods_state && systemctl start --no-block kubelet")},
-	{name: "DeletedImageLayers", diagnosis: []string{"new pods cannot start"}, inflict: func(t *testing.T, s *damageSite, target string) {
+	{name: "DeletedImageLayers", destroys: true, diagnosis: []string{"new pods cannot start"}, inflict: func(t *testing.T, s *damageSite, target string) {
 		s.Shell(t, target, "rm -rf /var/lib/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots/*")
 		s.CLI(t, "replace", s.Spec, target).Says(t, "cannot start pods")
 	}},

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -17,6 +18,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/e2e/harness"
+	"clusterctl/e2e/history"
 	"clusterctl/provision/inventory"
 )
 
@@ -35,6 +37,8 @@ type damage struct {
 	inflict   func(t *testing.T, s *damageSite, target string)
 	diagnosis []string // what doctor must print
 	loss      string   // the announcement that permits the loss of writes that no reachable source has; empty if none may be lost
+	destroys  bool     // the repair must discard data
+	first     string   // what the first error names; empty: the target
 	forks     bool     // the target runs another etcd cluster, so it is no source
 }
 
@@ -97,7 +101,7 @@ func (s *damageSite) scenario(d damage, role, target string) harness.Scenario {
 		if d.loss != "" {
 			recoverable = ledger.Recoverable(t, slices.DeleteFunc(slices.Clone(s.planes), func(name string) bool { return d.forks && name == target })...)
 		}
-		said := s.FollowDoctor(t, d.diagnosis...)
+		said := s.FollowDoctor(t, history.Diagnosis{Names: []string{cmp.Or(d.first, target)}, Destroy: d.destroys || d.loss != ""}.Judge, d.diagnosis...)
 		acknowledged, lost := ledger.Close(t)
 		t.Logf("%d of %d acknowledged writes were lost; sources had %d", len(lost), acknowledged, len(recoverable))
 		if needless := lost.Intersection(recoverable); len(needless) > 0 {
@@ -134,16 +138,16 @@ func shred(database string) string {
 
 var (
 	// https://github.com/etcd-io/etcd/issues/17084
-	divergedData = damage{name: "DivergedData", inflict: divergeMember, diagnosis: []string{"replace this etcd member: clusterctl replace "}}
+	divergedData = damage{name: "DivergedData", destroys: true, inflict: divergeMember, diagnosis: []string{"replace this etcd member: clusterctl replace "}}
 
-	lostDataDisk = damage{name: "LostDataDisk", diagnosis: []string{"has lost its data and cannot safely restart", "the etcd data is missing from /var/lib/etcd/member"},
+	lostDataDisk = damage{name: "LostDataDisk", destroys: true, diagnosis: []string{"has lost its data and cannot safely restart", "the etcd data is missing from /var/lib/etcd/member"},
 		inflict: func(t *testing.T, s *damageSite, target string) {
 			s.Shell(t, target, "systemctl stop etcd && rm -r /var/lib/etcd/member")
 			s.reboot(t, target)
 		}}
 
 	// https://github.com/containerd/containerd/issues/3347
-	corruptRuntime = damage{name: "CorruptContainerdDatabase", diagnosis: []string{"containerd is in a crash loop", "its last error was: ", "if that error points to damaged data in /var/lib/containerd, replace the host: clusterctl replace "},
+	corruptRuntime = damage{name: "CorruptContainerdDatabase", destroys: true, diagnosis: []string{"containerd is in a crash loop", "its last error was: ", "if that error points to damaged data in /var/lib/containerd, replace the host: clusterctl replace "},
 		inflict: func(t *testing.T, s *damageSite, target string) {
 			// The volume is mounted where the kubelet mounts those of pods.
 			const mount = "/var/lib/kubelet/plugins/test/volume"

@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/e2e/harness"
+	"clusterctl/e2e/history"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
 	"clusterctl/provision/host"
@@ -53,7 +54,7 @@ func lostMajorityIsRestored(t *testing.T, s *damageSite, c *harness.Cluster) {
 	if kube.ReadyAt(ctx, returned.Dial, c.Secrets(t).Trusted(pki.ClusterCA), components.APIServerPort, "/readyz") == nil {
 		t.Errorf("the API server on %s serves the superseded data", lost[0])
 	}
-	said := c.FollowDoctor(t, "a second etcd cluster exists on cp-1, cp-2", "stop the second cluster, save its data and clean up its hosts: clusterctl up ")
+	said := c.FollowDoctor(t, history.Diagnosis{Names: []string{"a second etcd cluster"}}.Judge, "a second etcd cluster exists on cp-1, cp-2", "stop the second cluster, save its data and clean up its hosts: clusterctl up ")
 	if saved, _ := filepath.Glob(filepath.Join(c.StateDir(), "backups", "*superseded*.db")); len(saved) != len(lost) {
 		t.Errorf("the saved databases are %q:\n%s", saved, said)
 	}

@@ -46,6 +46,8 @@ type Fact struct {
 	Basis string
 	// Enabled is set for a unit that starts at boot.
 	Enabled bool
+	// Failing is set for a unit that has failed or is still trying to start, unlike one that was stopped.
+	Failing bool
 	// Rehashed is set for an artifact whose digest was computed, because the host had none cached.
 	Rehashed bool
 	// OtherMachine is set for a Node whose provider ID belongs to another machine than its host.

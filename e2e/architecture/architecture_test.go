@@ -134,7 +134,7 @@ var layers = []struct {
 	{"phases/salvage", append(below, "phases/cluster", "phases/observe")},
 	{"phases/teardown", append(below, "phases/health", "phases/kube")},
 	{"phases", append(below, "phases/cluster", "phases/engine", "phases/gate", "phases/health")},
-	{"phases/status", append(below, "phases/pending", "phases/access", "phases/disruption", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe", "phases/state")},
+	{"phases/status", append(below, "phases/dataplane", "phases/pending", "phases/access", "phases/disruption", "phases/check", "phases/gate", "phases/cluster", "phases/engine", "phases/etcdapi", "phases/kube", "phases/observe", "phases/state")},
 	{"phases/phasetest", append(below, "phases*", "provision*")},
 	{"phases/operation", append(below, "phases*")},
 	{"phases*", below},

@@ -53,6 +53,7 @@ var measurements = []measurement{
 	{"postgres", "upgrade, reboots, CA rotation and replacement of 3+3 hosts, while a client commits rows to CloudNativePG", measurePostgres},
 	{"postgres-adoption", "adoption of a kubeadm cluster, while a client commits rows to CloudNativePG", measurePostgresAdoption},
 	{"pods", "plan, status, doctor and the plan of a reboot with 1,000 and 10,000 pods", measurePods},
+	{"doctor", "doctor on examples/local-ha.yaml, healthy and with one dead host", measureDoctor},
 	{"slow-link", "first up of 2 SSH hosts over 100 Mbit/s", measureSlowLink},
 	{"fast-link", "first up of 2 SSH hosts over an unlimited link", measureFastLink},
 	{"bastion", "first up of 5 SSH hosts through a bastion, and no-op up with an 80 ms round trip", measureBastion},

@@ -14,17 +14,23 @@ import (
 var prompts = regexp.MustCompile(`^clusterctl (up|replace|state recover|etcd (restore|defrag)|certs (revoke|rotate|recover)) `)
 
 // FollowDoctor waits until doctor reports the given texts, and then runs its next steps. The cluster must be
-// healthy after two rounds, with an empty plan. It returns the output of doctor and of the commands.
-func (c *Cluster) FollowDoctor(t *testing.T, diagnosis ...string) (transcript string) {
+// healthy after two rounds, with an empty plan. It returns the output of doctor and of the commands. judge gets the first report.
+func (c *Cluster) FollowDoctor(t *testing.T, judge func(report string) error, diagnosis ...string) (transcript string) {
 	t.Helper()
 	var report Result
 	Eventually(t, 2*time.Minute, "doctor reports the damage", func(context.Context) error {
-		report = c.CLI(t, "doctor", c.Spec)
+		report = c.CLI(t, "doctor", c.Spec, "--all")
 		if said := report.Stdout + report.Stderr; report.Code == 0 || slices.ContainsFunc(diagnosis, func(text string) bool { return !mentions(said, text) }) {
 			return fmt.Errorf("want %q in:\n%s", diagnosis, said)
 		}
 		return nil
 	})
+	transcript, report = report.Stdout, c.CLI(t, "doctor", c.Spec)
+	if t.Log(report.Stdout); report.Stdout != "" {
+		if err := judge(report.Stdout); err != nil {
+			t.Error(err)
+		}
+	}
 	for round := 1; report.Code != 0; round++ {
 		if transcript += report.Stdout + report.Stderr; round > 2 {
 			t.Fatalf("the cluster is unhealthy after two rounds:\n%s", transcript)

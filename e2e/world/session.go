@@ -96,9 +96,9 @@ func (h shell) reachable() error {
 	failure := &host.UnreachableError{Host: h.name, Addr: h.address.String() + ":22"}
 	switch {
 	case h.session.alive.Err() != nil || !h.on():
-		failure.Err, failure.Silent = syscall.EHOSTUNREACH, true
+		failure.Err, failure.Cause = syscall.EHOSTUNREACH, host.NoAnswer
 	case h.lockedOut && !h.session.console:
-		failure.Err = syscall.ECONNREFUSED
+		failure.Err, failure.Cause = syscall.ECONNREFUSED, host.PortRefused
 	default:
 		return nil
 	}

@@ -30,7 +30,7 @@ func JudgeAddons(ctx context.Context, e *engine.Env) []finding.Finding {
 			for _, c := range gate.Workloads(e, a.Title, []resource.Resource{r}) {
 				if err := c.Check(ctx); err != nil {
 					kind, namespace, name := resource.NoObject{Name: r.Key().Name}.Object()
-					out = append(out, finding.Finding{Check: "addons", Severity: finding.SeverityWarning, Message: fmt.Sprintf("add-on %s: %v", a.Title, err),
+					out = append(out, finding.Finding{Check: "addons", Severity: finding.SeverityWarning, Message: fmt.Sprintf("add-on %s: %v", a.Title, err), Scope: finding.Scope{Namespace: namespace},
 						Remedy: remedy.Textf("find out why: clusterctl doctor %s --for %s/%s/%s", e.Cluster.Spec.Path, strings.ToLower(kind.Kind), namespace, name)})
 				}
 			}

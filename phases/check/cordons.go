@@ -33,8 +33,8 @@ func JudgeCordons(nodes []corev1.Node, spec string) []finding.Finding {
 	if len(cordoned) == 0 {
 		return nil
 	}
-	f := finding.Finding{Check: "cordons", Severity: finding.SeverityWarning, Message: "cordoned nodes accept no new pods: " + strings.Join(cordoned, ", "),
-		Remedy: remedy.Textf("when their maintenance is over: clusterctl kubectl %s -- uncordon %s", spec, strings.Join(cordoned, " "))}
+	f := finding.Finding{Check: "cordons", Severity: finding.SeverityWarning, Message: "cordoned nodes accept no new pods: " + strings.Join(cordoned, ", ")}.
+		With(remedy.Kubectl("when their maintenance is over", spec, append([]string{"uncordon"}, cordoned...)...))
 	if !slices.ContainsFunc(nodes, acceptsWorkloads) {
 		f.Severity, f.Message = finding.SeverityError, f.Message+"; no other node accepts workloads"
 	}

@@ -18,11 +18,11 @@ import (
 
 // JudgeEtcdData reports the members that have different data, or that etcd's own checks have found corrupt.
 func JudgeEtcdData(specPath string, list etcdapi.Members, d etcdapi.Divergence) (out []finding.Finding) {
-	report := func(name, message string, do remedy.Text) {
-		out = append(out, finding.Finding{Host: name, Check: "etcd-members", Severity: finding.SeverityError, Message: message, Remedy: do})
+	report := func(name, message string, r *remedy.Repair, more ...remedy.Text) {
+		out = append(out, finding.Finding{Host: name, Check: "etcd-members", Severity: finding.SeverityError, Message: message}.With(r, more...))
 	}
-	replace := func(name string) remedy.Text {
-		return remedy.Textf("replace this etcd member: clusterctl replace %s %s --force", specPath, name)
+	replace := func(name string) *remedy.Repair {
+		return remedy.ReplaceHost("replace this etcd member", specPath, name, "--force")
 	}
 	for _, m := range list {
 		if m.Corrupt {
@@ -36,11 +36,11 @@ func JudgeEtcdData(specPath string, list etcdapi.Members, d etcdapi.Divergence) 
 			report(name, fmt.Sprintf("the etcd data on %s differs from the majority (%s)", name, strings.Join(d.Majority, ", ")), replace(name))
 		}
 	case len(d.Suspects) > 0:
-		report(d.Suspects[len(d.Suspects)-1], strings.Join(d.Suspects, " and ")+" hold different etcd data, and clusterctl cannot tell which is correct",
+		report(d.Suspects[len(d.Suspects)-1], strings.Join(d.Suspects, " and ")+" hold different etcd data, and clusterctl cannot tell which is correct", nil,
 			remedy.Textf("check the etcd logs on these hosts for corruption, then replace the damaged member: clusterctl replace %s HOST --force", specPath))
 	case list.Frozen() && alive >= 0:
 		report("", "etcd rejects all writes, because it has a CORRUPT alarm that names no current member",
-			remedy.Textf("clear the alarm: clusterctl ssh %s %s --root -- %s alarm disarm", specPath, list[alive].Name, components.Etcdctl))
+			remedy.OnHost(remedy.RestartUnit, "clear the alarm", specPath, list[alive].Name, strings.Fields(components.Etcdctl+" alarm disarm")...))
 	}
 	return out
 }

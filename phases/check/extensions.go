@@ -54,7 +54,7 @@ func judgeAPIs(ctx context.Context, e *engine.Env) ([]finding.Finding, error) {
 	}
 	var out []finding.Finding
 	for _, a := range dead {
-		out = append(out, finding.Finding{Check: "registered-apis", Severity: finding.SeverityError,
+		out = append(out, finding.Finding{Check: "registered-apis", Severity: finding.SeverityError, Scope: finding.Scope{Namespace: a.Namespace},
 			Message: fmt.Sprintf("APIService %s has been unavailable since %s: %s%s", a.Name, a.Since.UTC().Format(time.RFC3339), a.Message, waits),
 			Remedy: remedy.Textf("restore its backend, or delete the APIService: clusterctl kubectl %s -- delete apiservice %s",
 				e.Cluster.Spec.Path, a.Name)})
@@ -209,7 +209,7 @@ func JudgeWebhooks(c *cluster.Model, dead []kube.Webhook, planned []engine.Plann
 		if moves || joins && slices.Contains(w.Resources, schema.GroupResource{Resource: "nodes"}) {
 			severity = finding.SeverityError
 		}
-		out = append(out, finding.Finding{Check: "webhooks", Severity: severity, Message: engine.Refuses(w), Remedy: engine.Revive(c, w)})
+		out = append(out, finding.Finding{Check: "webhooks", Severity: severity, Message: engine.Refuses(w), Scope: finding.Scope{Namespace: w.Namespace()}}.With(engine.Revive(c, w)))
 	}
 	return out
 }

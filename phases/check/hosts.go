@@ -29,7 +29,8 @@ func outdatedMachines(_ context.Context, in Input) []finding.Finding {
 	for _, c := range in.Provider {
 		if c.Kind == "host" && c.Verb == provision.Replace && c.Name != in.Cluster.Replace.Host {
 			out = append(out, finding.Refusal(c.Name, "the spec change requires recreating the machine (changed: "+c.Detail+")",
-				remedy.Textf("revert the change, or replace the hosts one at a time: clusterctl replace %s %s --force", in.Cluster.Spec.Path, c.Name)))
+				"").
+				With(remedy.ReplaceHost("revert the change, or replace the hosts one at a time", in.Cluster.Spec.Path, c.Name, "--force")))
 		}
 	}
 	return out

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -81,7 +80,7 @@ func inadmissible(ctx context.Context, e *engine.Env, moves bool) []finding.Find
 	found := finding.Finding{Check: "pod-security", Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("existing pods (%d in total) violate the Pod Security level %q (spec.kubernetes.podSecurity) and would be rejected if recreated; one example is %s", len(namespaces), wanted, first),
 		Remedy: remedy.Textf("make the pods compliant, or relax the Pod Security level of their namespaces: clusterctl kubectl %s -- label namespace %s %s=%s",
-			e.Cluster.Spec.Path, strings.Join(slices.Compact(namespaces), " "), api.EnforceLevelLabel, complies)}
+			e.Cluster.Spec.Path, slices.Compact(namespaces), api.EnforceLevelLabel, complies)}
 	if ends {
 		found.Severity = finding.SeverityError
 		found.Message += "; the planned node drains would evict these pods"

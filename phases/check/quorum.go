@@ -24,9 +24,9 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 	if in.Fresh && c.HasNamesake(in.Observed) { // etcd rejects the new keys. Preflight reports the missing state.
 		return nil
 	}
-	if !slices.ContainsFunc(c.Inventory.Members(), func(h inventory.Host) bool { _, reached := in.Observed.Reports[h.Name]; return reached }) {
-		return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityError, Message: "cannot determine whether etcd has a quorum: no etcd host is reachable",
-			Remedy: remedy.Textf("check the SSH connections first; if the hosts are lost, restore a backup: %s", c.RestoreNewest())}}
+	if c.QuorumUnknown(in.Observed) {
+		return []finding.Finding{{Check: "etcd-members", Severity: finding.SeverityError, Message: "cannot determine whether etcd has a quorum: most etcd hosts are unreachable",
+			Scope: finding.SymptomOf(finding.Etcd), Remedy: remedy.Textf("check the SSH connections first; if the hosts are lost, restore a backup: %s", c.RestoreNewest())}}
 	}
 	do := remedy.Textf("fix the cause and run: clusterctl up %s; if too many members are lost, restore the newest data: %s", c.Spec.Path, c.RestoreNewest())
 	ctx, cancel := timescale.WithTimeout(ctx, logTimeout)
@@ -40,10 +40,11 @@ func lostQuorum(ctx context.Context, in Input) []finding.Finding {
 			f.Message += "the host is unreachable"
 		case c.Etcd.CertificatesExpired:
 			f.Message = "etcd has no quorum because its certificates have expired, so the Kubernetes API is unavailable"
-			f.Remedy = remedy.Textf("to renew the certificates, run: clusterctl certs recover %s", c.Spec.Path)
+			f = f.With(remedy.Run(remedy.RecoverCerts, "to renew the certificates, run", remedy.Clusterctl("certs recover", c.Spec.Path)))
 		case in.Cluster.Facts[resource.Key{Host: h.Name, Kind: resource.KindUnit, Name: "etcd.service"}].Active:
 			f.Message += "etcd is running on this host, but cannot serve requests"
 			f.Remedy = remedy.Textf("to find the cause, read the etcd log: clusterctl ssh %s %s --root -- journalctl --unit etcd --lines 50; %s", c.Spec.Path, h.Name, do)
+			f.Scope = finding.Scope{Layer: finding.Etcd, Symptom: true, Peer: finding.AnyControlPlane}
 			running = append(running, f)
 			continue
 		default:

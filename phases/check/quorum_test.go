@@ -59,7 +59,7 @@ func TestEtcdMajorityInOneZoneIsReported(t *testing.T) {
 }
 
 func TestQuorumIsUnknownIfNoEtcdHostIsReachable(t *testing.T) {
-	const want = "cannot determine whether etcd has a quorum: no etcd host is reachable; " +
+	const want = "cannot determine whether etcd has a quorum: most etcd hosts are unreachable; " +
 		"check the SSH connections first; if the hosts are lost, restore a backup: clusterctl etcd restore dev.yaml --from "
 	if found := lostQuorum(t.Context(), Input{Env: withPolicy(spec.Network{})}); len(found) != 1 || !strings.HasPrefix(found[0].Text(), want) {
 		t.Errorf("findings %v", found)

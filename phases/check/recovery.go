@@ -58,6 +58,6 @@ func defaultRBAC(_ context.Context, in Input) []finding.Finding {
 	if in.Observed.MissingRBAC == "" {
 		return nil
 	}
-	return []finding.Finding{{Check: "api", Severity: finding.SeverityError, Message: "the default " + in.Observed.MissingRBAC + " is missing",
-		Remedy: remedy.Textf("restart an API server, which recreates the default roles and bindings: clusterctl up %s", in.Cluster.Spec.Path)}}
+	f := finding.Finding{Check: "api", Severity: finding.SeverityError, Message: "the default " + in.Observed.MissingRBAC + " is missing"}
+	return []finding.Finding{f.With(remedy.Up("restart an API server, which recreates the default roles and bindings", in.Cluster.Spec.Path))}
 }

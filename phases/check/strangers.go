@@ -11,6 +11,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/gate"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
@@ -46,18 +47,18 @@ func Strangers(ctx context.Context, e *engine.Env) ([]error, error) {
 	}
 	var out []error
 	for _, address := range strange {
-		do := remedy.Text("shut down that machine")
+		f := finding.Finding{Remedy: "shut down that machine"}
 		for _, n := range nodes.Items {
 			if slices.Contains(n.Status.Addresses, corev1.NodeAddress{Type: corev1.NodeInternalIP, Address: address}) {
-				do = remedy.Textf("shut down that machine, then delete its node: clusterctl kubectl %s -- delete node %s", e.Cluster.Spec.Path, n.Name)
+				f = f.With(remedy.Kubectl("shut down that machine, then delete its node", e.Cluster.Spec.Path, "delete", "node", n.Name))
 			}
 		}
 		for _, h := range e.Cluster.Uncleaned {
 			if h.Address.String() == address {
-				do = UnlistedNode(e.Cluster, h.Name).Remedy
+				f = UnlistedNode(e.Cluster, h.Name)
 			}
 		}
-		out = append(out, &remedy.Error{Err: fmt.Errorf("an API server at %s is serving this cluster, but its host is not in the spec", address), Remedy: do})
+		out = append(out, &remedy.Error{Err: fmt.Errorf("an API server at %s is serving this cluster, but its host is not in the spec", address), Remedy: f.Remedy, Repair: f.Repair})
 	}
 	return out, nil
 }

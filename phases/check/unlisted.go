@@ -18,7 +18,7 @@ func UnlistedNode(c *cluster.Model, name string) finding.Finding {
 		Remedy: remedy.Textf("keep new pods away from it: clusterctl kubectl %s -- cordon %s; to clean up its host, add the host to the spec, run \"up\", and remove it again", c.Spec.Path, name)}
 	if slices.ContainsFunc(c.Uncleaned, func(h inventory.Host) bool { return h.Name == name }) {
 		f.Message += "; its host was removed while it was unreachable, and has returned; the node gets no pods"
-		f.Remedy = remedy.Textf("clean up the host and delete the node: clusterctl up %s --allow-remove %s; to keep its volumes, add it to the spec again", c.Spec.Path, name)
+		f = f.With(remedy.Up("clean up the host and delete the node", c.Spec.Path, name), "to keep its volumes, add it to the spec again")
 	}
 	return f
 }

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -9,8 +8,6 @@ import (
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
-	"github.com/prometheus/common/expfmt"
-	"github.com/prometheus/common/model"
 	policyv1 "k8s.io/api/policy/v1"
 
 	"clusterctl/phases/drain"
@@ -96,14 +93,7 @@ func deprecated(ctx context.Context, e *engine.Env, name string) ([]upgrade.API,
 
 // deprecatedAPIs reads the metric out of all others, which are thousands of lines.
 func deprecatedAPIs(text []byte) ([]upgrade.API, error) {
-	var lines bytes.Buffer
-	for line := range bytes.Lines(text) {
-		if bytes.HasPrefix(line, []byte(deprecatedMetric+"{")) {
-			lines.Write(line)
-		}
-	}
-	parser := expfmt.NewTextParser(model.UTF8Validation)
-	families, err := parser.TextToMetricFamilies(&lines)
+	families, err := parseMetrics(text, deprecatedMetric)
 	if err != nil {
 		return nil, fmt.Errorf("the API server returned an invalid %s metric: %w", deprecatedMetric, err)
 	}

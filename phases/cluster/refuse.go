@@ -22,11 +22,11 @@ func Refusals(c *Model) []finding.Finding {
 		if m.Split {
 			why = "this etcd member has lost its data and runs a separate etcd cluster; writes that it accepts do not reach the other members"
 		}
-		do := remedy.Textf("replace the host: clusterctl replace %s %s", c.Spec.Path, m.Name)
+		f := finding.RefusalWith(m.Name, why, remedy.ReplaceHost("replace the host", c.Spec.Path, m.Name))
 		if c.Etcd.Members.MayRemove(m.ID) != nil {
-			why, do = "this etcd member has lost its data, and too few other members are reachable for a quorum", c.regainQuorum()
+			f = finding.Refusal(m.Name, "this etcd member has lost its data, and too few other members are reachable for a quorum", c.regainQuorum())
 		}
-		out = append(out, finding.Refusal(m.Name, why, do))
+		out = append(out, f)
 	}
 	out = append(out, c.movedEtcd()...)
 	out = append(out, c.scattered()...)
@@ -41,8 +41,9 @@ func Refusals(c *Model) []finding.Finding {
 	out = append(out, c.unfounded()...)
 	out = append(out, c.keptNetwork()...)
 	for _, r := range c.RoleChanges() {
-		out = append(out, finding.Refusal(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remedy.Textf(
-			"remove the host from the spec and run: clusterctl up %s --allow-remove %s; then add it as %s", c.Spec.Path, r.Host, r.To)))
+		remove := remedy.Up("then remove it from the cluster", c.Spec.Path, r.Host)
+		remove.SpecEdit = remedy.Textf("remove %s from the spec for now, and add it as %s after the next run", r.Host, r.To)
+		out = append(out, finding.RefusalWith(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remove))
 	}
 	out = append(out, c.movedRanges()...)
 	out = append(out, c.movedKubeletDirs()...)
@@ -71,8 +72,8 @@ func (c *Model) scattered() []finding.Finding {
 		}
 		moved = append(moved, h.Name+" (was "+url+")")
 	}
-	return []finding.Finding{finding.Refusal(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "), remedy.Textf(
-		"rebuild etcd from the newest data: %s; or change one host back to its previous address, both on the host and in the spec", c.RestoreNewest()))}
+	return []finding.Finding{finding.RefusalWith(c.Spec.Path, "all etcd members changed address and cannot reach each other: "+strings.Join(moved, ", "),
+		remedy.Run(remedy.Restore, "rebuild etcd from the newest data", c.RestoreArgs()), "or change one host back to its previous address, both on the host and in the spec")}
 }
 
 // unfounded: no host of the spec has data of etcd, and there was some, or there may be.
@@ -94,13 +95,14 @@ func (c *Model) lostEtcd() finding.Finding {
 	if members[0].Role == inventory.ControlPlane {
 		what = "etcd data is missing on every control-plane host"
 	}
-	do := remedy.Textf("restore a backup: %s; if you have no recent backup, see docs/guides/disaster-recovery.md", c.RestoreNewest())
+	restore := remedy.Run(remedy.Restore, "restore a backup", c.RestoreArgs())
 	if len(c.Etcd.Unchecked) > 0 {
 		removed := strings.Join(c.Etcd.Unchecked, ", ")
 		what += fmt.Sprintf(" in the spec; the data might still be on %s (unreachable, and no longer in the spec)", removed)
-		do = remedy.Textf("make %s reachable and retry; if that is impossible, restore a backup: %s", removed, c.RestoreNewest())
+		restore.TryFirst, restore.Action = remedy.Textf("make %s reachable and retry", removed), "if that is impossible, restore a backup"
+		return finding.RefusalWith(members[0].Name, what, restore)
 	}
-	return finding.Refusal(members[0].Name, what, do)
+	return finding.RefusalWith(members[0].Name, what, restore, "if you have no recent backup, see docs/guides/disaster-recovery.md")
 }
 
 // HalfRestored reports whether a restore was begun and has not ended, unless the run continues it.
@@ -121,11 +123,11 @@ func (c *Model) lostQuorums() []finding.Finding {
 				continue
 			}
 			if err := list.MayRemove(m.ID); err != nil {
-				do := remedy.Text("keep this host in the spec until enough other etcd members are healthy")
+				f := finding.RefusalWith(h.Name, err.Error(), &remedy.Repair{SpecEdit: "keep this host in the spec until enough other etcd members are healthy"})
 				if c.Etcd.Members.Lost() {
-					do = c.regainQuorum()
+					f = f.With(nil, c.regainQuorum())
 				}
-				out = append(out, finding.Refusal(h.Name, err.Error(), do))
+				out = append(out, f)
 			}
 			list = list.Without(m.ID)
 		}

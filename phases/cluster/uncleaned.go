@@ -78,13 +78,13 @@ func (c *Model) Superseded() []string {
 }
 
 // CleanSuperseded says how to end the second cluster that the named hosts form.
-func (c *Model) CleanSuperseded(names []string) remedy.Text {
-	do := remedy.Textf("stop the second cluster, save its data and clean up its hosts: clusterctl up %s --allow-remove %s", c.Spec.Path, strings.Join(names, " --allow-remove "))
+func (c *Model) CleanSuperseded(names []string) *remedy.Repair {
+	r := remedy.Up("stop the second cluster, save its data and clean up its hosts", c.Spec.Path, names...)
 	listed := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !slices.Contains(c.Inventory.Names(), name) })
-	if len(listed) > 0 {
-		return remedy.Textf("remove %s from the spec; %s", strings.Join(listed, ", "), do)
+	if r.Kind = remedy.EndSecondCluster; len(listed) > 0 {
+		r.SpecEdit = remedy.Textf("remove %s from the spec", strings.Join(listed, ", "))
 	}
-	return do
+	return r
 }
 
 // HasNamesake reports whether a host belongs to a cluster with this name and other keys, as when the state is missing.
@@ -95,4 +95,18 @@ func (c *Model) HasNamesake(seen Snapshot) bool {
 		}
 	}
 	return false
+}
+
+// QuorumUnknown reports whether etcd only seems down, because too many members are unreachable and not known to be down.
+func (c *Model) QuorumUnknown(seen Snapshot) bool {
+	unknown := slices.DeleteFunc(slices.Clone(c.Inventory.Members()), func(h inventory.Host) bool {
+		_, answered := seen.Reports[h.Name]
+		return answered || seen.Down[h.Name] || seen.Absent[h.Name]
+	})
+	return !seen.Members.Lost() && 2*len(unknown) > len(c.Inventory.Members())
+}
+
+// RestoreArgs returns the words of RestoreNewest.
+func (c *Model) RestoreArgs() remedy.Command {
+	return remedy.Clusterctl("etcd restore", c.Spec.Path, "--from", cmp.Or(c.Etcd.NewestData, "FILE"))
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/kube"
 	"clusterctl/provision/fanout"
 	"clusterctl/provision/host"
@@ -58,16 +59,16 @@ func Ask(ctx context.Context, h host.Host, t Target) []error {
 		questions = append(questions, func(ctx context.Context) error { return askService(ctx, h, t) })
 	}
 	if t.DNS.IsValid() {
-		questions = append(questions, func(ctx context.Context) error { return askDNS(ctx, h, t) })
+		questions = append(questions, scoped(dnsScope, func(ctx context.Context) error { return askDNS(ctx, h, t) }))
 	}
 	for _, p := range t.Pods {
 		if p.Host != h.Name() {
-			questions = append(questions, func(ctx context.Context) error { return askPod(ctx, h, p, t) })
+			questions = append(questions, scoped(finding.Scope{Layer: finding.Addons, Peer: p.Host}, func(ctx context.Context) error { return askPod(ctx, h, p, t) }))
 		}
 	}
 	for _, k := range t.Ports {
 		if k.Host != h.Name() {
-			questions = append(questions, func(ctx context.Context) error { return askPort(ctx, h, k) })
+			questions = append(questions, scoped(finding.Scope{Layer: finding.Network, Peer: k.Host}, func(ctx context.Context) error { return askPort(ctx, h, k) }))
 		}
 	}
 	errs := make([]error, len(questions))

@@ -178,7 +178,7 @@ func Disown(spec string, orphans []kube.Attachment) remedy.Text {
 		names[i] = a.Name
 	}
 	return remedy.Textf("if the CSI driver was permanently removed, delete the VolumeAttachment manually: clusterctl kubectl %[1]s -- patch volumeattachment %[2]s --type=merge -p "+
-		`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl %[1]s -- delete volumeattachment %[2]s --ignore-not-found`, spec, strings.Join(names, " "))
+		`'{"metadata":{"finalizers":null}}'; then: clusterctl kubectl %[1]s -- delete volumeattachment %[2]s --ignore-not-found`, spec, names)
 }
 
 // attachedError names the volumes that are attached to a node.

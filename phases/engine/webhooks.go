@@ -34,9 +34,9 @@ func Refuses(w kube.Webhook) string {
 }
 
 // Revive is what helps against it.
-func Revive(c *cluster.Model, w kube.Webhook) remedy.Text {
-	return remedy.Textf("make the backend (%s) available again, or temporarily delete the webhook configuration: clusterctl kubectl %s -- delete %s %s",
-		w.Server, c.Spec.Path, strings.ToLower(w.Kind), w.Configuration)
+func Revive(c *cluster.Model, w kube.Webhook) *remedy.Repair {
+	return remedy.Kubectl(remedy.Textf("make the backend (%s) available again, or temporarily delete the webhook configuration", w.Server),
+		c.Spec.Path, "delete", strings.ToLower(w.Kind), w.Configuration)
 }
 
 // blame adds to an error of the API server's own where the webhook is registered that it could not call: it names the
@@ -48,7 +48,7 @@ func (e *Env) blame(ctx context.Context, err error) error {
 	want, _ := Wants(e.Cluster, e.Runbook)
 	failed, _ := kube.FailedWebhooks(ctx, e.Kube, kube.AffectedResources(want), err)
 	for _, w := range failed {
-		err = errors.Join(err, &remedy.Error{Err: fmt.Errorf("webhook %s is defined in %s %q", w.Name, w.Kind, w.Configuration), Remedy: Revive(e.Cluster, w)})
+		err = errors.Join(err, Revive(e.Cluster, w).For(fmt.Errorf("webhook %s is defined in %s %q", w.Name, w.Kind, w.Configuration)))
 	}
 	return err
 }

@@ -82,7 +82,24 @@ var reconnect = grpc.ConnectParams{
 }
 
 // connect gives a client of the member that listens behind dial. It must be closed.
+// It fails at once if SSH does, because the library would retry until the deadline and discard the cause.
 func connect(ctx context.Context, dial Dial, cred Credentials) (*clientv3.Client, error) {
+	if err := probe(ctx, dial); errors.As(err, new(interface{ SSHFailure() })) {
+		return nil, err
+	}
+	return newClient(ctx, dial, cred)
+}
+
+// probe opens and closes a connection to a member.
+func probe(ctx context.Context, dial Dial) error {
+	conn, err := dial(ctx, "tcp", "127.0.0.1:2379")
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err
+}
+
+func newClient(ctx context.Context, dial Dial, cred Credentials) (*clientv3.Client, error) {
 	config, err := cred.config()
 	if err != nil {
 		return nil, err

@@ -158,12 +158,10 @@ func (c *Cluster) client(ctx context.Context, end Endpoint) (*clientv3.Client, e
 // reach connects to a member. Where nothing listens it says so at once: the library would try again until the time is
 // over.
 func reach(ctx context.Context, dial Dial, cred Credentials) (*clientv3.Client, error) {
-	conn, err := dial(ctx, "tcp", "127.0.0.1:2379")
-	if err != nil {
+	if err := probe(ctx, dial); err != nil {
 		return nil, err
 	}
-	_ = conn.Close()
-	return connect(ctx, dial, cred)
+	return newClient(ctx, dial, cred)
 }
 
 // ask is one endpoint's view. A learner answers for itself only.

@@ -35,11 +35,18 @@ type Finding struct {
 	Severity Severity
 	Message  string
 	Remedy   remedy.Text
+	Repair   *remedy.Repair // the part of the remedy that doctor lists as a step; may be nil
+	Scope
 }
 
 // Refusal returns a finding that the spec cannot ignore. The subject is a host or the path of the spec.
 func Refusal(subject, message string, do remedy.Text) Finding {
 	return Finding{Host: subject, Check: Refused, Severity: SeverityError, Message: message, Remedy: do}
+}
+
+// RefusalWith is Refusal with a repair, and any further advice.
+func RefusalWith(subject, message string, r *remedy.Repair, more ...remedy.Text) Finding {
+	return Refusal(subject, message, "").With(r, more...)
 }
 
 // StableCode returns the most specific identifier of the finding.

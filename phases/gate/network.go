@@ -103,8 +103,8 @@ func askNetworkAmong(ctx context.Context, e *engine.Env, hosts []inventory.Host,
 		for _, port := range entries[h.Name] {
 			to := netip.AddrPortFrom(h.Address, port)
 			if err := dataplane.Connect(ctx, handle, to); err != nil {
-				faults[i] = append(faults[i], remedy.With(fmt.Errorf("cannot connect to traefik at %s: %w", to, err),
-					"restart traefik to reopen the port: clusterctl kubectl %s -- rollout restart -n kube-system daemonset/traefik", e.Cluster.Spec.Path))
+				faults[i] = append(faults[i], remedy.Kubectl("restart traefik to reopen the port", e.Cluster.Spec.Path, "rollout", "restart", "-n", "kube-system", "daemonset/traefik").
+					For(fmt.Errorf("cannot connect to traefik at %s: %w", to, err)))
 			}
 		}
 		return nil

@@ -128,7 +128,7 @@ func TestAControlPlaneBecomesAWorkerInTwoRuns(t *testing.T) {
 	text = strings.Replace(strings.Replace(text, moves, "", 1), "{name: cp-2, address: 192.0.2.12}\n", "{name: cp-4, address: 192.0.2.14}\n"+"      - {name: cp-5, address: 192.0.2.15}\n", 1) + moves
 	c, _ := nextRun(t, st, text, func(cluster.Snapshot) {})
 	err := finding.Verdict(cluster.Refusals(c))
-	if err == nil || !strings.Contains(err.Error(), "cp-3: a control plane cannot be converted to a worker in place; remove the host from the spec and run: clusterctl up spec.yaml --allow-remove cp-3; then add it as a worker") {
+	if err == nil || !strings.Contains(err.Error(), "cp-3: a control plane cannot be converted to a worker in place; remove cp-3 from the spec for now, and add it as a worker after the next run; then remove it from the cluster: clusterctl up spec.yaml --allow-remove cp-3") {
 		t.Errorf("error %v", err)
 	}
 }

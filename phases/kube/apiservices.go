@@ -19,9 +19,10 @@ import (
 
 // DeadAPI is an APIService, the registration of an API that another program serves, which does not answer.
 type DeadAPI struct {
-	Name    string // v1beta1.metrics.k8s.io
-	Since   time.Time
-	Message string // why, as the API server says
+	Name      string // v1beta1.metrics.k8s.io
+	Since     time.Time
+	Message   string // why, as the API server says
+	Namespace string // of its Service
 }
 
 var apiServices = schema.GroupVersionResource{Group: "apiregistration.k8s.io", Version: "v1", Resource: "apiservices"}
@@ -41,7 +42,8 @@ func (c *Client) DeadAPIs(ctx context.Context) ([]DeadAPI, error) {
 				continue
 			}
 			since, _ := time.Parse(time.RFC3339, fmt.Sprint(fields["lastTransitionTime"]))
-			out = append(out, DeadAPI{Name: o.GetName(), Since: since, Message: fmt.Sprint(fields["message"])})
+			namespace, _, _ := unstructured.NestedString(o.Object, "spec", "service", "namespace")
+			out = append(out, DeadAPI{Name: o.GetName(), Namespace: namespace, Since: since, Message: fmt.Sprint(fields["message"])})
 		}
 	}
 	return out, nil

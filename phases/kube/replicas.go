@@ -28,10 +28,10 @@ func replicasNote(m resource.Manifest, live *unstructured.Unstructured) string {
 }
 
 // kubectlName returns the arguments that select an object in kubectl.
-func kubectlName(o *unstructured.Unstructured) string {
-	name := strings.ToLower(o.GetKind()) + " " + remedy.Word(o.GetName())
+func kubectlName(o *unstructured.Unstructured) []string {
+	name := []string{strings.ToLower(o.GetKind()), o.GetName()}
 	if o.GetNamespace() != "" {
-		name += " --namespace " + o.GetNamespace()
+		name = append(name, "--namespace", o.GetNamespace())
 	}
 	return name
 }

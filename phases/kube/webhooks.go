@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -23,6 +24,14 @@ type Webhook struct {
 	Server              string // that answers for it: "service NAMESPACE/NAME", or a URL
 	Resources           []schema.GroupResource
 	Fault               string // why there is no answer
+}
+
+// Namespace returns that of the webhook's Service, or "" if it has a URL.
+func (w Webhook) Namespace() string {
+	if service, ok := strings.CutPrefix(w.Server, inside); ok {
+		return path.Dir(service)
+	}
+	return ""
 }
 
 // DeadWebhooks lists the webhooks that refuse every change of some of these resources, since the API server must

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -98,6 +99,6 @@ func (e Evidence) Unclaimed(c resource.Claim, name string) (what string, do reme
 	if len(e.Traces) == 0 {
 		what = components.IdentityPath + " cannot be read, and nothing else on the host identifies its cluster"
 	}
-	return what, remedy.Textf(`if you are sure that %s belongs to this cluster, run the following on the host as root, then retry: mkdir -p %s && echo '{"uid": "%s", "host": "%s"}' >%s`,
-		name, components.StampDir, c.UID, name, components.IdentityPath)
+	return what, remedy.Textf(`if you are sure that %s belongs to this cluster, run the following on the host as root, then retry: mkdir -p %s && echo %s >%s`,
+		name, components.StampDir, fmt.Sprintf(`{"uid": %q, "host": %q}`, c.UID, name), components.IdentityPath)
 }

@@ -28,8 +28,10 @@ func TestFirewall(t *testing.T) {
 	unit := func(name string) string { return "@\tunit\nId=" + name + "\nActiveState=active\n\n" }
 	for answer, want := range map[string]string{
 		"": "", unit("ssh.service"): "", unit("firewalld.service"): "firewalld",
-		unit("ufw.service") + "@\tfile\n/etc/ufw/ufw.conf:ENABLED=no\n":  "",
-		unit("ufw.service") + "@\tfile\n/etc/ufw/ufw.conf:ENABLED=yes\n": "ufw",
+		"@\tunit\nId=ufw.service\nActiveState=inactive\n\n@\tfile\n/etc/ufw/ufw.conf:ENABLED=yes\n": "ufw",
+		"@\tunit\nId=ufw.service\nUnitFileState=masked\n\n@\tfile\n/etc/ufw/ufw.conf:ENABLED=yes\n": "",
+		unit("ufw.service") + "@\tfile\n/etc/ufw/ufw.conf:ENABLED=no\n":                             "",
+		unit("ufw.service") + "@\tfile\n/etc/ufw/ufw.conf:ENABLED=yes\n":                            "ufw",
 	} {
 		if got := parse(answer).firewall(); got != want {
 			t.Errorf("%q: firewall %q, want %q", answer, got, want)

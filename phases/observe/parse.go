@@ -305,6 +305,7 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 	fact := resource.Fact{
 		Exists: true, Active: u["ActiveState"] == "active" || u["ActiveState"] == "reloading",
 		Digest: r.stamp("units", name), Enabled: u["UnitFileState"] == "enabled",
+		Failing: u["ActiveState"] == "failed" || u["ActiveState"] == "activating",
 	}
 	if u["NeedDaemonReload"] == "yes" {
 		fact.NeedsReload = true

@@ -232,12 +232,13 @@ func (r raw) timeSync() bool {
 	return false
 }
 
-// firewall: ufw's unit is active on every Ubuntu, also where ufw is off (ufw.conf, ENABLED).
+// firewall asks only whether ufw is installed and enabled. Its unit is active on every Ubuntu, and on Debian it stays inactive
+// from "ufw enable" until the next boot. A removed package leaves its configuration, and a masked unit.
 func (r raw) firewall() string {
 	switch {
 	case r.units["firewalld.service"]["ActiveState"] == "active":
 		return "firewalld"
-	case r.units["ufw.service"]["ActiveState"] == "active" && slices.Contains(r.files["/etc/ufw/ufw.conf"], "ENABLED=yes"):
+	case r.units["ufw.service"] != nil && r.units["ufw.service"]["UnitFileState"] != "masked" && slices.Contains(r.files["/etc/ufw/ufw.conf"], "ENABLED=yes"):
 		return "ufw"
 	}
 	return ""

@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,6 +12,7 @@ import (
 	"clusterctl/components/etcd"
 	"clusterctl/components/kubernetes"
 	"clusterctl/components/renewal"
+	"clusterctl/phases/advice"
 	"clusterctl/phases/check"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
@@ -29,13 +29,16 @@ import (
 type Checkup struct {
 	View       View
 	Unattended time.Time // as in status.Status
-	Findings   []finding.Finding
+	advice.Diagnosis
+	NextSteps []advice.Step
 }
 
 // Verdict is nil when no finding needs somebody, else a *status.Problem.
-func (c Checkup) Verdict() error {
+func (c Checkup) Verdict() error { return verdictOf(c.Findings) }
+
+func verdictOf(findings []finding.Finding) error {
 	n := 0
-	for _, f := range c.Findings {
+	for _, f := range findings {
 		if f.Severity == finding.SeverityError {
 			n++
 		}
@@ -76,38 +79,14 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 	}
 	stale := slices.ContainsFunc(checks, func(f finding.Finding) bool { return f.Check == finding.StaleState })
 	if stale || v.Prepared.Cluster.HalfRestored() { // all else is for an up, which is refused until then
-		return Checkup{v, seen.Unattended, append(cutOff, checks...)}, nil
+		return o.checkup(ctx, v, e, seen.Unattended, append(cutOff, checks...)), nil
 	}
 	taken := preflight.Taken(checks) // up does nothing there
 	drift := slices.DeleteFunc(v.drift(o.Spec.Path), func(f finding.Finding) bool { return taken[f.Host] })
 	if v.renewalStopped() {
 		seen.Unattended = time.Time{}
 	}
-	problems := o.problems(v, seen, drift)
-	causes := slices.DeleteFunc(slices.Clone(problems), func(f finding.Finding) bool { return !status.IsCause(f) })
-	found := slices.Concat(checks, causes, drift, slices.DeleteFunc(problems, status.IsCause))
-	for i, f := range found {
-		if strings.HasPrefix(f.Code, status.CrashCode) || f.Code == status.FaultyCode || f.Code == "unlisted-nodes" {
-			found[i].Code = "" // Scripts know these findings by the code "status".
-		}
-	}
-	return Checkup{v, seen.Unattended, slices.Concat(cutOff, errorsFirst(causesFirst(found)))}, nil
-}
-
-// errorsFirst moves warnings to the end. The order is otherwise kept, so causes on hosts precede their effects.
-func errorsFirst(found []finding.Finding) []finding.Finding {
-	warnings := slices.DeleteFunc(slices.Clone(found), finding.Finding.Blocks)
-	return append(slices.DeleteFunc(found, func(f finding.Finding) bool { return !f.Blocks() }), warnings...)
-}
-
-// effects are the codes of checks that usually fail because of another finding.
-var effects = []string{"addons", "extensions", "outside-names", "webhooks", "workloads"}
-
-// causesFirst moves the findings of those checks to the end.
-func causesFirst(found []finding.Finding) []finding.Finding {
-	isEffect := func(f finding.Finding) bool { return slices.Contains(effects, f.Code) }
-	causes := slices.DeleteFunc(slices.Clone(found), isEffect)
-	return append(causes, slices.DeleteFunc(found, func(f finding.Finding) bool { return !isEffect(f) })...)
+	return o.checkup(ctx, v, e, seen.Unattended, slices.Concat(cutOff, checks, drift, o.problems(v, seen, drift))), nil
 }
 
 // renewalStopped reports whether a host's renewal timer is stopped or disabled, so that the cluster cannot run unattended.
@@ -127,9 +106,10 @@ func (o *Operation) cutOffRun(ctx context.Context, seen status.Status, there ope
 	if err := o.lastRun(ctx, &seen, there); err != nil || seen.UnfinishedRun == "" {
 		return nil // a journal that cannot be read is told of by status
 	}
-	f := finding.Finding{Check: "status", Severity: finding.SeverityWarning, Message: unfinishedRun + seen.UnfinishedRun}
+	f := finding.Finding{Check: "status", Code: advice.UnfinishedRun, Severity: finding.SeverityWarning, Message: unfinishedRun + seen.UnfinishedRun}
 	if what, repeat := strings.CutSuffix(f.Message, fmt.Sprintf("; %s", again)); repeat && seen.Rollout != nil && seen.Interrupted {
-		f.Message, f.Remedy = what, remedy.Textf("%s: %s", again, seen.Rollout.Resume)
+		f.Message = what
+		f = f.With(pending.Resume(again, remedy.Text(seen.Rollout.Resume)))
 	}
 	return []finding.Finding{f}
 }
@@ -152,8 +132,8 @@ var sharedKeys = []string{components.ServiceKeyPath, components.ServicePubPath, 
 
 // drift is what up would do, by host.
 func (v View) drift(spec string) []finding.Finding {
-	todo, differ := map[string][]string{}, map[string][]string{} // by host; by key, the hosts
-	unknown := map[string][]string{}                             // by the reason
+	todo, differ := map[string][]string{}, map[string][]string{}     // by host; by key, the hosts
+	unknown, unknownOn := map[string][]string{}, map[string]string{} // by the reason
 	for _, c := range v.Provider {
 		if c.Verb != provision.Keep {
 			todo[""] = append(todo[""], fmt.Sprintf("%s %s %s", c.Verb, c.Kind, c.Name))
@@ -169,7 +149,7 @@ func (v View) drift(spec string) []finding.Finding {
 			continue
 		case s.Verb == plan.Check:
 			if s.Key.Host != "" {
-				title += " on " + s.Key.Host
+				title, unknownOn[s.Why] = title+" on "+s.Key.Host, s.Key.Host
 			}
 			unknown[s.Why] = append(unknown[s.Why], title)
 			continue
@@ -178,11 +158,11 @@ func (v View) drift(spec string) []finding.Finding {
 		case s.Verb == plan.Delete, s.Have.Rejected, s.Verb == plan.Start && s.Have.Active:
 			title += " (" + s.Why + ")" // what holds it, where something does
 		}
-		todo[s.Key.Host] = append(todo[s.Key.Host], s.Verb.Action(s.Key.Kind)+" "+title)
+		todo[hostOfStep(s)] = append(todo[hostOfStep(s)], s.Verb.Action(s.Key.Kind)+" "+title)
 	}
 	var out []finding.Finding
 	for _, why := range slices.Sorted(maps.Keys(unknown)) {
-		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityError,
+		out = append(out, finding.Finding{Check: "api", Severity: finding.SeverityError, Scope: finding.Scope{Peer: unknownOn[why]},
 			Message: "cannot check for drift from the spec: " + why + "; not checked: " + firstOf(unknown[why])})
 	}
 	for _, path := range sharedKeys {
@@ -191,21 +171,25 @@ func (v View) drift(spec string) []finding.Finding {
 		}
 		for _, host := range differ[path] {
 			out = append(out, finding.Finding{Host: host, Check: "keys", Severity: finding.SeverityError,
-				Message: path + " differs from the copy on the other control-plane hosts", Remedy: remedy.Textf("restore the correct file: clusterctl up %s", spec)})
+				Message: path + " differs from the copy on the other control-plane hosts"}.With(remedy.Up("restore the correct file", spec)))
 		}
 	}
-	apply := remedy.Textf("review: clusterctl plan %[1]s; apply: clusterctl up %[1]s", spec)
+	repair := remedy.Up("apply the spec", spec)
+	apply := remedy.Textf("review: clusterctl plan %s; %s", spec, repair.Text())
 	if pause, paused := pending.Find(v.Unfinished, pending.PausedUpgrade); paused {
-		apply = remedy.Textf("when the paused upgrade may continue: %s", pause.Resume)
+		repair = pending.Resume("when the paused upgrade may continue", pause.Resume)
+		apply = repair.Text()
 	}
 	if len(v.Refusals) > 0 {
 		apply = remedy.Textf("first follow the advice for each [refused] error; %s", apply)
 	}
-	for _, host := range append([]string{""}, v.Prepared.Cluster.Known().Names()...) {
+	order := slices.Concat([]string{""}, v.Prepared.Cluster.Known().Names(), slices.Sorted(maps.Keys(todo)))
+	for _, host := range order {
 		if len(todo[host]) > 0 {
-			out = append(out, finding.Finding{Host: host, Check: "drift", Severity: finding.SeverityError,
+			out = append(out, finding.Finding{Host: host, Check: "drift", Severity: finding.SeverityError, Repair: repair,
 				Message: "the current state differs from the spec; applying the spec would " + atMost(mostDrift, todo[host]), Remedy: apply})
 		}
+		delete(todo, host)
 	}
 	return out
 }
@@ -247,14 +231,15 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 		_, there := v.Prepared.Cluster.Inventory.Get(p.Host)
 		switch unit, crashed := strings.CutPrefix(f.Code, status.CrashCode); {
 		case crashed:
-			f.Remedy = cmp.Or(v.crashRepair(f.Host, unit), f.Remedy)
-		case f.Code == status.SandboxCode:
-			if repair := v.crashRepair(f.Host, "containerd.service"); repair != "" {
-				f.Remedy += "; " + repair
+			if repair := v.crashRepair(f.Host, unit); repair != nil {
+				f = f.With(repair)
 			}
+		case f.Code == status.SandboxCode:
+			f.Repair = v.crashRepair(f.Host, "containerd.service")
+			f.Remedy = remedy.Join(f.Remedy, f.Repair.Text())
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
-			f.Remedy = remedy.Textf("to rule out drift as the cause, apply the pending changes: clusterctl up %s", o.Spec.Path)
+			f = f.With(remedy.Up("to rule out drift as the cause, apply the pending changes", o.Spec.Path))
 		case there:
 			f.Remedy = remedy.Textf("read the host's log: clusterctl ssh %s %s --root -- journalctl -n 50", o.Spec.Path, p.Host)
 		}

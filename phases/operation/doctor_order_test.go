@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,19 +11,6 @@ import (
 	"clusterctl/phases/plan"
 	"clusterctl/provision"
 )
-
-func TestDoctorListsCausesBeforeEffects(t *testing.T) {
-	var got []string
-	for _, f := range errorsFirst(causesFirst([]finding.Finding{
-		{Code: "workloads", Severity: finding.SeverityWarning}, {Code: "addons", Severity: finding.SeverityError},
-		{Code: "cordons", Severity: finding.SeverityWarning}, {Check: "drift", Severity: finding.SeverityError},
-	})) {
-		got = append(got, f.StableCode())
-	}
-	if want := []string{"drift", "addons", "cordons", "workloads"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
 
 func TestDoctorReportsNoDriftForStoppedHosts(t *testing.T) {
 	var steps []plan.Step
@@ -44,7 +30,7 @@ func TestDoctorDefersDriftWhileAMemberLacksItsData(t *testing.T) {
 	permit, unit := resource.File{Host: name, Path: etcd.PermitPath}, resource.Unit{Host: name, Name: "etcd.service"}
 	steps := []plan.Step{{Key: permit.Key(), Verb: plan.Create, Want: permit}, {Key: unit.Key(), Verb: plan.Start, Want: unit}}
 	v := View{Prepared: inputs.Prepared{Cluster: c}, Planned: inBatches(steps), Refusals: []finding.Finding{{Host: name}}}
-	const want = "first follow the advice for each [refused] error; review: clusterctl plan dev.yaml; apply: clusterctl up dev.yaml"
+	const want = "first follow the advice for each [refused] error; review: clusterctl plan dev.yaml; apply the spec: clusterctl up dev.yaml"
 	if got := v.drift("dev.yaml"); len(got) != 1 || strings.Contains(got[0].Message, etcd.PermitPath) || got[0].Remedy != want {
 		t.Errorf("findings: %v", got)
 	}

@@ -60,7 +60,8 @@ func (o *Operation) Down(ctx context.Context) error {
 	name := o.Spec.Metadata.Name
 	plan := Plan{Cluster: name, Provider: changes, Whole: true}
 	if e := o.Spec.Spec.Etcd.External; e != nil {
-		plan.Notes = []string{fmt.Sprintf("the cluster's data remains in the external etcd under the key prefix \"%s/\"; to delete it: etcdctl del --prefix %s/", e.Prefix, e.Prefix)}
+		plan.Notes = []string{fmt.Sprintf("the cluster's data remains in the external etcd under the key prefix \"%s/\"; %s", e.Prefix,
+			remedy.Textf("to delete it: etcdctl del --prefix %s/", e.Prefix))}
 	}
 	if err := o.Person.ShowPlan(plan); err != nil {
 		return err

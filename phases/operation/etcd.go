@@ -34,7 +34,7 @@ type Etcd struct {
 }
 
 // Verdict is nil when there are no findings but warnings, else a *status.Problem.
-func (e Etcd) Verdict() error { return Checkup{Findings: e.Findings}.Verdict() }
+func (e Etcd) Verdict() error { return verdictOf(e.Findings) }
 
 const memberWait = 20 * time.Second
 

@@ -285,6 +285,8 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		Inventory:     running(running(running(c.Inventory, v.absent), v.standby), c.Taken()),
 		Reports:       seen.Reports,
 		Errors:        seen.Errors,
+		SeenBy:        seen.SeenBy,
+		Down:          v.down(),
 		Facts:         c.Facts,
 		ClusterUID:    uid,
 		ClusterCA:     string(c.Secrets.Known(pki.ClusterCA)),
@@ -302,6 +304,19 @@ func (o *Operation) checked(v *View, seen cluster.Snapshot) preflight.Input {
 		Installs:     func(h inventory.Host) bool { return c.Installs(h, c.Facts) },
 		Archs:        slices.Sorted(maps.Keys(c.Programs)),
 	}
+}
+
+// down returns the hosts that neither the other hosts nor the API know to be running.
+func (v *View) down() map[string]bool {
+	out := maps.Clone(v.observed.Down)
+	maps.DeleteFunc(out, func(name string, _ bool) bool {
+		if v.observed.Nodes == nil {
+			return false
+		}
+		ready, _, _ := v.readiness(name)
+		return ready
+	})
+	return out
 }
 
 // running is the inventory of the hosts that can be asked.

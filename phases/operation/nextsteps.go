@@ -1,32 +1,107 @@
 package operation
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"time"
 
+	"clusterctl/components/resource"
 	"clusterctl/phases/advice"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/kube"
+	"clusterctl/phases/status"
+	"clusterctl/provision/inventory"
+	"clusterctl/provision/timescale"
 )
 
-// NextSteps returns the steps that repair the errors and finish an interrupted run.
-func (c Checkup) NextSteps() []advice.Step {
-	model := c.View.Prepared.Cluster
-	in := advice.Input{Spec: model.Spec.Path, Unfinished: c.View.Unfinished, Findings: slices.DeleteFunc(slices.Clone(c.Findings), func(f finding.Finding) bool {
-		return !f.Blocks() && !strings.HasPrefix(f.Message, unfinishedRun)
-	})}
-	if members := model.Inventory.Members(); c.View.observed.EtcdDown && !model.Etcd.CertificatesExpired && len(members) > 0 {
-		in.Outage = &advice.Outage{Restore: model.RestoreNewest()}
-		intact := 0
-		for _, h := range members {
-			switch status := model.Hosts[h.Name]; {
-			case status.Reach == cluster.Unreachable:
-				in.Outage.Unreachable = append(in.Outage.Unreachable, h.Name)
-			case status.Reach == cluster.Absent, status.EtcdData != cluster.NoData: // The provider can start a stopped machine.
-				intact++
+// checkup folds the findings into their causes, and derives the next steps.
+func (o *Operation) checkup(ctx context.Context, v View, e *engine.Env, unattended time.Time, found []finding.Finding) Checkup {
+	model := v.Prepared.Cluster
+	in := advice.Input{Spec: model.Spec.Path, SpecApplied: v.Changes() && o.specApplied(), Findings: found, Unfinished: v.Unfinished, Outage: v.outage(),
+		ControlPlanes: map[string]bool{}, Addresses: map[string][]string{}}
+	for _, h := range model.Known().Hosts {
+		in.ControlPlanes[h.Name], in.Addresses[h.Name] = h.Role != inventory.Worker, []string{h.SSH.Address, h.Address.String()}
+	}
+	if v.observed.APIError == nil {
+		in.Namespaces = namespacesOnFaultyHosts(ctx, e, found)
+	}
+	d := advice.Diagnose(in)
+	steps := advice.Steps(in, d)
+	for i, f := range d.Findings {
+		if strings.HasPrefix(f.Code, status.CrashCode) || slices.Contains([]string{status.FaultyCode, "unlisted-nodes", advice.UnfinishedRun}, f.Code) {
+			d.Findings[i].Code = "" // Scripts know these findings by the code "status".
+		}
+	}
+	return Checkup{View: v, Unattended: unattended, Diagnosis: d, NextSteps: steps}
+}
+
+// specApplied reports whether the last run of up or upgrade had the same spec. It is true if the recent history has none.
+func (o *Operation) specApplied() bool {
+	runs, _ := o.State.History(20) // status reports a journal that cannot be read.
+	for _, run := range runs {
+		if run.Command == "up" || run.Command == "upgrade" {
+			return run.Origin.SpecSHA256 == "" || run.Origin.SpecSHA256 == o.Spec.Hash
+		}
+	}
+	return true
+}
+
+// namespacesOnFaultyHosts returns the namespaces with pods on the first few hosts that have errors.
+func namespacesOnFaultyHosts(ctx context.Context, e *engine.Env, found []finding.Finding) map[string][]string {
+	const mostHosts = 10
+	if !slices.ContainsFunc(found, func(f finding.Finding) bool { return f.Namespace != "" }) {
+		return nil
+	}
+	ctx, cancel := timescale.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	out := map[string][]string{}
+	for _, f := range found {
+		if _, listed := out[f.Host]; listed || f.Host == "" || !f.Blocks() || f.Layer == finding.Addons || len(out) == mostHosts {
+			continue
+		}
+		pods, _ := kube.NodePods(ctx, e.Kube, f.Host) // Without them, the effects are shown as causes.
+		out[f.Host] = nil
+		for _, p := range pods {
+			out[f.Host] = append(out[f.Host], p.Namespace)
+		}
+	}
+	return out
+}
+
+// outage returns nil unless etcd is known to have no quorum. It offers a restore only on evidence that starting the members
+// will not suffice.
+func (v View) outage() *advice.Outage {
+	model := v.Prepared.Cluster
+	members := model.Inventory.Members()
+	if !v.observed.EtcdDown || model.Etcd.CertificatesExpired || len(members) == 0 || model.QuorumUnknown(v.observed) {
+		return nil
+	}
+	out, intact, stopped, crashed, unknown := &advice.Outage{}, 0, 0, 0, 0
+	for _, h := range members {
+		switch status := model.Hosts[h.Name]; {
+		case v.observed.Down[h.Name]:
+			out.Down = append(out.Down, h.Name)
+		case status.Reach == cluster.Unreachable:
+			unknown++
+		case status.Reach == cluster.Absent: // The provider can start a stopped machine.
+			intact, crashed = intact+1, crashed+1
+		case status.EtcdData != cluster.NoData:
+			intact++
+			if unit := model.Facts[resource.Unit{Host: h.Name, Name: "etcd.service"}.Key()]; unit.Failing {
+				crashed++
+			} else if !unit.Active {
+				stopped++
 			}
 		}
-		in.Outage.Startable = 2*intact > max(len(members), len(model.Before.Members()))
 	}
-	return advice.Steps(in)
+	voters := max(len(members), len(model.Before.Members()))
+	out.Startable = 2*intact > voters
+	onlyStopped := stopped > 0 && 2*(intact-crashed) > voters
+	if !onlyStopped && (unknown == 0 || 2*(intact+unknown) <= voters) {
+		out.Restore = model.RestoreArgs()
+	}
+	return out
 }

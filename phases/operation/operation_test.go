@@ -311,7 +311,7 @@ func TestDoctorNamesWhatIsNotAsTheSpecSays(t *testing.T) {
 	}
 	i := slices.IndexFunc(found.Findings, func(f finding.Finding) bool { return f.Check == "drift" })
 	if i < 0 || found.Findings[i].Host != worker || !strings.Contains(found.Findings[i].Message, forwarding) || found.Verdict() == nil ||
-		!strings.HasSuffix(string(found.Findings[i].Remedy), "; apply: clusterctl up "+o.Spec.Path) {
+		!strings.HasSuffix(string(found.Findings[i].Remedy), "; apply the spec: clusterctl up "+o.Spec.Path) {
 		t.Errorf("findings %v, verdict %v", found.Findings, found.Verdict())
 	}
 }

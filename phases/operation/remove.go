@@ -56,7 +56,7 @@ func (r Removal) allowed(c *cluster.Model) error {
 	}
 	if len(missing) > 0 {
 		return remedy.Refuse("this run would remove %s: %s; %s", what, strings.Join(missing, ", "),
-			remedy.Textf("to confirm the removal: clusterctl up %s --allow-remove %s; or set spec.allowRemove: [%s]", c.Spec.Path, strings.Join(missing, " --allow-remove "), strings.Join(missing, ", ")))
+			remedy.Textf("%s; or set spec.allowRemove: [%s]", remedy.Up("to confirm the removal", c.Spec.Path, missing...).Text(), strings.Join(missing, ", ")))
 	}
 	unnamed := func(l cluster.Leaver) bool { return !slices.Contains(r.Allow, l.Host.Name) }
 	if r.KeepWorkers && len(c.Spec.Spec.Workers) == 0 && slices.ContainsFunc(c.Leaving, unnamed) {

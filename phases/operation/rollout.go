@@ -8,7 +8,6 @@ import (
 	"clusterctl/phases/state"
 	"clusterctl/phases/status"
 	"clusterctl/provision/inventory"
-	"clusterctl/provision/remedy"
 )
 
 // recordStop adds a failed run to the journal for a rollout that stopped without the lock, so that status shows it.
@@ -24,7 +23,7 @@ func (o *Operation) pendingRollout(last state.Run) *status.Rollout {
 	if last.Rollout.Resume == "" || last.Result == state.Done {
 		return nil
 	}
-	out := &status.Rollout{State: status.Stopped, Resume: strings.Replace(last.Rollout.Resume, state.SpecPlaceholder, remedy.Word(o.Spec.Path), 1)}
+	out := &status.Rollout{State: status.Stopped, Resume: strings.Replace(last.Rollout.Resume, state.SpecPlaceholder, o.Spec.Path, 1)}
 	firstLine, _, _ := strings.Cut(last.Error, "\n")
 	out.Reason = strings.TrimSuffix(firstLine, "; its output was:")
 	return out

@@ -37,8 +37,8 @@ func (o *Operation) secondCluster(ctx context.Context, c *cluster.Model) []findi
 	if names = slices.DeleteFunc(names, func(name string) bool { return name == "" }); len(names) == 0 {
 		return nil
 	}
-	return []finding.Finding{{Check: finding.SecondCluster, Severity: finding.SeverityError, Remedy: c.CleanSuperseded(names),
-		Message: "a second etcd cluster exists on " + strings.Join(names, ", ") + "; it has the data from before a restore, and writes that it accepts do not reach this cluster"}}
+	return []finding.Finding{finding.Finding{Check: finding.SecondCluster, Severity: finding.SeverityError,
+		Message: "a second etcd cluster exists on " + strings.Join(names, ", ") + "; it has the data from before a restore, and writes that it accepts do not reach this cluster"}.With(c.CleanSuperseded(names))}
 }
 
 // saveSuperseded stops a second cluster and saves its data, before the run cleans up its hosts.

@@ -86,7 +86,7 @@ func Find(list []Operation, kind Kind) (Operation, bool) {
 
 // command returns a command line for the spec.
 func (r Records) command(name Command, args ...string) remedy.Text {
-	return remedy.Text(strings.Join(append([]string{"clusterctl", string(name), r.Spec}, args...), " "))
+	return remedy.Clusterctl(string(name), r.Spec, strings.Fields(strings.Join(args, " "))...).Text()
 }
 
 func (r Records) restore() []Operation {

@@ -43,7 +43,7 @@ func (r Records) last(c Command) state.Run {
 
 // resume returns the command line that continues a run, or "".
 func (r Records) resume(run state.Run) remedy.Text {
-	return remedy.Text(strings.Replace(run.Rollout.Resume, state.SpecPlaceholder, remedy.Word(r.Spec), 1))
+	return remedy.Split(strings.Replace(run.Rollout.Resume, state.SpecPlaceholder, r.Spec, 1)).Text()
 }
 
 // Pause returns the last run that was asked to pause, unless a later one has applied the whole spec.

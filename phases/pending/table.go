@@ -112,7 +112,7 @@ func Judge(list []Operation, command Command, specPath string) (out []finding.Fi
 func (o Operation) Finding() finding.Finding {
 	f := finding.Finding{Check: finding.Status, Code: o.Kind.Code(), Severity: finding.SeverityWarning, Message: o.Message, Remedy: o.Advice()}
 	if o.Kind == Revocation {
-		f.Check = "certificates"
+		f.Check, f.Repair = "certificates", Resume("finish the revocation", o.Resume)
 	}
 	return f
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
 	"clusterctl/provision/host"
 	"clusterctl/provision/inventory"
@@ -31,11 +32,18 @@ func reachable(in Input) []Finding {
 			err = errors.New("the host's state is unknown, because clusterctl collected no information from it")
 		}
 		f := refusal(h.Name, err, "check that the host is running and reachable over SSH")
-		if in.ClusterUID != "" && in.gone(err) {
-			do, noQuorum := in.replace(h)
-			f.Remedy = remedy.Textf("%s; %s", f.Remedy, do)
-			if noQuorum {
+		if witness := in.SeenBy[h.Name]; witness != "" {
+			f.Message += "; the host is running, because " + witness + " can connect to it"
+			f.Class += ", running"
+		} else if in.ClusterUID != "" && in.gone(err) {
+			replace := in.replace(h)
+			replace.TryFirst = f.Remedy
+			if f = f.With(replace); !in.Down[h.Name] || replace.Kind == remedy.Restore { // Only evidence makes it a step.
+				f.Repair = &remedy.Repair{TryFirst: replace.TryFirst}
+			}
+			if replace.Kind == remedy.Restore {
 				f.Message += "; etcd has no quorum without this host"
+				f.Class += ", no quorum"
 			}
 		}
 		if in.ClusterUID != "" && h.Role == inventory.Worker {
@@ -48,32 +56,29 @@ func reachable(in Input) []Finding {
 
 // gone reports whether a host's machine may be gone. Where no host answers, our own way to them is.
 func (in Input) gone(err error) bool {
-	away, ok := errors.AsType[*host.UnreachableError](err)
-	return ok && away.Silent && len(in.Reports) > 0
+	return host.CauseOf(err) == host.NoAnswer && len(in.Reports) > 0
 }
 
 // replace is what to do when it is. A machine that nobody makes has to be there before. With the quorum of etcd gone no
 // member can be replaced.
-func (in Input) replace(h inventory.Host) (do remedy.Text, noQuorum bool) {
+func (in Input) replace(h inventory.Host) *remedy.Repair {
 	made := in.Spec.Spec.Provider.MakesHosts()
 	left := 0
 	for _, m := range in.Inventory.Members() {
-		if _, answered := in.Reports[m.Name]; answered {
+		if _, answered := in.Reports[m.Name]; answered || in.SeenBy[m.Name] != "" || host.CauseOf(in.Errors[m.Name]).Rejected() {
 			left++
 		}
 	}
 	lost := in.Inventory.RunsEtcd(h) && left <= len(in.Inventory.Members())/2
 	switch {
 	case lost && made:
-		return remedy.Textf("if the machine is permanently lost, delete it at the provider and restore the newest data "+
-			"(the restore recreates the machine): %s", in.Restore), true
+		return remedy.Run(remedy.Restore, "if the machine is permanently lost, delete it at the provider and restore the newest data (the restore recreates the machine)", remedy.Split(string(in.Restore)))
 	case lost:
-		return remedy.Textf("if the machine is permanently lost, remove or replace it in the spec, and restore the newest data: %s", in.Restore), true
+		return remedy.Run(remedy.Restore, "if the machine is permanently lost, remove or replace it in the spec, and restore the newest data", remedy.Split(string(in.Restore)))
 	case made:
-		return remedy.Textf("if the machine is permanently lost: clusterctl replace %s %s", in.Spec.Path, h.Name), false
+		return remedy.ReplaceHost("if the machine is permanently lost", in.Spec.Path, h.Name)
 	}
-	return remedy.Textf("if the machine is permanently lost, prepare a new machine and set its address in the spec; "+
-		"then replace the host: clusterctl replace %s %s", in.Spec.Path, h.Name), false
+	return remedy.ReplaceHost("if the machine is permanently lost, prepare a new machine and set its address in the spec; then replace the host", in.Spec.Path, h.Name)
 }
 
 // privilege: commands run as root, directly or through sudo.
@@ -103,7 +108,8 @@ func refusal(name string, err error, do remedy.Text) Finding {
 			do = lost.Remedy
 		}
 	}
-	return Finding{Host: name, Severity: SeverityError, Message: strings.TrimPrefix(message, name+": "), Remedy: do}
+	return Finding{Host: name, Severity: SeverityError, Message: strings.TrimPrefix(message, name+": "), Remedy: do,
+		Scope: finding.Scope{Class: string(host.CauseOf(err))}}
 }
 
 func orNone(s string) string {

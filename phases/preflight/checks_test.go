@@ -87,7 +87,7 @@ func TestAccess(t *testing.T) {
 			in.Errors[name] = fmt.Errorf("observe: %w", err)
 		}
 	}
-	down := &host.UnreachableError{Host: "w1", Addr: "192.0.2.12:22", Err: errors.New("no route to host"), Remedy: "switch it on", Silent: true}
+	down := &host.UnreachableError{Host: "w1", Addr: "192.0.2.12:22", Err: errors.New("no route to host"), Remedy: "switch it on", Cause: host.NoAnswer}
 	locked := &host.UnreachableError{Host: "cp1", Addr: "192.0.2.11:22", Err: errors.New("login as root refused"), Remedy: "add the key"}
 	sudo := &host.UnreachableError{Host: "w1", Addr: "192.0.2.12:22", Err: fmt.Errorf("sudo needs a password: %w", host.ErrPrivilege), Remedy: "set sudoPassword"}
 	fresh := func(in *Input) { in.ClusterUID, in.EtcdClusterID = "", "" }

@@ -107,7 +107,7 @@ func withoutDropIn(d observe.DropIn) remedy.Text {
 	var hide []string
 	for _, u := range d.Units {
 		dir := path.Join(components.UnitDir, u+".d")
-		hide = append(hide, fmt.Sprintf("mkdir -p %s && ln -s /dev/null %s/%s", dir, dir, name))
+		hide = append(hide, string(remedy.Textf("mkdir -p %s && ln -s /dev/null %s/%s", dir, dir, name)))
 	}
 	last := len(d.Units) - 1
 	units := d.Units[last]

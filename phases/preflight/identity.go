@@ -43,12 +43,12 @@ func identity(m machine) []Finding {
 	case m.report.EtcdClusterID != "" && m.in.EtcdClusterID != "" && m.report.EtcdClusterID != m.in.EtcdClusterID &&
 		!slices.Contains(m.in.EtcdReplaced, m.report.EtcdClusterID):
 		if slices.Contains(m.in.Superseded, m.host.Name) {
-			return failure(m.in.CleanSuperseded, "the host was removed by a restore, and still holds the etcd data from before it")
+			return repairable(m.in.CleanSuperseded, "the host was removed by a restore, and still holds the etcd data from before it")
 		}
 		if m.in.hasRecordedEtcd() {
 			return otherEtcdData(m)
 		}
-		return failure(remedy.Textf("restore the state directory that matches the etcd data on the host; if there is none, update this one from the hosts: clusterctl state recover %s", m.in.Spec.Path),
+		return repairable(remedy.Run(remedy.RecoverState, "restore the state directory that matches the etcd data on the host; if there is none, update this one from the hosts", remedy.Clusterctl("state recover", m.in.Spec.Path)),
 			"the host holds data of etcd cluster %s, but the cluster state records etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 	}
 	return nil
@@ -64,7 +64,7 @@ func otherEtcdData(m machine) []Finding {
 	if m.in.Replaced == m.host.Name {
 		return nil
 	}
-	return failure(remedy.Textf("replace the host: clusterctl replace %s %s", m.in.Spec.Path, m.host.Name),
+	return repairable(remedy.ReplaceHost("replace the host", m.in.Spec.Path, m.host.Name),
 		"the host holds data of etcd cluster %s, but the cluster state and another member have etcd cluster %s", m.report.EtcdClusterID, m.in.EtcdClusterID)
 }
 

@@ -117,12 +117,11 @@ func sysctlPath(name string) string {
 // withoutSetting is the command that turns a line into a comment: where a package owns the file, in a copy that
 // hides it.
 func withoutSetting(s observe.Setting) remedy.Text {
-	edit := fmt.Sprintf("sed -i '%d s/^/# /' %s", s.Line, s.File)
+	script := fmt.Sprintf("%d s/^/# /", s.Line)
 	if !strings.HasPrefix(s.File, "/etc/") {
-		edit = fmt.Sprintf("sed '%d s/^/# /' %s > /etc/%s/%s", s.Line, s.File, path.Base(path.Dir(s.File)), path.Base(s.File))
-		return remedy.Textf("override the file with a corrected copy by running this on the host: %s", edit)
+		return remedy.Textf("override the file with a corrected copy by running this on the host: sed %s %s > /etc/%s/%s", remedy.Text("'"+script+"'"), s.File, path.Base(path.Dir(s.File)), path.Base(s.File))
 	}
-	return remedy.Textf("run on the host: %s", edit)
+	return remedy.Textf("run on the host: sed -i %s %s", remedy.Text("'"+script+"'"), s.File)
 }
 
 // module makes the check of kernel modules that every spec needs: loaded, built in or loadable.

@@ -42,7 +42,9 @@ type Input struct {
 	ClusterCA       string                    // certificates of this cluster's authority, as PEM: all that it ever had
 	EtcdClusterID   string                    // hex, of this cluster's state; empty when there is none
 	Superseded      []string                  // removed hosts that are in the spec again with the data from before a restore
-	CleanSuperseded remedy.Text
+	CleanSuperseded *remedy.Repair
+	SeenBy          map[string]string   // see cluster.Snapshot
+	Down            map[string]bool     // hosts that answer no other host either, and have no Ready Node
 	EtcdReplaced    []string            // likewise, of data that a backup takes the place of
 	Replaced        string              // the host that the run replaces; may be empty
 	Restore         remedy.Text         // the command that restores the newest data
@@ -224,4 +226,9 @@ func failure(do remedy.Text, format string, args ...any) []Finding {
 // warning is one finding that is shown only.
 func warning(do remedy.Text, format string, args ...any) []Finding {
 	return []Finding{{Severity: SeverityWarning, Message: fmt.Sprintf(format, args...), Remedy: do}}
+}
+
+// repairable is failure with a repair.
+func repairable(r *remedy.Repair, format string, args ...any) []Finding {
+	return []Finding{failure("", format, args...)[0].With(r)}
 }

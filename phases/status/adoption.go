@@ -19,15 +19,17 @@ type Adoption struct {
 	RollbackUntil time.Time   `json:"rollbackUntil,omitzero"`
 	Message       string      `json:"message"`
 	Remedy        remedy.Text `json:"remedy"`
+
+	resume *remedy.Repair
 }
 
-// remedyFor returns the remedy of a problem. While an adoption is unfinished, other commands are refused, so only the
+// advise returns a problem with its remedy. While an adoption is unfinished, other commands are refused, so only the
 // adoption's own remedy applies.
-func (a *Adoption) remedyFor(f finding.Finding) remedy.Text {
+func (a *Adoption) advise(f finding.Finding) finding.Finding {
 	if a != nil && f.Remedy != "" && (a.Stage == state.Converting || a.Stage == state.RollingBack) {
-		return a.Remedy
+		f.Remedy, f.Repair = a.Remedy, a.resume
 	}
-	return f.Remedy
+	return f
 }
 
 // withoutUnconverted removes the inactive units from a host's answer while an adoption is unfinished. kubeadm's pods
@@ -52,6 +54,7 @@ func adoptionOf(c *cluster.Model) *Adoption {
 		return nil
 	}
 	out := &Adoption{Stage: a.Stage, Since: a.Since, Remedy: pending.CloseAdoption(*a, c.Spec.Path), Message: "the adoption from kubeadm is open"}
+	out.resume = pending.Resume("finish the adoption or its rollback", pending.List(pending.Records{Spec: c.Spec.Path, Adoption: a})[0].Resume)
 	if a.Stage != state.Converted {
 		out.Message += " and unfinished"
 	}

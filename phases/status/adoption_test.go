@@ -15,7 +15,7 @@ func TestUnfinishedAdoptionReplacesRemedies(t *testing.T) {
 		{Stage: state.Converted, Remedy: "finalize"}: "run up",
 		{Stage: state.Converting, Remedy: "resume"}:  "resume",
 	} {
-		if got := adoption.remedyFor(problem); got != want {
+		if got := adoption.advise(problem).Remedy; got != want {
 			t.Errorf("%+v: remedy %q, want %q", adoption, got, want)
 		}
 	}

@@ -34,7 +34,7 @@ func IsCause(f finding.Finding) bool {
 func crashes(ctx context.Context, e *engine.Env, h Host) (out []finding.Finding) {
 	for unit, start := range observe.ReadStarts(h.answer) {
 		if loop, ok := errors.AsType[*remedy.Error](engine.Restless(map[string]observe.Start{unit: start})); ok {
-			out = append(out, finding.Finding{Host: h.Name, Code: CrashCode + unit, Remedy: journal(e.Cluster.Spec.Path, h.Name, unit),
+			out = append(out, finding.Finding{Host: h.Name, Code: CrashCode + unit, Scope: finding.Scope{Layer: layerOf(unit)}, Remedy: journal(e.Cluster.Spec.Path, h.Name, unit),
 				Message: fmt.Sprintf("%s: %v%s", h.Name, loop.Err, e.LastError(ctx, h.Name, unit))})
 		}
 	}
@@ -51,35 +51,36 @@ func (s *Status) blameOldCAs(specPath string, trusted []byte, note func(finding.
 		}
 		s.Problems = slices.DeleteFunc(s.Problems, onHost)
 		note(finding.Finding{Host: h.Name, Code: oldCACode, Message: h.Name + ": the node is unhealthy, and the host does not have the current cluster CA; it has probably missed a rotation",
-			Remedy: remedy.Textf("install the current certificates: clusterctl up %s", specPath)})
+			Scope: finding.Scope{Layer: finding.Host}}.With(remedy.Up("install the current certificates", specPath)))
 	}
 }
 
 // blameFaulty marks the problems of the components that run and do not serve, while others of their kind do.
 func (s *Status) blameFaulty(specPath string) {
-	blame := func(name, prefix string, do remedy.Text) {
+	blame := func(name string, symptom, cause finding.Layer, r *remedy.Repair, more ...remedy.Text) {
 		explained := slices.ContainsFunc(s.Problems, func(f finding.Finding) bool { return f.Host == name && IsCause(f) })
-		i := slices.IndexFunc(s.Problems, func(f finding.Finding) bool { return f.Host == name && strings.HasPrefix(f.Message, prefix) })
+		i := slices.IndexFunc(s.Problems, func(f finding.Finding) bool { return f.Host == name && f.Scope == finding.SymptomOf(symptom) })
 		if i >= 0 && !explained && s.Adoption == nil && slices.ContainsFunc(s.Hosts, func(h Host) bool { return h.Name == name }) {
-			s.Problems[i].Code, s.Problems[i].Remedy = FaultyCode, do
+			s.Problems[i] = s.Problems[i].With(r, more...)
+			s.Problems[i].Code, s.Problems[i].Scope = FaultyCode, finding.Scope{Layer: cause}
 		}
 	}
-	restart := func(name, unit string) remedy.Text {
-		return remedy.Textf("check the host's disk and network; if they work, restart the unit: clusterctl ssh %s %s --root -- systemctl restart %s", specPath, name, unit)
+	restart := func(name, unit string) *remedy.Repair {
+		return remedy.OnHost(remedy.RestartUnit, "check the host's disk and network; if they work, restart the unit", specPath, name, "systemctl", "restart", unit)
 	}
 	for _, m := range s.Etcd {
 		switch {
 		case m.knowsLeader || m.stopped || !slices.ContainsFunc(s.Etcd, func(other Member) bool { return other.Healthy }):
 		case m.leaderless:
-			blame(m.Name, "etcd member", remedy.Textf("the other members have a quorum, so repair the network between them and this host on TCP port %d; %s",
+			blame(m.Name, finding.Etcd, finding.Network, nil, remedy.Textf("the other members have a quorum, so repair the network between them and this host on TCP port %d; %s",
 				components.EtcdPeerPort, journal(specPath, m.Name, "etcd.service")))
 		default:
-			blame(m.Name, "etcd member", restart(m.Name, "etcd.service"))
+			blame(m.Name, finding.Etcd, finding.Etcd, restart(m.Name, "etcd.service"))
 		}
 	}
 	for _, server := range s.API {
 		if server.Health == Unknown && slices.ContainsFunc(s.API, func(other Server) bool { return other.Health == Healthy }) {
-			blame(server.Host, "cannot check the API server", restart(server.Host, "kube-apiserver.service"))
+			blame(server.Host, finding.API, finding.API, restart(server.Host, "kube-apiserver.service"))
 		}
 	}
 }

@@ -14,7 +14,7 @@ func TestStatusNamesTheFaultyMemberFirst(t *testing.T) {
 		"check the host's disk and network; if they work, restart the unit: clusterctl ssh s b ":             {Name: "b"},
 	} {
 		s := Status{Hosts: []Host{{Name: "b"}}, Etcd: []Member{{Name: "a", Healthy: true, knowsLeader: true}, bad},
-			Problems: []finding.Finding{faultf("a", "API server on a is not ready"), faultf("b", "etcd member b: fault")}}
+			Problems: []finding.Finding{symptomf(finding.API, "a", "API server on a is not ready"), symptomf(finding.Etcd, "b", "etcd member b: fault")}}
 		s.blameFaulty("s")
 		if first := slices.MinFunc(s.Problems, byCause); first.Host != "b" || !strings.HasPrefix(string(first.Remedy), want) {
 			t.Errorf("the first problem is %+v, want %q", first, want)

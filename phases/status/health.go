@@ -54,7 +54,7 @@ func judgeLeader(spec string, members []Member, note func(finding.Finding)) {
 		return len(members) - len(slices.DeleteFunc(slices.Clone(members), matches))
 	}
 	leaders, stopped := count(func(m Member) bool { return m.Leader }), count(func(m Member) bool { return m.stopped })
-	f := faultf("", "etcd has no leader")
+	f := symptomf(finding.Etcd, "", "etcd has no leader")
 	switch {
 	case leaders > 1:
 		note(faultf("", "etcd has %d leaders", leaders))
@@ -62,7 +62,7 @@ func judgeLeader(spec string, members []Member, note func(finding.Finding)) {
 	case leaders == 1 || count(func(m Member) bool { return m.knowsLeader }) > 0:
 		return
 	case count(func(m Member) bool { return m.leaderless }) == 0 && 2*stopped < len(members):
-		f = faultf("", "cannot determine whether etcd has a leader: %d of %d members could not be checked", len(members)-stopped, len(members))
+		f = symptomf(finding.Etcd, "", "cannot determine whether etcd has a leader: %d of %d members could not be checked", len(members)-stopped, len(members))
 	}
 	f.Remedy = remedy.Textf("find the cause and the recovery steps: clusterctl doctor %s", spec)
 	note(f)

@@ -23,7 +23,9 @@ func problems(h inventory.Host, pods network.Network, text string) []finding.Fin
 		f := strings.Fields(line)
 		switch {
 		case len(f) >= 2 && f[0] == "down":
-			out = append(out, faultf(h.Name, "%s: %s is %s", h.Name, f[1], strings.Join(f[2:], " ")))
+			down := symptomf(layerOf(f[1]), h.Name, "%s: %s is %s", h.Name, f[1], strings.Join(f[2:], " "))
+			down.Class = f[1] + " is down"
+			out = append(out, down)
 		case len(f) == 2 && f[0] == "cni" && configured && pods.Overruled(f[1]):
 			out = append(out, finding.Finding{Host: h.Name, Code: "pod-network", Message: fmt.Sprintf("%s: pods use the CNI configuration %s instead of the cluster's own", h.Name, f[1])})
 		case len(f) >= 4 && (f[2] == "inet" || f[2] == "inet6"): // 2: eth0    inet 192.0.2.2/24 ...

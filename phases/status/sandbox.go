@@ -35,7 +35,7 @@ func (s *Status) readSandboxes(ctx context.Context, e *engine.Env, parallel int,
 			return nil
 		}
 		f := faultf(h.Name, "%s: new pods cannot start: %v", h.Name, err)
-		f.Code, f.Remedy = SandboxCode, journal(e.Cluster.Spec.Path, h.Name, "containerd.service")
+		f.Layer, f.Code, f.Remedy = finding.Node, SandboxCode, journal(e.Cluster.Spec.Path, h.Name, "containerd.service")
 		note(f)
 		return nil
 	})

@@ -156,7 +156,7 @@ func TestANodeThatRunsOutOfSomethingIsNamed(t *testing.T) {
 	s := &Status{Hosts: []Host{{Name: "w-1"}}}
 	s.readNodes(t.Context(), e, func(f finding.Finding) { told = append(told, f) })
 	want := []string{"w-1: the node has DiskPressure and might reject or evict pods; " +
-		"find and reduce the resource usage: clusterctl ssh " + e.Cluster.Spec.Path + " w-1 -- 'df -h; df -i'"}
+		"find and reduce the resource usage: clusterctl ssh " + e.Cluster.Spec.Path + " w-1 -- \"df -h; df -i\""}
 	if !slices.Equal(lines(told), want) || s.Hosts[0].Node != "Ready" {
 		t.Errorf("%s: %q, want %q", s.Hosts[0].Node, lines(told), want)
 	}

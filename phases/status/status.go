@@ -23,6 +23,7 @@ import (
 	"clusterctl/components"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/dataplane"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/etcdapi"
 	"clusterctl/phases/finding"
@@ -80,6 +81,24 @@ type Proof struct {
 // faultf returns a problem. Its message names the host, if there is one.
 func faultf(host, format string, args ...any) finding.Finding {
 	return finding.Finding{Host: host, Message: fmt.Sprintf(format, args...)}
+}
+
+// symptomf returns a problem that says what does not work, but not why.
+func symptomf(layer finding.Layer, host, format string, args ...any) finding.Finding {
+	f := faultf(host, format, args...)
+	f.Scope = finding.SymptomOf(layer)
+	return f
+}
+
+// layerOf returns the layer of a unit.
+func layerOf(unit string) finding.Layer {
+	switch unit {
+	case "etcd.service":
+		return finding.Etcd
+	case "kube-apiserver.service", "kube-controller-manager.service", "kube-scheduler.service":
+		return finding.API
+	}
+	return finding.Node
 }
 
 // Host is one host and its node.
@@ -163,8 +182,8 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 	note := func(f finding.Finding) {
 		mu.Lock()
 		defer mu.Unlock()
-		f.Check, f.Severity, f.Remedy = finding.Status, finding.SeverityError, s.Adoption.remedyFor(f)
-		s.Problems = append(s.Problems, f)
+		f.Check, f.Severity = finding.Status, finding.SeverityError
+		s.Problems = append(s.Problems, s.Adoption.advise(f))
 	}
 	err := fanout.Each(ctx, parallel, awake, func(i int, h inventory.Host) error {
 		var err error
@@ -238,6 +257,9 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 	}
 	out.CertName, out.CertEnd = stored.NearestEnd(h.Name)
 	handle, err := e.Hosts.Get(h.Name)
+	if e.Cluster.Hosts[h.Name].Reach == cluster.Unreachable { // A survey has already waited for it.
+		err = &host.UnreachableError{Host: h.Name, Addr: h.SSH.Address, Err: errors.New("the first connection failed")}
+	}
 	if err != nil {
 		out.Reachable = "no"
 		return out, err
@@ -248,7 +270,7 @@ func readHost(ctx context.Context, e *engine.Env, stored *pki.Secrets, h invento
 		Args: append([]string{"sh", "-c", journalLimit(ctx) + script + observe.StartsScript, "versions"}, cluster.Units(e.Cluster, h)...),
 		Root: true, Stdin: bytes.NewReader(nil),
 	})
-	if errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.DeadlineExceeded) && !host.IsTransport(err) {
 		err = &host.UnreachableError{Host: h.Name, Addr: h.SSH.Address, Err: fmt.Errorf("no response within %s", timescale.Of(ctx, 2*timeout))}
 	}
 	if err != nil {
@@ -299,7 +321,7 @@ func unsteady(spec, host, answer string) []finding.Finding {
 	for _, unit := range slices.Sorted(maps.Keys(restarts)) {
 		if len(periods[unit]) > mostPeriods {
 			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s is unstable: systemd restarted it %d times in the last hour", host, unit, restarts[unit]),
-				Remedy: journal(spec, host, unit)})
+				Remedy: journal(spec, host, unit), Scope: finding.Scope{Layer: layerOf(unit)}})
 		}
 	}
 	return out
@@ -327,8 +349,9 @@ func failed(spec, host, answer string) []finding.Finding {
 	var out []finding.Finding
 	for line := range strings.Lines(answer) {
 		if unit, ok := strings.CutPrefix(strings.TrimSpace(line), "failed "); ok {
-			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s has failed", host, unit),
-				Remedy: remedy.Textf("%s; then run the unit again: clusterctl ssh %s %s --root -- systemctl start %s", journal(spec, host, unit), spec, host, unit)})
+			again := remedy.OnHost(remedy.StartUnit, "then run the unit again", spec, host, "systemctl", "start", unit)
+			out = append(out, finding.Finding{Host: host, Message: fmt.Sprintf("%s: %s has failed", host, unit), Scope: finding.Scope{Layer: finding.Node},
+				Remedy: remedy.Join(journal(spec, host, unit), again.Text()), Repair: remedy.Run(again.Kind, "run the failed unit again", again.Command)})
 		}
 	}
 	return out
@@ -401,13 +424,13 @@ func readMember(ctx context.Context, e *engine.Env, name string, unreachable err
 		if out.leaderless = st.MemberID != 0; out.leaderless { // The member responded.
 			out.Health = Unhealthy
 		}
-		note(faultf(name, "etcd member %s: %v", name, err))
+		note(symptomf(finding.Etcd, name, "etcd member %s: %v", name, err))
 		return out
 	}
 	out = fill(out, st)
 	for _, f := range etcdapi.JudgeSpace(e.Cluster.Spec.Path, name, out.Alarms, out.DBSize, out.Quota) {
 		if f.Message = "etcd member " + name + ": " + f.Message; e.Cluster.Inventory.ExternalEtcd {
-			f.Remedy = ""
+			f = f.With(nil)
 		}
 		note(f)
 	}
@@ -440,10 +463,10 @@ func readServer(ctx context.Context, e *engine.Env, name string, unreachable err
 		err = fmt.Errorf("no response within %s", timescale.Of(ctx, timeout))
 		fallthrough
 	case host.IsTransport(err):
-		note(faultf(name, "cannot check the API server on %s: %v", name, err))
+		note(symptomf(finding.API, name, "cannot check the API server on %s: %v", name, err))
 		return Server{Host: name, Readyz: err.Error(), Health: Unknown}
 	}
-	note(faultf(name, "API server on %s is not ready: %v", name, err))
+	note(symptomf(finding.API, name, "API server on %s is not ready: %v", name, err))
 	return Server{Host: name, Readyz: err.Error(), Health: Unhealthy}
 }
 
@@ -458,9 +481,10 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 		err = errNoResponse
 	}
 	if err != nil {
-		f := faultf("", "cannot list nodes: %v", err)
+		f := symptomf(finding.API, "", "cannot list nodes: %v", err)
 		if apierrors.IsForbidden(err) {
-			f.Remedy = remedy.Textf("restore the admin role binding: clusterctl up %s", e.Cluster.Spec.Path)
+			f.Symptom = false
+			f = f.With(remedy.Up("restore the admin role binding", e.Cluster.Spec.Path))
 		}
 		note(f)
 		for i := range s.Hosts {
@@ -486,16 +510,16 @@ func (s *Status) readNodes(ctx context.Context, e *engine.Env, note func(finding
 	}
 	leases, err := e.Kube.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		note(faultf("", "cannot list node leases: %v", err))
+		note(symptomf(finding.API, "", "cannot list node leases: %v", err))
 		return
 	}
 	s.readLeases(leases.Items)
 	dead, err := e.DeadWebhooks(ctx)
 	if err != nil {
-		note(faultf("", "cannot list webhooks: %v", err))
+		note(symptomf(finding.API, "", "cannot list webhooks: %v", err))
 	}
 	for _, w := range dead {
-		note(finding.Finding{Code: "webhooks", Message: engine.Refuses(w), Remedy: engine.Revive(e.Cluster, w)})
+		note(finding.Finding{Code: "webhooks", Message: engine.Refuses(w), Scope: finding.Scope{Namespace: w.Namespace()}}.With(engine.Revive(e.Cluster, w)))
 	}
 }
 
@@ -539,17 +563,23 @@ func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, n
 		passed = "ok"
 	}
 	if err != nil {
-		note(faultf("", "cannot check the cluster network: %v", err))
+		note(symptomf(finding.API, "", "cannot check the cluster network: %v", err))
 		return
 	}
 	for i, h := range s.Hosts {
 		found, asked := faults[h.Name]
 		if lost := slices.IndexFunc(found, host.IsTransport); lost >= 0 {
-			note(advised(faultf(h.Name, "%s: cannot check the cluster network: %v", h.Name, found[lost]), found[lost]))
+			note(symptomf(finding.Addons, h.Name, "%s: cannot check the cluster network: %v", h.Name, found[lost]).WithRemedyOf(found[lost]))
 			continue
 		}
 		for _, err := range found {
-			note(advised(faultf(h.Name, "%s: %v", h.Name, err), err))
+			f := symptomf(finding.Addons, h.Name, "%s: %v", h.Name, err).WithRemedyOf(err)
+			if fault, ok := errors.AsType[*dataplane.Fault](err); ok {
+				f.Scope = fault.Scope
+			} else if f.Repair != nil {
+				f.Scope = finding.Scope{Layer: finding.Node}
+			}
+			note(f)
 		}
 		if asked {
 			s.Hosts[i].Network = passed
@@ -558,14 +588,6 @@ func (s *Status) readNetwork(ctx context.Context, e *engine.Env, parallel int, n
 			s.Hosts[i].Network = fmt.Sprintf("%d faults", len(found))
 		}
 	}
-}
-
-// advised is a fault that tells of err, with what helps apart from its text.
-func advised(f finding.Finding, err error) finding.Finding {
-	if advice, ok := errors.AsType[*remedy.Error](err); ok {
-		f.Message, f.Remedy = strings.TrimSuffix(f.Message, "; "+string(advice.Remedy)), advice.Remedy
-	}
-	return f
 }
 
 // readStrangers finds API servers on hosts that have left.
@@ -577,7 +599,7 @@ func (s *Status) readStrangers(ctx context.Context, e *engine.Env, note func(fin
 		s.Warnings = append(s.Warnings, warning("", "cannot check for API servers outside the spec: "+err.Error()))
 	}
 	for _, err := range found {
-		note(advised(faultf("", "%v", err), err))
+		note(faultf("", "%v", err).WithRemedyOf(err))
 	}
 }
 
@@ -612,7 +634,7 @@ func shortages(spec string, n corev1.Node) []finding.Finding {
 	for _, c := range n.Status.Conditions {
 		if command := consumers[c.Type]; command != "" && c.Status == corev1.ConditionTrue {
 			out = append(out, finding.Finding{Host: n.Name, Message: fmt.Sprintf("%s: the node has %s and might reject or evict pods", n.Name, c.Type),
-				Remedy: remedy.Textf("find and reduce the resource usage: clusterctl ssh %s %s -- '%s'", spec, n.Name, command)})
+				Remedy: remedy.Textf("find and reduce the resource usage: clusterctl ssh %s %s -- %s", spec, n.Name, command), Scope: finding.Scope{Layer: finding.Node}})
 		}
 	}
 	return out
@@ -625,19 +647,21 @@ func (s *Status) judge(spec string, ownEtcd bool, note func(finding.Finding)) {
 	}
 	for _, h := range s.Hosts {
 		if h.Reachable == "yes" && h.Node != unknown && h.Role != string(inventory.Etcd) && !strings.HasPrefix(h.Node, "Ready") {
-			note(faultf(h.Name, "node %s is %s%s", h.Name, strings.Replace(h.Node, "-", "not registered", 1), h.since))
+			note(symptomf(finding.Node, h.Name, "node %s is %s%s", h.Name, strings.Replace(h.Node, "-", "not registered", 1), h.since))
 		}
 		for _, c := range h.Components {
 			if c.Running != c.Wanted {
-				note(faultf(h.Name, "%s runs %s %s, but the spec requires %s", h.Name, c.Name, c.Running, c.Wanted))
+				note(symptomf(finding.Config, h.Name, "%s runs %s %s, but the spec requires %s", h.Name, c.Name, c.Running, c.Wanted))
 			}
 		}
 		if !h.CertEnd.IsZero() && h.CertEnd.Sub(s.At) < nearEnd {
-			verb := "expires"
+			verb, layer := "expires", finding.NoLayer
 			if h.CertEnd.Before(s.At) {
-				verb = "expired"
+				verb, layer = "expired", finding.Host
 			}
-			note(faultf(h.Name, "%s: certificate %s %s on %s", h.Name, h.CertName, verb, h.CertEnd.Format(time.DateOnly)))
+			f := faultf(h.Name, "%s: certificate %s %s on %s", h.Name, h.CertName, verb, h.CertEnd.Format(time.DateOnly))
+			f.Layer = layer
+			note(f)
 		}
 	}
 }

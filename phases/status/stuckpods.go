@@ -32,7 +32,7 @@ func (s *Status) readStuckPods(ctx context.Context, e *engine.Env, note func(fin
 	}
 	for _, node := range slices.Sorted(maps.Keys(stuck)) {
 		f := faultf(node, "%s: new pods cannot start: %s", node, stuck[node])
-		f.Code, f.Remedy = SandboxCode, journal(e.Cluster.Spec.Path, node, "kubelet.service")
+		f.Layer, f.Code, f.Remedy = finding.Node, SandboxCode, journal(e.Cluster.Spec.Path, node, "kubelet.service")
 		note(f)
 	}
 	return len(stuck) > 0

@@ -58,10 +58,10 @@ func (s *Status) readVirtualIP(ctx context.Context, e *engine.Env, note func(fin
 		out.Readyz, out.Health = "ok", Healthy
 	case host.IsTransport(err):
 		out.Readyz = err.Error()
-		note(faultf("", "cannot check the virtual IP %s: %v", ip, err))
+		note(symptomf(finding.API, "", "cannot check the virtual IP %s: %v", ip, err))
 	default:
 		out.Readyz, out.Health = err.Error(), Unhealthy
-		f := faultf("", "the API is not ready at the virtual IP %s (tested from %s): %v", ip, prober, err)
+		f := symptomf(finding.API, "", "the API is not ready at the virtual IP %s (tested from %s): %v", ip, prober, err)
 		f.Code, f.Remedy = "virtual-ip", journal(e.Cluster.Spec.Path, append(slices.Clone(out.Holders), prober)[0], vip.Name)
 		note(f)
 	}

@@ -71,9 +71,9 @@ func (s *survey) probe(ctx context.Context) (objects []resource.Resource, err er
 		case err == nil:
 			maps.Copy(out.Facts, facts)
 			out.Reports[h.Name] = report
-		case !stays && (!loginRejected(err) || c.Spec.Spec.Provider.MakesHosts()): // Such a provider deletes the machine.
+		case !stays && (!host.CauseOf(err).Rejected() || c.Spec.Spec.Provider.MakesHosts()): // Such a provider deletes the machine.
 			out.Away[h.Name] = err
-		case errors.As(err, new(*host.UnreachableError)) && !loginRejected(err) && c.MayBeOff(h.Name):
+		case errors.As(err, new(*host.UnreachableError)) && !host.CauseOf(err).Rejected() && c.MayBeOff(h.Name):
 			out.Off[h.Name] = true
 		default:
 			out.Errors[h.Name] = err
@@ -87,10 +87,4 @@ func (s *survey) probe(ctx context.Context) (objects []resource.Resource, err er
 		return nil, errors.Join(err, ctx.Err())
 	}
 	return byHost[""], s.updateModel()
-}
-
-// loginRejected reports whether a host is up but does not accept the SSH login.
-func loginRejected(err error) bool {
-	away, ok := errors.AsType[*host.UnreachableError](err)
-	return ok && away.Refused
 }

@@ -49,6 +49,7 @@ func Collect(ctx context.Context, clients *access.Clients, options Options) (clu
 	if err != nil {
 		return cluster.Snapshot{}, err
 	}
+	awaitWitnesses := s.askWitnesses(ctx)
 	if cluster.APIServerRuns(s.Cluster, s.snapshot.Facts) {
 		go s.Kube.Preload() // Not awaited, because the API is not queried without a quorum.
 	}
@@ -56,6 +57,7 @@ func Collect(ctx context.Context, clients *access.Clients, options Options) (clu
 		return cluster.Snapshot{}, err
 	}
 	err = s.observeAPI(ctx, objects)
+	awaitWitnesses()
 	return s.snapshot, err
 }
 

@@ -207,8 +207,8 @@ func (p *path) moreMemory(pod corev1.Pod, name string) remedy.Text {
 }
 
 func (p *path) logs(pod corev1.Pod, container, which string) remedy.Text {
-	return remedy.Textf("read the full log: clusterctl kubectl %s -- logs -n %s %s -c %s%s",
-		p.Spec, pod.Namespace, pod.Name, container, which)
+	return remedy.Textf("read the full log: clusterctl kubectl %s -- logs -n %s %s -c %s",
+		p.Spec, pod.Namespace, pod.Name, append([]string{container}, strings.Fields(which)...))
 }
 
 // lastLines returns the end of a container's log; empty where nobody has it any more.
@@ -233,7 +233,11 @@ func (p *path) notPulled(pod corev1.Pod, s corev1.ContainerStatus) error {
 	}
 	by, node := registry, pod.Spec.NodeName
 	do := remedy.Textf("try pulling the image on the host: clusterctl ssh %s %s --root -- crictl pull %s", p.Spec, node, s.Image)
+	correct := remedy.Textf("correct the name of the image: clusterctl kubectl %s -- set image %s -n %s %s=IMAGE", p.Spec, p.template(pod), pod.Namespace, s.Name)
+	why = strings.ReplaceAll(why, s.Image, "") // The kubelet quotes the image's name, which its author chooses.
 	switch {
+	case s.State.Waiting.Reason == "InvalidImageName":
+		do = correct
 	case says("dial tcp: lookup "):
 		do = remedy.Textf("check that the host can resolve the registry: clusterctl ssh %s %s -- getent hosts %s", p.Spec,
 			node, server)
@@ -247,12 +251,11 @@ func (p *path) notPulled(pod corev1.Pod, s corev1.ContainerStatus) error {
 	case says("unauthorized", "authorization failed", "403 Forbidden", "401 Unauthorized"):
 		do = remedy.Textf("correct the image name, or add an image pull secret; to list the existing Secrets, run: clusterctl kubectl %s -- get secrets -n %s",
 			p.Spec, pod.Namespace)
-	case says("not found", "manifest unknown"), s.State.Waiting.Reason == "InvalidImageName":
-		do = remedy.Textf("correct the name of the image: clusterctl kubectl %s -- set image %s -n %s %s=IMAGE",
-			p.Spec, p.template(pod), pod.Namespace, s.Name)
+	case says("not found", "manifest unknown"):
+		do = correct
 	}
 	return faultf(by, do, "pod %s: container %s cannot pull image %q: %s", pod.Name, s.Name, s.Image,
-		cmp.Or(pullPrefix.ReplaceAllString(why, ""), s.State.Waiting.Reason))
+		cmp.Or(pullPrefix.ReplaceAllString(s.State.Waiting.Message, ""), s.State.Waiting.Reason))
 }
 
 // pullPrefix matches the start of a pull error, which only repeats that the pull failed.
@@ -270,18 +273,18 @@ func (p *path) template(pod corev1.Pod) string {
 
 // edit is the command of kubectl that changes how a pod is made. Pods and the templates of jobs cannot be changed: they
 // are created again (Kubernetes, "Pod update and replacement").
-func (p *path) edit(pod corev1.Pod) string {
+func (p *path) edit(pod corev1.Pod) []string {
 	from := p.template(pod)
 	if strings.HasPrefix(from, "pod/") || strings.HasPrefix(from, "job/") {
-		return "replace --force -n " + pod.Namespace + " -f MANIFEST"
+		return []string{"replace", "--force", "-n", pod.Namespace, "-f", "MANIFEST"}
 	}
-	return "edit " + from + " -n " + pod.Namespace
+	return []string{"edit", from, "-n", pod.Namespace}
 }
 
 // change adds the command that applies a change to a pod's spec.
 func (p *path) change(pod corev1.Pod, what remedy.Text) remedy.Text {
 	command := p.edit(pod)
-	if strings.HasPrefix(command, "replace ") {
+	if command[0] == "replace" {
 		return remedy.Textf("%s; then recreate %s from your corrected manifest file: clusterctl kubectl %s -- %s",
 			what, p.template(pod), p.Spec, command)
 	}

@@ -222,7 +222,7 @@ func (p *path) makeRoom(pod corev1.Pod, o obstacle) remedy.Text {
 			p.Spec)
 	case o.reason == unschedulable:
 		return remedy.Textf("when maintenance is complete, uncordon each cordoned node: clusterctl kubectl %s -- uncordon %s",
-			p.Spec, strings.Join(p.cordoned(), " "))
+			p.Spec, p.cordoned())
 	case o.reason == untolerated && slices.ContainsFunc(p.taints(pod), ofCondition):
 		return p.doctor()
 	case o.reason == untolerated:

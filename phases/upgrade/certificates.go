@@ -38,7 +38,7 @@ func (c Certificate) finding(spec string) finding.Finding {
 		if name == "ca" {
 			name = "cluster"
 		}
-		f.Remedy = remedy.Textf("rotate the CA before it expires: clusterctl certs rotate %s --ca %s", spec, name)
+		f = f.With(remedy.Run(remedy.RotateKeys, "rotate the CA before it expires", remedy.Clusterctl("certs rotate", spec, "--ca", name)))
 	case c.LeftOut:
 		f.Message += "; it will not be renewed, because the host is unreachable or excluded from this upgrade"
 		f.Remedy = "to renew the certificate, make sure that the host is reachable, then upgrade without --control-plane-only or --workers"

@@ -223,7 +223,7 @@ func (p *Provider) learn(
 	address := knownhosts.Normalize(net.JoinHostPort(h.SSH.Address, strconv.Itoa(h.SSH.Port)))
 	if err != nil {
 		return remedy.With(fmt.Errorf("cannot verify the SSH host key of %s; the server presented %s; %w", h.Name, describe(key), err),
-			"if the machine's console shows the fingerprint %s, trust the key: echo '%s' >>'%s'",
+			"if the machine's console shows the fingerprint %s, trust the key: echo %s >>%s",
 			ssh.FingerprintSHA256(key), hostKeyLine(address, key, id), p.knownHostsPath())
 	}
 	p.opts.Log.Debug("host key learned", "host", h.Name, "key", ssh.FingerprintSHA256(key))

@@ -48,7 +48,7 @@ func (p *Provider) guard(ctx context.Context, k known, steps []engine.Step) erro
 			}
 		case s.Op == engine.Delete && s.Type == k.kind.machine && s.Name == bastionOf(k.cluster.Spec) && !s.Drifted && len(hosts) > 0:
 			if _, err := p.probe(ctx, withoutBastion(hosts)); err != nil {
-				if u, ok := errors.AsType[*host.UnreachableError](err); ok && !u.Refused {
+				if u, ok := errors.AsType[*host.UnreachableError](err); ok && !u.Cause.Rejected() {
 					err = fmt.Errorf("%s (%s): %w", u.Host, u.Addr, u.Err) // without its remedy
 				}
 				return remedy.Refuse("%s.access.ssh: cannot remove the bastion yet, because the hosts are unreachable without it; %v; %s", k.kind.field, err,

@@ -105,8 +105,7 @@ type UnreachableError struct {
 	Host, Addr string
 	Err        error
 	Remedy     remedy.Text // what to do next; may be empty
-	Silent     bool        // nothing answers at the address: the machine may be gone
-	Refused    bool        // what was missing is a login: the machine may be as it should be
+	Cause      Cause
 }
 
 func (e *UnreachableError) Error() string {

@@ -13,8 +13,8 @@ type Clause struct{ Text, Command string }
 
 // programs are the first words of the commands that remedies suggest.
 var programs = []string{
-	"apt-get", "chronyc", "clusterctl", "df", "dnf", "dpkg", "du", "echo", "etcdctl", "helm", "hostnamectl", "ip", "journalctl",
-	"kubectl", "make", "mkdir", "modprobe", "mv", "nft", "openssl", "rm", "sed", "setenforce", "ss", "ssh", "ssh-add", "ssh-keygen",
+	"apt-get", "chronyc", "clusterctl", "crictl", "df", "dnf", "dpkg", "du", "echo", "etcdctl", "firewall-cmd", "helm", "hostnamectl", "ip", "journalctl",
+	"kubeadm", "kubectl", "ln", "make", "mkdir", "modprobe", "mv", "nft", "openssl", "rm", "sed", "setenforce", "ss", "ssh", "ssh-add", "ssh-keygen",
 	"sysctl", "systemctl", "tail", "timedatectl", "ufw",
 }
 
@@ -66,7 +66,9 @@ func enclosed(text string, i int) int {
 	switch {
 	case closer == '(':
 		closer = ')'
-	case closer == '\'' && i > 0 && !strings.ContainsRune(" =>", rune(text[i-1])): // an apostrophe
+	case closer == '\\' && strings.HasPrefix(text[i:], `\''`): // Word's escape for a quote, after which the word continues
+		return 2 + strings.IndexByte(text[i+3:], '\'') + 1
+	case closer == '\'' && i > 0 && !strings.ContainsRune(" =>/@:-", rune(text[i-1])): // an apostrophe
 		return 0
 	case closer != '\'' && closer != '"':
 		return 0

@@ -4,7 +4,6 @@
 package remedy
 
 import (
-	"fmt"
 	"strings"
 	"unicode"
 )
@@ -12,13 +11,11 @@ import (
 // Text says what to do next: one line without a capital or a full stop, with each command as it is typed.
 type Text string
 
-// Textf returns a Text with values filled in, as fmt.Sprintf does.
-func Textf(format string, args ...any) Text { return Text(fmt.Sprintf(format, args...)) }
-
 // Error is an error, and what to do about it.
 type Error struct {
 	Err    error
 	Remedy Text
+	Repair *Repair // nil if the remedy is only text
 }
 
 // With returns err with what to do about it, which is filled in as fmt.Sprintf does.

@@ -70,6 +70,7 @@ func PreflightChecks() []PreflightCheck {
 		{"end-of-life", "upstream still patches the Kubernetes version"},
 		{"deprecated-settings", "the spec uses no deprecated kube-proxy mode or removed API version"},
 		{"cloud-volumes", "the cloud's CSI driver is not removed while it has PersistentVolumes"},
+		{"control-plane-load", "etcd is less than 80% full, and the API servers neither delay nor reject requests"},
 		{"cordons", "no node is left cordoned"},
 		{"deprecated-apis", "no client uses an API that the target version removes"},
 		{"displaced-pods", "pods that new taints or labels remove from a node can run on another node"},

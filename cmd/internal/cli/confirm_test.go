@@ -76,7 +76,7 @@ func TestSecretsThatNobodyCanTypeAreTakenFromElsewhere(t *testing.T) {
 	if _, err := o.sudoPassword("cp-1"); err == nil || !strings.HasSuffix(err.Error(), "; set CLUSTERCTL_SUDO_PASSWORD") {
 		t.Errorf("sudo's password: %v", err)
 	}
-	if _, err := o.passphrase("/home/jo/.ssh/id"); err == nil || !strings.HasSuffix(err.Error(), "; add the key to an SSH agent: ssh-add '/home/jo/.ssh/id'") {
+	if _, err := o.passphrase("/home/jo/.ssh/id"); err == nil || !strings.HasSuffix(err.Error(), "; add the key to an SSH agent: ssh-add /home/jo/.ssh/id") {
 		t.Errorf("a key's passphrase: %v", err)
 	}
 }

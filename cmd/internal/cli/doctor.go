@@ -16,12 +16,13 @@ import (
 
 func newDoctorCommand(o *clusterOptions) *cobra.Command {
 	var target triage.Target
-	var benchmark bool
+	var benchmark, all bool
 	cmd := &cobra.Command{
 		Use:   "doctor SPEC",
 		Short: "Diagnose cluster and workload problems",
 		Long: "Reports failed host checks, drift from the spec, inconsistent keys, unhealthy components, clock\n" +
-			"skew, and workloads that would not survive a drain. It ends with an ordered list of next steps.\n\n" +
+			"skew, and workloads that would not survive a drain. It lists each cause once, counts its effects,\n" +
+			"and ends with an ordered list of next steps.\n\n" +
 			"With --for, traces one workload from its object to a connection to its pods and reports the first\n" +
 			"component that fails.\n\n" +
 			"With --cis, audits the cluster against the CIS Kubernetes Benchmark.\n\n" +
@@ -31,6 +32,7 @@ func newDoctorCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl doctor cluster.yaml --cis -o json",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			o.brief = true
 			return o.on(args[0], func(s *session) error {
 				switch {
 				case target.Name != "":
@@ -38,12 +40,13 @@ func newDoctorCommand(o *clusterOptions) *cobra.Command {
 				case benchmark:
 					return s.benchmark(cmd.Context())
 				}
-				return s.doctor(cmd.Context())
+				return s.doctor(cmd.Context(), all)
 			})
 		},
 	}
 	o.addFlags(cmd)
 	cmd.Flags().BoolVar(&benchmark, "cis", false, "audit the cluster against the CIS Kubernetes Benchmark")
+	cmd.Flags().BoolVar(&all, "all", false, "list every finding, also the effects of other findings")
 	cmd.Flags().Var(&target, "for", "diagnose one deployment, statefulset, daemonset, job, pod, service or ingress")
 	cmd.MarkFlagsMutuallyExclusive("cis", "for")
 	return cmd
@@ -68,13 +71,13 @@ func (s *session) benchmark(ctx context.Context) error {
 	return nil
 }
 
-func (s *session) doctor(ctx context.Context) error {
+func (s *session) doctor(ctx context.Context, all bool) error {
 	s.allowRecordedBundle()
 	found, err := s.Doctor(ctx)
 	if err != nil {
 		return err
 	}
-	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Unfinished: found.View.Unfinished, NextSteps: found.NextSteps(),
+	out := view.Checkup{At: time.Now(), Cluster: s.Spec.Metadata.Name, UnattendedUntil: found.Unattended, Unfinished: found.View.Unfinished, NextSteps: found.NextSteps, Causes: found.Causes, All: all,
 		Hosts: clocks(found.View), Findings: s.filteredFindings(found.Findings)}
 	if err := s.results().Checkup(out); err != nil {
 		return err

@@ -55,7 +55,7 @@ func (o *clusterOptions) sudoPassword(name string) (string, error) {
 func (o *clusterOptions) passphrase(path string) ([]byte, error) {
 	p, err := o.secret(fmt.Sprintf("passphrase of %s: ", path))
 	if errors.Is(err, errNoTerminal) {
-		return nil, remedy.With(errors.New("the key is encrypted, but no terminal is available for a passphrase prompt"), "add the key to an SSH agent: ssh-add '%s'", path)
+		return nil, remedy.With(errors.New("the key is encrypted, but no terminal is available for a passphrase prompt"), "add the key to an SSH agent: ssh-add %s", path)
 	}
 	return []byte(p), err
 }

@@ -46,6 +46,7 @@ type clusterOptions struct {
 	format     view.Format
 	yes        bool // nothing is asked
 	failFast   bool // start no further cluster after a failure
+	brief      bool // see sshhost.Options
 	skipChecks []string
 	resume     string // see resumeCommand
 	asked      *prompts
@@ -168,7 +169,7 @@ func (o *clusterOptions) ownAddons(ctx context.Context, c *spec.Cluster, before 
 func (o *clusterOptions) ssh() sshhost.Options {
 	return sshhost.Options{
 		Log: o.log, AgentSocket: os.Getenv("SSH_AUTH_SOCK"), SudoPassword: o.sudoPassword, Passphrase: o.passphrase,
-		Answer: o.secondFactor, Notice: o.notice, ReadFile: spec.ReadText,
+		Brief: o.brief, Answer: o.secondFactor, Notice: o.notice, ReadFile: spec.ReadText,
 	}
 }
 

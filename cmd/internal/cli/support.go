@@ -96,7 +96,7 @@ func (s *session) addReports(ctx context.Context, to *supportbundle.Archive) {
 		{"history.json", view.JSON, func(s *session) error { return s.showHistory(supportHistory) }},
 		{"last-run.txt", view.Text, func(s *session) error { return s.showRun(latestRun) }},
 		{"status.txt", view.Text, func(s *session) error { return s.status(ctx) }},
-		{"doctor.txt", view.Text, func(s *session) error { return s.doctor(ctx) }},
+		{"doctor.txt", view.Text, func(s *session) error { return s.doctor(ctx, true) }},
 	} {
 		var text bytes.Buffer
 		own := *s.clusterOptions

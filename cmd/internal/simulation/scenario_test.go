@@ -123,3 +123,13 @@ func (s *site) requireInstalledOnly(layout string) {
 		}
 	}
 }
+
+// edit replaces the first occurrence of a text in the spec.
+func (s *site) edit(old, replacement string) {
+	path := filepath.Join(s.dir, "cluster.yaml")
+	text, err := os.ReadFile(path)
+	if must(s.t, err); !strings.Contains(string(text), old) {
+		s.t.Fatalf("the spec lacks %q", old)
+	}
+	must(s.t, os.WriteFile(path, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600))
+}

@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,6 +37,8 @@ func (o Output) Findings(findings []Finding) error {
 // shortRemedy is the length up to which a repeated remedy is easier to read than a reference to it.
 const shortRemedy = 40
 
+const sameFix remedy.Text = "same fix as above"
+
 func (o Output) findingsText(findings []Finding) string {
 	if len(findings) == 0 {
 		return "No findings.\n"
@@ -44,7 +47,6 @@ func (o Output) findingsText(findings []Finding) string {
 		a.Host, b.Host = "", ""
 		return a == b
 	}
-	paint := palette(o.Color)
 	var b strings.Builder
 	var previous remedy.Text
 	for _, group := range fold(findings, same) {
@@ -53,19 +55,30 @@ func (o Output) findingsText(findings []Finding) string {
 		for _, g := range group {
 			hosts = append(hosts, g.Host)
 		}
-		severity := paint.yellow(oneLine(f.Severity))
-		if f.Severity == "error" {
-			severity = paint.red(f.Severity)
-		}
-		fmt.Fprintf(&b, "%s [%s] on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
-		fix := string(f.Remedy)
+		fix := f.Remedy
 		if len(fix) > shortRemedy && f.Remedy == previous {
-			fix = "same fix as above"
+			fix = sameFix
 		}
 		previous = f.Remedy
-		b.WriteString(o.steps("  ", f.Message) + o.steps("  -> ", fix))
+		b.WriteString(o.findingText(f, hosts, fix))
 	}
 	return b.String()
+}
+
+// findingText sets off only the commands of the remedy, because a message can quote text that a tenant wrote.
+func (o Output) findingText(f Finding, hosts []string, fix remedy.Text) string {
+	paint := palette(o.Color)
+	severity := paint.yellow(oneLine(f.Severity))
+	if f.Severity == "error" {
+		severity = paint.red(f.Severity)
+	}
+	text := fmt.Sprintf("%s [%s] on %s\n", severity, paint.bold(oneLine(f.Check)), hostNames(hosts))
+	for _, line := range lines(remedy.FillSpec(f.Message, o.Spec)) {
+		for _, c := range remedy.Clauses(line) {
+			text += o.paragraph("  ", strings.TrimSpace(c.Text+" "+c.Command))
+		}
+	}
+	return text + o.steps("  -> ", string(fix))
 }
 
 // paragraph is text behind first, wrapped to the width when that is known; the lines after the
@@ -93,10 +106,12 @@ type Checkup struct {
 	// Unfinished lists the operations that have begun and not ended.
 	Unfinished []pending.Operation `json:"unfinished,omitempty"`
 	// UnattendedUntil is as in [Status].
-	UnattendedUntil time.Time     `json:"unattendedUntil,omitzero"`
-	Hosts           []HostClock   `json:"hosts"`
-	Findings        []Finding     `json:"findings"`
-	NextSteps       []advice.Step `json:"nextSteps,omitempty"`
+	UnattendedUntil time.Time      `json:"unattendedUntil,omitzero"`
+	Hosts           []HostClock    `json:"hosts"`
+	Findings        []Finding      `json:"findings"`
+	NextSteps       []advice.Step  `json:"nextSteps,omitempty"`
+	Causes          []advice.Cause `json:"causes,omitempty"`
+	All             bool           `json:"-"` // the text lists every finding, even if there are errors
 }
 
 // HostClock is how a host keeps time.
@@ -118,6 +133,9 @@ func (o Output) Checkup(c Checkup) error {
 }
 
 func (o Output) checkupText(c Checkup) string {
+	if !c.All && len(c.Causes) > 0 && slices.ContainsFunc(c.Findings, func(f Finding) bool { return f.Severity == "error" }) {
+		return o.causesText(c)
+	}
 	var rows [][]string
 	for _, h := range c.Hosts {
 		rows = append(rows, []string{h.Name, offsetCell(h), timeSyncCell(h)})
@@ -138,7 +156,7 @@ func (o Output) nextSteps(steps []advice.Step) string {
 	for i, s := range steps {
 		text := string(s.Action)
 		if len(s.Hosts) > 0 {
-			text = "[" + strings.Join(s.Hosts, ", ") + "] " + text
+			text = "[" + hostNames(s.Hosts) + "] " + text
 		}
 		if s.DiscardsData {
 			text += " (this step discards data, so read its plan)"

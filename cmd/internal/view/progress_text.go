@@ -123,9 +123,21 @@ func waitText(same ...waitWork) string {
 	}
 	text := fmt.Sprintf("waiting for %q%s", same[0].text, onHosts(hosts))
 	if reason := same[0].reason(); reason != "" {
-		text += " (" + reason + ")"
+		text += " (" + summary(reason) + ")"
 	}
 	return text
+}
+
+// summary returns the first of several errors, and counts the others.
+func summary(reason string) string {
+	all := lines(reason)
+	if len(all) > 2 {
+		return fmt.Sprintf("%s, and %d more lines", clip(all[0]), len(all)-1)
+	}
+	for i := range all {
+		all[i] = clip(all[i])
+	}
+	return strings.Join(all, "\n")
 }
 
 // reason is the latest error of the condition, or "".

@@ -111,9 +111,9 @@ func (o Output) Paused(p Paused) error {
 		Paused
 	}{schema, p}
 	return o.write(answer, func() string {
-		args := remedy.Word(oneLine(p.Spec))
+		args := []string{p.Spec}
 		if p.To != "" {
-			args += " --to " + oneLine(p.To)
+			args = append(args, "--to", p.To)
 		}
 		return fmt.Sprintf("Cluster %s: paused after %s; %s\n", oneLine(p.Cluster), oneLine(p.After), remedy.Textf("to continue: clusterctl upgrade %s", args))
 	})

@@ -126,7 +126,7 @@ func TestEncryptedKeyWithoutAgentIsFinal(t *testing.T) {
 	inv.SSH.KeyPath = keyFile(t, "secret phrase")
 	start := time.Now()
 	err := hello(t, open(t, inv, sshhost.Options{ConnectTimeout: time.Hour}))
-	wantUnreachable(t, err, "the key is encrypted and needs an SSH agent", "(no SSH agent is configured)", "; start ssh-agent and run: ssh-add '"+inv.SSH.KeyPath+"'")
+	wantUnreachable(t, err, "the key is encrypted and needs an SSH agent", "(no SSH agent is configured)", "; start ssh-agent and run: ssh-add \""+inv.SSH.KeyPath+"\"")
 	if took := time.Since(start); took > time.Minute || s.Startups() > 1 { // which shows that the host is there
 		t.Errorf("took %v and %d connections", took, s.Startups())
 	}

@@ -40,6 +40,7 @@ type attempt struct {
 	waiters int
 	link    *link
 	err     error
+	last    *host.UnreachableError // why it is still trying; guarded by the host's mu
 }
 
 // anyLink is for what needs no room on a connection.
@@ -71,7 +72,9 @@ func (h *Host) connected(ctx context.Context, fits func(*link) bool) (*link, err
 				return a.link, a.err
 			}
 		case <-ctx.Done():
-			h.abandon(a)
+			if last := h.abandon(a); last != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				return nil, last
+			}
 			return nil, ctx.Err()
 		}
 	}
@@ -84,7 +87,8 @@ func (h *Host) fitsNow(l *link, fits func(*link) bool) bool {
 	return fits(l) || l.isGone()
 }
 
-func (h *Host) abandon(a *attempt) {
+// abandon returns the last failure of the attempt, or nil.
+func (h *Host) abandon(a *attempt) *host.UnreachableError {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	a.waiters--
@@ -94,12 +98,13 @@ func (h *Host) abandon(a *attempt) {
 			h.pending = nil
 		}
 	}
+	return a.last
 }
 
 // connect runs one attempt and leaves its connection for those who wait.
 func (h *Host) connect(ctx context.Context, a *attempt) {
 	defer a.cancel()
-	l, err := h.connectRetrying(ctx)
+	l, err := h.connectRetrying(ctx, a)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.pending == a {
@@ -116,13 +121,17 @@ func (h *Host) connect(ctx context.Context, a *attempt) {
 
 // connectRetrying connects; what is marked transient is tried again within the deadline, which is short where a host
 // was silent before. A login that waits for a person has a limit of its own.
-func (h *Host) connectRetrying(ctx context.Context) (*link, error) {
+func (h *Host) connectRetrying(ctx context.Context, a *attempt) (*link, error) {
 	timeout := h.o.ConnectTimeout
 	_, silent := h.o.silent.LoadAndDelete(h.name)
 	if silent && h.ssh.Proxy == nil {
 		timeout = min(timeout, silentAgain)
 	}
-	deadline := time.Now().Add(timeout)
+	if h.o.Brief && h.ssh.Proxy == nil {
+		timeout = min(timeout, h.o.ConnectTimeout/4)
+	}
+	began := time.Now()
+	deadline := began.Add(timeout)
 	wait := firstBackoff
 	for n := 1; ; n++ {
 		l, err := h.connectOnce(ctx, min(h.o.DialTimeout, time.Until(deadline)))
@@ -131,19 +140,26 @@ func (h *Host) connectRetrying(ctx context.Context) (*link, error) {
 			return l, nil
 		}
 		failed := h.unreachable(err)
-		if silent && !failed.Silent { // it begins to answer
+		if silent && failed.Cause != host.NoAnswer { // it begins to answer
 			silent, deadline = false, time.Now().Add(h.o.ConnectTimeout)
 		}
 		var t *transientError
 		if !errors.As(err, &t) || n == maxAttempts || silent || time.Until(deadline) <= wait {
-			if failed.Silent {
+			if failed.Cause == host.NoAnswer {
 				h.o.silent.Store(h.name, true)
 			}
 			return nil, failed
 		}
 		if proxy, ok := errors.AsType[*proxyError](err); ok && n == 1 {
 			h.o.Notice(h.name, proxy.text+"; trying again")
+		} else if !ok && time.Since(began) >= time.Second {
+			if _, shown := h.o.noticed.LoadOrStore(failed.Cause, true); !shown { // One host stands for all with that cause.
+				h.o.Notice(h.name, fmt.Sprintf("cannot connect to %s: %v; trying again", h.addr, err))
+			}
 		}
+		h.mu.Lock()
+		a.last = failed
+		h.mu.Unlock()
 		h.log.Debug("connect again", "address", h.addr, "attempt", n, "wait", wait, "error", err)
 		if err := pause(ctx, wait); err != nil {
 			return nil, err
@@ -304,30 +320,36 @@ func (h *Host) unreachable(err error) *host.UnreachableError {
 	if errors.As(err, &known) && known.Host == h.name {
 		return known
 	}
-	return &host.UnreachableError{Host: h.name, Addr: h.addr, Err: err, Remedy: remedyOf(err), Silent: known == nil && isSilent(err), Refused: isRefused(err)}
+	return &host.UnreachableError{Host: h.name, Addr: h.addr, Err: err, Remedy: remedyOf(err), Cause: classify(err)}
 }
 
-// isRefused tells whether somebody else may get in, or the same person with another key. A machine with another host key
-// than is known is another machine.
-func isRefused(err error) bool {
-	if stranger, ok := errors.AsType[*HostKeyError](err); ok {
-		return len(stranger.Known) == 0
+// classify returns why a connection failed. What a bastion reports about the host behind it counts as the host's own response.
+func classify(err error) host.Cause {
+	key, wrongKey := errors.AsType[*HostKeyError](err)
+	channel, behindBastion := errors.AsType[*ssh.OpenChannelError](err)
+	timeout, ofNetwork := errors.AsType[net.Error](err)
+	switch {
+	case is[*host.UnreachableError](err), is[*proxyError](err), behindBastion && channel.Reason != ssh.ConnectionFailed:
+		return host.ProxyFailed
+	case wrongKey && len(key.Known) == 0:
+		return host.UnknownHostKey
+	case wrongKey:
+		return host.ChangedHostKey
+	case errors.Is(err, host.ErrPrivilege):
+		return host.SudoRefused
+	case is[*loginError](err), is[*factorError](err), is[*slowLoginError](err), is[*KeyError](err):
+		return host.LoginRefused
+	case errors.Is(err, syscall.ECONNREFUSED), behindBastion && channel.Message == "Connection refused":
+		return host.PortRefused
+	case behindBastion, is[*silentError](err), ofNetwork && timeout.Timeout(), errors.Is(err, syscall.EHOSTUNREACH):
+		return host.NoAnswer
 	}
-	_, login := errors.AsType[*loginError](err)
-	_, factor := errors.AsType[*factorError](err)
-	_, slow := errors.AsType[*slowLoginError](err)
-	_, key := errors.AsType[*KeyError](err)
-	return login || factor || slow || key || errors.Is(err, host.ErrPrivilege)
+	return host.OtherCause
 }
 
-// isSilent tells whether nothing answered. What a bastion says of a host behind it counts, too.
-func isSilent(err error) bool {
-	if refused, ok := errors.AsType[*ssh.OpenChannelError](err); ok {
-		return refused.Reason == ssh.ConnectionFailed && refused.Message != "Connection refused"
-	}
-	_, silent := errors.AsType[*silentError](err)
-	timeout, ok := errors.AsType[net.Error](err)
-	return silent || ok && timeout.Timeout() || errors.Is(err, syscall.EHOSTUNREACH)
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
 }
 
 // slowLoginError says that a login did not end in time, for want of a person or of the server.

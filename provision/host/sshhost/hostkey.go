@@ -44,19 +44,15 @@ func (e *HostKeyError) Error() string {
 func (e *HostKeyError) remedy() remedy.Text {
 	name := knownhosts.Normalize(e.Addr)
 	if len(e.Known) > 0 {
-		return remedy.Textf("if the machine was recreated, run: ssh-keygen -R '%s' -f '%s'; otherwise this may be a man-in-the-middle attack",
+		return remedy.Textf("if the machine was recreated, run: ssh-keygen -R %s -f %s; otherwise this may be a man-in-the-middle attack",
 			name, e.File)
 	}
 	at, port, _ := net.SplitHostPort(e.Addr) // made by JoinHostPort
 	if e.Proxied {                           // The command may contain a secret, so the message omits it.
 		return "verify this fingerprint on the host's console, then accept the key by connecting once through the proxy command: clusterctl ssh SPEC HOST"
 	}
-	way := ""
-	for _, a := range e.Way {
-		way += remedy.Word(a) + " "
-	}
-	return remedy.Textf("verify this fingerprint on the host's console, then connect once to accept the key: ssh -o UserKnownHostsFile='\"%s\"' %s-p %s %s@%s",
-		e.File, way, port, e.User, at)
+	return remedy.Textf("verify this fingerprint on the host's console, then connect once to accept the key: ssh -o UserKnownHostsFile=%s %s",
+		remedy.Command{`"` + e.File + `"`}, append(slices.Clone(e.Way), "-p", port, e.User+"@"+at))
 }
 
 // hostKeyCheck is the check of one handshake. passed and err say how it went.
@@ -88,15 +84,21 @@ func (h *Host) hostKeyCheck(remote net.Addr) (*hostKeyCheck, error) {
 		return nil, &advisedError{err: fmt.Errorf("cannot read known hosts: %w", err), next: "check the permissions and contents of that file on this machine"}
 	}
 	name := h.addr
-	if known := db.HostKeyAlgorithms(name); len(known) == 0 {
+	if len(db.HostKeyAlgorithms(name)) == 0 {
 		if _, isTCP := remote.(*net.TCPAddr); isTCP && len(db.HostKeyAlgorithms(remote.String())) > 0 {
 			name = remote.String() // the spec has the name, the file the address
 		}
 	}
-	c.algorithms = withFirst(db.HostKeyAlgorithms(name), c.algorithms)
+	// Like OpenSSH, accept the key of the entry without a port if the port has no entry. Another key there proves nothing.
+	bare, _, _ := net.SplitHostPort(name) // made by JoinHostPort
+	portless := name
+	if len(db.HostKeyAlgorithms(name)) == 0 {
+		portless = net.JoinHostPort(bare, "22")
+	}
+	c.algorithms = withFirst(db.HostKeyAlgorithms(portless), c.algorithms)
 	check := db.HostKeyCallback()
 	c.callback = func(_ string, remote net.Addr, key ssh.PublicKey) error {
-		if err := check(name, remote, key); err != nil {
+		if err := check(name, remote, key); err != nil && check(portless, remote, key) != nil {
 			c.err = h.hostKeyError(err, key)
 			return c.err
 		}

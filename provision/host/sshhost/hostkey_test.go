@@ -21,6 +21,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"clusterctl/e2e/testenv"
+	"clusterctl/provision/host"
 	"clusterctl/provision/host/hosttest"
 	"clusterctl/provision/host/sshhost"
 	"clusterctl/provision/inventory"
@@ -97,7 +98,7 @@ func TestChangedHostKeyIsFinalAndTellsBothFingerprints(t *testing.T) {
 	err := hello(t, open(t, checked(t, s, file), sshhost.Options{}))
 	wantUnreachable(t, err, "host key changed",
 		ssh.FingerprintSHA256(other), ssh.FingerprintSHA256(keys[2].PublicKey()), file+":2",
-		fmt.Sprintf("; if the machine was recreated, run: ssh-keygen -R '[127.0.0.1]:%d' -f '%s'", s.Addr().Port, file))
+		fmt.Sprintf("; if the machine was recreated, run: ssh-keygen -R \"[127.0.0.1]:%d\" -f %q", s.Addr().Port, file))
 	if s.Startups() != 1 || len(s.Offered()) != 0 {
 		t.Errorf("%d connections, %d keys were offered", s.Startups(), len(s.Offered()))
 	}
@@ -271,8 +272,8 @@ func TestWhyAHostIsNotReachedDecidesWhatHelps(t *testing.T) {
 		"no answer":          {sshhost.Options{Dial: dial(os.ErrDeadlineExceeded)}, true, "check that the host is up"},
 	} {
 		c.o.ConnectTimeout = 300 * time.Millisecond
-		if u := wantUnreachable(t, hello(t, open(t, inv, c.o)), "; "+c.helps); u.Silent != c.silent || u.Refused != (name == "refused key") {
-			t.Errorf("%s: silent %t, refused %t: %v", name, u.Silent, u.Refused, u)
+		if u := wantUnreachable(t, hello(t, open(t, inv, c.o)), "; "+c.helps); (u.Cause == host.NoAnswer) != c.silent || u.Cause.Rejected() != (name == "refused key") {
+			t.Errorf("%s: cause %q: %v", name, u.Cause, u)
 		}
 	}
 }

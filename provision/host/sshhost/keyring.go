@@ -142,7 +142,7 @@ func (r *keyring) private(path, full string, content []byte, held []ssh.Signer, 
 	if r.o.Passphrase == nil {
 		return nil, &KeyError{Path: path, Err: err,
 			Reason: "the key is encrypted and needs an SSH agent" + because(agentErr),
-			Remedy: remedy.Textf("start ssh-agent and run: ssh-add '%s'", full)}
+			Remedy: remedy.Textf("start ssh-agent and run: ssh-add %s", full)}
 	}
 	if pub == nil {
 		return r.unlock(full, content)

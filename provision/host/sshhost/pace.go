@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"clusterctl/provision/host"
 )
 
 const (
@@ -51,7 +53,7 @@ func (h *Host) dialPaced(ctx context.Context, patience time.Duration) (net.Conn,
 		h.o.refused.Store(h.name, refusals{series.first, series.last, nil})
 	case err == nil:
 		h.o.refused.Delete(h.name)
-	case errors.Is(err, syscall.ECONNREFUSED), errors.As(err, new(*ssh.OpenChannelError)) && !isSilent(err):
+	case errors.Is(err, syscall.ECONNREFUSED), errors.As(err, new(*ssh.OpenChannelError)) && classify(err) != host.NoAnswer:
 		h.o.refused.Store(h.name, refusals{series.first, time.Now(), err})
 	}
 	return conn, err

@@ -51,11 +51,15 @@ type Options struct {
 	LinkTimeout    time.Duration // a link silent for so long is dead; default 15 s
 	MaxSessions    int           // sessions open at the same moment, the rest queue; default 8
 
+	// Brief allows a quarter of ConnectTimeout for hosts without a proxy command. It is for a diagnosis, which waits for no boot.
+	Brief bool
+
 	// Dial makes the network connection. nil: net.Dialer. Not used behind a bastion.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	drops   *drops
 	refused *sync.Map // host name to refusals
+	noticed *sync.Map // the causes of failed attempts that were shown
 	silent  *sync.Map // hosts that did not answer: all that these options make know of them
 }
 
@@ -82,7 +86,7 @@ func (o Options) withDefaults() Options {
 	o.KeepAlive = cmp.Or(o.KeepAlive, 5*time.Second)
 	o.MaxSessions = cmp.Or(o.MaxSessions, 8)
 	if o.silent == nil {
-		o.silent, o.refused, o.drops = new(sync.Map), new(sync.Map), new(drops)
+		o.silent, o.noticed, o.refused, o.drops = new(sync.Map), new(sync.Map), new(sync.Map), new(drops)
 	}
 	if o.Notice == nil {
 		o.Notice = func(string, string) {}

@@ -1,0 +1,74 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"clusterctl/phases/advice"
+	"clusterctl/provision/remedy"
+)
+
+// screenLines is the length that a report with errors aims for.
+const screenLines = 30
+
+// causesText returns a report with one entry for each cause, followed by the next steps. If it is too long, it leaves out
+// what the steps repeat, and then the warnings and the further causes of the same check.
+func (o Output) causesText(c Checkup) string {
+	if text := o.listCauses(c, false); strings.Count(text, "\n") <= screenLines {
+		return text
+	}
+	return o.listCauses(c, true)
+}
+
+func (o Output) listCauses(c Checkup, short bool) string {
+	text, steps := palette(o.Color).bold("Cluster "+oneLine(c.Cluster))+"\n", o.nextSteps(c.NextSteps)
+	const footerLines = 2
+	hidden, listed := 0, map[string]bool{}
+	for _, cause := range c.Causes {
+		f, entry := c.Findings[cause.Findings[0]], o.causeText(c.Findings, cause, short && cause.HasStep)
+		fits := strings.Count(text+entry+steps, "\n")+footerLines <= screenLines
+		if short && !fits && (f.Severity != "error" && len(listed) > 0 || listed[f.Check+f.Severity]) {
+			hidden += len(cause.Findings) + len(cause.Effects)
+			continue
+		}
+		text, listed[f.Check+f.Severity] = text+entry, true
+	}
+	if hidden > 0 {
+		text += fmt.Sprintf("%s did not fit.\n", plural(hidden, "more finding"))
+	}
+	if short || slices.ContainsFunc(c.Causes, func(c advice.Cause) bool { return len(c.Effects) > 0 || len(c.Findings) > 1 }) {
+		text += palette(o.Color).faint(remedy.FillSpec(string(remedy.Text("To list every finding: clusterctl doctor SPEC --all")), o.Spec)) + "\n"
+	}
+	return text + steps
+}
+
+// causeText shows the first of a cause's findings, and counts its effects.
+func (o Output) causeText(all []Finding, cause advice.Cause, withoutRemedy bool) string {
+	f := all[cause.Findings[0]]
+	if withoutRemedy {
+		f.Remedy = ""
+	}
+	var hosts []string
+	for _, i := range cause.Findings {
+		hosts = append(hosts, all[i].Host)
+	}
+	if slices.ContainsFunc(cause.Findings, func(i int) bool { return all[i].Message != f.Message }) {
+		f.Message = "for example on " + f.Host + ": " + f.Message
+	}
+	text := o.findingText(f, slices.Compact(hosts), f.Remedy)
+	if len(cause.Effects) > 0 {
+		text += o.paragraph("  ", palette(o.Color).faint(fmt.Sprintf("explains %s, such as: %s", plural(len(cause.Effects), "other finding"), clip(headline(all[cause.Effects[0]].Message)))))
+	}
+	return text
+}
+
+// mostSummaryRunes limits a text that only summarizes something else.
+const mostSummaryRunes = 160
+
+func clip(text string) string {
+	if runes := []rune(oneLine(text)); len(runes) > mostSummaryRunes {
+		return string(runes[:mostSummaryRunes]) + "..."
+	}
+	return oneLine(text)
+}

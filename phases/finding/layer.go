@@ -1,0 +1,59 @@
+package finding
+
+import (
+	"errors"
+	"strings"
+
+	"clusterctl/provision/remedy"
+)
+
+// Layer is the part of a cluster that a finding is about. Package advice has the dependencies between the layers.
+type Layer int
+
+// Values of Layer, from the bottom up. A finding without a layer is neither a cause nor an effect of another.
+const (
+	NoLayer Layer = iota
+	Access
+	Host
+	Disk
+	Network
+	Etcd
+	API
+	Node
+	Config // the differences from the spec
+	Addons
+	Workloads
+)
+
+// Scope says what a finding can explain, and what can explain it.
+type Scope struct {
+	Layer Layer
+	// Symptom is set if the finding says that something does not work, but not why.
+	Symptom bool
+	// Peer is another host whose failure would cause the finding, or AnyControlPlane.
+	Peer string
+	// Namespace has pods whose failure would cause the finding.
+	Namespace string
+	// Class is the same for findings that have one cause, although their messages differ. It may be empty.
+	Class string
+}
+
+// AnyControlPlane stands for every control-plane and etcd host.
+const AnyControlPlane = "*"
+
+// SymptomOf returns the scope of a symptom.
+func SymptomOf(layer Layer) Scope { return Scope{Layer: layer, Symptom: true} }
+
+// With returns the finding with a repair, which may be nil. Further advice follows it in the remedy.
+func (f Finding) With(r *remedy.Repair, more ...remedy.Text) Finding {
+	f.Repair, f.Remedy = r, remedy.Join(append([]remedy.Text{r.Text()}, more...)...)
+	return f
+}
+
+// WithRemedyOf moves the remedy of an error that the message quotes to the finding.
+func (f Finding) WithRemedyOf(err error) Finding {
+	if advice, ok := errors.AsType[*remedy.Error](err); ok {
+		f.Message, f.Remedy, f.Repair = strings.TrimSuffix(f.Message, "; "+string(advice.Remedy)), advice.Remedy, advice.Repair
+	}
+	return f
+}
