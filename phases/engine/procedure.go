@@ -83,7 +83,7 @@ func (r Rollout) Disrupt(ctx context.Context, d Disruption) error {
 	for _, stage := range []struct {
 		name string
 		do   func(context.Context) error
-	}{{"waiting for its turn", p.admit}, {"draining", p.drain}, {"testing before the change", p.baseline}, {"changing", p.change}, {"waiting for workloads", p.uncordon}} {
+	}{{"waiting until the cluster can spare it", p.admit}, {"draining", p.drain}, {"testing before the change", p.baseline}, {"changing", p.change}, {"waiting for workloads", p.uncordon}} {
 		if err == nil {
 			err = r.Lock.Await(ctx)
 		}

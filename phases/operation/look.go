@@ -149,10 +149,14 @@ func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
 		return err
 	}
 	o.looked, o.lookEnv = &openHosts{v.Prepared.Cluster.Known(), pool}, e
+	stage, stop := o.heartbeat()
+	defer stop()
+	stage("inspecting the hosts, etcd and the API")
 	seen, err := o.observe(ctx, e, v.absent)
 	if err != nil {
 		return err
 	}
+	stage("running the checks")
 	if err := o.evaluate(ctx, v, e, seen, with); err != nil {
 		return err
 	}

@@ -88,6 +88,9 @@ func (v *View) noteLeavers(seen cluster.Snapshot) {
 					remedy.Text("if the removed machine is still running, shut it down"))
 			}
 		}
+		if names := takers(v.Prepared.Cluster, l); len(names) > 0 && !l.Away && l.Host.Address.IsValid() && !v.Prepared.Cluster.Spec.Spec.Provider.MakesHosts() {
+			v.Notes = append(v.Notes, fmt.Sprintf("%s is renamed to %s: the machine leaves the cluster, and joins again under its new name", l.Host.Name, names[0]))
+		}
 		if c := v.Prepared.Cluster; c.Spec.Spec.Provider.MakesHosts() && l.Host.SSH.Address != "" {
 			continue // The plan deletes its machine.
 		} else if c.OnStandby(l.Host.Name) {

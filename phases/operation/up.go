@@ -65,7 +65,8 @@ func (o *Operation) carryOut(ctx context.Context, v View, do func(*lockedRun, co
 	if err := o.busy(ctx, v); err != nil {
 		return nil, err
 	}
-	if v.HasPlan() && (v.Verdict() == nil || v.Unsure() == nil) { // A blocked plan of hosts that were not inspected only hides the cause.
+	impossible := slices.ContainsFunc(v.Refusals, func(f finding.Finding) bool { return f.Code == "topology" })
+	if v.HasPlan() && !impossible && (v.Verdict() == nil || v.Unsure() == nil) { // Otherwise, the plan only hides the cause.
 		if err := o.Person.ShowPlan(v.Plan()); err != nil {
 			return nil, err
 		}

@@ -70,7 +70,8 @@ func (r Records) rollout() []Operation {
 		return []Operation{{Kind: PausedUpgrade, Since: run.Started, Hosts: run.Restarted, Message: "an upgrade is paused after " + run.Rollout.PauseAfter, Resume: resume}}
 	}
 	run := r.last(Up)
-	if run.ID == "" || run.Result == state.Done {
+	replaced := r.last(Replace) // It applies the spec to all hosts.
+	if run.ID == "" || run.Result == state.Done || replaced.Result == state.Done && replaced.Steps > 0 && replaced.Started.After(run.Started) {
 		if r.UnrecordedUpgrade {
 			return []Operation{{Kind: PausedUpgrade, Message: "an upgrade is not finished, and this copy of the state has no record of it", Resume: r.command(Up)}}
 		}

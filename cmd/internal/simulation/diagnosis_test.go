@@ -74,12 +74,15 @@ func TestDiagnosisOfTwoFaults(t *testing.T) {
 }
 
 func TestDiagnosisOfARoleChange(t *testing.T) {
-	scenario(t, func(_ *testing.T, s *site) {
+	scenario(t, func(t *testing.T, s *site) {
 		s.reach(three + " w-1")
 		s.edit("{name: cp-3, ", "{name: cp-4, address: "+s.Add("cp-4").String()+"}]}, workers: [{name: old, hosts: [{name: cp-3, ")
 		s.edit("]}, workers: [{name: default", "]}, {name: default")
 		s.exits(1, "doctor -o json", `"action": "remove cp-3 from the spec for now, and add it as a worker after the next run", "hosts": [ "cp-3" ], "editsSpec": true`,
 			"then remove it from the cluster: clusterctl up cluster.yaml --allow-remove cp-3")
+		if r := s.exits(3, "up --yes", "cannot be converted"); strings.Contains(r.Stderr, "Impact") {
+			t.Errorf("a plan precedes the refusal:\n%s", r.Stderr)
+		}
 	})
 }
 
@@ -94,5 +97,27 @@ func TestDiagnosisWithAHundredWorkers(t *testing.T) {
 		s.diagnose(history.Partition, names[3:4], history.Diagnosis{Names: names[3:4]})
 		s.Inflict(history.Reconnect, names[3])
 		s.diagnose(history.PowerOff, names[3:], history.Diagnosis{Names: []string{"[reachable] on w-000"}})
+	})
+}
+
+func TestReplacementEndsTheRolloutThatItFinishes(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach(three + " w-1")
+		s.version = versions[1]
+		s.layOut(three + " w-1")
+		s.run("up --yes", &history.Interruption{After: 30})
+		s.exits(0, "plan", "has not finished")
+		s.exits(0, "replace SPEC w-1 --force --yes")
+		if r := s.exits(0, "plan --detailed-exitcode"); strings.Contains(r.Stdout+s.exits(0, "doctor").Stdout, "has not finished") {
+			t.Error(r.Stdout)
+		}
+	})
+}
+
+func TestPlanNamesARenamedHost(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		s.edit("{name: w-1,", "{name: w-9,")
+		s.exits(0, "plan", "w-1 is renamed to w-9")
 	})
 }
