@@ -54,7 +54,7 @@ func (o *bundleOptions) buildCommand() *cobra.Command {
 		Use:   "build",
 		Short: "Build a bundle from source",
 		Long: "Builds each component, checks the version that it reports, and stores the bundle in the local cache.\n" +
-			"Unchanged components are not rebuilt. The first build takes several minutes.\n\n" +
+			"Unchanged components are not rebuilt. The first build takes about ten minutes on two cores.\n\n" +
 			"--component selects another patch of a component, and --library raises a Go module wherever it is\n" +
 			"older. Later builds keep both choices. The version \"pinned\" removes a choice.",
 		Example: "  clusterctl bundle build\n" +

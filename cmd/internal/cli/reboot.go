@@ -20,7 +20,7 @@ func newRebootCommand(o *clusterOptions) *cobra.Command {
 		Short: "Drain and reboot hosts in turn",
 		Long: "Drains each host, runs an optional command, reboots the host, waits until it is healthy and uncordons it.\n" +
 			"Control-plane hosts go one at a time, the etcd leader last. Workers follow upgradePolicy.maxUnavailable.\n" +
-			"The run stops at the first failure. The same command resumes it and reboots no host twice.",
+			"The run stops at the first failure. Within 20 hours, the same command resumes it and reboots no host twice.",
 		Example: "  clusterctl reboot cluster.yaml worker-1\n  clusterctl reboot cluster.yaml --if-needed --run unattended-upgrade",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -6,12 +6,32 @@ import (
 	"clusterctl/phases/pending"
 )
 
-func unfinishedReference(_ *testing.T, p *referencePage) {
+var unfinishedMeanings = map[pending.Kind]string{
+	pending.InterruptedRestore: "An `etcd restore` that was interrupted",
+	pending.PartialAdoption:    "An `adopt` or its rollback that has not reached all hosts",
+	pending.OpenAdoption:       "An adoption that can still be rolled back",
+	pending.FinalizingAdoption: "An `adopt --finalize` that was interrupted",
+	pending.Revocation:         "A `certs revoke` after which the leaked credential still works",
+	pending.Rotation:           "A rotation of a CA or key that has not dropped the previous one",
+	pending.PausedUpgrade:      "An upgrade that left hosts at the previous version on request",
+	pending.StoppedRollout:     "An `up` or `upgrade` that failed or was interrupted",
+	pending.RollingReboot:      "A rolling reboot that has not reached all hosts",
+	pending.Replacement:        "A `replace` that failed or was interrupted",
+}
+
+func unfinishedReference(t *testing.T, p *referencePage) {
 	p.paragraphs("# Unfinished operations",
 		"`status`, `doctor` and `plan` show each operation that has begun and not ended. Their JSON has the list `unfinished`. Each entry has\n"+
 			"`kind`, `message` and the command `resume`, and if they apply, `since`, `hosts` and the command `abandon`.\n"+
-			"`certs check -o prometheus` counts them in `clusterctl_unfinished_operations`.",
-		"## Commands during an unfinished operation",
+			"`certs check -o prometheus` counts them in `clusterctl_unfinished_operations`.")
+	p.table("Kind", "Meaning")
+	for _, kind := range pending.Kinds() {
+		if unfinishedMeanings[kind] == "" {
+			t.Errorf("the kind %s has no description", kind)
+		}
+		p.row(inlineCode(string(kind)), unfinishedMeanings[kind])
+	}
+	p.paragraphs("## Commands during an unfinished operation",
 		"With *allow* and *warn*, the command runs and the operation stays unfinished. With *continue*, the command continues or ends it.\n"+
 			"With *refuse*, the command exits with 3 before its first change. The row of `up` also applies to `upgrade`, and that of `--ca` to the other keys.")
 	columns, codes := []string{"Command"}, []string{"Code of the finding"}
