@@ -83,7 +83,7 @@ func TestExternalEtcd(t *testing.T) {
 	c.CLI(t, "etcd", "restore", c.Spec, "--from", "latest", "--yes").Exits(t, 3).Says(t, "external")
 	c.Edit(t, "      caFile", "      prefix: /elsewhere\n      caFile")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 3).Says(t, "has no data under /elsewhere")
-	c.CLI(t, "down", c.Spec, "--yes").Exits(t, 0).Says(t, "the cluster's data remains in the external etcd")
+	c.CLI(t, "down", c.Spec, "--yes").Exits(t, 0).Says(t, "the cluster's data remains in the external etcd", "to delete it: etcdctl del --prefix /")
 	if got := etcdctl("get", "/registry/of-others", "--print-value-only"); got != "theirs" {
 		t.Errorf("what others keep there is %q", got)
 	}

@@ -25,7 +25,7 @@ func TestRemediesAreQuotedInTests(t *testing.T) {
 	said := adviceOf(texts)
 	by := map[string][]string{}
 	for words, tests := range expected(t) {
-		for _, text := range meant(said, words, having(texts, words)) {
+		for _, text := range append(meant(said, words, having(texts, words)), quotedWhole(texts, words)...) {
 			by[text] = append(by[text], tests...)
 		}
 	}
@@ -98,6 +98,25 @@ func meant(said []advice, words string, also int) (out []string) {
 		}
 	}
 	return out
+}
+
+// quotedWhole returns the texts that the words contain in full. A repair's line consists of several texts.
+func quotedWhole(texts []string, words string) (out []string) {
+	for _, text := range texts {
+		if len(text) >= enough && len(words) >= enough && !slices.ContainsFunc(literalParts(text), func(part string) bool { return !strings.Contains(words, part) }) {
+			out = append(out, text)
+		}
+	}
+	return out
+}
+
+var partsByText = map[string][]string{}
+
+func literalParts(text string) []string {
+	if partsByText[text] == nil {
+		partsByText[text] = values.Split(text, -1)
+	}
+	return partsByText[text]
 }
 
 // shared returns the length of the longest part that the words have, or of the words where they are in a part and in

@@ -106,10 +106,10 @@ func TestAccess(t *testing.T) {
 		{"control plane away that we made", func(in *Input) { ofThree(in); made(in); lost("cp1", down)(in) },
 			[]found{{"cp1", "reachable", SeverityError, []string{"if the machine is permanently lost: clusterctl replace clusters/dev.yaml cp1"}}}},
 		{"two of three control planes away", func(in *Input) { ofThree(in); lost("cp1", down)(in); lost("cp3", down)(in); in.Restore = "RESTORE" },
-			[]found{{"cp1", "reachable", SeverityError, []string{"remove or replace it in the spec, and restore the newest data: ", "RESTORE"}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"if the machine is permanently lost, remove or replace it in the spec, and restore the newest data: ", "RESTORE"}},
 				{"cp3", "reachable", SeverityError, []string{"RESTORE"}}}},
 		{"the only control plane away that we made", func(in *Input) { made(in); lost("cp1", down)(in); in.Restore = "RESTORE" },
-			[]found{{"cp1", "reachable", SeverityError, []string{"delete it at the provider and restore the newest data (the restore recreates the machine): ", "RESTORE"}}}},
+			[]found{{"cp1", "reachable", SeverityError, []string{"if the machine is permanently lost, delete it at the provider and restore the newest data (the restore recreates the machine): ", "RESTORE"}}}},
 		{"no host answers: our own link is cut, and none is to be replaced", func(in *Input) {
 			for _, name := range []string{"cp1", "w1", "w2"} {
 				lost(name, down)(in)
@@ -178,7 +178,7 @@ func TestIdentity(t *testing.T) {
 			onW1(func(r *observe.Report) { r.EtcdClusterID = "def" })(in)
 		}, w1Error("identity", "etcd cluster def", "abc", "restore the state directory that matches the etcd data on the host; if there is none, update this one from the hosts: clusterctl state recover ")},
 		{"an etcd cluster that never started", with(func(id *linux.IdentityFile) { id.EtcdClusterID = "def" }), nil},
-		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if you are sure that w1 belongs to this cluster", "uid-1")},
+		{"broken file alone", onW1(func(r *observe.Report) { r.IdentityText = "{" }), w1Error("identity", "/var/lib/clusterctl/identity.json", "if you are sure that w1 belongs to this cluster, run the following on the host as root, then retry: mkdir -p ", "uid-1")},
 		{"programs alone", onW1(func(r *observe.Report) { r.Traces = []string{"unit kubelet.service"} }), w1Error("identity", "unit kubelet.service", "if you are sure that w1 belongs")},
 		{"programs alone, no state", func(in *Input) {
 			in.ClusterUID = ""

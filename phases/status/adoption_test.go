@@ -6,6 +6,8 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
+	"clusterctl/phases/cluster"
+	"clusterctl/provision/spec"
 )
 
 func TestUnfinishedAdoptionReplacesRemedies(t *testing.T) {
@@ -27,5 +29,14 @@ func TestUnfinishedAdoptionHidesOnlyUnconvertedServices(t *testing.T) {
 		if got := withoutUnconverted(&state.Adoption{Stage: stage}, unconverted+problems); got != want {
 			t.Errorf("%s: the answer is %q, want %q", stage, got, want)
 		}
+	}
+}
+
+func TestUnfinishedAdoptionIsTheRepair(t *testing.T) {
+	c := &cluster.Model{Adoption: &state.Adoption{Stage: state.Converting}}
+	c.Spec = &spec.Cluster{Path: "dev.yaml"}
+	step := adoptionOf(c).advise(finding.Finding{Remedy: "run up"}).Repair.Text()
+	if step != "finish the adoption or its rollback: clusterctl adopt dev.yaml" {
+		t.Errorf("step %q", step)
 	}
 }

@@ -132,7 +132,11 @@ func TestAHostKnowsBestHowLongItsCertificatesLast(t *testing.T) {
 	}
 	want := []string{"cp-1: clusterctl-renewal.service has failed; read the unit's log: clusterctl ssh dev.yaml cp-1 --root -- journalctl --unit clusterctl-renewal.service" +
 		"; then run the unit again: clusterctl ssh dev.yaml cp-1 --root -- systemctl start clusterctl-renewal.service"}
-	if got := lines(failed("dev.yaml", "cp-1", string(out))); !slices.Equal(got, want) {
-		t.Errorf("%q, want %q", got, want)
+	found := failed("dev.yaml", "cp-1", string(out))
+	if got := lines(found); !slices.Equal(got, want) {
+		t.Fatalf("%q, want %q", got, want)
+	}
+	if step := found[0].Repair.Text(); step != "run the failed unit again: clusterctl ssh dev.yaml cp-1 --root -- systemctl start clusterctl-renewal.service" {
+		t.Errorf("step %q", step)
 	}
 }

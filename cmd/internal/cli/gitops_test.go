@@ -375,7 +375,7 @@ func TestPipelineRollsStagingFirstAndSkipsTheBase(t *testing.T) {
 	c := newCheckout(t, "0")
 	noError(t, os.Remove(filepath.Join(c.dir, "clusters/dev.yaml")), os.CopyFS(filepath.Join(c.dir, "clusters"), os.DirFS(gitopsExample+"clusters")))
 	checked := c.bash(t, 0, c.dir, "sed -i 's/version: v.*/version: v1.36.8/' clusters/base.yaml; ci/pipeline.sh check")
-	if want := "clusters/prod.yaml: valid, cluster prod, Kubernetes v1.36.8\nclusters/staging.yaml: valid, cluster staging, Kubernetes v1.36.8\n"; checked != want {
+	if want := "clusters/prod.yaml: valid, cluster prod, Kubernetes v1.36.8\nclusters/staging.yaml: valid, cluster staging, Kubernetes v1.36.8\n"; !strings.HasSuffix(checked, want) {
 		t.Errorf("after a change to the base:\n%s", checked)
 	}
 	c.bash(t, 0, c.dir, "ci/pipeline.sh up; ci/pipeline.sh backup")

@@ -103,7 +103,7 @@ git checkout --quiet -b change; sed -i s/reviewed/changed/ clusters/dev.yaml; ec
 git commit --quiet --all --message change; git push --quiet origin HEAD:refs/merge-requests/7/head; COMMIT=$(git rev-parse HEAD)
 git checkout --quiet main; trap 'cat plan.md' EXIT
 `+job)
-		if !strings.Contains(out, "proxyCommand is new or differs") {
+		if !strings.Contains(out, "proxyCommand runs a program, and is new or differs") {
 			t.Errorf("%s: %s", name, out)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"clusterctl/e2e/history"
+	"clusterctl/provision/remedy"
 )
 
 // diagnose inflicts a fault on some hosts, and judges doctor's report.
@@ -58,7 +59,7 @@ func TestDiagnosisOfADeadHostInAnUpgrade(t *testing.T) {
 		s.layOut(three + " w-1 w-2")
 		s.run("up --yes", &history.Interruption{After: 30})
 		s.diagnose(history.PowerOff, []string{"cp-3"}, history.Diagnosis{Names: []string{"[reachable] on cp-3"}, Destroy: true})
-		s.exits(1, "doctor", "To list every finding: clusterctl doctor cluster.yaml --all")
+		s.exits(1, "doctor", remedy.FillSpec("To list every finding: clusterctl doctor SPEC --all", "cluster.yaml"))
 		s.exits(1, "doctor --all", "but the spec requires "+versions[1], "same fix as above")
 	})
 }

@@ -38,7 +38,8 @@ func (o Output) listCauses(c Checkup, short bool) string {
 		text += fmt.Sprintf("%s did not fit.\n", plural(hidden, "more finding"))
 	}
 	if short || slices.ContainsFunc(c.Causes, func(c advice.Cause) bool { return len(c.Effects) > 0 || len(c.Findings) > 1 }) {
-		text += palette(o.Color).faint(remedy.FillSpec(string(remedy.Text("To list every finding: clusterctl doctor SPEC --all")), o.Spec)) + "\n"
+		const hint remedy.Text = "To list every finding: clusterctl doctor SPEC --all"
+		text += palette(o.Color).faint(remedy.FillSpec(string(hint), o.Spec)) + "\n"
 	}
 	return text + steps
 }

@@ -149,11 +149,11 @@ func formatOf(info *types.Info, e ast.Expr) string {
 		return ""
 	}
 	f, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok || f.Sel.Name == "Refuse" || info.Uses[f.Sel] == nil || info.Uses[f.Sel].Pkg() == nil || info.Uses[f.Sel].Pkg().Path() != remedyPath {
+	if !ok || f.Sel.Name != "Textf" && f.Sel.Name != "With" || info.Uses[f.Sel] == nil || info.Uses[f.Sel].Pkg() == nil || info.Uses[f.Sel].Pkg().Path() != remedyPath {
 		return ""
 	}
 	for _, arg := range call.Args[:min(2, len(call.Args))] {
-		if v := info.Types[arg].Value; v != nil {
+		if v := info.Types[arg].Value; v != nil && v.Kind() == constant.String {
 			return strings.ReplaceAll(constant.StringVal(v), "\n", `\n`)
 		}
 	}
