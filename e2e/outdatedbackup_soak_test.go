@@ -27,6 +27,7 @@ metadata: {name: outdated}
 spec:
   kubernetes: {version: `+harness.KubernetesVersion+`}
   provider: {local: {subnet: 10.89.171.0/24}}
+  controlPlane: {replicas: 1}
   state: {ageRecipients: [`+key.Recipient().String()+`]}
   etcd:
     backupBucket: {bucket: backups, region: us-east-1, endpoint: "http://`+endpoint+`"}
