@@ -76,9 +76,12 @@ func (o *Operation) saveRecovered(ctx context.Context, run Run, inv inventory.In
 	if err != nil {
 		return err
 	}
-	found, err := check.State(ctx, check.Input{Env: &engine.Env{Clients: &access.Clients{Cluster: p.Cluster}}, State: o.State, Fresh: p.Fresh})
-	if err := cmp.Or(err, finding.Verdict(found)); err != nil {
+	found, err := check.State(ctx, check.Input{Env: &engine.Env{Clients: &access.Clients{Cluster: p.Cluster}}, State: o.State, Fresh: p.Fresh, Unattended: o.Unattended})
+	if err := cmp.Or(err, o.Person.ShowFindings(slices.DeleteFunc(slices.Clone(found), finding.Finding.IsRefusal)), finding.Verdict(found)); err != nil {
 		return err
+	}
+	if recipients, err := o.State.Recipients(); err == nil && recipients.Changes() { // The check has reported an error.
+		run.Notes = append(run.Notes, "saving the state will also "+describeRecipients(recipients))
 	}
 	if err := o.Person.ShowPlan(Plan{Cluster: o.Spec.Metadata.Name, Notes: run.Notes}); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"clusterctl/e2e/history"
 	"clusterctl/phases/state"
+	"clusterctl/provision/spec"
 )
 
 func TestStateRecoveryAfterAMissedRestoreNeedsConfirmation(t *testing.T) {
@@ -49,6 +50,19 @@ func TestStateRecoverySavesTheStateWhateverTheSpecSays(t *testing.T) {
 		s.exits(0, "plan --detailed-exitcode")
 		if lost := s.keys(state.Sealed{}).LostAuthorities(); len(lost) > 0 {
 			t.Errorf("the lost CAs are still trusted: %v", lost)
+		}
+	})
+}
+
+func TestStateRecoveryRefusesThePublishedRecipient(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1")
+		must(t, os.RemoveAll(s.stateDir()))
+		s.more = "state: {ageRecipients: [" + spec.PublishedRecipient + "]},"
+		s.layOut("cp-1")
+		s.exits(3, "state recover --yes", "private key is published")
+		if _, err := os.Stat(s.stateDir()); err == nil {
+			t.Error("the keys were saved")
 		}
 	})
 }
