@@ -140,7 +140,7 @@ func TestARestoreThatTouchedNothingIsForgotten(t *testing.T) {
 		prepare(nil)
 		seen := cluster.Snapshot{Facts: resource.Facts{}, Reports: map[string]observe.Report{}}
 		for i, h := range inv.Hosts {
-			seen.Members = append(seen.Members, etcdapi.Entry{ID: uint64(i + 1), Name: h.Name, PeerURL: cluster.PeerURL(h), Voter: true, Started: true, Alive: true})
+			seen.Members = append(seen.Members, etcdapi.Entry{ID: uint64(i + 1), Name: h.Name, Endpoint: h.Name, PeerURL: cluster.PeerURL(h), Voter: true, Started: true, Alive: true})
 			seen.Reports[h.Name] = observe.Report{Evidence: observe.Evidence{EtcdClusterID: ids[0].EtcdClusterID}}
 		}
 		if other != nil {

@@ -35,7 +35,7 @@ func (o *Operation) authenticateState(v *View) error {
 			return remedy.Refuse("%s; the backup may be forged, or from before a CA rotation; %s", problem,
 				remedy.Textf("if these hosts missed a CA rotation, remove them from the spec; otherwise choose another backup: clusterctl etcd backups %s", o.Spec.Path))
 		}
-		v.Findings = append(v.Findings, finding.Finding{Check: "keys", Code: "backup-ca", Severity: finding.SeverityWarning, Message: problem})
+		v.Findings = append(v.Findings, finding.Finding{Check: "certificates", Code: "backup-ca", Severity: finding.SeverityWarning, Message: problem})
 	}
 	evidence := "no surviving host confirms it; " + string(remedy.Text("compare it with the CA certificate in one of your kubeconfigs"))
 	if len(agree) > 0 {

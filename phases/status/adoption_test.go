@@ -33,8 +33,8 @@ func TestUnfinishedAdoptionHidesOnlyUnconvertedServices(t *testing.T) {
 }
 
 func TestUnfinishedAdoptionIsTheRepair(t *testing.T) {
-	c := &cluster.Model{Adoption: &state.Adoption{Stage: state.Converting}}
-	c.Spec = &spec.Cluster{Path: "dev.yaml"}
+	c := &cluster.Model{}
+	c.Spec, c.Adoption = &spec.Cluster{Path: "dev.yaml"}, &state.Adoption{Stage: state.Converting}
 	step := adoptionOf(c).advise(finding.Finding{Remedy: "run up"}).Repair.Text()
 	if step != "finish the adoption or its rollback: clusterctl adopt dev.yaml" {
 		t.Errorf("step %q", step)
