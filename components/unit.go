@@ -43,6 +43,8 @@ type Service struct {
 
 	mode fs.FileMode   // of the unit file; set by On
 	wait time.Duration // see resource.Unit; set by On
+
+	settings []string // further lines of the section Service; set by Isolated
 }
 
 // Resources gives the unit's file and the running unit. The unit's inputs are its own file and
@@ -82,7 +84,7 @@ func (s Service) Text() ([]byte, error) {
 	data := struct {
 		Description, Type, ExecStart, KillMode, StartTimeout, StopTimeout, RestartSec string
 		EnvironmentFile, Requires, PartOf                                             string
-		After, Wants, Environment, ExecStartPre, Hidden                               []string
+		After, Wants, Environment, ExecStartPre, Hidden, Settings                     []string
 		Delegate, Limits, Web, Confined, Networks, Dumps                              bool
 		OOMScoreAdjust                                                                int
 		User                                                                          string
@@ -90,7 +92,7 @@ func (s Service) Text() ([]byte, error) {
 	}{
 		Description: EscapeUnit(s.Description), Type: s.Type, ExecStart: CommandLine(s.Args), After: s.After, Wants: s.Wants, Requires: s.Requires, PartOf: s.PartOf,
 		KillMode: "control-group", StartTimeout: seconds(s.StartTimeout, defaultStartTimeout), StopTimeout: seconds(s.StopTimeout, defaultStopTimeout),
-		EnvironmentFile: s.EnvironmentFile, RestartSec: "1s", Delegate: s.Delegate, Limits: s.Limits, Web: s.Web, Confined: s.Confined, Networks: s.Networks, Dumps: s.Dumps, OOMScoreAdjust: s.OOMScore, User: s.User, Reads: s.Reads, Hidden: s.Hidden,
+		EnvironmentFile: s.EnvironmentFile, RestartSec: "1s", Delegate: s.Delegate, Limits: s.Limits, Web: s.Web, Confined: s.Confined, Networks: s.Networks, Dumps: s.Dumps, OOMScoreAdjust: s.OOMScore, User: s.User, Reads: s.Reads, Hidden: s.Hidden, Settings: s.settings,
 	}
 	if s.KillMode != "" {
 		data.KillMode = s.KillMode

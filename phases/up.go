@@ -136,6 +136,10 @@ func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 	if err != nil {
 		return nil, err
 	}
+	identity, err := c.NodeIdentity()
+	if err != nil {
+		return nil, err
+	}
 	for _, p := range c.Network().Programs {
 		access, err := p.Objects()
 		if err != nil {
@@ -155,7 +159,7 @@ func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 		rs = append(rs, policy...)
 	}
 	metrics, _, err := c.MetricsObjects()
-	return []engine.Wave{{Resources: slices.Concat(rs, cloud, metrics, c.AddonRepairs())}}, err
+	return []engine.Wave{{Resources: slices.Concat(rs, identity, cloud, metrics, c.AddonRepairs())}}, err
 }
 
 // nodeWaves: the pod network's program begins and waits for its node, a kubelet registers it, then labels follow, and
@@ -164,7 +168,10 @@ func bootstrapObjects(c *cluster.Model) ([]engine.Wave, error) {
 // already is restarted in one pass: its pods leave once, where they must, everything on it changes, and they may come
 // again.
 func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
-	var before []resource.Resource
+	before, err := c.NodeIdentity() // A new machine cannot register until the policy has its provider ID.
+	if err != nil {
+		return nil, err
+	}
 	for _, h := range c.Where(c.Inventory.Hosts, func(s cluster.HostStatus) bool { return s.StaleNode }) {
 		before = append(before, resource.NoNode{Name: h.Name}) // before the new machine's kubelet takes it for its own
 	}

@@ -2,6 +2,9 @@
 package autoscaler
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"net/netip"
 	"slices"
 	"strings"
@@ -42,18 +45,24 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, err := components.JSON(host, scaling.ConfigPath, Config(n.Spec, n.Inventory))
+	settings := Config(n.Spec, n.Inventory)
+	if settings.Local != nil {
+		settings.Local.Endpoint = strings.Replace(settings.Local.Endpoint, "//", "//autoscaler:"+powerToken(n.Secrets)+"@", 1)
+	}
+	config, err := components.JSON(host, scaling.ConfigPath, settings)
 	if err != nil {
 		return nil, err
 	}
 	cas, env := environment(n)
 	reads := slices.Concat([]resource.Resource{binary, components.Secret(host, config.Path, config.Content)}, login, cas)
-	unit, err := components.Service{
+	service, view := components.Service{
 		Name: scaling.Name, Description: "Autoscaler for standby hosts", Type: "notify",
 		After: []string{"network-online.target", "kube-apiserver.service", "clusterctl-balancer.service"}, Wants: []string{"network-online.target"},
 		Args: []string{binary.Path, "--kubeconfig=" + kubeconfigPath}, Web: n.Spec.Spec.Provider.Cloud() != nil, Environment: env,
 		Confined: true, Hidden: []string{components.ClusterCAKeyPath, components.ServiceKeyPath, components.EtcdClientPath, components.PKIDir + "/etcd", components.EtcdDataDir},
-	}.On(n).Resources(host, reads...)
+	}.On(n).Isolated(n, isolation(n, binary.Version, reads))
+	reads = append(reads, view...)
+	unit, err := service.Resources(host, reads...)
 	others := []resource.Resource{resource.Link{Host: host, Path: linkPath, Target: binary.Path}}
 	if v := n.Spec.Spec.Provider.VSphere; v != nil && v.AutoscalerCredentials != nil {
 		if password, known := n.Texts[v.AutoscalerCredentials.Password()]; known { // Otherwise, the host keeps its copy.
@@ -61,6 +70,13 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		}
 	}
 	return slices.Concat(reads, others, unit), err
+}
+
+// powerToken returns the password for the power service of the local provider. It changes with the service account key.
+func powerToken(s *pki.Secrets) string {
+	mac := hmac.New(sha256.New, s.ServiceAccount().KeyPEM.Reveal())
+	mac.Write([]byte("local power service"))
+	return hex.EncodeToString(mac.Sum(nil))
 }
 
 // StartCommand returns the command that starts a host from a control-plane host. It does not need the Kubernetes API.
@@ -140,7 +156,8 @@ func startupTaints(s *spec.Cluster) []corev1.Taint {
 
 // Absent returns what must be gone from a control-plane host after autoscaling is removed from the spec.
 func Absent(host string) []resource.Resource {
-	return absent(host, scaling.Name+".service", linkPath, scaling.ConfigPath, kubeconfigPath, passwordPath, caPath, components.Certificates[pki.Autoscaler].Path)
+	return absent(host, scaling.Name+".service", append(components.ViewUnitPaths(scaling.Name),
+		linkPath, scaling.ConfigPath, kubeconfigPath, passwordPath, caPath, components.Certificates[pki.Autoscaler].Path)...)
 }
 
 func absent(host, unit string, files ...string) []resource.Resource {

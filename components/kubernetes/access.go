@@ -10,6 +10,7 @@ import (
 	apiserverv1 "k8s.io/apiserver/pkg/apis/apiserver/v1"
 
 	"clusterctl/components"
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
 )
@@ -106,6 +107,10 @@ func Authentication(n components.Node) (apiserverv1.AuthenticationConfiguration,
 			}
 		}
 		issuer.UserValidationRules = append(issuer.UserValidationRules, notTheSystem()...)
+		if n.Format.CreatedSince(release.Format8) { // A restored or imported binding would make them administrators.
+			issuer.UserValidationRules = append(issuer.UserValidationRules, apiserverv1.UserValidationRule{
+				Expression: "!user.groups.exists(group, group.startsWith('kubeadm:'))", Message: "a group of an issuer may not begin with kubeadm:"})
+		}
 		out.JWT = append(out.JWT, issuer)
 	}
 	return out, nil

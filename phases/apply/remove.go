@@ -73,7 +73,7 @@ func owned(v resource.Vacant) *bytes.Buffer {
 	for _, l := range []struct {
 		kind  string
 		names []string
-	}{{"device", left.Devices}, {"table", left.Tables}, {"chain", left.Chains}, {"tree", left.Paths}, {"mount", left.Mounts}} {
+	}{{"device", left.Devices}, {"table", left.Tables}, {"chain", left.Chains}, {"tree", append([]string{components.ViewsDir}, left.Paths...)}, {"mount", left.Mounts}} {
 		for _, name := range l.names {
 			fmt.Fprintf(&out, "%s\t%s\n", l.kind, name)
 		}

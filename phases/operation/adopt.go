@@ -169,7 +169,11 @@ func createdObjects(ctx context.Context, e *engine.Env) (out []resource.Manifest
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range slices.Concat(metrics, bindings) {
+	identity, err := e.Cluster.NodeIdentity()
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range slices.Concat(metrics, identity, bindings) {
 		m := r.(resource.Manifest)
 		if created, err := e.Kube.Created(ctx, m); err != nil {
 			return nil, fmt.Errorf("cannot inspect %s: %w", m.Title(), err)

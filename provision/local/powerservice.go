@@ -44,10 +44,19 @@ type powerSettings struct {
 	Subnets                  []netip.Prefix
 	Hosts                    inventory.Inventory
 	Autoscaled               []string
+	ChecksToken              bool // false if an earlier release has started the service
 }
 
 func (p *Provider) powerSettingsPath(l layout) string {
 	return filepath.Join(p.clusterDir(l), "power.json")
+}
+
+func readPowerSettings(path string) (s powerSettings, err error) {
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &s)
+	}
+	return s, err
 }
 
 // onStandby reports whether a host stays off until the autoscaler starts it.
@@ -62,14 +71,21 @@ func listening(address netip.AddrPort) bool {
 }
 
 // ensurePowerService starts a process that stands in for a cloud's API. It outlives this one.
-func (p *Provider) ensurePowerService(l layout, address netip.AddrPort) error {
+func (p *Provider) ensurePowerService(ctx context.Context, l layout, address netip.AddrPort) error {
 	path := p.powerSettingsPath(l)
 	if len(l.autoscaled) == 0 {
 		return os.RemoveAll(path)
 	}
-	settings, err := json.Marshal(powerSettings{p.opts.StateDir, p.opts.CacheDir, p.opts.Runc, l.cluster, l.subnets, l.hosts, l.autoscaled})
+	settings, err := json.Marshal(powerSettings{p.opts.StateDir, p.opts.CacheDir, p.opts.Runc, l.cluster, l.subnets, l.hosts, l.autoscaled, true})
 	if err != nil {
 		return err
+	}
+	if old, err := readPowerSettings(path); err == nil && !old.ChecksToken {
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		if err := cmp.Or(os.Remove(path), poll(ctx, func() (bool, error) { return !listening(address), nil })); err != nil {
+			return fmt.Errorf("cannot stop the power service of an earlier release: %w", err)
+		}
 	}
 	if err := writeFile(path, settings, 0o600); err != nil || listening(address) {
 		return err
@@ -119,21 +135,21 @@ func ServePower(ctx context.Context, socket *os.File, settingsPath string) error
 // powerHandler runs an action, if there is one, and responds with the host's state.
 func powerHandler(settingsPath string, action func(*Provider, context.Context, layout, inventory.Host) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		var s powerSettings
-		text, err := os.ReadFile(settingsPath)
-		if err := cmp.Or(err, json.Unmarshal(text, &s)); err != nil {
+		s, err := readPowerSettings(settingsPath)
+		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
+		p, l := New(Options{StateDir: s.StateDir, CacheDir: s.CacheDir, Runc: s.Runc}), layout{s.Cluster, networkName(s.Cluster), s.Subnets, s.Hosts, s.Autoscaled}
 		h, _ := s.Hosts.Get(r.PathValue("name"))
 		from, _ := netip.ParseAddrPort(r.RemoteAddr)
-		if !slices.Contains(s.Autoscaled, h.Name) || !slices.ContainsFunc(s.Hosts.ControlPlanes(), func(c inventory.Host) bool { return c.Address == from.Addr() }) {
-			http.Error(w, "only control-plane hosts may switch the autoscaled hosts", http.StatusForbidden)
+		isAutoscaler := func(c inventory.Host) bool { return c.Address == from.Addr() && p.disk(l, c.Name).hasToken(r) }
+		if !slices.Contains(s.Autoscaled, h.Name) || !slices.ContainsFunc(s.Hosts.ControlPlanes(), isAutoscaler) {
+			http.Error(w, "only the autoscaler of a control-plane host may switch the autoscaled hosts", http.StatusForbidden)
 			return
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), bootDeadline+shutdownTimeout)
 		defer cancel()
-		p, l := New(Options{StateDir: s.StateDir, CacheDir: s.CacheDir, Runc: s.Runc}), layout{s.Cluster, networkName(s.Cluster), s.Subnets, s.Hosts, s.Autoscaled}
 		if action != nil {
 			err = action(p, ctx, l, h)
 		}

@@ -117,13 +117,13 @@ func (f *fleet) unlocked() time.Duration {
 	return time.Since(*f.lastRun.Load())
 }
 
-// lockHeld reports whether a process holds the cluster lock in a file. It reads the lock as phases/lock does, without taking it.
+// lockHeld reports whether the holder of the cluster lock in a file still runs. It does not take the lock. The holder's
+// arguments name the file, and unlike its open files, they can be read without CAP_SYS_PTRACE.
 func lockHeld(path string) bool {
 	text, _ := os.ReadFile(path)
-	_, pid, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
-	file, err := os.Stat(path)
-	held, heldErr := os.Stat(fmt.Sprintf("/proc/%s/fd/9", pid))
-	return err == nil && heldErr == nil && os.SameFile(file, held)
+	_, pid, found := strings.Cut(strings.TrimSpace(string(text)), "\n")
+	args, err := os.ReadFile(fmt.Sprintf("/proc/%s/cmdline", pid))
+	return found && err == nil && strings.Contains(string(args), "\x00"+path+"\x00")
 }
 
 // observation is the state of the cluster in one round.
