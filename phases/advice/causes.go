@@ -38,7 +38,7 @@ var scopes = map[string]finding.Scope{
 type Cause struct {
 	Findings []int `json:"findings"` // indexes into Diagnosis.Findings; the first one stands for all
 	Effects  []int `json:"effects,omitempty"`
-	HasStep bool `json:"-"` // the next steps cover its remedy; set by Steps
+	HasStep  bool  `json:"-"` // the next steps cover its remedy; set by Steps
 }
 
 // Diagnosis is the findings about a cluster, with each effect under its cause.

@@ -3,10 +3,10 @@ package status
 import (
 	"testing"
 
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
-	"clusterctl/phases/cluster"
 	"clusterctl/provision/spec"
 )
 
