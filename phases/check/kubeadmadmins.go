@@ -16,6 +16,9 @@ import (
 // kubeadmAdmins is a group of administrators, and its binding, which an adoption keeps.
 const kubeadmAdmins = "kubeadm:cluster-admins"
 
+// kubeadmAdminsCheck only warns, so spec.host.ignorePreflight does not list it.
+const kubeadmAdminsCheck = "kubeadm-admins"
+
 // issuersOfKubeadmGroups returns the issuers whose tokens may name kubeadm's administrators as a group.
 func issuersOfKubeadmGroups(in Input) (urls []string) {
 	if in.Cluster.Format.CreatedSince(release.Format8) {
@@ -40,7 +43,7 @@ func claimableAdmins(ctx context.Context, in Input) []finding.Finding {
 	if _, err := in.Kube.RbacV1().ClusterRoleBindings().Get(ctx, kubeadmAdmins, metav1.GetOptions{}); err != nil {
 		return nil
 	}
-	return []finding.Finding{{Check: "kubeadm-admins", Severity: finding.SeverityWarning,
+	return []finding.Finding{{Check: kubeadmAdminsCheck, Severity: finding.SeverityWarning,
 		Message: fmt.Sprintf("a token of %s may be able to claim the group %s, which has a ClusterRoleBinding from kubeadm", strings.Join(urls, " or "), kubeadmAdmins),
 		Remedy:  "add the expression user.groups.all(g, !g.startsWith('kubeadm:')) to the issuer's userValidationRules, or delete the binding if no kubeconfig needs it"}}
 }
