@@ -47,7 +47,7 @@ func TestTrustedCheckoutMarksEveryFieldWithAnEffect(t *testing.T) {
 		exists[key] = true
 	})
 	for key, e := range effects {
-		if !exists[key] && !(e == qualifies && strings.HasSuffix(key, ".Secret")) {
+		if !exists[key] && (e != qualifies || !strings.HasSuffix(key, ".Secret")) {
 			t.Errorf("fieldEffects marks %s, which is not a text field", key)
 		}
 	}
