@@ -5,7 +5,6 @@ package e2e
 import (
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -97,7 +96,11 @@ spec:
 	bundles := []string{"--bundle-dir", t.TempDir()}
 	run := func(program, command string) harness.Result {
 		t.Helper()
-		return harness.Command{Program: program, Args: slices.Concat(strings.Fields(command), []string{c.Spec}, bundles)}.Run(t)
+		args := append(strings.Fields(command), c.Spec)
+		if command != "history" { // It reads no bundle.
+			args = append(args, bundles...)
+		}
+		return harness.Command{Program: program, Args: args}.Run(t)
 	}
 	build := append([]string{"bundle", "build", "--kubernetes", harness.KubernetesVersion, "--source", filepath.Dir(previous)}, bundles...)
 	harness.Command{Program: previous, Args: build, Timeout: time.Hour}.Run(t).Exits(t, 0)
