@@ -69,10 +69,10 @@ func TestDiagnosisOnRealHosts(t *testing.T) {
 }
 
 func fullAndBusyControlPlane(t *testing.T, c *harness.Cluster) {
-	c.Edit(t, "  addons:", "  etcd: {quota: 64Mi}\n  addons:")
+	c.Edit(t, "  addons:", "  etcd: {quota: 256Mi}\n  addons:")
 	c.Edit(t, "\n    version:", "\n    apiServerArgs: {max-requests-inflight: '30', max-mutating-requests-inflight: '10'}\n    version:")
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
-	for i := range 52 {
+	for i := range 210 {
 		leaked := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("leaked-", i)}, Data: map[string][]byte{"data": make([]byte, 1<<20)}}
 		if _, err := c.Client(t).CoreV1().Secrets("default").Create(t.Context(), leaked, metav1.CreateOptions{}); err != nil {
 			t.Fatal(err)
@@ -95,7 +95,7 @@ func fullAndBusyControlPlane(t *testing.T, c *harness.Cluster) {
 	}
 	harness.Eventually(t, 3*time.Minute, "doctor names the load", func(context.Context) error {
 		report := c.CLI(t, "doctor", c.Spec).Stdout
-		for _, want := range []string{"the largest resources are secrets (5", "the busiest clients are system:serviceaccount:default:crawler: list secrets",
+		for _, want := range []string{"the largest resources are secrets (2", "the busiest clients are system:serviceaccount:default:crawler: list secrets",
 			"delete the objects that are not needed", "if these resources are much smaller than the database, defragment etcd", "slow down or stop these clients, or give them their own FlowSchema"} {
 			if !strings.Contains(report, want) {
 				return fmt.Errorf("want %q in:\n%s", want, report)
