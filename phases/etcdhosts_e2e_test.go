@@ -4,6 +4,7 @@ package phases_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -285,13 +286,20 @@ func (x *etcdHost) operate(ctx context.Context, c host.Cmd) (host.Result, error)
 			return host.Result{}, err
 		}
 	}
-	in, err := io.ReadAll(c.Stdin)
+	in, err := io.ReadAll(cmp.Or[io.Reader](c.Stdin, strings.NewReader("")))
 	if err != nil {
 		return host.Result{}, err
 	}
 	paths := strings.NewReplacer("=/var/", "="+x.root+"/var/", "PATH=/usr/local/sbin", "PATH="+x.root+"/bin:/usr/local/sbin")
 	script := paths.Replace(c.Args[2])
-	cmd := exec.CommandContext(ctx, "sh", "-c", script, "apply")
+	args := []string{"-c", script}
+	for _, arg := range c.Args[3:] {
+		if filepath.IsAbs(arg) {
+			arg = x.root + arg
+		}
+		args = append(args, arg)
+	}
+	cmd := exec.CommandContext(ctx, "sh", args...)
 	cmd.Stdin = strings.NewReader(strings.NewReplacer("\t/", "\t"+x.root+"/", " /", " "+x.root+"/").Replace(string(in)))
 	var stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = c.Stdout, &stderr

@@ -182,6 +182,7 @@ func (m *etcdHosts) health(t *testing.T) []etcdapi.Health {
 // backUp takes a backup of what etcd holds.
 func (m *etcdHosts) backUp(t *testing.T) (*state.Dir, cluster.Backup) {
 	t.Helper()
+	m.put(t, "/registry/namespaces/default", "an object") // A snapshot without Kubernetes data is not a usable backup.
 	dir := state.Open(filepath.Join(m.dir, "spec.yaml"), "dev")
 	env, _ := m.look(len(m.founded.EtcdMembers))
 	path, err := backup.Take(t.Context(), env.Clients, dir, event.Discard)
