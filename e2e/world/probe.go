@@ -29,7 +29,7 @@ func (c *command) probe() {
 		kind, name, _ := strings.Cut(line, "\t")
 		asked[kind] = append(asked[kind], name)
 	}
-	c.printf("@\tclock\n%s\n%[1]s\n@\tpath", seconds(time.Now()))
+	c.printf("@\tclock\n%s\n%[1]s\n@\tpath", seconds(time.Now().Add(-c.OperatorAhead)))
 	for _, name := range slices.Concat(asked["path"], asked["file"]) {
 		c.stat(name)
 	}

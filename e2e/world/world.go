@@ -25,6 +25,9 @@ const (
 
 // World is a network of machines. One lock guards all of it, and is never held while time passes.
 type World struct {
+	// OperatorAhead is how far the hosts' probes find the operator's clock ahead of theirs.
+	OperatorAhead time.Duration
+
 	mu        sync.Mutex
 	scratch   string // a directory
 	recorded  string // the probe of a real host

@@ -45,12 +45,12 @@ const (
 // EtcdLatency warns of a member that is too slow for the others, or they for it.
 func EtcdLatency(m etcdapi.Health) (out []finding.Finding) {
 	if m.SyncSeconds > slowSync {
-		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning,
+		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning, Scope: finding.Scope{Class: "slow disk"},
 			Message: fmt.Sprintf("etcd's p99 WAL fsync latency is %.0f ms; 10 ms or less is recommended", m.SyncSeconds*1000),
 			Remedy:  "move etcd to a faster or dedicated disk"})
 	}
 	if m.LeaderChanges > restless {
-		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning,
+		out = append(out, finding.Finding{Host: m.Name, Check: "etcd-members", Severity: finding.SeverityWarning, Scope: finding.Scope{Class: "leader changes"},
 			Message: fmt.Sprintf("the etcd leader changed %d times since this member started, which suggests slow disks or network links", m.LeaderChanges)})
 	}
 	return out

@@ -72,7 +72,10 @@ func (o *Operation) Doctor(ctx context.Context) (Checkup, error) {
 		}
 	}
 	_, offSite := o.backups().OffSite(ctx, e.Clients, seen.At)
-	checks := slices.Concat(o.secondCluster(ctx, e.Cluster), v.checks(), offSite, unreadSources(v.Prepared.Cluster.Etcd.UnreadSources))
+	checks := slices.Concat(o.secondCluster(ctx, e.Cluster), v.checks(), offSite)
+	if model := v.Prepared.Cluster; !model.QuorumUnknown(v.observed) { // Otherwise, no restore is advised.
+		checks = append(checks, unreadSources(model.Etcd.UnreadSources)...)
+	}
 	cutOff := o.cutOffRun(ctx, seen, onlineHosts(e))
 	if len(cutOff) > 0 { // It says more about the same run.
 		checks = slices.DeleteFunc(checks, func(f finding.Finding) bool { return f.Code == pending.StoppedRollout.Code() })
@@ -222,7 +225,8 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 	var out []finding.Finding
 	for _, p := range slices.Concat(s.Problems, s.Warnings) {
 		if slices.ContainsFunc(v.Findings, func(f finding.Finding) bool {
-			return f.Host == p.Host && (f.Check == p.Code || f.StableCode() == p.Code) && (f.Blocks() || v.leftOut(f.Host))
+			same := f.Check == p.Code || f.StableCode() == p.Code || f.Check == finding.Privilege && p.Code == finding.Reachable
+			return f.Host == p.Host && same && (f.Blocks() || v.leftOut(f.Host))
 		}) {
 			continue
 		}

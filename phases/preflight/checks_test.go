@@ -477,7 +477,7 @@ func TestClocks(t *testing.T) {
 			r.Clock = time.Date(2012, 1, 1, 0, 0, 7, 0, time.UTC)
 			r.Offset = r.Clock.Sub(now)
 		}), w1Error("clock", "2012-01-01", "never set")},
-		{"all hosts an hour behind", all(-time.Hour), []found{{"cp1", "clock", SeverityError, []string{"1h0m0s behind"}}, {"w1", "clock", SeverityError, nil}, {"w2", "clock", SeverityError, nil}}},
+		{"all hosts an hour behind", all(-time.Hour), []found{{"cp1", "clock", SeverityError, []string{"1h0m0s behind", "correct the local machine's clock, because the hosts agree with each other; if that clock is right, check"}}, {"w1", "clock", SeverityError, nil}, {"w2", "clock", SeverityError, nil}}},
 		{"host 10 seconds ahead", onW1(off(10 * time.Second)), w1Warning("clock", "10s ahead")},
 		{"host 1 second ahead", onW1(off(time.Second)), nil},
 		{"slow answer is no offset", onW1(func(r *observe.Report) { r.Offset, r.OffsetError = 3*time.Second, 4*time.Second }), nil},

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"clusterctl/phases/finding"
 	"clusterctl/pki"
 	"clusterctl/provision/remedy"
 )
@@ -41,7 +42,10 @@ func clock(in Input) []Finding {
 	var out []Finding
 	for _, m := range hosts {
 		for _, f := range clockOf(m, reference, apart) {
-			f.Host = m.host.Name
+			if f.Host = m.host.Name; !apart && len(hosts) > 1 && f.Blocks() && m.report.Clock.Year() >= firstYear {
+				f.Scope = finding.Scope{Layer: finding.Access, Class: "local clock"}
+				f.Remedy = remedy.Textf("correct the local machine's clock, because the hosts agree with each other; if that clock is right, %s", f.Remedy)
+			}
 			out = append(out, f)
 		}
 	}

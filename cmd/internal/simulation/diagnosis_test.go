@@ -52,6 +52,17 @@ func TestDiagnosisOfOneFault(t *testing.T) {
 	}
 }
 
+func TestDiagnosisOfTheOperatorsClock(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach(three + " w-1 w-2")
+		s.OperatorAhead = 3 * time.Hour
+		report := s.diagnose(history.Reconnect, nil, history.Diagnosis{Names: []string{"[clock] on cp-1", "correct the local machine's clock"}})
+		if strings.Contains(report, "\n2. ") {
+			s.t.Error("the report has more than one step")
+		}
+	})
+}
+
 func TestDiagnosisOfADeadHostInAnUpgrade(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.reach(three + " w-1 w-2")

@@ -72,7 +72,8 @@ func (h *Host) connected(ctx context.Context, fits func(*link) bool) (*link, err
 				return a.link, a.err
 			}
 		case <-ctx.Done():
-			if last := h.abandon(a); last != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			last := h.retrying()
+			if h.abandon(a); last != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				return nil, last
 			}
 			return nil, ctx.Err()
@@ -87,8 +88,22 @@ func (h *Host) fitsNow(l *link, fits func(*link) bool) bool {
 	return fits(l) || l.isGone()
 }
 
-// abandon returns the last failure of the attempt, or nil.
-func (h *Host) abandon(a *attempt) *host.UnreachableError {
+// retrying returns the last failure of the pending attempt, which may be that of a bastion. It is nil if there is none.
+func (h *Host) retrying() *host.UnreachableError {
+	if h.jump != nil {
+		if last := h.jump.retrying(); last != nil {
+			return h.unreachable(h.throughJump(last))
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.pending == nil {
+		return nil
+	}
+	return h.pending.last
+}
+
+func (h *Host) abandon(a *attempt) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	a.waiters--
@@ -98,7 +113,6 @@ func (h *Host) abandon(a *attempt) *host.UnreachableError {
 			h.pending = nil
 		}
 	}
-	return a.last
 }
 
 // connect runs one attempt and leaves its connection for those who wait.
@@ -199,10 +213,26 @@ func (h *Host) connectOnce(ctx context.Context, patience time.Duration) (*link, 
 func (h *Host) reach(ctx context.Context, patience time.Duration) (net.Conn, error) {
 	if h.jump != nil { // its login has its own limits
 		if _, err := h.jump.connected(ctx, anyLink); err != nil {
-			return nil, fmt.Errorf("through %s: %w", h.jump.name, err)
+			return nil, h.throughJump(err)
 		}
 	}
 	return h.dialPaced(ctx, patience)
+}
+
+// bastionError is a failed connection to a bastion. Its remedy becomes that of the host behind the bastion.
+type bastionError struct{ failed *host.UnreachableError }
+
+func (e *bastionError) Error() string {
+	return fmt.Sprintf("through %s (%s): %v", e.failed.Host, e.failed.Addr, e.failed.Err)
+}
+func (e *bastionError) Unwrap() error       { return e.failed }
+func (e *bastionError) remedy() remedy.Text { return e.failed.Remedy }
+
+func (h *Host) throughJump(err error) error {
+	if failed, ok := errors.AsType[*host.UnreachableError](err); ok {
+		return &bastionError{failed}
+	}
+	return fmt.Errorf("through %s: %w", h.jump.name, err)
 }
 
 // login makes one network connection, which the server must answer with its key within patience. From there on it

@@ -297,6 +297,21 @@ func TestFleetSharesOneConnectionToTheBastion(t *testing.T) {
 	}
 }
 
+func TestBastionFailureIsReportedInsteadOfATimeout(t *testing.T) {
+	target := hosttest.NewServer(t, hosttest.ServerOptions{})
+	inv := target.Inventory("target")
+	inv.SSH.KeyPath = keyFile(t, "")
+	jump := inv.SSH
+	inv.SSH.Bastion = &jump
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	refuse := func(context.Context, string, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+	_, err := open(t, inv, sshhost.Options{Dial: refuse}).Dial(ctx, "tcp", "127.0.0.1:2379")
+	if failed := wantUnreachable(t, err, "through bastion", "connection refused"); failed.Cause != host.ProxyFailed || strings.Count(err.Error(), "check that sshd is running") != 1 {
+		t.Errorf("cause %q: %v", failed.Cause, err)
+	}
+}
+
 func TestBastionWithoutForwardingTellsWhatToDo(t *testing.T) {
 	key := keyFile(t, "")
 	bastion := hosttest.NewServer(t, hosttest.ServerOptions{NoForwarding: true})
