@@ -2,9 +2,11 @@ package backup
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -144,13 +146,53 @@ func RemoveCopy(from Copies, k Kept) error {
 }
 
 // BringBack copies a backup with all that stands beside it to this machine, and returns its path there.
+// It never replaces a local backup, because the writers of the bucket are less trusted.
 func BringBack(from Copies, name string, dir *state.Dir) (string, error) {
 	name = strings.TrimSuffix(name, encrypted)
-	names, err := from.List(name)
+	local, err := dir.BackupPath(path.Base(name))
 	if err != nil {
 		return "", err
 	}
-	file, err := dir.BackupPath(path.Base(name))
+	if _, err := os.Stat(local); errors.Is(err, fs.ErrNotExist) {
+		return download(from, name, local, dir)
+	}
+	other := strings.TrimSuffix(local, ".db") + "-downloaded.db"
+	if err := removeFiles(other); err != nil {
+		return "", err
+	}
+	if _, err := download(from, name, other, dir); err != nil {
+		return "", errors.Join(err, removeFiles(other))
+	}
+	if slices.ContainsFunc(fileSuffixes, func(end string) bool { return checksumOf(local+end) != checksumOf(other+end) }) {
+		return other, nil
+	}
+	return local, removeFiles(other)
+}
+
+// fileSuffixes end the names of a local backup's files.
+var fileSuffixes = []string{"", about, state.PackedSuffix}
+
+func removeFiles(backup string) error {
+	for _, end := range fileSuffixes {
+		if err := os.Remove(backup + end); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// checksumOf returns the SHA-256 of the part of a file that can be read.
+func checksumOf(path string) [sha256.Size]byte {
+	sum := sha256.New()
+	if f, err := os.Open(path); err == nil {
+		defer f.Close()
+		_, _ = io.Copy(sum, f)
+	}
+	return [sha256.Size]byte(sum.Sum(nil))
+}
+
+func download(from Copies, name, file string, dir *state.Dir) (string, error) {
+	names, err := from.List(name)
 	if err != nil {
 		return "", err
 	}

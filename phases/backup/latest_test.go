@@ -183,6 +183,21 @@ func TestUnreadableRecordsAreSkippedAndNeverPruned(t *testing.T) {
 	}
 }
 
+func TestDownloadKeepsALocalBackupOfTheSameName(t *testing.T) {
+	s := newSite(t)
+	name := s.put(t, copiedName, s.record(time.Hour, "a", 1))
+	local, err := s.Locate("s3://backups/" + name)
+	must(t, err)
+	if again, err := s.Locate("s3://backups/" + name); err != nil || again != local {
+		t.Errorf("an equal download is at %s, want %s: %v", again, local, err)
+	}
+	want := checksumOf(local)
+	s.bucket.objects[name] = []byte("forged")
+	if forged, err := s.Locate("s3://backups/" + name); err != nil || forged == local || checksumOf(local) != want || checksumOf(forged) == want {
+		t.Errorf("a different download is at %s, and the local backup is at %s: %v", forged, local, err)
+	}
+}
+
 func TestPruneAppliesTheSpecAndKeepsTheNewestKeys(t *testing.T) {
 	const day = 24 * time.Hour
 	s := newSite(t)
