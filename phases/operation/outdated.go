@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/phases/check"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/state"
 	"clusterctl/provision"
@@ -18,6 +19,8 @@ import (
 // Roll holds the options of a rolling replacement.
 type Roll struct {
 	NoSurge bool // drain workers without adding a temporary worker first
+
+	recovered bool // the host of an interrupted replacement is healthy and matches the spec
 }
 
 // rollStep is one run of a rolling replacement.
@@ -35,7 +38,21 @@ func (o *Operation) ReplaceOutdated(ctx context.Context, roll Roll) (*Result, er
 	if _, err := o.keys(); err != nil {
 		return nil, err
 	}
+	roll.recovered = o.replacedHostIsHealthy(ctx)
 	return o.roll(ctx, roll, (*Operation).ReplaceHost, (*Operation).Up)
+}
+
+// replacedHostIsHealthy reports whether a plain replace would refuse the host of an interrupted replacement.
+func (o *Operation) replacedHostIsHealthy(ctx context.Context) bool {
+	begun, err := o.State.Replacement()
+	if err != nil || begun.Host == "" {
+		return false
+	}
+	probe := *o
+	probe.Replace = Replacement{Host: begun.Host}
+	defer probe.Close()
+	v, err := probe.look(ctx, probe.retireRun(), check.Blocking)
+	return err == nil && v.observed.APIError == nil && v.alive(begun.Host)
 }
 
 // roll implements ReplaceOutdated with the given runs.
@@ -52,7 +69,7 @@ func (o *Operation) roll(ctx context.Context, roll Roll, replace, up func(*Opera
 	if err != nil {
 		return nil, err
 	}
-	if begun.Unhealthy {
+	if begun.Unhealthy || roll.recovered {
 		begun.Spec = "" // The worker may have recovered, so the record is no reason to delete its machine.
 	}
 	zones, err := o.workerZones(ctx, inv, changes, begun)
