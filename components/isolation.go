@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"clusterctl/components/release"
 	"clusterctl/components/resource"
 )
 
@@ -18,6 +19,8 @@ type Isolation struct {
 	Reads        []resource.Resource // only the files below /etc/kubernetes matter
 	Files        []string            // further files, which may be missing
 	Capabilities string              // the bounding set, as systemd.exec(5) spells it
+	Shown        []string            // directories in hidden trees that it reads; they are created if missing
+	Writable     []string            // paths that it writes to
 	// Open leaves the rest of the host visible and writable, for a service that runs the operator's commands.
 	Open bool
 }
@@ -54,11 +57,14 @@ func (s Service) Isolated(n Node, i Isolation) (Service, []resource.Resource) {
 	if !i.Open {
 		s.settings = append(s.settings, "ProtectSystem=strict", "ProtectHome=tmpfs", "ProtectKernelTunables=yes", "PrivateDevices=yes",
 			"TemporaryFileSystem="+strings.Join(hiddenTrees, ":ro ")+":ro",
-			"BindReadOnlyPaths="+s.Args[0]+" -"+strings.Join(shownPaths, " -")) // A link can lead from /opt into a hidden tree.
+			"BindReadOnlyPaths="+s.Args[0]+" -"+strings.Join(slices.Concat(shownPaths, i.Shown), " -")) // A link can lead from /opt into a hidden tree.
+		for _, path := range i.Writable {
+			s.settings = append(s.settings, "ReadWritePaths="+path)
+		}
 	}
 
 	about := "[Unit]\nDescription=Copies of the files of " + s.Name + "\nStartLimitIntervalSec=0\n"
-	copier := about + "\n[Service]\nType=oneshot\nUMask=0077\nExecStart=mkdir -p " + view + KubernetesDir +
+	copier := about + "\n[Service]\nType=oneshot\nUMask=0077\nExecStart=mkdir -p " + strings.Join(append([]string{view + KubernetesDir}, i.Shown...), " ") +
 		"\nExecStart=-" + CommandLine(append([]string{"cp", "--parents", "--dereference", "--remove-destination", "--target-directory=" + view}, files...)) + "\n"
 	watcher := about + "PartOf=" + s.Name + ".service\n\n[Path]\n"
 	for _, path := range files {
@@ -66,4 +72,15 @@ func (s Service) Isolated(n Node, i Isolation) (Service, []resource.Resource) {
 	}
 	paths := ViewUnitPaths(s.Name)
 	return s, []resource.Resource{Public(n.Host.Name, paths[0], []byte(copier)), Public(n.Host.Name, paths[1], []byte(watcher))}
+}
+
+// IsolatedResources is Resources for a service that reads i.Reads at its start, and is isolated on new clusters.
+// On a cluster created before format 8, the isolation would restart the service.
+func (s Service) IsolatedResources(n Node, i Isolation) ([]resource.Resource, error) {
+	var view []resource.Resource
+	if n.Format.CreatedSince(release.Format8) {
+		s, view = s.Isolated(n, i)
+	}
+	unit, err := s.Resources(n.Host.Name, slices.Concat(i.Reads, view)...)
+	return append(view, unit...), err
 }

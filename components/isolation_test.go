@@ -8,7 +8,9 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/autoscaler"
 	"clusterctl/components/autoscaler/scaling"
+	"clusterctl/components/balancer"
 	"clusterctl/components/kubernetes"
+	"clusterctl/components/policies"
 	"clusterctl/components/release"
 	"clusterctl/components/resource"
 	"clusterctl/provision/spec"
@@ -62,6 +64,25 @@ func TestIssuersCannotClaimKubeadmGroupsInNewClusters(t *testing.T) {
 		}
 		if slices.Contains(rules, "!user.groups.exists(group, group.startsWith('kubeadm:'))") != want {
 			t.Errorf("format %d has the rules %q", format.Created, rules)
+		}
+	}
+}
+
+func TestHostProgramsAreIsolatedOnlyInNewClusters(t *testing.T) {
+	n := nodes(t, plain())[0]
+	for format, want := range map[release.Format]int{release.NewFormat(): 2, format7: 0} {
+		for _, c := range []components.Component{balancer.Component{}, policies.Component{}} {
+			n.Format = format
+			all, err := c.Resources(n)
+			if err != nil {
+				t.Fatal(err)
+			}
+			views := slices.DeleteFunc(all, func(r resource.Resource) bool {
+				return !slices.Contains(components.ViewUnitPaths(c.Name()), r.Key().Name)
+			})
+			if len(views) != want {
+				t.Errorf("in format %d, %s has %d units that copy its files, want %d", format.Created, c.Name(), len(views), want)
+			}
 		}
 	}
 }

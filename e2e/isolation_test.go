@@ -1,4 +1,4 @@
-//go:build soak
+//go:build e2e || long || soak
 
 package e2e
 

@@ -83,6 +83,8 @@ func keysStayHome(t *testing.T, c *harness.Cluster) {
 		if got := c.Shell(t, name, "stat -c %a "+components.PKIDir); got != "700" {
 			t.Errorf("%s: %s has mode %s", name, components.PKIDir, got)
 		}
+		requireOnlyOwnKeys(t, c, name, "clusterctl-balancer", "")
+		requireOnlyOwnKeys(t, c, name, "clusterctl-policies", "1000", strings.TrimPrefix(components.Certificates[pki.Policies].Path, "/"))
 		plane := slices.Contains(harness.HAPlanes, name)
 		for what, key := range map[string]struct {
 			text    pki.Secret

@@ -15,8 +15,10 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"clusterctl/components"
 	"clusterctl/components/vip"
 	"clusterctl/e2e/harness"
+	"clusterctl/pki"
 )
 
 const virtualIP = "10.89.236.2"
@@ -36,6 +38,9 @@ spec:
 `)
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.Run(t, []harness.Scenario{
+		{Name: "SeesOnlyItsOwnKey", Run: func(t *testing.T, c *harness.Cluster) {
+			requireOnlyOwnKeys(t, c, "cp-1", vip.Name, "3000", strings.TrimPrefix(components.Certificates[pki.VirtualIP].Path, "/"))
+		}},
 		{Name: "SlowWebhook", Run: harness.With("failurePolicy: Ignore, timeoutSeconds: 30", virtualIPSurvivesWebhook)},
 		{Name: "FailingWebhook", Run: harness.With("failurePolicy: Fail, timeoutSeconds: 1", virtualIPSurvivesWebhook)},
 		{Name: "RebootRunsACommandThatReexecutesSystemd", Run: rebootRunsACommand},

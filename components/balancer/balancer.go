@@ -58,7 +58,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		After: []string{"network-online.target"}, Wants: []string{"network-online.target"},
 		Args:   args,
 		Limits: n.Facts.SysResource, OOMScore: -999, Confined: true,
-	}.On(n).Resources(host, program, ca)
+	}.On(n).IsolatedResources(n, components.Isolation{Reads: []resource.Resource{program, ca}, Files: []string{ConfigPath}})
 	return append([]resource.Resource{program, ca, config}, unit...), err
 }
 

@@ -175,6 +175,9 @@ func DroppedFiles(s spec.Spec) (paths []string) {
 	for _, unit := range units {
 		paths = append(paths, components.UnitDir+"/"+unit+".service")
 	}
+	if !Of(s.Network).Brought() {
+		paths = append(paths, components.ViewUnitPaths(policies.Component{}.Name())...)
+	}
 	kubeconfigs := map[string]string{pki.Flannel: "flannel.conf", pki.Policies: "policies.conf", pki.KubeProxy: "kube-proxy.conf"}
 	for _, name := range DroppedCertificates(s.Network) {
 		paths = append(paths, components.KubernetesDir+"/"+kubeconfigs[name], components.Certificates[name].Path)

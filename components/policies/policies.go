@@ -55,7 +55,7 @@ func (c Component) Resources(n components.Node) ([]resource.Resource, error) {
 		After: []string{"network-online.target", "clusterctl-balancer.service"}, Wants: []string{"network-online.target"},
 		Args: args, StartTimeout: 3 * time.Minute, Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
 		Detached: true, // READY once it has seen all policies
-	}.On(n).Resources(host, reads...)
+	}.On(n).IsolatedResources(n, components.Isolation{Reads: reads, Capabilities: "CAP_NET_ADMIN", Shown: []string{"/var/lib/cni/results"}, Writable: []string{"/proc/sys/net"}})
 	return slices.Concat(reads, []resource.Resource{gate(host)}, unit), err
 }
 

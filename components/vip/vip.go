@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"clusterctl/components"
+	"clusterctl/components/balancer"
 	"clusterctl/components/resource"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
@@ -46,6 +47,10 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		return nil, err
 	}
 	reads := append([]resource.Resource{binary}, login...)
+	isolation := components.Isolation{Reads: reads, Capabilities: "CAP_NET_ADMIN CAP_NET_RAW"}
+	if !balancer.SupportsEtcd(n.Binaries) {
+		isolation.Files = []string{etcdConfigPath, components.EtcdCAPath, components.EtcdClientPath}
+	}
 	unit, err := components.Service{
 		Name: Name, Description: "Virtual IP of the Kubernetes API", Type: "notify",
 		// At shutdown, systemd reverses this order, so the address moves before the API server stops.
@@ -53,7 +58,7 @@ func (Component) Resources(n components.Node) ([]resource.Resource, error) {
 		Args: []string{binary.Path, "--kubeconfig=" + kubeconfigPath, "--lease=" + Name, "--node-name=" + n.Host.Name,
 			"--node-ip=" + n.Address(), "--address=" + n.Spec.VirtualIP().String()},
 		Limits: n.Facts.SysResource, OOMScore: -900, Networks: true,
-	}.On(n).Resources(n.Host.Name, reads...)
+	}.On(n).IsolatedResources(n, isolation)
 	return append(append(reads, members), unit...), err
 }
 
@@ -71,9 +76,12 @@ func etcdConfig(n components.Node) (resource.File, error) {
 
 // Absent returns what must be gone from a host after the virtual IP is removed from the spec.
 func Absent(host string) []resource.Resource {
+	view := components.ViewUnitPaths(Name)
 	return []resource.Resource{
 		resource.NoUnit{Host: host, Name: Name + ".service"},
 		resource.NoFile{Host: host, Path: UnitPath},
+		resource.NoFile{Host: host, Path: view[0]},
+		resource.NoFile{Host: host, Path: view[1]},
 		resource.NoFile{Host: host, Path: kubeconfigPath},
 		resource.NoFile{Host: host, Path: etcdConfigPath},
 		resource.NoFile{Host: host, Path: components.Certificates[pki.VirtualIP].Path},
