@@ -64,8 +64,8 @@ func (s Service) Resources(host string, reads ...resource.Resource) ([]resource.
 		unit.Inputs = append(unit.Inputs, digest)
 		switch r.Key().Kind {
 		case resource.KindFile:
-			sum, _, _ := strings.Cut(digest, " ")
-			unit.Reads = append(unit.Reads, resource.Read{Path: r.Key().Name, SHA256: sum})
+			sum, permissions, _ := strings.Cut(digest, " ")
+			unit.Reads = append(unit.Reads, resource.Read{Path: r.Key().Name, SHA256: sum, Permissions: permissions})
 		case resource.KindArtifact:
 			unit.Reads = append(unit.Reads, resource.Read{Path: r.Key().Name})
 		}

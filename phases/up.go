@@ -201,6 +201,7 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 		return nil, err
 	}
 	kubelets = append(kubelets, living...)
+	registries := registryTrial(c, living)
 	var nodes, serving, conflists []resource.Resource
 	for _, h := range c.InScope(c.Inventory.Nodes()) {
 		kubelets = append(kubelets, resource.Scheduling{Host: h.Name})
@@ -231,6 +232,7 @@ func nodeWaves(c *cluster.Model) ([]engine.Wave, error) {
 	return append([]engine.Wave{
 		{Resources: before},
 		{Resources: first},
+		{Resources: registries, Guarded: true},
 		{Resources: kubelets, Gates: gate.Kubelet, Restarted: gate.NodeRestarted, DisruptsNodes: true},
 		{Resources: append(nodes, network...)},
 		{Resources: conflists, Entry: gate.PodNetwork},

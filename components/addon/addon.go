@@ -83,7 +83,7 @@ func Of(c *spec.Cluster, hosts int) ([]Addon, error) {
 		return nil, err
 	}
 	out = slices.Concat(out, loadBalancer, storage)
-	return out, errors.Join(balanced(c, out), scrapeExternalIPs(c, out))
+	return out, errors.Join(balanced(c, out), scrapeExternalIPs(c, out), applyPodSettings(c, out))
 }
 
 // balanced gives the ingress Service the type LoadBalancer if MetalLB or a cloud controller implements it.

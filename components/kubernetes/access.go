@@ -157,3 +157,6 @@ func authorization(webhooks []spec.AccessWebhook) apiserverv1.AuthorizationConfi
 	out.Authorizers = append(out.Authorizers, apiserverv1.AuthorizerConfiguration{Type: "RBAC", Name: "rbac"})
 	return out
 }
+
+// AuthenticationPath is the file that Authentication describes.
+const AuthenticationPath = authnPath

@@ -213,3 +213,32 @@ func checkCalicoPools(c *spec.Cluster, values Values) error {
 	}
 	return nil
 }
+
+// Conflicts returns the values of a preset that its operator or agent rejects together. Earlier releases accepted them.
+func Conflicts(c *spec.Cluster, values Values) (out []*ValueError) {
+	value := func(path string) any {
+		found, _, _ := unstructured.NestedFieldNoCopy(values, strings.Split(path, ".")...)
+		return found
+	}
+	if c.Spec.Network.CNI == "cilium" {
+		for _, feature := range []string{"gatewayAPI.enabled", "ingressController.enabled"} {
+			if text(value(feature)) == "true" && text(value("kubeProxyReplacement")) != "true" && text(value("nodePort.enabled")) != "true" {
+				out = append(out, &ValueError{feature, "needs Cilium's replacement for kube-proxy, which requires spec.network.kubeProxy: none"})
+			}
+		}
+		return out
+	}
+	if value(calicoNetwork+"bgp") != "Disabled" || value(calicoNetwork+"clusterRoutingMode") != nil {
+		return nil
+	}
+	pools, _ := value(calicoNetwork + "ipPools").([]any)
+	for i, item := range pools {
+		pool, _ := item.(Values)
+		mode, _ := pool["encapsulation"].(string)
+		if text(pool["allowedUses"]) != `["LoadBalancer"]` && (strings.HasPrefix(mode, "IPIP") || mode == "" && !strings.Contains(text(pool["cidr"]), ":")) {
+			out = append(out, &ValueError{fmt.Sprintf("%sipPools[%d].encapsulation", calicoNetwork, i),
+				"is IPIP, Calico's default, which needs BGP; the pool must have encapsulation: VXLAN, or the network must have bgp: Enabled"})
+		}
+	}
+	return out
+}

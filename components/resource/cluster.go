@@ -25,7 +25,9 @@ type Manifest struct {
 	Shared bool
 	// Prunes allows a Shared CRD to remove versions and fields from the live one.
 	Prunes bool
-	json   []byte
+	// PodSettings is the field of the spec that sets the resources and the placement of a bundled workload.
+	PodSettings string
+	json        []byte
 }
 
 func (m Manifest) Key() Key {

@@ -61,6 +61,10 @@ type Fact struct {
 	Drift string
 	// Secret is set for a file whose live content is secret although the desired content may not be.
 	Secret bool
+	// OnlyPermissions is set for a file that has the desired content, but another mode or owner.
+	// Readers then lists the units that have loaded this content, separated by spaces.
+	OnlyPermissions bool
+	Readers         string
 	// NeedsReload is set for a unit whose file changed after systemd loaded it.
 	NeedsReload bool
 	// Rejected is set for an object that the API server rejects in its desired form. Detail says why.
@@ -77,6 +81,8 @@ type Fact struct {
 	Foreign bool
 	// TakenOver is set for a Foreign object that differs, and in which clusterctl already manages fields.
 	TakenOver bool
+	// Hint says how the spec can keep a change that someone else has made to an object.
+	Hint string
 	// Grant is what a live role binding grants, if the binding differs from the desired one.
 	Grant *Grant
 }
@@ -205,6 +211,8 @@ type Unit struct {
 type Read struct {
 	Path   string
 	SHA256 string // of the content that it must have then; empty for programs, whose path names their version
+	// Permissions is the ModeDigest that the file must have. It may be empty.
+	Permissions string
 }
 
 func (u Unit) Key() Key       { return Key{u.Host, KindUnit, u.Name} }

@@ -1,10 +1,11 @@
 TOOLS_DIR = $${CLUSTERCTL_CACHE:-$${XDG_CACHE_HOME:-$$HOME/.cache}/clusterctl}/
 
-# Unpacked, not installed: the package would configure this machine at its next boot.
+# Unpacks a Debian package in the cache. Installed, it would start a service or configure this machine at its next boot.
 .PHONY: cloud-init
 unit: cloud-init
-cloud-init: test-deps
-	@dir="$(TOOLS_DIR)cloud-init"; [ -d "$$dir" ] || { \
+cloud-init: unpacked-cloud-init
+unpacked-%: test-deps
+	@dir="$(TOOLS_DIR)$*"; [ -d "$$dir" ] || { \
 	  rm -rf "$$dir.new"; mkdir -p "$$dir.new"; \
-	  (cd "$$dir.new"; apt-get download -qq cloud-init || { apt-get update -qq; apt-get download -qq cloud-init; }; dpkg-deb -x cloud-init_*.deb .); \
+	  (cd "$$dir.new"; apt-get download -qq $* || { apt-get update -qq; apt-get download -qq $*; }; dpkg-deb -x $*_*.deb .); \
 	  mv "$$dir.new" "$$dir"; }

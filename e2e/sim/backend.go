@@ -271,7 +271,7 @@ func live(o *unstructured.Unstructured) *unstructured.Unstructured {
 var none = map[string]string{
 	"namespaces": "Namespace", "apiservices": "APIService", "networkpolicies": "NetworkPolicy", "services": "Service", "ingresses": "Ingress",
 	"persistentvolumeclaims": "PersistentVolumeClaim", "storageclasses": "StorageClass", "volumeattachments": "VolumeAttachment", "jobs": "Job", "poddisruptionbudgets": "PodDisruptionBudget",
-	"persistentvolumes": "PersistentVolume", "deployments": "Deployment", "statefulsets": "StatefulSet", "daemonsets": "DaemonSet",
+	"persistentvolumes": "PersistentVolume", "deployments": "Deployment", "statefulsets": "StatefulSet", "daemonsets": "DaemonSet", "cronjobs": "CronJob",
 	"validatingwebhookconfigurations": "ValidatingWebhookConfiguration", "mutatingwebhookconfigurations": "MutatingWebhookConfiguration",
 }
 

@@ -57,6 +57,8 @@ func (m *machine) operate(verb, name string, args []string) error {
 	case "module", "swap", "bridge", "kept":
 	case "dir":
 		m.put(name, file{kind: "d", mode: fs.FileMode(must(strconv.ParseUint(args[0], 8, 32))), owner: args[1]})
+	case "permissions":
+		m.put(name, file{kind: "f", mode: fs.FileMode(must(strconv.ParseUint(args[0], 8, 32))), owner: args[1], text: m.read(name)})
 	case "link":
 		m.put(name, file{kind: "l", mode: 0o777, text: args[0]})
 	case "sysctl":

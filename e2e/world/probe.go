@@ -36,6 +36,12 @@ func (c *command) probe() {
 	c.section("sum")
 	c.checksums(asked["file"])
 	c.probeSettings()
+	c.section("registry")
+	for _, name := range c.below("/etc/containerd/certs.d") {
+		if path.Base(name) == "hosts.toml" {
+			c.printf("%s", path.Base(path.Dir(name)))
+		}
+	}
 	c.section("tree")
 	for _, dir := range asked["tree"] {
 		if len(c.below(dir)) > 0 {

@@ -101,6 +101,9 @@ while IFS=$tab read -r op a b c d; do
   [ "$op" = installed ] || remember
   case $op in
     dir) { [ -d "$a" ] || mkdir -p -- "$a"; } && chmod "$b" -- "$a" && has_user "${c%:*}" "$a" && chown "$c" -- "$a" || die "create directory $a" ;;
+    permissions) # path mode owner units: the newer stamps say that the file's new ctime needs no restart
+      has_user "${c%:*}" "$a" && chown "$c" -- "$a" && chmod "$b" -- "$a" || die "set the permissions of $a"
+      for f in $d; do touch -c -- "$state/units/$f" || die "record the state of $f"; done ;;
     link) { [ -d "${a%/*}" ] || mkdir -p -- "${a%/*}"; } && ln -sfT -- "$b" "$a" || die "link $a" ;;
     installed) installed=$installed$a$tab$b$tab$c$nl paths=$paths$a$nl ;;
     module) modprobe "$a" || die "load kernel module $a" ;;

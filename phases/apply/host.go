@@ -85,7 +85,9 @@ func run(steps []plan.Step, is func(plan.Step) bool) int {
 	return len(steps)
 }
 
-func isPut(s plan.Step) bool { return s.Key.Kind.Executor() == resource.ByUpload }
+func isPut(s plan.Step) bool {
+	return s.Key.Kind.Executor() == resource.ByUpload && !s.Have.OnlyPermissions
+}
 
 func put(ctx context.Context, h host.Host, steps []plan.Step) error {
 	var files []host.File

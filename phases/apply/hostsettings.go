@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"clusterctl/components"
+	"clusterctl/components/containerd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/plan"
@@ -50,10 +51,10 @@ func packageNames(steps []plan.Step) string {
 	return strings.Join(names, " ")
 }
 
-// onlySettings reports whether steps are those of a wave of host settings.
+// onlySettings reports whether steps are those of a wave of host settings or of registry settings, which no unit's restart covers.
 func onlySettings(steps []plan.Step) bool {
 	return !slices.ContainsFunc(steps, func(s plan.Step) bool {
-		return s.Key.Kind != resource.KindSchedule && resource.SettingOf(s.Want) == nil
+		return s.Key.Kind != resource.KindSchedule && resource.SettingOf(s.Want) == nil && containerd.RegistryOfFile(s.Key.Name) == ""
 	})
 }
 

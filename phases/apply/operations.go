@@ -17,6 +17,10 @@ func operation(s plan.Step) (string, error) {
 	switch r := s.Want.(type) {
 	case resource.Dir:
 		return fields("dir", r.Path, fmt.Sprintf("%04o", r.Mode.Perm()), r.Owner), nil
+	case resource.File:
+		if s.Have.OnlyPermissions {
+			return fields("permissions", r.Path, fmt.Sprintf("%04o", r.Mode.Perm()), cmp.Or(r.Owner, "root:root"), s.Have.Readers), nil
+		}
 	case resource.Link:
 		return fields("link", r.Path, r.Target), nil
 	case resource.Module:

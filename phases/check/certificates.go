@@ -1,6 +1,8 @@
 package check
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -8,8 +10,10 @@ import (
 	"clusterctl/components"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
+	"clusterctl/phases/finding"
 	"clusterctl/phases/upgrade"
 	"clusterctl/pki"
+	"clusterctl/provision/remedy"
 )
 
 // authorityFiles is where hosts have the authorities.
@@ -57,4 +61,18 @@ func holding(files []resource.Resource, leaf pki.Leaf) []string {
 func secrets(r resource.Resource) bool {
 	f, ok := r.(resource.File)
 	return ok && (f.Secret || strings.HasPrefix(f.Path, components.PKIDir+"/"))
+}
+
+// longerValidity warns that a shorter validity period applies only to the certificates that are issued from now on.
+func longerValidity(_ context.Context, in Input) []finding.Finding {
+	const day = 24 * time.Hour
+	c := in.Cluster
+	for _, h := range c.Inventory.ControlPlanes() {
+		if leaf, ok := c.Secrets.Leaf(h.Name, pki.APIServer); ok && leaf.NotAfter().Sub(leaf.Begin()) > c.Spec.CertificateValidityPeriod()+day {
+			return []finding.Finding{{Check: "certificates", Severity: finding.SeverityWarning,
+				Message: fmt.Sprintf("the current certificates are valid for %d days, which is longer than spec.pki.certificateValidityPeriod", leaf.NotAfter().Sub(leaf.Begin()).Round(day)/day),
+				Remedy:  remedy.Textf("to issue new ones now: clusterctl certs rotate %s", c.Spec.Path)}}
+		}
+	}
+	return nil
 }

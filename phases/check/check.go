@@ -48,6 +48,7 @@ type Input struct {
 	Bundles    []*bundle.Bundle // that the plan installs from
 	OpenBundle func(kubernetes, arch string) (*bundle.Bundle, error)
 	Parallel   int
+	Dial       Dial // from this machine; may be nil
 
 	Fresh       bool     // this run creates the cluster
 	Changes     bool     // the plan is not empty
@@ -58,6 +59,7 @@ type Input struct {
 	Rebooted []string // the hosts of a rolling reboot
 	Drained  []string // those of them that it drains
 
+	afterRun   bool          // the plan has been applied
 	dnsTimeout time.Duration // for the lookup of an external name
 }
 
@@ -103,7 +105,7 @@ func State(ctx context.Context, in Input) ([]finding.Finding, error) {
 
 // AfterRun runs the checks that warn at the end of a run.
 func AfterRun(ctx context.Context, in Input) ([]finding.Finding, error) {
-	in.dnsTimeout = time.Second // An air-gapped cluster waits this long in every run.
+	in.afterRun, in.dnsTimeout = true, time.Second // An air-gapped cluster waits this long in every run.
 	return run(ctx, in, func(c Check) bool { return c.AfterRun.holds(in) })
 }
 

@@ -54,7 +54,7 @@ func displacedStuck(ctx context.Context, in Input) []finding.Finding {
 func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 	ctx, cancel := timescale.WithTimeout(ctx, readinessTimeout)
 	defer cancel()
-	nodes := nodesAfter(in)
+	nodes := NodesAfter(in)
 	var stranded []disruption.Workload
 	for _, d := range Displaced(in.Planned, in.Observed) {
 		for _, p := range d.Pods {
@@ -84,8 +84,8 @@ func strandedPods(ctx context.Context, in Input) ([]finding.Finding, error) {
 	return []finding.Finding{f}, nil
 }
 
-// nodesAfter returns the nodes of the spec as the run leaves them.
-func nodesAfter(in Input) []*corev1.Node {
+// NodesAfter returns the nodes of the spec as the run leaves them.
+func NodesAfter(in Input) []*corev1.Node {
 	nodes, platform := map[string]*corev1.Node{}, map[string]string{}
 	for _, n := range in.Observed.Nodes.Items {
 		if _, stays := in.Cluster.Inventory.Get(n.Name); !stays {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/components"
@@ -83,4 +84,16 @@ func singleMember(_ context.Context, e *engine.Env) []finding.Finding {
 	}
 	return []finding.Finding{{Host: members[0].Name, Check: "etcd-members", Severity: finding.SeverityWarning,
 		Message: "etcd has 1 member and no fault tolerance", Remedy: "run etcd on three hosts for high availability (docs/guides/scaling.md)"}}
+}
+
+// etcdDataOnWorkers warns of data that a host kept when it was removed as an etcd member.
+func etcdDataOnWorkers(_ context.Context, in Input) (out []finding.Finding) {
+	for _, h := range in.Cluster.Inventory.Workers() {
+		if kept := in.Observed.Reports[h.Name].KeptEtcd; len(kept) > 0 {
+			out = append(out, finding.Finding{Host: h.Name, Check: "etcd-members", Severity: finding.SeverityWarning,
+				Message: "this worker has etcd data from an earlier role, which contains every API object: " + strings.Join(kept, ", "),
+				Remedy:  "delete these directories if you no longer need the data"})
+		}
+	}
+	return out
 }

@@ -12,7 +12,11 @@ import (
 func ambiguousValues(_ context.Context, in Input) (out []finding.Finding) {
 	s := in.Cluster.Spec
 	for _, p := range s.Warnings {
-		out = append(out, finding.Finding{Check: "addons", Severity: finding.SeverityWarning, Remedy: p.Suggestion,
+		severity := finding.SeverityWarning
+		if p.StopsCreation && in.Fresh && in.Operation == Up && in.Cluster.Adoption == nil {
+			severity = finding.SeverityError
+		}
+		out = append(out, finding.Finding{Check: "addons", Severity: severity, Remedy: p.Suggestion,
 			Message: fmt.Sprintf("%s:%d: %s: %s", cmp.Or(p.File, s.File), p.Line, p.Field, p.Message)})
 	}
 	return out

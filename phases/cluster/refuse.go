@@ -43,7 +43,8 @@ func Refusals(c *Model) []finding.Finding {
 	for _, r := range c.RoleChanges() {
 		remove := remedy.Up("then remove it from the cluster", c.Spec.Path, r.Host)
 		remove.SpecEdit = remedy.Textf("remove %s from the spec for now, and add it as %s after the next run", r.Host, r.To)
-		out = append(out, finding.RefusalWith(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remove))
+		out = append(out, finding.RefusalWith(r.Host, fmt.Sprintf("%s cannot be converted to %s in place", r.From, r.To), remove,
+			"add --purge to that run, or the host keeps its etcd data, which contains every API object"))
 	}
 	out = append(out, c.movedRanges()...)
 	out = append(out, c.movedKubeletDirs()...)

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"clusterctl/components/addon"
 	"clusterctl/components/resource"
@@ -31,7 +32,10 @@ type Env struct {
 
 	stateAccess sync.Mutex
 	units       sync.Map // see Units
-	disrupting  sync.Map // see Disrupting
+	// PullsTested is set when a host has passed the test of image pulls. The run does not repeat it on the others.
+	PullsTested atomic.Bool
+
+	disrupting sync.Map // see Disrupting
 
 	mu       sync.Mutex
 	left     map[string]error      // hosts that were lost during the run, and why

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"clusterctl/components/containerd"
 	"clusterctl/components/coredns"
 	"clusterctl/components/hostconfig"
 	"clusterctl/components/resource"
@@ -124,7 +125,9 @@ func (e *Env) scopeOf(w Wave, d Disruption) Scope {
 		return WholeHost
 	case slices.ContainsFunc(d.Steps, func(s plan.Step) bool { return changes(s) && s.Key.Name == "etcd.service" && s.Verb == plan.Restart }):
 		return Member
-	case w.Guarded && slices.ContainsFunc(d.Steps, func(s plan.Step) bool { return len(hostconfig.ChecksOf(s.Want)) > 0 }):
+	case w.Guarded && slices.ContainsFunc(d.Steps, func(s plan.Step) bool {
+		return len(hostconfig.ChecksOf(s.Want)) > 0 || containerd.RegistryOfFile(s.Key.Name) != ""
+	}):
 		return Files
 	}
 	return Untested

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,6 +25,7 @@ const (
 	filesTimeout    = 5 * time.Second
 	cniDelay        = 15 * time.Second // until a CNI's agent lets the traffic of a new pod pass
 	settingsTimeout = 30 * time.Second
+	pullsTimeout    = 20 * time.Second
 	proofTimeout    = time.Minute
 	bootedTimeout   = 2 * time.Minute // After a boot, the pods of cluster DNS may still be starting.
 	baselineTimeout = 45 * time.Second
@@ -89,7 +91,11 @@ func (Tester) Baseline(ctx context.Context, r engine.Rollout, c engine.Change) e
 
 // Test returns nil when all tests pass that are not excused.
 func (Tester) Test(ctx context.Context, r engine.Rollout, c engine.Change, before engine.Baseline) error {
-	return (&hostTest{Env: r.Env, Change: c, before: &before}).wait(ctx, r)
+	err := (&hostTest{Env: r.Env, Change: c, before: &before}).wait(ctx, r)
+	if err == nil && slices.ContainsFunc(before.Seen, func(entry string) bool { return strings.HasPrefix(entry, seenImage) }) {
+		r.PullsTested.Store(true)
+	}
+	return err
 }
 
 // TestNewHost tests the pods of a node that the run has installed. It has no baseline, so a test counts only if it passes
@@ -148,6 +154,7 @@ func (t *hostTest) functions() (out []function) {
 		function
 	}{
 		{(t.Settings || t.Command) && (t.Scope == engine.Files || t.before == nil), function{name: "changed files are valid", test: t.files}},
+		{t.changesPulls(), function{name: "images in use resolve", test: t.pulls, timeout: pullsTimeout}},
 		{t.Scope >= engine.Member && t.Cluster.Running[t.Host.Name]["etcd"] != "", function{name: "etcd member stores writes", test: t.member}},
 		{whole && t.Settings, function{name: "host resolves names", test: t.resolver}},
 		{whole, function{name: "components are healthy", test: t.components}},

@@ -163,7 +163,7 @@ func (c *Client) compare(ctx context.Context, m resource.Manifest, live *unstruc
 	if reflect.DeepEqual(essence(live), essence(again)) {
 		return &resource.Fact{Exists: true, Digest: m.Digest()}
 	}
-	return &resource.Fact{Exists: true, Detail: differences(live, again, hidesLive(m, live))}
+	return &resource.Fact{Exists: true, Detail: differences(live, again, hidesLive(m, live)), Hint: podSettingsHint(m, live, again)}
 }
 
 // essence is an object without what the server changes by itself.

@@ -177,6 +177,7 @@ func (r raw) facts(want []resource.Resource) (facts resource.Facts, unsure []res
 			facts[key] = fact
 		}
 	}
+	noteReaders(want, facts)
 	return facts, unsure
 }
 
@@ -194,9 +195,9 @@ func (r raw) fact(w resource.Resource) (resource.Fact, bool) {
 	switch w.Key().Kind {
 	case resource.KindDir:
 		p, there = r.paths[inside(name)]
-		return resource.Fact{Exists: there, Digest: resource.ModeDigest(p.mode, p.owner)}, true
+		return resource.Fact{Exists: there, Digest: resource.ModeDigest(acceptedMode(name, p.mode, w.(resource.Dir).Mode), p.owner)}, true
 	case resource.KindFile:
-		return resource.Fact{Exists: there, Digest: resource.FileDigest(r.sums[name], p.mode, p.owner)}, true
+		return r.file(w.(resource.File)), true
 	case resource.KindLink:
 		return resource.Fact{Exists: there, Digest: p.target}, true
 	case resource.KindArtifact:
@@ -320,7 +321,7 @@ func (r raw) unit(want resource.Unit) resource.Fact {
 		switch {
 		case !there: // If the inputs changed, the file may be a new one, and the unit restarts in any case.
 			return want.ReloadSuffices(fact.Digest)
-		case !later(p.ctime, stamp.mtime):
+		case !later(p.ctime, stamp.mtime), r.onlyPermissionsChanged(file, stamp.mtime):
 			return false // as it was at the last good start
 		case p.linked && file.SHA256 == "" && !later(p.mtime, stamp.mtime):
 			return false // Local clusters share their binaries, and each new hard link changes ctime.

@@ -244,6 +244,8 @@ machine() {
     section cgroup1
     for d in /sys/fs/cgroup/*; do [ -d "$d" ] && printf '%s\n' "${d##*/}"; done
   fi
+  section kept-etcd
+  for f in /var/lib/etcd/member.* /var/lib/etcd/backups.*; do [ -d "$f" ] && printf '%s\n' "$f"; done
   section foreign
   for f in /var/lib/etcd/member /etc/kubernetes/manifests/*.yaml /etc/kubernetes/manifests/*.json /etc/kubernetes/kubelet.conf \
     /etc/kubernetes/admin.conf /var/lib/rancher/k3s /var/lib/rancher/rke2 /etc/rancher/k3s /etc/rancher/rke2 /var/lib/k0s /var/snap/microk8s/current \

@@ -74,6 +74,7 @@ type Report struct {
 	Pinning     string            // how the running kubelet pins pods, as kubernetes.Pinning says it
 	Enforces    bool              // the NetworkPolicy unit enforces policies, or would if it were running
 	Foreign     []string          // paths that another tool's cluster left
+	KeptEtcd    []string          // directories with the etcd data and backups of a removed member
 
 	OSType         string // the kernel's name, "Linux"
 	Clock          time.Time
@@ -134,7 +135,7 @@ func (r raw) report(name string, before, after time.Time) Report {
 		Inotify:        int(number(r.first("/proc/sys/fs/inotify/max_user_instances"))),
 		InotifyWatches: int(number(r.first("/proc/sys/fs/inotify/max_user_watches"))),
 		TimeSync:       r.timeSync(), Firewall: r.firewall(), Wildcards: r.sections["wildcard"], OS: r.osRelease(), Swap: r.swap, Modules: r.modules, Blocked: r.replacedModules(),
-		ResolvConf: map[string][]string{}, Foreign: r.sections["foreign"], Evidence: r.evidence(),
+		ResolvConf: map[string][]string{}, Foreign: r.sections["foreign"], KeptEtcd: r.sections["kept-etcd"], Evidence: r.evidence(),
 		Registries: r.sections["registry"], LinkedTools: r.linkedTools(), Recorded: r.recorded(),
 	}
 	rep.Mirrors, rep.ProxyFiles, rep.Advertised = r.mirrors(), r.sections["proxy"], slices.Compact(r.sections["advertised"])

@@ -11,6 +11,9 @@ func addonNotes(addons []addon.Addon, facts resource.Facts, specPath string) []s
 	var out []string
 	for _, a := range addons {
 		for _, o := range a.Objects {
+			if hint := facts[o.Key()].Hint; hint != "" {
+				out = append(out, hint)
+			}
 			if note := facts[o.Key()].Note; a.Own && note != "" {
 				out = append(out, remedy.FillSpec(note, specPath))
 			}

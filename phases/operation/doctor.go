@@ -156,6 +156,10 @@ func (v View) drift(spec string) []finding.Finding {
 			}
 			unknown[s.Why] = append(unknown[s.Why], title)
 			continue
+		case s.Have.OnlyPermissions:
+			title += " (" + s.Why + ")"
+		case s.Have.Hint != "":
+			title += " (" + s.Have.Hint + ")"
 		case s.Verb == plan.Update && slices.Contains(sharedKeys, s.Key.Name):
 			differ[s.Key.Name] = append(differ[s.Key.Name], s.Key.Host)
 		case s.Verb == plan.Delete, s.Have.Rejected, s.Verb == plan.Start && s.Have.Active:

@@ -2,18 +2,16 @@ package operation
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"slices"
 	"time"
 
 	"clusterctl/components"
+	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/pki"
 	"clusterctl/provision/inventory"
 	"clusterctl/provision/remedy"
-	"clusterctl/provision/timescale"
 )
 
 // APIServers are where people find the API: the spec's endpoint, else each control plane.
@@ -49,7 +47,7 @@ func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Model) []p
 		return servers
 	}
 	for _, h := range planes {
-		if !o.servesAPI(ctx, h.SSH.Address, c.Secrets.Trusted(pki.ClusterCA)) {
+		if check.Handshake(ctx, o.Dial, components.HostPort(h.SSH.Address, components.APIServerPort), c.Secrets.Trusted(pki.ClusterCA), probeTimeout) != nil {
 			continue
 		}
 		if url := components.URL("https", h.SSH.Address, components.APIServerPort); url != servers[0].URL {
@@ -62,18 +60,4 @@ func (o *Operation) kubeconfigServers(ctx context.Context, c *cluster.Model) []p
 			remedy.Textf("from outside the cluster's private network, use this command instead, which tunnels through SSH: clusterctl kubectl %s -- get nodes", c.Spec.Path)))
 	}
 	return servers
-}
-
-// servesAPI reports whether an API server with a valid certificate for the address accepts connections there.
-func (o *Operation) servesAPI(ctx context.Context, address string, ca []byte) bool {
-	ctx, cancel := timescale.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	conn, err := o.Dial(ctx, "tcp", components.HostPort(address, components.APIServerPort))
-	if err != nil {
-		return false
-	}
-	defer func() { _ = conn.Close() }()
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(ca)
-	return tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: address, MinVersion: tls.VersionTLS12}).HandshakeContext(ctx) == nil
 }

@@ -1,18 +1,25 @@
 package operation
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"clusterctl/components/kubernetes"
 	"clusterctl/components/resource"
 	"clusterctl/phases/check"
 	"clusterctl/phases/cluster"
 	"clusterctl/phases/disruption"
 	"clusterctl/phases/engine"
+	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
 	"clusterctl/phases/state"
+	"clusterctl/phases/withdrawal"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
 )
@@ -30,6 +37,7 @@ type Impact struct {
 	APIDowntime              []string // the reasons; empty if the API stays available
 	Grants                   []resource.Grant
 	Recipients               state.Recipients // who can decrypt the cluster's keys
+	Withdrawals              []withdrawal.Withdrawal
 	DeletedData              []string
 	RequiredFlags            []string // that "up" needs to apply the plan
 	Incomplete               bool     // some resources could not be inspected, so the impact may be larger
@@ -74,9 +82,17 @@ func (v View) impact() *Impact {
 	v.addHosts(out)
 	out.Evictions, out.Recipients = v.evictions(), v.Recipients
 	out.Grants = newGrants(c.OurAddons(), v.Planned)
+	out.Withdrawals = v.withdrawals
+	for _, w := range v.withdrawals {
+		if w.APIName != "" {
+			out.APIDowntime = append(out.APIDowntime, "permanent for the clients of "+w.APIName)
+		}
+	}
 	purges := false
 	for s := range engine.Each(v.Planned) {
-		out.addInterruption(s)
+		if s.Verb != plan.Drain || !v.silent(s.Key.Name) {
+			out.addInterruption(s)
+		}
 		if data := deletedData(c, s); data != "" {
 			out.DeletedData, purges = append(out.DeletedData, data), c.Purge
 		}
@@ -94,6 +110,35 @@ func (v View) impact() *Impact {
 		out.RequiredFlags = append(out.RequiredFlags, "--purge")
 	}
 	return out
+}
+
+// withdrawals finds what the plan takes away. A restore and an adoption replace the objects that it would read.
+func (o *Operation) withdrawals(ctx context.Context, v *View, e *engine.Env) []withdrawal.Withdrawal {
+	c := v.Prepared.Cluster
+	if v.fresh || c.Restore != nil || c.AdoptionStep != 0 || !v.Changes() {
+		return nil
+	}
+	in := withdrawal.Input{Spec: c.Spec, Steps: slices.Collect(engine.Each(v.Planned)), Provider: v.Provider, Contents: v.contents,
+		Get: func(context.Context, *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+			return nil, v.observed.APIError
+		}}
+	if v.observed.APIError == nil {
+		in.API, in.Get = e.Kube, e.Kube.Get
+	}
+	if v.observed.Nodes != nil {
+		in.Nodes, in.NodesAfter = v.observed.Nodes.Items, check.NodesAfter(o.checkInput(v, e))
+		for _, h := range c.Inventory.Nodes() {
+			if v.standby[h.Name] { // The autoscaler starts it for a pod that it accepts.
+				in.NodesAfter = append(in.NodesAfter, kube.NodeAfter(&corev1.Node{}, kubernetes.Node(c.Node(h)).(resource.Node)))
+			}
+		}
+	}
+	return withdrawal.Find(ctx, in)
+}
+
+// silent reports whether a node's kubelet has stopped reporting. Its pods cannot end, so the run only cordons it.
+func (v View) silent(name string) bool {
+	return v.observed.Nodes != nil && slices.ContainsFunc(v.observed.Nodes.Items, func(n corev1.Node) bool { return n.Name == name && kube.Silent(n) })
 }
 
 func (v View) addVersions(to *Impact) {

@@ -16,10 +16,12 @@ import (
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/observe"
 	"clusterctl/phases/pending"
+	"clusterctl/phases/plan"
 	"clusterctl/phases/preflight"
 	"clusterctl/phases/state"
 	"clusterctl/phases/survey"
 	"clusterctl/phases/upgrade"
+	"clusterctl/phases/withdrawal"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
@@ -40,16 +42,17 @@ type View struct {
 	Recipients state.Recipients
 	Path       upgrade.Path // from what runs to what the spec says
 
-	run       Run
-	observed  cluster.Snapshot
-	contents  survey.Contents // of the files that the plan updates
-	standby   map[string]bool // hosts that the autoscaler has stopped
-	absent    map[string]bool // hosts that do not run yet
-	unreached bool            // no host is reachable, so only the infrastructure is planned
-	fresh     bool            // the run creates the cluster
-	left      []error         // why workers were skipped
-	previewed bool            // the plan command shows the same steps
-	ailing    error           // of people's own add-ons; the cluster has all else
+	run         Run
+	observed    cluster.Snapshot
+	contents    survey.Contents // of the files that the plan updates
+	withdrawals []withdrawal.Withdrawal
+	standby     map[string]bool // hosts that the autoscaler has stopped
+	absent      map[string]bool // hosts that do not run yet
+	unreached   bool            // no host is reachable, so only the infrastructure is planned
+	fresh       bool            // the run creates the cluster
+	left        []error         // why workers were skipped
+	previewed   bool            // the plan command shows the same steps
+	ailing      error           // of people's own add-ons; the cluster has all else
 }
 
 // Look asks the provider and the hosts, and compares. It changes nothing.
@@ -163,7 +166,11 @@ func (o *Operation) ask(ctx context.Context, v *View, with checks) error {
 	if v.run.Operation == check.None { // Its plan is not shown.
 		return nil
 	}
-	return o.readContents(ctx, v, e)
+	if err := o.readContents(ctx, v, e); err != nil {
+		return err
+	}
+	v.withdrawals = o.withdrawals(ctx, v, e)
+	return nil
 }
 
 // evaluate plans from an observation and runs the host checks and the cluster checks.
@@ -209,7 +216,7 @@ func (o *Operation) checkInput(v *View, e *engine.Env) check.Input {
 	}
 	return check.Input{
 		Env: e, Drained: drained, SpecError: o.SpecError, Observed: v.observed, Planned: v.Planned, Provider: v.Provider, Path: v.Path, State: o.State,
-		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel,
+		Bundles: o.bundles, OpenBundle: o.open, Parallel: o.Parallel, Dial: o.Dial,
 		Fresh: v.fresh || v.Prepared.Fresh, Changes: v.Changes(), AllowRemove: v.run.Remove.Allow, SkipChecks: o.SkipChecks, Unattended: o.Unattended,
 	}
 }
@@ -268,6 +275,11 @@ func (o *Operation) judge(v *View, e *engine.Env, seen cluster.Snapshot) (err er
 	v.noteKept()
 	if v.Planned, err = engine.Plan(c, o.requested(v.run.Runbook), c.Facts); err != nil {
 		return err
+	}
+	for s := range engine.Each(v.Planned) {
+		if s.Verb == plan.Drain && v.silent(s.Key.Name) {
+			v.Notes = append(v.Notes, s.Key.Name+" will only be cordoned, because its kubelet does not report and cannot stop its pods")
+		}
 	}
 	for _, name := range cluster.Undrained(c) {
 		if !v.leftOut(name) {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"clusterctl/components/linux"
@@ -184,11 +185,15 @@ func (o *Operation) missedRestore(seen linux.IdentityFile) bool {
 }
 
 // repeatsUnfinishedRun reports whether the last run was of the same command, and did not succeed.
-func (o *Operation) repeatsUnfinishedRun() bool {
+// If a host is given, that command must have named it.
+func (o *Operation) repeatsUnfinishedRun(hosts ...string) bool {
 	journal, err := o.State.Journal()
 	if err != nil {
 		return false
 	}
 	last, _, _ := journal.LastRun() // An unreadable journal has no such run.
-	return last.Command == o.Command && last.Result != state.Done
+	other := func(name string) bool {
+		return last.Rollout.Resume != "" && !slices.Contains(strings.Fields(last.Rollout.Resume), name)
+	}
+	return last.Command == o.Command && last.Result != state.Done && !slices.ContainsFunc(hosts, other)
 }

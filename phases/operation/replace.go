@@ -81,7 +81,7 @@ func (o *Operation) ReplaceHost(ctx context.Context) (*Result, error) {
 	}
 	if slices.Contains(check.Emptied(v.Planned), name) {
 		v.Notes = append(v.Notes, "after the reset, all components are installed on "+name+" again; its PersistentVolumes, hostPath volumes and host settings are kept")
-		if o.repeatsUnfinishedRun() {
+		if o.repeatsUnfinishedRun(name) {
 			v.Notes = append(v.Notes, "the last replacement did not finish, and this one starts over; "+
 				string(remedy.Textf("if that run has already reset the host, finish its installation instead: clusterctl up %s", o.Spec.Path)))
 		}

@@ -27,6 +27,8 @@ type Addons struct {
 	LoadBalancer *LoadBalancerAddon `json:"loadBalancer,omitempty"`
 	// DNS settings for pods.
 	DNS DNS `json:"dns,omitempty"`
+	// Resources and placement of the bundled add-ons' pods.
+	Pods AddonPods `json:"pods,omitempty"`
 	// Manifests and kustomizations to apply, in order.
 	Manifests []Manifests `json:"manifests,omitempty"`
 	// Helm charts to install after the manifests, in order.

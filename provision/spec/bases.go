@@ -80,6 +80,14 @@ func (c *Cluster) Bases() []string {
 
 // InheritedFrom returns the base and the line that set a field, for messages. The base is empty if the spec sets it itself.
 func (c *Cluster) InheritedFrom(field string) (base string, line int) {
+	if base, line = c.Position(field); base == "" {
+		return "", 0
+	}
+	return base, line
+}
+
+// Position returns the line of a field, or of the nearest object around it. The file is empty unless it is a base.
+func (c *Cluster) Position(field string) (base string, line int) {
 	d := peek(c.File)
 	if d == nil || d.root == nil {
 		return "", 0
@@ -87,8 +95,6 @@ func (c *Cluster) InheritedFrom(field string) (base string, line int) {
 	r := newReader()
 	r.origin = d.origin
 	r.value(nil, d.root, reflect.ValueOf(&Cluster{}).Elem(), fieldInfo{})
-	if at := (&validator{read: r}).position(field); at.file != "" {
-		return at.file, at.line
-	}
-	return "", 0
+	at := (&validator{read: r}).position(field)
+	return at.file, at.line
 }

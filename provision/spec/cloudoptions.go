@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"clusterctl/provision/remedy"
 )
 
 // FirewallRule allows additional inbound traffic to hosts.
@@ -184,9 +186,38 @@ func (c CloudSettings) firstBootSize() int {
 	return len(c.UserData) + len(strings.Join(c.Packages, " "))
 }
 
+const useLiteralBlock remedy.Text = "write it as a block after |, which keeps the line breaks"
+
+// isFolded reports whether the words of a #! line include commands. Linux passes an interpreter one argument, which only
+// "env -S" splits.
+func isFolded(words []string, rest string) bool {
+	if len(words) > 1 && strings.HasPrefix(words[1], "-S") {
+		return false
+	}
+	return len(words) > 2 || len(words) == 2 && strings.TrimSpace(rest) == ""
+}
+
+// checkEtcdInheritance reports an empty setting of the etcd machines, which gives them that of the control plane.
+func (v *validator) checkEtcdInheritance() {
+	for _, empty := range v.read.blanks {
+		parts := strings.SplitN(empty.String(), ".", 5)
+		if len(parts) < 5 || parts[1] != "provider" || parts[3] != "etcd" {
+			continue
+		}
+		parts[3] = "controlPlane"
+		from := strings.Join(parts, ".")
+		if _, set := v.read.at[from]; set && !slices.ContainsFunc(v.read.blanks, func(p *field.Path) bool { return p.String() == from }) {
+			v.refuseInNewClusters(empty, "is empty, so the etcd machines get the value of "+from,
+				`omit the field to use that value; for none, write [] for a list, {} for tags, or "#!/bin/sh" for a script`)
+		}
+	}
+}
+
 func (v *validator) checkScript(path *field.Path, text string) {
 	if text != "" && !strings.HasPrefix(text, "#!") {
 		v.add(path, "must be a script that starts with #!, such as #!/bin/sh", "")
+	} else if first, rest, _ := strings.Cut(text, "\n"); isFolded(strings.Fields(strings.TrimPrefix(first, "#!")), rest) {
+		v.refuseInNewClusters(path, "has its commands on the #! line, so the script fails; YAML joins the lines of a value that is quoted or follows >", useLiteralBlock)
 	}
 }
 

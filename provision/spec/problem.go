@@ -25,6 +25,8 @@ type Problem struct {
 	Message string `json:"message"`
 	// Suggestion says what to write instead; may be empty.
 	Suggestion remedy.Text `json:"suggestion,omitempty"`
+	// StopsCreation is set for a warning about a value that earlier releases accepted, and that a new cluster must not have.
+	StopsCreation bool `json:"-"`
 }
 
 // String is the problem without its place: field: message; suggestion.
@@ -86,7 +88,7 @@ func sortProblems(problems []Problem) []Problem {
 
 // suggestField says what the unknown field name probably is: a neighbour's misspelling first,
 // then a field of another object, then whatever comes near.
-func suggestField(name string, here []fieldInfo, homes map[string][]string) remedy.Text {
+func suggestField(name, from string, here []fieldInfo, homes map[string][]string) remedy.Text {
 	var names []string
 	for _, f := range here {
 		names = append(names, f.name)
@@ -94,16 +96,40 @@ func suggestField(name string, here []fieldInfo, homes map[string][]string) reme
 	if near, d := nearest(name, names); d <= 1 {
 		return remedy.Textf("did you mean %s?", near)
 	}
-	if at := homes[name]; len(at) > 0 {
+	if at := closest(homes[name], from); len(at) > 0 {
 		return elsewhere(name, at)
 	}
 	if near, d := nearest(name, names); d <= max(2, len(name)/3) {
 		return remedy.Textf("did you mean %s?", near)
 	}
-	if near, d := nearest(name, slices.Sorted(maps.Keys(homes))); d <= 2 && d < len(name)-1 {
-		return elsewhere(near, homes[near])
+	if near, d := nearest(name, slices.Sorted(maps.Keys(homes))); d <= 2 && d < len(name)-1 && len(closest(homes[near], from)) > 0 {
+		return elsewhere(near, closest(homes[near], from))
 	}
 	return remedy.Textf("valid fields: %s", strings.Join(names, ", "))
+}
+
+// closest orders the places of a field for a suggestion at the path from. Inside a provider, only its own places count if
+// it has any. The places for the same role come first.
+func closest(homes []string, from string) []string {
+	parts := strings.SplitN(from, ".", 4)
+	if len(parts) < 4 || parts[1] != "provider" {
+		return homes
+	}
+	provider := strings.Join(parts[:3], ".")
+	own := slices.DeleteFunc(slices.Clone(homes), func(h string) bool { return !strings.HasPrefix(h+".", provider+".") })
+	if len(own) == 0 {
+		return slices.DeleteFunc(slices.Clone(homes), func(h string) bool { return strings.HasPrefix(h, "spec.provider.") })
+	}
+	role := func(path string) string {
+		first, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(path, provider), "."), ".")
+		first, _, _ = strings.Cut(first, "[")
+		return strings.Replace(first, "pools", "workers", 1)
+	}
+	same := slices.DeleteFunc(slices.Clone(own), func(h string) bool { return role(h) != role(from) })
+	if len(same) == 0 {
+		return own
+	}
+	return append(same, slices.DeleteFunc(own, func(h string) bool { return h != provider })...)
 }
 
 // elsewhere names the places where a field belongs, without those below the top level of the spec that have one of the

@@ -249,3 +249,8 @@ func (r RuntimeClass) Program() string {
 
 // RuncShim is containerd's name of the shim that starts runc, or a program that is called like it.
 const RuncShim = "io.containerd.runc.v2"
+
+// TestsImagePulls reports whether a change of the registries or the image proxy is tested on one host first.
+func (c *Cluster) TestsImagePulls() bool {
+	return c.Spec.UpgradePolicy.TestImagePulls == nil || *c.Spec.UpgradePolicy.TestImagePulls
+}

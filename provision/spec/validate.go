@@ -43,6 +43,8 @@ func (v *validator) validate() []Problem {
 	v.checkNodes()
 	v.checkAutoscaling()
 	v.checkAddons()
+	v.checkAddonPods()
+	v.checkEtcdInheritance()
 	v.checkAuthentication()
 	v.checkRoles()
 	v.checkScopes()
@@ -336,6 +338,12 @@ func (v *validator) checkPeers() {
 func (v *validator) warn(path *field.Path, message string, suggestion remedy.Text) {
 	at := v.position(path.String())
 	v.c.Warnings = append(v.c.Warnings, Problem{File: at.file, Line: at.line, Column: at.column, Field: path.String(), Message: message, Suggestion: suggestion})
+}
+
+// refuseInNewClusters warns about a value that does not work as written. An existing cluster keeps its effect.
+func (v *validator) refuseInNewClusters(path *field.Path, message string, suggestion remedy.Text) {
+	v.warn(path, message, suggestion)
+	v.c.Warnings[len(v.c.Warnings)-1].StopsCreation = true
 }
 
 // unreadable reports whether a field's value has been reported already, so that nothing may be concluded from it.

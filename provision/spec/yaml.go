@@ -46,6 +46,7 @@ type reader struct {
 	auxiliary   bool // see LoadDocuments
 
 	fields map[reflect.Type][]fieldInfo
+	blanks []*field.Path       // the texts that are empty, and the lists and maps that are null
 	homes  map[string][]string // made for the first unknown field
 	active map[*yaml.Node]bool // aliases on the way from the root to here
 	nodes  int
@@ -176,6 +177,9 @@ func (r *reader) object(path *field.Path, n *yaml.Node, v reflect.Value) {
 		}
 		target := v.FieldByIndex(f.index)
 		r.value(p, e.value, target, f)
+		if kind := target.Kind(); target.IsZero() && (kind == reflect.String || kind == reflect.Slice || kind == reflect.Map) {
+			r.blanks = append(r.blanks, p)
+		}
 		if f.omitted != "" && isBlank(target) {
 			r.emptyScopes = append(r.emptyScopes, emptyScope{p, f.omitted})
 		}
@@ -214,7 +218,7 @@ func (r *reader) reportUnknown(path *field.Path, e entry, known []fieldInfo) {
 	if path.Root() == path && !r.auxiliary {
 		known = slices.Concat(known, fieldsOf(reflect.TypeFor[Layering]()))
 	}
-	r.reject(path, r.position(e.key), unknownField, suggestField(e.name, known, r.homes))
+	r.reject(path, r.position(e.key), unknownField, suggestField(e.name, pathText(path), known, r.homes))
 }
 
 func (r *reader) missing(path *field.Path, parent *yaml.Node, f fieldInfo) {
@@ -316,6 +320,10 @@ func (r *reader) text(path *field.Path, n *yaml.Node, v reflect.Value, f fieldIn
 		return
 	}
 	if strings.ContainsFunc(n.Value, func(c rune) bool { return unicode.IsControl(c) && !(f.multiline && (c == '\n' || c == '\t')) }) {
+		if f.multiline {
+			r.reject(path, r.position(n), "must not contain carriage returns or other control characters", useLiteralBlock)
+			return
+		}
 		r.reject(path, r.position(n), "must not contain line breaks or other control characters", "write it on one line")
 		return
 	}

@@ -22,6 +22,11 @@ func (o *clusterOptions) filteredFindings(findings []finding.Finding) []view.Fin
 func (o *clusterOptions) filteredPlan(p operation.Plan) view.Plan {
 	shown, filter := shownPlan(p), o.filter.Message
 	shown.Notes, shown.Errors = nil, nil
+	if shown.Impact != nil {
+		for i, w := range shown.Impact.Withdrawals {
+			shown.Impact.Withdrawals[i].What = filter(w.What)
+		}
+	}
 	for _, note := range p.Notes {
 		shown.Notes = append(shown.Notes, filter(note))
 	}

@@ -5,6 +5,7 @@ import (
 	"clusterctl/components/resource"
 	"clusterctl/phases/operation"
 	"clusterctl/phases/state"
+	"clusterctl/phases/withdrawal"
 	"clusterctl/provision/inventory"
 )
 
@@ -17,6 +18,7 @@ func shownImpact(i *operation.Impact) *view.Impact {
 		Added: plannedHosts(i.Added), Removed: plannedHosts(i.Removed), Replaced: plannedHosts(i.Replaced),
 		Drains: i.Drains, Evictions: shownEvictions(i.Evictions), Restarts: shownInterruptions(i.Restarts), Stops: shownInterruptions(i.Stops),
 		APIDowntime: i.APIDowntime, Grants: shownGrants(i.Grants), DeletedData: i.DeletedData, RequiredFlags: i.RequiredFlags, Incomplete: i.Incomplete,
+		Withdrawals:     shownWithdrawals(i.Withdrawals),
 		AddedRecipients: i.Recipients.Added, RemovedRecipients: i.Recipients.Removed, DecryptsState: i.Recipients.Decrypts,
 	}
 }
@@ -74,6 +76,14 @@ func shownDifferences(changes []resource.Change) []view.Difference {
 	var out []view.Difference
 	for _, c := range changes {
 		out = append(out, view.Difference(c))
+	}
+	return out
+}
+
+func shownWithdrawals(all []withdrawal.Withdrawal) []view.Withdrawal {
+	out := make([]view.Withdrawal, len(all))
+	for i, w := range all {
+		out[i] = view.Withdrawal{What: w.What, Users: append([]string{}, w.Users...), Unseen: w.Unseen, Remedy: string(w.Remedy)}
 	}
 	return out
 }

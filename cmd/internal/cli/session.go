@@ -122,6 +122,7 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 		o.notice("", "warning: "+warning)
 	}
 	o.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
+	addPresetWarnings(c)
 	timescale.Raise(o.ctx, c.Spec.Host.TimeoutScale)
 	dir, err := o.openState(o.ctx, c)
 	if err != nil {

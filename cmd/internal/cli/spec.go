@@ -158,6 +158,7 @@ func validateSpecs(streams Streams, format view.Format, args []string) error {
 	for _, loaded := range spec.LoadAll(paths) {
 		if c := cmp.Or(loaded.Cluster, spec.Inspectable(loaded.Err)); c != nil {
 			streams.filter.Add(func() []string { return redact.OfSpec(c, os.Environ()) })
+			addPresetWarnings(c)
 			for _, p := range c.Warnings {
 				streams.notes(format)(fmt.Sprintf("warning: %s:%d: %s", cmp.Or(p.File, c.File), p.Line, p))
 			}

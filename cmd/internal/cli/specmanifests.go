@@ -33,3 +33,19 @@ func manifestProblems(c *spec.Cluster) []spec.Problem {
 	}
 	return out
 }
+
+// addPresetWarnings adds the conflicts between the CNI preset's values to the warnings of a spec.
+func addPresetWarnings(c *spec.Cluster) {
+	if !c.Spec.Network.IsPreset() {
+		return
+	}
+	chart, err := addon.PresetChart(c, source.Reader{Dir: filepath.Dir(c.File)})
+	if err != nil {
+		return // The commands that need the chart report the error.
+	}
+	for _, conflict := range network.Conflicts(c, chart.Values) {
+		p := spec.Problem{Field: conflict.Field(), Message: conflict.Reason, StopsCreation: true}
+		p.File, p.Line = c.Position(p.Field)
+		c.Warnings = append(c.Warnings, p)
+	}
+}

@@ -92,7 +92,7 @@ func TestDiagnosisOfARoleChange(t *testing.T) {
 		s.edit("]}, workers: [{name: default", "]}, {name: default")
 		s.exits(1, "doctor -o json", `"action": "remove cp-3 from the spec for now, and add it as a worker after the next run", "hosts": [ "cp-3" ], "editsSpec": true`,
 			"then remove it from the cluster: clusterctl up cluster.yaml --allow-remove cp-3")
-		if r := s.exits(3, "up --yes", "cannot be converted"); strings.Contains(r.Stderr, "Impact") {
+		if r := s.exits(3, "up --yes", "cannot be converted", "add --purge to that run, or the host keeps its etcd data, which contains every API object"); strings.Contains(r.Stderr, "Impact") {
 			t.Errorf("a plan precedes the refusal:\n%s", r.Stderr)
 		}
 	})

@@ -20,6 +20,7 @@ type Impact struct {
 	Stops            []Interruption `json:"stops"`
 	APIDowntime      []string       `json:"apiDowntime"` // the reasons; empty if the API stays available
 	Grants           []Grant        `json:"grants"`
+	Withdrawals      []Withdrawal   `json:"withdrawals"`
 	DeletedData      []string       `json:"deletedData"`
 	RequiredFlags    []string       `json:"requiredFlags"`
 	Incomplete       bool           `json:"incomplete"` // some resources could not be inspected
@@ -58,6 +59,39 @@ type Grant struct {
 	Subjects  []string `json:"subjects"`
 }
 
+// Withdrawal is something that clients or workloads can depend on, and that a run takes away.
+type Withdrawal struct {
+	What   string   `json:"what"`
+	Users  []string `json:"users"`
+	Unseen string   `json:"unseenUsers,omitempty"` // the kind of users that the API does not show
+	Remedy string   `json:"remedy,omitempty"`
+}
+
+// withdrawalItems starts with the items that have known users, because a long list is truncated.
+func withdrawalItems(all []Withdrawal, much detail) []string {
+	var used, others []string
+	for _, w := range all {
+		users := w.Users
+		if most := 5; much != whole && len(users) > most {
+			users = append(users[:most-1:most-1], fmt.Sprintf("and %d more", len(users)-most+1))
+		}
+		parts := []string{w.What}
+		if len(users) > 0 {
+			parts[0] += ", used by " + strings.Join(users, ", ")
+		}
+		if w.Unseen != "" {
+			parts = append(parts, "clusterctl cannot see "+w.Unseen)
+		}
+		text := strings.TrimSuffix(strings.Join(append(parts, w.Remedy), "; "), "; ")
+		if len(users) > 0 {
+			used = append(used, text)
+		} else {
+			others = append(others, text)
+		}
+	}
+	return append(used, others...)
+}
+
 // grantItems starts with the cluster-wide grants, because a long list is truncated.
 func grantItems(grants []Grant) []string {
 	var wide, namespaced []string
@@ -77,6 +111,7 @@ func (i Impact) complete() *Impact {
 	i.Evictions, i.Restarts, i.Stops = orEmpty(i.Evictions), orEmpty(i.Restarts), orEmpty(i.Stops)
 	i.PreviousVersions, i.Drains, i.APIDowntime = orEmpty(i.PreviousVersions), orEmpty(i.Drains), orEmpty(i.APIDowntime)
 	i.Grants, i.DeletedData, i.RequiredFlags = orEmpty(i.Grants), orEmpty(i.DeletedData), orEmpty(i.RequiredFlags)
+	i.Withdrawals = orEmpty(i.Withdrawals)
 	i.AddedRecipients, i.RemovedRecipients = orEmpty(i.AddedRecipients), orEmpty(i.RemovedRecipients)
 	return &i
 }
@@ -130,6 +165,7 @@ func (i Impact) rows(much detail) []impactRow {
 		{"Stops", interruptions(i.Stops, names)},
 		{"API downtime", downtime},
 		{"Access granted", grantItems(i.Grants)},
+		{"Taken away", withdrawalItems(i.Withdrawals, much)},
 		{keyAccessLabel, i.keyAccess()},
 		{"Data deleted", i.DeletedData},
 		{"Required flags", flags},
@@ -194,7 +230,11 @@ func (p Plan) impactRows(much detail) []impactRow {
 	if p.Impact == nil || p.Summary().Total == 0 {
 		return nil
 	}
-	return p.Impact.rows(much)
+	rows := p.Impact.rows(much)
+	if i := slices.IndexFunc(rows, func(r impactRow) bool { return r.label == "Restarts" }); i >= 0 && len(p.Impact.Restarts) == 0 && p.Summary().Verbs[Restart] > 0 {
+		rows[i].items = []string{"only systemd timers"}
+	}
+	return rows
 }
 
 func (o Output) impactText(p Plan, much detail) string {
