@@ -4,10 +4,7 @@ package e2e
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,9 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/name"
-	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"golang.org/x/crypto/bcrypt"
 
 	"clusterctl/e2e/harness"
@@ -100,6 +94,10 @@ func TestSpecEditsOnRealHosts(t *testing.T) {
 				c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, warning)
 				c.CLI(t, "doctor", c.Spec).Exits(t, 0).Says(t, warning)
 			})
+			edited(t, "controlPlane: {", "controlPlane: {endpoint: localhost, ", func() { // Only the worker has something at that address.
+				c.Shell(t, worker, "systemd-run --unit forward -p Restart=no systemd-socket-activate -l 127.0.0.1:6443 /lib/systemd/systemd-socket-proxyd "+address.Address.String()+":6443")
+				c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0).Says(t, "it works from "+worker, "if clients use the API from here, check this machine's DNS, routes and firewall rules")
+			})
 			edited(t, "controlPlane: {", "controlPlane: {endpoint: "+address.Address.String()+", ", func() {
 				if r := c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0); strings.Contains(r.Stderr, "cannot reach the API") {
 					t.Error(r.Stderr)
@@ -109,7 +107,7 @@ func TestSpecEditsOnRealHosts(t *testing.T) {
 		}},
 		{Name: "AddonResources", Run: func(t *testing.T, c *harness.Cluster) {
 			c.Kubectl(t, "-n", "kube-system", "set", "resources", "deployment/coredns", "--limits=memory=512Mi")
-			c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "set spec.addons.pods.dns.resources")
+			c.CLI(t, "plan", c.Spec).Exits(t, 0).Says(t, "to keep the change that was made to Deployment kube-system/coredns outside the spec, set spec.addons.pods.dns.resources")
 			c.Edit(t, "{metrics: none}", "{metrics: none, pods: {dns: {resources: {limits: {memory: 512Mi}}}}}")
 			c.CLI(t, "plan", c.Spec, "--detailed-exitcode").Exits(t, 0)
 		}},
@@ -166,16 +164,10 @@ http: {addr: ":5000", tls: {certificate: /srv/registry.crt, key: /srv/registry.k
 auth: {htpasswd: {realm: test, path: /srv/htpasswd}}
 END
 systemd-run --unit proxy /srv/tinyproxy -d -c /srv/proxy.conf && systemd-run --unit registry /srv/docker-registry serve /srv/registry.yaml`, "team:"+string(hash)+"\n")
-	image, err := harness.TestPodImage()
-	check(err)
-	tag, err := name.NewTag(strings.Replace(registryImage, "registry.test", plane.Address.String(), 1))
-	check(err)
-	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "registry.test", MinVersion: tls.VersionTLS12}}
-	ca, err := os.ReadFile(dir + "/right.crt")
-	check(err)
-	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
-	harness.Eventually(t, time.Minute, "the registry accepts the image", func(context.Context) error {
-		return remote.Write(tag, image, remote.WithAuth(&authn.Basic{Username: "team", Password: registryPassword}), remote.WithTransport(transport))
+	s.ImportImage(t, plane.Name)
+	harness.Eventually(t, time.Minute, "the registry accepts the image", func(ctx context.Context) error {
+		_, err := s.TryShell(ctx, plane.Name, "ctr -n k8s.io images push --local --tlscacert /srv/registry.crt --user team:"+registryPassword+" "+registryImage+" "+harness.TestImage)
+		return err
 	})
 	return dir
 }

@@ -6,7 +6,6 @@ import (
 	"clusterctl/components/containerd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
-	"clusterctl/phases/plan"
 )
 
 // registryTrial returns the changed registry settings of one node, which is tested before the others get them.
@@ -16,10 +15,13 @@ func registryTrial(c *cluster.Model, nodeResources []resource.Resource) []resour
 		return nil
 	}
 	changed, restarts := map[string][]resource.Resource{}, map[string]bool{}
-	for _, s := range plan.Diff(nodeResources, c.Facts) {
-		restarts[s.Key.Host] = restarts[s.Key.Host] || s.Key.Name == "containerd.service" && s.Interrupts()
-		if containerd.RegistryOfFile(s.Key.Name) != "" && s.Key.Kind != resource.KindNoTree && !s.Have.OnlyPermissions {
-			changed[s.Key.Host] = append(changed[s.Key.Host], s.Want)
+	for _, r := range nodeResources {
+		switch key, have := r.Key(), c.Facts[r.Key()]; {
+		case have.Digest == r.Digest() || have.OnlyPermissions:
+		case key.Name == "containerd.service":
+			restarts[key.Host] = have.Active
+		case containerd.RegistryOfFile(key.Name) != "" && key.Kind != resource.KindNoTree:
+			changed[key.Host] = append(changed[key.Host], r)
 		}
 	}
 	for _, h := range slices.Concat(c.Inventory.Workers(), c.Inventory.ControlPlanes()) {

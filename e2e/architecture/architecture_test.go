@@ -119,6 +119,7 @@ var layers = []struct {
 	{"phases/certs", append(below, "phases/cluster")},
 	{"phases/gate", append(below, "phases/access", "phases/cluster", "phases/dataplane", "phases/engine", "phases/etcdapi", "phases/health", "phases/kube", "phases/observe",
 		"provision/cloud/layout")},
+	{"phases/withdrawal", append(below, "phases/disruption", "phases/kube", "phases/plan")},
 	{"phases/check", append(below, "phases/access", "phases/disruption", "phases/arguments", "phases/cluster", "phases/dataplane", "phases/drain", "phases/engine", "phases/etcdapi",
 		"phases/fileuse", "phases/gate", "phases/kube", "phases/kubeadm", "phases/observe", "phases/pending", "phases/plan", "phases/state", "phases/triage", "phases/upgrade")},
 	{"phases/backup", append(below, "phases/access", "phases/cluster", "phases/etcdapi", "phases/inputs", "phases/observe", "phases/salvage", "phases/state")},

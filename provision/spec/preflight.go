@@ -74,6 +74,7 @@ func PreflightChecks() []PreflightCheck {
 		{"cordons", "no node is left cordoned"},
 		{"deprecated-apis", "no client uses an API that the target version removes"},
 		{"displaced-pods", "pods that new taints or labels remove from a node can run on another node"},
+		{"endpoint", "clients can reach the API at its endpoint"},
 		{"etcd-members", "etcd has quorum"},
 		{"etcd-space", "etcd is within its quota and accepts writes"},
 		{"default-accounts", "no pod relies on an automounted token of the default ServiceAccount"},
