@@ -274,8 +274,8 @@ vuln: toolchain ## Scan all modules for known vulnerabilities; GOVULNDB override
 	  go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -scan package $${GOVULNDB:+-db "$$GOVULNDB"} -C "$$module" ./... || failed=1; done; [ -z "$$failed" ]
 
 .PHONY: versions
-versions: ## Update every component to its newest patch release
-	go run ./components/release/versions
+versions: ## Update the components and the CNI presets' charts to their newest patch releases; ONLY='runc etcd' selects some
+	go run ./components/release/versions $(ONLY)
 	go test ./components -update
 
 .PHONY: schema

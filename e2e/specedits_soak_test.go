@@ -62,7 +62,7 @@ func TestSpecEditsOnRealHosts(t *testing.T) {
 	address, _ := s.machines.Get(plane)
 	s.Run(t, []harness.Scenario{
 		rolledBack("WrongPort", `test:5000"`, `test:5001"`, "connection refused"),
-		rolledBack("WrongPassword", "/right}", "/wrong}", "401"),
+		rolledBack("WrongPassword", "/right}", "/wrong}", "authorization failed"),
 		rolledBack("WrongCA", "right.crt", "wrong.crt", "certificate"),
 		rolledBack("WrongProxy", "  addons:", "  host: {imageProxy: 'http://"+address.Address.String()+":8889'}\n  addons:", "proxyconnect"),
 		{Name: "WorkingProxy", Run: func(t *testing.T, c *harness.Cluster) {

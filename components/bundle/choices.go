@@ -67,11 +67,7 @@ func (b *builder) choose(all release.Release) error {
 // in the store were given, so that an upgrade does not undo them. A choice ends when the pinned version overtakes it.
 func (b *builder) earlierChoices(all release.Release) choices {
 	out := choices{map[string]string{}, map[string]string{}}
-	own, err := read(b.store, bundleName(all.Kubernetes, b.tools.goos, b.tools.goarch))
-	sources := []*Bundle{own}
-	if err != nil {
-		sources, _ = List(string(b.store)) // An unreadable bundle has nothing to pass on.
-	}
+	sources, own := b.earlierBundles(all.Kubernetes)
 	keepNewest := func(into map[string]string, c Component) {
 		if into[c.Name] == "" || older(into[c.Name], c.Version) {
 			into[c.Name] = c.Version
@@ -93,6 +89,15 @@ func (b *builder) earlierChoices(all release.Release) choices {
 		}
 	}
 	return out
+}
+
+// earlierBundles returns the bundle that is rebuilt, or else all bundles of the store. own is nil in that case.
+func (b *builder) earlierBundles(kubernetes string) (sources []*Bundle, own *Bundle) {
+	if own, err := read(b.store, bundleName(kubernetes, b.tools.goos, b.tools.goarch)); err == nil {
+		return []*Bundle{own}, own
+	}
+	sources, _ = List(string(b.store)) // An unreadable bundle has nothing to pass on.
+	return sources, nil
 }
 
 func (b *builder) chooseComponent(all release.Release, name, wanted string) error {

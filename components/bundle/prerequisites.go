@@ -55,6 +55,9 @@ func newBuilder(ctx context.Context, r release.Release, o Options) (*builder, er
 	}
 	tools, noGo := findToolchain(ctx, o.OS, o.Arch)
 	b := &builder{store: store(dir), tools: tools, options: o, release: r}
+	if noGo == nil {
+		b.keepToolchain(ctx)
+	}
 	b.release.Components = b.wanted(r)
 	if o.Extend {
 		if b.base, err = Open(dir, r.Kubernetes, o.OS, o.Arch); err != nil {

@@ -50,6 +50,29 @@ func findToolchain(ctx context.Context, goos, goarch string) (toolchain, error) 
 	return t, &remedy.Error{Err: fmt.Errorf("the Go toolchain %s is not available: %w", t.name, err), Remedy: selectGo}
 }
 
+// keepToolchain selects the newer toolchain of an earlier build instead of the pinned one, so that a rebuild keeps its fixes.
+// make names the pinned toolchain in every build, so that name is no choice.
+func (b *builder) keepToolchain(ctx context.Context) {
+	if b.tools.name != release.GoToolchain() {
+		return
+	}
+	kept := b.tools
+	earlier, _ := b.earlierBundles(b.release.Kubernetes)
+	for _, source := range earlier {
+		if used := release.GoVersion(source.OldestGo()); release.GoLacksFixes(kept.name, used) {
+			kept.name, kept.version = used, used
+		}
+	}
+	if kept == b.tools {
+		return
+	}
+	if _, err := kept.run(ctx, "/", "env", "GOVERSION"); err != nil {
+		b.notes = append(b.notes, fmt.Sprintf("%s, which built the earlier bundle, is not available, so this bundle lacks its fixes", kept.name))
+		return
+	}
+	b.tools, b.notes = kept, append(b.notes, "this build keeps the toolchain "+kept.name+" of the earlier bundle")
+}
+
 const (
 	installGo remedy.Text = "install a current Go toolchain from https://go.dev/dl"
 	selectGo  remedy.Text = "set GOTOOLCHAIN to a Go version that is installed or that your module proxy serves"

@@ -1,6 +1,7 @@
 package bundle
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -55,5 +56,29 @@ func TestToolchainOfABundleIsRecorded(t *testing.T) {
 	check(t, err)
 	if got := newLab(t).mustBuild().OldestGo(); got != tools.version {
 		t.Errorf("got %q, want %q", got, tools.version)
+	}
+}
+
+func TestRebuildKeepsANewerToolchain(t *testing.T) {
+	const newer = "go1.99.1"
+	built := newLab(t).mustBuild()
+	manifest, sbom, err := built.Files()
+	check(t, err)
+	sbom = bytes.ReplaceAll(sbom, []byte(`"`+strings.TrimPrefix(built.OldestGo(), "go")+`"`), []byte(`"`+strings.TrimPrefix(newer, "go")+`"`))
+	dir := built.store.bundle(bundleName(built.Kubernetes, built.OS, built.Arch))
+	check(t, os.WriteFile(filepath.Join(dir, built.SBOM.Name), sbom, 0o600))
+	check(t, os.WriteFile(filepath.Join(dir, manifestFile), bytes.ReplaceAll(manifest, []byte(built.SBOM.SHA256), []byte(sha256Hex(sbom))), 0o600))
+	for _, c := range []struct{ selected, available, want, note string }{
+		{release.GoToolchain(), newer, newer, "keeps the toolchain"},
+		{release.GoToolchain(), "none", release.GoToolchain(), "lacks its fixes"},
+		{"go1.26.8", newer, "go1.26.8", ""},
+	} {
+		bin := t.TempDir()
+		check(t, os.WriteFile(filepath.Join(bin, "go"), []byte("#!/bin/sh\n[ \"$GOTOOLCHAIN\" = "+c.available+" ]\n"), 0o755))
+		t.Setenv("PATH", bin)
+		b := &builder{store: built.store, tools: toolchain{goos: built.OS, goarch: built.Arch, name: c.selected}}
+		if b.keepToolchain(t.Context()); b.tools.name != c.want || !strings.Contains(strings.Join(b.notes, ""), c.note) {
+			t.Errorf("%+v: selected %s with the notes %q", c, b.tools.name, b.notes)
+		}
 	}
 }

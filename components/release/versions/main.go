@@ -1,6 +1,7 @@
 // Command versions raises every component to the newest patch release of its minor version, wherever the present one is
 // named: in the table of releases, nested modules, tests, examples and pages; then what several programs are made of, to
 // the newest version that one of them asks for. It prints a line for each; "make versions" runs it in the root of the sources.
+// It also raises the charts of the CNI presets. Arguments name the components and presets to raise; the default is all.
 package main
 
 import (
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-version"
@@ -22,9 +24,14 @@ type module struct{ Path, Version, Time string }
 type raise struct{ from, to module }
 
 func main() {
-	raises, err := newer()
+	wanted := func(name string) bool { return len(os.Args) == 1 || slices.Contains(os.Args[1:], name) }
+	raises, err := newer(wanted)
+	var charts []raise
 	if err == nil {
-		err = carryOut(raises)
+		charts, err = newerCharts(presetCharts(), wanted)
+	}
+	if err == nil {
+		err = carryOut(append(raises, charts...))
 	}
 	if err == nil {
 		err = share()
@@ -39,7 +46,7 @@ func main() {
 }
 
 // newer asks for the newest patch release of everything that is built from a module of others.
-func newer() ([]raise, error) {
+func newer(wanted func(name string) bool) ([]raise, error) {
 	var raises []raise
 	versions := map[string]string{} // by whom they are taken
 	seen := map[string]bool{}       // what is built in the directory of another component follows that one
@@ -51,7 +58,7 @@ func newer() ([]raise, error) {
 		for _, c := range r.Components {
 			known := c.Module == "" || seen[c.Dir] || seen[c.Module+c.Version]
 			seen[c.Dir], seen[c.Module+c.Version] = true, true
-			if known {
+			if known || !wanted(c.Name) {
 				continue
 			}
 			var next raise
@@ -80,15 +87,20 @@ func newest(from module) (module, error) {
 	if err := ask(&known, "list", "-m", "-versions", "-json", from.Path); err != nil {
 		return module{}, err
 	}
-	best := version.Must(version.NewSemver(from.Version))
-	for _, text := range known.Versions {
+	var found module
+	return found, ask(&found, "list", "-m", "-json", from.Path+"@"+newestPatch(from.Version, known.Versions))
+}
+
+// newestPatch returns the newest release among the known ones that has the minor version of the current one.
+func newestPatch(current string, known []string) string {
+	best := version.Must(version.NewSemver(current))
+	for _, text := range known {
 		v, err := version.NewSemver(text)
 		if err == nil && v.Prerelease() == "" && release.Minor(v) == release.Minor(best) && v.GreaterThan(best) {
 			best = v
 		}
 	}
-	var found module
-	return found, ask(&found, "list", "-m", "-json", from.Path+"@v"+best.String())
+	return best.Original()
 }
 
 // ask runs the go command and reads the JSON that it prints.

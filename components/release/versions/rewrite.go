@@ -83,6 +83,9 @@ func (r raise) inText(text []byte) []byte {
 // inModule replaces the version where a go.mod names the module, or one that is released with it: what Kubernetes
 // v1.37.3 is made of are modules v0.37.2 of the same host.
 func (r raise) inModule(text []byte) []byte {
+	if r.from.Path == "" { // A chart is no module.
+		return text
+	}
 	family, _, _ := strings.Cut(r.from.Path, "/server/") // etcd's
 	from, to := r.from.Version, r.to.Version
 	if r.from.Path == "k8s.io/kubernetes" {
