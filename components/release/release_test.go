@@ -28,7 +28,7 @@ func TestForKnowsEverySupportedVersion(t *testing.T) {
 			t.Errorf("For(%q) = Kubernetes %s, etcd %s", version, r.Kubernetes, r.Version("etcd"))
 		}
 		for component, version := range map[string]string{
-			"containerd": "v2.4.3", "runc": "v1.5.3", "cni": "v1.10.0", "flannel": "v0.28.11", "flannel-cni": "v0.9.1", "coredns": "v1.15.0",
+			"containerd": "v2.4.3", "runc": "v1.5.4", "cni": "v1.10.0", "flannel": "v0.28.11", "flannel-cni": "v0.9.1", "coredns": "v1.15.0",
 		} {
 			if got := r.Version(component); got != version {
 				t.Errorf("%s beside %s: %s, want %s", component, r.Kubernetes, got, version)

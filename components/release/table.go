@@ -88,7 +88,7 @@ func containerd() Component {
 // runc takes its version from a file of its module. See libseccomp(3) for why
 // it needs C; netgo and osusergo keep the rest of libc out of a static program.
 func runc() Component {
-	const version = "v1.5.3"
+	const version = "v1.5.4"
 	return Component{Name: "runc", Module: "github.com/opencontainers/runc", Version: version, Dir: "components/runc/build/1.5", Artifacts: []Artifact{
 		{Name: "runc", Kind: Binary, Package: "github.com/opencontainers/runc", Links: []string{"runc"}, Cgo: "libseccomp", Tags: []string{"seccomp", "netgo", "osusergo"}, Checks: []Check{
 			{Args: []string{"runc", "--version"}, Pattern: `^runc version (\S+)`, Want: strings.TrimPrefix(version, "v")},

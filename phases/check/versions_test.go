@@ -18,8 +18,8 @@ func TestChangedComponentsNameVersionsAndWhatPodsKeep(t *testing.T) {
 	}
 	var got []string
 	for _, f := range describeChanges([]artifactChange{
-		{binary("runc", "v1.5.2"), binary("runc", "v1.5.3")},
-		{binary("runc", "v1.5.2"), binary("runc", "v1.5.3")}, // of a second architecture
+		{binary("runc", "v1.5.2"), binary("runc", "v1.5.4")},
+		{binary("runc", "v1.5.2"), binary("runc", "v1.5.4")}, // of a second architecture
 		{binary("containerd-shim-runc-v2", "v2.4.2"), binary("containerd-shim-runc-v2", "v2.4.3")},
 		{image("coredns-image", "v1.15.0"), image("coredns-image", "v1.15.0")},
 		{image("traefik-image", "v3.7.12"), image("traefik-image", "v3.7.13")},
@@ -27,7 +27,7 @@ func TestChangedComponentsNameVersionsAndWhatPodsKeep(t *testing.T) {
 		got = append(got, f.Text())
 	}
 	want := []string{
-		"the bundle has changed: containerd-shim-runc-v2 v2.4.2 -> v2.4.3, coredns-image v1.15.0 (rebuilt), runc v1.5.2 -> v1.5.3, traefik-image v3.7.12 -> v3.7.13",
+		"the bundle has changed: containerd-shim-runc-v2 v2.4.2 -> v2.4.3, coredns-image v1.15.0 (rebuilt), runc v1.5.2 -> v1.5.4, traefik-image v3.7.12 -> v3.7.13",
 		"running pods keep the old containerd-shim-runc-v2, coredns-image until their node is drained; after this run, drain and reboot one node at a time: clusterctl reboot prod.yaml",
 	}
 	if !slices.Equal(got, want) || describeChanges(nil, "prod.yaml") != nil {
