@@ -25,8 +25,9 @@ import (
 const (
 	databaseMetric = "apiserver_storage_size_bytes"
 	objectsMetric  = "apiserver_resource_objects"
-	sizeMetric     = "apiserver_resource_size_estimate_bytes" // of an average object
+	sizeMetric     = "apiserver_resource_size_estimate_bytes" // of all objects of a resource
 	queuedMetric   = "apiserver_flowcontrol_current_inqueue_requests"
+	runningMetric  = "apiserver_flowcontrol_current_executing_requests"
 	rejectedMetric = "apiserver_flowcontrol_rejected_requests_total"
 )
 
@@ -34,7 +35,10 @@ const (
 	loadTimeout    = 10 * time.Second
 	requestSamples = 20
 	samplePeriod   = 50 * time.Millisecond
-	mostNamed      = 3
+	// An API server is slow if it has held this many requests for this long. Flow control lends idle seats, so a busy server may have no queue.
+	slowRequests = 5
+	slowAge      = 250 * time.Millisecond
+	mostNamed    = 3
 )
 
 // metrics are the series of some metrics, by their names.
@@ -72,7 +76,7 @@ func readLoad(ctx context.Context, api rest.Interface) (metrics, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseMetrics(text, databaseMetric, objectsMetric, sizeMetric, queuedMetric, rejectedMetric)
+	return parseMetrics(text, databaseMetric, objectsMetric, sizeMetric, queuedMetric, runningMetric, rejectedMetric)
 }
 
 // controlPlaneLoad names the largest resources if etcd is almost full, and the busiest clients of each API server that
@@ -115,9 +119,6 @@ func top(values map[string]float64) []string {
 
 func largestResources(load metrics) string {
 	objects, total := load.byResource(objectsMetric), load.byResource(sizeMetric)
-	for name := range total {
-		total[name] *= max(objects[name], 0) // The count is -1 if it is unknown.
-	}
 	var parts []string
 	for _, name := range top(total) {
 		parts = append(parts, fmt.Sprintf("%s (%.0f objects, about %.1f MB)", name, objects[name], total[name]/1e6))
@@ -125,9 +126,9 @@ func largestResources(load metrics) string {
 	return cmp.Or(strings.Join(parts, ", "), "not measured yet")
 }
 
-// busiestClients samples the requests that flow control holds. It returns "" unless requests wait or are rejected meanwhile.
+// busiestClients samples the requests that flow control holds. It returns "" unless requests wait, are slow or are rejected meanwhile.
 func busiestClients(ctx context.Context, api rest.Interface, before metrics) string {
-	if before.sum(queuedMetric) == 0 && before.sum(rejectedMetric) == 0 {
+	if before.sum(queuedMetric) == 0 && before.sum(rejectedMetric) == 0 && before.sum(runningMetric) < slowRequests {
 		return ""
 	}
 	seats, waiting := map[string]float64{}, 0
@@ -158,9 +159,11 @@ func busiestClients(ctx context.Context, api rest.Interface, before metrics) str
 	return cmp.Or(strings.Join(parts, ", "), "unknown")
 }
 
-// countSeats adds the seats in a dump of flow control to each client, and reports whether a request waits in a queue.
+// countSeats adds the seats in a dump of flow control to each client, and reports whether requests wait in a queue or are slow.
 func countSeats(dump string, seats map[string]float64) (waits bool) {
 	var columns []string
+	var arrivals []time.Time
+	var now time.Time // on the server; the newest request is the one for the dump
 	for line := range strings.Lines(dump) {
 		fields := strings.Split(line, ",")
 		for i := range fields {
@@ -176,12 +179,17 @@ func countSeats(dump string, seats map[string]float64) (waits bool) {
 			}
 			return ""
 		}
+		arrived, _ := time.Parse(time.RFC3339Nano, get("ArriveTime")) // The rows of idle priority levels have none, and no seats.
+		if arrived.After(now) {
+			now = arrived
+		}
 		n, err := strconv.ParseFloat(get("InitialSeats"), 64)
 		if err != nil || get("PriorityLevelName") == "exempt" || strings.HasPrefix(get("APIPath"), "/debug/") {
 			continue
 		}
 		seats[strings.TrimSpace(fmt.Sprintf("%s: %s %s", get("UserName"), get("Verb"), get("Resource")))] += n
 		waits = waits || get("RequestIndexInQueue") != "-1"
+		arrivals = append(arrivals, arrived)
 	}
-	return waits
+	return waits || len(slices.DeleteFunc(arrivals, func(t time.Time) bool { return now.Sub(t) < slowAge })) >= slowRequests
 }
