@@ -2,6 +2,7 @@ package observe
 
 import (
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 
@@ -14,9 +15,9 @@ var privilegedTrees = []string{components.KubernetesDir, components.CNIConfDir, 
 
 // acceptedMode returns the desired mode if the live one is stricter and works, and otherwise the live one.
 // A hardening job and "up" would otherwise undo each other's work.
-func acceptedMode(path string, live, desired fs.FileMode) fs.FileMode {
+func acceptedMode(name string, live, desired fs.FileMode) fs.FileMode {
 	needed := desired & 0o500
-	if live&^desired == 0 && live&needed == needed && slices.ContainsFunc(privilegedTrees, func(tree string) bool { return strings.HasPrefix(path+"/", tree+"/") }) {
+	if live&^desired == 0 && live&needed == needed && slices.ContainsFunc(privilegedTrees, func(tree string) bool { return strings.HasPrefix(name+"/", tree+"/") }) {
 		return desired
 	}
 	return live
@@ -35,10 +36,14 @@ func (r raw) file(want resource.File) resource.Fact {
 	return fact
 }
 
-// onlyPermissionsChanged reports whether a chmod or chown explains the ctime of a file that a unit reads.
+// onlyPermissionsChanged reports whether a chmod or chown explains the ctime of a file that a unit reads. They keep the mtime,
+// and so does a rename of the original over an edited copy. But that rename also changes the directory.
 func (r raw) onlyPermissionsChanged(file resource.Read, since string) bool {
 	p := r.paths[file.Path]
-	return file.Permissions != "" && r.sums[file.Path] == file.SHA256 && !later(p.mtime, since) && resource.ModeDigest(p.mode, p.owner) != file.Permissions
+	if file.SHA256 == "" || r.sums[file.Path] != file.SHA256 || later(p.mtime, since) {
+		return false
+	}
+	return later(p.ctime, r.paths[inside(path.Dir(file.Path))].mtime) || file.Permissions != "" && resource.ModeDigest(p.mode, p.owner) != file.Permissions
 }
 
 // noteReaders adds the units that are up to date to the facts of the files whose permissions will be repaired.

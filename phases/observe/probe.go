@@ -7,6 +7,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -80,6 +81,7 @@ func probe(ctx context.Context, h host.Host, request []byte) (raw, error) {
 func request(want []resource.Resource, report bool, programs ...string) []byte {
 	var b bytes.Buffer
 	images, tables, owner := false, false, false
+	directories := map[string]bool{} // of the files that units read
 	for _, r := range want {
 		name, setting := r.Key().Name, resource.SettingOf(r) != nil
 		switch r.Key().Kind {
@@ -114,6 +116,12 @@ func request(want []resource.Resource, report bool, programs ...string) []byte {
 				continue
 			}
 			fmt.Fprintf(&b, "unit\t%s\npath\t%s\npath\t%s\n", name, invocationPath(name), stampPath("units", name))
+			for _, file := range r.(resource.Unit).Reads {
+				if dir := inside(path.Dir(file.Path)); file.SHA256 != "" && !directories[dir] {
+					directories[dir] = true
+					fmt.Fprintf(&b, "path\t%s\n", dir)
+				}
+			}
 			if manifest := r.(resource.Unit).Manifest; manifest != "" {
 				fmt.Fprintf(&b, "path\t%s\n", manifest)
 			}
