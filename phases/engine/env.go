@@ -21,9 +21,10 @@ import (
 // Env is a cluster's clients and the progress of one run.
 type Env struct {
 	*access.Clients
-	Runbook []Phase           // all phases that are observed; a run may apply only some of them
-	Guard   *disruption.Guard // protects the workloads; nil if the run disrupts no node
-	Tester  Tester            // nil if the run disrupts no node
+	Runbook  []Phase           // all phases that are observed; a run may apply only some of them
+	Guard    *disruption.Guard // protects the workloads; nil if the run disrupts no node
+	Tester   Tester            // nil if the run disrupts no node
+	Deadline Deadline
 
 	// These fields serve reboots. Each may be nil, but a Lock needs a State.
 	Lock    *lock.Held

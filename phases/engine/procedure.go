@@ -129,7 +129,10 @@ func (p *procedure) admit(ctx context.Context) error {
 		p.disrupting.Store(p.Host.Name, true)
 		return p.guard().Resume(ctx, p.Phase, p.Host.Name)
 	}
-	if err := p.spare(ctx); err != nil {
+	if err := p.inTime(); err != nil {
+		return err
+	}
+	if err := cmp.Or(p.spare(ctx), p.inTime()); err != nil {
 		return err
 	}
 	if err := p.guard().Begin(ctx, p.Phase, disruption.Node{Name: p.Host.Name, Drained: p.Drain != nil, Reboots: p.Reboot != nil, Removed: p.Leaves}); err != nil {
@@ -137,6 +140,14 @@ func (p *procedure) admit(ctx context.Context) error {
 	}
 	p.disrupting.Store(p.Host.Name, true)
 	return p.save()
+}
+
+// inTime applies the deadline. It never parts hosts that must restart together, and leaves no finished node cordoned.
+func (p *procedure) inTime() error {
+	if p.tracker == nil || p.Drain == nil && p.Uncordon {
+		return nil
+	}
+	return p.Deadline.Check("host " + p.Host.Name)
 }
 
 // spare waits until the control plane works without what the disruption stops.

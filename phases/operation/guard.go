@@ -45,6 +45,7 @@ func (o *Operation) guard(clients *access.Clients, to event.Sink) *disruption.Gu
 // equip gives the engine what it needs to disrupt nodes. Only a run that holds the lock can do that.
 func (r *lockedRun) equip(e *engine.Env, to event.Sink) {
 	e.Guard, e.Tester, e.Lock, e.State = r.guard(e.Clients, to), gate.Tester{}, r.held, r.State
+	e.Deadline = r.Deadline
 }
 
 // validSkips refuses a --skip-check that names no check.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -73,4 +74,26 @@ func (o *Operation) IssueKubeconfig(ctx context.Context, user pki.Request, life 
 		o.warn("kubeconfig", "the kubeconfig was not recorded in the history: %v", err)
 	}
 	return text, nil
+}
+
+// recentRuns limits the search for the last applied commit.
+const recentRuns = 200
+
+// noteOlderCheckout warns if the spec's Git checkout lacks the commit that was last applied.
+func (o *Operation) noteOlderCheckout(v *View) {
+	if o.LacksCommit == nil || v.fresh || !v.HasPlan() || o.Origin().Commit == "" {
+		return
+	}
+	runs, err := o.State.History(recentRuns)
+	if err != nil {
+		o.Log.Warn("read history", "error", err)
+	}
+	last := slices.IndexFunc(runs, func(r state.Record) bool {
+		command, _, _ := strings.Cut(r.Command, " ")
+		return (command == "up" || command == "upgrade") && len(r.Steps) > 0 && r.Origin.Commit != ""
+	})
+	if last >= 0 && o.LacksCommit(runs[last].Origin.Commit) {
+		v.Notes = append(v.Notes, fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied, so the plan may revert its changes; run \"git pull\" first",
+			runs[last].Origin.Commit, runs[last].ID))
+	}
 }

@@ -108,6 +108,9 @@ func (o *Operation) look(ctx context.Context, run Run, with checks) (View, error
 	if p, ok := o.Provider.(provision.Noter); ok {
 		v.Notes = append(v.Notes, p.Notes()...)
 	}
+	if run.Operation == check.Up {
+		o.noteOlderCheckout(&v)
+	}
 	return v, nil
 }
 

@@ -77,14 +77,18 @@ type Operation struct {
 	Notice    func(host, text string) // tells a person what a host is waited for; nil: nobody listens
 	Who       state.Holder            // for those who meet its locks; Command is added
 	Origin    func() state.Origin     // for the history; nil: unknown
-	Log       *slog.Logger
-	Filter    *redact.Filter // knows the secrets of the spec; may be nil
-	Rand      io.Reader
-	Parallel  int // hosts worked on at the same time
+	// LacksCommit reports whether the history of the spec's checkout is known to lack a commit. It may be nil, and needs Origin.
+	LacksCommit func(commit string) bool
+
+	Log      *slog.Logger
+	Filter   *redact.Filter // knows the secrets of the spec; may be nil
+	Rand     io.Reader
+	Parallel int // hosts worked on at the same time
 
 	SkipChecks []string // rollout checks that the user overrides
 	Resume     string   // see state.Rollout
 	Unattended bool     // --yes confirms every plan
+	Deadline   engine.Deadline
 
 	Request
 
@@ -103,6 +107,7 @@ type Request struct {
 	Policy     upgrade.Request           // what is allowed beside the version
 	Replace    Replacement
 	Remove     Removal
+	Reviewed   *SavedPlan // limits the run; nil: none
 
 	row      pending.Command    // see as
 	running  string             // the ID of the run that holds the lock

@@ -25,6 +25,9 @@ func (o *Operation) PlanReboot(ctx context.Context, want reboot.Request, show fu
 func (o *Operation) Reboot(ctx context.Context, want reboot.Request, show func(reboot.Plan) error) (rebooted []string, err error) {
 	err = o.withRebootPlan(ctx, want, show, func(rollout *reboot.Rollout, p reboot.Plan) error {
 		if len(p.With(reboot.Verify)) > 0 {
+			if err := o.Deadline.Check("the run"); err != nil {
+				return err
+			}
 			if err := o.Person.Confirm(ctx, fmt.Sprintf("Reboot these hosts of cluster %q?", o.Spec.Metadata.Name)); err != nil {
 				return err
 			}

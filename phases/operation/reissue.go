@@ -20,6 +20,7 @@ import (
 	"clusterctl/phases/finding"
 	"clusterctl/phases/inputs"
 	"clusterctl/phases/pending"
+	"clusterctl/phases/plan"
 	"clusterctl/pki"
 	"clusterctl/provision"
 	"clusterctl/provision/inventory"
@@ -144,10 +145,14 @@ func (o *Operation) specChanges(ctx context.Context) (out []string, err error) {
 		}
 	}
 	for s := range engine.Each(v.Planned) {
-		renews := strings.HasPrefix(s.Key.Name, components.PKIDir) || strings.HasSuffix(s.Key.Name, renewal.Component{}.Name()+".timer") || s.Key.Name == components.IdentityPath
-		if !renews {
+		if !renewsCertificate(s) {
 			out = append(out, s.Describe())
 		}
 	}
 	return out, err
+}
+
+// renewsCertificate reports whether a step is of those that a routine renewal of certificates takes.
+func renewsCertificate(s plan.Step) bool {
+	return strings.HasPrefix(s.Key.Name, components.PKIDir) || strings.HasSuffix(s.Key.Name, renewal.Component{}.Name()+".timer") || s.Key.Name == components.IdentityPath
 }

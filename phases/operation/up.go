@@ -74,7 +74,13 @@ func (o *Operation) carryOut(ctx context.Context, v View, do func(*lockedRun, co
 	if err := errors.Join(o.Person.ShowFindings(v.Findings), v.permitted()); err != nil {
 		return nil, err
 	}
+	if err := o.Reviewed.check(v); err != nil {
+		return nil, err
+	}
 	if v.HasPlan() {
+		if err := o.Deadline.Check("the run"); err != nil {
+			return nil, err
+		}
 		if err := o.confirm(ctx, v.run, v.run.Question); err != nil {
 			return nil, err
 		}
@@ -283,8 +289,11 @@ func (r *lockedRun) check(ctx context.Context, v *View, e *engine.Env, absent ma
 	return r.reconfirm(ctx, v, confirmed, e, to)
 }
 
-// reconfirm prompts if a plan has steps that the confirmed one lacks.
+// reconfirm prompts if a plan has steps that the confirmed one lacks. With a saved plan, it refuses them.
 func (r *lockedRun) reconfirm(ctx context.Context, v *View, confirmed View, e *engine.Env, to *screen) error {
+	if r.Reviewed != nil {
+		return r.Reviewed.check(*v)
+	}
 	more := v.beyond(confirmed)
 	if len(more) == 0 {
 		return nil

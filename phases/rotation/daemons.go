@@ -13,17 +13,20 @@ import (
 	"clusterctl/phases/kube"
 )
 
-// daemonRoller replaces the old pods of DaemonSets while a node is down. The pod on that node uses up the DaemonSet's
-// maxUnavailable, so its rolling update stalls. The map has the nodes on which each DaemonSet has had a pod.
+// daemonRoller replaces the old pods of DaemonSets with OnDelete, and of all DaemonSets while a node is down. The pod on that
+// node uses up the DaemonSet's maxUnavailable, so its rolling update stalls. The map has the nodes on which each DaemonSet has had a pod.
 type daemonRoller map[kube.Workload]sets.Set[string]
 
 // advance evicts one old pod of each DaemonSet whose pods on live nodes are all ready.
-func (nodes daemonRoller) advance(ctx context.Context, api kubernetes.Interface, old map[kube.Workload]string) error {
+func (nodes daemonRoller) advance(ctx context.Context, api kubernetes.Interface, old map[kube.Workload]string, strategies map[kube.Workload]kube.Strategy) error {
 	down, err := kube.SilentNodes(ctx, api)
-	if err != nil || len(down) == 0 {
+	if err != nil {
 		return err
 	}
 	for w, name := range old {
+		if len(down) == 0 && !strategies[w].Manual {
+			continue
+		}
 		settled := sets.KeySet(down)
 		nodes[w] = nodes[w].Clone()
 		err := kube.EachPod(ctx, api, w.Namespace, metav1.ListOptions{}, func(p *corev1.Pod) {

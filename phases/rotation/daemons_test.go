@@ -36,7 +36,7 @@ func TestDaemonSetRestartContinuesWhileANodeIsDown(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		_ = roller.advance(t.Context(), api, map[kube.Workload]string{{Kind: "DaemonSet", Namespace: "ns", Name: "agent"}: "0"}) // The fake cannot evict.
+		_ = roller.advance(t.Context(), api, map[kube.Workload]string{{Kind: "DaemonSet", Namespace: "ns", Name: "agent"}: "0"}, nil) // The fake cannot evict.
 		if last := api.Actions()[len(api.Actions())-1]; (last.GetSubresource() == "eviction") != step.evicts {
 			t.Errorf("%s: last request %v", step.pods, last)
 		}

@@ -17,6 +17,7 @@ import (
 	"clusterctl/phases/health"
 	"clusterctl/phases/kube"
 	"clusterctl/pki"
+	"clusterctl/provision/event"
 	"clusterctl/provision/remedy"
 )
 
@@ -71,9 +72,17 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 		if err := o.BeforeRestart(ctx, e, to); err != nil {
 			return err
 		}
-		evicted, others, err := podsToEvict(ctx, e.Kube, e.Cluster.Secrets.Chains(pki.ClusterCA), since)
+		strategies, err := e.Kube.Strategies(ctx)
 		if err != nil {
 			return err
+		}
+		evicted, others, err := podsToEvict(ctx, e.Kube, strategies, e.Cluster.Secrets.Chains(pki.ClusterCA), since)
+		if err != nil {
+			return err
+		}
+		if manual := slices.DeleteFunc(slices.Clone(left), func(w kube.Workload) bool { return !strategies[w].Manual }); len(manual) > 0 {
+			to.Emit(event.Event{Time: time.Now(), Kind: event.Warning, Phase: "pods", Text: "these workloads do not roll by themselves, so their pods are evicted one node at a time: " +
+				listed(manual) + "; the run waits for a new pod that needs a manual step, such as unsealing"})
 		}
 		if err := restartPods(ctx, e.Kube, others); err != nil {
 			return err
@@ -89,13 +98,13 @@ func (o *Rotator) renewPods(ctx context.Context, r Request) error {
 			if err := look(ctx); err != nil || len(left) == 0 {
 				return err
 			}
-			daemons := map[kube.Workload]string{}
+			daemons, pods := map[kube.Workload]string{}, 0
 			err := e.Kube.EachDistrusting(ctx, e.Cluster.Secrets.Chains(pki.ClusterCA), since, func(w kube.Workload, p *corev1.Pod) {
-				if kube.DaemonPod(p) {
+				if pods++; kube.DaemonPod(p) {
 					daemons[w] = p.Name
 				}
 			})
-			return cmp.Or(err, roller.advance(ctx, e.Kube, daemons), unreplaced(o.Spec.Path, left))
+			return cmp.Or(err, roller.advance(ctx, e.Kube, daemons, strategies), health.Remaining(pods, unreplaced(o.Spec.Path, left)))
 		}
 		return onlyOvertaken(health.Wait(ctx, []health.Condition{begun}, "pods", to))
 	})
@@ -120,13 +129,16 @@ func afterTrustLag(published func(context.Context) error, mustRestart func() boo
 }
 
 // podsToEvict returns, by node, the pods without the new CA whose controller recreates them but has no rolling restart,
-// such as an operator. It also returns the workloads of the other pods without the new CA.
-func podsToEvict(ctx context.Context, api *kube.Client, authorities []byte, since time.Time) (evicted map[string][]types.UID, others []kube.Workload, err error) {
+// such as an operator or a StatefulSet with OnDelete. It also returns the workloads that need a restart for their other pods.
+func podsToEvict(ctx context.Context, api *kube.Client, strategies map[kube.Workload]kube.Strategy, authorities []byte, since time.Time) (
+	evicted map[string][]types.UID, others []kube.Workload, err error) {
 	evicted = map[string][]types.UID{}
 	err = api.EachDistrusting(ctx, authorities, since, func(w kube.Workload, p *corev1.Pod) {
-		if !w.Restartable() && metav1.GetControllerOfNoCopy(p) != nil && !kube.StaticPod(p) && !kube.RunsToCompletion(p) {
+		switch s := strategies[w]; {
+		case s.Replaces(p), s.Manual && kube.DaemonPod(p): // See daemonRoller.
+		case s.Manual, !w.Restartable() && metav1.GetControllerOfNoCopy(p) != nil && !kube.StaticPod(p) && !kube.RunsToCompletion(p):
 			evicted[p.Spec.NodeName] = append(evicted[p.Spec.NodeName], p.UID)
-		} else if !slices.Contains(others, w) {
+		case !slices.Contains(others, w):
 			others = append(others, w)
 		}
 	})

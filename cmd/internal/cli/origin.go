@@ -29,6 +29,15 @@ func originOf(ctx context.Context, c *spec.Cluster) state.Origin {
 	return origin
 }
 
+// lacksCommit reports whether the checkout of a file lacks a commit. A shallow clone cannot tell.
+func lacksCommit(ctx context.Context, file, commit string) bool {
+	if shallow, _ := gitBeside(ctx, file, "rev-parse", "--is-shallow-repository"); shallow != "false" {
+		return false
+	}
+	_, err := gitBeside(ctx, file, "merge-base", "--is-ancestor", "--end-of-options", commit, "HEAD")
+	return err != nil
+}
+
 // gitBeside runs Git in the directory of a file.
 func gitBeside(ctx context.Context, file string, args ...string) (string, error) {
 	out, err := exec.CommandContext(ctx, "git", append([]string{"--no-optional-locks", "-C", filepath.Dir(file)}, args...)...).Output()

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 func newPlanCommand(o *clusterOptions) *cobra.Command {
 	var detailed, full, purge bool
+	var outFile string
 	cmd := &cobra.Command{
 		Use:   "plan SPEC...",
 		Short: "Preview the changes that the \"up\" command would make",
@@ -22,10 +24,18 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 			"  clusterctl plan clusters/ -o markdown >comment.md",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.each(cmd.Context(), args, view.PlanTable(), func(ctx context.Context, s *session) error {
+			var saved *savedPlans
+			if cmd.Flags().Changed("out") {
+				saved = new(savedPlans)
+			}
+			err := o.each(cmd.Context(), args, view.PlanTable(), func(ctx context.Context, s *session) error {
 				s.Remove.Purge = purge
-				return s.plan(ctx, full, detailed)
+				return s.plan(ctx, full, detailed, saved)
 			})
+			if code := exitCode(cmd.Context(), err); saved == nil || code != exitDone && code != exitChanges {
+				return err
+			}
+			return cmp.Or(saved.write(outFile), err)
 		},
 	}
 	o.addFlags(cmd, view.Markdown)
@@ -33,11 +43,12 @@ func newPlanCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 2 if the plan has changes")
 	cmd.Flags().BoolVar(&purge, "purge", false, "include the deletions that \"up --purge\" would make")
 	cmd.Flags().BoolVar(&full, "full", false, "list every step of every host")
+	cmd.Flags().StringVar(&outFile, "out", "", "save the plan to this `file`, for \"up --plan\"")
 	return cmd
 }
 
 // plan shows what up would do, or why it would do nothing.
-func (s *session) plan(ctx context.Context, full, detailed bool) error {
+func (s *session) plan(ctx context.Context, full, detailed bool, saved *savedPlans) error {
 	out := view.NewOutput(s.streams.Out, s.format)
 	s.allowRecordedBundle()
 	v, err := s.Look(ctx)
@@ -57,6 +68,9 @@ func (s *session) plan(ctx context.Context, full, detailed bool) error {
 	}
 	if err := errors.Join(show[0](), show[1](), v.Verdict(), v.Unsure()); err != nil {
 		return s.saidOnce(err, v.Findings)
+	}
+	if saved != nil {
+		saved.add(v.Saved())
 	}
 	if detailed && v.HasPlan() {
 		return ErrChanges

@@ -1,12 +1,15 @@
 package cli
 
 import (
+	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"clusterctl/phases/engine"
 	"clusterctl/phases/state"
 	"clusterctl/provision/remedy"
 )
@@ -18,6 +21,31 @@ func (o *clusterOptions) addRolloutFlags(cmd *cobra.Command) {
 	cmd.PreRun = func(cmd *cobra.Command, args []string) { o.resume = resumeCommand(cmd, args) }
 }
 
+func (o *clusterOptions) addDeadlineFlag(cmd *cobra.Command) {
+	cmd.Flags().Var(&o.deadline, "deadline", "start no further host after this `time`, such as 45m or 2030-01-31T06:00:00Z, and exit with 8 if work remains")
+}
+
+// deadlineFlag takes a duration from now, or a time.
+type deadlineFlag struct {
+	engine.Deadline
+	text string
+}
+
+func (f *deadlineFlag) String() string { return f.text }
+func (f *deadlineFlag) Type() string   { return "time" }
+
+func (f *deadlineFlag) Set(text string) (err error) {
+	f.text = text
+	if d, err := time.ParseDuration(text); err == nil && d > 0 {
+		f.Time = time.Now().Add(d)
+		return nil
+	}
+	if f.Time, err = time.Parse(time.RFC3339, text); err != nil || f.IsZero() {
+		return errors.New("must be a positive duration such as 45m, or a time with its zone such as 2030-01-31T06:00:00Z")
+	}
+	return nil
+}
+
 // resumeCommand returns the command that continues an invocation, with a placeholder for the path of the spec.
 func resumeCommand(cmd *cobra.Command, args []string) string {
 	words := []string{cmd.CommandPath(), state.SpecPlaceholder}
@@ -26,7 +54,7 @@ func resumeCommand(cmd *cobra.Command, args []string) string {
 			words = append(words, remedy.Word(arg))
 		}
 	}
-	once := []string{"bundle-dir", "clusters", "fail-fast", "output", "pause-after", "skip-check", "start-over", "yes"}
+	once := []string{"bundle-dir", "clusters", "deadline", "fail-fast", "output", "pause-after", "plan", "skip-check", "start-over", "yes"}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if slices.Contains(once, f.Name) || cmd.InheritedFlags().Lookup(f.Name) != nil {
 			return

@@ -18,6 +18,7 @@ import (
 	"clusterctl/cmd/internal/view"
 	"clusterctl/components/release"
 	"clusterctl/phases/audit"
+	"clusterctl/phases/engine"
 	"clusterctl/phases/redact"
 	"clusterctl/phases/rehearsal"
 	"clusterctl/provision/event"
@@ -262,6 +263,7 @@ const (
 	exitLocked      = 5
 	exitAdvisories  = audit.ExitFindings
 	exitRehearsal   = rehearsal.ExitFindings
+	exitDeadline    = engine.ExitDeadline
 	exitInterrupted = 130
 	exitCrashed     = 134 // how shells report SIGABRT
 )
@@ -336,12 +338,13 @@ func exitCodesHelp() string {
 		{exitLocked, "another clusterctl process holds the cluster lock or changed the cluster state"},
 		{exitAdvisories, "\"audit\" found an advisory in linked code"},
 		{exitRehearsal, "\"upgrade plan --rehearse\" found a problem"},
+		{exitDeadline, "the run reached its --deadline, and work remains"},
 		{exitInterrupted, "interrupted"},
 		{exitCrashed, "clusterctl crashed (SIGABRT)"},
 	} {
 		fmt.Fprintf(&b, "  %-4d %s\n", c.code, c.meaning)
 	}
-	b.WriteString("\nWith multiple specs, the worst result sets the exit code. From worst to best: 130, 3, 1, 4, 5, 6, 2, 0.\n")
+	b.WriteString("\nWith multiple specs, the worst result sets the exit code. From worst to best: 130, 3, 1, 4, 5, 8, 6, 2, 0.\n")
 	return strings.TrimRight(b.String(), "\n")
 }
 

@@ -48,6 +48,7 @@ type clusterOptions struct {
 	failFast   bool // start no further cluster after a failure
 	brief      bool // see sshhost.Options
 	skipChecks []string
+	deadline   deadlineFlag
 	resume     string // see resumeCommand
 	asked      *prompts
 	whose      string            // begins questions where there are several clusters: "prod: "
@@ -137,8 +138,9 @@ func (o *clusterOptions) session(c *spec.Cluster) (*session, error) {
 	s := &session{o, &operation.Operation{
 		Spec: c, State: dir, Login: o.near(c, fleet.Open), LastDrop: fleet.LastDrop, Bundle: o.bundlesOf(c, o.download(c.Spec.Bundle)), Person: o, Notice: o.notice, Who: holder(),
 		Log: o.log, Filter: o.filter, Rand: rand.Reader, Parallel: o.parallel, Copies: copies, OwnAddons: o.ownAddons, Dial: fleet.DialContext, Getenv: os.Getenv,
-		SkipChecks: o.skipChecks, Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel,
-		Origin: sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
+		SkipChecks: o.skipChecks, Unattended: o.yes, Resume: o.resume, Tunnel: throughTunnel, Deadline: o.deadline.Deadline,
+		LacksCommit: func(commit string) bool { return lacksCommit(o.ctx, c.File, commit) },
+		Origin:      sync.OnceValue(func() state.Origin { return originOf(o.ctx, c) }),
 	}}
 	s.Bundle = s.orPublished(s.Bundle, true)
 	return s, s.chooseProvider()

@@ -156,7 +156,7 @@ func clusterName(l spec.Loaded) string {
 }
 
 // severity orders exit codes from the worst.
-var severity = []int{exitInterrupted, exitUsage, exitFailed, exitUnreachable, exitLocked, exitAdvisories, exitChanges, exitDone}
+var severity = []int{exitInterrupted, exitUsage, exitFailed, exitUnreachable, exitLocked, exitDeadline, exitAdvisories, exitChanges, exitDone}
 
 // severalError is how a command ended that worked on several clusters.
 type severalError struct {

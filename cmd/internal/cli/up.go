@@ -18,7 +18,7 @@ import (
 )
 
 func newUpCommand(o *clusterOptions) *cobra.Command {
-	var only string
+	var only, planFile string
 	var allWorkers bool
 	var remove operation.Removal
 	cmd := &cobra.Command{
@@ -42,8 +42,19 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 			if only != "" {
 				command += " --phase " + only
 			}
+			var saved *savedPlans
+			if cmd.Flags().Changed("plan") {
+				var err error
+				if saved, err = readSavedPlans(planFile); err != nil {
+					return err
+				}
+			}
 			return o.each(cmd.Context(), args, view.ClusterTable{}, func(ctx context.Context, s *session) error {
-				s.Request = operation.Request{Command: command, Only: only, Remove: remove}
+				reviewed, err := saved.of(s.Spec.Metadata.Name)
+				if err != nil {
+					return err
+				}
+				s.Request = operation.Request{Command: command, Only: only, Remove: remove, Reviewed: reviewed}
 				return s.up(ctx)
 			})
 		},
@@ -56,6 +67,8 @@ func newUpCommand(o *clusterOptions) *cobra.Command {
 	cmd.Flags().BoolVar(&allWorkers, "allow-remove-all-workers", false, "allow --yes to remove all workers when spec.workers is empty")
 	o.addYesFlag(cmd)
 	o.addRolloutFlags(cmd)
+	o.addDeadlineFlag(cmd)
+	cmd.Flags().StringVar(&planFile, "plan", "", "refuse every change that is not in this `file` from \"plan --out\"")
 	cmd.Flags().StringVar(&only, "phase", "", "run only this `phase` (see the list of phases above)")
 	return cmd
 }

@@ -59,6 +59,7 @@ func newUpgradeCommand(o *clusterOptions) *cobra.Command {
 	f.add(cmd)
 	o.addYesFlag(cmd)
 	o.addRolloutFlags(cmd)
+	o.addDeadlineFlag(cmd)
 	cmd.Flags().StringVar(&f.pauseAfter, "pause-after", "", "pause after the host or phase with this `name`; the next upgrade resumes from there")
 	cmd.AddCommand(newUpgradePlanCommand(o, f))
 	return cmd

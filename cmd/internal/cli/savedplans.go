@@ -1,0 +1,83 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+
+	"clusterctl/components/resource"
+	"clusterctl/phases/operation"
+	"clusterctl/provision/file"
+)
+
+const savedPlansFormat = "clusterctl/plan/v1"
+
+// savedPlans is the file of "plan --out" and "up --plan".
+type savedPlans struct {
+	Format   string                `json:"format"`
+	Clusters []operation.SavedPlan `json:"clusters"`
+	SHA256   string                `json:"sha256"` // of Clusters, to detect damage
+
+	mu sync.Mutex
+}
+
+func (p *savedPlans) add(plan operation.SavedPlan) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.Clusters = append(p.Clusters, plan)
+}
+
+func (p *savedPlans) checksum() (string, error) {
+	data, err := json.Marshal(p.Clusters)
+	return resource.Sum(data), err
+}
+
+// write replaces no file other than an earlier plan or an empty one.
+func (p *savedPlans) write(path string) (err error) {
+	if old, err := os.ReadFile(path); err == nil && len(old) > 0 && !bytes.Contains(old[:min(len(old), 64)], []byte(savedPlansFormat)) {
+		return usagef("--out %s: the file exists and is not a saved plan", path)
+	}
+	slices.SortFunc(p.Clusters, func(a, b operation.SavedPlan) int { return cmp.Compare(a.Cluster, b.Cluster) })
+	p.Format = savedPlansFormat
+	if p.SHA256, err = p.checksum(); err != nil {
+		return err
+	}
+	data, err := json.MarshalIndent(p, "", "  ")
+	if err == nil {
+		err = file.Write(path, append(data, '\n'), 0o644)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot save the plan: %w", err)
+	}
+	return nil
+}
+
+func readSavedPlans(path string) (*savedPlans, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, usagef("--plan: %w", err)
+	}
+	p := new(savedPlans)
+	err = json.Unmarshal(data, p)
+	if sum, unsummed := p.checksum(); errors.Join(err, unsummed) != nil || p.Format != savedPlansFormat || sum != p.SHA256 {
+		return nil, usagef("--plan %s: the file is damaged, or was not written by \"plan --out\" of this version", path)
+	}
+	return p, nil
+}
+
+// of returns the plan of a cluster. Without a file, it returns nil.
+func (p *savedPlans) of(cluster string) (*operation.SavedPlan, error) {
+	if p == nil {
+		return nil, nil
+	}
+	i := slices.IndexFunc(p.Clusters, func(s operation.SavedPlan) bool { return s.Cluster == cluster })
+	if i < 0 {
+		return nil, usagef("--plan: the file has no plan for cluster %q", cluster)
+	}
+	return &p.Clusters[i], nil
+}

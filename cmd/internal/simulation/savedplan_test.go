@@ -1,0 +1,104 @@
+package simulation
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"clusterctl/e2e/history"
+)
+
+func (s *site) planFile() string { return filepath.Join(s.dir, "reviewed.json") }
+
+// refusesSavedPlan requires that up refuses the saved plan before its first change.
+func (s *site) refusesSavedPlan(says string) {
+	s.t.Helper()
+	changes := s.record(`write|start|remove`)
+	s.exits(3, "up --yes --plan "+s.planFile(), says)
+	if len(*changes) > 0 {
+		s.t.Errorf("the refused run has made changes: %q", *changes)
+	}
+}
+
+func TestSavedPlanLimitsTheRun(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		s.exits(0, "plan --out "+s.planFile())
+		s.edit("kubernetes: {", "kubernetes: {apiServerArgs: {event-ttl: 123m}, ")
+		s.refusesSavedPlan("the run would also do this: cp-1:")
+
+		s.exits(2, "plan --detailed-exitcode --out "+s.planFile())
+		saved, err := os.ReadFile(s.planFile())
+		if must(t, err); bytes.Contains(saved, []byte("123m")) {
+			t.Errorf("the plan has content:\n%s", saved)
+		}
+		for _, c := range []struct{ from, to, says string }{
+			{"123m", "124m", "kube-apiserver.service (with other content)"},
+			{"name: default,", "name: default, labels: {a: b},", "save and review a new plan: clusterctl plan cluster.yaml --out FILE"},
+			{"controlPlane: {", "controlPlane: {certSANs: [api.test], ", "update certificate"},
+		} {
+			s.edit(c.from, c.to)
+			s.refusesSavedPlan(c.says)
+			s.edit(c.to, c.from)
+		}
+		for says, damaged := range map[string][]byte{"the file is damaged": bytes.Replace(saved, []byte("cp-1"), []byte("cp-2"), 1), "was not written by": saved[:len(saved)/2]} {
+			must(t, os.WriteFile(s.planFile(), damaged, 0o600))
+			s.refusesSavedPlan(says)
+		}
+		must(t, os.WriteFile(s.planFile(), saved, 0o600))
+		s.exits(3, "plan --out "+filepath.Join(s.dir, "cluster.yaml"), "the file exists and is not a saved plan")
+
+		s.Pass(300 * 24 * time.Hour) // Certificates are due.
+		s.exits(0, "up --yes --plan "+s.planFile())
+		s.exits(0, "plan --detailed-exitcode")
+
+		s.exits(0, "down --yes")
+		s.reach("cp-1 w-1")
+		s.refusesSavedPlan("it was made for another cluster with the same name")
+	})
+}
+
+func TestSavedPlanResumesAKilledRun(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		for _, next := range []struct{ layout, version string }{{"cp-1 w-1", versions[0]}, {"cp-1 w-1 w-2", versions[0]}, {"cp-1 w-1 w-2", versions[1]}, {"cp-1 w-2", versions[1]}} {
+			s.version = next.version
+			s.layOut(next.layout)
+			s.exits(0, "plan --out "+s.planFile())
+			for after := 4; ; after += 3 {
+				r := s.run("up --yes --plan "+s.planFile(), &history.Interruption{After: after})
+				if r.Code == 0 {
+					break
+				}
+				if r.Code != history.Killed {
+					t.Fatalf("%v: exit code %d in the run that would be killed at step %d:\n%s", next, r.Code, after, tail(r))
+				}
+			}
+			s.exits(0, "plan --detailed-exitcode")
+		}
+	})
+}
+
+func TestDeadlineStartsNoFurtherHost(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		s.reach("cp-1 w-1 w-2")
+		s.version = versions[1]
+		s.layOut("cp-1 w-1 w-2")
+		s.exits(3, "up --yes --deadline tomorrow", "must be a positive duration")
+		s.exits(8, "up --yes --deadline 1999-01-01T00:00:00Z", "so the run was not started", "run the same command with a later deadline to continue")
+		for _, command := range []string{"upgrade", "reboot"} {
+			runs := 1
+			for ; s.run(command+" --yes --deadline 1s", nil).Code == 8; runs++ {
+				if s.cordoned("w-1") || s.cordoned("w-2") || runs > 30 {
+					t.Fatalf("%s: run %d has left a node cordoned, or makes no progress", command, runs)
+				}
+			}
+			if runs < 2 {
+				t.Errorf("%s ignores the deadline", command)
+			}
+			s.exits(0, "plan --detailed-exitcode")
+		}
+		s.exits(0, "up --yes --deadline 1999-01-01T00:00:00Z")
+	})
+}
