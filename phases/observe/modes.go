@@ -62,3 +62,15 @@ func noteReaders(want []resource.Resource, facts resource.Facts) {
 		}
 	}
 }
+
+// DependsOnContent reports whether any of a host's facts would differ if its files had another desired content.
+func DependsOnContent(want []resource.Resource, facts resource.Facts) bool {
+	return slices.ContainsFunc(want, func(r resource.Resource) bool {
+		fact := facts[r.Key()]
+		if f, ok := r.(resource.File); ok && fact.Exists {
+			_, permissions, _ := strings.Cut(fact.Digest, " ")
+			return permissions != resource.ModeDigest(f.Mode, f.Owner)
+		}
+		return r.Key().Kind == resource.KindUnit && fact.Digest == resource.Touched
+	})
+}

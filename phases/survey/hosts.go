@@ -16,7 +16,8 @@ import (
 )
 
 // observeHosts probes the hosts, and returns the wanted resources that only the API knows. It probes them a second time
-// if they need binaries of another architecture or of an emulated release, or if SELinux changes the add-ons.
+// if they need binaries of another architecture or of an emulated release, if SELinux changes the add-ons, or if a fact
+// depends on the desired content of a file, which is only known after the first probe.
 func (s *survey) observeHosts(ctx context.Context) ([]resource.Resource, error) {
 	objects, err := s.probe(ctx)
 	if err != nil {
@@ -24,7 +25,7 @@ func (s *survey) observeHosts(ctx context.Context) ([]resource.Resource, error) 
 	}
 	bundles, changed, err := s.loadBundles()
 	s.snapshot.Bundles = &bundles
-	if err != nil || !changed && !s.Cluster.ConfinesPods() {
+	if err != nil || !changed && !s.Cluster.ConfinesPods() && !s.comparedContent {
 		return objects, err
 	}
 	if err := s.updateModel(); err != nil {
@@ -71,6 +72,7 @@ func (s *survey) probe(ctx context.Context) (objects []resource.Resource, err er
 		case err == nil:
 			maps.Copy(out.Facts, facts)
 			out.Reports[h.Name] = report
+			s.comparedContent = s.comparedContent || observe.DependsOnContent(byHost[h.Name], facts)
 		case !stays && (!host.CauseOf(err).Rejected() || c.Spec.Spec.Provider.MakesHosts()): // Such a provider deletes the machine.
 			out.Away[h.Name] = err
 		case errors.As(err, new(*host.UnreachableError)) && !host.CauseOf(err).Rejected() && c.MayBeOff(h.Name):

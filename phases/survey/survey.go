@@ -26,6 +26,8 @@ type survey struct {
 	*access.Clients
 	Options
 	snapshot cluster.Snapshot
+
+	comparedContent bool // see observeHosts
 }
 
 // Collect observes the cluster whose desired state and request the clients have. It leaves the clients with a
