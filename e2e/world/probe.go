@@ -123,6 +123,7 @@ func (c *command) versions() {
 			c.printf("running %s %s", strings.TrimSuffix(name, ".service"), u.process.args[0])
 		}
 	}
+	c.printf("identity %s", strings.ReplaceAll(c.read("/var/lib/clusterctl/identity.json"), "\n", ""))
 	if ca := c.read("/etc/kubernetes/pki/ca.crt"); ca != "" {
 		c.printf("cluster-ca %s  -", checksum(ca))
 	}

@@ -83,7 +83,7 @@ func describeOutdated(stored *pki.Secrets, newer *Record) []string {
 	if len(lacks) > 0 {
 		what = titles(slices.Compact(lacks))
 	}
-	return []string{fmt.Sprintf("the cluster state is older than the backup, so a restore would return to the previous %s; %s", what,
+	return []string{fmt.Sprintf("the cluster state is older than the backup, so a restore on new hosts would return to the previous %s; %s", what,
 		remedy.Text("to keep the newer keys, use the current state, or move this one away so that the backup's is used"))}
 }
 

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -37,6 +38,16 @@ func changesAPINames(in Input) bool {
 		}
 	}
 	return false
+}
+
+// changesEndpoint reports whether the endpoint may be new. A port, or a name that the certificate already has, needs no step.
+func changesEndpoint(in Input) bool {
+	name, port, ok := in.Cluster.Spec.ControlPlaneEndpoint()
+	if !ok || in.State == nil {
+		return false
+	}
+	last := in.State.Kubeconfig("admin")
+	return changesAPINames(in) || last != nil && !bytes.Contains(last, []byte("//"+components.HostPort(name, port)+"\n"))
 }
 
 // endpoint connects to the API as a kubeconfig does. If this machine is outside the hosts' network, a node stands in for the clients.

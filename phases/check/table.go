@@ -219,7 +219,7 @@ func Checks() []Check {
 		{Code: "outside-names", AfterRun: changes, Needs: apiResponds,
 			Doc: "Cluster DNS resolves external names.",
 			Run: plain(func(ctx context.Context, in Input) []finding.Finding { return JudgeNames(ctx, in.Env, in.dnsTimeout) })},
-		{Code: "endpoint", InPlan: changesAPINames, AfterRun: anyRun, Needs: hasEndpoint,
+		{Code: "endpoint", InPlan: changesEndpoint, AfterRun: anyRun, Needs: hasEndpoint,
 			Doc: "The endpoint in the kubeconfig leads to an API server of this cluster, with a valid certificate.",
 			Run: plain(endpoint)},
 		{Code: "logins", InPlan: startsAPI, AfterRun: changes,

@@ -18,8 +18,10 @@ import (
 	"clusterctl/phases/access"
 	"clusterctl/phases/backup"
 	"clusterctl/phases/check"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
+	"clusterctl/phases/observe"
 	"clusterctl/phases/pending"
 	"clusterctl/phases/salvage"
 	"clusterctl/provision/event"
@@ -277,6 +279,7 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 			}
 			if proof, err = backup.Prove(ctx, h, path, nil, 0); err == nil {
 				proof.Notes, err = o.backups().ProveKeysOn(ctx, h, proof.File)
+				proof.Notes = append(o.restoreObstacles(ctx, e, h), proof.Notes...)
 			}
 			return err
 		}
@@ -298,12 +301,23 @@ func (o *Operation) Prove(ctx context.Context, from string) (proof backup.Proof,
 		defer f.Close()
 		h, err := backup.Quietest(ctx, e.Clients)
 		if err == nil {
+			notes = append(o.restoreObstacles(ctx, e, h), notes...)
 			proof, err = backup.Prove(ctx, h, "", f, kept.Size)
 		}
 		proof.Notes = notes
 		return err
 	})
 	return proof, err
+}
+
+// restoreObstacles returns a note if a host has newer keys than the state, because a restore is then refused.
+func (o *Operation) restoreObstacles(ctx context.Context, e *engine.Env, h host.Host) []string {
+	_, report, err := observe.Host(ctx, h, nil, true)
+	if err != nil || !errors.As(cluster.Older(e.Cluster, map[string]observe.Report{h.Name(): report}), new(*cluster.OlderError)) {
+		return nil
+	}
+	return []string{fmt.Sprintf("a restore with this state is refused, because %s has newer keys; %s", h.Name(),
+		remedy.Textf("first use the current state, or update this one from the hosts: clusterctl state recover %s", o.Spec.Path))}
 }
 
 // fetch brings a backup that a host of etcd has kept, by its name or Latest, into the state directory.

@@ -248,7 +248,7 @@ func (o *Operation) problems(v View, s status.Status, drift []finding.Finding) [
 		case f.Remedy != "":
 		case slices.ContainsFunc(drift, func(d finding.Finding) bool { return d.Host == "" || d.Host == p.Host }):
 			f = f.With(remedy.Up("to rule out drift as the cause, apply the pending changes", o.Spec.Path))
-		case there:
+		case there && f.Code != finding.Reachable:
 			f.Remedy = remedy.Textf("read the host's log: clusterctl ssh %s %s --root -- journalctl -n 50", o.Spec.Path, p.Host)
 		}
 		out = append(out, f)

@@ -51,6 +51,7 @@ func (o *Operation) records(c *cluster.Model) (pending.Records, error) {
 		keys, _ = o.keys()
 	}
 	if keys != nil {
+		r.Recovering = len(keys.LostAuthorities()) > 0
 		for _, m := range keys.Unfinished() {
 			r.Rotations[m] = keys.Stage(m)
 		}
@@ -143,15 +144,17 @@ func (o *Operation) judgePending(v *View) (found []finding.Finding, err error) {
 	return found, nil
 }
 
-// diagnosePending returns a finding for each operation. An interrupted restore and an open revocation are errors.
+// diagnosePending returns a finding for each operation. An interrupted restore, an open revocation and an unfinished recovery are errors.
 func diagnosePending(list []pending.Operation, specPath string) (out []finding.Finding) {
 	for _, op := range list {
 		f := op.Finding()
 		switch op.Kind {
 		case pending.InterruptedRestore:
 			f = pending.Judge([]pending.Operation{op}, pending.Up, specPath)[0]
-		case pending.Revocation:
-			f.Severity = finding.SeverityError
+		case pending.Revocation, pending.Rotation:
+			if f.Repair != nil { // A rotation has one only during a recovery.
+				f.Severity = finding.SeverityError
+			}
 		}
 		out = append(out, f)
 	}

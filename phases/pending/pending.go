@@ -65,6 +65,7 @@ type Records struct {
 	Adoption          *state.Adoption
 	Leaked            []string
 	Rotations         map[pki.Material]pki.Stage
+	Recovering        bool // "state recover" has yet to replace the CAs whose keys are lost
 	Reboot            state.Reboot
 	Replacement       state.Replacement
 	UnrecordedUpgrade bool        // the hosts are partly upgraded, by a run that used another copy of the state
@@ -99,7 +100,7 @@ func (r Records) restore() []Operation {
 	switch {
 	case r.Unapplied:
 		o.Kind, o.Message, o.Abandon = UnappliedRestore, "an etcd restore was interrupted, and etcd still has a quorum with the data from before it", r.command(Up)
-		o.advice = remedy.Textf("to keep that data, abandon the restore: %s; only to discard all changes since the backup: %s", o.Abandon, resume)
+		o.advice = remedy.Textf("to keep the current data, abandon the restore: %s; only to discard all changes since the backup: %s", o.Abandon, resume)
 	case r.NewerData != "":
 		o.Resume = cluster.RestoreCommand(r.Spec, r.NewerData)
 		o.advice = remedy.Textf("finish it with the newest data: %s; only to discard all changes since the backup that it began with: %s", o.Resume, resume)
@@ -147,6 +148,11 @@ func (r Records) keys() (out []Operation) {
 	}
 	if len(out) > 0 {
 		return out
+	}
+	if r.Recovering {
+		resume := r.command(RecoverState)
+		return []Operation{{Kind: Rotation, Since: r.last(RecoverState).Started, Resume: resume, advice: remedy.Textf("finish the recovery: %s", resume),
+			Message: "the recovery of the state is not finished, because the CAs whose keys are lost are still trusted"}}
 	}
 	flags := map[pki.Material]string{
 		pki.Material(pki.ClusterCA): "--ca cluster", pki.Material(pki.EtcdCA): "--ca etcd", pki.Material(pki.FrontProxyCA): "--ca front-proxy",

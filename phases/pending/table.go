@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"clusterctl/phases/finding"
+	"clusterctl/provision/remedy"
 )
 
 // Command is a command that changes a cluster or reads its data.
@@ -113,6 +114,9 @@ func (o Operation) Finding() finding.Finding {
 	f := finding.Finding{Check: finding.Status, Code: o.Kind.Code(), Severity: finding.SeverityWarning, Message: o.Message, Remedy: o.Advice()}
 	if o.Kind == Revocation {
 		f.Check, f.Repair = "certificates", Resume("finish the revocation", o.Resume)
+	}
+	if finish := Resume("finish the recovery", o.Resume); finish.Kind == remedy.RecoverState {
+		f.Repair = finish
 	}
 	return f
 }

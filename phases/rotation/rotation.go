@@ -246,6 +246,8 @@ func (o *Rotator) Rollback(ctx context.Context, m pki.Material) error {
 			stage = pki.Switched // the new one signs for people
 		}
 		switch {
+		case slices.Contains(s.LostAuthorities(), m):
+			return remedy.Refuse("%s: the previous key is lost, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("finish the recovery: clusterctl state recover %s", o.Spec.Path))
 		case stage == pki.Dropped && first: // the last run of the way back was cut off, or that of the rotation
 			if !s.TakenBack(m) {
 				return remedy.Refuse("%s: the previous key is no longer trusted, so the rotation cannot be undone; %s", m.Title(), remedy.Textf("to finish the rotation, apply its last step to the hosts: clusterctl up %s", o.Spec.Path))

@@ -182,3 +182,9 @@ func (d *Dir) WriteKubeconfig(name string, data []byte) (path string, err error)
 	}
 	return d.file(file), nil
 }
+
+// Kubeconfig returns a file of WriteKubeconfig, or nil if this machine has none.
+func (d *Dir) Kubeconfig(name string) []byte {
+	data, _ := os.ReadFile(d.file(name + kubeconfigSuffix))
+	return data
+}

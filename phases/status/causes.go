@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"clusterctl/components"
 	"clusterctl/components/resource"
+	"clusterctl/phases/cluster"
 	"clusterctl/phases/engine"
 	"clusterctl/phases/finding"
 	"clusterctl/phases/observe"
@@ -39,6 +41,22 @@ func crashes(ctx context.Context, e *engine.Env, h Host) (out []finding.Finding)
 		}
 	}
 	return out
+}
+
+// warnOutdatedState warns if a host has newer keys than the state, which most other commands refuse.
+func (s *Status) warnOutdatedState(c *cluster.Model) {
+	reports := map[string]observe.Report{}
+	for _, h := range s.Hosts {
+		var r observe.Report
+		if _, text, ok := strings.Cut(h.answer, "\nidentity "); ok && json.NewDecoder(strings.NewReader(text)).Decode(&r.Identity) == nil {
+			reports[h.Name] = r
+		}
+	}
+	if older, ok := errors.AsType[*cluster.OlderError](cluster.Older(c, reports)); ok {
+		message, advice, _ := strings.Cut(older.Error(), "; ")
+		s.Warnings = append(s.Warnings, finding.Finding{Check: finding.StaleState, Severity: finding.SeverityWarning, Message: message,
+			Remedy: remedy.Text(strings.Replace(advice, "SPEC", c.Spec.Path, 1))})
+	}
 }
 
 // blameOldCAs replaces the problems of a worker that has missed a CA rotation with that cause.

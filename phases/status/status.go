@@ -219,6 +219,7 @@ func Read(ctx context.Context, e *engine.Env, stored *pki.Secrets, parallel int)
 		note(revocation.Finding())
 	}
 	s.readProofs(c.Spec.Path, note)
+	s.warnOutdatedState(c)
 	s.readComponents(c, note)
 	e.Use(c.Excluding(s.away()...))
 	s.readVirtualIP(ctx, e, note)

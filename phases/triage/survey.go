@@ -38,8 +38,11 @@ func Survey(ctx context.Context, api kubernetes.Interface, spec string, parallel
 	all.Workloads = slices.DeleteFunc(all.Workloads, func(w Workload) bool { return !theirs[w.Namespace] || w.Done })
 	all.Services = slices.DeleteFunc(all.Services, func(s corev1.Service) bool { return !theirs[s.Namespace] })
 	all.Claims = slices.DeleteFunc(all.Claims, func(c corev1.PersistentVolumeClaim) bool { return !theirs[c.Namespace] })
-	return slices.Concat(all.refused(spec), all.paused(spec), all.waiting(spec), all.withoutClass(spec), all.withoutPods(spec), judgeStuck(spec, stuck),
-		all.withoutSecond(spec), colocated, all.withoutMemory(spec)), nil
+	standing := slices.Concat(all.withoutSecond(spec), colocated, all.withoutMemory(spec))
+	for i := range standing { // These follow from the manifests, so they are no symptom of a fault.
+		standing[i].Layer = finding.Workloads
+	}
+	return slices.Concat(all.refused(spec), all.paused(spec), all.waiting(spec), all.withoutClass(spec), all.withoutPods(spec), judgeStuck(spec, stuck), standing), nil
 }
 
 // peoples returns the namespaces whose workloads are people's: all but the one with those that come with the cluster.

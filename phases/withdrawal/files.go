@@ -106,18 +106,8 @@ func flagValues(unit []byte, name string) (out []string) {
 	return out
 }
 
-// tokens omits a service account issuer, because a plan that drops one is refused.
+// tokens omits a service account issuer and its audience, because a plan that drops one is refused.
 func tokens(live, want []byte) (out []Withdrawal) {
-	issuers := without(flagValues(live, "service-account-issuer"), flagValues(want, "service-account-issuer"))
-	audiences := func(unit []byte) []string {
-		if set := flagValues(unit, "api-audiences"); len(set) > 0 {
-			return set
-		}
-		return flagValues(unit, "service-account-issuer")
-	}
-	for _, audience := range without(without(audiences(live), audiences(want)), issuers) {
-		out = append(out, Withdrawal{What: "API audience " + audience, Unseen: "clients whose tokens have only that audience"})
-	}
 	if flag := "authentication-token-webhook-config-file"; len(flagValues(live, flag)) > len(flagValues(want, flag)) {
 		out = append(out, Withdrawal{What: "the authentication webhook", Unseen: "people and pipelines whose tokens it validates"})
 	}

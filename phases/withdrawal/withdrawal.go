@@ -50,7 +50,7 @@ func Find(ctx context.Context, in Input) []Withdrawal {
 	ctx, cancel := timescale.WithTimeout(ctx, timeout)
 	defer cancel()
 	f := &finder{Input: in}
-	out := slices.Concat(f.fromFiles(), f.fromNodes(ctx), f.fromRegistries(ctx), f.fromObjects(ctx), f.fromProvider())
+	out := slices.Concat(f.fromFiles(), f.fromNodes(ctx), f.fromPlacement(), f.fromRegistries(ctx), f.fromObjects(ctx), f.fromProvider())
 	return slices.DeleteFunc(out, func(w Withdrawal) bool { return len(w.Users) == 0 && w.Unseen == "" })
 }
 

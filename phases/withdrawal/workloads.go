@@ -8,14 +8,17 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"clusterctl/components/containerd"
 	"clusterctl/components/resource"
 	"clusterctl/phases/disruption"
 	"clusterctl/phases/kube"
 	"clusterctl/phases/plan"
+	"clusterctl/provision/remedy"
 )
 
 var errNoAPI = errors.New("the API does not respond")
@@ -127,6 +130,25 @@ func (f *finder) fromNodes(ctx context.Context) []Withdrawal {
 	}
 	return []Withdrawal{withUsers(Withdrawal{What: strings.Join(names, ", "),
 		Remedy: "new pods of these workloads will match no node, so change their node selectors and tolerations first"}, users, err)}
+}
+
+// fromPlacement finds the bundled workloads whose new node selector or tolerations match no node.
+func (f *finder) fromPlacement() (out []Withdrawal) {
+	for _, s := range f.Steps {
+		m, _ := s.Want.(resource.Manifest)
+		var d appsv1.Deployment // A DaemonSet has the same template.
+		if m.PodSettings == "" || len(f.NodesAfter) == 0 || runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object.Object, &d) != nil {
+			continue
+		}
+		accepts := func(n *corev1.Node) bool {
+			return kube.Accepts(schedulable(n), &corev1.Pod{Spec: d.Spec.Template.Spec})
+		}
+		if s.Verb == plan.Update && !slices.ContainsFunc(f.NodesAfter, accepts) {
+			out = append(out, Withdrawal{What: "all nodes", Users: []string{m.Title()},
+				Remedy: remedy.Textf("its new pods will match no node, so correct the nodeSelector or the tolerations in %s", m.PodSettings)})
+		}
+	}
+	return out
 }
 
 // schedulable returns a node without the taints that Kubernetes sets for its current condition.

@@ -134,8 +134,11 @@ func TestBackupWithAnOutdatedStatePacksTheCurrentKeys(t *testing.T) {
 		s.reach("cp-1 w-1")
 		current := s.outdate(sealed, "--encryption-key", "--service-account-key")
 		from := s.backUp("this state lacks the newer service account key and encryption key")
-		s.exits(0, "etcd restore --verify-only --from "+from, "is taken from", "so a restore would return to the previous service account key",
+		s.exits(0, "etcd restore --verify-only --from "+from, "is taken from", "so a restore on new hosts would return to the previous service account key",
+			"a restore with this state is refused, because cp-1 has newer keys", "first use the current state, or update this one from the hosts: clusterctl state recover",
 			"to keep the newer keys, use the current state, or move this one away so that the backup's is used")
+		s.exits(5, "etcd restore --yes --from "+from, "the cluster state is outdated")
+		s.exits(0, "status", "the cluster state is outdated: host cp-1 has newer keys")
 
 		s.Inflict(history.PowerOff, "cp-1")
 		must(t, os.RemoveAll(s.stateDir()))

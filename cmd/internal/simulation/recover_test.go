@@ -46,6 +46,12 @@ func TestStateRecoverySavesTheStateWhateverTheSpecSays(t *testing.T) {
 		s.Pass(time.Minute)
 		s.version = versions[0]
 		s.layOut("cp-1 cp-2 cp-3 w-1")
+		s.exits(1, "doctor", "Next steps 1. finish the recovery: clusterctl state recover cluster.yaml")
+		changes = s.record("start|write")
+		s.exits(3, "certs rotate --ca etcd --rollback --yes", "the previous key is lost, so the rotation cannot be undone; finish the recovery: clusterctl state recover")
+		if len(*changes) > 0 {
+			t.Errorf("the refused rollback has made changes: %q", *changes)
+		}
 		s.exits(0, "state recover --yes")
 		s.exits(0, "plan --detailed-exitcode")
 		if lost := s.keys(state.Sealed{}).LostAuthorities(); len(lost) > 0 {

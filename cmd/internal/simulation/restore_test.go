@@ -21,7 +21,7 @@ func (s *site) killRestore(step int) {
 func TestInterruptedRestoreYieldsToAQuorum(t *testing.T) {
 	scenario(t, func(t *testing.T, s *site) {
 		s.killRestore(8)
-		const abandon = "to keep that data, abandon the restore: clusterctl up cluster.yaml; only to discard all changes since the backup: clusterctl etcd restore"
+		const abandon = "to keep the current data, abandon the restore: clusterctl up cluster.yaml; only to discard all changes since the backup: clusterctl etcd restore"
 		s.exits(0, "status", abandon)
 		s.exits(3, "etcd restore --from latest", abandon)
 		s.exits(0, "plan", "applying the whole spec abandons it")

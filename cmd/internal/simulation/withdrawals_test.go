@@ -19,7 +19,6 @@ func TestPlanNamesWhatAnEditTakesAway(t *testing.T) {
  authentication: {anonymous: all, jwt: [{issuer: {url: "https://login.test", audiences: [old, new]}, claimMappings: {username: {claim: sub}}}]},`
 		s.layOut("cp-1 w-1")
 		s.edit("controlPlane: {", "controlPlane: {endpoint: api.old.test, ")
-		s.edit("kubernetes: {", `kubernetes: {serviceAccountIssuer: {url: "https://old.test"}, `)
 		s.edit("addons: {", "addons: {dns: {zones: {corp.test: [192.0.2.53]}}, ")
 		s.exits(0, "up --yes", "this machine cannot reach the API at api.old.test:6443", "check that the name resolves, and that the address forwards TCP to port 6443 of the control-plane hosts")
 		_, err := s.api("cp-1").AppsV1().StatefulSets("default").Create(t.Context(), &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: "app"},
@@ -32,6 +31,8 @@ func TestPlanNamesWhatAnEditTakesAway(t *testing.T) {
 			{"name: default", "name: renamed", "node label clusterctl/pool=default, used by StatefulSet default/app; " +
 				"new pods of these workloads will match no node, so change their node selectors and tolerations first"},
 			{"name: default,", "name: default, taints: [{key: a, effect: NoSchedule}],", "nodes without the taint a:NoSchedule, used by StatefulSet default/app"},
+			{"addons: {", "addons: {pods: {dns: {nodeSelector: {clusterctl/pool: typo}}}, ", "all nodes, used by Deployment kube-system/coredns; " +
+				"its new pods will match no node, so correct the nodeSelector or the tolerations in spec.addons.pods.dns"},
 			{"sandbox", "other", "RuntimeClass sandbox, used by StatefulSet default/app"},
 			{"ann, bob", "ann", "ClusterRole view in the whole cluster, used by User bob"},
 			{"role: view", "role: edit", "ClusterRole view in the whole cluster, used by User ann, User bob"},
@@ -40,7 +41,6 @@ func TestPlanNamesWhatAnEditTakesAway(t *testing.T) {
 			{"login.test", "sso.test", "Taken away: OIDC issuer https://login.test"},
 			{"claim: sub", "claim: email", "the current user and group names of OIDC issuer"},
 			{"anonymous: all", "anonymous: health", "anonymous requests, except for the health checks"},
-			{"kubernetes: {", "kubernetes: {apiServerArgs: {api-audiences: other}, ", "API audience https://old.test"},
 			{"corp.test", "other.test", "the name servers of DNS zone corp.test"},
 			{"api.old.test", "api.new.test, certSANs: [api.old.test]", ""},
 			{"name: default,", "name: default, labels: {a: b},", ""},
@@ -95,5 +95,13 @@ func TestReplaceStartsOverOnlyOnTheSameHost(t *testing.T) {
 		if r := s.exits(3, "replace SPEC w-2 --force"); strings.Contains(r.Stdout+r.Stderr, "starts over") {
 			t.Error(r.Stderr)
 		}
+	})
+}
+
+func TestPlanTriesAnEndpointThatNeedsNoStep(t *testing.T) {
+	scenario(t, func(_ *testing.T, s *site) {
+		s.reach("cp-1 w-1")
+		s.edit("controlPlane: {", "controlPlane: {endpoint: localhost, ")
+		s.exits(0, "plan --detailed-exitcode", "this machine cannot reach the API at localhost:6443")
 	})
 }

@@ -52,9 +52,9 @@ func (e *loginError) remedy() remedy.Text {
 		return "request a new certificate from your SSH CA"
 	}
 	if len(e.offered) > 1 {
-		return "set keyPath to the correct key, or add one of the offered keys to the user's authorized_keys"
+		return "set keyPath to the correct key, or add one of the offered keys to the user's authorized_keys; also check the spec's user"
 	}
-	return remedy.Textf("add the key to %s's authorized_keys on the host, or set keyPath to another key", e.user)
+	return remedy.Textf("add the key to %s's authorized_keys on the host, or set keyPath to another key; also check the spec's user", e.user)
 }
 
 // credentials is what one connecting may offer. Keys are offered in order, over several logins

@@ -181,13 +181,13 @@ func TestWrongKeyIsFinal(t *testing.T) {
 	inv.SSH.KeyPath = keyFile(t, "")
 	err := hello(t, open(t, inv, sshhost.Options{ConnectTimeout: time.Hour}))
 	wantUnreachable(t, err, "h1", "login as root refused", "SHA256:",
-		"; add the key to root's authorized_keys on the host, or set keyPath to another key")
+		"; add the key to root's authorized_keys on the host, or set keyPath to another key; also check the spec's user")
 	if s.Startups() != 1 {
 		t.Errorf("%d connections, want 1", s.Startups())
 	}
 	err = hello(t, open(t, s.Inventory("h1"), sshhost.Options{AgentSocket: startAgent(t, newKey(t), newKey(t))}))
 	wantUnreachable(t, err, "login as root refused",
-		"; set keyPath to the correct key, or add one of the offered keys to the user's authorized_keys")
+		"; set keyPath to the correct key, or add one of the offered keys to the user's authorized_keys; also check the spec's user")
 }
 
 func TestDefaultKeyFilesFollowTheAgents(t *testing.T) {
