@@ -13,6 +13,7 @@ import (
 	"clusterctl/phases/state"
 	"clusterctl/pki"
 	"clusterctl/provision"
+	"clusterctl/provision/remedy"
 )
 
 // newRunID returns an ID that sorts by time.
@@ -93,7 +94,7 @@ func (o *Operation) noteOlderCheckout(v *View) {
 		return (command == "up" || command == "upgrade") && len(r.Steps) > 0 && r.Origin.Commit != ""
 	})
 	if last >= 0 && o.LacksCommit(runs[last].Origin.Commit) {
-		v.Notes = append(v.Notes, fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied, so the plan may revert its changes; run \"git pull\" first",
-			runs[last].Origin.Commit, runs[last].ID))
+		v.Notes = append(v.Notes, fmt.Sprintf("this checkout lacks commit %.12s, which run %s applied, so the plan may revert its changes; %s",
+			runs[last].Origin.Commit, runs[last].ID, remedy.Text("update the checkout first")))
 	}
 }

@@ -3,7 +3,9 @@ package simulation
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,5 +102,28 @@ func TestDeadlineStartsNoFurtherHost(t *testing.T) {
 			s.exits(0, "plan --detailed-exitcode")
 		}
 		s.exits(0, "up --yes --deadline 1999-01-01T00:00:00Z")
+	})
+}
+
+func TestPlanNotesACheckoutThatLacksTheAppliedCommit(t *testing.T) {
+	scenario(t, func(t *testing.T, s *site) {
+		git := func(args ...string) {
+			if out, err := exec.Command("git", append([]string{"-C", s.dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...).CombinedOutput(); err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+		}
+		s.layOut("cp-1")
+		git("init")
+		git("add", "cluster.yaml")
+		git("commit", "--message=first")
+		s.layOut("cp-1 w-1")
+		git("commit", "--all", "--message=second")
+		s.exits(0, "up --yes")
+		s.layOut("cp-1 w-1 w-2")
+		if r := s.exits(0, "plan"); strings.Contains(r.Stdout, "checkout") {
+			t.Error(tail(r))
+		}
+		git("reset", "--hard", "HEAD^")
+		s.exits(0, "plan", "this checkout lacks commit", "so the plan may revert its changes; update the checkout first")
 	})
 }
