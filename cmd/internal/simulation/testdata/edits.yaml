@@ -35,8 +35,8 @@ files:
   chart/Chart.yaml: "{apiVersion: v2, name: chart, version: 1.0.$N}"
   chart/templates/map.yaml: "{apiVersion: v1, kind: ConfigMap, metadata: {name: chart}, data: {all: {{ toJson .Values | quote }}}}"
   audit.yaml: "apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata, users: [u$N]}]"
-  admission.yaml: "{apiVersion: apiserver.config.k8s.io/v1, kind: AdmissionConfiguration, plugins: [{name: ResourceQuota, configuration: {apiVersion: apiserver.config.k8s.io/v1, kind: ResourceQuotaConfiguration, limitedResources: [{resource: r$N}]}}]}"
-  scheduler.yaml: "{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration, parallelism: $N}"
+  admission.yaml: "apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\nplugins: [{name: ResourceQuota, configuration: {apiVersion: apiserver.config.k8s.io/v1, kind: ResourceQuotaConfiguration, limitedResources: [{resource: r$N}]}}]"
+  scheduler.yaml: "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nparallelism: $N"
   webhook.yaml: "{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: c}}], users: [{name: c, user: {}}], clusters: [{name: c, cluster: {server: 'https://127.0.0.1:$N'}}]}"
 
 shared:
