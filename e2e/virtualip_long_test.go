@@ -39,7 +39,7 @@ spec:
 	c.CLI(t, "up", c.Spec, "--yes").Exits(t, 0)
 	c.Run(t, []harness.Scenario{
 		{Name: "SeesOnlyItsOwnKey", Run: func(t *testing.T, c *harness.Cluster) {
-			requireOnlyOwnKeys(t, c, "cp-1", vip.Name, "3000", strings.TrimPrefix(components.Certificates[pki.VirtualIP].Path, "/"))
+			requireOnlyOwnKeys(t, c, "e2e-vip-cp-1", vip.Name, "3000", strings.TrimPrefix(components.Certificates[pki.VirtualIP].Path, "/"))
 		}},
 		{Name: "SlowWebhook", Run: harness.With("failurePolicy: Ignore, timeoutSeconds: 30", virtualIPSurvivesWebhook)},
 		{Name: "FailingWebhook", Run: harness.With("failurePolicy: Fail, timeoutSeconds: 1", virtualIPSurvivesWebhook)},

@@ -13,7 +13,7 @@ import (
 
 // measureDoctor compares doctor on a healthy cluster with doctor while one control plane drops all packets.
 func measureDoctor(ctx context.Context, b *bench) (out []row, err error) {
-	path, err := b.copySpec("local-ha", "bench-doctor")
+	path, err := b.copySpec("local-ha", "doctor")
 	if err != nil {
 		return nil, err
 	}
