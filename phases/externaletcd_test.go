@@ -184,7 +184,7 @@ func TestAnExternalEtcdIsLeftAlone(t *testing.T) {
 			t.Errorf("%s %s", s.Verb, s.Want.Title())
 		}
 	}
-	c.Running = cluster.Versions{"cp-1": {"etcd": "v3.7.4"}}
+	c.Running = cluster.Versions{"cp-1": {"etcd": "v3.7.5"}}
 	if refused := cluster.Refusals(c); len(refused) != 1 || refused[0].Remedy != "run the external etcd on hosts outside the cluster" {
 		t.Errorf("beside an etcd on a control plane: refused %+v", refused)
 	}

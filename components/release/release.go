@@ -39,7 +39,7 @@ type Release struct {
 type Component struct {
 	Name      string
 	Module    string // the Go module that Version is of; empty for a program of this project
-	Version   string // as upstream writes it in a Go module version: v3.7.4
+	Version   string // as upstream writes it in a Go module version: v3.7.5
 	Dir       string // directory of the nested module below the source root, with slashes
 	Part      string // empty: in every bundle; else in those that were built with the part
 	Artifacts []Artifact

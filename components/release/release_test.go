@@ -10,11 +10,11 @@ import (
 
 func TestForKnowsEverySupportedVersion(t *testing.T) {
 	want := map[string]string{ // Kubernetes to etcd
-		"v1.38.0-rc.0": "v3.7.4",
-		"v1.37.3":      "v3.7.4",
-		"v1.36.8":      "v3.6.17",
-		"v1.35.12":     "v3.6.17",
-		"v1.34.4":      "v3.6.17",
+		"v1.38.0-rc.0": "v3.7.5",
+		"v1.37.3":      "v3.7.5",
+		"v1.36.8":      "v3.6.18",
+		"v1.35.12":     "v3.6.18",
+		"v1.34.4":      "v3.6.18",
 	}
 	if len(Pinned()) != len(want) {
 		t.Errorf("Pinned() = %v", Pinned())

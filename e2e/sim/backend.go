@@ -158,7 +158,7 @@ type member struct {
 
 // Status is that of a healthy member with 300 MiB, with the alarm of one that is full.
 func (m *member) Status(context.Context, *etcdserverpb.StatusRequest) (*etcdserverpb.StatusResponse, error) {
-	out := &etcdserverpb.StatusResponse{Header: &m.header, Leader: m.list[0].ID, Version: "3.7.4", RaftIndex: 1, DbSize: 300 << 20, DbSizeQuota: 8 << 30}
+	out := &etcdserverpb.StatusResponse{Header: &m.header, Leader: m.list[0].ID, Version: "3.7.5", RaftIndex: 1, DbSize: 300 << 20, DbSizeQuota: 8 << 30}
 	if m.full.Load() {
 		out.Errors = []string{fmt.Sprintf("memberID:%d alarm:NOSPACE ", m.header.MemberId)}
 	}

@@ -15,7 +15,7 @@ type Process struct {
 // ParseProcess reads a command line. It reports false for a binary of another origin.
 func ParseProcess(args []string) (Process, bool) {
 	path, ours := strings.CutPrefix(args[0], components.InstallDir+"/")
-	parts := strings.Split(path, "/") // etcd/v3.7.4/etcd
+	parts := strings.Split(path, "/") // etcd/v3.7.5/etcd
 	if !ours || len(parts) != 3 {
 		return Process{}, false
 	}

@@ -12,13 +12,13 @@ import (
 
 // TestComponentsShowWhatIsOnDiskRunsAndIsWanted on a host that is half way through an upgrade.
 func TestComponentsShowWhatIsOnDiskRunsAndIsWanted(t *testing.T) {
-	text := "disk /opt/clusterctl/etcd/v3.6.17/\ndisk /opt/clusterctl/etcd/v3.7.4/\ndisk /opt/clusterctl/kubernetes/v1.36.8/\ndisk /opt/clusterctl/kubernetes/v1.37.3/\n" +
-		"running etcd /opt/clusterctl/etcd/v3.7.4/etcd\nrunning kubelet /opt/clusterctl/kubernetes/v1.36.8/kubernetes\n"
+	text := "disk /opt/clusterctl/etcd/v3.6.18/\ndisk /opt/clusterctl/etcd/v3.7.5/\ndisk /opt/clusterctl/kubernetes/v1.36.8/\ndisk /opt/clusterctl/kubernetes/v1.37.3/\n" +
+		"running etcd /opt/clusterctl/etcd/v3.7.5/etcd\nrunning kubelet /opt/clusterctl/kubernetes/v1.36.8/kubernetes\n"
 	r, err := release.For("v1.37.3")
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []Component{{"etcd", "v3.6.17, v3.7.4", "v3.7.4", "v3.7.4"}, {"kubelet", "v1.36.8, v1.37.3", "v1.36.8", "v1.37.3"}}
+	want := []Component{{"etcd", "v3.6.18, v3.7.5", "v3.7.5", "v3.7.5"}, {"kubelet", "v1.36.8, v1.37.3", "v1.36.8", "v1.37.3"}}
 	if got := componentVersions(text, r); !slices.Equal(got, want) {
 		t.Errorf("components %+v, want %+v", got, want)
 	}
@@ -32,12 +32,12 @@ func TestAnEmulatingControlPlaneWantsTheFormerReleaseBesideIt(t *testing.T) {
 	if c.Release, err = release.For("v1.37.3"); err != nil {
 		t.Fatal(err)
 	}
-	s := Status{Hosts: []Host{{Name: "cp-1", answer: "disk /opt/clusterctl/kubernetes/v1.36.8/\ndisk /opt/clusterctl/kubernetes/v1.37.3/\ndisk /opt/clusterctl/etcd/v3.6.17/\n" +
-		"running etcd /opt/clusterctl/etcd/v3.6.17/etcd\nrunning kube-apiserver /opt/clusterctl/kubernetes/v1.37.3/kubernetes --emulated-version=1.36\n" +
+	s := Status{Hosts: []Host{{Name: "cp-1", answer: "disk /opt/clusterctl/kubernetes/v1.36.8/\ndisk /opt/clusterctl/kubernetes/v1.37.3/\ndisk /opt/clusterctl/etcd/v3.6.18/\n" +
+		"running etcd /opt/clusterctl/etcd/v3.6.18/etcd\nrunning kube-apiserver /opt/clusterctl/kubernetes/v1.37.3/kubernetes --emulated-version=1.36\n" +
 		"running kubelet /opt/clusterctl/kubernetes/v1.36.8/kubernetes\n"}}}
 	s.readComponents(c, func(f finding.Finding) { t.Error(f) })
 	const both = "v1.36.8, v1.37.3"
-	want := []Component{{"etcd", "v3.6.17", "v3.6.17", "v3.6.17"}, {"kube-apiserver", both, "v1.37.3 as v1.36", "v1.37.3 as v1.36"}, {"kubelet", both, "v1.36.8", "v1.36.8"}}
+	want := []Component{{"etcd", "v3.6.18", "v3.6.18", "v3.6.18"}, {"kube-apiserver", both, "v1.37.3 as v1.36", "v1.37.3 as v1.36"}, {"kubelet", both, "v1.36.8", "v1.36.8"}}
 	if got := s.Hosts[0].Components; !slices.Equal(got, want) || s.Former != "v1.36.8" {
 		t.Errorf("former %q, components %+v, want %+v", s.Former, got, want)
 	}

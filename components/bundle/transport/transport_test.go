@@ -36,7 +36,7 @@ func small(t *testing.T, arch string) *bundle.Bundle {
 	sbom := []byte("{}")
 	m := bundle.Manifest{
 		Schema: bundle.Schema, Kubernetes: version, OS: "linux", Arch: arch,
-		Components: []bundle.Component{{Name: "etcd", Version: "v3.7.4"}}, SBOM: bundle.File{Name: "sbom.cdx.json", SHA256: resource.Sum(sbom)},
+		Components: []bundle.Component{{Name: "etcd", Version: "v3.7.5"}}, SBOM: bundle.File{Name: "sbom.cdx.json", SHA256: resource.Sum(sbom)},
 	}
 	for name, kind := range map[string]release.Kind{"etcd": release.Binary, "pause-image": release.Image} {
 		m.Artifacts = append(m.Artifacts, bundle.Artifact{Name: name, Kind: kind, Size: int64(len(contents[name])), SHA256: resource.Sum([]byte(contents[name]))})

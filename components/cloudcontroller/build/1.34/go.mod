@@ -146,6 +146,7 @@ replace (
 	github.com/antlr4-go/antlr/v4 => github.com/antlr4-go/antlr/v4 v4.13.0
 	github.com/beorn7/perks => github.com/beorn7/perks v1.0.1
 	github.com/blang/semver/v4 => github.com/blang/semver/v4 v4.0.0
+	github.com/cenkalti/backoff/v4 => github.com/cenkalti/backoff/v4 v4.3.0
 	github.com/cespare/xxhash/v2 => github.com/cespare/xxhash/v2 v2.3.0
 	github.com/coreos/go-semver => github.com/coreos/go-semver v0.3.1
 	github.com/coreos/go-systemd/v22 => github.com/coreos/go-systemd/v22 v22.5.0
@@ -185,6 +186,7 @@ replace (
 	github.com/prometheus/procfs => github.com/prometheus/procfs v0.15.1
 	github.com/spf13/cobra => github.com/spf13/cobra v1.9.1
 	github.com/spf13/pflag => github.com/spf13/pflag v1.0.6
+	github.com/stoewer/go-strcase => github.com/stoewer/go-strcase v1.3.0
 	github.com/x448/float16 => github.com/x448/float16 v0.8.4
 	go.etcd.io/etcd/api/v3 => go.etcd.io/etcd/api/v3 v3.6.4
 	go.etcd.io/etcd/client/pkg/v3 => go.etcd.io/etcd/client/pkg/v3 v3.6.4

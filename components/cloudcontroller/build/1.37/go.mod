@@ -84,8 +84,8 @@ require (
 	github.com/stretchr/objx v0.5.3 // indirect
 	github.com/stretchr/testify v1.12.1 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
-	go.etcd.io/etcd/api/v3 v3.7.4 // indirect
-	go.etcd.io/etcd/client/pkg/v3 v3.7.4 // indirect
+	go.etcd.io/etcd/api/v3 v3.7.5 // indirect
+	go.etcd.io/etcd/client/pkg/v3 v3.7.5 // indirect
 	go.etcd.io/etcd/client/v3 v3.7.1 // indirect
 	go.opentelemetry.io/auto/sdk v1.2.1 // indirect
 	go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc v0.70.0 // indirect
@@ -102,9 +102,9 @@ require (
 	go.uber.org/zap v1.27.1 // indirect
 	go.yaml.in/yaml/v2 v2.4.4 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
-	golang.org/x/crypto v0.58.0 // indirect
+	golang.org/x/crypto v0.60.0 // indirect
 	golang.org/x/exp v0.0.0-20261014143641-f0251eb4aa3e // indirect
-	golang.org/x/net v0.62.0 // indirect
+	golang.org/x/net v0.64.0 // indirect
 	golang.org/x/oauth2 v0.37.0 // indirect
 	golang.org/x/sync v0.25.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
@@ -200,9 +200,9 @@ replace (
 	github.com/spf13/cobra => github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag => github.com/spf13/pflag v1.0.10
 	github.com/x448/float16 => github.com/x448/float16 v0.8.4
-	go.etcd.io/etcd/api/v3 => go.etcd.io/etcd/api/v3 v3.7.4
-	go.etcd.io/etcd/client/pkg/v3 => go.etcd.io/etcd/client/pkg/v3 v3.7.4
-	go.etcd.io/etcd/client/v3 => go.etcd.io/etcd/client/v3 v3.7.4
+	go.etcd.io/etcd/api/v3 => go.etcd.io/etcd/api/v3 v3.7.5
+	go.etcd.io/etcd/client/pkg/v3 => go.etcd.io/etcd/client/pkg/v3 v3.7.5
+	go.etcd.io/etcd/client/v3 => go.etcd.io/etcd/client/v3 v3.7.5
 	go.opentelemetry.io/auto/sdk => go.opentelemetry.io/auto/sdk v1.2.1
 	go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc => go.opentelemetry.io/contrib/instrumentation/google.golang.org/grpc/otelgrpc v0.72.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp => go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
@@ -218,9 +218,9 @@ replace (
 	go.uber.org/zap => go.uber.org/zap v1.27.1
 	go.yaml.in/yaml/v2 => go.yaml.in/yaml/v2 v2.4.4
 	go.yaml.in/yaml/v3 => go.yaml.in/yaml/v3 v3.0.6
-	golang.org/x/crypto => golang.org/x/crypto v0.59.0
+	golang.org/x/crypto => golang.org/x/crypto v0.60.0
 	golang.org/x/exp => golang.org/x/exp v0.0.0-20260410095643-746e56fc9e2f
-	golang.org/x/net => golang.org/x/net v0.62.0
+	golang.org/x/net => golang.org/x/net v0.64.0
 	golang.org/x/oauth2 => golang.org/x/oauth2 v0.37.0
 	golang.org/x/sync => golang.org/x/sync v0.25.0
 	golang.org/x/sys => golang.org/x/sys v0.50.0
