@@ -62,6 +62,7 @@ func NewAdoption(t *testing.T, o kubeadm.Options) *Adoption {
 	a.edits = slices.DeleteFunc(slices.Clone(o.Edits), func(e kubeadm.Edit) bool { return e.NeedsWorker && o.Workers == 0 })
 	a.resolveImportBlockers(t)
 	a.pods, a.staticPods = a.workloadPods(t), a.ownStaticPods(t)
+	t.Logf("static pods:\n%s", a.staticPods)
 	for _, h := range k.Inventory.Hosts {
 		a.hostFiles[h.Name] = a.files(t, h.Name)
 	}
@@ -129,13 +130,14 @@ func (a *Adoption) workloadPods(t *testing.T) string {
 		"--output=custom-columns=NAME:.metadata.name,CONTAINERS:.status.containerStatuses[*].containerID")
 }
 
-// ownStaticPods identifies the containers of the static pods that the edits have started.
+// ownStaticPods identifies the running containers of the static pods that the edits have started. It omits stopped
+// containers, which the kubelet and PruneImages delete.
 func (a *Adoption) ownStaticPods(t *testing.T) string {
 	t.Helper()
 	var out string
 	for _, h := range a.Kubeadm.Nodes() {
 		out += h.Name + ": " + a.Kubeadm.Shell(t, h.Name,
-			`ctr --namespace k8s.io containers list --quiet 'labels."io.kubernetes.container.name"~="^(agent|kube-vip)$"' | sort | xargs`) + "\n"
+			`crictl --timeout 60s ps --quiet --name '^(agent|kube-vip)$' 2>/dev/null | sort | xargs`) + "\n"
 	}
 	return out
 }
