@@ -46,9 +46,10 @@ func runTests(ctx context.Context, packages []testPackage, o options, out io.Wri
 	if strings.Contains(o.pattern, "/") {
 		flags, out = append(slices.Clone(flags), "-v"), io.MultiWriter(out, subtests)
 	}
+	log := &testLog{out: out}
 	for _, args := range testRuns(packages) {
-		cmd := command(ctx, "go", slices.Concat([]string{"test", "-tags", o.tag}, flags, args)...)
-		cmd.Stdout, cmd.Stderr = out, os.Stderr
+		cmd := command(ctx, "go", slices.Concat([]string{"test", "-json", "-tags", o.tag}, flags, args)...)
+		cmd.Stdout, cmd.Stderr = log, os.Stderr
 		var exit *exec.ExitError
 		if err := cmd.Run(); errors.As(err, &exit) && exit.Exited() {
 			failed = append(failed, strings.Join(args[2:], " or "))
@@ -57,7 +58,7 @@ func runTests(ctx context.Context, packages []testPackage, o options, out io.Wri
 		}
 	}
 	if len(failed) > 0 {
-		return fmt.Errorf("%s tests failed in %s", o.tag, strings.Join(failed, ", "))
+		return fmt.Errorf("%s tests failed in %s%s", o.tag, strings.Join(failed, ", "), log.summary())
 	}
 	return subtests.check()
 }
