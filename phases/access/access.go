@@ -123,7 +123,7 @@ func (e *Clients) DialAPI(ctx context.Context) (net.Conn, error) {
 		brief, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		ready := make(chan error, 1)
-		go func() { ready <- e.ready(brief, name, admitting) }()
+		go func() { ready <- e.usable(brief, name) }()
 		conn, err := connect(ctx, name)
 		if err != nil {
 			return nil, err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,6 +23,26 @@ func (e *Clients) Node(ctx context.Context, name string) (*corev1.Node, error) {
 // admitting is ready without the checks of etcd: where it is slow all API servers fail them, and nobody knows which of them
 // have read their access rules.
 const admitting = "/readyz?exclude=etcd&exclude=etcd-readiness"
+
+// headStart is how long an API server that cannot use etcd lets the others be tried first.
+const headStart = 1500 * time.Millisecond
+
+// usable returns nil at once if an API server is ready. If it lacks only etcd, usable returns nil after headStart.
+func (e *Clients) usable(ctx context.Context, name string) error {
+	if len(e.model().APIHosts()) == 1 {
+		return e.ready(ctx, name, admitting)
+	}
+	preferred, cancel := timescale.WithTimeout(ctx, headStart)
+	defer cancel()
+	if e.Serving(preferred, name) == nil {
+		return nil
+	}
+	if err := e.ready(ctx, name, admitting); err != nil {
+		return err
+	}
+	<-preferred.Done()
+	return context.Cause(ctx)
+}
 
 // Serving returns nil when the API server on a control plane is ready.
 func (e *Clients) Serving(ctx context.Context, name string) error {
