@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"clusterctl/components"
+	"clusterctl/components/etcd"
 	"clusterctl/components/linux"
+	"clusterctl/components/offsite"
 	"clusterctl/components/renewal"
 	"clusterctl/components/resource"
 	"clusterctl/phases/cluster"
@@ -43,8 +45,31 @@ func certificateWaves(c *cluster.Model) ([]engine.Wave, error) {
 		if hasFile(c, h.Name, renewal.StorePath) {
 			all = append(all, schedule...)
 		}
+		uploads, err := uploadRecord(c, n)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, uploads...)
 	}
 	return []engine.Wave{{Resources: all}}, nil
+}
+
+// uploadRecord returns the configuration of a host's off-site uploads if only its count of rotations is outdated. Any other
+// difference is a change of the spec.
+func uploadRecord(c *cluster.Model, n components.Node) ([]resource.Resource, error) {
+	if c.Spec.Spec.Etcd.BackupUpload == nil || !c.Inventory.RunsEtcd(n.Host) {
+		return nil, nil
+	}
+	want, err := offsite.Config(n, etcd.BackupDir, c.Secrets.Turns())
+	if err != nil {
+		return nil, err
+	}
+	for turns := c.Secrets.Turns(); turns >= 0; turns-- {
+		if earlier, err := offsite.Config(n, etcd.BackupDir, turns); err != nil || c.Facts == nil || c.Facts[want.Key()].Digest == earlier.Digest() {
+			return []resource.Resource{want}, err
+		}
+	}
+	return nil, nil
 }
 
 // hasFile is true for every file before the survey, so that all are observed.

@@ -52,22 +52,29 @@ func Upload(n components.Node, dir string) (files []resource.Resource, command s
 	if err != nil {
 		return nil, "", err
 	}
-	policy, err := Policy(n.Spec)
-	if err != nil {
-		return nil, "", err
-	}
-	file, err := components.JSON(n.Host.Name, configPath, config{
-		Endpoint: bucket.Endpoint, Region: bucket.Region, Bucket: bucket.Bucket, Prefix: bucket.Prefix,
-		AccessKeyID: upload.AccessKeyID, SecretAccessKey: strings.TrimSpace(string(n.Texts.File(upload.SecretAccessKeyPath))),
-		Recipients: n.Spec.Spec.State.AgeRecipients, Host: spec.ShortHostName(n.Host.Name), Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
-		Record: record{n.Spec.Metadata.Name, n.Secrets.ClusterUID(), n.Secrets.EncryptionNames(), n.Secrets.Turns()}, Retention: policy,
-	})
-	file.Mode, file.Secret = 0o600, true
+	file, err := Config(n, dir, n.Secrets.Turns())
 	files, command = []resource.Resource{binary, file}, binary.Path+" --config="+configPath
 	if bucket.CAPath != "" { // The uploader of every bundle adds this file to the system's CAs.
 		files, command = append(files, components.Public(n.Host.Name, caPath, n.Texts.File(bucket.CAPath))), "SSL_CERT_FILE="+caPath+" "+command
 	}
 	return files, command, err
+}
+
+// Config returns the uploader's configuration, with the number of rotations that its records state. The spec must ask for uploads.
+func Config(n components.Node, dir string, turns int) (resource.File, error) {
+	upload, bucket := n.Spec.Spec.Etcd.BackupUpload, n.Spec.Spec.Etcd.BackupBucket
+	policy, err := Policy(n.Spec)
+	if err != nil {
+		return resource.File{}, err
+	}
+	file, err := components.JSON(n.Host.Name, configPath, config{
+		Endpoint: bucket.Endpoint, Region: bucket.Region, Bucket: bucket.Bucket, Prefix: bucket.Prefix,
+		AccessKeyID: upload.AccessKeyID, SecretAccessKey: strings.TrimSpace(string(n.Texts.File(upload.SecretAccessKeyPath))),
+		Recipients: n.Spec.Spec.State.AgeRecipients, Host: spec.ShortHostName(n.Host.Name), Directory: dir, Report: ReportPath, Timeout: n.Spec.BackupEvery() * 3 / 4,
+		Record: record{n.Spec.Metadata.Name, n.Secrets.ClusterUID(), n.Secrets.EncryptionNames(), turns}, Retention: policy,
+	})
+	file.Mode, file.Secret = 0o600, true
+	return file, err
 }
 
 // Absent returns what must be gone from a host that no longer uploads.
